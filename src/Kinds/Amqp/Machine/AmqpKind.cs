@@ -1,0 +1,16 @@
+using Quorate.Core;
+using Quorate.StateMachines;
+
+namespace Quorate.Amqp.Machine;
+
+/// <summary>Describes queue keyspaces to shared code.</summary>
+public static class AmqpKind
+{
+    /// <summary>The kind.</summary>
+    public static MachineKind Machine { get; } =
+        new(8, "amqp", FeatureLevel.QueueKeyspaces, static (_, _) => new QueueMachine())
+        {
+            Dumps = new RecordDumpContent(slots: null, DumpedRows.IsWellFormed),
+            WhyOneGroup = "a message reaches all of its queues in one log entry",
+        };
+}

@@ -1,0 +1,77 @@
+using Quorate.Core;
+
+namespace Quorate.Amqp.Machine;
+
+/// <summary>The operations of a batch. The numbers are stored in the log.</summary>
+internal enum Op : byte
+{
+    AddVirtualHost = 1,
+    DeleteVirtualHost = 2,
+    CheckExchange = 3,
+    DeclareExchange = 4,
+    DeleteExchange = 5,
+    CheckQueue = 6,
+    DeclareQueue = 7,
+    DeleteQueue = 8,
+    Purge = 9,
+    Bind = 10,
+    Unbind = 11,
+    OpenConnection = 20,
+    CloseConnection = 21,
+    RenewLease = 22,
+    CloseChannel = 23,
+    LimitChannel = 24,
+    Consume = 25,
+    Cancel = 26,
+    Publish = 30,
+    CheckPublish = 31,
+    Get = 32,
+    Settle = 33,
+    Sent = 34,
+    Redrive = 35,
+    Receive = 40,
+    DeleteReceived = 41,
+    ChangeDeadline = 42,
+}
+
+/// <summary>The table of operations. Each one reads all its arguments before it changes anything.</summary>
+internal static class Operations
+{
+    public static bool MayGrow(Op operation) => operation is Op.Publish or Op.CheckPublish or Op.AddVirtualHost
+        or Op.DeclareExchange or Op.DeclareQueue or Op.Bind or Op.Redrive;
+
+    public static bool MovesDeadline(Op operation) => operation is Op.RenewLease or Op.ChangeDeadline;
+
+    public static OpResult Run(QueueState state, Op operation, ref ByteReader from) => operation switch
+    {
+        Op.AddVirtualHost => ExchangeOperations.AddVirtualHost(state, ref from),
+        Op.DeleteVirtualHost => ExchangeOperations.DeleteVirtualHost(state, ref from),
+        Op.CheckExchange => ExchangeOperations.CheckExchange(state, ref from),
+        Op.DeclareExchange => ExchangeOperations.DeclareExchange(state, ref from),
+        Op.DeleteExchange => ExchangeOperations.DeleteExchange(state, ref from),
+        Op.Bind or Op.Unbind => ExchangeOperations.ChangeBinding(state, ref from, adds: operation == Op.Bind),
+        Op.CheckQueue => QueueOperations.CheckQueue(state, ref from),
+        Op.DeclareQueue => QueueOperations.DeclareQueue(state, ref from),
+        Op.DeleteQueue => QueueOperations.DeleteQueue(state, ref from),
+        Op.Purge => QueueOperations.Purge(state, ref from),
+        Op.OpenConnection => SessionOperations.OpenConnection(state, ref from),
+        Op.RenewLease => SessionOperations.RenewLease(state, ref from),
+        Op.Publish => MessageOperations.Publish(state, ref from),
+        Op.CheckPublish => MessageOperations.CheckPublish(state, ref from),
+        Op.Redrive => MessageOperations.Redrive(state, ref from),
+        Op.Receive => ReceiptOperations.Receive(state, ref from),
+        Op.DeleteReceived => ReceiptOperations.DeleteReceived(state, ref from),
+        Op.ChangeDeadline => ReceiptOperations.ChangeDeadline(state, ref from),
+        _ when state.Connection is null => Refusals.Malformed,
+        Op.CloseConnection => SessionOperations.CloseConnection(state),
+        _ when state.Channel == 0 => Refusals.Malformed,
+        Op.CloseChannel => SessionOperations.CloseChannel(state, ref from),
+        Op.LimitChannel => SessionOperations.LimitChannel(state, ref from),
+        Op.Consume => SessionOperations.Consume(state, ref from),
+        Op.Cancel => SessionOperations.Cancel(state, ref from),
+        Op.Get => MessageOperations.Get(state, ref from),
+        Op.Settle => MessageOperations.Settle(state, ref from),
+        Op.Sent => MessageOperations.Sent(state, ref from),
+        _ => Refusals.Malformed,
+    };
+}

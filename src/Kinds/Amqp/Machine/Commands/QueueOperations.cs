@@ -1,0 +1,166 @@
+using Quorate.Core;
+
+namespace Quorate.Amqp.Machine;
+
+/// <summary>The operations on queues.</summary>
+public static class QueueOperations
+{
+    /// <summary>Declares a queue passively. Returns its ready messages, its consumers and its id.</summary>
+    public static void CheckQueue(this BatchWriter batch, string name) => batch.Add(Op.CheckQueue).Text(name);
+
+    /// <summary>
+    /// Declares a queue, and returns what <see cref="CheckQueue(BatchWriter, string)"/> returns. A policy that is not
+    /// null replaces the queue's.
+    /// </summary>
+    public static void DeclareQueue(
+        this BatchWriter batch, string name, Traits traits, FieldTable arguments = default, FieldTable? policy = null)
+    {
+        ByteWriter to = batch.Add(Op.DeclareQueue);
+        to.Text(name);
+        to.U8((byte)traits);
+        to.Table(arguments);
+        to.Bool(policy is not null);
+        to.Table(policy ?? default);
+    }
+
+    /// <summary>Deletes a queue. Returns its ready messages, and its id or 0 if it did not exist.</summary>
+    public static void DeleteQueue(this BatchWriter batch, string name, bool ifUnused = false, bool ifEmpty = false)
+    {
+        ByteWriter to = batch.Add(Op.DeleteQueue);
+        to.Text(name);
+        to.Bool(ifUnused);
+        to.Bool(ifEmpty);
+    }
+
+    /// <summary>Deletes the ready messages of a queue, and returns their number.</summary>
+    /// <param name="batch">The batch.</param>
+    /// <param name="name">The queue.</param>
+    /// <param name="includesHidden">True to delete delayed and unacknowledged messages too, as SQS does.</param>
+    public static void Purge(this BatchWriter batch, string name, bool includesHidden = false)
+    {
+        ByteWriter to = batch.Add(Op.Purge);
+        to.Text(name);
+        to.Bool(includesHidden);
+    }
+
+    internal static OpResult CheckQueue(QueueState state, ref ByteReader from)
+    {
+        string name = from.CleanName();
+        return !from.AtEnd ? Refusals.Malformed
+            : Guards.FindQueue(state, name, Need.Any, out LiveQueue queue) ?? Declared(state, queue);
+    }
+
+    internal static OpResult DeclareQueue(QueueState state, ref ByteReader from)
+    {
+        (string name, var traits) = (from.CleanName(), (Traits)from.U8() & ~Traits.Internal);
+        (FieldTable arguments, bool hasPolicy, FieldTable policy) = (from.Table(), from.Bool(), from.Table());
+        return from.AtEnd ? Declare(state, name, traits, arguments, hasPolicy ? policy : null) : Refusals.Malformed;
+    }
+
+    internal static OpResult Declare(
+        QueueState state, string name, Traits traits, FieldTable arguments, FieldTable? policy)
+    {
+        bool isExclusive = traits.HasFlag(Traits.Exclusive);
+        if (name.Length == 0 || (isExclusive && state.Connection is null)) { return Refusals.Malformed; }
+        var wanted = new QueueDefinition(
+            0, state.Host.Name, name, isExclusive ? traits & ~Traits.Durable : traits,
+            isExclusive ? state.Connection!.Id : 0, state.Now, arguments, policy ?? default);
+        if ((Guards.CheckQueue(state, name, Need.Any) ?? FindInvalid(state, wanted)) is { } invalid) { return invalid; }
+        if (state.Host.Queues.TryGetValue(name, out LiveQueue? queue))
+        {
+            if (Compare(state, wanted, queue) is { } difference) { return difference; }
+            if (policy is not { } given || given.Bytes.Span.SequenceEqual(queue.Definition.Policy.Bytes.Span))
+            {
+                return Declared(state, queue);
+            }
+
+            wanted = queue.Definition with { Policy = given };
+        }
+        else if (Guards.IsReserved(name) && !traits.HasFlag(Traits.ServerNamed))
+        {
+            return Refusals.Reserved("queue", name);
+        }
+
+        OpResult? refusal = Guards.CheckQueue(state, name, Need.Write)
+            ?? CheckDeadLetterRight(state, wanted.Settings())
+            ?? Guards.CheckSpace(state, wanted.Weight - (queue?.Definition.Weight ?? 0));
+        if (refusal is not null) { return refusal.Value; }
+        if (queue is null) { queue = state.Topology.Add(wanted with { Id = state.NextId() }); }
+        else { state.Topology.Redefine(queue, wanted); }
+        return Declared(state, queue);
+    }
+
+    internal static OpResult DeleteQueue(QueueState state, ref ByteReader from)
+    {
+        (string name, bool ifUnused, bool ifEmpty) = (from.CleanName(), from.Bool(), from.Bool());
+        if (!from.AtEnd) { return Refusals.Malformed; }
+        if (Guards.FindQueue(state, name, Need.Write, out LiveQueue queue) is { } refusal)
+        {
+            return refusal.Code == ReplyCode.NotFound ? OpResult.Done(0, 0) : refusal;
+        }
+
+        long ready = queue.Counts.Ready;
+        string? objection = ifUnused && queue.Consumers.Count > 0 ? "in use"
+            : ifEmpty && ready > 0 ? "not empty"
+            : null;
+        if (objection is not null)
+        {
+            return new(ReplyCode.PreconditionFailed, $"{Refusals.Queue(state, name)} {objection}");
+        }
+
+        state.Topology.Delete(queue);
+        return OpResult.Done(ready, queue.Id);
+    }
+
+    internal static OpResult Purge(QueueState state, ref ByteReader from)
+    {
+        (string name, bool includesHidden) = (from.CleanName(), from.Bool());
+        if (!from.AtEnd) { return Refusals.Malformed; }
+        if (Guards.FindQueue(state, name, Need.Write, out LiveQueue queue) is { } refusal) { return refusal; }
+        long ready = queue.Counts.Ready;
+        state.Backlog.Purge(queue, includesHidden);
+        return OpResult.Done(ready);
+    }
+
+    private static OpResult Declared(QueueState state, LiveQueue queue)
+    {
+        state.Topology.Use(queue);
+        return OpResult.Done(queue.Counts.Ready, queue.Consumers.Count, queue.Id);
+    }
+
+    // Through the default exchange, a dead letter that keeps its own key can reach any queue of the virtual host.
+    private static OpResult? CheckDeadLetterRight(QueueState state, QueueSettings settings) => settings switch
+    {
+        { DeadLetterExchange: null } => null,
+        { DeadLetterExchange: "", DeadLetterKey: { } queue } => Guards.CheckQueue(state, queue, Need.Write),
+        _ => Guards.CheckExchange(state, settings.DeadLetterExchange, Need.Write),
+    };
+
+    private static OpResult? FindInvalid(QueueState state, QueueDefinition wanted)
+    {
+        (string Name, string Reason)? invalid = QueueSettings.FindInvalid(wanted.Arguments)
+            ?? QueueSettings.FindInvalid(wanted.Policy)
+            ?? (wanted.Settings() is { DeadLetterExchange: null, DeadLetterKey: not null }
+                ? ("x-dead-letter-routing-key", "routing_key_but_no_dlx_defined")
+                : null);
+        return invalid is var (name, reason)
+            ? new OpResult(
+                ReplyCode.PreconditionFailed,
+                $"invalid arg '{name}' for {Refusals.Queue(state, wanted.Name)}: {reason}")
+            : null;
+    }
+
+    private static OpResult? Compare(QueueState state, QueueDefinition wanted, LiveQueue queue)
+    {
+        QueueDefinition current = queue.Definition;
+        if (wanted.Owner != current.Owner) { return Refusals.Locked(state, queue); }
+        string what = Refusals.Queue(state, wanted.Name);
+        return Refusals.Differs(what, "durable", Traits.Durable, wanted.Traits, current.Traits)
+            ?? Refusals.Differs(what, "auto_delete", Traits.AutoDelete, wanted.Traits, current.Traits)
+            ?? Refusals.Differs(
+                what, "x-queue-type", wanted.Arguments["x-queue-type"]?.Text ?? "classic", queue.Settings.Type)
+            ?? QueueSettings.Compared()
+                .Select(name => Refusals.Differs(what, name, wanted.Arguments, current.Arguments))
+                .FirstOrDefault(static difference => difference is not null);
+    }
+}

@@ -1,0 +1,126 @@
+using Quorate.Core;
+
+namespace Quorate.Amqp.Machine;
+
+/// <summary>The operations on messages that a client takes with a deadline, without a connection.</summary>
+public static class ReceiptOperations
+{
+    private const int NumbersPerMessage = 7;
+
+    /// <summary>Takes ready messages for some milliseconds. <see cref="Received"/> reads the result.</summary>
+    public static void Receive(this BatchWriter batch, string queue, int most, long milliseconds)
+    {
+        ByteWriter to = batch.Add(Op.Receive);
+        to.Text(queue);
+        to.Numbers(most, milliseconds);
+    }
+
+    /// <summary>Returns the messages of a receive, with their receipts, numbers, deliveries and times.</summary>
+    public static List<Entry> Received(OpResult result) =>
+    [
+        .. result.Numbers.Chunk(NumbersPerMessage).Select(static numbers => new Entry
+        {
+            Queue = numbers[0],
+            Owner = numbers[0],
+            Delivery = numbers[1],
+            Order = numbers[2],
+            Message = numbers[3],
+            Deliveries = numbers[4],
+            Time = numbers[5],
+            FirstReceived = numbers[6],
+        }),
+    ];
+
+    /// <summary>
+    /// Acknowledges a received message, even after its deadline. The outcome is <see cref="Outcome.Nothing"/> if the
+    /// message is gone or was delivered again.
+    /// </summary>
+    public static void DeleteReceived(this BatchWriter batch, string queue, Receipt receipt)
+    {
+        ByteWriter to = batch.Add(Op.DeleteReceived);
+        to.Text(queue);
+        receipt.Write(to);
+    }
+
+    /// <summary>
+    /// Lets a received message return after the milliseconds, or at once for 0. The outcome is
+    /// <see cref="Outcome.Nothing"/> if the receipt is stale.
+    /// </summary>
+    public static void ChangeDeadline(this BatchWriter batch, string queue, Receipt receipt, long milliseconds)
+    {
+        ByteWriter to = batch.Add(Op.ChangeDeadline);
+        to.Text(queue);
+        receipt.Write(to);
+        to.VarInt(milliseconds);
+    }
+
+    internal static OpResult Receive(QueueState state, ref ByteReader from)
+    {
+        (string name, int most, long milliseconds) = (from.CleanName(), from.VarInt32(), from.VarInt());
+        if (!from.AtEnd || most is < 1 or > 1000 || !IsDuration(milliseconds)) { return Refusals.Malformed; }
+        if (Guards.FindQueue(state, name, Need.Read, out LiveQueue queue) is { } refusal) { return refusal; }
+        state.Topology.Use(queue);
+        var taken = new List<Entry>();
+        while (taken.Count < most)
+        {
+            Entry? next = taken is [.., { Group: { } group }] ? state.Groups.TakeNext(queue, group) : null;
+            if ((next ?? state.Dispatcher.ExtractFirst(queue)) is not { } entry) { break; }
+            if (entry.FirstReceived == 0) { entry = entry with { FirstReceived = state.Now }; }
+            taken.Add(state.Dispatcher.Take(queue, entry, queue.Id, 0, Math.Max(1, state.Clock + milliseconds)));
+        }
+
+        var numbers = new List<long>();
+        foreach (Entry one in taken)
+        {
+            numbers.AddRange(
+                one.Queue, one.Delivery, one.Order, one.Message, one.Deliveries, one.Time, one.FirstReceived);
+
+            // A message that would become a dead letter waits for the timer, so that the door can still read it.
+            if (milliseconds == 0 && !DeadLetters.IsOverLimit(queue, one))
+            {
+                state.Dispatcher.Return(one, wasSent: true);
+            }
+        }
+
+        return OpResult.Done([.. numbers]);
+    }
+
+    internal static OpResult DeleteReceived(QueueState state, ref ByteReader from)
+    {
+        (string name, var receipt) = (from.CleanName(), Receipt.Read(ref from));
+        if (!from.AtEnd) { return Refusals.Malformed; }
+        if (Guards.FindQueue(state, name, Need.Read, out LiveQueue queue) is { } refusal) { return refusal; }
+        if (Taken(state, queue, receipt) is { } taken)
+        {
+            state.Dispatcher.Acknowledge(taken);
+            return default;
+        }
+
+        byte[] key = Rows.Key(RowKind.Ready, queue.Counts.Shelf, receipt.Order);
+        if (Entry.Find(state.Store, key) is not { Deliveries: > 0 } entry || entry.Receipt != receipt)
+        {
+            return new(Outcome.Nothing);
+        }
+
+        state.Backlog.Remove(queue, entry);
+        state.Backlog.Drop(entry);
+        queue.Counts.Acknowledged++;
+        return default;
+    }
+
+    internal static OpResult ChangeDeadline(QueueState state, ref ByteReader from)
+    {
+        (string name, var receipt, long milliseconds) = (from.CleanName(), Receipt.Read(ref from), from.VarInt());
+        if (!from.AtEnd || !IsDuration(milliseconds)) { return Refusals.Malformed; }
+        if (Guards.FindQueue(state, name, Need.Read, out LiveQueue queue) is { } refusal) { return refusal; }
+        if (Taken(state, queue, receipt) is not { } taken) { return new(Outcome.Nothing); }
+        if (milliseconds == 0) { state.Dispatcher.Return(taken, wasSent: true); }
+        else { state.Dispatcher.Extend(taken, state.Clock + milliseconds); }
+        return default;
+    }
+
+    private static bool IsDuration(long milliseconds) => milliseconds is >= 0 and <= QueueLimits.Duration;
+
+    private static Entry? Taken(QueueState state, LiveQueue queue, Receipt receipt) =>
+        receipt.Owner == queue.Id ? QueueQueries.Taken(state.Store, receipt) : null;
+}

@@ -1,0 +1,179 @@
+using Quorate.Core;
+
+namespace Quorate.Amqp.Machine;
+
+/// <summary>The operations on leases, connections, channels and consumers.</summary>
+public static class SessionOperations
+{
+    /// <summary>
+    /// Opens a connection for the caller and virtual host of a batch without a connection, and renews the member's
+    /// lease or begins one. Returns the ids of the connection and the lease. If the door repeats it after an unknown
+    /// outcome, the unused connection ends with the lease.
+    /// </summary>
+    /// <param name="batch">The batch.</param>
+    /// <param name="member">The door's member.</param>
+    /// <param name="token">A random number for each run of the door. A lease with another one ends.</param>
+    /// <param name="description">Describes the connection to operators, in at most 255 bytes.</param>
+    public static void OpenConnection(this BatchWriter batch, ulong member, ulong token, string description)
+    {
+        ByteWriter to = batch.Add(Op.OpenConnection);
+        to.U64(member);
+        to.U64(token);
+        to.Text(description);
+    }
+
+    /// <summary>
+    /// Ends the batch's connection, and its lease if it was the last one. Close the channels first, or their unsent
+    /// messages count as delivered. A repetition of this batch has the status <see cref="BatchStatus.Gone"/>.
+    /// </summary>
+    public static void CloseConnection(this BatchWriter batch) => batch.Add(Op.CloseConnection);
+
+    /// <summary>
+    /// Renews a lease, alone in a batch of <c>KvCaller.Member</c>. The outcome is <see cref="Outcome.Nothing"/> if the
+    /// lease has ended.
+    /// </summary>
+    public static void RenewLease(this BatchWriter batch, long lease) => batch.Add(Op.RenewLease).VarInt(lease);
+
+    /// <summary>Closes the channel and returns its messages. Those after the delivery number were not sent.</summary>
+    public static void CloseChannel(this BatchWriter batch, long sentThrough) =>
+        batch.Add(Op.CloseChannel).VarInt(sentThrough);
+
+    /// <summary>Sets the prefetch limit that the channel's consumers share; 0 for none.</summary>
+    public static void LimitChannel(this BatchWriter batch, int prefetch) =>
+        batch.Add(Op.LimitChannel).VarInt(prefetch);
+
+    /// <summary>Begins a consumer. Its deliveries can be in a view before the door has the reply.</summary>
+    /// <param name="batch">The batch.</param>
+    /// <param name="consumer">The door's positive number for it, which the channel never uses again.</param>
+    /// <param name="tag">The tag by which the client knows it.</param>
+    /// <param name="queue">The queue.</param>
+    /// <param name="prefetch">Its own prefetch limit; 0 for none.</param>
+    /// <param name="isAutoAck">True if a message is acknowledged once the door reports it as sent.</param>
+    /// <param name="isExclusive">True if the queue may have no other consumer.</param>
+    /// <param name="arguments">The client's arguments.</param>
+    public static void Consume(
+        this BatchWriter batch, long consumer, string tag, string queue, int prefetch = 0, bool isAutoAck = false,
+        bool isExclusive = false, FieldTable arguments = default)
+    {
+        ByteWriter to = batch.Add(Op.Consume);
+        to.Numbers(consumer, prefetch);
+        to.Text(tag);
+        to.Text(queue);
+        to.Bool(isAutoAck);
+        to.Bool(isExclusive);
+        to.Table(arguments);
+    }
+
+    /// <summary>
+    /// Ends a consumer, if it exists. Its messages after the delivery number return as not sent, so the door must skip
+    /// them from now on. The channel keeps the earlier ones.
+    /// </summary>
+    public static void Cancel(this BatchWriter batch, long consumer, long sentThrough) =>
+        batch.Add(Op.Cancel).Numbers(consumer, sentThrough);
+
+    internal static OpResult OpenConnection(QueueState state, ref ByteReader from)
+    {
+        (ulong member, ulong token, string description) = (from.U64(), from.U64(), from.Name());
+        if (!from.AtEnd) { return Refusals.Malformed; }
+        Connection connection = state.Sessions.Open(member, token, description);
+        return OpResult.Done(connection.Id, connection.Lease);
+    }
+
+    internal static OpResult CloseConnection(QueueState state)
+    {
+        state.Sessions.Close(state.Connection!);
+        return default;
+    }
+
+    internal static OpResult RenewLease(QueueState state, ref ByteReader from)
+    {
+        long id = from.VarInt();
+        if (!from.AtEnd) { return Refusals.Malformed; }
+        if (state.Sessions.Lease(id) is not { } lease) { return new(Outcome.Nothing); }
+        state.Sessions.Renew(lease);
+        return default;
+    }
+
+    internal static OpResult CloseChannel(QueueState state, ref ByteReader from)
+    {
+        long sentThrough = from.VarInt();
+        if (!from.AtEnd) { return Refusals.Malformed; }
+        if (state.Connection!.Channels.TryGetValue(state.Channel, out ChannelState? channel))
+        {
+            state.Sessions.Close(channel, sentThrough);
+        }
+
+        return default;
+    }
+
+    internal static OpResult LimitChannel(QueueState state, ref ByteReader from)
+    {
+        int prefetch = from.VarInt32();
+        if (!from.AtEnd) { return Refusals.Malformed; }
+        ChannelState channel = state.Change(state.Sessions.CurrentChannel());
+        channel.Prefetch = prefetch;
+        state.Dispatcher.Wake(channel);
+        return default;
+    }
+
+    internal static OpResult Consume(QueueState state, ref ByteReader from)
+    {
+        (long number, int prefetch) = (from.VarInt(), from.VarInt32());
+        (string tag, string name) = (from.Name(), from.CleanName());
+        (bool isAutoAck, bool isExclusive, FieldTable arguments) = (from.Bool(), from.Bool(), from.Table());
+        if (!from.AtEnd || number <= 0 || state.Sessions.CurrentChannel().Consumers.ContainsKey(number))
+        {
+            return Refusals.Malformed;
+        }
+
+        if (Guards.FindQueue(state, name, Need.Read, out LiveQueue queue) is { } refusal) { return refusal; }
+        if (arguments["x-priority"] is { Number: null } priority)
+        {
+            return new(
+                ReplyCode.PreconditionFailed,
+                $"invalid arg 'x-priority' for {Refusals.Queue(state, name)}: "
+                + $"{{unacceptable_type,{priority.TypeName}}}");
+        }
+
+        if (queue.Consumers is [Consumer first, ..] && (isExclusive || first.IsExclusive))
+        {
+            return Refusals.Contest(
+                state, first.Connection,
+                new(ReplyCode.AccessRefused, $"{Refusals.Queue(state, name)} in exclusive use"));
+        }
+
+        if (Guards.CheckMemory(state, Consumer.Weight) is { } shortage) { return shortage; }
+        long id = state.NextId();
+        state.Sessions.Add(new Consumer
+        {
+            Connection = state.Connection!.Id,
+            Channel = state.Channel,
+            Number = number,
+            Id = id,
+            Turn = id,
+            Queue = queue.Id,
+            Tag = tag,
+            IsAutoAck = isAutoAck,
+            IsExclusive = isExclusive,
+            Prefetch = prefetch,
+            Priority = arguments["x-priority"]?.Number ?? 0,
+            Timeout = Math.Clamp(arguments["x-consumer-timeout"]?.Number ?? 0, 0, QueueLimits.Duration),
+        });
+        return default;
+    }
+
+    internal static OpResult Cancel(QueueState state, ref ByteReader from)
+    {
+        (long number, long sentThrough) = (from.VarInt(), from.VarInt());
+        if (!from.AtEnd) { return Refusals.Malformed; }
+        if (!state.Connection!.Channels.TryGetValue(state.Channel, out ChannelState? channel)) { return default; }
+        state.Dispatcher.NoteSent(channel, sentThrough);
+        if (channel.Consumers.TryGetValue(number, out Consumer? consumer)) { state.Sessions.Cancel(consumer); }
+        foreach (Entry entry in state.Dispatcher.Unsent(channel, long.MaxValue))
+        {
+            if (entry.Consumer == number) { state.Dispatcher.Return(entry, wasSent: false); }
+        }
+
+        return default;
+    }
+}

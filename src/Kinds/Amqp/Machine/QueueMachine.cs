@@ -1,0 +1,85 @@
+using Quorate.Core;
+using Quorate.StateMachines;
+using Quorate.StateMachines.Common;
+
+namespace Quorate.Amqp.Machine;
+
+/// <summary>A queue keyspace: exchanges, queues, their messages, and the consumers that receive them.</summary>
+public sealed class QueueMachine : KindMachine, IStateMachine
+{
+    private QueueState _state = null!;
+    private (long Clock, long Now) _entry;
+
+    /// <inheritdoc/>
+    protected override long? OwnDeadline =>
+        _state.Sweeps.IsBusy ? 0 : Earlier(_state.Agenda.Next, _state.Sessions.NextDeadline);
+
+    /// <inheritdoc/>
+    protected override DumpContent Dumps => AmqpKind.Machine.Dumps;
+
+    /// <inheritdoc/>
+    public CommandUrgency UrgencyOf(ReadOnlySpan<byte> command) => command switch
+    {
+        [(byte)BatchKind.Renewal, ..] => CommandUrgency.MovesDeadline,
+        [(byte)BatchKind.WithoutGrowth, ..] => CommandUrgency.FreesSpace,
+        _ => IsAboutUsers(command) ? CommandUrgency.FreesSpace : CommandUrgency.Ordinary,
+    };
+
+    /// <inheritdoc/>
+    public bool NeedsQuota(ReadOnlySpan<byte> command) => command is [(byte)BatchKind.Ordinary, ..];
+
+    /// <inheritdoc/>
+    public void NoteTime(long clock, HybridTime stamp, int level, IStoreWriter store) =>
+        _entry = (clock, stamp.UnixMilliseconds);
+
+    /// <inheritdoc/>
+    public void Finish(IStoreWriter store) => _state.Finish(store);
+
+    /// <inheritdoc/>
+    /// <remarks>Neighboring messages share a prefix, so that the filters of a long backlog stay small.</remarks>
+    public int FilterPrefixLength(ReadOnlySpan<byte> key) =>
+        key is [(byte)RowKind.Body or (byte)RowKind.Ready or (byte)RowKind.Delayed, _, ..]
+            ? key.Length - 1
+            : key.Length;
+
+    /// <inheritdoc/>
+    public bool IsBulk(ReadOnlySpan<byte> key) => key is [(byte)RowKind.Body, ..];
+
+    /// <inheritdoc/>
+    public ICompactionFilter? CreateCompactionFilter(IStoreReader store) => null;
+
+    /// <inheritdoc/>
+    protected override void OpenOwn(IStoreReader store) => _state = new(store);
+
+    /// <inheritdoc/>
+    protected override bool IsHousekeeping(ReadOnlySpan<byte> row, ReadOnlySpan<byte> value) =>
+        (RowKind)row[0] is RowKind.Head or RowKind.Lease or RowKind.Connection or RowKind.Channel or RowKind.News;
+
+    /// <inheritdoc/>
+    protected override void ApplyOwn(in CommittedCommand command, IStoreWriter store, ByteWriter reply)
+    {
+        Begin(command, store);
+        BatchRunner.Run(_state, command.Payload, RefusesWrites, reply);
+        _state.Dispatcher.Run();
+    }
+
+    /// <inheritdoc/>
+    protected override void ClusterUsersChanged(in CommittedCommand command, IStoreWriter store, bool isNewlyLocked)
+    {
+        Begin(command, store);
+        _state.Dispatcher.Run();
+    }
+
+    /// <inheritdoc/>
+    protected override void ApplyOwnTimer(LogIndex index, long due, IStoreWriter store)
+    {
+        _state.Begin(store, Math.Max(due, _entry.Clock), _entry.Now);
+        Timers.Run(_state, due);
+    }
+
+    private void Begin(in CommittedCommand command, IStoreWriter store)
+    {
+        _state.Begin(store, command.Clock, command.StampedAt.UnixMilliseconds);
+        _state.Sessions.FollowUsers(Users.IsEnabled ? Users.Revision + 1 : 0);
+    }
+}

@@ -1,0 +1,58 @@
+using Quorate.Core;
+
+namespace Quorate.Amqp.Machine;
+
+/// <summary>The right that an operation needs.</summary>
+internal enum Need
+{
+    Any,
+    Read,
+    Write,
+}
+
+/// <summary>The checks that several operations share. Each returns null if the operation may go on.</summary>
+internal static class Guards
+{
+    /// <summary>Reads the name of a queue or an exchange, without the line breaks that RabbitMQ removes too.</summary>
+    public static string CleanName(this ref ByteReader from) =>
+        from.Name().Replace("\r", "", StringComparison.Ordinal).Replace("\n", "", StringComparison.Ordinal);
+
+    public static bool IsReserved(string name) => name.StartsWith("amq.", StringComparison.Ordinal);
+
+    /// <summary>Whoever knows the name that the server gave a queue needs no grant for it.</summary>
+    public static bool MayRead(in QueueRights rights, QueueDefinition queue) =>
+        IsReserved(queue.Name) || rights.MayRead(queue.VirtualHost, queue.Name);
+
+    public static OpResult? CheckQueue(QueueState state, string name, Need need) =>
+        IsReserved(name) ? null : Check(state, name, need, Refusals.Queue);
+
+    public static OpResult? CheckExchange(QueueState state, string name, Need need) =>
+        Check(state, name, need, Refusals.Exchange);
+
+    /// <summary>Finds a queue that the sender may use.</summary>
+    public static OpResult? FindQueue(QueueState state, string name, Need need, out LiveQueue queue)
+    {
+        queue = state.Host.Queues.GetValueOrDefault(name)!;
+        return CheckQueue(state, name, need) ?? (queue is null ? Refusals.NoQueue(state, name)
+            : queue.Definition.Owner != 0 && queue.Definition.Owner != state.Connection?.Id
+            ? Refusals.Locked(state, queue)
+            : null);
+    }
+
+    /// <summary>Checks that there is space on disk and in memory for something new.</summary>
+    public static OpResult? CheckSpace(QueueState state, long weight) =>
+        state.IsShort ? new OpResult(Outcome.NoSpace) : CheckMemory(state, weight);
+
+    public static OpResult? CheckMemory(QueueState state, long weight) =>
+        weight <= 0 || state.Topology.Weight + weight <= QueueLimits.TopologyBytes ? null : new OpResult(
+            ReplyCode.PreconditionFailed,
+            "the keyspace has reached its limit of queues, exchanges, bindings and consumers; delete some, or use a "
+            + "second keyspace");
+
+    private static OpResult? Check(QueueState state, string name, Need need, Func<QueueState, string, string> describe)
+    {
+        bool isAllowed = (need != Need.Write && state.Rights.MayRead(state.Host.Name, name))
+            || (need != Need.Read && state.Rights.MayWrite(state.Host.Name, name));
+        return isAllowed ? null : Refusals.Denied(state, need == Need.Write ? "write" : "read", describe(state, name));
+    }
+}

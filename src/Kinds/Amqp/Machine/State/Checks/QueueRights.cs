@@ -1,0 +1,47 @@
+using System.Text;
+using Quorate.Core;
+using Quorate.StateMachines.Common;
+using Quorate.StateMachines.KeyValue;
+
+namespace Quorate.Amqp.Machine;
+
+/// <summary>What a caller may do. A grant applies to <c>VHOST/NAME</c>. The default allows nothing.</summary>
+public readonly struct QueueRights
+{
+    private readonly KvUserAccess? _user;
+
+    private QueueRights(KvUserAccess? user, bool isRoot) => (_user, IsRoot) = (user, isRoot);
+
+    /// <summary>True if the caller may do everything, as everybody may without authentication.</summary>
+    public bool IsRoot { get; }
+
+    /// <summary>False if the keyspace requires a login, and the caller has none that is still valid.</summary>
+    public bool IsKnown => IsRoot || _user is not null;
+
+    /// <summary>Reads the rights of a caller.</summary>
+    public static QueueRights Of(IStoreReader view, in KvCaller caller, KvAccessCache users)
+    {
+        KvAuthState state = AuthQueries.State(view);
+        if (!state.IsEnabled || caller.Credential == KvCredential.Member) { return new(null, isRoot: true); }
+        KvUserAccess? user = users.Find(view, state.Revision, caller.User, caller.IsCertified);
+        bool isKnown = user is not null
+            && AccessRules.Check(view, state, caller, user, KvNeeds.User) == KvRefusal.None;
+        return isKnown ? new(user, user!.IsRoot) : default;
+    }
+
+    /// <summary>True if the caller may consume from the queue, or bind to the exchange.</summary>
+    public bool MayRead(string virtualHost, string name) =>
+        IsRoot || _user?.MayRead(KeyOf(virtualHost, name), []) == true;
+
+    /// <summary>True if the caller may create, change or delete the queue or exchange, and publish to it.</summary>
+    public bool MayWrite(string virtualHost, string name) =>
+        IsRoot || _user?.MayWrite(KeyOf(virtualHost, name), []) == true;
+
+    /// <summary>True if the caller may learn that the queue or exchange exists.</summary>
+    public bool MaySee(string virtualHost, string name) => MayRead(virtualHost, name) || MayWrite(virtualHost, name);
+
+    /// <summary>True if the caller has any right in the virtual host.</summary>
+    public bool MayEnter(string virtualHost) => IsRoot || _user?.MayUseSome(KeyOf(virtualHost, "")) == true;
+
+    private static byte[] KeyOf(string virtualHost, string name) => Encoding.UTF8.GetBytes($"{virtualHost}/{name}");
+}

@@ -1,0 +1,36 @@
+using Quorate.Core;
+
+namespace Quorate.Amqp.Machine;
+
+/// <summary>Checks the rows of a backup before a restore writes them.</summary>
+internal static class DumpedRows
+{
+    public static bool IsWellFormed(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => (RowKind)key[0] switch
+    {
+        RowKind.Head => Decodes(value, Head.Read),
+        RowKind.VirtualHost => Decodes(value, static (ref from) => from.Name()),
+        RowKind.Exchange => Decodes(value, ExchangeDefinition.Read),
+        RowKind.Queue => Decodes(value, QueueDefinition.Read),
+        RowKind.Counts => Decodes(value, QueueCounts.Read),
+        RowKind.Binding => Decodes(value, BindingDefinition.Read),
+        RowKind.Lease => Decodes(value, Lease.Read),
+        RowKind.Connection => Decodes(value, Connection.Read),
+        RowKind.Channel => Decodes(value, ChannelState.Read),
+        RowKind.Consumer => Decodes(value, Consumer.Read),
+        RowKind.News => Decodes(value, ChannelNews.Read),
+        RowKind.Body => Message.TryParse(value, out _),
+        RowKind.Holders => Decodes(value, static (ref from) => from.VarInt()),
+        RowKind.Ready or RowKind.Blocked or RowKind.Taken or RowKind.Delayed => Decodes(value, Entry.Read),
+        RowKind.Group => Decodes(value, GroupState.Read),
+        RowKind.Sweep => Decodes(value, Sweep.Read),
+        RowKind.Agenda => key.Length >= 18 && value.IsEmpty,
+        _ => key[0] < (byte)RowKind.Head, // The shared state checks its own rows.
+    };
+
+    private static bool Decodes<T>(ReadOnlySpan<byte> value, RowReader<T> read)
+    {
+        var from = new ByteReader(value);
+        read(ref from);
+        return from.AtEnd;
+    }
+}

@@ -1,0 +1,23 @@
+using Quorate.Core;
+
+namespace Quorate.Amqp.Machine;
+
+/// <summary>The counters of the whole keyspace.</summary>
+internal sealed class Head : CachedRow
+{
+    /// <summary>The last id. Queues, connections, messages and deliveries share one counter.</summary>
+    public long LastId { get; set; }
+
+    /// <summary>The time of the last timer. Unlike a command's clock, it has certainly passed.</summary>
+    public long Due { get; set; }
+
+    /// <summary>The state of the users against which the connections were last checked.</summary>
+    public long Access { get; set; }
+
+    internal override byte[] Key => Rows.Key(RowKind.Head);
+
+    public static Head Read(ref ByteReader from) =>
+        new() { LastId = from.VarInt(), Due = from.VarInt(), Access = from.VarInt() };
+
+    internal override void Write(ByteWriter to) => to.Numbers(LastId, Due, Access);
+}

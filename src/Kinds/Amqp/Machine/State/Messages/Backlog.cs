@@ -1,0 +1,176 @@
+namespace Quorate.Amqp.Machine;
+
+/// <summary>Keeps the messages that no consumer holds: the ready ones and the delayed ones.</summary>
+internal sealed class Backlog(QueueState state)
+{
+    /// <summary>Gives a queue a new message.</summary>
+    /// <param name="queue">The queue.</param>
+    /// <param name="entry">Its copy.</param>
+    /// <param name="delay">The milliseconds before the message is ready.</param>
+    /// <param name="isOverLimit">True if the queue is full, and makes the message a dead letter.</param>
+    public void Add(LiveQueue queue, in Entry entry, long delay, bool isOverLimit)
+    {
+        state.Change(queue.Counts).Published++;
+        if (entry.Expiry > Entry.AtOnce) { AddExpiryTimer(entry); }
+        if (isOverLimit) { state.DeadLetters.Doom(queue, entry, DeathReason.MaxLength); }
+        else if (delay > 0) { Hold(entry, delay); }
+        else { Offer(queue, entry); }
+    }
+
+    public bool IsExpired(in Entry entry) =>
+        entry.Expiry != 0 && entry.Expiry <= Math.Max(state.Head.Due, Entry.AtOnce);
+
+    /// <summary>Makes a message ready, at its place in the order.</summary>
+    public void Insert(LiveQueue queue, in Entry entry)
+    {
+        Count(queue, entry, +1);
+        if (entry.Group is null) { PutReady(queue, entry); }
+        else { state.Groups.Add(queue, entry); }
+        if (queue.Consumers.Count > 0 || queue.Overflows) { state.Dispatcher.Mark(queue); }
+    }
+
+    /// <summary>Writes the row of a ready message that is already counted.</summary>
+    public void PutReady(LiveQueue queue, in Entry entry)
+    {
+        state.Put(Rows.Key(RowKind.Ready, queue.Counts.Shelf, entry.Order), entry);
+        queue.Front = Math.Min(queue.Front, entry.Order);
+
+        // Its timer has fired while the message was elsewhere.
+        if (IsExpired(entry)) { AddExpiryTimer(entry); }
+    }
+
+    /// <summary>Reads the first ready messages.</summary>
+    public void ReadFront(LiveQueue queue, long most, List<Entry> entries)
+    {
+        entries.Clear();
+        foreach (Entry entry in QueueQueries.Ready(state.Store, queue.Counts, Math.Max(0, queue.Front - 1)))
+        {
+            entries.Add(entry);
+            if (entries.Count >= most) { break; }
+        }
+
+        queue.Front = entries.Count > 0 ? entries[0].Order : long.MaxValue;
+    }
+
+    /// <summary>Takes a ready message out. Its group stays closed until the message leaves the group.</summary>
+    public void Extract(LiveQueue queue, in Entry entry)
+    {
+        state.Store.Delete(Rows.Key(RowKind.Ready, queue.Counts.Shelf, entry.Order));
+        Count(queue, entry, -1);
+        if (entry.Group is not null) { state.Groups.TakeFirst(queue, entry.Group); }
+    }
+
+    /// <summary>Takes a ready message out of its queue and its group.</summary>
+    public void Remove(LiveQueue queue, in Entry entry)
+    {
+        Extract(queue, entry);
+        state.Groups.Leave(queue, entry);
+    }
+
+    public void Count(LiveQueue queue, in Entry entry, int sign)
+    {
+        state.Change(queue.Counts).Ready += sign;
+        queue.Counts.ReadyBytes += sign * entry.Size;
+        if (entry.IsDeadLetter) { queue.Counts.ReadyDeadLetters += sign; }
+    }
+
+    /// <summary>Forgets a copy that is in no row and no group any more.</summary>
+    public void Drop(in Entry entry)
+    {
+        if (entry.Expiry != 0) { state.RemoveTimer(entry.Expiry, TimerKind.MessageExpiry, entry.Queue, entry.Order); }
+        Bodies.Release(state, entry);
+    }
+
+    public void Expire(long queueId, long order)
+    {
+        if (state.Topology.Queue(queueId) is { } queue
+            && Entry.Find(state.Store, Rows.Key(RowKind.Ready, queue.Counts.Shelf, order)) is { } entry)
+        {
+            Remove(queue, entry);
+            state.DeadLetters.Kill(queue, entry, DeathReason.Expired);
+        }
+    }
+
+    /// <summary>Keeps a copy until a timer fires.</summary>
+    public void Hold(in Entry entry, long delay)
+    {
+        long deadline = state.Clock + delay;
+        state.Put(Rows.Key(RowKind.Delayed, entry.Queue, entry.Position), entry with { Deadline = deadline });
+        state.AddTimer(deadline, TimerKind.Delay, entry.Queue, entry.Position);
+        if (state.Topology.Queue(entry.Queue) is { } queue) { state.Change(queue.Counts).Delayed++; }
+    }
+
+    /// <summary>Removes the row of a delayed copy.</summary>
+    public void Unhold(in Entry entry)
+    {
+        state.Store.Delete(Rows.Key(RowKind.Delayed, entry.Queue, entry.Position));
+        if (state.Topology.Queue(entry.Queue) is { } queue) { state.Change(queue.Counts).Delayed--; }
+    }
+
+    public void EndDelay(long holder, long position)
+    {
+        if (Entry.Find(state.Store, Rows.Key(RowKind.Delayed, holder, position)) is not { } held) { return; }
+        Unhold(held);
+        Entry entry = held with { Deadline = 0, Fate = DeathReason.None };
+        switch (state.Topology.Find(holder))
+        {
+            case LiveQueue queue when held.Fate != DeathReason.None:
+                state.DeadLetters.Kill(queue, entry, held.Fate);
+                return;
+            case LiveQueue queue when position >= queue.Counts.PurgedBefore:
+                if (IsExpired(entry)) { state.DeadLetters.Kill(queue, entry, DeathReason.Expired); }
+                else { Offer(queue, entry); }
+                return;
+            case Exchange exchange:
+                // As RabbitMQ's plugin does, negate the header, so that no exchange delays the message again.
+                Message message = Bodies.Copy(state, entry);
+                FieldTable headers =
+                    message.Properties.Headers.With("x-delay", FieldValue.Of(-Router.DelayOf(message.Properties)));
+                message = message with { Properties = message.Properties.With(headers), Visited = null };
+                state.Publisher.Forward(exchange, message, entry.Time);
+                break;
+        }
+
+        Drop(entry);
+    }
+
+    /// <summary>Empties a queue at once. Timers release what this step cannot.</summary>
+    /// <param name="queue">The queue.</param>
+    /// <param name="includesHidden">True to purge the delayed messages and those taken by receipt too.</param>
+    public void Purge(LiveQueue queue, bool includesHidden)
+    {
+        QueueCounts counts = state.Change(queue.Counts);
+        (long shelf, bool hadReady) = (counts.Shelf, counts.Ready > 0);
+        (counts.Shelf, counts.Ready, counts.ReadyDeadLetters, counts.ReadyBytes) = (state.NextId(), 0, 0, 0);
+        if (hadReady)
+        {
+            state.Sweeps.Discard(Rows.Key(RowKind.Ready, shelf));
+            state.Sweeps.Discard(Rows.Key(RowKind.Blocked, shelf));
+        }
+
+        if (!includesHidden) { return; }
+        long end = counts.PurgedBefore = counts.Shelf;
+        if (counts.Delayed > 0)
+        {
+            state.Sweeps.Discard(Rows.Key(RowKind.Delayed, queue.Id), Rows.Key(RowKind.Delayed, queue.Id, end));
+        }
+
+        if (counts.Taken > 0)
+        {
+            state.Sweeps.Discard(Rows.Key(RowKind.Taken, queue.Id), Rows.Key(RowKind.Taken, queue.Id, 0, end));
+        }
+    }
+
+    private void Offer(LiveQueue queue, in Entry entry)
+    {
+        if (queue.Counts.Ready == 0 && entry.Group is null && Dispatcher.NextConsumer(queue) is { } consumer)
+        {
+            state.Dispatcher.Assign(consumer, entry);
+        }
+        else if (entry.Expiry == Entry.AtOnce) { state.DeadLetters.Doom(queue, entry, DeathReason.Expired); }
+        else { Insert(queue, entry); }
+    }
+
+    private void AddExpiryTimer(in Entry entry) =>
+        state.AddTimer(entry.Expiry, TimerKind.MessageExpiry, entry.Queue, entry.Order);
+}

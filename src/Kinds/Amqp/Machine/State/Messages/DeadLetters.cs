@@ -1,0 +1,130 @@
+using System.Text;
+
+namespace Quorate.Amqp.Machine;
+
+/// <summary>Moves messages to their queue's dead-letter exchange, and back, each within one log entry.</summary>
+internal sealed class DeadLetters(QueueState state)
+{
+    /// <summary>True if a returned message has used up its deliveries.</summary>
+    /// <remarks>As in SQS, a message stays in an SQS queue whose dead-letter queue does not exist.</remarks>
+    public static bool IsOverLimit(LiveQueue queue, in Entry entry) => entry.Deliveries > queue.Settings.DeliveryLimit
+        && (!queue.Settings.IsSqs || queue.Host.Queues.ContainsKey(queue.Settings.DeadLetterKey ?? ""));
+
+    /// <summary>Makes a dead letter of a copy that is in no row.</summary>
+    public void Kill(LiveQueue queue, in Entry entry, DeathReason reason)
+    {
+        if (state.Budget <= 0 || ExchangeOf(queue, reason) is not { } exchange)
+        {
+            Doom(queue, entry, reason);
+            return;
+        }
+
+        Message letter = Describe(Bodies.Copy(state, entry), queue, reason);
+        if (state.Publisher.Forward(exchange, letter, entry.Time)) { state.Change(queue.Counts).DeadLettered++; }
+        else { state.Change(queue.Counts).Dropped++; }
+        state.Backlog.Drop(entry);
+    }
+
+    /// <summary>The same, but a timer does the routing. This keeps steps short and avoids recursion.</summary>
+    public void Doom(LiveQueue queue, in Entry entry, DeathReason reason)
+    {
+        if (ExchangeOf(queue, reason) is not null)
+        {
+            state.Backlog.Hold(entry with { Fate = reason }, delay: 0);
+            return;
+        }
+
+        state.Change(queue.Counts).Dropped++;
+        state.Backlog.Drop(entry);
+    }
+
+    /// <summary>Moves a ready message to a queue, with the exchange and routing key from before its death.</summary>
+    /// <param name="queue">The queue that has it.</param>
+    /// <param name="entry">Its copy.</param>
+    /// <param name="target">Where it goes; null for the queue in which it last died.</param>
+    /// <returns>False if it stays, because that queue is unknown, forbidden or full.</returns>
+    public bool Redrive(LiveQueue queue, in Entry entry, LiveQueue? target)
+    {
+        Message message = Bodies.Copy(state, entry);
+        FieldTable death = message.Properties.Headers["x-death"]?.Items() is [{ Table: { } last }, ..] ? last : default;
+        target ??= queue.Host.Queues.GetValueOrDefault(death["queue"]?.Text ?? "");
+        if (target is null || target == queue || !state.Rights.MayWrite(queue.Host.Name, target.Definition.Name)
+            || target.Counts.Ready >= target.Settings.MaxLength
+            || target.Counts.ReadyBytes + entry.Size > target.Settings.MaxBytes)
+        {
+            return false;
+        }
+
+        if (death["exchange"] is { Type: 'S', Data.Length: <= QueueLimits.NameBytes } exchange
+            && death["routing-keys"]?.Items() is [{ Type: 'S', Data.Length: <= QueueLimits.NameBytes } key, ..])
+        {
+            message = message with { Exchange = exchange.Data.Span, RoutingKey = key.Data.Span };
+        }
+
+        state.Backlog.Remove(queue, entry);
+        state.Publisher.Forward(target, message with { Visited = null }, state.Now);
+        state.Backlog.Drop(entry);
+        queue.Counts.Acknowledged++;
+        return true;
+    }
+
+    private static Exchange? ExchangeOf(LiveQueue queue, DeathReason reason) =>
+        queue.Settings.DeadLetterExchange is not { } name || (queue.Settings.IsSqs && reason == DeathReason.Expired)
+            ? null
+            : queue.Host.Exchanges.GetValueOrDefault(name);
+
+    private static string NameOf(DeathReason reason) => reason switch
+    {
+        DeathReason.Rejected => "rejected",
+        DeathReason.Expired => "expired",
+        DeathReason.MaxLength => "maxlen",
+        _ => "delivery_limit",
+    };
+
+    // Like RabbitMQ 4, this replaces an x-death header that a client has published.
+    private Message Describe(Message message, LiveQueue queue, DeathReason reason)
+    {
+        FieldTable headers = message.Properties.Headers;
+        (string Name, FieldValue Value)[] facts =
+        [
+            ("reason", FieldValue.Of(NameOf(reason))), ("queue", FieldValue.Of(queue.Definition.Name)),
+            ("exchange", FieldValue.OfText(message.Exchange)),
+        ];
+        List<FieldValue> deaths = message.HasDied ? headers["x-death"]?.Items() ?? [] : [];
+        int earlier = deaths.FindIndex(one => one.Table is { } table
+            && table["reason"]?.Text == NameOf(reason) && table["queue"]?.Text == queue.Definition.Name);
+        FieldTable death = earlier < 0 ? FirstDeath(message, facts) : deaths[earlier].Table!.Value;
+        if (earlier >= 0) { deaths.RemoveAt(earlier); }
+        deaths.Insert(0, FieldValue.Of(death.With("count", FieldValue.Of((death["count"]?.Number ?? 0) + 1))));
+        headers = headers.With("x-death", FieldValue.Of(deaths));
+        foreach ((string name, FieldValue value) in facts)
+        {
+            if (!message.HasDied) { headers = headers.With($"x-first-death-{name}", value); }
+            headers = headers.With($"x-last-death-{name}", value);
+        }
+
+        string? key = queue.Settings.DeadLetterKey;
+        return message with
+        {
+            Exchange = Encoding.UTF8.GetBytes(queue.Settings.DeadLetterExchange!),
+            RoutingKey = key is null ? message.RoutingKey : Encoding.UTF8.GetBytes(key),
+            Properties = message.Properties.Without(MessageProperty.Expiration)
+                .With(key is null ? headers : headers.Without("CC")),
+            HiddenKeys = key is null ? message.HiddenKeys : null,
+            HasDied = true,
+            Visited = reason == DeathReason.Rejected || queue.Settings.IsSqs
+                ? []
+                : [.. message.Visited ?? [], queue.Id],
+        };
+    }
+
+    private FieldTable FirstDeath(Message message, (string, FieldValue)[] facts)
+    {
+        FieldValue[] keys = [FieldValue.OfText(message.RoutingKey), .. message.Properties.Headers["CC"]?.Items() ?? []];
+        FieldTable death = FieldTable.Of(
+            [.. facts, ("routing-keys", FieldValue.Of(keys)), ("time", FieldValue.OfSeconds(state.Now / 1000))]);
+        return message.Properties.Has(MessageProperty.Expiration)
+            ? death.With("original-expiration", FieldValue.OfText(message.Properties[MessageProperty.Expiration]))
+            : death;
+    }
+}

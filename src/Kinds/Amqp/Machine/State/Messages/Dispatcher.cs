@@ -1,0 +1,284 @@
+namespace Quorate.Amqp.Machine;
+
+/// <summary>Gives ready messages to consumers, and keeps them until they are acknowledged or returned.</summary>
+internal sealed class Dispatcher(QueueState state)
+{
+    private const int MessagesPerStep = 4000;
+    private const int MessagesPerTurn = 64;
+
+    private readonly Queue<LiveQueue> _marked = new();
+    private readonly List<Entry> _front = [];
+    private int _allowance;
+
+    /// <summary>Returns the consumer that gets the next message; null if none has room.</summary>
+    public static Consumer? NextConsumer(LiveQueue queue)
+    {
+        if (queue.Settings.HasSingleConsumer) { return queue.Consumers is [{ Room: > 0 } first, ..] ? first : null; }
+        while (queue.Candidates.Min is { } consumer)
+        {
+            if (consumer.Room > 0) { return consumer; }
+            queue.Candidates.Remove(consumer);
+        }
+
+        return null;
+    }
+
+    public void Begin() => _allowance = MessagesPerStep;
+
+    /// <summary>Notes that a queue may have a message for a consumer, or too many messages.</summary>
+    public void Mark(LiveQueue queue)
+    {
+        if (queue.IsMarked || queue.Counts.Ready == 0) { return; }
+        queue.IsMarked = true;
+        _marked.Enqueue(queue);
+    }
+
+    /// <summary>Serves the marked queues in turns. A timer continues what exceeds one step.</summary>
+    public void Run()
+    {
+        while (_marked.TryDequeue(out LiveQueue? queue))
+        {
+            queue.IsMarked = false;
+            if (!HasWork(queue)) { continue; }
+            if (_allowance <= 0) { state.AddTimer(state.Clock, TimerKind.Dispatch, queue.Id); }
+            else if (Serve(queue)) { Mark(queue); }
+        }
+    }
+
+    /// <summary>Tells the consumers of a channel that it may have room, in the order of their turns.</summary>
+    public void Wake(ChannelState channel)
+    {
+        foreach (Consumer consumer in channel.Consumers.Values.OrderBy(static one => one.Turn)) { Wake(consumer); }
+    }
+
+    public void Assign(Consumer consumer, in Entry entry)
+    {
+        (ChannelState channel, LiveQueue queue) = (state.Change(consumer.Owner), consumer.Source);
+        long timeout = consumer.Timeout > 0 ? consumer.Timeout : queue.Settings.ConsumerTimeout;
+        long delivery = Take(
+            queue, entry with { Consumer = consumer.Number, IsAutoAck = consumer.IsAutoAck }, channel.Connection,
+            channel.Number, timeout > 0 && !consumer.IsAutoAck ? state.Clock + timeout : 0).Delivery;
+        channel.News = delivery;
+        (channel.Unsent, channel.UnsentBytes) = (channel.Unsent + 1, channel.UnsentBytes + entry.Size);
+        if (!consumer.IsAutoAck)
+        {
+            channel.Unacknowledged++;
+            consumer.Unacknowledged++;
+        }
+
+        // The set is sorted by turns, but the order of a single element cannot break.
+        bool moves = queue.Candidates.Count > 1 && queue.Candidates.Remove(consumer);
+        state.Change(consumer).Turn = delivery;
+        if (moves) { queue.Candidates.Add(consumer); }
+    }
+
+    /// <summary>Takes the first ready message out of a queue, for a client that asks for one.</summary>
+    public Entry? ExtractFirst(LiveQueue queue)
+    {
+        while (queue.Counts.Ready > 0 && _allowance > 0)
+        {
+            state.Backlog.ReadFront(queue, 1, _front);
+            if (_front is not [Entry entry]) { break; }
+            if (!state.Backlog.IsExpired(entry))
+            {
+                state.Backlog.Extract(queue, entry);
+                return entry;
+            }
+
+            _allowance--;
+            Evict(queue, entry, DeathReason.Expired);
+        }
+
+        return null;
+    }
+
+    /// <summary>Records a delivery of a message that is in no row, and returns the new entry.</summary>
+    public Entry Take(LiveQueue queue, in Entry entry, long owner, long channel, long deadline)
+    {
+        Entry taken = entry with
+        {
+            Owner = owner,
+            Channel = channel,
+            Delivery = state.NextId(),
+            Deliveries = entry.Deliveries + 1,
+            Deadline = deadline,
+        };
+        state.Put(taken.Receipt.Key, taken);
+        if (deadline != 0) { state.AddTimer(deadline, TimerKind.Deadline, owner, channel, taken.Delivery); }
+        state.Change(queue.Counts).Taken++;
+        return taken;
+    }
+
+    /// <summary>Gives a taken message another deadline.</summary>
+    public void Extend(in Entry taken, long deadline)
+    {
+        state.RemoveTimer(taken.Deadline, TimerKind.Deadline, taken.Owner, taken.Channel, taken.Delivery);
+        state.AddTimer(deadline, TimerKind.Deadline, taken.Owner, taken.Channel, taken.Delivery);
+        state.Put(taken.Receipt.Key, taken with { Deadline = deadline });
+    }
+
+    public void EndDeadline(Receipt receipt)
+    {
+        if (QueueQueries.Taken(state.Store, receipt) is not { } taken || taken.Deadline > state.Head.Due) { return; }
+        if (state.Sessions.Channel(taken.Owner, taken.Channel) is not { } channel) { Return(taken, wasSent: true); }
+        else if (channel.Timeout == 0)
+        {
+            // The door closes the channel, which returns its messages.
+            Consumer? consumer = channel.Consumers.GetValueOrDefault(taken.Consumer);
+            long timeout = consumer?.Timeout > 0 ? consumer.Timeout
+                : state.Topology.Queue(taken.Queue)?.Settings.ConsumerTimeout ?? 0;
+            (state.Change(channel).Timeout, channel.News) = (Math.Max(1, timeout), state.NextId());
+        }
+    }
+
+    /// <summary>Notes how far the door has sent a channel's deliveries, and acknowledges the automatic ones.</summary>
+    public void NoteSent(ChannelState channel, long through)
+    {
+        through = Math.Min(through, channel.News);
+        if (through <= channel.Sent) { return; }
+        List<Entry> sent = Unsent(channel, through);
+        bool wasFull = channel.IsWindowFull;
+        state.Change(channel).Sent = through;
+        foreach (Entry entry in sent)
+        {
+            (channel.Unsent, channel.UnsentBytes) = (channel.Unsent - 1, channel.UnsentBytes - entry.Size);
+            if (entry.IsAutoAck) { Acknowledge(entry); }
+        }
+
+        if (wasFull) { Wake(channel); }
+    }
+
+    /// <summary>Returns the deliveries to a channel's consumers that are not yet sent, up to a number.</summary>
+    public List<Entry> Unsent(ChannelState channel, long through) => channel.Unsent == 0 ? [] :
+    [
+        .. QueueQueries.Deliveries(state.Store, channel.Connection, channel.Number, channel.Sent)
+            .TakeWhile(entry => entry.Delivery <= through).Where(static entry => entry.Consumer != 0),
+    ];
+
+    public void Acknowledge(in Entry taken)
+    {
+        if (Discard(taken) is { } queue) { queue.Counts.Acknowledged++; }
+    }
+
+    /// <summary>Deletes a taken message, and returns its queue if that still exists.</summary>
+    public LiveQueue? Discard(in Entry taken)
+    {
+        LiveQueue? queue = Untake(taken);
+        state.Groups.Leave(queue, taken);
+        state.Backlog.Drop(taken);
+        return queue;
+    }
+
+    public void Reject(in Entry taken)
+    {
+        LiveQueue? queue = Untake(taken);
+        state.Groups.Leave(queue, taken);
+        if (queue is null) { state.Backlog.Drop(taken); }
+        else { state.DeadLetters.Kill(queue, taken, DeathReason.Rejected); }
+    }
+
+    /// <summary>Returns a taken message to its place. One that was not sent does not count as delivered.</summary>
+    public void Return(in Entry taken, bool wasSent)
+    {
+        if (state.Topology.Queue(taken.Queue) is not { } queue || taken.Position < queue.Counts.PurgedBefore)
+        {
+            Discard(taken);
+            return;
+        }
+
+        Untake(taken);
+        Entry entry = taken with
+        {
+            Deliveries = taken.Deliveries - (wasSent ? 0 : 1),
+            Consumer = 0,
+            IsAutoAck = false,
+            Deadline = 0,
+        };
+        DeathReason reason = state.Backlog.IsExpired(entry) ? DeathReason.Expired
+            : DeadLetters.IsOverLimit(queue, entry) ? DeathReason.DeliveryLimit
+            : DeathReason.None;
+        if (reason == DeathReason.None) { state.Backlog.Insert(queue, entry); }
+        else { state.DeadLetters.Kill(queue, entry, reason); }
+        state.Groups.Leave(queue, entry);
+    }
+
+    private static bool HasWork(LiveQueue queue) =>
+        queue.Counts.Ready > 0 && (queue.Overflows || NextConsumer(queue) is not null);
+
+    private void Wake(Consumer consumer)
+    {
+        if (consumer.Room <= 0) { return; }
+        consumer.Source.Candidates.Add(consumer);
+        Mark(consumer.Source);
+    }
+
+    // Returns true if the turn ended before the work did. How far it reads ahead must not change the result.
+    private bool Serve(LiveQueue queue)
+    {
+        int next = 0;
+        _front.Clear();
+        for (int served = 0; served < MessagesPerTurn; served++, _allowance--)
+        {
+            if (!HasWork(queue)) { return false; }
+            Consumer? consumer = NextConsumer(queue);
+            if (next >= _front.Count)
+            {
+                state.Backlog.ReadFront(queue, Math.Min(consumer?.Room ?? 1, MessagesPerTurn - served), _front);
+                if (_front.Count == 0) { return false; }
+                next = 0;
+            }
+
+            Entry entry = _front[next++];
+            if (consumer is not null && !state.Backlog.IsExpired(entry))
+            {
+                state.Backlog.Extract(queue, entry);
+                Assign(consumer, entry);
+                continue;
+            }
+
+            Evict(queue, entry, state.Backlog.IsExpired(entry) ? DeathReason.Expired : DeathReason.MaxLength);
+            _front.Clear();
+        }
+
+        return true;
+    }
+
+    private void Evict(LiveQueue queue, in Entry entry, DeathReason reason)
+    {
+        state.Backlog.Remove(queue, entry);
+        state.DeadLetters.Kill(queue, entry, reason);
+    }
+
+    private LiveQueue? Untake(in Entry taken)
+    {
+        state.Store.Delete(taken.Receipt.Key);
+        if (taken.Deadline != 0)
+        {
+            state.RemoveTimer(taken.Deadline, TimerKind.Deadline, taken.Owner, taken.Channel, taken.Delivery);
+        }
+
+        if (taken.Consumer != 0 && state.Sessions.Channel(taken.Owner, taken.Channel) is { } channel)
+        {
+            MakeRoom(state.Change(channel), taken);
+        }
+
+        LiveQueue? queue = state.Topology.Queue(taken.Queue);
+        if (queue is not null) { state.Change(queue.Counts).Taken--; }
+        return queue;
+    }
+
+    private void MakeRoom(ChannelState channel, in Entry taken)
+    {
+        (bool, bool) before = (channel.IsWindowFull, channel.IsPrefetchFull);
+        if (taken.Delivery > channel.Sent)
+        {
+            (channel.Unsent, channel.UnsentBytes) = (channel.Unsent - 1, channel.UnsentBytes - taken.Size);
+        }
+
+        Consumer? consumer = taken.IsAutoAck ? null : channel.Consumers.GetValueOrDefault(taken.Consumer);
+        if (!taken.IsAutoAck) { channel.Unacknowledged--; }
+        if (consumer is not null) { state.Change(consumer).Unacknowledged--; }
+        if (before != (channel.IsWindowFull, channel.IsPrefetchFull)) { Wake(channel); }
+        else if (consumer is not null && consumer.Unacknowledged == consumer.Prefetch - 1) { Wake(consumer); }
+    }
+}

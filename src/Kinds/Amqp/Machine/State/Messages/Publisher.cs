@@ -1,0 +1,179 @@
+using System.Globalization;
+using System.Text;
+
+namespace Quorate.Amqp.Machine;
+
+/// <summary>Checks and routes a message, and gives each of its queues a copy.</summary>
+internal sealed class Publisher(QueueState state)
+{
+    public Router Router { get; } = new();
+
+    /// <summary>How many copies the current command has made or checked.</summary>
+    public long Copies { get; set; }
+
+    /// <summary>
+    /// Checks a message of the command's sender and routes it, without changing the state. The result is Done,
+    /// Unroutable or a failure, and the router has the targets.
+    /// </summary>
+    public OpResult Check(scoped in Message message)
+    {
+        string name = Encoding.UTF8.GetString(message.Exchange);
+        if (name.Length > 0 && !state.Rights.MayWrite(state.Host.Name, name))
+        {
+            return Refusals.Denied(state, "write", Refusals.Exchange(state, name));
+        }
+
+        if (state.Host.Exchanges.GetValueOrDefault(name) is not { } exchange)
+        {
+            return Refusals.NoExchange(state, name);
+        }
+
+        if (exchange.Definition.Traits.HasFlag(Traits.Internal))
+        {
+            return new(ReplyCode.AccessRefused, $"cannot publish to internal {Refusals.Exchange(state, name)}");
+        }
+
+        if (FindFault(message) is { } fault) { return new(ReplyCode.PreconditionFailed, fault); }
+        Router.Route(exchange, HideBlindCopies(message));
+        if (name.Length == 0 && !state.Rights.IsRoot && Router.Keys.Find(IsDenied) is { } denied)
+        {
+            return Refusals.Denied(state, "write", Refusals.Queue(state, denied));
+        }
+
+        return Router.Targets.Count switch
+        {
+            0 => new(Outcome.Unroutable),
+            > QueueLimits.Copies => new(
+                ReplyCode.PreconditionFailed, $"a message can reach at most {QueueLimits.Copies} queues"),
+            _ => default,
+        };
+    }
+
+    /// <summary>Publishes a message of the command's sender.</summary>
+    /// <param name="message">The message.</param>
+    /// <param name="encoded">Its encoding.</param>
+    /// <param name="delay">Replaces the default delay of its queues, in milliseconds.</param>
+    public OpResult Publish(scoped in Message message, scoped ReadOnlySpan<byte> encoded, long? delay = null)
+    {
+        OpResult result = Check(message);
+        if (result.Outcome != Outcome.Done) { return result; }
+        if (message.Properties.HasHeader("BCC"u8)) { encoded = HideBlindCopies(message).Encode(); }
+        return Distribute(message, encoded, state.Now, delay, mayReject: true) ? default : new(Outcome.Rejected);
+    }
+
+    /// <summary>Routes a message that the keyspace already has, and which no queue may therefore refuse.</summary>
+    /// <returns>False if no queue got it.</returns>
+    public bool Forward(Exchange exchange, scoped in Message message, long time)
+    {
+        Router.Route(exchange, message);
+        if (message.Visited is { } visited) { Router.Targets.RemoveAll(target => visited.Contains(target.Id)); }
+        return Router.Targets.Count > 0 && Distribute(message, message.Encode(), time, delay: 0, mayReject: false);
+    }
+
+    /// <summary>The same, to one queue.</summary>
+    public void Forward(LiveQueue queue, scoped in Message message, long time)
+    {
+        Router.Targets.Clear();
+        Router.Targets.Add(queue);
+        Distribute(message, message.Encode(), time, delay: 0, mayReject: false);
+    }
+
+    private static string? FindFault(scoped in Message message)
+    {
+        if (message.Body.Length > QueueLimits.BodyBytes)
+        {
+            return $"message size {message.Body.Length} is larger than configured max size {QueueLimits.BodyBytes}";
+        }
+
+        MessageProperties properties = message.Properties;
+        if (properties.Bytes.Length > QueueLimits.PropertyBytes)
+        {
+            return $"the properties of a message can have at most {QueueLimits.PropertyBytes} bytes";
+        }
+
+        long? ttl = TtlOf(properties);
+        if (properties.Has(MessageProperty.Expiration) && ttl is not (>= 0 and <= QueueLimits.Duration))
+        {
+            string text = Encoding.UTF8.GetString(properties[MessageProperty.Expiration]);
+            return $"invalid expiration '{text}': "
+                + (ttl is null ? "no_integer" : $"{{{(ttl < 0 ? "value_negative" : "value_too_large")},{text}}}");
+        }
+
+        if (!properties.HasHeader("CC"u8) && !properties.HasHeader("BCC"u8)) { return null; }
+        int keys = 0;
+        foreach (string name in (string[])["CC", "BCC"])
+        {
+            if (properties.Headers[name] is not { } value) { continue; }
+            if (value.Type != 'A')
+            {
+                return $"invalid message: {{unacceptable_type_in_header,\"{name}\",{value.TypeName}}}";
+            }
+
+            keys += value.Items().Count;
+        }
+
+        return keys > QueueLimits.RoutingKeys ? $"CC and BCC can add at most {QueueLimits.RoutingKeys} keys" : null;
+    }
+
+    private static long? TtlOf(scoped in MessageProperties properties) => properties.Has(MessageProperty.Expiration)
+        && long.TryParse(
+            properties[MessageProperty.Expiration], NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture,
+            out long ttl) ? ttl : null;
+
+    private static Message HideBlindCopies(Message message) => !message.Properties.HasHeader("BCC"u8)
+        ? message
+        : message with
+        {
+            HiddenKeys = [.. Router.KeysIn(message.Properties.Headers["BCC"])],
+            Properties = message.Properties.With(message.Properties.Headers.Without("BCC")),
+        };
+
+    // Whoever knows the name that the server gave a queue may send replies to it.
+    private bool IsDenied(string queue) =>
+        !queue.StartsWith("amq.", StringComparison.Ordinal) && !state.Rights.MayWrite(state.Host.Name, queue);
+
+    // Nothing that this calls routes a message, so the router's targets stay as they are.
+    private bool Distribute(
+        scoped in Message message, scoped ReadOnlySpan<byte> encoded, long time, long? delay, bool mayReject)
+    {
+        (List<Destination> targets, int size) = (Router.Targets, message.Body.Length);
+        bool isAccepted = true;
+        for (int i = targets.Count - 1; mayReject && i >= 0; i--)
+        {
+            if (targets[i] is not LiveQueue queue || !queue.Rejects(size)) { continue; }
+            isAccepted = false;
+            if (queue.Settings.Overflow == "reject-publish") { targets.RemoveAt(i); }
+        }
+
+        if (targets.Count == 0) { return false; }
+        Copies += targets.Count;
+        if (!mayReject) { state.Budget -= targets.Count; }
+        long number = Bodies.Add(state, encoded, targets.Count);
+        int priority = message.Properties[MessageProperty.Priority] is [byte given] ? given : 0;
+        long? ownTtl = TtlOf(message.Properties);
+        foreach (Destination target in targets)
+        {
+            QueueSettings? settings = (target as LiveQueue)?.Settings;
+            long? ttl = settings is null ? null
+                : ownTtl is null || settings.MessageTtl < ownTtl ? settings.MessageTtl
+                : ownTtl;
+            var entry = new Entry
+            {
+                Message = number,
+                Size = size,
+                IsShared = targets.Count > 1,
+                Queue = target.Id,
+                Order = Entry.OrderOf(Math.Min(priority, settings?.MaxPriority ?? 0), number),
+                Time = time,
+                IsDeadLetter = message.Visited is not null,
+                Expiry = ttl is not { } life ? 0 : life == 0 ? Entry.AtOnce : Math.Max(2, state.Clock + life),
+                CountsDeliveries = settings?.CountsDeliveries == true,
+                Group = settings?.IsFifo == true ? message.Group ?? "" : null,
+            };
+            if (target is not LiveQueue queue) { state.Backlog.Hold(entry, Router.DelayOf(message.Properties)); }
+            else { state.Backlog.Add(queue, entry, delay ?? settings!.Delay, mayReject && queue.Rejects(size)); }
+        }
+
+        return isAccepted;
+    }
+}

@@ -1,0 +1,147 @@
+using Quorate.Core;
+using Quorate.StateMachines.Common;
+
+namespace Quorate.Amqp.Machine;
+
+/// <summary>What a timer in the agenda is for. The numbers are stored.</summary>
+internal enum TimerKind : byte
+{
+    MessageExpiry = 1,
+    Delay = 2,
+    Deadline = 3,
+    QueueExpiry = 4,
+    Dispatch = 5,
+}
+
+/// <summary>The books of one replica, and the context of the command or timer that is being applied.</summary>
+internal sealed class QueueState
+{
+    private const int BudgetPerStep = 8000;
+
+    private readonly List<CachedRow> _changed = [];
+    private readonly ByteWriter _scratch = new();
+    private readonly KvAccessCache _users = new();
+    private readonly HistoryEpoch _epoch;
+
+    public QueueState(IStoreReader store)
+    {
+        _epoch = HistoryEpoch.Read(store);
+        Head = Rows.Find(store, Rows.Key(RowKind.Head), Head.Read) ?? new();
+        Agenda.Open(store);
+        Topology = new(this, store);
+        Sessions = new(this, store);
+        Sweeps = new(this, store);
+        (Publisher, Backlog, Groups) = (new(this), new(this), new(this));
+        (Dispatcher, DeadLetters) = (new(this), new(this));
+    }
+
+    public Head Head { get; }
+
+    public Agenda Agenda { get; } = new([(byte)RowKind.Agenda]);
+
+    public TopologyBook Topology { get; }
+
+    public SessionBook Sessions { get; }
+
+    public SweepBook Sweeps { get; }
+
+    public Publisher Publisher { get; }
+
+    public Backlog Backlog { get; }
+
+    public GroupBook Groups { get; }
+
+    public Dispatcher Dispatcher { get; }
+
+    public DeadLetters DeadLetters { get; }
+
+    public IStoreWriter Store { get; private set; } = null!;
+
+    /// <summary>The shard's clock, by which all deadlines are set.</summary>
+    public long Clock { get; private set; }
+
+    /// <summary>The Unix time in milliseconds. Users see it, and no deadline depends on it.</summary>
+    public long Now { get; private set; }
+
+    /// <summary>How much work this step may still do before it leaves the rest to a timer, in rows.</summary>
+    public int Budget { get; set; }
+
+    /// <summary>True if the command must not take more space.</summary>
+    public bool IsShort { get; set; }
+
+    /// <summary>The rights of the command's sender.</summary>
+    public QueueRights Rights { get; set; }
+
+    /// <summary>The command's sender.</summary>
+    public KvCaller Caller { get; set; }
+
+    /// <summary>The command's virtual host.</summary>
+    public VirtualHost Host { get; set; } = null!;
+
+    /// <summary>The command's connection; null for a command without one.</summary>
+    public Connection? Connection { get; set; }
+
+    /// <summary>The number of the operation's channel; 0 if it has none.</summary>
+    public long Channel { get; set; }
+
+    /// <summary>An empty buffer, which is valid until the next use of this property.</summary>
+    public ByteWriter Scratch
+    {
+        get
+        {
+            _scratch.Clear(mostKept: 64 * 1024);
+            return _scratch;
+        }
+    }
+
+    /// <summary>Begins a command or a timer. Call <c>Dispatcher.Run</c> at its end.</summary>
+    public void Begin(IStoreWriter store, long clock, long now)
+    {
+        (Store, Clock, Now, Budget) = (store, clock, now, BudgetPerStep);
+        (Connection, Channel, Rights, IsShort) = (null, 0, default, false);
+        Dispatcher.Begin();
+        Publisher.Copies = 0;
+    }
+
+    public QueueRights RightsOf(in KvCaller caller) => QueueRights.Of(Store, caller, _users);
+
+    /// <summary>Returns an id that nothing has had, even before a restore.</summary>
+    public long NextId() => Change(Head).LastId = _epoch.NextId(Head.LastId);
+
+    /// <summary>Notes that the row has to be written, and returns it.</summary>
+    public T Change<T>(T row)
+        where T : CachedRow
+    {
+        if (!row.IsChanged)
+        {
+            row.IsChanged = true;
+            _changed.Add(row);
+        }
+
+        return row;
+    }
+
+    public void AddTimer(long time, TimerKind kind, params ReadOnlySpan<long> what) =>
+        Agenda.Add(Store, time, (byte)kind, Rows.Key(0, what).AsSpan(1));
+
+    public void RemoveTimer(long time, TimerKind kind, params ReadOnlySpan<long> what) =>
+        Agenda.Remove(Store, time, (byte)kind, Rows.Key(0, what).AsSpan(1));
+
+    public void Put(ReadOnlySpan<byte> key, in Entry entry)
+    {
+        ByteWriter value = Scratch;
+        entry.Write(value);
+        Store.Put(key, value.Written);
+    }
+
+    public void Finish(IStoreWriter store)
+    {
+        foreach (CachedRow row in _changed)
+        {
+            row.IsChanged = false;
+            if (!row.IsRemoved) { row.Save(store, _scratch); }
+        }
+
+        _changed.Clear();
+    }
+}

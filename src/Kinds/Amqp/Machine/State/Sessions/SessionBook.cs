@@ -1,0 +1,186 @@
+using Quorate.Core;
+
+namespace Quorate.Amqp.Machine;
+
+/// <summary>Keeps leases, connections, channels and consumers. Each ends with the one before it.</summary>
+internal sealed class SessionBook
+{
+    private readonly QueueState _state;
+    private readonly List<Lease> _leases;
+    private readonly Dictionary<long, Connection> _connections = [];
+
+    public SessionBook(QueueState state, IStoreReader store)
+    {
+        _state = state;
+        _leases = [.. Rows.Scan(store, Rows.Key(RowKind.Lease), Machine.Lease.Read)];
+        foreach (Connection connection in QueueQueries.Connections(store)) { Link(connection); }
+        foreach (ChannelState channel in Rows.Scan(store, Rows.Key(RowKind.Channel), ChannelState.Read))
+        {
+            _connections[channel.Connection].Channels.Add(channel.Number, channel);
+        }
+
+        foreach (Consumer consumer in QueueQueries.Consumers(store).OrderBy(static one => one.Id)) { Link(consumer); }
+        foreach (LiveQueue queue in state.Topology.Queues) { Connection(queue.Definition.Owner)?.Queues.Add(queue.Id); }
+    }
+
+    public long? NextDeadline => _leases.Count == 0 ? null : _leases.Min(static lease => lease.Deadline);
+
+    public Lease? Lease(long id) => _leases.Find(lease => lease.Id == id);
+
+    public Connection? Connection(long id) => _connections.GetValueOrDefault(id);
+
+    public ChannelState? Channel(long connection, long number) =>
+        Connection(connection)?.Channels.GetValueOrDefault(number);
+
+    /// <summary>Adds a connection for the command's caller. A lease of an earlier run of the member ends.</summary>
+    public Connection Open(ulong member, ulong token, string description)
+    {
+        if (_leases.Find(one => one.Member == member && one.Token != token) is { } earlier) { End(earlier); }
+        if (_leases.Find(one => one.Member == member) is not { } lease)
+        {
+            _leases.Add(lease = new() { Id = _state.NextId(), Member = member, Token = token });
+        }
+
+        Renew(lease);
+        var connection = new Connection
+        {
+            Id = _state.NextId(),
+            Lease = lease.Id,
+            VirtualHost = _state.Host.Name,
+            Caller = _state.Caller,
+            Description = description,
+        };
+        Link(_state.Change(connection));
+        return connection;
+    }
+
+    public void Renew(Lease lease) => _state.Change(lease).Deadline = _state.Clock + QueueLimits.LeaseMilliseconds;
+
+    public void EndDueLeases(long due)
+    {
+        foreach (Lease lease in _leases.FindAll(one => one.Deadline <= due)) { End(lease); }
+    }
+
+    /// <summary>Ends the connections and consumers that have lost their rights, if the users have changed.</summary>
+    public void FollowUsers(long access)
+    {
+        if (_state.Head.Access == access) { return; }
+        _state.Change(_state.Head).Access = access;
+        Evict(connection => !_state.RightsOf(connection.Caller).MayEnter(connection.VirtualHost));
+        foreach (Connection connection in Sorted(static _ => true))
+        {
+            QueueRights rights = _state.RightsOf(connection.Caller);
+            foreach (Consumer consumer in ConsumersOf(connection.Channels.Values))
+            {
+                if (!consumer.IsRemoved && !Guards.MayRead(rights, consumer.Source.Definition)) { Dismiss(consumer); }
+            }
+        }
+    }
+
+    /// <summary>Ends connections whose doors have not asked for it.</summary>
+    public void Evict(Func<Connection, bool> which)
+    {
+        foreach (Connection connection in Sorted(which))
+        {
+            _state.Change(Lease(connection.Lease)!).Evictions++;
+            Close(connection);
+        }
+    }
+
+    /// <summary>Ends a connection. The messages that it still holds may have been sent, and return as such.</summary>
+    public void Close(Connection connection)
+    {
+        _connections.Remove(connection.Id);
+        connection.Remove(_state.Store);
+        foreach (Consumer consumer in ConsumersOf(connection.Channels.Values)) { Cancel(consumer); }
+        foreach (ChannelState channel in connection.Channels.Values.OrderBy(static one => one.Number))
+        {
+            channel.Remove(_state.Store);
+        }
+
+        foreach (long queue in connection.Queues) { _state.Topology.Delete(_state.Topology.Queue(queue)!); }
+        if (connection.Channels.Count > 0)
+        {
+            _state.Sweeps.Return(Rows.Key(RowKind.Taken, connection.Id), sentThrough: long.MaxValue);
+        }
+
+        Lease lease = Lease(connection.Lease)!;
+        if (--lease.Connections == 0)
+        {
+            _leases.Remove(lease);
+            lease.Remove(_state.Store);
+        }
+    }
+
+    /// <summary>Returns the channel of the operation, and creates it if it is new.</summary>
+    public ChannelState CurrentChannel()
+    {
+        Connection connection = _state.Connection!;
+        return connection.Channels.GetValueOrDefault(_state.Channel) ?? (connection.Channels[_state.Channel] =
+            _state.Change(
+                new ChannelState { Connection = connection.Id, Number = _state.Channel, Lease = connection.Lease }));
+    }
+
+    public void Close(ChannelState channel, long sentThrough)
+    {
+        _state.Dispatcher.NoteSent(channel, sentThrough);
+        _connections[channel.Connection].Channels.Remove(channel.Number);
+        foreach (Consumer consumer in ConsumersOf([channel])) { Cancel(consumer); }
+        channel.Remove(_state.Store);
+        _state.Sweeps.Return(Rows.Key(RowKind.Taken, channel.Connection, channel.Number), channel.Sent);
+    }
+
+    public void Add(Consumer consumer)
+    {
+        Link(_state.Change(consumer));
+        _state.Change(consumer.Source.Counts).Consumers++;
+        _state.Dispatcher.Mark(consumer.Source);
+    }
+
+    /// <summary>Ends a consumer. Its channel keeps its messages.</summary>
+    public void Cancel(Consumer consumer)
+    {
+        if (!consumer.Owner.Consumers.Remove(consumer.Number)) { return; }
+        LiveQueue queue = consumer.Source;
+        queue.Consumers.RemoveAt(queue.Consumers.LastIndexOf(consumer));
+        queue.Candidates.Remove(consumer);
+        consumer.Remove(_state.Store);
+        _state.Topology.Weight -= Consumer.Weight;
+        _state.Change(queue.Counts).Consumers--;
+        if (queue.Consumers.Count > 0) { _state.Dispatcher.Mark(queue); }
+        else if (queue.Definition.Traits.HasFlag(Traits.AutoDelete)) { _state.Topology.Delete(queue); }
+        else { _state.Topology.Use(queue); }
+    }
+
+    /// <summary>Ends a consumer whose client has not asked for it, and tells the door.</summary>
+    public void Dismiss(Consumer consumer)
+    {
+        _state.Change(consumer.Owner).Dismissals++;
+        consumer.Owner.News = _state.NextId();
+        Cancel(consumer);
+    }
+
+    private static List<Consumer> ConsumersOf(IEnumerable<ChannelState> channels) =>
+        [.. channels.SelectMany(static channel => channel.Consumers.Values).OrderBy(static one => one.Id)];
+
+    private List<Connection> Sorted(Func<Connection, bool> which) =>
+        [.. _connections.Values.OrderBy(static one => one.Id).Where(which)];
+
+    private void End(Lease lease) => Evict(connection => connection.Lease == lease.Id);
+
+    private void Link(Connection connection)
+    {
+        _connections.Add(connection.Id, connection);
+        (Lease(connection.Lease) ?? throw Rows.Malformed()).Connections++;
+    }
+
+    private void Link(Consumer consumer)
+    {
+        consumer.Owner = Channel(consumer.Connection, consumer.Channel) ?? throw Rows.Malformed();
+        consumer.Source = _state.Topology.Queue(consumer.Queue) ?? throw Rows.Malformed();
+        consumer.Owner.Consumers.Add(consumer.Number, consumer);
+        consumer.Source.Consumers.Add(consumer);
+        consumer.Source.Candidates.Add(consumer);
+        _state.Topology.Weight += Consumer.Weight;
+    }
+}

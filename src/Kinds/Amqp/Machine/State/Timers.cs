@@ -1,0 +1,51 @@
+using System.Buffers.Binary;
+
+namespace Quorate.Amqp.Machine;
+
+/// <summary>Does the work that is due, within the budget of one step.</summary>
+internal static class Timers
+{
+    public static void Run(QueueState state, long due)
+    {
+        int budget = state.Budget;
+        if (due > state.Head.Due) { state.Change(state.Head).Due = due; }
+        state.Sessions.EndDueLeases(due);
+        while (state.Budget > budget / 2 && state.Agenda.Take(state.Store, due) is { Count: > 0 } timers)
+        {
+            foreach ((byte kind, byte[] what) in timers)
+            {
+                // Large messages can use up the budget before the timers that were taken together have run.
+                if (state.Budget-- > 0) { Fire(state, (TimerKind)kind, what); }
+                else { state.Agenda.Add(state.Store, due, kind, what); }
+            }
+        }
+
+        state.Budget = budget / 2;
+        state.Sweeps.Continue();
+        state.Dispatcher.Run();
+    }
+
+    private static void Fire(QueueState state, TimerKind kind, byte[] what)
+    {
+        long Number(int index) => BinaryPrimitives.ReadInt64BigEndian(what.AsSpan(8 * index));
+
+        switch (kind)
+        {
+            case TimerKind.MessageExpiry:
+                state.Backlog.Expire(Number(0), Number(1));
+                break;
+            case TimerKind.Delay:
+                state.Backlog.EndDelay(Number(0), Number(1));
+                break;
+            case TimerKind.Deadline:
+                state.Dispatcher.EndDeadline(new(Number(0), Number(1), Number(2), 0));
+                break;
+            case TimerKind.QueueExpiry:
+                state.Topology.ExpireQueue(Number(0));
+                break;
+            case TimerKind.Dispatch:
+                if (state.Topology.Queue(Number(0)) is { } queue) { state.Dispatcher.Mark(queue); }
+                break;
+        }
+    }
+}

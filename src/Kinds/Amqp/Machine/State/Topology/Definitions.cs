@@ -1,0 +1,140 @@
+using System.Text;
+using Quorate.Core;
+
+namespace Quorate.Amqp.Machine;
+
+/// <summary>The flags of a declared queue or exchange. The numbers are stored.</summary>
+[Flags]
+public enum Traits
+{
+    /// <summary>No flag.</summary>
+    None = 0,
+
+    /// <summary>It was declared durable. Everything is stored alike, but a second declare must agree.</summary>
+    Durable = 1,
+
+    /// <summary>A queue ends with its last consumer, and an exchange with its last binding.</summary>
+    AutoDelete = 2,
+
+    /// <summary>The queue belongs to one connection.</summary>
+    Exclusive = 4,
+
+    /// <summary>Clients cannot publish to the exchange.</summary>
+    Internal = 8,
+
+    /// <summary>The door chose the queue's name, which begins with <c>amq.</c> and cannot be guessed.</summary>
+    ServerNamed = 16,
+}
+
+/// <summary>An exchange.</summary>
+/// <param name="Id">Its id; 0 for a built-in exchange.</param>
+/// <param name="VirtualHost">Its virtual host.</param>
+/// <param name="Name">Its name.</param>
+/// <param name="Type">Its type, as declared.</param>
+/// <param name="Traits">Its flags.</param>
+/// <param name="Arguments">Its arguments, as declared.</param>
+/// <param name="Policy">Defaults for the arguments, with which a second declare need not agree.</param>
+public sealed record ExchangeDefinition(
+    long Id, string VirtualHost, string Name, string Type, Traits Traits, FieldTable Arguments, FieldTable Policy)
+{
+    internal byte[] Key => Rows.Named(RowKind.Exchange, VirtualHost, Name);
+
+    internal long Weight => 1000 + (3 * (Name.Length + Arguments.Bytes.Length + Policy.Bytes.Length));
+
+    internal static IEnumerable<ExchangeDefinition> BuiltIn(string virtualHost) =>
+        new (string Name, string Type)[]
+        {
+            ("", "direct"), ("amq.direct", "direct"), ("amq.fanout", "fanout"), ("amq.headers", "headers"),
+            ("amq.match", "headers"), ("amq.topic", "topic"),
+        }.Select(one => new ExchangeDefinition(0, virtualHost, one.Name, one.Type, Traits.Durable, default, default));
+
+    internal static ExchangeDefinition Read(ref ByteReader from) =>
+        new(from.VarInt(), from.Text(), from.Text(), from.Text(), (Traits)from.U8(), from.Table(), from.Table());
+
+    internal void Write(ByteWriter to)
+    {
+        to.VarInt(Id);
+        to.Text(VirtualHost);
+        to.Text(Name);
+        to.Text(Type);
+        to.U8((byte)Traits);
+        to.Table(Arguments);
+        to.Table(Policy);
+    }
+}
+
+/// <summary>A queue.</summary>
+/// <param name="Id">Its id. A later queue of the same name has another one.</param>
+/// <param name="VirtualHost">Its virtual host.</param>
+/// <param name="Name">Its name.</param>
+/// <param name="Traits">Its flags.</param>
+/// <param name="Owner">The connection of an exclusive queue; otherwise 0.</param>
+/// <param name="Created">The Unix time of its creation, in milliseconds.</param>
+/// <param name="Arguments">Its arguments, as declared.</param>
+/// <param name="Policy">
+/// Defaults for the arguments, with which a second declare need not agree. SQS keeps its attributes here.
+/// </param>
+public sealed record QueueDefinition(
+    long Id, string VirtualHost, string Name, Traits Traits, long Owner, long Created, FieldTable Arguments,
+    FieldTable Policy)
+{
+    internal byte[] Key => Rows.Named(RowKind.Queue, VirtualHost, Name);
+
+    internal long Weight => 1000 + (3 * (Name.Length + Arguments.Bytes.Length + Policy.Bytes.Length));
+
+    /// <summary>Returns the settings that the arguments and the policy give together.</summary>
+    public QueueSettings Settings() => new(Arguments, Policy);
+
+    internal static QueueDefinition Read(ref ByteReader from) => new(
+        from.VarInt(), from.Text(), from.Text(), (Traits)from.U8(), from.VarInt(), from.VarInt(), from.Table(),
+        from.Table());
+
+    internal void Write(ByteWriter to)
+    {
+        to.VarInt(Id);
+        to.Text(VirtualHost);
+        to.Text(Name);
+        to.U8((byte)Traits);
+        to.Numbers(Owner, Created);
+        to.Table(Arguments);
+        to.Table(Policy);
+    }
+}
+
+/// <summary>A binding.</summary>
+/// <param name="Id">Its id.</param>
+/// <param name="VirtualHost">Its virtual host.</param>
+/// <param name="Source">The exchange whose messages it routes.</param>
+/// <param name="Destination">The queue or exchange that gets them.</param>
+/// <param name="IsToExchange">True if the destination is an exchange.</param>
+/// <param name="RoutingKey">Its key or pattern.</param>
+/// <param name="Arguments">Its arguments.</param>
+public sealed record BindingDefinition(
+    long Id, string VirtualHost, string Source, string Destination, bool IsToExchange, string RoutingKey,
+    FieldTable Arguments)
+{
+    internal byte[] Key =>
+        [.. Rows.Named(RowKind.Binding, VirtualHost), .. Rows.Key(RowKind.Binding, Id).AsSpan(1)];
+
+    internal long Weight => 600 + (6 * (Source.Length + Destination.Length + RoutingKey.Length))
+        + (12 * Arguments.Bytes.Length) + (250 * RoutingKey.AsSpan().Count('.'));
+
+    /// <summary>Returns a text that is equal for equal bindings of one source.</summary>
+    internal string Identity() => new StringBuilder().Append(IsToExchange ? 'e' : 'q').Append((char)Destination.Length)
+        .Append(Destination).Append((char)RoutingKey.Length).Append(RoutingKey).Append(Arguments.Canonical())
+        .ToString();
+
+    internal static BindingDefinition Read(ref ByteReader from) =>
+        new(from.VarInt(), from.Text(), from.Text(), from.Text(), from.Bool(), from.Text(), from.Table());
+
+    internal void Write(ByteWriter to)
+    {
+        to.VarInt(Id);
+        to.Text(VirtualHost);
+        to.Text(Source);
+        to.Text(Destination);
+        to.Bool(IsToExchange);
+        to.Text(RoutingKey);
+        to.Table(Arguments);
+    }
+}

@@ -1,0 +1,105 @@
+namespace Quorate.Amqp.Machine;
+
+/// <summary>A namespace of exchanges and queues.</summary>
+internal sealed class VirtualHost(string name)
+{
+    public string Name { get; } = name;
+
+    public Dictionary<string, Exchange> Exchanges { get; } = new(StringComparer.Ordinal);
+
+    public Dictionary<string, LiveQueue> Queues { get; } = new(StringComparer.Ordinal);
+}
+
+/// <summary>A queue or an exchange in memory.</summary>
+internal abstract class Destination(long id, VirtualHost host)
+{
+    public long Id { get; } = id;
+
+    public VirtualHost Host { get; } = host;
+
+    /// <summary>The bindings that lead here. Sort them wherever their order could change the state.</summary>
+    public HashSet<Binding> Incoming { get; } = [];
+
+    /// <summary>The last routing that has reached it.</summary>
+    public long Visit { get; set; }
+}
+
+/// <summary>A binding in memory.</summary>
+internal sealed class Binding(BindingDefinition definition, Exchange source, Destination destination)
+{
+    public BindingDefinition Definition { get; } = definition;
+
+    public Exchange Source { get; } = source;
+
+    public Destination Destination { get; } = destination;
+
+    public HeaderPattern Pattern => field ??= new(Definition.Arguments);
+}
+
+/// <summary>An exchange in memory.</summary>
+internal sealed class Exchange : Destination
+{
+    public const string Delayed = "x-delayed-message";
+
+    public Exchange(ExchangeDefinition definition, VirtualHost host)
+        : base(definition.Id, host)
+    {
+        Definition = definition;
+        IsDelayed = definition.Type == Delayed;
+        Type = IsDelayed ? definition.Arguments["x-delayed-type"]?.Text ?? "" : definition.Type;
+        Index = Type is "direct" or "topic" ? new(isTopic: Type == "topic") : null;
+    }
+
+    public ExchangeDefinition Definition { get; set; }
+
+    public bool IsDelayed { get; }
+
+    /// <summary>The type by which it routes.</summary>
+    public string Type { get; }
+
+    /// <summary>Its bindings, by their identity.</summary>
+    public Dictionary<string, Binding> Bindings { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>Finds its bindings by routing key; null if its type ignores the key.</summary>
+    public RoutingIndex? Index { get; }
+
+    public string? Alternate =>
+        (Definition.Arguments["alternate-exchange"] ?? Definition.Policy["alternate-exchange"])?.Text;
+
+    public static bool IsPlainType(string? type) => type is "direct" or "fanout" or "topic" or "headers";
+}
+
+/// <summary>A queue in memory.</summary>
+internal sealed class LiveQueue(QueueDefinition definition, QueueCounts counts, VirtualHost host)
+    : Destination(definition.Id, host)
+{
+    public QueueDefinition Definition { get; private set; } = definition;
+
+    public QueueSettings Settings { get; private set; } = definition.Settings();
+
+    public QueueCounts Counts { get; } = counts;
+
+    /// <summary>Its consumers, the oldest first.</summary>
+    public List<Consumer> Consumers { get; } = [];
+
+    /// <summary>
+    /// The consumers that have room, in the order of their turns. It may also hold some without room, and which ones
+    /// differs between replicas.
+    /// </summary>
+    public SortedSet<Consumer> Candidates { get; } = new(Consumer.ByTurn);
+
+    /// <summary>No ready message has a lower order. This only saves reads, and differs between replicas.</summary>
+    public long Front { get; set; }
+
+    /// <summary>True while the dispatcher has it in its list.</summary>
+    public bool IsMarked { get; set; }
+
+    /// <summary>True if the oldest message has to go.</summary>
+    public bool Overflows =>
+        (Counts.Ready > Settings.MaxLength || Counts.ReadyBytes > Settings.MaxBytes) && !Settings.RejectsPublish;
+
+    public bool Rejects(long size, long messages = 1) => Settings.RejectsPublish
+        && (Counts.Ready + messages > Settings.MaxLength || Counts.ReadyBytes + size > Settings.MaxBytes);
+
+    public void Redefine(QueueDefinition changed) => (Definition, Settings) = (changed, changed.Settings());
+}

@@ -1,0 +1,77 @@
+using Quorate.Core;
+
+namespace Quorate.Amqp.Machine;
+
+/// <summary>The part of a queue's state that changes with its messages.</summary>
+public sealed class QueueCounts : CachedRow
+{
+    /// <summary>The queue's id.</summary>
+    public long Id { get; internal init; }
+
+    /// <summary>The messages that wait for a consumer.</summary>
+    public long Ready { get; internal set; }
+
+    /// <summary>How many of them came as dead letters.</summary>
+    public long ReadyDeadLetters { get; internal set; }
+
+    /// <summary>The size of the bodies of the ready messages.</summary>
+    public long ReadyBytes { get; internal set; }
+
+    /// <summary>The messages that were delivered and are not acknowledged.</summary>
+    public long Taken { get; internal set; }
+
+    /// <summary>The messages that wait for the end of a delay.</summary>
+    public long Delayed { get; internal set; }
+
+    /// <summary>The consumers.</summary>
+    public long Consumers { get; internal set; }
+
+    /// <summary>How many messages the queue has ever received.</summary>
+    public long Published { get; internal set; }
+
+    /// <summary>How many of them were acknowledged.</summary>
+    public long Acknowledged { get; internal set; }
+
+    /// <summary>How many of them moved on as dead letters.</summary>
+    public long DeadLettered { get; internal set; }
+
+    /// <summary>How many of them were rejected, expired or over a limit, and had no queue to go to.</summary>
+    public long Dropped { get; internal set; }
+
+    /// <summary>The id under which the ready messages are stored. A purge gives the queue a new one.</summary>
+    internal long Shelf { get; set; }
+
+    /// <summary>Delayed messages and those taken by receipt were purged if their position is below this.</summary>
+    internal long PurgedBefore { get; set; }
+
+    /// <summary>When a queue with <c>x-expires</c> was last used, by the shard's clock.</summary>
+    internal long LastUsed { get; set; }
+
+    /// <summary>The time of the timer that checks <c>x-expires</c>; 0 if there is none.</summary>
+    internal long ExpiryTimer { get; set; }
+
+    internal override byte[] Key => Rows.Key(RowKind.Counts, Id);
+
+    internal static QueueCounts Read(ref ByteReader from) => new()
+    {
+        Id = from.VarInt(),
+        Ready = from.VarInt(),
+        ReadyDeadLetters = from.VarInt(),
+        ReadyBytes = from.VarInt(),
+        Taken = from.VarInt(),
+        Delayed = from.VarInt(),
+        Consumers = from.VarInt(),
+        Published = from.VarInt(),
+        Acknowledged = from.VarInt(),
+        DeadLettered = from.VarInt(),
+        Dropped = from.VarInt(),
+        Shelf = from.VarInt(),
+        PurgedBefore = from.VarInt(),
+        LastUsed = from.VarInt(),
+        ExpiryTimer = from.VarInt(),
+    };
+
+    internal override void Write(ByteWriter to) => to.Numbers(
+        Id, Ready, ReadyDeadLetters, ReadyBytes, Taken, Delayed, Consumers, Published, Acknowledged, DeadLettered,
+        Dropped, Shelf, PurgedBefore, LastUsed, ExpiryTimer);
+}

@@ -1,0 +1,87 @@
+using System.Text;
+
+namespace Quorate.Amqp.Machine;
+
+/// <summary>Finds where a message goes. It changes no state.</summary>
+internal sealed class Router
+{
+    private readonly List<string> _keys = [];
+    private readonly List<Binding> _matches = [];
+    private readonly Stack<Exchange> _pending = new();
+    private long _visit;
+
+    /// <summary>The queues and delayed exchanges that the last routing found, each once, in the order of ids.</summary>
+    public List<Destination> Targets { get; } = [];
+
+    /// <summary>The routing keys of the last routing.</summary>
+    public List<string> Keys => _keys;
+
+    /// <summary>Returns the header <c>x-delay</c> in milliseconds. Some clients send it as a string.</summary>
+    public static long DelayOf(scoped in MessageProperties properties) =>
+        !properties.HasHeader("x-delay"u8) || properties.Headers["x-delay"] is not { } value ? 0 : Math.Clamp(
+            value.Number ?? (long?)value.Real ?? (long.TryParse(value.Data.Span, out long parsed) ? parsed : 0),
+            0, QueueLimits.Duration);
+
+    /// <summary>Returns the routing keys in the header <c>CC</c> or <c>BCC</c>.</summary>
+    public static IEnumerable<string> KeysIn(FieldValue? header) =>
+        header?.Items().Select(static item => item.Text).OfType<string>() ?? [];
+
+    public void Route(Exchange first, scoped in Message message)
+    {
+        _visit++;
+        Targets.Clear();
+        _keys.Clear();
+        _keys.Add(Encoding.UTF8.GetString(message.RoutingKey));
+        if (message.Properties.HasHeader("CC"u8)) { _keys.AddRange(KeysIn(message.Properties.Headers["CC"])); }
+        if (message.HiddenKeys is { } hidden) { _keys.AddRange(hidden); }
+        Dictionary<string, FieldValue>? headers = null;
+        Reach(first);
+        while (_pending.TryPop(out Exchange? exchange))
+        {
+            if (exchange.IsDelayed && DelayOf(message.Properties) > 0) { Targets.Add(exchange); }
+            else if (exchange.Definition.Name.Length == 0) { ReachByName(exchange.Host); }
+            else { Follow(exchange, exchange.Type == "headers" ? headers ??= HeadersOf(message.Properties) : null); }
+        }
+
+        if (Targets.Count > 1) { Targets.Sort(static (one, other) => one.Id.CompareTo(other.Id)); }
+    }
+
+    private static Dictionary<string, FieldValue> HeadersOf(scoped in MessageProperties properties)
+    {
+        var headers = new Dictionary<string, FieldValue>(StringComparer.Ordinal);
+        foreach ((string name, FieldValue value) in properties.Headers.Fields()) { headers.TryAdd(name, value); }
+        return headers;
+    }
+
+    private void ReachByName(VirtualHost host)
+    {
+        foreach (string key in _keys) { Reach(host.Queues.GetValueOrDefault(key)); }
+    }
+
+    private void Follow(Exchange exchange, Dictionary<string, FieldValue>? headers)
+    {
+        bool hasMatch = false;
+        for (int key = 0; key < (exchange.Index is null ? 1 : _keys.Count); key++)
+        {
+            _matches.Clear();
+            if (exchange.Index is { } index) { index.Match(_keys[key], _matches); }
+            else { _matches.AddRange(exchange.Bindings.Values); }
+            foreach (Binding binding in _matches)
+            {
+                if (headers is not null && !binding.Pattern.Matches(headers)) { continue; }
+                hasMatch = true;
+                Reach(binding.Destination);
+            }
+        }
+
+        if (!hasMatch && exchange.Alternate is { } name) { Reach(exchange.Host.Exchanges.GetValueOrDefault(name)); }
+    }
+
+    private void Reach(Destination? destination)
+    {
+        if (destination is null || destination.Visit == _visit) { return; }
+        destination.Visit = _visit;
+        if (destination is Exchange exchange) { _pending.Push(exchange); }
+        else { Targets.Add(destination); }
+    }
+}
