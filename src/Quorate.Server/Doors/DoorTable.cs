@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Quorate.Amqp.Door.Server;
 using Quorate.Backup;
 using Quorate.DynamoDb.Door;
 using Quorate.FrontDoors.Audit;
@@ -51,7 +52,7 @@ internal static class DoorTable
 
     /// <summary>Makes the kinds of one server.</summary>
     public static DoorKinds NewKinds() =>
-        new(new RedisDoorKind(), new KafkaDoorKind(), new S3DoorKind(), new DynamoDbDoorKind());
+        new(new RedisDoorKind(), new KafkaDoorKind(), new S3DoorKind(), new DynamoDbDoorKind(), new AmqpDoorKind());
 
     /// <summary>Opens the doors that the settings want.</summary>
     /// <exception cref="IOException">An address cannot be listened on.</exception>

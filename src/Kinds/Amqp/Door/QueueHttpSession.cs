@@ -1,0 +1,21 @@
+using Microsoft.AspNetCore.Connections;
+using Quorate.FrontDoors.Dashboard;
+using Quorate.FrontDoors.Http1;
+using Quorate.Node;
+
+namespace Quorate.Amqp.Door;
+
+/// <summary>An HTTP connection, which the management API and SQS share.</summary>
+internal sealed class QueueHttpSession(
+    ConnectionContext connection, QueueKeyspace keyspace, ReadOnlyMemory<byte> known, CancellationToken stops)
+    : HttpSession(connection, keyspace, known, stops), IInlineCaller
+{
+    /// <summary>The port's keyspace.</summary>
+    public QueueKeyspace Keyspace { get; } = keyspace;
+
+    /// <summary>Cancelled when the server stops. A long poll then ends early.</summary>
+    public CancellationToken Stops { get; } = stops;
+
+    /// <summary>True if the client is a member's console.</summary>
+    public bool IsOfConsole => Port?.Scheme == HttpDoorClient.Scheme;
+}

@@ -1,0 +1,34 @@
+using System.Collections.Immutable;
+using Quorate.Amqp.Machine;
+using Quorate.FrontDoors.Host;
+using Quorate.FrontDoors.Kinds;
+using Quorate.StateMachines;
+
+namespace Quorate.Amqp.Door.Server;
+
+/// <summary>Describes the message queues to a server. One port serves AMQP, SQS and the management API.</summary>
+internal sealed class AmqpDoorKind : DoorKind
+{
+    /// <summary>The scheme of its ports.</summary>
+    public static readonly UrlScheme Scheme = new("amqp", "amqps", 5672) { TlsPort = 5671 };
+
+    public override MachineKind Machine => AmqpKind.Machine;
+
+    public override string Title => "AMQP";
+
+    public override ImmutableArray<UrlScheme> Schemes => [Scheme];
+
+    public override IFrontDoor Open(DoorContext context) => new QueueServer(new QueueOptions
+    {
+        Node = context.Node,
+        Ports = context.Ports,
+        Log = context.Log,
+        Slow = context.Host.Slow,
+        Audit = context.Host.Options.Audit,
+        Memory = context.Memory,
+        MakeKeyspaces = context.MakeKeyspaces,
+        AllowedHosts = context.AllowedHosts,
+    });
+
+    public override string Example(int port) => $"amqp-declare-queue -u amqp://127.0.0.1:{port} -d -q greetings";
+}

@@ -1,0 +1,55 @@
+using System.Collections.Immutable;
+using Microsoft.AspNetCore.Connections;
+using Quorate.Amqp.Machine;
+using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Host;
+using Quorate.FrontDoors.Metrics;
+using Quorate.Node.Logging;
+
+namespace Quorate.Amqp.Door.Server;
+
+/// <summary>The options of a <see cref="QueueServer"/>.</summary>
+internal sealed record QueueOptions : ConnectionDoorOptions
+{
+    /// <summary>The server's log.</summary>
+    public required INodeLog Log { get; init; }
+
+    /// <summary>The value of <c>--host-whitelist</c>.</summary>
+    public ImmutableArray<string> AllowedHosts { get; init; } = [];
+}
+
+/// <summary>
+/// The door of message queues. A client that it cannot serve at all is disconnected without a reply, because its
+/// protocol is not known yet. AMQP and SQS clients then connect again.
+/// </summary>
+internal sealed class QueueServer(QueueOptions options) : ConnectionDoor<QueueKeyspace>(options)
+{
+    private readonly QueueOptions _options = options;
+
+    /// <inheritdoc/>
+    public override string Name => AmqpKind.Machine.Name;
+
+    /// <inheritdoc/>
+    public override Task<ReadOnlyMemory<byte>?> ServeAsync(
+        ConnectionContext connection, DoorPort port, ReadOnlyMemory<byte> known)
+    {
+        connection.Features.Set(port);
+        return QueuePort.ServeAsync(connection, KeyspaceOf(port.Keyspace!), known, Stops);
+    }
+
+    /// <inheritdoc/>
+    protected override QueueKeyspace Open(string name) => new(_options.Node, name)
+    {
+        Log = _options.Log,
+        SlowRequests = _options.Slow,
+        Audit = _options.Audit,
+        Memory = _options.Memory,
+        AllowedHosts = _options.AllowedHosts,
+    };
+
+    /// <inheritdoc/>
+    protected override IEnumerable<CallMeter> MetersOf(QueueKeyspace keyspace) => keyspace.Meters;
+
+    /// <inheritdoc/>
+    protected override IEnumerable<(string Name, Func<Task> Run)> Tasks() => [];
+}
