@@ -10,7 +10,7 @@ FROM mcr.microsoft.com/dotnet/runtime-deps:10.0-noble-chiseled
 COPY --from=build /out/quorate /usr/local/bin/quorate
 COPY --from=build --chown=$APP_UID:$APP_UID /data /data
 USER $APP_UID
-# Clients, members. QUORATE_REDIS_LISTEN, QUORATE_KAFKA_LISTEN and QUORATE_S3_LISTEN open further ports.
+# Clients, members. Variables such as QUORATE_REDIS_LISTEN and QUORATE_AMQP_LISTEN open further ports.
 EXPOSE 2379 2380
 VOLUME /data
 ENV QUORATE_DATA_DIR=/data

@@ -12,6 +12,7 @@ x-member: &member
   environment: &environment
     QUORATE_LISTEN_CLIENT_URLS: http://0.0.0.0:2379
     QUORATE_LISTEN_PEER_URLS: http://0.0.0.0:2380
+    QUORATE_AMQP_LISTEN: amqp://0.0.0.0:5672
     QUORATE_INITIAL_CLUSTER: a=http://a:2380,b=http://b:2380,c=http://c:2380
     # Beyond its own machine a server wants TLS. This network ends at this machine.
     QUORATE_ALLOW_PLAINTEXT: "true"
@@ -20,17 +21,17 @@ services:
   a:
     <<: *member
     environment: { <<: *environment, QUORATE_NAME: a, QUORATE_ADVERTISE_CLIENT_URLS: "http://127.0.0.1:2379" }
-    ports: ["127.0.0.1:2379:2379"]
+    ports: ["127.0.0.1:2379:2379", "127.0.0.1:5672:5672"]
     volumes: ["data-a:/data"]
   b:
     <<: *member
     environment: { <<: *environment, QUORATE_NAME: b, QUORATE_ADVERTISE_CLIENT_URLS: "http://127.0.0.1:22379" }
-    ports: ["127.0.0.1:22379:2379"]
+    ports: ["127.0.0.1:22379:2379", "127.0.0.1:25672:5672"]
     volumes: ["data-b:/data"]
   c:
     <<: *member
     environment: { <<: *environment, QUORATE_NAME: c, QUORATE_ADVERTISE_CLIENT_URLS: "http://127.0.0.1:32379" }
-    ports: ["127.0.0.1:32379:2379"]
+    ports: ["127.0.0.1:32379:2379", "127.0.0.1:35672:5672"]
     volumes: ["data-c:/data"]
 
 # Compose reads a name of one letter as a Windows drive.

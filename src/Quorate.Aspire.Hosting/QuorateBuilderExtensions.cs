@@ -8,7 +8,8 @@ public static class QuorateBuilderExtensions
 {
     private const int MaxMembers = 7;
 
-    private static readonly string[] Endpoints = ["etcd", "redis", "kafka", "s3", "dynamodb", "console", "peer"];
+    private static readonly string[] Endpoints =
+        ["etcd", "redis", "kafka", "s3", "dynamodb", "amqp", "console", "peer"];
 
     /// <summary>
     /// Adds a cluster of one member, which runs the <c>quorate</c> tool from the PATH on loopback addresses. Its data
@@ -120,13 +121,26 @@ public static class QuorateBuilderExtensions
         this IResourceBuilder<QuorateResource> builder, [ResourceName] string name) =>
         AddProtocol(builder, name, "dynamodb");
 
+    /// <summary>
+    /// Adds a connection string for RabbitMQ clients, in the form <c>amqp://HOST:PORT</c>. They accept only one URI, so
+    /// it names the first member. The connection property <c>Hosts</c> lists all members as <c>HOST:PORT,...</c>.
+    /// </summary>
+    public static IResourceBuilder<QuorateProtocolResource> AddAmqp(
+        this IResourceBuilder<QuorateResource> builder, [ResourceName] string name) =>
+        AddProtocol(builder, name, "amqp", uriScheme: "amqp");
+
+    /// <summary>Adds a connection string for SQS clients, in the form <c>http://HOST:PORT,...</c>.</summary>
+    public static IResourceBuilder<QuorateProtocolResource> AddSqs(
+        this IResourceBuilder<QuorateResource> builder, [ResourceName] string name) =>
+        AddProtocol(builder, name, "amqp");
+
     private static IResourceBuilder<QuorateProtocolResource> AddProtocol(
-        IResourceBuilder<QuorateResource> builder, string name, string protocol)
+        IResourceBuilder<QuorateResource> builder, string name, string protocol, string? uriScheme = null)
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentException.ThrowIfNullOrEmpty(name);
-        return builder.ApplicationBuilder.AddResource(new QuorateProtocolResource(name, builder.Resource, protocol))
-            .WithInitialState(Starting("Quorate protocol"));
+        var resource = new QuorateProtocolResource(name, builder.Resource, protocol, uriScheme);
+        return builder.ApplicationBuilder.AddResource(resource).WithInitialState(Starting("Quorate protocol"));
     }
 
     private static void AddMember(IDistributedApplicationBuilder application, QuorateResource cluster)

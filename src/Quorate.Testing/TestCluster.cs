@@ -74,6 +74,17 @@ public sealed class TestCluster : IAsyncDisposable
         ? [.. _places.Select(static place => new Uri($"http://{place.DynamoDb.Clients}"))]
         : throw NotServed(nameof(TestClusterOptions.DynamoDb));
 
+    /// <summary>The <c>amqp://</c> URIs in node order, for RabbitMQ clients. Use any credentials.</summary>
+    /// <exception cref="InvalidOperationException"><see cref="TestClusterOptions.Amqp"/> is not set.</exception>
+    public IReadOnlyList<Uri> AmqpEndpoints => _options.Amqp
+        ? [.. _places.Select(static place => new Uri($"amqp://{place.Amqp.Clients}"))]
+        : throw NotServed(nameof(TestClusterOptions.Amqp));
+
+    /// <summary>The SQS endpoints of the same queues, in node order. Use any region and any credentials.</summary>
+    /// <exception cref="InvalidOperationException"><see cref="TestClusterOptions.Amqp"/> is not set.</exception>
+    public IReadOnlyList<Uri> SqsEndpoints =>
+        [.. AmqpEndpoints.Select(static one => new Uri($"http://{one.Authority}"))];
+
     /// <summary>The combined log of all nodes, for diagnosing a failed test.</summary>
     public string Log => _log.ToString();
 
@@ -266,6 +277,7 @@ public sealed class TestCluster : IAsyncDisposable
         if (_options.Kafka) { yield return Served("kafka", place.Kafka); }
         if (_options.S3) { yield return Served("s3", place.S3); }
         if (_options.DynamoDb) { yield return Served("dynamodb", place.DynamoDb); }
+        if (_options.Amqp) { yield return Served("amqp", place.Amqp); }
 
         static (string, UrlScheme, DoorPlace) Served(string name, DoorPlace door) =>
             (name, DoorTable.Kinds.All.Single(kind => kind.Name == name).Schemes[0], door);

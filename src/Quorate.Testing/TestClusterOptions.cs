@@ -39,6 +39,12 @@ public sealed class TestClusterOptions
     public bool DynamoDb { get; set; }
 
     /// <summary>
+    /// Serves message queues on all nodes, at <see cref="TestCluster.AmqpEndpoints"/> and
+    /// <see cref="TestCluster.SqsEndpoints"/>. It is off by default, because it creates an additional keyspace.
+    /// </summary>
+    public bool Amqp { get; set; }
+
+    /// <summary>
     /// Receives each line of the nodes' logs. With xUnit, set <c>Output = output.WriteLine</c> to see them when a test
     /// fails. Default: null; see also <see cref="TestCluster.Log"/>.
     /// </summary>

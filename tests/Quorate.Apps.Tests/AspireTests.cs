@@ -4,7 +4,9 @@ using Aspire.Hosting;
 using Aspire.Hosting.ApplicationModel;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
 using Quorate.Client;
+using RabbitMQ.Client;
 using StackExchange.Redis;
 using Xunit;
 
@@ -34,6 +36,7 @@ public sealed class AspireTests : IDisposable
         IDistributedApplicationBuilder builder = Builder();
         var db = builder.AddQuorate("db").WithExecutable(ServerProcess.Binary).WithMembers(3);
         var (redis, kafka, s3, tables) = (db.AddRedis("r"), db.AddKafka("k"), db.AddS3("s"), db.AddDynamoDb("t"));
+        var (amqp, sqs) = (db.AddAmqp("queues"), db.AddSqs("q"));
         builder.AddExecutable("waiter", "sleep", ".", "600").WithReference(redis).WaitFor(redis);
         await using DistributedApplication app = builder.Build();
         await app.StartAsync(Stop);
@@ -52,6 +55,7 @@ public sealed class AspireTests : IDisposable
         using HttpResponseMessage names = await http.PostAsync((await AddressesAsync(tables))[2], list, Stop);
         Assert.Matches("TableNames", await names.Content.ReadAsStringAsync(Stop));
         await AssertSpeaksKafkaAsync((await AddressesAsync(kafka))[0]);
+        await AssertServesQueuesAsync(amqp.Resource, (await AddressesAsync(sqs))[1]);
         await Eventually.TrueAsync(async () => await db.Resource.FindLeaderAsync("kafka", Stop) is not null);
         Assert.Null(await db.Resource.FindLeaderAsync("missing", Stop));
 
@@ -241,6 +245,27 @@ public sealed class AspireTests : IDisposable
         (await resource.Resource.GetConnectionStringAsync(Stop))!.Split(',');
 
     // Sends ApiVersions v0 with the correlation id 7, and expects that id and no error.
+    // A service with Aspire's RabbitMQ integration publishes through one member, and SQS receives through another.
+    private async Task AssertServesQueuesAsync(IResourceWithConnectionString amqp, string sqs)
+    {
+        ReferenceExpression hosts = amqp.GetConnectionProperties().Single(static one => one.Key == "Hosts").Value;
+        Assert.Matches(@"^(127\.0\.0\.1:\d+,?){3}$", await hosts.GetValueAsync(Stop));
+        HostApplicationBuilder service = Host.CreateEmptyApplicationBuilder(settings: null);
+        service.Configuration[$"ConnectionStrings:{amqp.Name}"] = await amqp.GetConnectionStringAsync(Stop);
+        service.AddRabbitMQClient(amqp.Name);
+        using IHost host = service.Build();
+        await using IChannel channel = await host.Services.GetRequiredService<IConnection>()
+            .CreateChannelAsync(new(true, publisherConfirmationTrackingEnabled: true), Stop);
+        await channel.QueueDeclareAsync("jobs", true, exclusive: false, autoDelete: false, cancellationToken: Stop);
+        await channel.BasicPublishAsync("", "jobs", "resize"u8.ToArray(), Stop);
+
+        using var http = new HttpClient();
+        using var receive = new StringContent($$"""{"QueueUrl":"{{sqs}}/000000000000/jobs"}""");
+        receive.Headers.Add("X-Amz-Target", "AmazonSQS.ReceiveMessage");
+        using HttpResponseMessage received = await http.PostAsync(sqs, receive, Stop);
+        Assert.Matches("resize", await received.Content.ReadAsStringAsync(Stop));
+    }
+
     private async Task AssertSpeaksKafkaAsync(string address)
     {
         using var broker = new TcpClient();

@@ -52,7 +52,7 @@ internal sealed partial class HostedApp : TestedApp, IAsyncDisposable
         return Path.GetFullPath(Path.Combine(tests, "../../samples", folder, output, name));
     }
 
-    /// <summary>Returns the addresses of all members for etcd, redis, kafka, s3 or dynamodb.</summary>
+    /// <summary>Returns the addresses of all members for etcd, redis, kafka, s3, dynamodb or amqp.</summary>
     public string ConnectionString(string protocol) => (string)_connections[protocol]!;
 
     public override Task KillLeaderAsync() => DeleteAsync($"cluster/leader?seconds=1&keyspace={Keyspace}");

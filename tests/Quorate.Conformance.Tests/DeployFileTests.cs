@@ -30,7 +30,7 @@ public sealed class DeployFileTests
     [InlineData("replicas=3")]
     [InlineData("join=true,joinSecret=login")] // Values of chart 0.1.0.
     [InlineData("replicas=1,redisPort=0,kafkaPort=19092,s3Port=9000,dashboardPort=0,storage.className=fast")]
-    [InlineData("replicas=1,dynamodbPort=8000")]
+    [InlineData("replicas=1,dynamodbPort=8000,amqpPort=5672")]
     [InlineData("replicas=5,rootSecret=root,environmentSecrets={s3},environment.QUORATE_DATA_DIR=/data/other")]
     public void The_pods_of_the_chart_have_valid_settings(string values)
     {

@@ -22,6 +22,8 @@ public sealed class ServerProcess : IDisposable
     // Servers that were started and not yet disposed of.
     private static readonly ConcurrentDictionary<ServerProcess, bool> InUse = new();
 
+    private static readonly string[] DevPortNames = ["client", "peer", "redis", "kafka", "s3", "dynamodb", "amqp"];
+
     private static int _lastPort;
 
     private readonly string[] _arguments;
@@ -110,8 +112,8 @@ public sealed class ServerProcess : IDisposable
     /// </summary>
     public static void ChooseDevPorts(string directory, int nodes = 3) => File.WriteAllText(
         Path.Combine(directory, "dev.json"),
-        JsonSerializer.Serialize(FreePorts(6 * nodes).Chunk(6).Select(static six =>
-            new { client = six[0], peer = six[1], redis = six[2], kafka = six[3], s3 = six[4], dynamodb = six[5] })));
+        JsonSerializer.Serialize(FreePorts(DevPortNames.Length * nodes).Chunk(DevPortNames.Length)
+            .Select(static ports => DevPortNames.Zip(ports).ToDictionary())));
 
     /// <summary>The end of the log of every server that a test is using, for the message of a failure.</summary>
     public static string RecentLogs() => string.Concat(

@@ -1,6 +1,6 @@
 apiVersion: v2
 name: quorate
-description: A Quorate cluster that serves the etcd, Redis, Kafka, S3 and DynamoDB protocols
+description: A Quorate cluster that serves the etcd, Redis, Kafka, S3, DynamoDB, AMQP and SQS protocols
 type: application
 version: 0.2.0
 appVersion: "0.1.0"

@@ -17,6 +17,7 @@ redisPort:             # 6379
 kafkaPort:             # 9092
 s3Port:                # closed; usually 9000
 dynamodbPort:          # closed; usually 8000
+amqpPort:              # closed; usually 5672, or 5671 with TLS
 dashboardPort:         # 2378
 
 # A Secret with tls.crt, tls.key and ca.crt. The certificate must cover *.NAME-members.NAMESPACE.svc.

@@ -4,7 +4,7 @@ using System.Text.Json.Nodes;
 namespace Aspire.Hosting.ApplicationModel;
 
 /// <summary>
-/// One server process. Its endpoints are named etcd, redis, kafka, s3, dynamodb, console and peer.
+/// One server process. Its endpoints are named etcd, redis, kafka, s3, dynamodb, amqp, console and peer.
 /// </summary>
 public sealed class QuorateMemberResource : ExecutableResource
 {
@@ -29,6 +29,7 @@ public sealed class QuorateMemberResource : ExecutableResource
         "--kafka-listen", Address("kafka"),
         "--s3-listen", Address("s3"),
         "--dynamodb-listen", Address("dynamodb"),
+        "--amqp-listen", Address("amqp"),
         "--listen-admin-urls", Url("console"), "--admin-actions",
         "--listen-peer-urls", Url("peer"),
         "--initial-cluster", string.Join(',', _cluster.Members.Select(static one => $"{one.Name}={one.Url("peer")}")),

@@ -23,7 +23,7 @@ public sealed class QuorateResource : Resource, IResourceWithConnectionString
     internal List<Action<IResourceBuilder<QuorateMemberResource>>> MemberConfiguration { get; } = [];
 
     /// <summary>Asks the members of a started cluster which of them leads a keyspace.</summary>
-    /// <param name="keyspace">Such as default, redis, kafka, s3 or dynamodb. Each keyspace has its own leader.</param>
+    /// <param name="keyspace">Such as default, redis, kafka or amqp. Each keyspace has its own leader.</param>
     /// <param name="cancellationToken">Cancels the requests.</param>
     /// <returns>The leader, or null if there is none at the moment.</returns>
     public async Task<QuorateMemberResource?> FindLeaderAsync(
@@ -43,14 +43,15 @@ public sealed class QuorateResource : Resource, IResourceWithConnectionString
         return Members.Where(member => leads[member.Index]).ToArray() is [var leader] ? leader : null;
     }
 
-    internal ReferenceExpression AddressesOf(string protocol)
+    internal ReferenceExpression AddressesOf(string protocol, bool hasScheme = true)
     {
         var addresses = new ReferenceExpressionBuilder();
         foreach (QuorateMemberResource member in Members)
         {
             if (!addresses.IsEmpty) { addresses.AppendLiteral(","); }
             EndpointReference endpoint = member.GetEndpoint(protocol);
-            EndpointProperty form = endpoint.Scheme == "http" ? EndpointProperty.Url : EndpointProperty.HostAndPort;
+            bool isUrl = hasScheme && endpoint.Scheme == "http";
+            EndpointProperty form = isUrl ? EndpointProperty.Url : EndpointProperty.HostAndPort;
             addresses.Append($"{endpoint.Property(form)}");
         }
 

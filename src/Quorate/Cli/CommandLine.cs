@@ -39,8 +39,8 @@ internal static class CommandLine
     public static RootCommand Create(Catalog? catalog = null)
     {
         var root = new RootCommand(
-            "Quorate is a Raft-replicated data store that serves the etcd, Redis, Kafka, S3 and DynamoDB protocols, "
-            + "each from its own keyspaces. To try it, run 'quorate dev', which starts a local cluster of three "
+            "Quorate is a Raft-replicated data store that serves the etcd, Redis, Kafka, S3, DynamoDB, AMQP and SQS "
+            + "protocols from separate keyspaces. To try it, run 'quorate dev', which starts a local cluster of three "
             + "members.")
         {
             DevCommand.Create(CapLab.Experiment),

@@ -219,6 +219,27 @@ public sealed class TestClusterTests(ITestOutputHelper output)
         }));
     }
 
+    [Fact]
+    public async Task Every_node_serves_AMQP_and_SQS_if_the_options_say_so()
+    {
+        await using TestCluster cluster = await StartAsync(new() { Amqp = true });
+        using var http = new HttpClient();
+        http.DefaultRequestHeaders.Add("X-Amz-Target", "AmazonSQS.CreateQueue");
+        await Assert.AllAsync(cluster.SqsEndpoints, endpoint => Eventually.HoldsAsync(async () =>
+        {
+            using var request = new StringContent("""{"QueueName":"jobs"}""");
+            using HttpResponseMessage response = await http.PostAsync(endpoint, request, Stop);
+            Assert.Contains("/jobs", await response.Content.ReadAsStringAsync(Stop), StringComparison.Ordinal);
+        }));
+
+        using var client = new System.Net.Sockets.TcpClient();
+        await client.ConnectAsync(cluster.AmqpEndpoints[2].Host, cluster.AmqpEndpoints[2].Port, Stop);
+        await client.GetStream().WriteAsync("AMQP\0\0\t\x01"u8.ToArray(), Stop);
+        byte[] frame = new byte[11];
+        await client.GetStream().ReadExactlyAsync(frame, Stop);
+        Assert.Equal([0, 10, 0, 10], frame[7..]); // The method connection.start.
+    }
+
     // Goal: whoever looks for the reason of a failed test finds the lines of all nodes, and no data is left behind.
     [Fact]
     public async Task Logs_are_told_and_data_is_deleted()

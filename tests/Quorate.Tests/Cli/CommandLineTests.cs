@@ -83,7 +83,7 @@ public class CommandLineTests
     }
 
     [Theory]
-    [InlineData("", "serves the etcd, Redis, Kafka, S3 and DynamoDB")]
+    [InlineData("", "serves the etcd, Redis, Kafka, S3, DynamoDB")]
     [InlineData("sim", "\nOutput options:\n  --trace <file>\n      Write every event")]
     [InlineData("bench put", "\nLoad options:\n  -c, --clients <number>\n")]
     [InlineData("keyspace create", "\n  --replicas, --copies <number>\n")]

@@ -12,7 +12,7 @@ public sealed class DevPortsTests
         var remarks = new List<string>();
         NodePorts node = Assert.Single(DevPorts.Choose(nodes: 1, portOffset: 123, directory: null, remarks));
         int[] chosen = [node.Client, node.Peer, .. node.Kinds];
-        int[] expected = [2379 + 123, 2380 + 123, 6379 + 123, 9092 + 123, 9000 + 123, 8000 + 123];
+        int[] expected = [2379 + 123, 2380 + 123, 6379 + 123, 9092 + 123, 9000 + 123, 8000 + 123, 5672 + 123];
         Assert.All(expected, port => Assert.True(
             chosen.Contains(port) || remarks.Exists(r => r.StartsWith($"port {port} ", StringComparison.Ordinal)),
             $"port {port} was not tried"));

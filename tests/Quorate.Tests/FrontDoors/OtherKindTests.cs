@@ -65,7 +65,7 @@ public class OtherKindTests
         await using EtcdDoor door = await OpenAsync(node);
         Assert.Equal(
             "InvalidArgument: etcdserver: unknown keyspace kind \"sql\"; the kinds are: "
-            + "etcd, redis, kafka, s3, dynamodb, tiny",
+            + "etcd, redis, kafka, s3, dynamodb, amqp, tiny",
             await door.ErrorOf(Rpcs.KeyspaceCreate, Create("sql")));
         node.MemberLevels = [new(new(0xB), "b", 0), new(new(0xC), "c", null), new(new(0xD), "", TinyMachine.Kind.Level)];
         Assert.Equal(

@@ -293,7 +293,7 @@ public class KeyValueMachineTests
     public void The_catalog_keeps_its_ids()
     {
         Assert.Equal(
-            [(1, "etcd"), (3, "redis"), (4, "kafka"), (5, "s3"), (7, "dynamodb")],
+            [(1, "etcd"), (3, "redis"), (4, "kafka"), (5, "s3"), (7, "dynamodb"), (8, "amqp")],
             DoorTable.Kinds.Catalog.All.Select(static k => (k.Id, k.Name)));
         Assert.Null(DoorTable.Kinds.Catalog.Find(0));
     }

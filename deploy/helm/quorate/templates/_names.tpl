@@ -21,7 +21,7 @@ imagePullPolicy: {{ .Values.image.pullPolicy }}
 {{- $ports = dict }}
 {{- range (first .spec.template.spec.containers).ports }}{{ $_ := set $ports .name .containerPort }}{{ end }}
 {{- end }}
-{{- range $name := list "redis" "kafka" "s3" "dynamodb" "dashboard" }}
+{{- range $name := list "redis" "kafka" "s3" "dynamodb" "amqp" "dashboard" }}
 {{- $port := index $.Values (print $name "Port") }}
 {{- if kindIs "invalid" $port }}{{ $port = get $ports $name }}{{ end }}
 {{- if $port }}
