@@ -38,6 +38,14 @@ internal sealed class QueueServer(QueueOptions options) : ConnectionDoor<QueueKe
     }
 
     /// <inheritdoc/>
+    /// <remarks>A member can lead a keyspace for which it has no port.</remarks>
+    public override void WriteMetrics(MetricsText page, string? keyspace) => QueueMetrics.Write(
+        page,
+        _options.Node.Keyspaces.All
+            .Where(map => map.Machine == AmqpKind.Machine.Id && (keyspace ?? map.Name) == map.Name)
+            .Select(map => KeyspaceOf(map.Name)));
+
+    /// <inheritdoc/>
     protected override QueueKeyspace Open(string name) => new(_options.Node, name)
     {
         Log = _options.Log,
