@@ -284,6 +284,27 @@ tests:
               description: Start the unreachable members. quorate s3 check lists the affected objects.
   - interval: 1m
     input_series:
+      - {series: 'quorate_s3_events_oldest_seconds{job="quorate", instance="a", keyspace="s3"}', values: '0+60x20'}
+      - {series: 'quorate_s3_events_dropped_total{job="quorate", instance="a"}', values: '0x10 3x10'}
+    alert_rule_test:
+      - {eval_time: 6m, alertname: QuorateEventsBlocked}
+      - {eval_time: 10m, alertname: QuorateEventsDropped}
+      - eval_time: 8m
+        alertname: QuorateEventsBlocked
+        exp_alerts:
+          - exp_labels: {severity: warning, job: quorate, keyspace: s3}
+            exp_annotations:
+              summary: event notifications of the keyspace s3 do not reach their destination
+              description: The leader logs s3-events-blocked with the reason. Events are dropped after four days.
+      - eval_time: 12m
+        alertname: QuorateEventsDropped
+        exp_alerts:
+          - exp_labels: {severity: critical, job: quorate, instance: a}
+            exp_annotations:
+              summary: a has dropped S3 event notifications
+              description: Their destination refused them for four days. The log event s3-events-dropped names it.
+  - interval: 1m
+    input_series:
       - {series: 'quorate_transaction_overdue_parts{job="quorate", instance="a", keyspace="bank"}', values: '0 2 0 2x20'}
       - {series: 'quorate_transaction_closed_gates{job="quorate", instance="a", keyspace="bank"}', values: '1x20'}
       - {series: 'quorate_transaction_mismatches_total{job="quorate", instance="a"}', values: '0x10 1x10'}

@@ -130,6 +130,19 @@ groups:
         annotations:
           summary: "{{ $value }} chunks of the keyspace {{ $labels.keyspace }} cannot be read"
           description: Start the unreachable members. quorate s3 check lists the affected objects.
+      - alert: QuorateEventsBlocked
+        expr: max by (job, keyspace) (quorate_s3_events_oldest_seconds) > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "event notifications of the keyspace {{ $labels.keyspace }} do not reach their destination"
+          description: The leader logs s3-events-blocked with the reason. Events are dropped after four days.
+      - alert: QuorateEventsDropped
+        expr: increase(quorate_s3_events_dropped_total[1d]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has dropped S3 event notifications"
+          description: Their destination refused them for four days. The log event s3-events-dropped names it.
       - alert: QuorateSiteLagging
         expr: max by (job, keyspace, peer) (quorate_dynamodb_site_lag_seconds) > 60
         for: 5m

@@ -9,6 +9,14 @@ internal static partial class PlantedBugs
         .. InObjects.Select(static bug => bug with { Scenario = "objects" }),
         .. InVolumes.Select(static bug => bug with { Scenario = "volumes" }),
         .. InErasure.Select(static bug => bug with { Scenario = "erasure" }),
+        .. InNotifications.Select(static bug => bug with { Scenario = "notifications" }),
+    ];
+
+    private static ImmutableArray<PlantedBug> InNotifications =>
+    [
+        new("s3-the-relay-skips-its-cursor-check", 0, "RelayCursor.Check", "position < First", "First > 0"),
+        new("s3-the-relay-removes-events-that-have-not-arrived", 0, "OutboxSender.SendAsync",
+            "result.Problem is null)", "result.Problem is null || (result = new(cursor.Last)).Problem is null)"),
     ];
 
     private static ImmutableArray<PlantedBug> InObjects =>

@@ -10,6 +10,7 @@ public sealed class S3SeedTests
     [InlineData("volumes", 3)]
     [InlineData("erasure", 2)]
     [InlineData("salvage", 3)]
+    [InlineData("notifications", 3)]
     [Trait("Category", "Long")]
     public void The_first_seeds_hold(string scenario, int seeds) => Sweep.First(scenario, seeds);
 }

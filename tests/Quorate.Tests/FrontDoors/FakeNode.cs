@@ -115,9 +115,11 @@ internal sealed class FakeNode : INodeClient
 
     public DateTimeOffset AgreedTime => Started.AddMilliseconds(Clock);
 
-    // Only Redis expires anything by the stamps.
+    /// <summary>True to stamp entries with the agreed time. The entries of a Redis machine always have it.</summary>
+    public bool StampsTime { get; set; }
+
     private HybridTime Stamp =>
-        HybridTime.FromUnixMilliseconds(_machine is RedisMachine ? AgreedTime.ToUnixTimeMilliseconds() : 1);
+        HybridTime.FromUnixMilliseconds(StampsTime || _machine is RedisMachine ? AgreedTime.ToUnixTimeMilliseconds() : 1);
 
     /// <summary>Writes that wait for the gate.</summary>
     public int Waiting => _waiting;

@@ -34,6 +34,9 @@ internal sealed class CheckedStore : IStoreWriter
 
     public int Count => _records.Count;
 
+    /// <summary>True if the test writes records of the host.</summary>
+    public bool AdmitsHostKeys { get; set; }
+
     /// <summary>The bytes of all values that were read or written.</summary>
     public long BytesMoved { get; private set; }
 
@@ -98,7 +101,7 @@ internal sealed class CheckedStore : IStoreWriter
 
     public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
-        Assert.True(key.Length > 0 && key[0] != 0, "the key is the host's");
+        Assert.True(key.Length > 0 && (key[0] != 0 || AdmitsHostKeys), "the key is the host's");
         byte[] keyCopy = key.ToArray();
         byte[] valueCopy = value.ToArray();
         BytesMoved += value.Length;

@@ -1,5 +1,6 @@
 using System.Text;
 using Quorate.Core;
+using Quorate.StateMachines;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 using Quorate.StateMachines.Transactions;
@@ -203,6 +204,31 @@ public sealed class TransactionBookTests
             .Select(static part => new Settlement(part.Attempt, part.PreparedIn))]));
         Assert.False(LockTable.Blocks(_shard.Writer, [], [], isWrite: true));
         Assert.Equal((0, 0, 0), (Counts.Prepared, Counts.Locks, Counts.Mismatches));
+    }
+
+    [Fact]
+    public void A_cursor_admits_each_event_once_and_is_part_of_dumps()
+    {
+        Assert.Equal(TransactionStatus.Done, Relay(1, "s", 3, 5, Part(Put("a"))).Status);
+        TransactionReply repeated = Relay(2, "s", 5, 9, Part(Put("a")));
+        Assert.Equal((TransactionStatus.Passed, 5UL), (repeated.Status, RelayCursor.PositionIn(repeated.Results[0])));
+        Assert.Equal("1@2 a=(2,2,1)", _shard.Ask("a"));
+
+        // A refused part moves no cursor, and each source has its own.
+        Assert.Equal(TransactionStatus.Invalid, Relay(3, "s", 8, 9, "bad"u8.ToArray()).Status);
+        Assert.Equal(TransactionStatus.Done, Relay(4, "s", 8, 9, default).Status);
+        Assert.Equal(TransactionStatus.Done, Relay(5, "other", 1, 1, default).Status);
+        _shard.Level = FeatureLevel.BucketNotifications - 1;
+        Assert.Equal(TransactionStatus.Unavailable, Relay(6, "s", 10, 10, default).Status);
+
+        var dumps = new RecordDumpContent(slots: null, static (_, _) => false);
+        Assert.Equal(
+            [FeatureLevel.BucketNotifications, FeatureLevel.BucketNotifications],
+            _shard.Store.Records.Where(row => dumps.IsWellFormed(row.Key, row.Value))
+                .Select(row => dumps.LevelOf(row.Key, row.Value)));
+
+        TransactionReply Relay(ulong attempt, string source, ulong first, ulong last, ReadOnlyMemory<byte> part) =>
+            Send(new Decide(Id(attempt), attempt, part) { Cursor = new(Bytes(source), first, last) });
     }
 
     private static AttemptId Id(ulong sequence) => new(Driver: 1, sequence);

@@ -86,7 +86,11 @@ internal static class S3Scenario
         };
         return sweep with
         {
-            Options = TransactionScenario.OptionsOf(sweep.Options, random) with { Layout = [source, target] },
+            Options = TransactionScenario.OptionsOf(sweep.Options, random) with
+            {
+                Layout = [source, target],
+                MaxWaitingBytes = 1_000_000, // The sweep's smallest queue would never admit a batch of events.
+            },
             Workloads = [workload],
             Faults =
             [

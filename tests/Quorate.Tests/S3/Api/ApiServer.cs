@@ -16,6 +16,7 @@ using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 using Quorate.Tests.FrontDoors;
 using Quorate.Tests.Kinds;
+using Quorate.Tests.S3.Notifications;
 using Xunit;
 
 namespace Quorate.Tests.S3.Api;
@@ -39,7 +40,11 @@ internal sealed class ApiServer : DoorScheduler, IBodyStore, IAsyncDisposable
     {
         Node.Storage = new(S3Kind.Machine.Volumes!, Node.Node);
         _chunks = new(new() { Node = Node, Memory = new(), Limits = Limits, Seed = 1 });
-        Keyspace = new(Node, Node.Keyspaces.Find(FakeNode.Shard)!.Name, _ => this, 1, this) { Limits = Limits };
+        Keyspace = new(Node, Node.Keyspaces.Find(FakeNode.Shard)!.Name, _ => this, 1, this)
+        {
+            Limits = Limits,
+            Relay = Targets,
+        };
         _listener.Start();
         _serving = AcceptAsync();
         Apply(new CreateBucket("box").ToBytes());
@@ -49,6 +54,8 @@ internal sealed class ApiServer : DoorScheduler, IBodyStore, IAsyncDisposable
     public FakeNode Node { get; } = new(S3Kind.Machine);
 
     public S3Keyspace Keyspace { get; }
+
+    public FakeTargets Targets { get; } = new();
 
     /// <summary>A client that does not sign.</summary>
     public KindConnection Client { get; }

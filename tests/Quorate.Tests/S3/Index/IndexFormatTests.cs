@@ -1,6 +1,8 @@
 using System.Security.Cryptography;
 using Quorate.Core;
+using Quorate.S3.Machine.Events;
 using Quorate.S3.Machine.Index;
+using Quorate.Tests.S3.Notifications;
 using Quorate.Tests.StateMachines;
 using Xunit;
 
@@ -11,6 +13,7 @@ public class IndexFormatTests
     [Theory]
     [InlineData(FeatureLevel.BucketSettings - 1, "46A07364E06EB2E2 7C581A7BF825DA08")]
     [InlineData(FeatureLevel.BucketSettings, "E5644DA99922EB63 64D0B8D78BB5B52E")]
+    [InlineData(FeatureLevel.BucketNotifications, "54D03C906384C5D9 6E561E1ECD3E66E0")]
     public void Commands_replies_and_rows_keep_their_bytes(int level, string digests)
     {
         var index = new IndexHarness { Level = level };
@@ -21,13 +24,16 @@ public class IndexFormatTests
             Assert.Equal(IndexStatus.Ok, IndexReply.Read(log[^1].Reply).Status);
         }
 
+        bool hasEvents = level >= FeatureLevel.BucketNotifications;
         Assert.Equal(
             Enum.GetValues<CommandCode>()
-                .Except(level < FeatureLevel.BucketSettings ? [CommandCode.CreateBucketWithDocuments] : []),
+                .Except(level < FeatureLevel.BucketSettings ? [CommandCode.CreateBucketWithDocuments] : [])
+                .Except(hasEvents ? [] : [CommandCode.RemoveEvents]),
             log.Select(one => (CommandCode)one.Command[0]).Distinct().Order());
         Assert.Equal(
             Enum.GetValues<RowKind>()[1..]
-                .Except(level < FeatureLevel.ProportionalWork ? [RowKind.LastChange, RowKind.Change] : []),
+                .Except(level < FeatureLevel.ProportionalWork ? [RowKind.LastChange, RowKind.Change] : [])
+                .Except(hasEvents ? [] : [RowKind.Event, RowKind.History, RowKind.Outbox]),
             index.RowKinds.Select(kind => (RowKind)kind).Distinct().Order());
         Assert.All(index.Rows(), static row => Assert.True(IndexDump.IsWellFormed(row.Key, row.Value)));
         Assert.Equal(digests, $"{Digest(log)} {Digest(index.Rows())}");
@@ -145,5 +151,10 @@ public class IndexFormatTests
         yield return new HoldForBackup(5, hour);
         if (index.Level < FeatureLevel.BucketSettings) { yield break; }
         yield return new CreateBucketWithDocuments(new("tagged"), [(BucketDocument.Tags, [1]), (default, [2])]);
+        if (index.Level < FeatureLevel.BucketNotifications) { yield break; }
+        yield return OutboxTests.Rules(index.Ref);
+        yield return new DeleteObjects(index.Ref, [new("a1"), new("a2")]);
+        Outbox outbox = Outbox.All(index.Store)[0];
+        yield return new RemoveEvents(outbox.Key, outbox.First);
     }
 }
