@@ -70,10 +70,18 @@ public sealed class RunningShop : IAsyncLifetime
         return await App.ReadAsync($"/api/orders/{id}");
     }
 
+    internal Task DispatchedAsync(string id) =>
+        App.EventuallyAsync(async () => (await App.ReadAsync($"/api/orders/{id}"))["tracking"] is not null);
+
+    internal async Task<int> DeadLettersAsync() =>
+        (int)(await App.ReadAsync("/api/orders/queues/dead-letters"))["count"]!;
+
     internal async Task<long> BalanceAsync(string user) =>
         (long)(await App.ReadAsync($"/api/payments/{user}"))["balance"]!;
 
     internal Task<Dictionary<string, long>> StockAsync() => ByProductAsync("/api/inventory", "available");
+
+    internal Task<Dictionary<string, long>> PackedAsync() => ByProductAsync("/api/inventory", "packed");
 
     internal Task<Dictionary<string, long>> PricesAsync() => ByProductAsync("/api/catalog", "price");
 

@@ -22,6 +22,7 @@ public sealed class ShopTests(RunningShop shop) : IClassFixture<RunningShop>
         foreach (string user in users) { await shop.AddUserAsync(user, user == users[^1] ? "Atlantis" : "Peru"); }
         Dictionary<string, long> prices = await shop.PricesAsync();
         Dictionary<string, long> stock = await shop.StockAsync();
+        Dictionary<string, long> packed = await shop.PackedAsync();
         Dictionary<string, long> balances = users.ToDictionary(static user => user, static _ => OpeningBalance);
 
         // The first failure hits the leader of the tables, and the second that of the sagas and payments.
@@ -55,14 +56,18 @@ public sealed class ShopTests(RunningShop shop) : IClassFixture<RunningShop>
             if (UserOf(i) == users[^1] || product == "piano") { Assert.Equal("Cancelled", status); }
             else if (product != "kite") { Assert.Equal("Confirmed", status); }
 
-            foreach (OrderLine line in status == "Confirmed" ? LinesOf(i) : [])
+            if (status != "Confirmed") { continue; }
+            await shop.DispatchedAsync($"load-{i}");
+            foreach (OrderLine line in LinesOf(i))
             {
+                packed[line.Product] += line.Quantity;
                 stock[line.Product] -= line.Quantity;
                 balances[UserOf(i)] -= line.Quantity * prices[line.Product];
             }
         }
 
         Assert.Equal(stock, await shop.StockAsync());
+        Assert.Equal(packed, await shop.PackedAsync());
         Assert.InRange(stock["kite"], 0, 5);
         foreach (string user in users) { Assert.Equal(balances[user], await shop.BalanceAsync(user)); }
         Assert.Contains("The payment was declined.", reasons);
@@ -82,6 +87,21 @@ public sealed class ShopTests(RunningShop shop) : IClassFixture<RunningShop>
 
         static OrderLine[] LinesOf(int i) =>
             [new("mug", 1 + (i % 3)), i % 7 == 0 ? new("kite", 2) : new(i % 7 == 1 ? "piano" : "lamp", 1)];
+    }
+
+    [Fact]
+    public async Task A_poison_message_ends_as_a_dead_letter_and_holds_up_no_other_order()
+    {
+        long packed = (await shop.PackedAsync())["mug"];
+        await shop.OrderAsync("poison", "zoe", Mug);
+        await shop.OrderAsync("healthy", "grace", Mug);
+
+        await shop.DispatchedAsync("healthy");
+        await App.EventuallyAsync(async () => await shop.DeadLettersAsync() == 1);
+
+        JsonNode order = await shop.OutcomeAsync("poison");
+        Assert.Equal(("Confirmed", null), ((string?)order["status"], (string?)order["tracking"]));
+        Assert.Equal(packed + 2, (await shop.PackedAsync())["mug"]);
     }
 
     [Fact]
@@ -116,6 +136,7 @@ public sealed class ShopTests(RunningShop shop) : IClassFixture<RunningShop>
 
         Assert.Equal("Confirmed", $"{(await shop.OutcomeAsync("slow"))["status"]}");
         Assert.Equal(OpeningBalance - 9_50, await shop.BalanceAsync("patient"));
+        await shop.DispatchedAsync("slow");
     }
 
     [Theory]
@@ -148,6 +169,7 @@ public sealed class ShopTests(RunningShop shop) : IClassFixture<RunningShop>
     {
         await shop.OrderAsync("traced", "ada", Mug);
         string trace = $"{(await shop.OutcomeAsync("traced"))["traceId"]}";
+        await shop.DispatchedAsync("traced");
 
         await Eventually.HoldsAsync(() =>
         {
@@ -156,6 +178,7 @@ public sealed class ShopTests(RunningShop shop) : IClassFixture<RunningShop>
                 ["catalog", "gateway", "inventory", "orders", "payments", "quorate", "users"],
                 spans.Select(ServiceOf).Distinct().Order());
             Assert.Contains(spans, static span => span.Name == "process order-events" && ServiceOf(span) == "users");
+            Assert.Contains(spans, static span => span.Name == "process orders.dispatch");
             Assert.Contains(spans, static span => span.Name == "replicate");
             Assert.Contains(spans, static span => span.Name == "DynamoDB.TransactWriteItems");
             OtlpSpan root = Assert.Single(spans, span => !spans.Any(parent => parent.Id == span.Parent));

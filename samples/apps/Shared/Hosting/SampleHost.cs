@@ -127,6 +127,7 @@ internal static class SampleHost
             .WithReference(Protocol("kafka", cluster.AddKafka))
             .WithReference(Protocol("s3", cluster.AddS3))
             .WithReference(Protocol("dynamodb", cluster.AddDynamoDb))
+            .WithReference(Protocol("amqp", cluster.AddAmqp))
             .WaitFor(cluster, WaitBehavior.WaitOnResourceUnavailable);
         foreach ((string key, string? value) in builder.Configuration.GetSection("App").AsEnumerable(true))
         {

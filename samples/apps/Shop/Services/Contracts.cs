@@ -15,6 +15,13 @@ internal sealed record Quote(long Total);
 
 internal sealed record Charge(string User, long Amount);
 
+/// <summary>The message that carries a confirmed order through the queues of its last two steps.</summary>
+internal sealed record Parcel(string Order, string Country, Line[] Lines)
+{
+    public const string PackQueue = "orders.pack";
+    public const string DispatchQueue = "orders.dispatch";
+}
+
 internal enum OrderStatus
 {
     Pending,

@@ -2,6 +2,7 @@ using System.Net.Sockets;
 using Amazon.Runtime;
 using Confluent.Kafka;
 using Quorate.Client;
+using RabbitMQ.Client.Exceptions;
 using StackExchange.Redis;
 
 namespace Shop.Common;
@@ -19,7 +20,7 @@ internal static class Problems
     /// <summary>Whether an exception comes from a call to Quorate, which can fail during a leader election.</summary>
     public static bool IsStoreFailure(Exception e) =>
         e is QuorateException or RedisException or KafkaException or AmazonServiceException or AmazonClientException
-            or HttpRequestException or IOException or SocketException or TimeoutException;
+            or RabbitMQClientException or HttpRequestException or IOException or SocketException or TimeoutException;
 
     public static int StatusOf(Exception e) => e switch
     {

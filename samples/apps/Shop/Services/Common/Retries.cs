@@ -1,4 +1,5 @@
 using Polly;
+using Quorate.Client;
 
 namespace Shop.Common;
 
@@ -8,7 +9,8 @@ internal static class Retries
     public static ResiliencePipeline UntilStoreAnswers(ILogger log) => new ResiliencePipelineBuilder()
         .AddRetry(new()
         {
-            ShouldHandle = new PredicateBuilder().Handle<Exception>(Problems.IsStoreFailure),
+            ShouldHandle = new PredicateBuilder()
+                .Handle<Exception>(static e => Problems.IsStoreFailure(e) && e is not RefusedException),
             MaxRetryAttempts = int.MaxValue,
             BackoffType = DelayBackoffType.Exponential,
             UseJitter = true,

@@ -1,6 +1,7 @@
 using Amazon.DynamoDBv2;
 using Amazon.Runtime;
 using Amazon.S3;
+using Quorate.Client;
 using StackExchange.Redis;
 
 namespace Shop.Common;
@@ -20,6 +21,9 @@ internal static class Stores
         builder.Services.AddSingleton<IAmazonS3>(_ => new AmazonS3Client(
             Credentials(builder.Configuration),
             Connect(new AmazonS3Config { ForcePathStyle = true }, builder.Configuration.Connection("quorate-s3"))));
+
+    /// <summary>Returns the part of a transaction that changes the DynamoDB tables.</summary>
+    public static DynamoDbPart Tables(this QuorateTransaction transaction) => transaction.DynamoDb("dynamodb");
 
     public static string Connection(this IConfiguration configuration, string name) =>
         configuration.GetConnectionString(name)

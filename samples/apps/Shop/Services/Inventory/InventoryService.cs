@@ -3,7 +3,7 @@ using Shop.Common;
 
 namespace Shop.Inventory;
 
-/// <summary>Owns the stock and its reservations.</summary>
+/// <summary>Owns the stock and its reservations, and packs confirmed orders.</summary>
 internal sealed class InventoryService : IService
 {
     private static readonly Stock[] Samples = [new("kite", 5), new("lamp", 2_000), new("mug", 10_000), new("piano", 3)];
@@ -11,11 +11,14 @@ internal sealed class InventoryService : IService
     public void Configure(WebApplicationBuilder builder)
     {
         builder.AddDynamoDb();
-        builder.Services.AddSingleton<Warehouse>();
+        builder.Services.AddSingleton<Warehouse>().AddSingleton<Queues>().AddHostedService<Packing>();
     }
 
-    public Task InitializeAsync(IServiceProvider services) =>
-        services.GetRequiredService<Warehouse>().CreateAsync(Samples);
+    public async Task InitializeAsync(IServiceProvider services)
+    {
+        await services.GetRequiredService<Warehouse>().CreateAsync(Samples);
+        await services.GetRequiredService<Queues>().CreateAsync();
+    }
 
     public void Map(IEndpointRouteBuilder routes)
     {

@@ -4,7 +4,7 @@ using Shop.Common;
 
 namespace Shop.Inventory;
 
-internal sealed record Stock(string Id, int Available);
+internal sealed record Stock(string Id, int Available, int Packed = 0);
 
 /// <summary>The stock that an idempotency key holds. A released reservation has no lines.</summary>
 internal sealed record Reservation(string Id, Line[] Held);
@@ -12,7 +12,9 @@ internal sealed record Reservation(string Id, Line[] Held);
 /// <summary>Changes the stock and the reservation in one DynamoDB transaction, so each change happens once.</summary>
 internal sealed class Warehouse(IAmazonDynamoDB client)
 {
-    private readonly JsonTable<Stock> _stock = new(client, "inventory");
+    public const string StockTable = "inventory";
+
+    private readonly JsonTable<Stock> _stock = new(client, StockTable);
     private readonly JsonTable<Reservation> _reservations = new(client, "inventory-reservations");
 
     public async Task CreateAsync(Stock[] initial)

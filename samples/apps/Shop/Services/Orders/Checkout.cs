@@ -18,6 +18,7 @@ internal sealed class Checkout : BackgroundService
         LongestPause = TimeSpan.FromSeconds(3),
     };
 
+    private readonly QuorateClient _client;
     private readonly OrderTable _orders;
     private readonly StepCalls _calls;
     private readonly EventPublisher _events;
@@ -27,7 +28,7 @@ internal sealed class Checkout : BackgroundService
     public Checkout(
         QuorateClient client, OrderTable orders, StepCalls calls, EventPublisher events, ILogger<Checkout> logger)
     {
-        (_orders, _calls, _events) = (orders, calls, events);
+        (_client, _orders, _calls, _events) = (client, orders, calls, events);
 
         // The last step never gives up, because the customer may already have seen its confirmation.
         _saga = new Workflow<Order>("checkout")
@@ -114,19 +115,31 @@ internal sealed class Checkout : BackgroundService
         ? throw new RunAbortedException("No carrier delivers to Atlantis.")
         : Task.FromResult(order);
 
-    private Task<Order> ConfirmAsync(Order order, StepContext step) =>
-        EndAsync(order with { Status = OrderStatus.Confirmed }, step);
+    // The condition is false if the step is repeated, so the parcel enters its queue once.
+    private async Task<Order> ConfirmAsync(Order order, StepContext step)
+    {
+        await _client.RunTransactionAsync(
+            transaction =>
+            {
+                _orders.Confirm(transaction, order);
+                Queues.Publish(transaction, Parcel.PackQueue, new Parcel(order.Id, order.Country!, order.Lines));
+                return Task.CompletedTask;
+            },
+            step.Stop);
+        return await AnnounceAsync(order with { Status = OrderStatus.Confirmed }, step);
+    }
 
     private async Task<Order> CancelAsync(Order order, StepContext step)
     {
         WorkflowRun<Order>? run = await _engine.FindAsync(_saga, order.Id, step.Stop);
-        return await EndAsync(order with { Status = OrderStatus.Cancelled, Reason = run?.Reason }, step);
+        order = order with { Status = OrderStatus.Cancelled, Reason = run?.Reason };
+        await _orders.PutAsync(order);
+        return await AnnounceAsync(order, step);
     }
 
     // The engine repeats a step until both writes have succeeded, so the event needs no outbox.
-    private async Task<Order> EndAsync(Order order, StepContext step)
+    private async Task<Order> AnnounceAsync(Order order, StepContext step)
     {
-        await _orders.PutAsync(order);
         var ended = new OrderEnded(order.Id, order.User, order.Status, order.Reason);
         await _events.PublishAsync(OrderEnded.Topic, order.User, ended, step.Stop);
         return order;

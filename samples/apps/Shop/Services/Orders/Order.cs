@@ -9,6 +9,9 @@ internal sealed record Order(string Id, string User, Line[] Lines, long PlacedAt
 
     public long? Total { get; init; }
 
+    /// <summary>The number of the parcel, once the confirmed order has been dispatched.</summary>
+    public string? Tracking { get; init; }
+
     /// <summary>Why the order was cancelled, or what a pending order is waiting for.</summary>
     public string? Reason { get; init; }
 }

@@ -1,5 +1,6 @@
 using Amazon.DynamoDBv2;
 using Amazon.DynamoDBv2.Model;
+using Quorate.Client;
 using Shop.Common;
 
 namespace Shop.Orders;
@@ -19,6 +20,24 @@ internal sealed class OrderTable(IAmazonDynamoDB client) : JsonTable<Order>(clie
         ScanIndexForward = false,
         Limit = PageSize,
     });
+
+    /// <summary>Confirms an order in a transaction, which commits only if the order is still pending.</summary>
+    public void Confirm(QuorateTransaction transaction, Order order)
+    {
+        Dictionary<string, DynamoDbValue> key = new() { ["id"] = order.Id };
+        transaction.Tables().Require(
+            Name, key, "#status = :status", new() { [":status"] = nameof(OrderStatus.Pending) },
+            new() { ["#status"] = "status" });
+        transaction.Tables().Update(
+            Name, key, "SET #status = :status, country = :country, #total = :total",
+            new()
+            {
+                [":status"] = nameof(OrderStatus.Confirmed),
+                [":country"] = order.Country!,
+                [":total"] = order.Total!.Value,
+            },
+            new() { ["#status"] = "status", ["#total"] = "total" });
+    }
 
     protected override CreateTableRequest Definition()
     {

@@ -4,7 +4,7 @@ using Shop.Common;
 
 namespace Shop.Orders;
 
-/// <summary>Owns the orders, and runs their checkout.</summary>
+/// <summary>Owns the orders, runs their checkout, and dispatches them.</summary>
 internal sealed class OrdersService : IService
 {
     public void Configure(WebApplicationBuilder builder)
@@ -13,6 +13,7 @@ internal sealed class OrdersService : IService
         builder.Services.AddServiceCalls();
         builder.Services.AddSingleton<OrderTable>().AddSingleton<EventPublisher>();
         builder.Services.AddSingleton<StepCalls>().AddSingleton<Checkout>();
+        builder.Services.AddSingleton<Queues>().AddHostedService<Dispatch>();
         builder.Services.AddHostedService(static services => services.GetRequiredService<Checkout>());
     }
 
@@ -20,6 +21,7 @@ internal sealed class OrdersService : IService
     {
         await services.GetRequiredService<OrderTable>().CreateAsync();
         await services.GetRequiredService<EventPublisher>().CreateTopicAsync(OrderEnded.Topic, partitions: 4);
+        await services.GetRequiredService<Queues>().CreateAsync();
     }
 
     public void Map(IEndpointRouteBuilder routes)
@@ -31,6 +33,8 @@ internal sealed class OrdersService : IService
                 : Problems.NotFound("The order is unknown."));
         routes.MapGet("/api/orders/by-user/{user:id}", async (string user, OrderTable orders, Checkout checkout) =>
             await Task.WhenAll((await orders.GetLatestAsync(user)).Select(checkout.WithProgressAsync)));
+        routes.MapGet("/api/orders/queues/dead-letters", async (Queues queues) =>
+            new { Count = await queues.CountDeadLettersAsync() });
     }
 
     // The idempotency key becomes the order's id. No other service has to be up to accept an order.

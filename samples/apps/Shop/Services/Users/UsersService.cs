@@ -11,6 +11,7 @@ internal sealed class UsersService : IService
         new("ada", "Ada", "Portugal"),
         new("grace", "Grace", "Canada"),
         new("nemo", "Nemo", "Atlantis"),
+        new("zoe", "Zoë", "Curaçao"),
     ];
 
     public void Configure(WebApplicationBuilder builder)
