@@ -61,6 +61,18 @@ internal static class Snippets
         });
     }
 
+    public static async Task QueuedMessage(QuorateClient client, string receipt)
+    {
+        await client.RunTransactionAsync(transaction =>
+        {
+            transaction.Queues("amqp").Acknowledge(receipt);
+            transaction.DynamoDb("dynamodb")
+                .Update("products", new() { ["id"] = "tea" }, "ADD sold :n", new() { [":n"] = 3 });
+            transaction.Queues("amqp").Publish(exchange: "", "shipping", "order 17", new() { Mandatory = true });
+            return Task.CompletedTask;
+        });
+    }
+
     public static async Task Keys(QuorateClient client)
     {
         CancellationToken stop = CancellationToken.None;

@@ -121,6 +121,62 @@ public sealed class TransactionTests : IDisposable
         Assert.Throws<InvalidOperationException>(() => ended!.Redis("r").Execute("DEL", "k"));
     }
 
+    [Fact]
+    public async Task A_stale_receipt_ends_the_transaction_without_another_run()
+    {
+        using QuorateClient client = Client("409 {'failed':[{'part':0,'operation':0}]}");
+
+        TransactionResult result = await client.RunTransactionAsync(transaction =>
+        {
+            QueuePart queues = transaction.Queues("q");
+            queues.Acknowledge("r"u8.ToArray());
+            queues.Publish("x", "k", "body", new()
+            {
+                Mandatory = true,
+                Headers = new Dictionary<string, object> { ["s"] = "text", ["n"] = 5, ["b"] = new byte[] { 255 } },
+                Priority = 3,
+                Expiration = TimeSpan.FromSeconds(2),
+            });
+            return Task.CompletedTask;
+        });
+
+        Assert.Equal((false, 1), (result.Committed, result.Runs));
+        Assert.Equal(
+            "[{'keyspace':'q','if':[],'then':[['ack','r'],['publish','x','k','body',{'mandatory':true,"
+            + "'headers':{'s':'text','n':5,'b':{'base64':'/w=='}},'priority':3,'expiration':'2000'}]]}]",
+            Parts(0));
+    }
+
+    [Fact]
+    public async Task A_DynamoDB_read_requires_the_named_attributes_to_be_unchanged()
+    {
+        using QuorateClient client = Client(
+            "200 {'committed':true,'parts':[{'results':[{'id':{'S':'a'},'n':{'N':'1.5'},'other':{'NULL':true}}]}]}",
+            Committed);
+
+        await client.RunTransactionAsync(async transaction =>
+        {
+            DynamoDbPart tables = transaction.DynamoDb("d");
+            Dictionary<string, DynamoDbValue> item = (await tables.GetAsync("t", new() { ["id"] = "a" }, "n", "m"))!;
+            Assert.Equal("n", Assert.Single(item).Key);
+            Assert.Throws<InvalidOperationException>(item["n"].AsString);
+            tables.Put("t", new()
+            {
+                ["id"] = new byte[] { 255 },
+                ["n"] = item["n"].AsNumber() + 1,
+                ["tags"] = DynamoDbValue.FromJson("""{"SS":["x"]}"""),
+            });
+        });
+
+        Assert.Equal(
+            "[{'keyspace':'d','if':[{'TableName':'t','Key':{'id':{'S':'a'}},"
+            + "'ConditionExpression':'attribute_exists(#k) AND #a0 = :a0 AND attribute_not_exists(#a1)',"
+            + "'ExpressionAttributeValues':{':a0':{'N':'1.5'}},"
+            + "'ExpressionAttributeNames':{'#k':'id','#a0':'n','#a1':'m'}}],'then':[['put',{'TableName':'t',"
+            + "'Item':{'id':{'B':'/w=='},'n':{'N':'2.5'},'tags':{'SS':['x']}}}]]}]",
+            Parts(1));
+    }
+
     private static string Error(int status) => $"{status} {{'error':{{'code':'any','message':'Because.'}}}}";
 
     private static Task Put(QuorateTransaction transaction)
