@@ -1,6 +1,7 @@
 using Quorate.Core;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Common;
+using Quorate.StateMachines.Transactions;
 
 namespace Quorate.Amqp.Machine;
 
@@ -16,6 +17,14 @@ public sealed class QueueMachine : KindMachine, IStateMachine
 
     /// <inheritdoc/>
     protected override DumpContent Dumps => AmqpKind.Machine.Dumps;
+
+    /// <inheritdoc/>
+    protected override ITransactionParts Parts => field ??= new QueuePartRunner((in command, store) =>
+    {
+        Begin(command, store);
+        _state.IsShort = RefusesWrites;
+        return _state;
+    });
 
     /// <inheritdoc/>
     public CommandUrgency UrgencyOf(ReadOnlySpan<byte> command) => command switch
@@ -69,6 +78,10 @@ public sealed class QueueMachine : KindMachine, IStateMachine
         Begin(command, store);
         _state.Dispatcher.Run();
     }
+
+    /// <inheritdoc/>
+    protected override void TransactionApplied(in CommittedCommand command, IStoreWriter store, ByteWriter reply) =>
+        _state.Dispatcher.Run();
 
     /// <inheritdoc/>
     protected override void ApplyOwnTimer(LogIndex index, long due, IStoreWriter store)

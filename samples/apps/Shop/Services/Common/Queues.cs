@@ -28,9 +28,14 @@ internal sealed class Queues(IConfiguration configuration) : IAsyncDisposable
     /// <summary>Connects to any member, and declares the queues. The client reconnects by itself afterwards.</summary>
     public async Task CreateAsync()
     {
-        Uri[] members = [.. configuration.Connection("quorate-amqp").Split(',').Select(static url => new Uri(url))];
-        var factory = new ConnectionFactory { Uri = members[0], NetworkRecoveryInterval = TimeSpan.FromSeconds(1) };
-        _connection ??= await factory.CreateConnectionAsync(members.Select(static url => new AmqpTcpEndpoint(url)));
+        // The URL has the login and one member. Aspire lists all members in a second setting.
+        var factory = new ConnectionFactory
+        {
+            Uri = new(configuration.Connection("quorate-amqp")),
+            NetworkRecoveryInterval = TimeSpan.FromSeconds(1),
+        };
+        _connection ??= await factory.CreateConnectionAsync(
+            configuration["QUORATE_AMQP_HOSTS"] is { } all ? AmqpTcpEndpoint.ParseMultiple(all) : [factory.Endpoint]);
 
         var arguments = new Dictionary<string, object?>
         {

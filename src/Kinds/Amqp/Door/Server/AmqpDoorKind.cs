@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Quorate.Amqp.Door.Transactions;
 using Quorate.Amqp.Machine;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Kinds;
@@ -11,6 +12,8 @@ internal sealed class AmqpDoorKind : DoorKind
 {
     /// <summary>The scheme of its ports.</summary>
     public static readonly UrlScheme Scheme = new("amqp", "amqps", 5672) { TlsPort = 5671 };
+
+    public AmqpDoorKind() => Planner = new QueuePartPlanner();
 
     public override MachineKind Machine => AmqpKind.Machine;
 

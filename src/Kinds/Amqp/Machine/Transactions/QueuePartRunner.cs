@@ -1,0 +1,175 @@
+using System.Text;
+using Quorate.Core;
+using Quorate.StateMachines.Transactions;
+
+namespace Quorate.Amqp.Machine;
+
+/// <summary>
+/// Runs a <see cref="QueuePart"/>. The shard is always the coordinator, so it checks all steps and executes them in
+/// one command, without locks. The machine calls <c>Dispatcher.Run</c> afterwards.
+/// </summary>
+/// <param name="begin">Begins a command, and returns the machine's state.</param>
+internal sealed class QueuePartRunner(QueuePartRunner.Beginning begin) : ITransactionParts
+{
+    private QueueState _state = null!;
+
+    public delegate QueueState Beginning(in CommittedCommand command, IStoreWriter store);
+
+    /// <inheritdoc/>
+    public bool NeedsQuota(ReadOnlyMemory<byte> part) => QueuePart.Decode(part)?.Publishes != false;
+
+    /// <inheritdoc/>
+    /// <remarks>
+    /// It leaves receipts, exchanges and lengths to <see cref="Run"/>, because a repeated request must find its stored
+    /// outcome although they have changed.
+    /// </remarks>
+    public TransactionStatus Admit(
+        in CommittedCommand command, ReadOnlyMemory<byte> part, IStoreWriter store, LockSet locks, ByteWriter results)
+    {
+        if (QueuePart.Decode(part) is not { } own) { return Invalid("The part is malformed.").Write(results); }
+        _state = begin(command, store);
+        (_state.Caller, _state.Rights) = (own.Caller, _state.RightsOf(own.Caller));
+        string? denial = !_state.Rights.IsKnown
+            ? "The keyspace requires a login."
+            : own.Steps.Select(DenialOf).FirstOrDefault(static one => one is not null);
+        return denial is not null ? new Refusal(TransactionStatus.Denied, denial).Write(results)
+            : _state.IsShort && own.Publishes ? TransactionStatus.NoSpace
+            : TransactionStatus.Done;
+    }
+
+    /// <inheritdoc/>
+    public TransactionStatus Run(
+        in CommittedCommand command, ReadOnlyMemory<byte> part, in PartRun run, IStoreWriter store, ByteWriter results)
+    {
+        if (run.Mode != PartMode.Decide) { return Invalid("A queue keyspace must be the coordinator.").Write(results); }
+        QueuePart own = QueuePart.Decode(part)!;
+        foreach ((int position, PartStep step) in own.Steps.Index())
+        {
+            if (step is AckStep ack && Delivered(ack.Receipt) is null) { FailedConditions.Add(results, position); }
+        }
+
+        if (results.Length > 0) { return TransactionStatus.ConditionFailed; }
+        if ((CheckReceipts(own) ?? CheckMessages(own)) is { } refusal) { return refusal.Write(results); }
+        foreach (PartStep step in own.Steps) { results.VarUInt(Execute(step)); }
+        return TransactionStatus.Done;
+    }
+
+    private static Refusal Invalid(string reason) => new(TransactionStatus.Invalid, reason);
+
+    private static string Text(ReadOnlySpan<byte> name) => Encoding.UTF8.GetString(name);
+
+    // The rows of a closed channel or a deleted queue can outlive them, but their deliveries have ended.
+    private Entry? Delivered(Receipt receipt) =>
+        QueueQueries.Taken(_state.Store, receipt) is { } taken && taken.Order == receipt.Order
+        && _state.Topology.Queue(taken.Queue) is not null
+        && (taken.Owner == taken.Queue || _state.Sessions.Channel(taken.Owner, taken.Channel) is not null)
+            ? taken
+            : null;
+
+    private string? DenialOf(PartStep step)
+    {
+        if (step is PublishStep publish)
+        {
+            var message = Message.Read(publish.Encoded.Span);
+            bool isDirect = message.Exchange.IsEmpty;
+            string name = Text(isDirect ? message.RoutingKey : message.Exchange);
+            return _state.Rights.MayWrite(publish.VirtualHost, name)
+                || (isDirect && Guards.IsReserved(name) && _state.Rights.MayEnter(publish.VirtualHost))
+                ? null
+                : $"The user may not publish to '{name}' in the virtual host '{publish.VirtualHost}'.";
+        }
+
+        // A queue that the server named needs no grant. Receipts can be guessed, so the delivery must be the user's.
+        if (Delivered(((AckStep)step).Receipt) is not { } taken) { return null; }
+        QueueDefinition queue = _state.Topology.Queue(taken.Queue)!.Definition;
+        return _state.Rights.MayRead(queue.VirtualHost, queue.Name)
+            || (Guards.IsReserved(queue.Name)
+                && _state.Sessions.Connection(taken.Owner)?.Caller.User == _state.Caller.User)
+            ? null
+            : "The user may not read the queue of a receipt.";
+    }
+
+    private Refusal? CheckReceipts(QueuePart part)
+    {
+        Receipt[] receipts = [.. part.Steps.OfType<AckStep>().Select(static ack => ack.Receipt)];
+        return receipts.Distinct().Count() < receipts.Length ? Invalid("It acknowledges one receipt twice.")
+            : receipts.Any(receipt => Delivered(receipt) is { IsAutoAck: true })
+            ? Invalid("A receipt belongs to a consumer with automatic acknowledgement. Use manual acknowledgement.")
+            : null;
+    }
+
+    private Refusal? CheckMessages(QueuePart part)
+    {
+        var added = new Dictionary<long, (long Bytes, long Messages)>();
+        int copies = 0;
+        foreach (PublishStep publish in part.Steps.OfType<PublishStep>())
+        {
+            var message = Message.Read(publish.Encoded.Span);
+            if (Route(publish, message) is { } refusal) { return refusal; }
+            copies += _state.Publisher.Router.Targets.Count;
+            if (copies > QueueLimits.CopiesPerCommand)
+            {
+                return Invalid($"Its messages would have more than {QueueLimits.CopiesPerCommand} copies in queues.");
+            }
+
+            foreach (LiveQueue queue in _state.Publisher.Router.Targets.OfType<LiveQueue>())
+            {
+                (long bytes, long messages) = added.GetValueOrDefault(queue.Id);
+                (bytes, messages) = added[queue.Id] = (bytes + message.Body.Length, messages + 1);
+                if (queue.Rejects(bytes, messages))
+                {
+                    return new(TransactionStatus.NoSpace, $"The queue '{queue.Definition.Name}' is full.");
+                }
+            }
+        }
+
+        return null;
+    }
+
+    // Leaves the message's queues in the router.
+    private Refusal? Route(PublishStep publish, scoped in Message message)
+    {
+        if (_state.Topology.Host(publish.VirtualHost) is not { } host)
+        {
+            return Invalid($"The virtual host '{publish.VirtualHost}' does not exist.");
+        }
+
+        _state.Host = host;
+        OpResult result = _state.Publisher.Check(message);
+        if (result.Outcome == Outcome.Failed) { return Invalid($"A message cannot be published: {result.Text}."); }
+        if (!publish.IsMandatory) { return null; }
+        if (result.Outcome == Outcome.Unroutable)
+        {
+            return Invalid(message.Exchange.IsEmpty
+                ? $"A message is mandatory, but the queue '{Text(message.RoutingKey)}' does not exist."
+                : $"A message is mandatory, but the exchange '{Text(message.Exchange)}' routes the key "
+                    + $"'{Text(message.RoutingKey)}' to no queue.");
+        }
+
+        return _state.Publisher.Router.Targets.TrueForAll(static target => target is LiveQueue)
+            ? null
+            : Invalid("A delayed message cannot be mandatory, because it is routed only when its delay ends.");
+    }
+
+    private ulong Execute(PartStep step)
+    {
+        if (step is not PublishStep publish)
+        {
+            if (Delivered(((AckStep)step).Receipt) is { } taken) { _state.Dispatcher.Acknowledge(taken); }
+            return 0;
+        }
+
+        _state.Host = _state.Topology.Host(publish.VirtualHost)!;
+        _state.Publisher.Publish(Message.Read(publish.Encoded.Span), publish.Encoded.Span);
+        return 1 + (ulong)_state.Publisher.Router.Targets.Count;
+    }
+
+    private sealed record Refusal(TransactionStatus Status, string Reason)
+    {
+        public TransactionStatus Write(ByteWriter results)
+        {
+            results.Raw(Encoding.UTF8.GetBytes(Reason));
+            return Status;
+        }
+    }
+}
