@@ -40,6 +40,9 @@ internal abstract class SimClientLink
 
     protected SimNode Node { get; }
 
+    /// <summary>How many of 1,000 transmissions are held back.</summary>
+    protected virtual int HoldPerMille => Cluster.ClientLinks.HoldPerMille;
+
     private bool IsReached => Cluster.ClientLinks.Reaches?.Invoke(_client, Node.Index) != false;
 
     /// <summary>True if a client, given by its number, can connect to a node now.</summary>
@@ -60,13 +63,21 @@ internal abstract class SimClientLink
             return false;
         }
 
-        if (_random.Chance(Cluster.ClientLinks.HoldPerMille, 1000)) { Hold(patienceMicros); }
+        if (_random.Chance(HoldPerMille, 1000)) { Hold(patienceMicros); }
         There(() => _socket?.Receive(bytes));
         return true;
     }
 
     /// <summary>Delays the next bytes and all that follow them.</summary>
     protected void Pause(long micros) => _lastThere = Math.Max(_lastThere, Cluster.Now + micros);
+
+    /// <summary>Fills the server's send buffer, so that its flushes wait, or empties it.</summary>
+    protected void SetFull(bool isFull) => There(() => _socket?.SetFull(isFull));
+
+    /// <summary>The server has written bytes, which may never reach the client. Only checks may use this.</summary>
+    protected virtual void Written(byte[] bytes)
+    {
+    }
 
     /// <summary>Closes the connection at the client.</summary>
     protected void End()
@@ -120,6 +131,7 @@ internal abstract class SimClientLink
 
     private void Answer(byte[] bytes)
     {
+        Written(bytes);
         if (_isCut) { return; }
         _isCut = !IsReached;
         if (!_isCut && _random.Below(100) < Cluster.ClientLinks.LoseAnswerPercent)

@@ -11,11 +11,12 @@ internal sealed class SimSocket : IDuplexPipe, IDisposable
     private readonly Pipe _input = new(new PipeOptions(
         readerScheduler: PipeScheduler.Inline, writerScheduler: PipeScheduler.Inline, pauseWriterThreshold: 0, useSynchronizationContext: false));
     private readonly CancellationTokenSource _closed = new();
+    private readonly Sender _sender;
 
     public SimSocket(SimDoorNode door, Action<byte[]> send)
     {
         _door = door;
-        Output = new Sender(send);
+        _sender = new(send);
         Context = new DefaultConnectionContext("simulated") { Transport = this, ConnectionClosed = _closed.Token };
     }
 
@@ -26,7 +27,7 @@ internal sealed class SimSocket : IDuplexPipe, IDisposable
     public PipeReader Input => _input.Reader;
 
     /// <inheritdoc/>
-    public PipeWriter Output { get; }
+    public PipeWriter Output => _sender;
 
     /// <summary>Bytes of the client have arrived. Within <see cref="SimNode.Do"/> only.</summary>
     public void Receive(byte[] bytes) => _door.Step(() =>
@@ -35,11 +36,20 @@ internal sealed class SimSocket : IDuplexPipe, IDisposable
         _ = _input.Writer.FlushAsync().AsTask(); // At once: there is no limit.
     });
 
+    /// <summary>Makes flushes wait, as a client does that stops reading, or lets them complete again.</summary>
+    public void SetFull(bool isFull) => _door.Step(() =>
+    {
+        _sender.IsFull = isFull;
+        if (!isFull) { _sender.EndFlush(default); }
+    });
+
     /// <summary>The client has hung up. Within <see cref="SimNode.Do"/> only.</summary>
     public void Close() => _door.Step(() =>
     {
         _closed.Cancel();
         _input.Writer.Complete();
+        _sender.IsFull = false;
+        _sender.EndFlush(new(isCanceled: false, isCompleted: true));
     });
 
     /// <inheritdoc/>
@@ -48,6 +58,11 @@ internal sealed class SimSocket : IDuplexPipe, IDisposable
     private sealed class Sender(Action<byte[]> send) : PipeWriter
     {
         private readonly ArrayBufferWriter<byte> _bytes = new();
+        private TaskCompletionSource<FlushResult>? _flush;
+
+        public bool IsFull { get; set; }
+
+        public void EndFlush(FlushResult result) => Interlocked.Exchange(ref _flush, null)?.TrySetResult(result);
 
         public override void Advance(int bytes) => _bytes.Advance(bytes);
 
@@ -59,12 +74,13 @@ internal sealed class SimSocket : IDuplexPipe, IDisposable
         {
             if (_bytes.WrittenCount > 0) { send(_bytes.WrittenSpan.ToArray()); }
             _bytes.Clear();
-            return default;
+            if (!IsFull) { return default; }
+            TaskCompletionSource<FlushResult> flush = _flush = new();
+            cancellationToken.UnsafeRegister((_, token) => flush.TrySetCanceled(token), null);
+            return new(flush.Task);
         }
 
-        public override void CancelPendingFlush()
-        {
-        }
+        public override void CancelPendingFlush() => EndFlush(new(isCanceled: true, isCompleted: false));
 
         public override void Complete(Exception? exception = null)
         {

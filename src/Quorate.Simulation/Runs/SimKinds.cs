@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Quorate.Amqp.Simulation;
 using Quorate.Core;
 using Quorate.DynamoDb.Simulation;
 using Quorate.Kafka.Simulation;
@@ -70,7 +71,7 @@ internal interface IKindInvariant
 internal static class SimKinds
 {
     public static readonly ImmutableArray<SimKind> All =
-        [Etcd(), RedisSimKind.Kind, KafkaSimKind.Kind, S3SimKind.Kind, TableSimKind.Kind];
+        [Etcd(), RedisSimKind.Kind, KafkaSimKind.Kind, S3SimKind.Kind, TableSimKind.Kind, AmqpSimKind.Kind];
 
     /// <summary>Their state machines.</summary>
     public static readonly Catalog Catalog = new(All[1..].Select(static known => known.Kind));

@@ -21,7 +21,13 @@ internal static class PlantedSwitch
             [System.ThreadStatic]
             internal static int Active;
 
+            private static readonly System.Runtime.CompilerServices.ConditionalWeakTable<object, object> Fields = new();
+
             public static void Set(int bug) => Active = bug;
+
+            // A bug cannot add a field, so it keeps its state here.
+            internal static T FieldOf<T>(object owner) where T : class, new() =>
+                (T)Fields.GetValue(owner, _ => new T());
         }
         """;
 

@@ -1,0 +1,38 @@
+namespace Quorate.Amqp.Simulation;
+
+/// <summary>The AMQP methods that simulated clients use. A value is the class times 1,000 plus the method.</summary>
+internal enum SimMethod
+{
+    Start = 10_010,
+    StartOk = 10_011,
+    Tune = 10_030,
+    TuneOk = 10_031,
+    Open = 10_040,
+    Close = 10_050,
+    CloseOk = 10_051,
+    Blocked = 10_060,
+    Unblocked = 10_061,
+    OpenChannel = 20_010,
+    CloseChannel = 20_040,
+    CloseChannelOk = 20_041,
+    DeclareExchange = 40_010,
+    DeclareQueue = 50_010,
+    Bind = 50_020,
+    Purge = 50_030,
+    DeleteQueue = 50_040,
+    Qos = 60_010,
+    Consume = 60_020,
+    Cancel = 60_030,
+    Publish = 60_040,
+    Return = 60_050,
+    Deliver = 60_060,
+    Get = 60_070,
+    GetOk = 60_071,
+    GetEmpty = 60_072,
+    Ack = 60_080,
+    Nack = 60_120,
+    SelectConfirms = 85_010,
+    SelectTransactions = 90_010,
+    Commit = 90_020,
+    Rollback = 90_030,
+}

@@ -1,0 +1,48 @@
+using System.Collections.Immutable;
+
+namespace Quorate.Simulation.Tests.Planted;
+
+internal static partial class PlantedBugs
+{
+    private static IEnumerable<PlantedBug> InQueues =>
+        InQueueMachine.Select(static bug => bug with { Scenario = "queues" });
+
+    private static ImmutableArray<PlantedBug> InQueueMachine =>
+    [
+        new("queues-a-retried-batch-is-applied-again", 11, "BatchRunner.Run", "reply.Raw(connection.LastReply);",
+            "connection.LastBatch--; Run(state, command, isAlarmed, reply);"),
+        new("queues-a-dead-letter-moves-in-two-commands", 0,
+        [
+            new("DeadLetters.Kill", "Message letter =",
+                """
+                if (entry.Deadline >= 0)
+                {
+                    Entry removed = entry with { Deadline = -1 };
+                    PlantedSwitch.FieldOf<Queue<Action>>(state).Enqueue(() => Kill(queue, removed, reason));
+                    return;
+                }
+
+                Message letter =
+                """),
+            new("QueueState.Begin", "Dispatcher.Begin();",
+                """
+                Dispatcher.Begin();
+                while (PlantedSwitch.FieldOf<Queue<Action>>(this).TryDequeue(out Action? insert)) { insert(); }
+                """),
+        ]),
+        new("queues-a-lease-leaves-its-taken-messages", 0, "SessionBook.Close", "connection.Channels.Count > 0",
+            "Lease(connection.Lease)!.Evictions == 0"),
+        new("queues-a-late-batch-is-applied", 0, "BatchRunner.Run", "reply.U8((byte)BatchStatus.Gone);",
+            """RunAs(state, "/", default, kind, isAlarmed, from, new()); reply.U8((byte)BatchStatus.Gone);"""),
+        new("queues-an-ack-reaches-a-new-queue-of-the-same-name", 0, "QueueOperations.Declare", "Id = state.NextId()",
+            "Id = (1L << 32) + Crc32C.Compute(System.Text.Encoding.UTF8.GetBytes(name))"),
+        new("queues-an-old-receipt-deletes-a-later-delivery", 0, "ReceiptOperations.Taken",
+            "QueueQueries.Taken(state.Store, receipt)",
+            "QueueQueries.Deliveries(state.Store, queue.Id, 0, 0).Cast<Entry?>()"
+            + ".FirstOrDefault(one => one?.Order == receipt.Order)"),
+        new("queues-the-first-queue-frees-a-shared-body", 0, "Bodies.Release", "others > 0", "others < 0"),
+        new("queues-auto-ack-deletes-before-the-door-has-read", 0, "Dispatcher.Return",
+            "state.Topology.Queue(taken.Queue) is not", "taken.IsAutoAck || state.Topology.Queue(taken.Queue) is not"),
+        new("queues-a-ttl-uses-the-stamp", 20, "Publisher.Distribute", "state.Clock + life", "state.Now + life"),
+    ];
+}
