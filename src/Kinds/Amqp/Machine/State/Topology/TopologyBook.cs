@@ -2,7 +2,7 @@ using Quorate.Core;
 
 namespace Quorate.Amqp.Machine;
 
-/// <summary>Keeps virtual hosts, exchanges, queues and bindings. Its callers check whether a change is allowed.</summary>
+/// <summary>Keeps virtual hosts, exchanges, queues and bindings. Its callers check each change first.</summary>
 internal sealed class TopologyBook
 {
     public const int HostWeight = 8000;
