@@ -6,12 +6,8 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 seconds=${1:-3} rounds=${2:-5} peers=${3-rabbitmq streams}
-. eng/bench-lib.sh
-export PATH="$PATH:/usr/sbin"
+. eng/bench-brokers.sh
 kafka=$((port + 60)) nats=$((port + 70)) rabbitmq=$((port + 80)) streams=$((port + 80))
-build_stream_load
-trap 'finish; ERL_EPMD_PORT=$((rabbitmq + 2)) epmd -kill >/dev/null 2>&1 || true' EXIT
-load() { "$STREAM_LOAD" "$@"; }
 
 start_ours() {
   local peer="http://127.0.0.1:$((port + 10))"
@@ -28,42 +24,8 @@ start_nats() {
   pids+=($!)
 }
 
-start_rabbitmq() {
-  # A node of its own: name, ports and files. Its port mapper ends with it.
-  HOME="$work" RABBITMQ_MNESIA_BASE="$work/rabbitmq" RABBITMQ_LOG_BASE="$work" RABBITMQ_NODENAME="bench$$@localhost" RABBITMQ_NODE_IP_ADDRESS=127.0.0.1 RABBITMQ_NODE_PORT="$rabbitmq" \
-    RABBITMQ_DIST_PORT=$((rabbitmq + 1)) ERL_EPMD_PORT=$((rabbitmq + 2)) ERL_EPMD_ADDRESS=127.0.0.1 RABBITMQ_ENABLED_PLUGINS_FILE=/dev/null \
-    RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS="-kernel inet_dist_use_interface {127,0,0,1}" \
-    "${RABBITMQ:-/usr/lib/rabbitmq/bin/rabbitmq-server}" >"$work/rabbitmq.log" 2>&1 &
-  pids+=($!)
-}
-
+start_rabbitmq() { start_rabbitmq_node 0 "$rabbitmq"; }
 start_streams() { [[ $peers == *rabbitmq* ]] || start_rabbitmq; }
-
-wait_port() {
-  local i
-  for ((i = 0; i < 600; i++)); do
-    (exec 3<>"/dev/tcp/127.0.0.1/$1") 2>/dev/null && return 0
-    sleep 0.1
-  done
-  echo "nothing listens on port $1 after a minute" >&2
-  return 1
-}
-
-row() {
-  python3 - "$@" <<'PYTHON'
-import statistics, sys
-name, size, *sides = sys.argv[1:]
-cells = []
-ours = None
-for side in sides:
-    rounds = [tuple(map(float, line.split(","))) for line in side.split()]
-    median = [statistics.median(r[i] for r in rounds) for i in range(3)]
-    cells.append(f"{median[0]:,.0f} | {median[1]:.2f}, {median[2]:.2f}")
-    if ours is None: ours = rounds
-    else: cells[-1] += f" | **{statistics.median(a[0] / b[0] for a, b in zip(ours, rounds)):.1f}**"
-print(f"| {name} | {size} | " + " | ".join(cells) + " |", flush=True)
-PYTHON
-}
 
 # Writes and syncs 4 KiB again and again, as the log does for a lone client; prints what the load prints.
 sync_disk() {

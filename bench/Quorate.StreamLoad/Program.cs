@@ -3,18 +3,22 @@ using System.Globalization;
 using Quorate.StreamLoad;
 
 // Puts the same load on servers of event streams that speak different protocols, so that they can be compared: eng/bench-kafka.sh runs it.
-//   streamload kafka|nats|rabbitmq|streams PORT wait|batches|consume CONNECTIONS SECONDS BYTES [MAX_MESSAGES]
+//   streamload kafka|nats|rabbitmq|streams PORT[,PORT...] wait|batches|consume CONNECTIONS SECONDS BYTES [MAX_MESSAGES]
 // wait: each connection sends a message and waits for its acknowledgement. batches: many on their way. consume: all that the others wrote is read.
+// eng/bench-queues.sh also uses these loads of "rabbitmq". relay: many messages are published, consumed and
+// acknowledged. echo: one at a time. delays: batches to a delayed exchange. declare: a new queue for each message.
 // Prints messages a second, and p50 and p99 of an acknowledgement in milliseconds.
 string load = args[2];
-int port = int.Parse(args[1], CultureInfo.InvariantCulture);
+int[] ports = [.. args[1].Split(',').Select(static port => int.Parse(port, CultureInfo.InvariantCulture))];
 int connections = int.Parse(args[3], CultureInfo.InvariantCulture);
 var time = TimeSpan.FromSeconds(double.Parse(args[4], CultureInfo.InvariantCulture));
 byte[] message = new byte[int.Parse(args[5], CultureInfo.InvariantCulture)];
 long maxMessages = args.Length > 6 ? long.Parse(args[6], CultureInfo.InvariantCulture) : long.MaxValue;
 new Random(1).NextBytes(message);
 
-StreamPeer[] peers = [.. Enumerable.Range(0, connections).Select(i => Open(args[0], port, i, connections, load, message))];
+StreamPeer[] peers =
+    [.. Enumerable.Range(0, connections)
+        .Select(i => Open(args[0], ports[i % ports.Length], i, connections, load, message))];
 peers[0].Prepare(connections);
 foreach (StreamPeer peer in peers) { peer.Begin(); }
 var times = new List<long>[connections];

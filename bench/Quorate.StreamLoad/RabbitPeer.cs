@@ -8,26 +8,31 @@ namespace Quorate.StreamLoad;
 internal sealed class RabbitPeer : StreamPeer
 {
     private const byte MethodFrame = 1;
+    private const int HourInMilliseconds = 3_600_000;
 
     private readonly string _queue;
     private readonly string _type;
+    private readonly string _load;
     private readonly byte[] _publish;
     private readonly int _most;
+    private readonly ByteWriter _output = new();
     private int _onTheirWay;
     private ulong _confirmed;
+    private int _declared;
 
     public RabbitPeer(int port, int place, string type, string load, byte[] message)
         : base(port)
     {
-        (_queue, _type) = ($"{type}-{place}", type);
-        _most = load == "batches" ? Window : 1;
+        // A load that consumes what it publishes has queues of its own, without the backlog of the other loads.
+        (_queue, _type, _load) = ($"{type}-{(load is "relay" or "echo" ? load : "")}{place}", type, load);
+        _most = load is "batches" or "relay" or "delays" ? Window : 1;
         var publish = new ByteWriter();
         Frame(publish, MethodFrame, 1, body =>
         {
             Int16(body, 60);
             Int16(body, 40);
             Int16(body, 0);
-            ShortText(body, "");
+            ShortText(body, load == "delays" ? "delayed" : "");
             ShortText(body, _queue);
             body.U8(0);
         });
@@ -36,7 +41,8 @@ internal sealed class RabbitPeer : StreamPeer
             Int16(body, 60);
             Int16(body, 0);
             BinaryPrimitives.WriteInt64BigEndian(body.Reserve(8), message.Length);
-            Int16(body, 0x1000);
+            Int16(body, load == "delays" ? (short)0x3000 : (short)0x1000);
+            if (load == "delays") { Table(body, "x-delay", $"{HourInMilliseconds}"); }
             body.U8(2); // To be kept on disk.
         });
         Frame(publish, 3, 1, body => body.Raw(message));
@@ -75,46 +81,134 @@ internal sealed class RabbitPeer : StreamPeer
         Expect(10, 41);
         Call(1, 20, 10, static body => ShortText(body, ""));
         Expect(20, 11);
-        Call(1, 50, 10, body =>
-        {
-            Int16(body, 0);
-            ShortText(body, _queue);
-            body.U8(2); // Durable.
-            var arguments = new ByteWriter();
-            ShortText(arguments, "x-queue-type");
-            arguments.U8((byte)'S');
-            LongText(arguments, _type);
-            Int32(body, arguments.Length);
-            body.Raw(arguments.Written);
-        });
-        Expect(50, 11);
+        Declare(_queue);
         Call(1, 85, 10, static body => body.U8(0));
         Expect(85, 11);
+        if (_load == "delays") { DeclareDelayedExchange(); }
+        if (_load is "relay" or "echo" or "consume") { Consume(); }
     }
 
     /// <inheritdoc/>
     public override int Step()
     {
-        for (; _onTheirWay < _most; _onTheirWay++) { Send(_publish); }
+        if (_load == "declare")
+        {
+            Declare($"{_queue}-idle-{_declared++}");
+            return 1;
+        }
+
+        for (; _load != "consume" && _onTheirWay < _most; _onTheirWay++) { _output.Raw(_publish); }
+        Send(_output.Written);
+        _output.Clear();
+        int count = _load is "relay" or "echo" or "consume" ? ReceiveDeliveries() : ReceiveConfirm();
+        _onTheirWay -= count;
+        return count;
+    }
+
+    private int ReceiveConfirm()
+    {
         byte[] confirm = Expect(60, 80);
         ulong last = BinaryPrimitives.ReadUInt64BigEndian(confirm);
         int count = confirm[8] == 0 ? 1 : (int)(last - _confirmed);
         _confirmed = Math.Max(last, _confirmed);
-        _onTheirWay -= count;
         return count;
+    }
+
+    // Takes the deliveries that have arrived, at least one, and acknowledges each with the next step's publishes.
+    private int ReceiveDeliveries()
+    {
+        int count = 0;
+        while (count == 0 || (HasInput && count < Window))
+        {
+            ReadOnlySpan<byte> body = ReceiveFrame(out byte kind);
+            if (kind != MethodFrame || body.StartsWith<byte>([0, 60, 0, 80])) { continue; }
+            if (!body.StartsWith<byte>([0, 60, 0, 60]))
+            {
+                throw new InvalidDataException(Encoding.Latin1.GetString(body));
+            }
+
+            _output.Raw([MethodFrame, 0, 1, 0, 0, 0, 13, 0, 60, 0, 80]);
+            _output.Raw(body.Slice(5 + body[4], 8));
+            _output.Raw([0, 0xCE]);
+            count++;
+        }
+
+        return count;
+    }
+
+    private void Declare(string queue)
+    {
+        Call(1, 50, 10, body =>
+        {
+            Int16(body, 0);
+            ShortText(body, queue);
+            body.U8(2); // Durable.
+            Table(body, "x-queue-type", _type);
+        });
+        Expect(50, 11);
+    }
+
+    private void DeclareDelayedExchange()
+    {
+        Call(1, 40, 10, static body =>
+        {
+            Int16(body, 0);
+            ShortText(body, "delayed");
+            ShortText(body, "x-delayed-message");
+            body.U8(2); // Durable.
+            Table(body, "x-delayed-type", "direct");
+        });
+        Expect(40, 11);
+    }
+
+    private void Consume()
+    {
+        if (_load != "consume")
+        {
+            // The previous round has left its last window in the queue.
+            Call(1, 50, 30, body =>
+            {
+                Int16(body, 0);
+                ShortText(body, _queue);
+                body.U8(0);
+            });
+            Expect(50, 31);
+        }
+
+        Call(1, 60, 10, static body =>
+        {
+            Int32(body, 0);
+            Int16(body, Window);
+            body.U8(0);
+        });
+        Expect(60, 11);
+        Call(1, 60, 20, body =>
+        {
+            Int16(body, 0);
+            ShortText(body, _queue);
+            ShortText(body, "load");
+            body.U8(0);
+            Int32(body, 0);
+        });
+        Expect(60, 21);
+    }
+
+    private ReadOnlySpan<byte> ReceiveFrame(out byte kind)
+    {
+        ReadOnlySpan<byte> head = Receive(7);
+        kind = head[0];
+        return Receive(BinaryPrimitives.ReadInt32BigEndian(head[3..]) + 1);
     }
 
     private byte[] Expect(short type, short method)
     {
         while (true)
         {
-            ReadOnlySpan<byte> head = Receive(7);
-            (byte kind, int length) = (head[0], BinaryPrimitives.ReadInt32BigEndian(head[3..]));
-            byte[] body = Receive(length + 1).ToArray();
+            ReadOnlySpan<byte> body = ReceiveFrame(out byte kind);
             if (kind != MethodFrame) { continue; }
-            (short gotType, short gotMethod) = (BinaryPrimitives.ReadInt16BigEndian(body), BinaryPrimitives.ReadInt16BigEndian(body.AsSpan(2)));
+            (short gotType, short gotMethod) = (BinaryPrimitives.ReadInt16BigEndian(body), BinaryPrimitives.ReadInt16BigEndian(body[2..]));
             if (gotType != type || gotMethod != method) { throw new InvalidDataException($"{gotType}.{gotMethod} in place of {type}.{method}: {Encoding.Latin1.GetString(body)}"); }
-            return body[4..];
+            return body[4..].ToArray();
         }
     }
 
@@ -139,6 +233,14 @@ internal sealed class RabbitPeer : StreamPeer
         Int32(to, body.Length);
         to.Raw(body.Written);
         to.U8(0xCE);
+    }
+
+    private static void Table(ByteWriter to, string name, string value)
+    {
+        Int32(to, name.Length + value.Length + 6);
+        ShortText(to, name);
+        to.U8((byte)'S');
+        LongText(to, value);
     }
 
     private static void ShortText(ByteWriter to, string text)

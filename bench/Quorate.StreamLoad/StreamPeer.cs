@@ -9,12 +9,15 @@ internal abstract class StreamPeer : IDisposable
     protected const int Window = 256;
 
     private readonly Socket _socket = new(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
-    private readonly byte[] _buffer = new byte[4 * 1024 * 1024];
+    private readonly byte[] _buffer = GC.AllocateUninitializedArray<byte>(4 * 1024 * 1024);
     private int _start;
     private int _end;
 
     /// <param name="port">On this machine.</param>
     protected StreamPeer(int port) => _socket.Connect("127.0.0.1", port);
+
+    /// <summary>True if bytes have been received and not read yet.</summary>
+    protected bool HasInput => _end > _start;
 
     /// <summary>Makes what all connections write to. Called on one of them.</summary>
     public abstract void Prepare(int connections);

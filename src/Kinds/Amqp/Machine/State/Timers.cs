@@ -5,12 +5,15 @@ namespace Quorate.Amqp.Machine;
 /// <summary>Does the work that is due, within the budget of one step.</summary>
 internal static class Timers
 {
+    /// <summary>A timer can come in every tick, so it does less than a command and leaves time for commands.</summary>
+    private const int RowsPerTimer = 1000;
+
     public static void Run(QueueState state, long due)
     {
-        int budget = state.Budget;
+        int floor = state.Budget - RowsPerTimer;
         if (due > state.Head.Due) { state.Change(state.Head).Due = due; }
         state.Sessions.EndDueLeases(due);
-        while (state.Budget > budget / 2 && state.Agenda.Take(state.Store, due) is { Count: > 0 } timers)
+        while (state.Budget > floor && state.Agenda.Take(state.Store, due) is { Count: > 0 } timers)
         {
             foreach ((byte kind, byte[] what) in timers)
             {
@@ -20,7 +23,7 @@ internal static class Timers
             }
         }
 
-        state.Budget = budget / 2;
+        state.Budget = RowsPerTimer;
         state.Sweeps.Continue();
         state.Dispatcher.Run();
     }

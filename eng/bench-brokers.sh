@@ -1,0 +1,48 @@
+# What the benchmarks of message brokers have in common; to be sourced. RABBITMQ names RabbitMQ's start script.
+. eng/bench-lib.sh
+export PATH="$PATH:/usr/sbin" ERL_EPMD_PORT=$((port + 99)) ERL_EPMD_ADDRESS=127.0.0.1
+build_stream_load
+trap 'finish; epmd -kill >/dev/null 2>&1 || true' EXIT
+load() { "$STREAM_LOAD" "$@"; }
+
+# start_rabbitmq_node NUMBER PORT [NODES]: starts one of so many nodes, with its own name, ports and files.
+start_rabbitmq_node() {
+  local i home="$work/rabbitmq-${3:-1}"
+  mkdir -p "$home"
+  echo "bench-$$" >"$home/cookie" && chmod 600 "$home/cookie" && mv "$home/cookie" "$home/.erlang.cookie"
+  for ((i = 0; i < ${3:-1}; i++)); do
+    echo "cluster_formation.classic_config.nodes.$((i + 1)) = bench$$-$i@localhost"
+  done >"$home/node$1.conf"
+  HOME="$home" RABBITMQ_MNESIA_BASE="$home/data" RABBITMQ_LOG_BASE="$home" RABBITMQ_NODENAME="bench$$-$1@localhost" \
+    RABBITMQ_NODE_IP_ADDRESS=127.0.0.1 RABBITMQ_NODE_PORT="$2" RABBITMQ_DIST_PORT=$(($2 + 10)) \
+    RABBITMQ_CONFIG_FILE="$home/node$1.conf" RABBITMQ_ENABLED_PLUGINS_FILE=/dev/null \
+    RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS="-kernel inet_dist_use_interface {127,0,0,1}" \
+    "${RABBITMQ:-/usr/lib/rabbitmq/bin/rabbitmq-server}" >"$home/node$1.log" 2>&1 &
+  pids+=($!)
+}
+
+wait_port() {
+  local i
+  for ((i = 0; i < 600; i++)); do
+    (exec 3<>"/dev/tcp/127.0.0.1/$1") 2>/dev/null && return 0
+    sleep 0.1
+  done
+  echo "nothing listens on port $1 after a minute" >&2
+  return 1
+}
+
+row() {
+  python3 - "$@" <<'PYTHON'
+import statistics, sys
+name, size, *sides = sys.argv[1:]
+cells = []
+ours = None
+for side in sides:
+    rounds = [tuple(map(float, line.split(","))) for line in side.split()]
+    median = [statistics.median(r[i] for r in rounds) for i in range(3)]
+    cells.append(f"{median[0]:,.0f} | {median[1]:.2f}, {median[2]:.2f}")
+    if ours is None: ours = rounds
+    else: cells[-1] += f" | **{statistics.median(a[0] / b[0] for a, b in zip(ours, rounds)):.1f}**"
+print(f"| {name} | {size} | " + " | ".join(cells) + " |", flush=True)
+PYTHON
+}
