@@ -141,6 +141,11 @@ internal static class DataRoutes
         ["objects/read"] = Need.Rights,
         ["objects/write"] = Need.Rights,
         ["tables/read"] = Need.Rights,
+        ["queues/list"] = Need.Rights,
+        ["queues/show"] = Need.Rights,
+        ["queues/peek"] = Need.Rights,
+        ["queues/purge"] = Need.Rights,
+        ["queues/redrive"] = Need.Rights,
         ["security"] = Need.Nothing, // It needs a session of root, and returns no data.
         ["maintenance/move-leader"] = Need.Administrator,
         ["maintenance/compact"] = Need.Administrator,

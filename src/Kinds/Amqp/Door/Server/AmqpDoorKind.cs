@@ -1,6 +1,9 @@
 using System.Collections.Immutable;
+using Quorate.Amqp.Door.Dashboard;
+using Quorate.Amqp.Door.Management;
 using Quorate.Amqp.Door.Transactions;
 using Quorate.Amqp.Machine;
+using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Kinds;
 using Quorate.StateMachines;
@@ -20,6 +23,10 @@ internal sealed class AmqpDoorKind : DoorKind
     public override string Title => "AMQP";
 
     public override ImmutableArray<UrlScheme> Schemes => [Scheme];
+
+    public override ImmutableArray<KindRoute> Routes => QueueRoutes.Of<QueueServer>();
+
+    public override ImmutableArray<KindCommand> Commands => [.. AdminOperations.Commands];
 
     public override IFrontDoor Open(DoorContext context) => new QueueServer(new QueueOptions
     {

@@ -1,4 +1,5 @@
 using System.Text;
+using Quorate.Amqp.Door.Management;
 using Quorate.FrontDoors.Http1;
 
 namespace Quorate.Amqp.Door.Server;
@@ -51,7 +52,7 @@ internal sealed class HttpRouter(QueueHttpSession session) : IDisposable
 
         if (head.Path.StartsWith(ManagementPrefix, StringComparison.Ordinal))
         {
-            return RefuseAsync(404, "Not found."); // SEAM console: ManagementApi.ServeAsync(session, head, body)
+            return ManagementApi.ServeAsync(session, head, body);
         }
 
         return RefuseAsync(404, "Not found."); // SEAM sqs: (_sqs ??= new(session)).ServeAsync(head, body)

@@ -158,7 +158,9 @@ public static class QueueOperations
         return Refusals.Differs(what, "durable", Traits.Durable, wanted.Traits, current.Traits)
             ?? Refusals.Differs(what, "auto_delete", Traits.AutoDelete, wanted.Traits, current.Traits)
             ?? Refusals.Differs(
-                what, "x-queue-type", wanted.Arguments["x-queue-type"]?.Text ?? "classic", queue.Settings.Type)
+                what, "x-queue-type",
+                (wanted.Arguments["x-queue-type"] ?? current.Policy["x-queue-type"])?.Text ?? "classic",
+                queue.Settings.Type)
             ?? QueueSettings.Compared()
                 .Select(name => Refusals.Differs(what, name, wanted.Arguments, current.Arguments))
                 .FirstOrDefault(static difference => difference is not null);

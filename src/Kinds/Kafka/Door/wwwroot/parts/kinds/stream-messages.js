@@ -1,18 +1,16 @@
 // The messages of a topic, one page at a time. The search is in the address: position, offset, time, partition, filter.
-import { html, useEffect, useMemo, useRef, useState } from "../../view.js";
+import { html, useEffect, useRef, useState } from "../../view.js";
 import { narrow } from "../../route.js";
-import { Bytes, bytesOf, hexOf, textOf, visible } from "../bytes.js";
+import { visible } from "../bytes.js";
 import { count, size } from "../format.js";
 import { TextField } from "../keys/editor.js";
+import { Content, Field, Preview, isCut } from "../payload.js";
 import { Facts, Table } from "../table.js";
 import { PartitionSelect, PositionFields, positionOf } from "./stream-position.js";
 
-const PreviewBytes = 60;
 const MaxRows = 500; // Older pages are dropped from the table.
-const MaxIndent = 32;
 
 const idOf = (message) => `${message.partition}/${message.offset}`;
-const isCut = (of, field) => of[`${field}64`] !== undefined && bytesOf(of[`${field}64`]).length < of[`${field}Bytes`];
 
 function timeOf(time) {
   const local = new Date(time - new Date(time).getTimezoneOffset() * 60_000);
@@ -112,15 +110,6 @@ function noteOf({ partition, from, partitions }) {
     + "Read the messages again after the producer has committed or aborted it.";
 }
 
-function Preview({ of, field }) {
-  const base64 = of[`${field}64`];
-  if (base64 === undefined) return html`<span class="quiet">null</span>`;
-  const first = base64.slice(0, (PreviewBytes / 3) * 4);
-  const shown = textOf(bytesOf(first), true) === null ? first.slice(0, 28) : first; // Hex takes three times the room.
-  const isLonger = shown.length < base64.length;
-  return html`<${Bytes} of=${shown} isCut=${isLonger} />${isLonger && "…"}`;
-}
-
 // A page has only the beginning of a large message, so an opened one is read again by itself.
 function Message({ first, topic, stream }) {
   const [of, setMessage] = useState(first);
@@ -142,66 +131,4 @@ function Message({ first, topic, stream }) {
       columns=${[{ title: "Header", cell: header("name") }, { title: "Value", cell: header("value") }]} />`}
     <${Facts} of=${{ "Headers not shown": count(of.moreHeaders) }} />
   </div>`;
-}
-
-const Content = ({ of, field }) => (of[`${field}64`] === undefined ? html`<span class="quiet">null</span>`
-  : html`<${Bytes} of=${of[`${field}64`]} most=${Infinity} isCut=${isCut(of, field)} />${isCut(of, field) && "…"}`);
-
-function Field({ label, of, field }) {
-  const [chosen, choose] = useState(null);
-  const base64 = of[`${field}64`];
-  const views = useMemo(() => base64 !== undefined && viewsOf(base64, isCut(of, field)), [base64]);
-  if (!views) return html`<p><b>${label}</b> <span class="quiet">null</span></p>`;
-  const view = views.find((one) => one.name === chosen) ?? views[0];
-  return html`
-    <p class="key-buttons"><b>${label}</b>
-      <span class="actions">${views.map(({ name }) => html`<button key=${name} aria-label=${`${label} as ${name}`}
-        aria-pressed=${String(name === view.name)} onClick=${() => choose(name)}>${name}</button>`)}</span>
-      <span class="quiet">${view.cutAt && `The first ${size(view.cutAt)} of `}${size(of[`${field}Bytes`])}</span></p>
-    <p class="value" tabindex="0" role="group" aria-label=${`${label} of the message`}>${view.content()}</p>`;
-}
-
-// The ways to show some bytes, the best first. Each is computed once, when it is first shown.
-function viewsOf(base64, isPartial) {
-  const bytes = bytesOf(base64);
-  const text = textOf(bytes, isPartial);
-  const view = (name, compute) => {
-    let content;
-    return { name, cutAt: isPartial && bytes.length, content: () => (content ??= compute()) };
-  };
-  return [
-    text !== null && isJson(text) && view("JSON", () => html`<span class="bytes">${indented(text)}</span>`),
-    text !== null && view("Text", () => html`<${Bytes} of=${base64} most=${Infinity} isCut=${isPartial} hasLines />`),
-    view("Hex", () => html`<span class="bytes">${hexDump(bytes)}</span>`),
-  ].filter(Boolean);
-}
-
-function isJson(text) {
-  try {
-    return JSON.parse(text) instanceof Object;
-  } catch {
-    return false;
-  }
-}
-
-// This works on the tokens, because JSON.stringify would round large numbers and drop repeated names.
-function indented(json) {
-  let depth = 0;
-  const line = () => `\n${"  ".repeat(Math.min(depth, MaxIndent))}`;
-  return json.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|\{\s*\}|\[\s*\]|[{}[\],:]|\s+/g, (token) => {
-    if (token[0] === '"') return visible(token);
-    if (token === "{" || token === "[") return depth++, token + line();
-    if (token === "}" || token === "]") return depth--, line() + token;
-    return token === "," ? token + line() : token === ":" ? ": " : token.replace(/\s/g, "");
-  });
-}
-
-function hexDump(bytes) {
-  const lines = [];
-  for (let at = 0; at < bytes.length; at += 16) {
-    const row = bytes.subarray(at, at + 16);
-    const text = Array.from(row, (byte) => (byte >= 32 && byte < 127 ? String.fromCharCode(byte) : ".")).join("");
-    lines.push(`${at.toString(16).padStart(6, "0")}  ${hexOf(row).padEnd(47)}  ${text}`);
-  }
-  return lines.join("\n");
 }

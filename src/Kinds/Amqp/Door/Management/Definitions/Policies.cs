@@ -1,0 +1,120 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+
+namespace Quorate.Amqp.Door.Management.Definitions;
+
+/// <summary>Turns the policies of a file into arguments, by RabbitMQ's rules of precedence.</summary>
+/// <param name="findings">Gets what cannot be turned into arguments.</param>
+internal sealed class Policies(Findings findings)
+{
+    private const int MaxCount = 1000; // Each is matched against every name.
+    private const string ExchangeKey = "alternate-exchange";
+
+    // The smallest value counts, whether it comes from an argument, a policy or an operator policy.
+    private static readonly string[] Limits =
+        ["message-ttl", "expires", "max-length", "max-length-bytes", "delivery-limit", "consumer-timeout"];
+
+    private static readonly string[] Choices = ["dead-letter-exchange", "dead-letter-routing-key", "overflow"];
+
+    private static readonly string[] StorageKeys =
+    [
+        "ha-", "queue-mode", "queue-version", "queue-master-locator", "queue-leader-locator", "max-in-memory-",
+        "target-group-size", "dead-letter-strategy",
+    ];
+
+    private readonly Dictionary<string, List<Policy>> _byVirtualHost = new(StringComparer.Ordinal);
+    private readonly OrderedDictionary<Policy, int> _uses = new(ReferenceEqualityComparer.Instance);
+
+    /// <summary>Adds a policy, and reports those of its keys that have no argument.</summary>
+    public void Add(string virtualHost, Policy policy)
+    {
+        if (_uses.Count == MaxCount)
+        {
+            findings.Error(policy.Subject, $"a file can have at most {MaxCount} policies");
+            return;
+        }
+
+        if (!_byVirtualHost.TryGetValue(virtualHost, out List<Policy>? all)) { _byVirtualHost[virtualHost] = all = []; }
+        all.Add(policy);
+        _uses[policy] = 0;
+        foreach (string key in policy.Definition.Keys.Except([ExchangeKey, .. Limits, .. Choices]))
+        {
+            findings.Skip(
+                $"'{key}' of {policy.Subject}",
+                StorageKeys.Any(start => key.StartsWith(start, StringComparison.Ordinal))
+                    ? "These policy keys are not needed: every queue is replicated, and so are its dead letters."
+                    : "These policy keys have no equivalent argument.");
+        }
+    }
+
+    /// <summary>Returns what policies set for an exchange or a queue, under the names of the arguments.</summary>
+    /// <param name="resource">The exchange or the queue.</param>
+    /// <param name="queueType">The queue's type. It is null for an exchange.</param>
+    public Dictionary<string, JsonElement> ArgumentsOf(Resource resource, string? queueType)
+    {
+        Dictionary<string, JsonElement> added = new(StringComparer.Ordinal);
+
+        // RabbitMQ's classic queues have no delivery limit, so they ignore that key.
+        string[] keys = queueType is null
+            ? [ExchangeKey]
+            : [.. Limits.Where(key => key != "delivery-limit" || queueType == "quorum"), .. Choices];
+        foreach (Policy policy in Winners(resource, queueType))
+        {
+            if (keys.Any(policy.Definition.ContainsKey)) { _uses[policy]++; }
+            foreach (string key in keys.Where(policy.Definition.ContainsKey))
+            {
+                (string name, JsonElement value) = (queueType is null ? key : $"x-{key}", policy.Definition[key]);
+                if ((key, queueType) is ("overflow", "quorum")
+                    && resource.Arguments.TryGetValue(name, out JsonElement own) && !JsonElement.DeepEquals(own, value))
+                {
+                    findings.Skip(
+                        $"'{key}' of {policy.Subject} for {resource.Subject}",
+                        "These policy keys override an argument in RabbitMQ. Here the argument applies.");
+                }
+                else if (!added.TryGetValue(name, out JsonElement other)
+                    || (Limits.Contains(key) ? LimitOf(value) < LimitOf(other) : policy.IsOperator))
+                {
+                    added[name] = value;
+                }
+            }
+        }
+
+        return added;
+    }
+
+    /// <summary>Returns the policies that were applied, and reports the others.</summary>
+    public JsonArray Report()
+    {
+        var applied = new JsonArray();
+        foreach ((Policy policy, int uses) in _uses)
+        {
+            if (uses > 0) { applied.Add((JsonNode)new JsonObject { ["policy"] = policy.Subject, ["matches"] = uses }); }
+            else { findings.Skip(policy.Subject, "These policies set no argument of an imported queue or exchange."); }
+        }
+
+        return applied;
+    }
+
+    // A negative delivery limit means no limit. What is no number wins, so that the declaration is refused.
+    private static double LimitOf(JsonElement value) =>
+        value.ValueKind != JsonValueKind.Number || !value.TryGetDouble(out double number) ? double.MinValue
+        : number < 0 ? double.MaxValue
+        : number;
+
+    private IEnumerable<Policy> Winners(Resource resource, string? queueType)
+    {
+        foreach (IGrouping<bool, Policy> matching in _byVirtualHost.GetValueOrDefault(resource.VirtualHost, [])
+            .Where(policy => policy.Matches(resource.Name, queueType)).GroupBy(static policy => policy.IsOperator))
+        {
+            long highest = matching.Max(static policy => policy.Priority);
+            Policy[] best = [.. matching.Where(policy => policy.Priority == highest)];
+            if (best.Length == 1) { yield return best[0]; }
+            else
+            {
+                findings.Skip(
+                    $"{best[0].Subject} and {best[1].Subject} for {resource.Subject}",
+                    "RabbitMQ picks any of these policies, because they have the same priority. Raise one priority.");
+            }
+        }
+    }
+}

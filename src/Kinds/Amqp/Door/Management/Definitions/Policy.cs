@@ -1,0 +1,73 @@
+using System.Text.Json;
+using System.Text.RegularExpressions;
+
+namespace Quorate.Amqp.Door.Management.Definitions;
+
+/// <summary>A policy or an operator policy of RabbitMQ.</summary>
+/// <param name="Subject">What reports call it.</param>
+/// <param name="Pattern">Selects names.</param>
+/// <param name="ApplyTo">Selects types.</param>
+/// <param name="Priority">Of the policies that match, only the highest applies.</param>
+/// <param name="Definition">Its keys and their values.</param>
+internal sealed record Policy(
+    string Subject, Regex Pattern, string ApplyTo, long Priority, Dictionary<string, JsonElement> Definition)
+{
+    private static readonly TimeSpan MatchTimeout = TimeSpan.FromSeconds(1);
+
+    /// <summary>True for an operator policy, which applies in addition to an ordinary one.</summary>
+    public bool IsOperator { get; init; }
+
+    /// <summary>Reads one. Returns null after an error.</summary>
+    public static Policy? Read(FileObject entry)
+    {
+        string pattern = entry.Required("pattern");
+        string applyTo = entry.Text("apply-to") ?? "all";
+        if (applyTo is not ("all" or "exchanges" or "queues" or "classic_queues" or "quorum_queues" or "streams"))
+        {
+            entry.Error("'apply-to' must be all, exchanges, queues, classic_queues, quorum_queues or streams");
+        }
+
+        long priority = 0;
+        if (entry.Field("priority") is { } number
+            && !(number.ValueKind == JsonValueKind.Number && number.TryGetInt64(out priority)))
+        {
+            entry.Error("'priority' must be a whole number without quotes");
+        }
+
+        Dictionary<string, JsonElement> definition = entry.Table("definition");
+        if (Compile(pattern) is { } regex) { return new(entry.Subject, regex, applyTo, priority, definition); }
+        entry.Error("its pattern is not a valid .NET regular expression");
+        return null;
+    }
+
+    /// <summary>True if it selects an exchange, or a queue of the type <c>classic</c> or <c>quorum</c>.</summary>
+    /// <exception cref="ManagementException">The pattern takes too long.</exception>
+    public bool Matches(string name, string? queueType)
+    {
+        bool selects = ApplyTo == "all"
+            || (queueType is null ? ApplyTo == "exchanges" : ApplyTo == "queues" || ApplyTo == $"{queueType}_queues");
+        try
+        {
+            return selects && Pattern.IsMatch(name);
+        }
+        catch (RegexMatchTimeoutException)
+        {
+            throw ManagementException.Invalid($"Nothing was imported. The pattern of {Subject} is too slow.");
+        }
+    }
+
+    private static Regex? Compile(string pattern)
+    {
+        try
+        {
+            // .NET would misread a POSIX class such as [[:digit:]]. With ECMAScript, \w and \d are ASCII, as in PCRE.
+            return pattern.Contains("[:", StringComparison.Ordinal) && pattern.Contains(":]", StringComparison.Ordinal)
+                ? null
+                : new(pattern, RegexOptions.ECMAScript | RegexOptions.CultureInvariant, MatchTimeout);
+        }
+        catch (ArgumentException)
+        {
+            return null;
+        }
+    }
+}

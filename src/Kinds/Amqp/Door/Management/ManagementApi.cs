@@ -1,0 +1,208 @@
+using System.Globalization;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Quorate.Amqp.Door.Management.Definitions;
+using Quorate.Core;
+using Quorate.FrontDoors.Aws;
+using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Dashboard;
+using Quorate.FrontDoors.Http1;
+using Quorate.FrontDoors.Metrics;
+using Quorate.Node;
+using Quorate.Replication;
+using Quorate.StateMachines.Common;
+
+namespace Quorate.Amqp.Door.Management;
+
+/// <summary>Serves one request of RabbitMQ's management API, or one operation of a member's console.</summary>
+internal sealed class ManagementApi(QueueHttpSession session, HttpRequest head, HttpBody body) : IDisposable
+{
+    /// <summary>The path below <c>/api/</c> at which the console finds its operations.</summary>
+    public const string ConsolePath = "console";
+
+    private const string Challenge = "Basic realm=\"RabbitMQ Management\"";
+    private const int MaxPageSize = 500;
+
+    private readonly RequestDocument _request = new(session.Memory, session.Transport.Gone);
+    private readonly ResponseDocument _response = new(session.Memory);
+    private KvCaller _caller = KvCaller.Nobody;
+
+    /// <summary>Authenticates the client, and sends a whole response.</summary>
+    public static async ValueTask ServeAsync(QueueHttpSession session, HttpRequest head, HttpBody body)
+    {
+        (long begun, CallOutcome outcome) = (CallMeter.Begin(), CallOutcome.Canceled);
+        using var api = new ManagementApi(session, head, body);
+        try
+        {
+            int status = await api.AnswerAsync().ConfigureAwait(false);
+            api._request.Release();
+            api._response.Json.Flush();
+            await api._response.SendAsync(session.Response, status).ConfigureAwait(false);
+            outcome = status < 400 ? CallOutcome.Ok : status == 503 ? CallOutcome.Unavailable : CallOutcome.Refused;
+        }
+        finally
+        {
+            session.Keyspace.Meter("management", CallType.Reads)
+                .Record(outcome, begun, new(session.Connection, api._caller.User));
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        _request.Release();
+        _response.Release();
+        _response.Dispose();
+    }
+
+    private static ManagementException? Translate(Exception failure) => failure switch
+    {
+        ManagementException own => own,
+        AwsException { Status: 413 } => new(413, DefinitionsFile.TooLarge),
+        HttpException => ManagementException.Invalid(failure.Message),
+        CorruptFileException => new(503, "This member is repairing a damaged file. Try again."),
+        _ => null,
+    };
+
+    private static string NameOf(int status) => status switch
+    {
+        401 or 403 => "not_authorized",
+        404 => "Object Not Found",
+        501 => "not_implemented",
+        503 => "service_unavailable",
+        _ => "bad_request",
+    };
+
+    // Returns the status.
+    private async ValueTask<int> AnswerAsync()
+    {
+        ClearResponse();
+        try
+        {
+            QueueKeyspace keyspace = session.Keyspace;
+            ShardId shard = keyspace.Find() ?? throw new ManagementException(503, keyspace.WhyMissing);
+            Login login = await keyspace.Logins.LoginAsync(head, session).ConfigureAwait(false);
+            if (login.Outcome != RequestOutcome.Done) { throw ManagementException.Of(login.Outcome); }
+            _caller = login.Caller ?? throw new ManagementException(401, "Login failed");
+            return await RouteAsync(shard).ConfigureAwait(false);
+        }
+        catch (Exception e) when (Translate(e) is { } refusal)
+        {
+            if (e is CorruptFileException damage) { session.Keyspace.ReportDamage(damage); }
+            if (refusal.Status == 401) { session.Response.Header("WWW-Authenticate", Challenge); }
+            session.Response.Closes |= e is HttpException;
+            ClearResponse();
+            new JsonObject { ["error"] = NameOf(refusal.Status), ["reason"] = refusal.Message }.WriteTo(_response.Json);
+            return refusal.Status;
+        }
+    }
+
+    private async ValueTask<int> RouteAsync(ShardId shard)
+    {
+        // A name can contain a slash, so the path is split before it is decoded.
+        string[] path = [.. head.RawPath.TrimEnd('/').Split('/').Skip(2).Select(PercentEncoding.Decode)];
+        var target = new Target(path.ElementAtOrDefault(1), path.ElementAtOrDefault(2));
+        switch (head.Method, path)
+        {
+            case ("POST", [ConsolePath, string name]) when session.IsOfConsole:
+                AdminOperation operation = AdminOperations.OfConsole.Single(one => one.Name == name);
+                using (JsonDocument fields = AdminOperations.ParseFields(await ReceiveAsync().ConfigureAwait(false)))
+                {
+                    JsonElement json = fields.RootElement;
+                    target = new(RequestBody.Text(json, "vhost"), RequestBody.Text(json, "queue"));
+                    await CallAsync(shard, target, operation.Serve, json).ConfigureAwait(false);
+                }
+
+                return 200;
+            case ("POST", ["definitions"] or ["definitions", _]):
+                // Only an administrator gets the memory for a file. No view stays open while it arrives.
+                await CallAsync(shard, target, DefinitionsImport.Authorize).ConfigureAwait(false);
+                using (JsonDocument file = SavedJson.Parse(await ReceiveAsync().ConfigureAwait(false)))
+                {
+                    await CallAsync(shard, target, DefinitionsImport.RunAsync, file.RootElement).ConfigureAwait(false);
+                }
+
+                return 200;
+            case ("PUT", ["vhosts", _]):
+                bool isNew = false;
+                await CallAsync(
+                    shard, target, async call => isNew = await VirtualHosts.TryAddAsync(call).ConfigureAwait(false))
+                    .ConfigureAwait(false);
+                return isNew ? 201 : 204;
+            case ("DELETE", ["vhosts", _]):
+                await CallAsync(shard, target, VirtualHosts.DeleteAsync).ConfigureAwait(false);
+                ClearResponse();
+                return 204;
+            default:
+                bool reads = head.Method is "GET" or "HEAD";
+                await CallAsync(shard, target, ReaderOf(reads ? path : [])).ConfigureAwait(false);
+                return 200;
+        }
+    }
+
+    private Func<AdminCall, ValueTask> ReaderOf(string[] path) => path switch
+    {
+        ["overview"] => static call => call.Reply(RabbitReports.Overview(call)),
+        ["feature-flags"] => call => WriteList(call, RabbitReports.FeatureFlags(), static flag => flag),
+        ["vhosts"] => call => WriteList(call, call.VirtualHosts(), static name => new JsonObject { ["name"] = name }),
+        ["vhosts", _] => static call => call.Reply(new JsonObject { ["name"] = call.VirtualHosts().Single() }),
+        ["queues"] or ["queues", _] => call => WriteList(
+            call, call.VirtualHosts().SelectMany(host => call.QueuesOf(host)), one => RabbitReports.Queue(call, one)),
+        ["queues", _, _] => static call => call.Reply(RabbitReports.Queue(call, call.Queue())),
+        ["exchanges"] or ["exchanges", _] => call =>
+            WriteList(call, call.VirtualHosts().SelectMany(call.ExchangesOf), RabbitReports.Exchange),
+        ["definitions"] or ["definitions", _] => DefinitionsExport.Write,
+        _ => throw new ManagementException(
+            501, "Quorate does not serve this call of the management API. Use AMQP, or 'quorate queue'."),
+    };
+
+    // As in RabbitMQ, the parameter page turns the array into an object.
+    private ValueTask WriteList<T>(AdminCall call, IEnumerable<T> items, Func<T, JsonNode> describe)
+    {
+        if (head.Query("page") is not { } number)
+        {
+            call.WriteArray(null, items.Select(describe));
+            return default;
+        }
+
+        if (!int.TryParse(number, CultureInfo.InvariantCulture, out int page) || page < 1
+            || !int.TryParse(head.Query("page_size") ?? "100", CultureInfo.InvariantCulture, out int size)
+            || size is < 1 or > MaxPageSize)
+        {
+            throw ManagementException.Invalid($"'page' must be positive, and 'page_size' must be 1 to {MaxPageSize}.");
+        }
+
+        T[][] pages = [.. items.Chunk(size)];
+        (T[] shown, int total) = (pages.ElementAtOrDefault(page - 1) ?? [], pages.Sum(static one => one.Length));
+        return call.Reply(new JsonObject
+        {
+            ["items"] = new JsonArray([.. shown.Select(describe)]),
+            ["item_count"] = shown.Length,
+            ["filtered_count"] = total,
+            ["total_count"] = total,
+            ["page"] = page,
+            ["page_count"] = pages.Length,
+            ["page_size"] = size,
+        });
+    }
+
+    private async ValueTask CallAsync(
+        ShardId shard, Target target, Func<AdminCall, ValueTask> serve, JsonElement fields = default)
+    {
+        (INodeClient node, CancellationToken gone) = (session.Keyspace.Node, session.Transport.Gone);
+        ReadResult read = await node.ReadAsync(shard, ReadLevel.Linearizable, gone).ConfigureAwait(false);
+        using IReadView view = read.View ?? throw ManagementException.Of(read.Outcome);
+        await new ThreadChange(session.Keyspace.Scheduler.HasThreads);
+        await serve(new(node, shard, view, _caller, _response.Json, gone) { Target = target, Fields = fields })
+            .ConfigureAwait(false);
+    }
+
+    private async ValueTask<ReadOnlyMemory<byte>> ReceiveAsync()
+    {
+        ReadOnlyMemory<byte> bytes = await _request.ReceiveAsync(body, head.ContentLength).ConfigureAwait(false);
+        await new ThreadChange(session.Keyspace.Scheduler.HasThreads);
+        return bytes;
+    }
+
+    private void ClearResponse() => _response.SetText("", "application/json");
+}

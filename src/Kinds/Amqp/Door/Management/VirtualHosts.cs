@@ -1,0 +1,48 @@
+using System.Text.Json.Nodes;
+using Quorate.Amqp.Machine;
+
+namespace Quorate.Amqp.Door.Management;
+
+/// <summary>Lists, adds and deletes virtual hosts.</summary>
+internal static class VirtualHosts
+{
+    /// <summary>Returns each virtual host with the number of its queues and of their ready messages.</summary>
+    public static ValueTask List(AdminCall call) => call.Reply(new JsonObject
+    {
+        ["vhosts"] = new JsonArray([.. call.VirtualHosts().Select(name =>
+        {
+            long[] depths = [.. call.QueuesOf(name).Select(queue => call.CountsOf(queue).Ready)];
+            return new JsonObject { ["name"] = name, ["queues"] = depths.Length, ["ready"] = depths.Sum() };
+        })]),
+    });
+
+    /// <summary>Adds the target, and reports whether it is new.</summary>
+    public static async ValueTask AddAsync(AdminCall call)
+    {
+        bool isNew = await TryAddAsync(call).ConfigureAwait(false);
+        new JsonObject { ["name"] = call.Target.VirtualHost, ["created"] = isNew }.WriteTo(call.Json);
+    }
+
+    /// <summary>Adds the target. Returns false if it exists.</summary>
+    public static async ValueTask<bool> TryAddAsync(AdminCall call)
+    {
+        string name = NameOf(call);
+        OpResult result =
+            await call.RunAsync(QueueQueries.DefaultHost, batch => batch.AddVirtualHost(name)).ConfigureAwait(false);
+        return result.Numbers[0] == 1;
+    }
+
+    /// <summary>Deletes the target with all that it holds.</summary>
+    public static async ValueTask DeleteAsync(AdminCall call)
+    {
+        string name = NameOf(call);
+        OpResult result =
+            await call.RunAsync(QueueQueries.DefaultHost, batch => batch.DeleteVirtualHost(name)).ConfigureAwait(false);
+        if (result.Numbers[0] == 0) { throw ManagementException.NotFound($"There is no vhost '{name}'."); }
+        new JsonObject { ["name"] = name }.WriteTo(call.Json);
+    }
+
+    private static string NameOf(AdminCall call) => call.Rights.IsRoot
+        ? call.Target.VirtualHost ?? ""
+        : throw ManagementException.Denied("Only an administrator of the keyspace can add or delete virtual hosts.");
+}

@@ -1,0 +1,70 @@
+// Message queues, polled every two seconds. The address holds the selection:
+// #/queues/amqp?find=ord&sort=deadLetters, or #/queues/amqp?vhost=shop&queue=orders
+import { html, useState } from "../view.js";
+import { link } from "../route.js";
+import { visible } from "../parts/bytes.js";
+import { count, size } from "../parts/format.js";
+import { askAs } from "../parts/keys/ask.js";
+import { Login } from "../parts/keys/login.js";
+import { Queue } from "../parts/kinds/queue-details.js";
+import { Choice, Search } from "../parts/narrow.js";
+import { usePolled } from "../parts/polling.js";
+import { Table } from "../parts/table.js";
+
+const MaxRows = 200;
+const sorts = { "": "Most messages first", deadLetters: "Most dead letters first", name: "By name" };
+
+const keyspacesOf = (state) => [...new Set(
+  Object.values(state.groups ?? {}).filter((group) => group.kind === "amqp").map((group) => group.keyspace))];
+
+export const page = {
+  path: "queues", title: "Queues", key: "q", view: Queues, when: (state) => keyspacesOf(state).length > 0,
+};
+
+function Queues({ state, route }) {
+  const keyspaces = keyspacesOf(state);
+  const [keyspace = keyspaces[0]] = route.rest;
+  const { vhost, queue, find, sort } = route.query;
+  const [reloads, setReloads] = useState(0);
+  const place = {
+    mayChange: state.can?.actions,
+    ask: (call, body) => askAs(`queues/${call}`, { keyspace, vhost, queue, ...body }),
+    link: (of) => link("queues", [keyspace], { vhost: of.vhost, queue: of.name }),
+    reload: () => setReloads((before) => before + 1),
+  };
+  const { value, error } = usePolled(
+    () => (queue ? place.ask("show") : place.ask("list", { find, sort: sort || "messages", count: MaxRows })),
+    [keyspace, vhost, queue, find, sort], reloads);
+  return html`
+    <div class="head"><h1>Queues</h1>
+      ${keyspaces.length > 1 && html`<select aria-label="Keyspace" value=${keyspace}
+        onChange=${(event) => (location.hash = link("queues", [event.target.value]))}>
+        ${keyspaces.map((one) => html`<option key=${one} value=${one}>${one}</option>`)}</select>`}
+      ${queue ? html`<a href=${link("queues", [keyspace])}>All queues</a>` : html`
+        <${Search} value=${find} /><${Choice} name="sort" value=${sort} label="Order" options=${sorts} />`}</div>
+    ${error && html`<p class="bad" role="alert">${visible(error.message)}</p>`}
+    ${error?.login && html`<section class="card"><${Login} keyspace=${keyspace} done=${place.reload} /></section>`}
+    ${value && (queue ? html`<${Queue} key=${place.link(value)} of=${value} place=${place} />`
+      : html`<${List} list=${value} find=${find} place=${place} />`)}`;
+}
+
+function List({ list, find, place }) {
+  const number = (title, field, help) => ({ title, cell: (row) => count(row[field]), isNumber: true, help });
+  const columns = [
+    { title: "Queue", cell: (row) => html`<a href=${place.link(row)}>${visible(row.name)}</a>` },
+    { title: "Virtual host", cell: (row) => visible(row.vhost) },
+    number("Ready", "ready", "Messages that wait for a consumer"),
+    number("Unacknowledged", "unacknowledged", "Messages that consumers hold"),
+    number("Consumers", "consumers"),
+    number("Dead letters", "deadLetters", "Messages in this queue that another queue has given up"),
+    { title: "Size", cell: (row) => size(row.bytes), isNumber: true, help: "Size of the ready messages' bodies" },
+  ];
+  const left = list.matching - list.queues.length;
+  return html`<section class="card">
+    ${list.queues.length === 0
+      ? html`<p class="quiet">${find ? "No queue matches."
+        : "There are no queues that you can see. Declare one with any AMQP or SQS client."}</p>`
+      : html`<${Table} label="Queues" rows=${list.queues} keyOf=${place.link} columns=${columns} />`}
+    ${left > 0 && html`<p class="quiet">${count(left)} more queues are not shown. Search for a part of a name.</p>`}
+  </section>`;
+}
