@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Nodes;
 using Quorate.Amqp.Door.Dashboard;
 using Quorate.Amqp.Door.Management;
 using Quorate.Amqp.Door.Transactions;
@@ -6,6 +7,7 @@ using Quorate.Amqp.Machine;
 using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Kinds;
+using Quorate.FrontDoors.Transactions;
 using Quorate.StateMachines;
 
 namespace Quorate.Amqp.Door.Server;
@@ -27,6 +29,10 @@ internal sealed class AmqpDoorKind : DoorKind
     public override ImmutableArray<KindRoute> Routes => QueueRoutes.Of<QueueServer>();
 
     public override ImmutableArray<KindCommand> Commands => [.. AdminOperations.Commands];
+
+    public override EventSink Sink { get; } = new("sqs", static (queue, sent) => new(
+        "publish", "", queue, sent.Json,
+        new JsonObject { ["mandatory"] = true, ["contentType"] = "application/json" }));
 
     public override IFrontDoor Open(DoorContext context) => new QueueServer(new QueueOptions
     {
