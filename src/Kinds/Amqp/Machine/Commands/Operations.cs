@@ -32,13 +32,21 @@ internal enum Op : byte
     Receive = 40,
     DeleteReceived = 41,
     ChangeDeadline = 42,
+    CreateQueue = 60,
+    ChangeQueue = 61,
+    Send = 62,
+    ReceiveMessages = 63,
+    StartMove = 64,
+    CancelMove = 65,
+    ChangeAccessKey = 66,
 }
 
 /// <summary>The table of operations. Each one reads all its arguments before it changes anything.</summary>
 internal static class Operations
 {
     public static bool MayGrow(Op operation) => operation is Op.Publish or Op.CheckPublish or Op.AddVirtualHost
-        or Op.DeclareExchange or Op.DeclareQueue or Op.Bind or Op.Redrive;
+        or Op.DeclareExchange or Op.DeclareQueue or Op.Bind or Op.Redrive
+        or Op.CreateQueue or Op.ChangeQueue or Op.Send or Op.StartMove;
 
     public static bool MovesDeadline(Op operation) => operation is Op.RenewLease or Op.ChangeDeadline;
 
@@ -62,6 +70,12 @@ internal static class Operations
         Op.Receive => ReceiptOperations.Receive(state, ref from),
         Op.DeleteReceived => ReceiptOperations.DeleteReceived(state, ref from),
         Op.ChangeDeadline => ReceiptOperations.ChangeDeadline(state, ref from),
+        Op.CreateQueue or Op.ChangeQueue => SqsQueueOperations.Define(state, ref from, operation == Op.CreateQueue),
+        Op.ChangeAccessKey => SqsQueueOperations.ChangeAccessKey(state, ref from),
+        Op.Send => SqsMessageOperations.Send(state, ref from),
+        Op.ReceiveMessages => SqsMessageOperations.Receive(state, ref from),
+        Op.StartMove => MoveOperations.Start(state, ref from),
+        Op.CancelMove => MoveOperations.Cancel(state, ref from),
         _ when state.Connection is null => Refusals.Malformed,
         Op.CloseConnection => SessionOperations.CloseConnection(state),
         _ when state.Channel == 0 => Refusals.Malformed,

@@ -6,6 +6,7 @@ namespace Quorate.Amqp.Machine;
 public static class ReceiptOperations
 {
     private const int NumbersPerMessage = 7;
+    private const long TimeToRead = 250; // The milliseconds in which the door opens its view of the bodies.
 
     /// <summary>Takes ready messages for some milliseconds. <see cref="Received"/> reads the result.</summary>
     public static void Receive(this BatchWriter batch, string queue, int most, long milliseconds)
@@ -58,15 +59,21 @@ public static class ReceiptOperations
     {
         (string name, int most, long milliseconds) = (from.CleanName(), from.VarInt32(), from.VarInt());
         if (!from.AtEnd || most is < 1 or > 1000 || !IsDuration(milliseconds)) { return Refusals.Malformed; }
-        if (Guards.FindQueue(state, name, Need.Read, out LiveQueue queue) is { } refusal) { return refusal; }
+        return Guards.FindQueue(state, name, Need.Read, out LiveQueue queue)
+            ?? Receive(state, queue, most, milliseconds);
+    }
+
+    internal static OpResult Receive(QueueState state, LiveQueue queue, int most, long milliseconds)
+    {
         state.Topology.Use(queue);
         var taken = new List<Entry>();
-        while (taken.Count < most)
+        long deadline = state.Clock + Math.Max(milliseconds, TimeToRead);
+        for (long bytes = 0; taken.Count < most && bytes < QueueLimits.UnsentBytes; bytes += taken[^1].Size)
         {
             Entry? next = taken is [.., { Group: { } group }] ? state.Groups.TakeNext(queue, group) : null;
             if ((next ?? state.Dispatcher.ExtractFirst(queue)) is not { } entry) { break; }
             if (entry.FirstReceived == 0) { entry = entry with { FirstReceived = state.Now }; }
-            taken.Add(state.Dispatcher.Take(queue, entry, queue.Id, 0, Math.Max(1, state.Clock + milliseconds)));
+            taken.Add(state.Dispatcher.Take(queue, entry, queue.Id, 0, deadline));
         }
 
         var numbers = new List<long>();

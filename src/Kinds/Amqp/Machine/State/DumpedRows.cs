@@ -23,6 +23,9 @@ internal static class DumpedRows
         RowKind.Ready or RowKind.Blocked or RowKind.Taken or RowKind.Delayed => Decodes(value, Entry.Read),
         RowKind.Group => Decodes(value, GroupState.Read),
         RowKind.Sweep => Decodes(value, Sweep.Read),
+        RowKind.Memo => Decodes(value, Memos.Read),
+        RowKind.Moves => Decodes(value, MoveTasks.Read),
+        RowKind.AccessKey => QueueQueries.AccessKeys.IsWellFormed(key, value),
         RowKind.Agenda => key.Length >= 18 && value.IsEmpty,
         _ => key[0] < (byte)RowKind.Head, // The shared state checks its own rows.
     };

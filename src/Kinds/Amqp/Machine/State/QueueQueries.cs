@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using Quorate.Core;
+using Quorate.StateMachines.Common;
 
 namespace Quorate.Amqp.Machine;
 
@@ -11,6 +12,9 @@ public static class QueueQueries
 
     /// <summary>The beginning of the names of the hidden queues of direct reply-to.</summary>
     public const string ReplyPrefix = "amq.rabbitmq.reply-to.";
+
+    /// <summary>The access keys of SQS clients.</summary>
+    public static AccessKeyTable AccessKeys { get; } = new([(byte)RowKind.AccessKey]);
 
     /// <summary>Returns the names of the virtual hosts.</summary>
     public static IEnumerable<string> VirtualHosts(IStoreReader view) =>

@@ -11,6 +11,8 @@ internal enum TimerKind : byte
     Deadline = 3,
     QueueExpiry = 4,
     Dispatch = 5,
+    Memo = 6,
+    Move = 7,
 }
 
 /// <summary>The books of one replica, and the context of the command or timer that is being applied.</summary>

@@ -27,6 +27,9 @@ internal enum RowKind : byte
     Delayed = 0x26,
     Sweep = 0x27,
     Agenda = 0x30,
+    Memo = 0x60,
+    Moves = 0x61,
+    AccessKey = 0x62,
 }
 
 /// <summary>Decodes the value of a row.</summary>

@@ -46,6 +46,12 @@ internal static class Timers
             case TimerKind.QueueExpiry:
                 state.Topology.ExpireQueue(Number(0));
                 break;
+            case TimerKind.Memo:
+                Memos.Expire(state, what);
+                break;
+            case TimerKind.Move:
+                MoveTasks.Continue(state, Number(0), Number(1));
+                break;
             case TimerKind.Dispatch:
                 if (state.Topology.Queue(Number(0)) is { } queue) { state.Dispatcher.Mark(queue); }
                 break;

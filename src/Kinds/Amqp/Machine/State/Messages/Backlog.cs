@@ -1,3 +1,5 @@
+using Quorate.Core;
+
 namespace Quorate.Amqp.Machine;
 
 /// <summary>Keeps the messages that no consumer holds: the ready ones and the delayed ones.</summary>
@@ -12,13 +14,13 @@ internal sealed class Backlog(QueueState state)
     {
         state.Change(queue.Counts).Published++;
         if (entry.Expiry > Entry.AtOnce) { AddExpiryTimer(entry); }
+        if (entry.Group is not null && queue.Counts.Delayed > 0) { delay = Math.Max(delay, LastDelay(queue)); }
         if (isOverLimit) { state.DeadLetters.Doom(queue, entry, DeathReason.MaxLength); }
         else if (delay > 0) { Hold(entry, delay); }
         else { Offer(queue, entry); }
     }
 
-    public bool IsExpired(in Entry entry) =>
-        entry.Expiry != 0 && entry.Expiry <= Math.Max(state.Head.Due, Entry.AtOnce);
+    public bool IsExpired(in Entry entry) => entry.Expiry != 0 && HasPassed(Retained(entry).Expiry);
 
     /// <summary>Makes a message ready, at its place in the order.</summary>
     public void Insert(LiveQueue queue, in Entry entry)
@@ -36,7 +38,7 @@ internal sealed class Backlog(QueueState state)
         queue.Front = Math.Min(queue.Front, entry.Order);
 
         // Its timer has fired while the message was elsewhere.
-        if (IsExpired(entry)) { AddExpiryTimer(entry); }
+        if (entry.Expiry != 0 && HasPassed(entry.Expiry)) { AddExpiryTimer(entry); }
     }
 
     /// <summary>Reads the first ready messages.</summary>
@@ -86,6 +88,13 @@ internal sealed class Backlog(QueueState state)
         if (state.Topology.Queue(queueId) is { } queue
             && Entry.Find(state.Store, Rows.Key(RowKind.Ready, queue.Counts.Shelf, order)) is { } entry)
         {
+            if (entry.Retention != 0 && !IsExpired(entry))
+            {
+                PutReady(queue, Retained(entry));
+                AddExpiryTimer(Retained(entry));
+                return;
+            }
+
             Remove(queue, entry);
             state.DeadLetters.Kill(queue, entry, DeathReason.Expired);
         }
@@ -169,6 +178,22 @@ internal sealed class Backlog(QueueState state)
         }
         else if (entry.Expiry == Entry.AtOnce) { state.DeadLetters.Doom(queue, entry, DeathReason.Expired); }
         else { Insert(queue, entry); }
+    }
+
+    private bool HasPassed(long time) => time <= Math.Max(state.Head.Due, Entry.AtOnce);
+
+    // A new retention period also applies to the messages that an SQS queue already has.
+    private Entry Retained(in Entry entry) =>
+        entry.Retention != 0 && state.Topology.Queue(entry.Queue)?.Settings.MessageTtl is > 0 and long period
+            ? entry with { Expiry = entry.Expiry + period - entry.Retention, Retention = period }
+            : entry;
+
+    // A message of a FIFO queue must not overtake one that was sent while the queue had a longer delay.
+    private long LastDelay(LiveQueue queue)
+    {
+        using ICursor rows = state.Store.OpenCursor(
+            Rows.Key(RowKind.Delayed, queue.Id), Rows.Key(RowKind.Delayed, queue.Id + 1));
+        return rows.SeekLast() ? Math.Max(1, Rows.Decode(rows.Value, Entry.Read).Deadline - state.Clock) : 0;
     }
 
     private void AddExpiryTimer(in Entry entry) =>

@@ -138,6 +138,9 @@ public readonly record struct Entry
     /// <summary>True if the message had other copies, so that it has a count of holders.</summary>
     internal bool IsShared { get; init; }
 
+    /// <summary>The retention period of its SQS queue from which its expiry was computed; otherwise 0.</summary>
+    internal long Retention { get; init; }
+
     /// <summary>Why a delayed entry will become a dead letter when its timer fires.</summary>
     internal DeathReason Fate { get; init; }
 
@@ -169,6 +172,7 @@ public readonly record struct Entry
             Channel = from.VarInt(),
             Consumer = from.VarInt(),
             Deadline = from.VarInt(),
+            Retention = from.VarInt(),
             Group = (flags & 8) != 0 ? from.Text() : null,
         };
     }
@@ -180,7 +184,7 @@ public readonly record struct Entry
         to.U8((byte)(255 - (Order >> PositionBits)));
         to.Numbers(
             Position, Message, Size, Queue, Time, Expiry, Deliveries, Delivery, FirstReceived, Owner, Channel, Consumer,
-            Deadline);
+            Deadline, Retention);
         if (Group is not null) { to.Text(Group); }
     }
 }

@@ -11,6 +11,9 @@ internal sealed class Publisher(QueueState state)
     /// <summary>How many copies the current command has made or checked.</summary>
     public long Copies { get; set; }
 
+    /// <summary>The number of the message that the current operation has published.</summary>
+    public long LastNumber { get; private set; }
+
     /// <summary>
     /// Checks a message of the command's sender and routes it, without changing the state. The result is Done,
     /// Unroutable or a failure, and the router has the targets.
@@ -148,7 +151,7 @@ internal sealed class Publisher(QueueState state)
         if (targets.Count == 0) { return false; }
         Copies += targets.Count;
         if (!mayReject) { state.Budget -= targets.Count; }
-        long number = Bodies.Add(state, encoded, targets.Count);
+        long number = LastNumber = Bodies.Add(state, encoded, targets.Count);
         int priority = message.Properties[MessageProperty.Priority] is [byte given] ? given : 0;
         long? ownTtl = TtlOf(message.Properties);
         foreach (Destination target in targets)
@@ -167,6 +170,7 @@ internal sealed class Publisher(QueueState state)
                 Time = time,
                 IsDeadLetter = message.Visited is not null,
                 Expiry = ttl is not { } life ? 0 : life == 0 ? Entry.AtOnce : Math.Max(2, state.Clock + life),
+                Retention = settings?.IsSqs == true && ownTtl is null ? ttl ?? 0 : 0,
                 CountsDeliveries = settings?.CountsDeliveries == true,
                 Group = settings?.IsFifo == true ? message.Group ?? "" : null,
             };

@@ -116,6 +116,7 @@ internal sealed class TopologyBook
         Unbind(queue.Incoming);
         _state.Backlog.Purge(queue, includesHidden: true);
         queue.Counts.Remove(_state.Store);
+        _state.Store.Delete(Rows.Key(RowKind.Moves, queue.Id));
         _state.Store.Delete(queue.Definition.Key);
     }
 
