@@ -10,16 +10,19 @@ namespace Quorate.Cli;
 /// <summary><c>quorate KIND key create|list|delete</c>.</summary>
 internal static class AccessKeyCommands
 {
-    /// <summary>Creates the command for a kind, whose protocol has this title.</summary>
-    public static Command Create(string kind, string title) => new Verb(
+    /// <summary>Creates the command.</summary>
+    /// <param name="parent">The command that it belongs to.</param>
+    /// <param name="title">The protocol's name.</param>
+    /// <param name="kind">The kind of the keyspace, if its name is not that of the parent.</param>
+    public static Command Create(string parent, string title, string? kind = null) => new Verb(
         "key",
         $"Manage the access keys with which {title} clients sign requests. A key has the permissions of its user.",
-        $"quorate {kind} key create alice", $"quorate {kind} key list")
+        $"quorate {parent} key create alice", $"quorate {parent} key list")
     {
-        CreateKey(kind), List(kind), Delete(kind),
+        CreateKey(parent, kind ?? parent), List(parent, kind ?? parent), Delete(parent, kind ?? parent),
     };
 
-    private static Verb CreateKey(string kind)
+    private static Verb CreateKey(string parent, string kind)
     {
         var user = new Argument<string?>("user")
         {
@@ -35,7 +38,7 @@ internal static class AccessKeyCommands
             "create",
             "Create an access key and print its secret, which is shown only once. The key stops working when its user "
             + "is deleted or gets a new password. Exit code 3 if the user does not exist or the ID is in use.",
-            $"quorate {kind} key create alice", $"quorate {kind} key create alice --id backup-agent --user root")
+            $"quorate {parent} key create alice", $"quorate {parent} key create alice --id backup-agent --user root")
         {
             user, id,
         };
@@ -62,11 +65,11 @@ internal static class AccessKeyCommands
         return verb;
     }
 
-    private static Verb List(string kind)
+    private static Verb List(string parent, string kind)
     {
         var verb = new Verb(
             "list", "List access keys without their secrets. Administrators see all keys, and other users their own.",
-            $"quorate {kind} key list", $"quorate {kind} key list --user root --format json");
+            $"quorate {parent} key list", $"quorate {parent} key list --user root --format json");
         var calls = new KindCalls(verb, kind);
         verb.SetAction(async (parsed, stop) =>
         {
@@ -82,13 +85,13 @@ internal static class AccessKeyCommands
         return verb;
     }
 
-    private static Verb Delete(string kind)
+    private static Verb Delete(string parent, string kind)
     {
         var id = new Argument<string>("id") { Description = "The access key ID." };
         var verb = new Verb(
             "delete",
             "Delete an access key. Everything that was signed with it stops working. Exit code 3 if it does not exist.",
-            $"quorate {kind} key delete backup-agent", $"quorate {kind} key delete backup-agent --keyspace media")
+            $"quorate {parent} key delete backup-agent", $"quorate {parent} key delete backup-agent --keyspace media")
         {
             id,
         };

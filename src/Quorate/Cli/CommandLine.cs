@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Help;
 using System.CommandLine.Invocation;
+using Quorate.Amqp.Verbs;
 using Quorate.Auth;
 using Quorate.Backup;
 using Quorate.Bench;
@@ -64,6 +65,7 @@ internal static class CommandLine
             StreamCommand.Create(),
             S3Command.Create(),
             DynamoDbCommand.Create(),
+            SqsCommand.Create(),
             UserCommand.Create(),
             RoleCommand.Create(),
             AuthCommand.Create(),

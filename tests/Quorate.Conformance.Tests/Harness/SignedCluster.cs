@@ -12,7 +12,7 @@ public abstract class SignedCluster : IDisposable
     private readonly string _kind;
     private readonly string _directory;
 
-    protected SignedCluster(string kind)
+    protected SignedCluster(string kind, string? keyCommand = null)
     {
         (_kind, _directory) = (kind, Directory.CreateTempSubdirectory($"quorate-{kind}-").FullName);
         Cluster = new(Ports.Count, "start", _directory, i => [$"--{kind}-listen", $"127.0.0.1:{Ports[i]}"]);
@@ -21,7 +21,7 @@ public abstract class SignedCluster : IDisposable
             Cluster.StartAll();
             Administer("user add root:password");
             Administer("user grant-role root root");
-            Administer($"{kind} key create root --id {KeyId} --timeout 60", Secret);
+            Administer($"{keyCommand ?? kind} key create root --id {KeyId} --timeout 60", Secret);
             Administer("auth enable");
         }
         catch

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using Quorate.Amqp.Door.Dashboard;
 using Quorate.Amqp.Door.Management;
+using Quorate.Amqp.Door.Sqs;
 using Quorate.Amqp.Door.Transactions;
 using Quorate.Amqp.Machine;
 using Quorate.FrontDoors.Common;
@@ -28,7 +29,7 @@ internal sealed class AmqpDoorKind : DoorKind
 
     public override ImmutableArray<KindRoute> Routes => QueueRoutes.Of<QueueServer>();
 
-    public override ImmutableArray<KindCommand> Commands => [.. AdminOperations.Commands];
+    public override ImmutableArray<KindCommand> Commands => [.. AdminOperations.Commands, .. new SqsKeyAdmin().Commands];
 
     public override EventSink Sink { get; } = new("sqs", static (queue, sent) => new(
         "publish", "", queue, sent.Json,

@@ -1,5 +1,6 @@
 using System.Text;
 using Quorate.Amqp.Door.Management;
+using Quorate.Amqp.Door.Sqs;
 using Quorate.FrontDoors.Http1;
 
 namespace Quorate.Amqp.Door.Server;
@@ -11,6 +12,8 @@ namespace Quorate.Amqp.Door.Server;
 internal sealed class HttpRouter(QueueHttpSession session) : IDisposable
 {
     private const string ManagementPrefix = "/api/";
+
+    private SqsConnection? _sqs;
 
     /// <summary>Serves one request, and returns the input that must be discarded.</summary>
     public async ValueTask<ByteSource?> ServeRequestAsync()
@@ -34,10 +37,7 @@ internal sealed class HttpRouter(QueueHttpSession session) : IDisposable
     }
 
     /// <inheritdoc/>
-    public void Dispose()
-    {
-        // SEAM sqs: _sqs?.Dispose();
-    }
+    public void Dispose() => _sqs?.Dispose();
 
     private ValueTask RouteAsync(HttpRequest head, HttpBody body)
     {
@@ -55,7 +55,8 @@ internal sealed class HttpRouter(QueueHttpSession session) : IDisposable
             return ManagementApi.ServeAsync(session, head, body);
         }
 
-        return RefuseAsync(404, "Not found."); // SEAM sqs: (_sqs ??= new(session)).ServeAsync(head, body)
+        _sqs ??= new(session, session.Port?.Scheme == AmqpDoorKind.Scheme.Tls ? "https" : "http");
+        return _sqs.ServeAsync(head, body);
     }
 
     private ValueTask RefuseAsync(int status, string text) =>

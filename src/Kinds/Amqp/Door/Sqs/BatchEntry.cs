@@ -1,0 +1,87 @@
+using Quorate.Amqp.Machine;
+using Quorate.FrontDoors.Aws;
+
+namespace Quorate.Amqp.Door.Sqs;
+
+/// <summary>An entry of a batch, or the one message of a plain request.</summary>
+/// <param name="id">The client's id of the entry.</param>
+/// <param name="input">Its parameters.</param>
+internal sealed class BatchEntry(string id, Parameters input)
+{
+    /// <summary>The client's id of the entry.</summary>
+    public string Id => id;
+
+    /// <summary>Its parameters.</summary>
+    public Parameters Input => input;
+
+    /// <summary>Why it has failed, or null.</summary>
+    public AwsException? Error { get; set; }
+
+    /// <summary>Writes its result.</summary>
+    public Action<SqsOutput>? Result { get; set; }
+
+    /// <summary>Serves a request with one message.</summary>
+    public static async ValueTask ServeOneAsync(SqsCall call, Func<SqsCall, List<BatchEntry>, ValueTask> serve)
+    {
+        var entry = new BatchEntry("", call.Input);
+        await serve(call, [entry]).ConfigureAwait(false);
+        if (entry.Error is not null) { throw entry.Error; }
+        entry.Result?.Invoke(call.Output);
+    }
+
+    /// <summary>Serves a batch.</summary>
+    public static async ValueTask ServeAllAsync(SqsCall call, Func<SqsCall, List<BatchEntry>, ValueTask> serve)
+    {
+        string action = call.Action!.Name;
+        List<BatchEntry> entries = Read(call.Input, $"{action}RequestEntry");
+        await serve(call, entries).ConfigureAwait(false);
+        SqsOutput output = call.Output;
+        output.List("Successful", $"{action}ResultEntry", entries.Where(static one => one.Error is null), entry =>
+        {
+            output.Text("Id", entry.Id);
+            entry.Result?.Invoke(output);
+        });
+        output.List("Failed", "BatchResultErrorEntry", entries.Where(static one => one.Error is not null), entry =>
+        {
+            output.Text("Id", entry.Id);
+            output.Flag("SenderFault", entry.Error!.Status == 400);
+            output.Text("Code", SqsErrors.FormCode(entry.Error.Code));
+            output.Text("Message", entry.Error.Message);
+        });
+    }
+
+    /// <summary>Parses the entries, and returns the valid ones. The others get their errors.</summary>
+    public static List<(BatchEntry Entry, T Value)> Parse<T>(List<BatchEntry> entries, Func<BatchEntry, T> parse)
+    {
+        var valid = new List<(BatchEntry, T)>(entries.Count);
+        foreach (BatchEntry entry in entries)
+        {
+            try { valid.Add((entry, parse(entry))); }
+            catch (AwsException e) { entry.Error = e; }
+        }
+
+        return valid;
+    }
+
+    private static List<BatchEntry> Read(Parameters input, string type)
+    {
+        List<BatchEntry> entries =
+            input.Items("Entries", type).ConvertAll(static entry => new BatchEntry(entry.Text("Id") ?? "", entry));
+        var ids = new HashSet<string>(StringComparer.Ordinal);
+        AwsException? error = entries.Count switch
+        {
+            0 => new("EmptyBatchRequest", $"There should be at least one {type} in the request."),
+            > SqsMessageOperations.MaxBatch => new(
+                "TooManyEntriesInBatchRequest",
+                $"Maximum number of entries per request are 10. You have sent {entries.Count}."),
+            _ when entries.Exists(static entry => !SqsText.IsWord(entry.Id)) => new(
+                "InvalidBatchEntryId",
+                "A batch entry id can only contain alphanumeric characters, hyphens and underscores. It can be at "
+                + "most 80 letters long."),
+            _ when entries.Find(entry => !ids.Add(entry.Id)) is { } repeated =>
+                new("BatchEntryIdsNotDistinct", $"Id {repeated.Id} repeated."),
+            _ => null,
+        };
+        return error is null ? entries : throw error;
+    }
+}

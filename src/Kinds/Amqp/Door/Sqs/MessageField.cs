@@ -1,0 +1,116 @@
+using System.Buffers.Binary;
+using System.Buffers.Text;
+using System.Diagnostics.CodeAnalysis;
+using System.Globalization;
+using System.Security.Cryptography;
+using System.Text;
+
+namespace Quorate.Amqp.Door.Sqs;
+
+/// <summary>A message attribute.</summary>
+/// <param name="Name">Its name.</param>
+/// <param name="Type">String, Number or Binary, perhaps with a label after a period.</param>
+/// <param name="Value">Its bytes, or its text in UTF-8.</param>
+[SuppressMessage("Security", "CA5351", Justification = "The protocol prescribes MD5 as a checksum.")]
+internal sealed record MessageField(string Name, string Type, byte[] Value)
+{
+    private const int MaxCount = 10;
+    private const int MaxNameLength = 256;
+    private const int MaxTypeLength = 256;
+
+    /// <summary>True if the value is not text.</summary>
+    public bool IsBinary => IsOf(Type, "Binary");
+
+    /// <summary>What it adds to the size of its message.</summary>
+    public int Size => Name.Length + Encoding.UTF8.GetByteCount(Type) + Value.Length;
+
+    /// <summary>Reads and validates the attributes of a message.</summary>
+    public static List<MessageField> Read(Parameters message)
+    {
+        List<(string Name, Parameters Value)> pairs = message.Pairs("MessageAttributes");
+        if (pairs.Count > MaxCount)
+        {
+            throw SqsErrors.Invalid(
+                $"Number of message attributes [{pairs.Count}] exceeds the allowed maximum [{MaxCount}].");
+        }
+
+        List<MessageField> fields = pairs.ConvertAll(static pair => NameProblem(pair.Name) is { } problem
+            ? throw SqsErrors.Invalid(
+                $"The message attribute name '{SqsErrors.Quote(pair.Name)}' is invalid. {problem}")
+            : Read(pair.Name, pair.Value));
+        return fields.DistinctBy(static field => field.Name).Count() == fields.Count
+            ? fields
+            : throw SqsErrors.Invalid("The names of message attributes must be distinct.");
+    }
+
+    /// <summary>Reads and validates the value of an attribute.</summary>
+    public static MessageField Read(string name, Parameters value)
+    {
+        string type = value.Text("DataType") ?? "";
+        bool isBinary = IsOf(type, "Binary");
+        string text = value.Text(isBinary ? "BinaryValue" : "StringValue") ?? "";
+        byte[] bytes = !isBinary ? Encoding.UTF8.GetBytes(text)
+            : Base64.IsValid(text) ? Convert.FromBase64String(text) : [];
+        var field = new MessageField(name, type, bytes);
+        return field.ValueProblem() is { } problem
+            ? throw SqsErrors.Invalid($"The message attribute '{name}' {problem}")
+            : field;
+    }
+
+    /// <summary>Returns why an attribute cannot have this name, or null.</summary>
+    public static string? NameProblem(string name) =>
+        !SqsText.HasNameCharacters(name)
+            ? "Attribute name can contain A-Z, a-z, 0-9, underscore (_), hyphen (-), and period (.) characters."
+        : name.Length is 0 or > MaxNameLength ? $"It must have 1 to {MaxNameLength} characters."
+        : name[0] == '.' || name[^1] == '.' || name.Contains("..", StringComparison.Ordinal)
+            ? "It can neither begin nor end with a period, nor have two periods in a row."
+        : name.StartsWith("AWS.", StringComparison.OrdinalIgnoreCase)
+            || name.StartsWith("Amazon.", StringComparison.OrdinalIgnoreCase)
+            ? "The prefixes 'AWS.' and 'Amazon.' are reserved for internal use."
+        : null;
+
+    /// <summary>Returns the checksum of a body.</summary>
+    public static string Digest(ReadOnlySpan<byte> body) => Convert.ToHexStringLower(MD5.HashData(body));
+
+    /// <summary>Returns the checksum of some attributes, or null if there are none.</summary>
+    public static string? Digest(List<MessageField> fields)
+    {
+        if (fields.Count == 0) { return null; }
+        using var hash = IncrementalHash.CreateHash(HashAlgorithmName.MD5);
+        foreach (MessageField field in fields.OrderBy(static field => field.Name, StringComparer.Ordinal))
+        {
+            Append(Encoding.UTF8.GetBytes(field.Name));
+            Append(Encoding.UTF8.GetBytes(field.Type));
+            hash.AppendData(field.IsBinary ? "\u0002"u8 : "\u0001"u8);
+            Append(field.Value);
+        }
+
+        return Convert.ToHexStringLower(hash.GetHashAndReset());
+
+        void Append(byte[] bytes)
+        {
+            Span<byte> length = stackalloc byte[sizeof(int)];
+            BinaryPrimitives.WriteInt32BigEndian(length, bytes.Length);
+            hash.AppendData(length);
+            hash.AppendData(bytes);
+        }
+    }
+
+    /// <summary>Returns why SQS cannot carry this type and value, or null.</summary>
+    public string? ValueProblem() =>
+        !(IsBinary || IsOf(Type, "String") || IsOf(Type, "Number"))
+        || Type.Length > MaxTypeLength || !SqsText.IsText(Encoding.UTF8.GetBytes(Type))
+            ? "has an invalid message attribute type, the set of supported type prefixes is Binary, Number, and String."
+        : Value.Length == 0
+            ? $"must contain a non-empty message attribute value for message attribute type '{Type}'."
+        : !IsBinary && !SqsText.IsText(Value) ? "contains an invalid binary character."
+        : IsOf(Type, "Number") && !IsNumber(Value) ? "could not be cast to a number."
+        : null;
+
+    private static bool IsOf(string type, string basic) =>
+        type.StartsWith(basic, StringComparison.Ordinal) && (type.Length == basic.Length || type[basic.Length] == '.');
+
+    private static bool IsNumber(byte[] text) =>
+        double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out double number)
+        && double.IsFinite(number);
+}

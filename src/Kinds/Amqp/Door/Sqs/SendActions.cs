@@ -1,0 +1,107 @@
+using System.Security.Cryptography;
+using System.Text;
+using Quorate.Amqp.Machine;
+using Quorate.FrontDoors.Aws;
+
+namespace Quorate.Amqp.Door.Sqs;
+
+/// <summary>The actions that send messages.</summary>
+internal static class SendActions
+{
+    public static ValueTask SendAsync(SqsCall call) => BatchEntry.ServeOneAsync(call, SendAsync);
+
+    public static ValueTask SendBatchAsync(SqsCall call) => BatchEntry.ServeAllAsync(call, SendAsync);
+
+    /// <summary>Returns the sequence number of a message. All have one length, so they also sort as text.</summary>
+    public static string SequenceNumber(long message) => $"1{message:D19}";
+
+    /// <summary>Returns the id of a group, of a deduplication or of an attempt, or null.</summary>
+    public static string? Token(Parameters input, string name) =>
+        input.Text(name) is not { } text ? null
+        : SqsText.IsToken(text) ? text
+        : throw SqsErrors.Invalid(
+            name, text, $"{name} can only include alphanumeric and punctuation characters. 1 to 128 in length.");
+
+    private static async ValueTask SendAsync(SqsCall call, List<BatchEntry> entries)
+    {
+        string queue = call.QueueName();
+        List<(BatchEntry Entry, SqsSend Send)> sends = BatchEntry.Parse(entries, entry => Read(call, queue, entry));
+        if (sends.Sum(static one => (long)one.Send.Size) is > SqsAttributes.MaxMessageBytes and var size)
+        {
+            throw entries is [{ Id: "" }] ? TooLarge(SqsAttributes.MaxMessageBytes) : new(
+                "BatchRequestTooLong",
+                $"Batch requests cannot be longer than 1048576 bytes. You have sent {size} bytes.");
+        }
+
+        OpResult result =
+            await call.RunAsync(batch => batch.Send(queue, sends.Select(static one => one.Send))).ConfigureAwait(false);
+        foreach (((BatchEntry entry, _), SqsSent sent) in sends.Zip(SqsMessageOperations.Sent(result)))
+        {
+            entry.Error = sent.Outcome switch
+            {
+                Outcome.Done => null,
+                Outcome.Failed => TooLarge(sent.Number),
+                _ => new("OverLimit", "The queue has reached its maximum length.") { Status = 403 },
+            };
+            entry.Result += output =>
+            {
+                output.Text("MessageId", $"{SqsCall.IdOf(sent.Id)}");
+                output.Text("SequenceNumber", sent.Number == 0 ? null : SequenceNumber(sent.Number));
+            };
+        }
+    }
+
+    private static SqsSend Read(SqsCall call, string queue, BatchEntry entry)
+    {
+        Parameters input = entry.Input;
+        byte[] body = Encoding.UTF8.GetBytes(input.Required("MessageBody"));
+        if (!SqsText.IsText(body))
+        {
+            throw new AwsException(
+                "InvalidMessageContents",
+                "The message body has an invalid character. The set of allowed characters is #x9 | #xA | #xD | "
+                + "#x20 to #xD7FF | #xE000 to #xFFFD | #x10000 to #x10FFFF");
+        }
+
+        (List<MessageField> fields, List<MessageField> system) = (MessageField.Read(input), SystemFields(input));
+        string? given = Token(input, "MessageDeduplicationId");
+        bool isHash = given is null && queue.EndsWith(QueueActions.FifoSuffix, StringComparison.Ordinal);
+        string deduplication = isHash ? Convert.ToHexStringLower(SHA256.HashData(body)) : given ?? "";
+        Guid id = SqsCall.NewId(call.Session.Keyspace.Scheduler);
+        var message = new SqsMessage($"{id}", fields)
+        {
+            Group = Token(input, "MessageGroupId"),
+            Deduplication = deduplication,
+            Sender = call.Caller.Name,
+            Trace = system is [var trace] ? Encoding.UTF8.GetString(trace.Value) : call.Header("x-amzn-trace-id") ?? "",
+        };
+        string digest = MessageField.Digest(body);
+        entry.Result = output =>
+        {
+            output.Text("MD5OfMessageBody", digest);
+            output.Text("MD5OfMessageAttributes", MessageField.Digest(fields));
+            output.Text("MD5OfMessageSystemAttributes", MessageField.Digest(system));
+        };
+        int size = body.Length + fields.Sum(static field => field.Size);
+        bool fits = size <= SqsAttributes.MaxMessageBytes; // Otherwise the whole request fails.
+        return new(BitConverter.ToUInt128(id.ToByteArray()), fits ? message.Encode(queue, body) : default, size)
+        {
+            Delay = input.Number("DelaySeconds", 0, QueueAttributes.MaxDelay),
+            Deduplication = deduplication,
+            IsHash = isHash,
+        };
+    }
+
+    private static List<MessageField> SystemFields(Parameters input) => input.Pairs("MessageSystemAttributes") switch
+    {
+        [] => [],
+        [("AWSTraceHeader", var value)]
+            when MessageField.Read("AWSTraceHeader", value) is { Type: "String", Value.Length: <= 4096 } trace =>
+            [trace],
+        _ => throw SqsErrors.Invalid(
+            "The only message system attribute is AWSTraceHeader, which is a String of at most 4096 bytes."),
+    };
+
+    private static AwsException TooLarge(long limit) =>
+        SqsErrors.Invalid($"One or more parameters are invalid. Reason: Message must be shorter than {limit} bytes.");
+}

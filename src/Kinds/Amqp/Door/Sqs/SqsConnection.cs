@@ -1,0 +1,149 @@
+using Quorate.Core;
+using Quorate.FrontDoors.Aws;
+using Quorate.FrontDoors.Http1;
+using Quorate.FrontDoors.Metrics;
+using Quorate.Replication;
+
+namespace Quorate.Amqp.Door.Sqs;
+
+/// <summary>Serves the SQS requests of one HTTP connection.</summary>
+/// <param name="session">The connection.</param>
+/// <param name="scheme">Either <c>http</c> or <c>https</c>, for the URLs of queues.</param>
+internal sealed class SqsConnection(QueueHttpSession session, string scheme) : IDisposable
+{
+    private const string TargetPrefix = "AmazonSQS.";
+
+    private readonly SqsAuthenticator _authenticator = new(session);
+    private readonly RequestDocument _request = new(session.Memory, session.Transport.Gone);
+    private readonly ResponseDocument _response = new(session.Memory);
+
+    /// <summary>Reads the body of a request, and sends the whole response.</summary>
+    public async ValueTask ServeAsync(HttpRequest head, HttpBody body)
+    {
+        string id = $"{SqsCall.NewId(session.Keyspace.Scheduler)}";
+        var output = new SqsOutput(_response, isXml: head.Header("x-amz-target") is null, id);
+        var call = new SqsCall(session, id, output, $"{scheme}://{head.Header("host")}")
+        {
+            Head = head,
+            Port = session.Port,
+            Gone = session.Transport.Gone,
+        };
+        (long begun, CallOutcome outcome) = (CallMeter.Begin(), CallOutcome.Failed);
+        AwsException? error = null;
+        try
+        {
+            try
+            {
+                await RunAsync(call, body).ConfigureAwait(false);
+            }
+            catch (Exception e) when ((error = Translate(e)) is not null)
+            {
+                if (e is CorruptFileException damage) { session.Keyspace.ReportDamage(damage); }
+                session.Response.Closes |= e is HttpException { Fault: not HttpFault.BadUrl };
+                output.Fail(error);
+            }
+
+            await SendAsync(call, error).ConfigureAwait(false);
+            outcome = error is null ? CallOutcome.Ok
+                : error.Outcome is null ? CallOutcome.Refused
+                : CallOutcome.Unavailable;
+        }
+        catch (Exception e) when (HttpSession.IsDisconnect(e))
+        {
+            outcome = CallOutcome.Canceled;
+            throw;
+        }
+        finally
+        {
+            _request.Release();
+            _response.Release();
+            session.Keyspace.Meter(call.Action?.Name ?? "Other", call.Action?.Type ?? CallType.Reads).Record(
+                outcome, begun, new(session.Connection, call.Caller.User)
+                {
+                    Target = call.Subject,
+                    Error = error?.Code,
+                    Times = call.Times,
+                    TraceParent = head.Header("traceparent"),
+                });
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        _authenticator.Dispose();
+        _response.Dispose();
+    }
+
+    // Returns null for a bug, and for a connection that has ended.
+    private static AwsException? Translate(Exception failure) => failure switch
+    {
+        AwsException own => own,
+        CorruptFileException => SqsErrors.Of(RequestOutcome.Unknown, "This member is repairing a damaged file."),
+        HttpException { Fault: HttpFault.Busy } => SqsErrors.Of(RequestOutcome.TooBusy, failure.Message),
+        HttpException => AwsException.Malformed(failure.Message),
+        _ => null,
+    };
+
+    private async ValueTask RunAsync(SqsCall call, HttpBody body)
+    {
+        // A web page can send a GET request without an Origin header, but not with a signature.
+        if (call.Head.Method != "POST" && (call.Head.Method != "GET" || call.Header("authorization") is null))
+        {
+            throw new AwsException("UnknownOperationException", "Send the actions of SQS with POST.") { Status = 404 };
+        }
+
+        if (call.Header("x-amz-target") is { } target)
+        {
+            bool isOfSqs = target.StartsWith(TargetPrefix, StringComparison.Ordinal);
+            call.Action = SqsActions.Find(isOfSqs ? target[TargetPrefix.Length..] : $"'{target}'");
+        }
+
+        // The signature covers the body. A client without a known key must not get the memory for a large one.
+        if (call.Head.ContentLength is not { } length || length > session.Memory.SmallBytes)
+        {
+            await _authenticator.IdentifyAsync(call, hasBody: false).ConfigureAwait(false);
+        }
+
+        call.Body = await _request.ReceiveAsync(body, call.Head.ContentLength).ConfigureAwait(false);
+        await call.LeaveThread();
+        await _authenticator.IdentifyAsync(call, hasBody: true).ConfigureAwait(false);
+        call.Input = call.Action is null
+            ? FormParameters.Parse(call.Head, call.Body.Span)
+            : new JsonParameters(await _request.ParseAsync(call.Body).ConfigureAwait(false));
+        SqsAction action = call.Action ??= SqsActions.Find(
+            call.Input.Text("Action") ?? throw new AwsException("MissingAction", "The request has no Action."));
+        try
+        {
+            await AnswerAsync().ConfigureAwait(false);
+        }
+        catch (AwsException e) when (e.Code == AwsException.AccessDenied && call.Caller.IsOpen)
+        {
+            // The operator may just have enabled authentication.
+            await _authenticator.RenewAsync(call, hasBody: true).ConfigureAwait(false);
+            await AnswerAsync().ConfigureAwait(false);
+        }
+
+        async ValueTask AnswerAsync()
+        {
+            call.Output.Begin(action.Name);
+            await action.Serve(call).ConfigureAwait(false);
+            call.Output.End(action.Name);
+        }
+    }
+
+    private ValueTask SendAsync(SqsCall call, AwsException? error)
+    {
+        // A client that does not read must not hold the memory of its request.
+        (call.Body, call.Input) = (default, new FormParameters());
+        _request.Release();
+        session.Response.Header("Date", call.Now);
+        session.Response.Header("x-amzn-RequestId", call.Id);
+        if (error is not null)
+        {
+            session.Response.Header("x-amzn-query-error", $"{SqsErrors.FormCode(error.Code)};{SqsErrors.Fault(error)}");
+        }
+
+        return _response.SendAsync(session.Response, error?.Status ?? 200);
+    }
+}

@@ -1,0 +1,140 @@
+using System.Buffers.Binary;
+using System.Buffers.Text;
+using System.Globalization;
+using System.Text;
+using Quorate.Amqp.Machine;
+using Quorate.Core;
+
+namespace Quorate.Amqp.Door.Sqs;
+
+/// <summary>What SQS shows of a stored message, apart from its body and its deliveries.</summary>
+/// <remarks>
+/// A message from SQS keeps all of this in its notes, so it returns exactly as it was sent. Its attributes are also
+/// headers, for AMQP consumers. A message from AMQP has no notes, and its attributes come from its headers.
+/// </remarks>
+/// <param name="Id">Its id.</param>
+/// <param name="Fields">Its attributes.</param>
+internal sealed record SqsMessage(string Id, List<MessageField> Fields)
+{
+    private const int MaxHeaderBytes = 64 * 1024; // AMQP's properties must fit into one frame, also with x-death.
+
+    /// <summary>The attribute that marks a body that SQS cannot carry. A receive always returns it.</summary>
+    public static MessageField Marker { get; } = new("Quorate.BodyEncoding", "String", [.. "base64"u8]);
+
+    /// <summary>Its message group, or null.</summary>
+    public string? Group { get; init; }
+
+    /// <summary>Its deduplication id, or empty.</summary>
+    public string Deduplication { get; init; } = "";
+
+    /// <summary>The user that has sent it, or empty.</summary>
+    public string Sender { get; init; } = "";
+
+    /// <summary>Its trace header, or empty.</summary>
+    public string Trace { get; init; } = "";
+
+    /// <summary>The queue in which it last died, or null.</summary>
+    public string? Source { get; init; }
+
+    private static ReadOnlySpan<byte> DataUrl => "data:application/octet-stream;base64,"u8;
+
+    /// <summary>Reads a stored message.</summary>
+    public static SqsMessage Of(in Entry entry, Message message)
+    {
+        FieldTable headers = message.Properties.Headers;
+        var notes = new ByteReader(message.Notes);
+        var read = new SqsMessage(notes.Text(), [])
+        {
+            Deduplication = notes.Text(),
+            Sender = notes.Text(),
+            Trace = notes.Text(),
+        };
+        while (notes.Remaining > 0) { read.Fields.Add(new(notes.Text(), notes.Text(), notes.Bytes().ToArray())); }
+        if (!notes.AtEnd) { read = new(IdOf(entry, message.Properties), FieldsOf(headers)); }
+        return read with { Group = message.Group, Source = headers["x-last-death-queue"]?.Text };
+    }
+
+    /// <summary>Returns a data URL with a body, so that no client can mistake it for the original text.</summary>
+    public static byte[] Wrap(ReadOnlySpan<byte> body)
+    {
+        byte[] text = ByteArrays.Allocate(DataUrl.Length + Base64.GetMaxEncodedToUtf8Length(body.Length));
+        DataUrl.CopyTo(text);
+        Base64.EncodeToUtf8(body, text.AsSpan(DataUrl.Length), out _, out _);
+        return text;
+    }
+
+    /// <summary>Returns the message as the machine takes it.</summary>
+    public ReadOnlyMemory<byte> Encode(string queue, ReadOnlySpan<byte> body)
+    {
+        var notes = new ByteWriter();
+        foreach (string text in (string[])[Id, Deduplication, Sender, Trace]) { notes.Text(text); }
+        var headers = new List<(string, FieldValue)>();
+        int headerBytes = 0;
+        foreach (MessageField field in Fields)
+        {
+            notes.Text(field.Name);
+            notes.Text(field.Type);
+            notes.Bytes(field.Value);
+            if (IsOfBroker(field.Name) || field.Name.Length > QueueLimits.NameBytes) { continue; }
+            if (headerBytes + field.Size > MaxHeaderBytes) { continue; }
+            headerBytes += field.Size;
+            headers.Add((field.Name, HeaderOf(field)));
+        }
+
+        MessageProperties properties = default(MessageProperties).With(MessageProperty.DeliveryMode, [2])
+            .With(MessageProperty.MessageId, Encoding.UTF8.GetBytes(Id));
+        var encoded = new ByteWriter(body.Length + notes.Length + headerBytes + 512);
+        new Message
+        {
+            RoutingKey = Encoding.UTF8.GetBytes(queue),
+            Properties = headers.Count == 0 ? properties : properties.With(FieldTable.Of(headers)),
+            Notes = notes.Written,
+            Group = Group,
+            Body = body,
+        }.Write(encoded);
+        return encoded.WrittenMemory;
+    }
+
+    // These headers route a message, or the server writes them.
+    private static bool IsOfBroker(string name) =>
+        name is "CC" or "BCC" or "x-death" or "x-delay" or "x-delivery-count" or Receipt.Header
+        || name.StartsWith("x-first-death-", StringComparison.Ordinal)
+        || name.StartsWith("x-last-death-", StringComparison.Ordinal);
+
+    // A number that is not an integer stays a text, because it can have 38 digits.
+    private static FieldValue HeaderOf(MessageField field) =>
+        field.IsBinary ? FieldValue.OfBinary(field.Value)
+        : field.Type.StartsWith("Number", StringComparison.Ordinal)
+            && long.TryParse(field.Value, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long number)
+            ? FieldValue.Of(number)
+        : FieldValue.OfText(field.Value);
+
+    private static List<MessageField> FieldsOf(FieldTable headers) =>
+    [
+        .. headers.Fields().DistinctBy(static header => header.Name)
+            .Where(static header => !IsOfBroker(header.Name) && MessageField.NameProblem(header.Name) is null)
+            .Select(static header => FieldOf(header.Name, header.Value))
+            .Where(static field => field.ValueProblem() is null),
+    ];
+
+    // Lists and tables get no type, so they are left out, like empty values.
+    private static MessageField FieldOf(string name, FieldValue value) => value switch
+    {
+        { Type: 'S' } when SqsText.IsText(value.Data.Span) => new(name, "String", value.Data.ToArray()),
+        { Type: 'S' or 'x' } => new(name, "Binary", value.Data.ToArray()),
+        { Type: 't' } => new(name, "String", Encoding.UTF8.GetBytes(value.ToString())),
+        { Number: null, Real: null, Seconds: null } => new(name, "", []),
+        _ => new(name, "Number", Encoding.UTF8.GetBytes(value.ToString())),
+    };
+
+    // Clients use the id as that of a batch entry, so only a UUID of the publisher is good enough.
+    private static string IdOf(in Entry entry, MessageProperties properties)
+    {
+        string given = Encoding.UTF8.GetString(properties[MessageProperty.MessageId]);
+        if (Guid.TryParse(given, out _) && SqsText.IsWord(given)) { return given; }
+        Span<byte> bytes = stackalloc byte[16];
+        BinaryPrimitives.WriteInt64BigEndian(bytes, entry.Time);
+        BinaryPrimitives.WriteInt64BigEndian(bytes[8..], entry.Message);
+        return $"{new Guid(bytes, bigEndian: true)}";
+    }
+}

@@ -1,0 +1,160 @@
+using System.Globalization;
+using System.Text;
+using Quorate.FrontDoors.Aws;
+using Quorate.FrontDoors.Http1;
+
+namespace Quorate.Amqp.Door.Sqs;
+
+/// <summary>Writes a response in the dialect of its request. In XML, a list or a map has only its items.</summary>
+/// <param name="document">Collects the response.</param>
+/// <param name="isXml">True for the form dialect.</param>
+/// <param name="id">The id of the request.</param>
+internal sealed class SqsOutput(ResponseDocument document, bool isXml, string id)
+{
+    private const string Namespace = " xmlns=\"http://queue.amazonaws.com/doc/2012-11-05/\"";
+    private const int PieceLength = 8192;
+
+    /// <summary>Discards what was written, and begins the result of an action.</summary>
+    public void Begin(string action)
+    {
+        if (!isXml) { document.Begin(); }
+        else { document.SetText($"<?xml version=\"1.0\"?><{action}Response{Namespace}><{action}Result>", "text/xml"); }
+    }
+
+    /// <summary>Ends the result.</summary>
+    public void End(string action)
+    {
+        if (!isXml) { document.End(); }
+        else
+        {
+            Raw($"</{action}Result><ResponseMetadata><RequestId>{id}</RequestId></ResponseMetadata>");
+            Raw($"</{action}Response>");
+        }
+    }
+
+    /// <summary>Replaces the response by an error.</summary>
+    public void Fail(AwsException error)
+    {
+        if (!isXml)
+        {
+            document.Fail(error, SqsErrors.Service);
+            return;
+        }
+
+        document.SetText($"<?xml version=\"1.0\"?><ErrorResponse{Namespace}><Error>", "text/xml");
+        Text("Type", SqsErrors.Fault(error));
+        Text("Code", SqsErrors.FormCode(error.Code));
+        Text("Message", error.Message);
+        Raw($"<Detail/></Error><RequestId>{id}</RequestId></ErrorResponse>");
+    }
+
+    /// <summary>Writes a text, unless it is null.</summary>
+    public void Text(string name, string? value)
+    {
+        if (value is null) { return; }
+        if (isXml) { Raw($"<{name}>{XmlText.Escape(SqsText.Printable(value))}</{name}>"); }
+        else { document.Json.WriteString(name, value); }
+    }
+
+    /// <summary>Writes a long text of valid UTF-8, in pieces.</summary>
+    public void Text(string name, ReadOnlySpan<byte> value)
+    {
+        if (isXml) { Raw($"<{name}>"); }
+        else { document.Json.WritePropertyName(name); }
+        do
+        {
+            int length = Math.Min(value.Length, PieceLength);
+            while (length < value.Length && (value[length] & 0xC0) == 0x80) { length++; } // Within a character.
+            if (isXml) { Raw(XmlText.Escape(Encoding.UTF8.GetString(value[..length]))); }
+            else { document.Json.WriteStringValueSegment(value[..length], isFinalSegment: length == value.Length); }
+            value = value[length..];
+        }
+        while (!value.IsEmpty);
+
+        if (isXml) { Raw($"</{name}>"); }
+    }
+
+    /// <summary>Writes an integer, unless it is null.</summary>
+    public void Number(string name, long? value)
+    {
+        if (value is not { } number) { return; }
+        if (isXml) { Text(name, number.ToString(CultureInfo.InvariantCulture)); }
+        else { document.Json.WriteNumber(name, number); }
+    }
+
+    /// <summary>Writes a Boolean.</summary>
+    public void Flag(string name, bool value)
+    {
+        if (isXml) { Text(name, value ? "true" : "false"); }
+        else { document.Json.WriteBoolean(name, value); }
+    }
+
+    /// <summary>Writes a list of texts.</summary>
+    public void Texts(string name, string xmlName, IEnumerable<string> values)
+    {
+        if (!isXml) { document.Json.WriteStartArray(name); }
+        foreach (string value in values)
+        {
+            if (isXml) { Text(xmlName, value); }
+            else { document.Json.WriteStringValue(value); }
+        }
+
+        if (!isXml) { document.Json.WriteEndArray(); }
+    }
+
+    /// <summary>Writes a list of structures.</summary>
+    public void List<T>(string name, string xmlName, IEnumerable<T> items, Action<T> write)
+    {
+        if (!isXml) { document.Json.WriteStartArray(name); }
+        foreach (T item in items)
+        {
+            if (isXml) { Raw($"<{xmlName}>"); }
+            else { document.Json.WriteStartObject(); }
+            write(item);
+            if (isXml) { Raw($"</{xmlName}>"); }
+            else { document.Json.WriteEndObject(); }
+        }
+
+        if (!isXml) { document.Json.WriteEndArray(); }
+    }
+
+    /// <summary>Writes a map of texts, unless it is empty.</summary>
+    public void Map(string name, IReadOnlyCollection<KeyValuePair<string, string>> pairs)
+    {
+        if (pairs.Count == 0) { return; }
+        if (isXml)
+        {
+            List(name, name[..^1], pairs, pair =>
+            {
+                Text(name == "Tags" ? "Key" : "Name", pair.Key);
+                Text("Value", pair.Value);
+            });
+            return;
+        }
+
+        document.Json.WriteStartObject(name);
+        foreach ((string key, string value) in pairs) { Text(key, value); }
+        document.Json.WriteEndObject();
+    }
+
+    /// <summary>Writes the attributes of a message, unless there are none.</summary>
+    public void Attributes(List<MessageField> fields)
+    {
+        if (fields.Count == 0) { return; }
+        if (!isXml) { document.Json.WriteStartObject("MessageAttributes"); }
+        foreach (MessageField field in fields)
+        {
+            if (isXml) { Raw($"<MessageAttribute><Name>{XmlText.Escape(field.Name)}</Name><Value>"); }
+            else { document.Json.WriteStartObject(field.Name); }
+            if (field.IsBinary) { Text("BinaryValue", Encoding.ASCII.GetBytes(Convert.ToBase64String(field.Value))); }
+            else { Text("StringValue", field.Value); }
+            Text("DataType", field.Type);
+            if (isXml) { Raw("</Value></MessageAttribute>"); }
+            else { document.Json.WriteEndObject(); }
+        }
+
+        if (!isXml) { document.Json.WriteEndObject(); }
+    }
+
+    private void Raw(ReadOnlySpan<char> text) => Encoding.UTF8.GetBytes(text, document);
+}
