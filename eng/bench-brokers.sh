@@ -1,6 +1,6 @@
 # What the benchmarks of message brokers have in common; to be sourced. RABBITMQ names RabbitMQ's start script.
 . eng/bench-lib.sh
-export PATH="$PATH:/usr/sbin" ERL_EPMD_PORT=$((port + 99)) ERL_EPMD_ADDRESS=127.0.0.1
+export PATH="$PATH:/usr/sbin" ERL_EPMD_PORT=$((port + 31)) ERL_EPMD_ADDRESS=127.0.0.1
 build_stream_load
 trap 'finish; epmd -kill >/dev/null 2>&1 || true' EXIT
 load() { "$STREAM_LOAD" "$@"; }

@@ -6,7 +6,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 seconds=${1:-2} rounds=${2:-3} sizes=${3-1 3} backlog=${4:-10000000}
 . eng/bench-brokers.sh
-amqp=$((port + 60)) rabbitmq=$((port + 80)) server_command=start flags=${BENCH_QUORATE_FLAGS:-}
+amqp=$((port + 4)) rabbitmq=$((port + 14)) server_command=start flags=${BENCH_QUORATE_FLAGS:-}
 
 start_ours() {
   local i cluster=""

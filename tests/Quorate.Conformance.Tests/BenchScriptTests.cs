@@ -17,6 +17,7 @@ public sealed class BenchScriptTests
     [InlineData("bench-s3.sh", "0.2 1 ", "| GET 4KiB |", "| PUT 16MiB | 4 | coded |")] // The list of peers is empty.
     [InlineData("bench-dynamodb.sh", "0.2 1 3", "| 3 | PutItem |", "| 3 | GetItem |")]
     [InlineData("bench-cpu.sh", "1", "| 3 | etcd, Redis, Kafka |", "| DynamoDB GetItem |")]
+    [InlineData("bench-queues.sh", "0.2 1  10000", "| publish the backlog |", "| 1,000 clients")] // No comparison.
     public void A_script_prints_its_table(string script, string arguments, string first, string last)
     {
         Tool.Find("curl");
