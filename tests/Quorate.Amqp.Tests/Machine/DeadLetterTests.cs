@@ -166,6 +166,17 @@ public sealed class DeadLetterTests
         Assert.Equal(8, _queues.Counts("dead").Ready);
     }
 
+    [Fact]
+    public void A_queue_does_not_expire_before_its_dead_letters_have_left()
+    {
+        Declare("q", "dead", ("x-message-ttl", 100), ("x-expires", 200));
+        for (int i = 0; i < 6; i++) { _queues.Send("q", new string('m', 4 << 20)); }
+        _queues.Pass(200);
+        _queues.Pass(1);
+        Assert.Equal(6, _queues.Counts("dead").Ready);
+        Assert.Null(QueueQueries.Queue(_queues.Store, "/", "q"));
+    }
+
     private void Declare(string queue, string target, params (string, object)[] arguments) =>
         _queues.Declare(queue, [("x-dead-letter-exchange", ""), ("x-dead-letter-routing-key", target), .. arguments]);
 

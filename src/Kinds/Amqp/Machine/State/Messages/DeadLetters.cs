@@ -10,6 +10,11 @@ internal sealed class DeadLetters(QueueState state)
     public static bool IsOverLimit(LiveQueue queue, in Entry entry) => entry.Deliveries > queue.Settings.DeliveryLimit
         && (!queue.Settings.IsSqs || queue.Host.Queues.ContainsKey(queue.Settings.DeadLetterKey ?? ""));
 
+    /// <summary>True if timers that are behind still have to move dead letters out of the queue.</summary>
+    public bool ArePending(LiveQueue queue) => queue.Settings.DeadLetterExchange is not null
+        && (queue.Counts.Delayed > 0
+            || QueueQueries.Ready(state.Store, queue.Counts).Take(1).Any(entry => state.Backlog.IsExpired(entry)));
+
     /// <summary>Makes a dead letter of a copy that is in no row.</summary>
     public void Kill(LiveQueue queue, in Entry entry, DeathReason reason)
     {

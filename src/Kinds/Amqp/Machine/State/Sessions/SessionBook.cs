@@ -64,7 +64,8 @@ internal sealed class SessionBook
     /// <summary>Ends the connections and consumers that have lost their rights, if the users have changed.</summary>
     public void FollowUsers(long access)
     {
-        if (_state.Head.Access == access) { return; }
+        // A shard that a restore is filling has no connections, and its rows must stay as they are.
+        if (_connections.Count == 0 || _state.Head.Access == access) { return; }
         _state.Change(_state.Head).Access = access;
         Evict(connection => !_state.RightsOf(connection.Caller).MayEnter(connection.VirtualHost));
         foreach (Connection connection in Sorted(static _ => true))

@@ -133,8 +133,9 @@ internal sealed class TopologyBook
         if (Queue(id) is not { Settings.Expires: { } expires } queue) { return; }
         StopExpiryTimer(queue);
         if (queue.Consumers.Count > 0) { return; }
-        if (queue.Counts.LastUsed + expires <= _state.Head.Due) { Delete(queue); }
-        else { StartExpiryTimer(queue, queue.Counts.LastUsed + expires); }
+        long end = _state.DeadLetters.ArePending(queue) ? _state.Clock + 1 : queue.Counts.LastUsed + expires;
+        if (end <= _state.Head.Due) { Delete(queue); }
+        else { StartExpiryTimer(queue, end); }
     }
 
     public void Add(BindingDefinition definition)
