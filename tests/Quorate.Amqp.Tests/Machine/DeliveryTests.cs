@@ -186,13 +186,13 @@ public sealed class DeliveryTests
     [Fact]
     public void A_receipt_outlasts_its_deadline_but_not_the_next_delivery()
     {
-        Entry Receive() => ReceiptOperations.Received(_queues.Run(batch => batch.Receive("q", 1, 100)))[0];
+        Entry Receive() => ReceiptOperations.Received(_queues.Run(batch => batch.Receive("q", 1, 300)))[0];
 
         _queues.Send("q", "1");
         Receipt first = Receive().Receipt;
-        _queues.Pass(100);
+        _queues.Pass(300);
         Receipt second = Receive().Receipt;
-        _queues.Pass(100);
+        _queues.Pass(300);
         Assert.Equal(Outcome.Nothing, _queues.Run(batch => batch.DeleteReceived("q", first)).Outcome);
         Assert.Equal(Outcome.Done, _queues.Run(batch => batch.DeleteReceived("q", second)).Outcome);
         Assert.Empty(QueueQueries.AllBodies(_queues.Store));
@@ -209,9 +209,9 @@ public sealed class DeliveryTests
             batch.DeclareQueue("f", Traits.Durable, policy: Table((QueueSettings.Fifo, true)));
             foreach (string body in "a1 b1 a2 a3".Split(' ')) { Publish(batch, "", "f", body, group: body[..1]); }
         });
-        Assert.Equal("a1 a2", Receive(2, 100));
+        Assert.Equal("a1 a2", Receive(2, 300));
         Assert.Equal("b1", Receive(9, 500));
-        _queues.Pass(100);
-        Assert.Equal("a1 a2 a3", Receive(9, 100));
+        _queues.Pass(300);
+        Assert.Equal("a1 a2 a3", Receive(9, 300));
     }
 }
