@@ -15,31 +15,29 @@ internal sealed class Output(PipeWriter pipe, MemoryClient memory, Action wake, 
 {
     private readonly Pending<FlushResult> _flush = new(wake);
     private readonly Pending<bool> _growth = new(wake);
-    private long _messagesEnd; // Where the last delivery ends, counted like Sent.
+    private long _sent;
+    private long _messagesEnd; // Where the last message ends, counted from the first byte that was sent.
 
     /// <summary>Takes the frames.</summary>
     public FrameWriter Frames { get; } = new();
-
-    /// <summary>The bytes that have been passed to the socket.</summary>
-    public long Sent { get; private set; }
 
     /// <summary>True once the client can receive nothing more.</summary>
     public bool IsBroken { get; private set; }
 
     /// <summary>True if the socket has taken all frames.</summary>
-    public bool IsIdle => Frames.Length == 0 && !_flush.IsActive;
+    public bool IsIdle => Frames.Length == 0 && !_flush.IsActive && !IsBroken;
 
-    /// <summary>True if no further message should be written now.</summary>
-    public bool IsFull => _flush.IsActive || Frames.Length >= memory.SmallBytes;
+    /// <summary>True if no further message can be written now.</summary>
+    public bool IsFull => IsBroken || _flush.IsActive || _growth.IsActive || Frames.Length >= memory.SmallBytes;
 
     /// <summary>True if the client has so many unread answers that its requests must wait.</summary>
-    public bool IsBackedUp => Sent + Frames.Length - Math.Max(Sent, _messagesEnd) > memory.SmallBytes;
+    public bool IsBackedUp => _sent + Frames.Length - Math.Max(_sent, _messagesEnd) > memory.SmallBytes;
 
     /// <summary>Makes room for a message. If that fails, the connection gets a turn when it should try again.</summary>
     /// <param name="bytes">The size of its properties and its body.</param>
     public bool TryReserve(int bytes)
     {
-        if (IsFull || _growth.IsActive) { return false; }
+        if (IsFull) { return false; }
         int size = Frames.SizeOfMessage(bytes);
         int capacity = FrameWriter.CapacityFor(Frames.Length + size);
         if (size > memory.SmallBytes && !memory.Replies.TryGrow(capacity))
@@ -53,7 +51,7 @@ internal sealed class Output(PipeWriter pipe, MemoryClient memory, Action wake, 
     }
 
     /// <summary>Notes that the frames so far end with a message, which had room.</summary>
-    public void NoteMessage() => _messagesEnd = Sent + Frames.Length;
+    public void NoteMessage() => _messagesEnd = _sent + Frames.Length;
 
     /// <summary>Takes the results of waits. The connection calls it at the start of a turn.</summary>
     public void Resume()
@@ -65,9 +63,9 @@ internal sealed class Output(PipeWriter pipe, MemoryClient memory, Action wake, 
     /// <summary>Sends as much as the socket takes. The connection gets a turn when the socket takes more.</summary>
     public void Send()
     {
-        while (Frames.Length > 0 && !_flush.IsActive)
+        while (Frames.Length > 0 && !_flush.IsActive && !IsBroken)
         {
-            int length = IsBroken ? Frames.Length : (pipe as SocketWriter)?.SendNow(Frames.Written) ?? 0;
+            int length = (pipe as SocketWriter)?.SendNow(Frames.Written) ?? 0;
             if (length == 0)
             {
                 // The pipe gets a large message in pieces, so that it is not in memory twice.
@@ -79,10 +77,23 @@ internal sealed class Output(PipeWriter pipe, MemoryClient memory, Action wake, 
             }
 
             Frames.Consume(length);
-            Sent += length;
+            _sent += length;
         }
 
+        if (IsBroken) { Close(); }
+    }
+
+    /// <summary>Returns the memory of sent messages. The connection calls it at the end of a turn.</summary>
+    public void Trim()
+    {
         if (Frames.Length == 0 && !_growth.IsActive) { memory.Replies.Shrink(0); }
+    }
+
+    /// <summary>Discards the unsent frames, and all later ones.</summary>
+    public void Close()
+    {
+        IsBroken = true;
+        Frames.Consume(Frames.Length);
     }
 
     private async ValueTask<bool> GrowAsync(int bytes)

@@ -20,6 +20,9 @@ internal sealed class Pending<T>
     /// <summary>True from the start of an operation until its result is taken.</summary>
     public bool IsActive { get; private set; }
 
+    /// <summary>True if a result waits to be taken.</summary>
+    public bool IsDone => _isDone;
+
     /// <summary>Watches an operation. The previous result must have been taken.</summary>
     public void Start(ValueTask<T> operation)
     {

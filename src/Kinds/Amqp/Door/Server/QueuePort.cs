@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Connections;
+using Quorate.Amqp.Door.Connections;
 using Quorate.FrontDoors.Http1;
 
 namespace Quorate.Amqp.Door.Server;
@@ -25,7 +26,7 @@ internal static class QueuePort
             if (keyspace.IsElsewhere) { return known; }
             if (!HttpLetters.Contains(first))
             {
-                // SEAM amqp: await AmqpConnection.ServeAsync(connection, keyspace, stops).ConfigureAwait(false);
+                await AmqpConnection.ServeAsync(connection, keyspace, stops).ConfigureAwait(false);
                 return null;
             }
         }

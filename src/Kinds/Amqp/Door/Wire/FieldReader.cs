@@ -1,4 +1,7 @@
 using System.Buffers.Binary;
+using System.Text;
+using System.Text.Unicode;
+using Quorate.Amqp.Machine;
 
 namespace Quorate.Amqp.Door.Wire;
 
@@ -27,8 +30,18 @@ internal ref struct FieldReader(ReadOnlySpan<byte> payload)
     /// <summary>Reads a short string.</summary>
     public ReadOnlySpan<byte> Short() => Take(U8());
 
-    /// <summary>Reads a long string, or the fields of a table.</summary>
+    /// <summary>Reads a long string.</summary>
     public ReadOnlySpan<byte> Long() => Take(U32());
+
+    /// <summary>Reads a short string that is a name, and must therefore be UTF-8.</summary>
+    public string Text() => Short() is var bytes && Utf8.IsValid(bytes)
+        ? Encoding.UTF8.GetString(bytes)
+        : throw new ProtocolException(ErrorCode.SyntaxError, "a name is not valid UTF-8");
+
+    /// <summary>Reads a table.</summary>
+    public FieldTable Table() => FieldTable.TryParse(Long(), out FieldTable table)
+        ? table
+        : throw new ProtocolException(ErrorCode.SyntaxError, "a table is malformed or nested too deeply");
 
     private ReadOnlySpan<byte> Take(uint count)
     {

@@ -9,9 +9,7 @@ namespace Quorate.Amqp.Door.Wire;
 /// <summary>Builds frames in a pooled buffer, which it holds only while it has unsent bytes.</summary>
 internal sealed class FrameWriter
 {
-    /// <summary>The most that the method of a message takes: a delivery with three names of 255 bytes.</summary>
-    private const int MaxMethodBytes = 1024;
-
+    private const int MaxMethodBytes = 1024; // A delivery with three names of 255 bytes.
     private const int MaxPooledBytes = 2 * 1024 * 1024;
     private const int MinBytes = 4096;
     private const int SlackBytes = 16 * 1024; // Small frames behind a large message do not move it.
@@ -77,6 +75,11 @@ internal sealed class FrameWriter
         BinaryPrimitives.WriteInt32BigEndian(_bytes.AsSpan(_start + _frame + 3), Length - _frame - Frame.HeadBytes);
         U8(Frame.End);
     }
+
+    /// <summary>Writes the close of a channel, or that of the connection if the channel is 0.</summary>
+    public void Close(ushort channel, ProtocolException error) =>
+        Begin(channel, channel == 0 ? Method.ConnectionClose : Method.ChannelClose)
+            .U16((ushort)error.Code).Short(error.Message).U32((uint)error.Method).End();
 
     /// <summary>Writes the header frame and the body frames of a message.</summary>
     /// <param name="channel">The channel.</param>

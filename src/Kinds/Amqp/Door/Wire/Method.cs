@@ -6,7 +6,6 @@ internal enum Method
     None = 0,
     ConnectionStart = (10 << 16) | 10,
     ConnectionStartOk = (10 << 16) | 11,
-    ConnectionSecureOk = (10 << 16) | 21,
     ConnectionTune = (10 << 16) | 30,
     ConnectionTuneOk = (10 << 16) | 31,
     ConnectionOpen = (10 << 16) | 40,

@@ -22,9 +22,9 @@ internal enum BatchKind : byte
 /// </remarks>
 public sealed class BatchWriter
 {
-    private readonly ByteWriter _bytes;
     private readonly List<int> _starts = [];
     private readonly int _headerLength;
+    private ByteWriter _bytes;
     private int _arguments;
 
     /// <summary>Begins a batch of a connection, which the machine applies once however often it is sent.</summary>
@@ -65,6 +65,19 @@ public sealed class BatchWriter
 
     /// <summary>Appends to the last operation, such as a further piece of a message's body.</summary>
     public void Append(ReadOnlySpan<byte> bytes) => _bytes.Raw(bytes);
+
+    /// <summary>Returns the arguments of an operation. Those of a publish are its <see cref="Message"/>.</summary>
+    public ReadOnlySpan<byte> ArgumentsOf(int index)
+    {
+        var from = new ByteReader(_bytes.Written[_starts[index]..(index + 1 < Count ? _starts[index + 1] : Length)]);
+        from.U8();
+        from.VarUInt();
+        from.U32();
+        return from.Raw(from.Remaining);
+    }
+
+    /// <summary>Continues in a buffer with the same bytes, because the node has kept the first one.</summary>
+    public void MoveTo(ByteWriter copy) => _bytes = copy;
 
     /// <summary>Adds a copy of an operation of another batch, with its channel.</summary>
     public void Copy(BatchWriter source, int index)

@@ -1,0 +1,261 @@
+using Quorate.Amqp.Door.Wire;
+using Quorate.Amqp.Machine;
+using Quorate.Node;
+using Quorate.Replication;
+
+namespace Quorate.Amqp.Door.Connections;
+
+/// <summary>
+/// The requests of a connection that are not answered yet: the batch in flight, the next one, and those that are held
+/// back. The steps of one channel lie in these three in their order, except for those that may pass.
+/// </summary>
+/// <param name="session">The connection.</param>
+internal sealed class Batches(Session session)
+{
+    private const int MaxWeight = 4096;
+    private const int MaxWaitingBytes = 1024 * 1024;
+    private const int MaxFlyingBytes = 4 * 1024 * 1024; // Beside a larger batch nothing waits, so a command holds all.
+    private const int RetryMilliseconds = 50;
+    private const int BusyMilliseconds = 1000;
+    private const int HoldMilliseconds = 500;
+    private const int LingerMilliseconds = 100;
+    private const int TimeoutMilliseconds = 30_000;
+
+    private readonly Client _client = session.Client;
+    private readonly Answers _answers = new(session);
+    private readonly Pending<ProposeResult> _proposal = new(session.Client.Turns.Wake);
+    private Batch _flying = new(session.Id);
+    private Batch _next = new(session.Id);
+    private Batch _held = new(session.Id);
+    private long _number = 1;
+    private long _firstTry;
+    private long _retryAt = Turns.Never;
+    private long _releaseAt;
+    private long _lastFinished;
+    private bool _mayBeApplied; // An attempt of the batch in flight had an unknown outcome.
+    private bool _isShort; // Publishes are held back, and the other operations must not grow.
+
+    /// <summary>True from a shortage until a retry has succeeded.</summary>
+    public bool IsBlocked { get; private set; }
+
+    /// <summary>True if a batch is in flight, or is being answered.</summary>
+    public bool IsFlying => !_flying.IsEmpty;
+
+    /// <summary>True if requests wait for the next batch.</summary>
+    public bool HasNext => !_next.IsEmpty;
+
+    /// <summary>True if every request is answered.</summary>
+    public bool IsIdle => _flying.IsEmpty && _next.IsEmpty && _held.IsEmpty;
+
+    /// <summary>The size of all requests.</summary>
+    public int Bytes => _flying.Bytes + _next.Bytes + _held.Bytes;
+
+    /// <summary>True if the next batch has room for a settlement.</summary>
+    public bool MaySettle => _next.Weight < MaxWeight;
+
+    /// <summary>True if the next batch has room for any request.</summary>
+    public bool HasRoom => _next.Weight + _held.Weight < MaxWeight && _next.Bytes + _held.Bytes < MaxWaitingBytes
+        && _flying.Bytes < MaxFlyingBytes;
+
+    /// <summary>Adds a step, and returns the writer to which the caller adds its one operation.</summary>
+    public BatchWriter Add(in Step step) => For(step).Add(step);
+
+    /// <summary>Adds a step that the door answers alone, after the earlier ones.</summary>
+    public void AddLocal(in Step step) => For(step).AddLocal(step);
+
+    /// <summary>Returns the batch to which a new step belongs.</summary>
+    public Batch For(in Step step)
+    {
+        if (step.Channel is not { } channel || step.Has(StepTraits.Passes)) { return _next; }
+        channel.IsHeld |= _isShort && step.Has(StepTraits.Publishes);
+        return channel.IsHeld ? _held : _next;
+    }
+
+    /// <summary>Takes the outcome of the batch in flight, and writes as many of its answers as the client takes.</summary>
+    public void Resume()
+    {
+        if (_proposal.TryTake(out ProposeResult result))
+        {
+            _client.Memory.IsWriting = false;
+            _flying.Writer.MoveTo(_flying.Buffers.Command);
+            if (result.Outcome == RequestOutcome.Done) { Accept(result); }
+            else { Refuse(result.Outcome); }
+        }
+
+        if (_answers.IsActive && _answers.TryFinish()) { Finish(); }
+    }
+
+    /// <summary>Proposes what is due. Returns true if the next batch has more room now.</summary>
+    public bool Propose(bool hasMore)
+    {
+        if (IsFlying)
+        {
+            if (_client.Turns.IsDue(_retryAt)) { Send(hasMore); }
+            return false;
+        }
+
+        if (!_held.IsEmpty && _isShort && !session.IsAnswering) { _held = new(session.Id); }
+        if (!_held.IsEmpty && _client.Turns.IsDue(_releaseAt)) { Release(); }
+        if (_next.IsEmpty) { return false; }
+        (_flying, _next, _firstTry, _mayBeApplied) = (_next, _flying, _client.Turns.Now, false);
+        if (HasOperations(_flying)) { Send(hasMore); }
+        else
+        {
+            _answers.Begin(_flying, default, times: null);
+            _client.Turns.Wake();
+        }
+
+        return true;
+    }
+
+    /// <summary>Answers the requests that need no operation, if no others come before them.</summary>
+    public void AnswerLocalSteps()
+    {
+        if (IsFlying || session.HasEnded || _next.IsEmpty || HasOperations(_next)) { return; }
+        Propose(hasMore: false);
+        if (IsFlying && _answers.IsActive) { _answers.TryFinish(); }
+    }
+
+    /// <summary>Drops large buffers that are not in use, and returns the size of all that it keeps.</summary>
+    public int Trim()
+    {
+        int small = _client.Memory.SmallBytes;
+        int Kept(ref Batch batch)
+        {
+            int capacity = batch.Buffers.Command.Capacity;
+            if (capacity <= small / 2) { return batch.Bytes; }
+            bool isNeeded = !batch.IsEmpty || (capacity <= MaxFlyingBytes && !_client.Memory.Requests.IsContended
+                && !_client.Turns.IsDue(_lastFinished + LingerMilliseconds));
+            if (!isNeeded) { batch = new(session.Id); }
+            return isNeeded ? Math.Max(batch.Bytes, capacity / 2) : 0;
+        }
+
+        return Kept(ref _flying) + Kept(ref _next) + Kept(ref _held);
+    }
+
+    private static bool HasOperations(Batch batch) => !batch.Steps.IsEmpty && batch.Writer.Count > 0;
+
+    private void Send(bool hasMore)
+    {
+        _flying.Writer.Finish(_number, withoutGrowth: _isShort);
+        (_retryAt, _client.Memory.IsWriting) = (Turns.Never, true);
+        bool readsDisk = false;
+        foreach (Step step in _flying.Steps) { readsDisk |= step.Method == Method.BasicGet; }
+        DoorThread.HasMore = hasMore;
+        try
+        {
+            _proposal.Start(readsDisk
+                ? _client.Keyspace.Node.ProposeAsync(session.Lease.Shard, _flying.Buffers)
+                : _client.Keyspace.ProposeAsync(session.Lease.Shard, _flying.Buffers, _client));
+        }
+        finally
+        {
+            DoorThread.HasMore = false;
+        }
+    }
+
+    private void Accept(in ProposeResult result)
+    {
+        var reply = new BatchReply(result.Reply.Span);
+        if (reply.Status != BatchStatus.Done)
+        {
+            session.NoteGone();
+            return;
+        }
+
+        _number++;
+        _answers.Begin(_flying, reply, result.Times);
+    }
+
+    private void Refuse(RequestOutcome outcome)
+    {
+        if (outcome == RequestOutcome.Stopping) { session.Lose(Leases.Shutdown); }
+        if (outcome == RequestOutcome.NoShard && session.Lease.Absence is { } absence) { session.Lose(absence); }
+        _mayBeApplied |= outcome == RequestOutcome.Unknown;
+        long waited = _client.Turns.Now - _firstTry;
+        string? shortage = outcome switch
+        {
+            RequestOutcome.NoSpace => "low on disk",
+            RequestOutcome.OverQuota => "the keyspace has reached its quota",
+            RequestOutcome.TooBusy when IsBlocked || waited >= BusyMilliseconds => "the member is overloaded",
+            _ => null,
+        };
+        if (shortage is not null && !_isShort)
+        {
+            Block(shortage);
+
+            // An earlier attempt may still be applied under this number, so the operations must then stay the same.
+            if (!_mayBeApplied)
+            {
+                Batch refused = _flying;
+                _flying = new(session.Id);
+                Sort(refused, refused.Steps);
+                return;
+            }
+        }
+
+        _retryAt = _client.Turns.After(RetryMilliseconds);
+        if (waited < TimeoutMilliseconds || !session.IsAnswering) { return; }
+        foreach (Step step in _flying.Steps) { _client.Record(step.Method, _flying.Begun, ErrorCode.InternalError); }
+        throw new ProtocolException(
+            ErrorCode.InternalError, "a request was not confirmed within 30 s, and may still take effect");
+    }
+
+    private void Finish()
+    {
+        if (_answers.LacksSpace && !_isShort) { Block("the keyspace has no space"); }
+        if (_answers.Deferred.Count > 0 || _answers.HasFailure)
+        {
+            if (!_isShort) { _releaseAt = _client.Turns.After(_answers.MustPause ? HoldMilliseconds : 0); }
+            foreach (Step step in _answers.Deferred) { step.Channel?.IsHeld = true; }
+            Sort(_flying, [.. _answers.Deferred]);
+        }
+
+        _flying.Clear();
+        _lastFinished = _client.Turns.Now;
+        if (!IsBlocked || !_held.IsEmpty || !session.IsAnswering) { return; }
+        (IsBlocked, _isShort) = (false, false);
+        if (_client.WantsBlocks) { _client.Output.Frames.Begin(0, Method.ConnectionUnblocked).End(); }
+    }
+
+    private void Block(string reason)
+    {
+        (_isShort, _releaseAt) = (true, _client.Turns.After(HoldMilliseconds));
+        if (!IsBlocked && _client.WantsBlocks && session.IsAnswering)
+        {
+            _client.Output.Frames.Begin(0, Method.ConnectionBlocked).Short(reason).End();
+        }
+
+        IsBlocked = true;
+    }
+
+    // Puts steps back in front of the waiting ones, and decides again which of all these are held back.
+    private void Sort(Batch source, ReadOnlySpan<Step> first)
+    {
+        (Batch next, Batch held) = (_next, _held);
+        (_next, _held) = (new(session.Id), new(session.Id));
+        Copy(source, first);
+        Copy(next, next.Steps);
+        Copy(held, held.Steps);
+        if (_held.IsEmpty) { session.Channels.Release(); }
+    }
+
+    private void Release()
+    {
+        Batch held = _held;
+        (_held, _isShort) = (new(session.Id), false);
+        session.Channels.Release();
+        Copy(held, held.Steps);
+    }
+
+    private void Copy(Batch source, ReadOnlySpan<Step> steps)
+    {
+        foreach (Step step in steps)
+        {
+            if (step.Channel is not { HasFailed: true } || step.Method == Method.ChannelClose)
+            {
+                For(step).Copy(source, step);
+            }
+        }
+    }
+}

@@ -1,0 +1,106 @@
+using System.Diagnostics.CodeAnalysis;
+using Microsoft.AspNetCore.Connections;
+using Quorate.Amqp.Door.Wire;
+using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Metrics;
+using Quorate.Node;
+using Quorate.StateMachines.Common;
+
+namespace Quorate.Amqp.Door.Connections;
+
+/// <summary>What the parts of one connection share: the socket, the memory, and what the client has announced.</summary>
+[SuppressMessage("Design", "CA1001", Justification = "Release disposes of them before the connection's last turn.")]
+internal sealed class Client : IInlineCaller
+{
+    private readonly ConnectionContext _connection;
+    private readonly CancellationTokenSource _gone = new();
+
+    /// <param name="connection">The connection.</param>
+    /// <param name="keyspace">Its port's keyspace.</param>
+    /// <param name="turns">Runs the connection's code.</param>
+    public Client(ConnectionContext connection, QueueKeyspace keyspace, Turns turns)
+    {
+        (_connection, Keyspace, Turns, Gone) = (connection, keyspace, turns, _gone.Token);
+        Address = connection.RemoteEndPoint?.ToString() ?? "?:0";
+        Memory = new(keyspace.Memory, keyspace.Scheduler, Address, connection.Abort)
+        {
+            SmallBytes = ConnectionAllowance.Of(connection),
+        };
+        Input = new(connection.Transport.Input, Memory, turns.Wake, Gone);
+        Output = new(connection.Transport.Output, Memory, turns.Wake, Gone);
+        Mailbox = new(turns);
+    }
+
+    /// <summary>Its port's keyspace.</summary>
+    public QueueKeyspace Keyspace { get; }
+
+    /// <summary>Runs the connection's code.</summary>
+    public Turns Turns { get; }
+
+    /// <summary>The client's address and port.</summary>
+    public string Address { get; }
+
+    /// <summary>The connection's share of the memory budget.</summary>
+    public MemoryClient Memory { get; }
+
+    /// <summary>What the client has sent.</summary>
+    public Input Input { get; }
+
+    /// <summary>What the client has yet to receive.</summary>
+    public Output Output { get; }
+
+    /// <summary>What the member's lease has found out for this connection.</summary>
+    public Mailbox Mailbox { get; }
+
+    /// <summary>Cancelled by <see cref="Release"/>.</summary>
+    public CancellationToken Gone { get; }
+
+    /// <summary>The name with which the client has logged in.</summary>
+    public string User { get; set; } = "";
+
+    /// <summary>The identity that the machine checks.</summary>
+    public KvCaller Caller { get; set; } = KvCaller.Nobody;
+
+    /// <summary>The virtual host.</summary>
+    public string VirtualHost { get; set; } = "";
+
+    /// <summary>The highest number of a channel.</summary>
+    public int MaxChannel { get; set; }
+
+    /// <summary>The heartbeat interval in milliseconds, or 0 for none.</summary>
+    public int Heartbeat { get; set; }
+
+    /// <summary>True if the client understands a <c>basic.cancel</c> from the server.</summary>
+    public bool WantsCancels { get; set; }
+
+    /// <summary>True if the client understands <c>connection.blocked</c>.</summary>
+    public bool WantsBlocks { get; set; }
+
+    /// <summary>Records requests of one method that have ended.</summary>
+    public void Record(Method method, long begun, ErrorCode error = default, RequestTimes? times = null, int count = 1)
+    {
+        if (count == 0 || !Methods.Names.TryGetValue(method, out string? name)) { return; }
+        bool isLocal = method is Method.ChannelOpen or Method.ChannelFlow or Method.ConfirmSelect or Method.TxSelect;
+        CallOutcome outcome = error == ErrorCode.None ? CallOutcome.Ok
+            : error is ErrorCode.InternalError or ErrorCode.ConnectionForced ? CallOutcome.Unavailable
+            : CallOutcome.Refused;
+        var details = new CallDetails(_connection, Caller.User)
+        {
+            Error = error == ErrorCode.None ? null : ProtocolException.NameOf(error),
+            Times = times,
+        };
+        Keyspace.Meter(name, isLocal ? CallType.Reads : CallType.Writes).Record(outcome, begun, details, count);
+    }
+
+    /// <summary>Stops using the socket, and returns all memory.</summary>
+    /// <param name="aborts">True to reset the connection, because an orderly close would wait for the client.</param>
+    public void Release(bool aborts)
+    {
+        Output.Close();
+        if (aborts) { _connection.Abort(); }
+        _gone.Cancel();
+        _gone.Dispose();
+        Input.Dispose();
+        Memory.Dispose();
+    }
+}

@@ -1,0 +1,88 @@
+using Quorate.Amqp.Door.Wire;
+using Quorate.Amqp.Machine;
+using Quorate.Core;
+using Quorate.Node;
+using Quorate.Replication;
+
+namespace Quorate.Amqp.Door.Connections;
+
+/// <summary>Opens connections in the machine, and keeps this member's lease while it has any. Thread-safe.</summary>
+/// <remarks>A lease ends with its last connection, so an old one and a new one can overlap briefly.</remarks>
+/// <param name="keyspace">The keyspace.</param>
+internal sealed class Leases(QueueKeyspace keyspace) : IDisposable
+{
+    /// <summary>Why connections close when the server stops, in RabbitMQ's words.</summary>
+    public const string Shutdown = "broker forced connection closure with reason 'shutdown'";
+
+    private readonly Lock _gate = new();
+    private readonly List<MemberLease> _leases = [];
+    private ulong _token = keyspace.Scheduler.NextRandom();
+
+    /// <summary>Opens a connection. Returns null if that may succeed later.</summary>
+    /// <exception cref="ProtocolException">The machine has refused the client.</exception>
+    public async ValueTask<(MemberLease Lease, long Id)?> TryOpenAsync(Client client, string description)
+    {
+        if (keyspace.Find() is not { } shard) { return null; }
+        (ulong token, long begun) = (Volatile.Read(ref _token), keyspace.Scheduler.CoarseMilliseconds);
+        var batch = new BatchWriter(client.VirtualHost, client.Caller);
+        batch.OpenConnection(keyspace.Node.Node.Value, token, description);
+        ProposeResult result = await keyspace.Node.ProposeAsync(shard, batch.Finish()).ConfigureAwait(false);
+        if (result.Outcome != RequestOutcome.Done) { return null; }
+        (long id, long leaseId) = IdsOf(result.Reply.Span, client);
+        lock (_gate)
+        {
+            if (token != _token) { return null; }
+            if (_leases.Find(one => one.Shard == shard && one.Id == leaseId) is not { } lease)
+            {
+                _leases.Add(lease = new(this, keyspace, shard, leaseId, begun));
+            }
+
+            lease.Add(id, client.Mailbox);
+            return (lease, id);
+        }
+    }
+
+    /// <summary>Forgets a connection that has ended. The lease is not renewed after its last one.</summary>
+    public void Leave(MemberLease lease, long connection)
+    {
+        lock (_gate)
+        {
+            if (lease.Remove(connection) == 0) { _leases.Remove(lease); }
+        }
+    }
+
+    /// <summary>Closes the connections of a lease that may still exist in the machine.</summary>
+    /// <remarks>Later connections have a new token, which ends that lease. With the old one they would renew it.</remarks>
+    public void GiveUp(MemberLease lease, string reason)
+    {
+        lock (_gate)
+        {
+            if (!_leases.Remove(lease)) { return; }
+            Volatile.Write(ref _token, keyspace.Scheduler.NextRandom());
+        }
+
+        lease.End(reason);
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        MemberLease[] all;
+        lock (_gate) { all = [.. _leases]; }
+        foreach (MemberLease lease in all) { GiveUp(lease, Shutdown); }
+    }
+
+    private static (long Connection, long Lease) IdsOf(ReadOnlySpan<byte> bytes, Client client)
+    {
+        var reply = new BatchReply(bytes);
+        return reply.Status switch
+        {
+            BatchStatus.Done when reply.Next().Numbers is [long connection, long lease] => (connection, lease),
+            BatchStatus.NoVirtualHost => throw new ProtocolException(
+                ErrorCode.NotAllowed, $"vhost {client.VirtualHost} not found"),
+            BatchStatus.Denied or BatchStatus.Unauthenticated => throw new ProtocolException(
+                ErrorCode.NotAllowed, $"access to vhost '{client.VirtualHost}' refused for user '{client.User}'"),
+            _ => throw Invariant.Unreachable(reply.Status),
+        };
+    }
+}
