@@ -228,7 +228,8 @@ internal sealed class AmqpConnection
         if (_phase > Phase.Draining) { return; }
         if (_stops.IsCancellationRequested) { throw new ProtocolException(ErrorCode.ConnectionForced, Leases.Shutdown); }
         bool isBlocked = Session?.Batches.IsBlocked == true;
-        if (Output.IsBroken || (_hungUp.IsCancellationRequested && (isBlocked || Output.IsBackedUp))) { Close(null); }
+        bool hasHungUp = _hungUp.IsCancellationRequested || _client.Input.HasEnded;
+        if (Output.IsBroken || (hasHungUp && (isBlocked || Output.IsBackedUp))) { Close(null); }
         else if (Session is null && _turns.IsDue(_deadline))
         {
             if (_handshake.IsBusy) { throw Unavailable(); }
@@ -256,8 +257,8 @@ internal sealed class AmqpConnection
         }
 
         if (_isStalled && (isBlocked || !_client.Memory.IsBlocked)) { _lastHeard = _turns.Now; }
-        if (_client.Heartbeat > 0 && _turns.IsDue(_lastHeard + (2L * _client.Heartbeat)) && _client.Input.WaitsForClient
-            | _isStalled)
+        bool isListening = _isStalled || _client.Input.WaitsForClient;
+        if (_client.Heartbeat > 0 && _turns.IsDue(_lastHeard + (2L * _client.Heartbeat)) && isListening)
         {
             Drop($"missed heartbeats from client, timeout: {_client.Heartbeat / 1000}s");
         }
@@ -308,8 +309,8 @@ internal sealed class AmqpConnection
             || (_phase == Phase.Closed && (hasEnded || Session is null) && (Output.IsIdle || Output.IsBroken))))
         {
             _phase = Phase.Released;
-            _released.Tell();
-            _client.Release(aborts: !Output.IsIdle && !Output.IsBroken);
+            try { _client.Release(aborts: !Output.IsIdle && !Output.IsBroken); }
+            finally { _released.Tell(); }
         }
 
         if (_phase == Phase.Released && hasEnded) { _turns.Dispose(); }

@@ -20,7 +20,7 @@ internal sealed class Answers(Session session)
     private int _acks;
     private (Channel? Channel, long Through, bool IsMultiple) _confirm;
 
-    /// <summary>True until <see cref="TryFinish"/> has succeeded and the next batch begins to be answered.</summary>
+    /// <summary>True from <see cref="Begin"/> until <see cref="TryFinish"/> succeeds.</summary>
     public bool IsActive => _batch is not null;
 
     /// <summary>The steps that the machine did not run, and which must be sent again.</summary>
@@ -55,6 +55,7 @@ internal sealed class Answers(Session session)
     public void Begin(Batch batch, BatchReply reply, RequestTimes? times)
     {
         _results.Clear();
+        if (_results.Capacity > 4 * Math.Max(64, batch.Writer.Count)) { _results.Capacity = batch.Writer.Count; }
         _stopped.Clear();
         Deferred.Clear();
         for (int i = 0; i < batch.Writer.Count; i++) { _results.Add(reply.Next()); }

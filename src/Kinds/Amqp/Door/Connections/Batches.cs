@@ -24,6 +24,7 @@ internal sealed class Batches(Session session)
     private readonly Client _client = session.Client;
     private readonly Answers _answers = new(session);
     private readonly Pending<ProposeResult> _proposal = new(session.Client.Turns.Wake);
+    private readonly HashSet<Channel> _heldChannels = [];
     private Batch _flying = new(session.Id);
     private Batch _next = new(session.Id);
     private Batch _held = new(session.Id);
@@ -33,7 +34,7 @@ internal sealed class Batches(Session session)
     private long _releaseAt;
     private long _lastFinished;
     private bool _mayBeApplied; // An attempt of the batch in flight had an unknown outcome.
-    private bool _isShort; // Publishes are held back, and the other operations must not grow.
+    private string? _shortage;
 
     /// <summary>True from a shortage until a retry has succeeded.</summary>
     public bool IsBlocked { get; private set; }
@@ -57,6 +58,9 @@ internal sealed class Batches(Session session)
     public bool HasRoom => _next.Weight + _held.Weight < MaxWeight && _next.Bytes + _held.Bytes < MaxWaitingBytes
         && _flying.Bytes < MaxFlyingBytes;
 
+    // Publishes are held back, and the other operations must not grow.
+    private bool IsShort => _shortage is not null;
+
     /// <summary>Adds a step, and returns the writer to which the caller adds its one operation.</summary>
     public BatchWriter Add(in Step step) => For(step).Add(step);
 
@@ -67,8 +71,8 @@ internal sealed class Batches(Session session)
     public Batch For(in Step step)
     {
         if (step.Channel is not { } channel || step.Has(StepTraits.Passes)) { return _next; }
-        channel.IsHeld |= _isShort && step.Has(StepTraits.Publishes);
-        return channel.IsHeld ? _held : _next;
+        if (IsShort && step.Has(StepTraits.Publishes)) { _heldChannels.Add(channel); }
+        return _heldChannels.Count > 0 && _heldChannels.Contains(channel) ? _held : _next;
     }
 
     /// <summary>Takes the outcome of the batch in flight, and writes as many of its answers as the client takes.</summary>
@@ -88,13 +92,13 @@ internal sealed class Batches(Session session)
     /// <summary>Proposes what is due. Returns true if the next batch has more room now.</summary>
     public bool Propose(bool hasMore)
     {
+        if (IsShort && !_held.IsEmpty) { Block(); }
         if (IsFlying)
         {
             if (_client.Turns.IsDue(_retryAt)) { Send(hasMore); }
             return false;
         }
 
-        if (!_held.IsEmpty && _isShort && !session.IsAnswering) { _held = new(session.Id); }
         if (!_held.IsEmpty && _client.Turns.IsDue(_releaseAt)) { Release(); }
         if (_next.IsEmpty) { return false; }
         (_flying, _next, _firstTry, _mayBeApplied) = (_next, _flying, _client.Turns.Now, false);
@@ -137,7 +141,7 @@ internal sealed class Batches(Session session)
 
     private void Send(bool hasMore)
     {
-        _flying.Writer.Finish(_number, withoutGrowth: _isShort);
+        _flying.Writer.Finish(_number, withoutGrowth: IsShort);
         (_retryAt, _client.Memory.IsWriting) = (Turns.Never, true);
         bool readsDisk = false;
         foreach (Step step in _flying.Steps) { readsDisk |= step.Method == Method.BasicGet; }
@@ -180,9 +184,9 @@ internal sealed class Batches(Session session)
             RequestOutcome.TooBusy when IsBlocked || waited >= BusyMilliseconds => "the member is overloaded",
             _ => null,
         };
-        if (shortage is not null && !_isShort)
+        if (shortage is not null && !IsShort)
         {
-            Block(shortage);
+            NoteShortage(shortage);
 
             // An earlier attempt may still be applied under this number, so the operations must then stay the same.
             if (!_mayBeApplied)
@@ -203,27 +207,36 @@ internal sealed class Batches(Session session)
 
     private void Finish()
     {
-        if (_answers.LacksSpace && !_isShort) { Block("the keyspace has no space"); }
+        if (_answers.LacksSpace && !IsShort) { NoteShortage("the keyspace has no space"); }
         if (_answers.Deferred.Count > 0 || _answers.HasFailure)
         {
-            if (!_isShort) { _releaseAt = _client.Turns.After(_answers.MustPause ? HoldMilliseconds : 0); }
-            foreach (Step step in _answers.Deferred) { step.Channel?.IsHeld = true; }
+            if (!IsShort) { _releaseAt = _client.Turns.After(_answers.MustPause ? HoldMilliseconds : 0); }
+            _heldChannels.UnionWith(_answers.Deferred.Select(static step => step.Channel!));
             Sort(_flying, [.. _answers.Deferred]);
         }
 
         _flying.Clear();
         _lastFinished = _client.Turns.Now;
-        if (!IsBlocked || !_held.IsEmpty || !session.IsAnswering) { return; }
-        (IsBlocked, _isShort) = (false, false);
-        if (_client.WantsBlocks) { _client.Output.Frames.Begin(0, Method.ConnectionUnblocked).End(); }
+        if (!_held.IsEmpty || !session.IsAnswering) { return; }
+        if (IsBlocked && _client.WantsBlocks) { _client.Output.Frames.Begin(0, Method.ConnectionUnblocked).End(); }
+        (IsBlocked, _shortage) = (false, null);
     }
 
-    private void Block(string reason)
+    private void NoteShortage(string reason) =>
+        (_shortage, _releaseAt) = (reason, _client.Turns.After(HoldMilliseconds));
+
+    // The requests that a shortage holds back are dropped once their client is gone.
+    private void Block()
     {
-        (_isShort, _releaseAt) = (true, _client.Turns.After(HoldMilliseconds));
-        if (!IsBlocked && _client.WantsBlocks && session.IsAnswering)
+        if (!session.IsAnswering)
         {
-            _client.Output.Frames.Begin(0, Method.ConnectionBlocked).Short(reason).End();
+            _held = new(session.Id);
+            _heldChannels.Clear();
+        }
+        else if (!IsBlocked && _client.WantsBlocks)
+        {
+            _client.Output.Frames.Begin(0, Method.ConnectionBlocked).Short(_shortage!).End();
+            _client.Turns.Wake();
         }
 
         IsBlocked = true;
@@ -237,14 +250,14 @@ internal sealed class Batches(Session session)
         Copy(source, first);
         Copy(next, next.Steps);
         Copy(held, held.Steps);
-        if (_held.IsEmpty) { session.Channels.Release(); }
+        if (_held.IsEmpty) { _heldChannels.Clear(); }
     }
 
     private void Release()
     {
         Batch held = _held;
-        (_held, _isShort) = (new(session.Id), false);
-        session.Channels.Release();
+        (_held, _shortage) = (new(session.Id), null);
+        _heldChannels.Clear();
         Copy(held, held.Steps);
     }
 

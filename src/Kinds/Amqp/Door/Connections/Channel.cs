@@ -56,9 +56,6 @@ internal sealed class Channel(ushort number, long id, Unacknowledged unacknowled
     /// <summary>True once the server has sent its close. Its remaining steps are dropped.</summary>
     public bool HasFailed { get; set; }
 
-    /// <summary>True while its steps are held back.</summary>
-    public bool IsHeld { get; set; }
-
     /// <summary>The queue that an empty name stands for, or null.</summary>
     public string? LastQueue { get; set; }
 

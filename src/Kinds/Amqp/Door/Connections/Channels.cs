@@ -12,7 +12,6 @@ internal sealed class Channels(Session session) : IDisposable
 
     private readonly Dictionary<ushort, Channel> _byNumber = [];
     private readonly Dictionary<long, Channel> _byId = [];
-    private readonly List<Channel> _replaced = []; // Closing channels whose numbers the client has opened again.
     private readonly Publishing _publishing = new(session);
     private long _lastId;
 
@@ -83,22 +82,12 @@ internal sealed class Channels(Session session) : IDisposable
     /// <summary>Frees the number of a channel that is closed.</summary>
     public void Forget(Channel channel)
     {
-        if (!_replaced.Remove(channel) && _byNumber.GetValueOrDefault(channel.Number) == channel)
-        {
-            _byNumber.Remove(channel.Number);
-        }
-    }
-
-    /// <summary>Ends the holding back of all channels.</summary>
-    public void Release()
-    {
-        foreach (Channel channel in _byNumber.Values.Concat(_replaced)) { channel.IsHeld = false; }
+        if (_byNumber.GetValueOrDefault(channel.Number) == channel) { _byNumber.Remove(channel.Number); }
     }
 
     /// <summary>Adds the operations that return the messages of all channels, before the connection ends.</summary>
     public void CloseAll()
     {
-        Release();
         foreach (Channel channel in _byId.Values.Where(static one => one.IsInMachine))
         {
             // A message that may be partly sent must not be acknowledged, and must return as redelivered.
@@ -131,7 +120,6 @@ internal sealed class Channels(Session session) : IDisposable
                     $"channel {number} is higher than the negotiated channel_max ({session.Client.MaxChannel})");
             }
 
-            if (closing is not null) { _replaced.Add(closing); }
             var channel = new Channel(number, ++_lastId, new(session.Client.Keyspace.Memory));
             (_byNumber[number], _byId[channel.Id]) = (channel, channel);
             session.Batches.AddLocal(new(method, channel));

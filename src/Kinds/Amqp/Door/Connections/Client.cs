@@ -97,10 +97,10 @@ internal sealed class Client : IInlineCaller
     public void Release(bool aborts)
     {
         Output.Close();
-        if (aborts) { _connection.Abort(); }
         _gone.Cancel();
         _gone.Dispose();
         Input.Dispose();
         Memory.Dispose();
+        if (aborts) { _connection.Abort(); }
     }
 }

@@ -65,7 +65,6 @@ internal sealed class Deliveries(Session session)
             channel.IsDue = false;
             if (channel.IsClosing || channel.Cancels > 0 || TryWrite(view, channel)) { continue; }
             MarkDue(channel);
-            _client.Turns.Wake();
             return;
         }
     }

@@ -60,9 +60,10 @@ internal sealed class Output(PipeWriter pipe, MemoryClient memory, Action wake, 
         if (_flush.TryTake(out FlushResult flushed)) { IsBroken |= flushed.IsCompleted; }
     }
 
-    /// <summary>Sends as much as the socket takes. The connection gets a turn when the socket takes more.</summary>
+    /// <summary>Sends as much as the socket takes. The connection gets a turn when there is room again.</summary>
     public void Send()
     {
+        bool wasFull = IsFull;
         while (Frames.Length > 0 && !_flush.IsActive && !IsBroken)
         {
             int length = (pipe as SocketWriter)?.SendNow(Frames.Written) ?? 0;
@@ -81,6 +82,7 @@ internal sealed class Output(PipeWriter pipe, MemoryClient memory, Action wake, 
         }
 
         if (IsBroken) { Close(); }
+        if (wasFull && !IsFull) { wake(); }
     }
 
     /// <summary>Returns the memory of sent messages. The connection calls it at the end of a turn.</summary>
