@@ -22,6 +22,7 @@ declare -A soak=(
   [backups]='Conformance.Tests.Backups.'
   [redis-programs]='Programs.ProgramTests Programs.SentinelClientTests'
   [dynamodb-clients]='DynamoDbClientTests'
+  [sqs-clients]='SqsClientTests'
   [s3-clients]='A_further_S3_client'
   [samples]='Quorate.Apps.Tests'
   [installs]='InstallTests'

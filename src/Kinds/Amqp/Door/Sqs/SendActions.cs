@@ -45,7 +45,7 @@ internal static class SendActions
             };
             entry.Result += output =>
             {
-                output.Text("MessageId", $"{SqsCall.IdOf(sent.Id)}");
+                output.Text("MessageId", SqsCall.TextOf(sent.Id));
                 output.Text("SequenceNumber", sent.Number == 0 ? null : SequenceNumber(sent.Number));
             };
         }
@@ -67,8 +67,8 @@ internal static class SendActions
         string? given = Token(input, "MessageDeduplicationId");
         bool isHash = given is null && queue.EndsWith(QueueActions.FifoSuffix, StringComparison.Ordinal);
         string deduplication = isHash ? Convert.ToHexStringLower(SHA256.HashData(body)) : given ?? "";
-        Guid id = SqsCall.NewId(call.Session.Keyspace.Scheduler);
-        var message = new SqsMessage($"{id}", fields)
+        UInt128 id = SqsCall.NewId(call.Session.Keyspace.Scheduler);
+        var message = new SqsMessage(SqsCall.TextOf(id), fields)
         {
             Group = Token(input, "MessageGroupId"),
             Deduplication = deduplication,
@@ -84,7 +84,7 @@ internal static class SendActions
         };
         int size = body.Length + fields.Sum(static field => field.Size);
         bool fits = size <= SqsAttributes.MaxMessageBytes; // Otherwise the whole request fails.
-        return new(BitConverter.ToUInt128(id.ToByteArray()), fits ? message.Encode(queue, body) : default, size)
+        return new(id, fits ? message.Encode(queue, body) : default, size)
         {
             Delay = input.Number("DelaySeconds", 0, QueueAttributes.MaxDelay),
             Deduplication = deduplication,

@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.Text;
 using Quorate.Amqp.Machine;
 using Quorate.Core;
@@ -39,11 +40,17 @@ internal sealed class SqsCall(QueueHttpSession session, string id, SqsOutput out
     /// <summary>The caller, as commands carry it.</summary>
     public KvCaller Sender { get; set; } = KvCaller.Nobody;
 
-    /// <summary>Returns a random UUID.</summary>
-    public static Guid NewId(DoorScheduler scheduler) => IdOf(new(scheduler.NextRandom(), scheduler.NextRandom()));
+    /// <summary>Returns the bits of a new id.</summary>
+    public static UInt128 NewId(DoorScheduler scheduler) => new(scheduler.NextRandom(), scheduler.NextRandom());
 
-    /// <summary>Returns the UUID with these bits.</summary>
-    public static Guid IdOf(UInt128 bits) => new(BitConverter.GetBytes(bits));
+    /// <summary>Returns an id as a UUID of version 4, which replaces six of its bits.</summary>
+    public static string TextOf(UInt128 id)
+    {
+        Span<byte> bytes = stackalloc byte[16];
+        BinaryPrimitives.WriteUInt128BigEndian(bytes, id);
+        (bytes[6], bytes[8]) = ((byte)(0x40 | (bytes[6] & 0x0F)), (byte)(0x80 | (bytes[8] & 0x3F)));
+        return new Guid(bytes, bigEndian: true).ToString();
+    }
 
     /// <summary>Returns the name in the ARN of a queue.</summary>
     public static string NameInArn(string parameter, string arn) =>

@@ -20,7 +20,7 @@ internal sealed class SqsConnection(QueueHttpSession session, string scheme) : I
     /// <summary>Reads the body of a request, and sends the whole response.</summary>
     public async ValueTask ServeAsync(HttpRequest head, HttpBody body)
     {
-        string id = $"{SqsCall.NewId(session.Keyspace.Scheduler)}";
+        string id = SqsCall.TextOf(SqsCall.NewId(session.Keyspace.Scheduler));
         var output = new SqsOutput(_response, isXml: head.Header("x-amz-target") is null, id);
         var call = new SqsCall(session, id, output, $"{scheme}://{head.Header("host")}")
         {

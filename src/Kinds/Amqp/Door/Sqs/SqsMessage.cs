@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using System.Buffers.Text;
 using System.Globalization;
 using System.Text;
@@ -131,10 +130,8 @@ internal sealed record SqsMessage(string Id, List<MessageField> Fields)
     private static string IdOf(in Entry entry, MessageProperties properties)
     {
         string given = Encoding.UTF8.GetString(properties[MessageProperty.MessageId]);
-        if (Guid.TryParse(given, out _) && SqsText.IsWord(given)) { return given; }
-        Span<byte> bytes = stackalloc byte[16];
-        BinaryPrimitives.WriteInt64BigEndian(bytes, entry.Time);
-        BinaryPrimitives.WriteInt64BigEndian(bytes[8..], entry.Message);
-        return $"{new Guid(bytes, bigEndian: true)}";
+        return Guid.TryParse(given, out _) && SqsText.IsWord(given)
+            ? given
+            : SqsCall.TextOf(new((ulong)entry.Time << 16, (ulong)entry.Message));
     }
 }

@@ -1,0 +1,246 @@
+using System.Text;
+using Quorate.Amqp.Door.Sqs;
+using Quorate.Amqp.Machine;
+using Quorate.Core;
+using Quorate.StateMachines.Common;
+using Xunit;
+
+namespace Quorate.Amqp.Tests.Sqs;
+
+public sealed class SqsMachineTests
+{
+    private static readonly (string, string) Fifo = (SqsAttributes.FifoQueue, "true");
+
+    private readonly TestQueues _queues = new();
+    private ulong _ids;
+
+    [Fact]
+    public void A_second_create_must_agree_with_the_attributes_that_it_names()
+    {
+        Assert.Equal("", Create("q", ("DelaySeconds", "5")).Text);
+        Assert.Equal("", Create("q", ("VisibilityTimeout", "30"), ("MessageRetentionPeriod", "345600")).Text);
+        Assert.Equal("QueueNameExists", Fault(Create("q", ("DelaySeconds", "6"))));
+        Assert.Equal("InvalidAttributeName", Fault(Change("q", ("ContentBasedDeduplication", "true"))));
+        Assert.Equal("InvalidAttributeValue", Fault(Change("q", Fifo)));
+
+        _queues.Declare("q");
+        Send("q", "late");
+        Assert.Equal((0, 1), (_queues.Counts("q").Ready, _queues.Counts("q").Delayed));
+    }
+
+    [Fact]
+    public void Tags_change_together_or_not_at_all()
+    {
+        string longKey = new('ü', 128);
+        _queues.Run(batch => batch.CreateQueue("q", default, ("a", "1"), (longKey, "")));
+        IEnumerable<(string, string?)> many = Enumerable.Range(0, 49).Select(static n => ($"{n}", (string?)""));
+        Assert.Equal("InvalidParameterValue", Fault(_queues.Run(batch => batch.ChangeQueue("q", default, many))));
+        _queues.Run(batch => batch.ChangeQueue("q", default, ("a", null), ("b", "2")));
+        Assert.Equal(["b", longKey], new SqsAttributes(QueueQueries.Queue(_queues.Store, "/", "q")!).Tags().Keys);
+    }
+
+    [Theory]
+    [InlineData("queue", "a")]
+    [InlineData("messageGroup", "a c")]
+    public void A_duplicate_gets_the_result_of_its_original_for_five_minutes(string scope, string expected)
+    {
+        Create("q", Fifo, ("DeduplicationScope", scope));
+        SqsSent original = Sent(Send("q", "a", "g", "id"));
+        _queues.Pass(299_999);
+        _queues.Reopen();
+        Assert.Equal(original, Sent(Send("q", "b", "g", "id")));
+        Send("q", "c", "other", "id");
+        List<Entry> received = Receive("q");
+        Assert.Equal((expected, original.Number), (_queues.Bodies(received), received[0].Message));
+
+        _queues.Pass(1);
+        Assert.InRange(Sent(Send("q", "d", "g", "id")).Number, original.Number + 1, long.MaxValue);
+    }
+
+    [Fact]
+    public void A_batch_that_does_not_fit_the_type_of_its_queue_sends_nothing()
+    {
+        Create("q", Fifo);
+        SqsSend good = Message("q", "a", "g", "1");
+        Assert.Equal("MissingParameter", Both(Message("q", "b", null, "2")));
+        Assert.Equal("InvalidParameterValue", Both(Message("q", "b", "g", "2") with { IsHash = true }));
+        Assert.Equal("InvalidParameterValue", Both(Message("q", "b", "g", "2") with { Delay = 1 }));
+        Assert.Equal(0, _queues.Counts("q").Published);
+
+        Change("q", ("MaximumMessageSize", "1024"));
+        OpResult mixed = _queues.Run(batch => batch.Send("q", good with { Size = 1025 }, good with { Size = 1024 }));
+        Assert.Equal([Outcome.Failed, Outcome.Done], SqsMessageOperations.Sent(mixed).Select(one => one.Outcome));
+
+        string? Both(SqsSend bad) => Fault(_queues.Run(batch => batch.Send("q", good, bad)));
+    }
+
+    [Fact]
+    public void A_repeated_attempt_gets_the_same_receipts_while_they_are_in_flight()
+    {
+        Create("q", Fifo);
+        Send("q", "a", "g", "1");
+        Send("q", "b", "g", "2");
+        List<Entry> first = Receive("q", attempt: "x");
+        _queues.Pass(29_000);
+        Assert.Equal(first, Receive("q", attempt: "x"));
+        _queues.Pass(29_000);
+        Assert.Empty(Receive("q", attempt: "y"));
+
+        _queues.Pass(1000);
+        List<Entry> again = Receive("q", attempt: "x");
+        Assert.Equal(("a b", 2), (_queues.Bodies(again), again[0].Deliveries));
+    }
+
+    [Fact]
+    public void A_shorter_delay_does_not_reorder_a_group()
+    {
+        Create("q", Fifo, ("DelaySeconds", "10"));
+        Send("q", "a", "g", "1");
+        Change("q", ("DelaySeconds", "0"));
+        Send("q", "b", "g", "2");
+        Assert.Empty(Receive("q"));
+        _queues.Pass(10_000);
+        Assert.Equal("a b", _queues.Bodies(Receive("q")));
+    }
+
+    [Fact]
+    public void A_new_retention_period_applies_to_ready_blocked_and_taken_messages()
+    {
+        Create("q", Fifo, ("MessageRetentionPeriod", "60"), ("VisibilityTimeout", "70"));
+        Send("q", "taken", "g", "1");
+        Receive("q");
+        Send("q", "blocked", "g", "2");
+        Send("q", "ready", "h", "3");
+        Change("q", ("MessageRetentionPeriod", "120"));
+        _queues.Pass(119_999);
+        Assert.Equal(3, _queues.Counts("q").Ready);
+        _queues.Pass(1);
+        Assert.Empty(QueueQueries.AllBodies(_queues.Store));
+
+        Send("q", "old", "g", "4");
+        _queues.Pass(60_000);
+        _queues.Timer();
+        Change("q", ("MessageRetentionPeriod", "60"));
+        Assert.Empty(Receive("q"));
+    }
+
+    [Fact]
+    public void A_redrive_policy_needs_a_queue_of_the_same_type_that_allows_it()
+    {
+        Create("fifo", Fifo);
+        Create("picky", (SqsAttributes.RedriveAllowPolicy, "byQueue\nfriend"));
+        foreach (string target in (string[])["missing", "fifo", "picky", "q"])
+        {
+            Assert.Equal("InvalidParameterValue", Fault(Create("q", (SqsAttributes.RedrivePolicy, $"1\n{target}"))));
+        }
+
+        Assert.Equal("", Create("friend", (SqsAttributes.RedrivePolicy, "1\npicky")).Text);
+        Change("friend", (SqsAttributes.RedrivePolicy, ""));
+        Send("friend", "a");
+        Receive("friend");
+        _queues.Pass(30_000);
+        Assert.Equal("a", _queues.Ready("friend"));
+    }
+
+    [Fact]
+    public void A_move_task_keeps_its_rate_across_a_restart_until_it_is_cancelled()
+    {
+        Create("dead");
+        Create("q", (SqsAttributes.RedrivePolicy, "1\ndead"));
+        foreach (char body in "abcde") { Send("q", $"{body}"); }
+        Receive("q");
+        _queues.Pass(30_000);
+
+        long task = _queues.Run(batch => batch.StartMove("dead", rate: 2)).Numbers[0];
+        Assert.Equal("UnsupportedOperation", Fault(_queues.Run(batch => batch.StartMove("dead"))));
+        _queues.Pass(999);
+        Assert.Equal("a b", _queues.Ready("q"));
+        _queues.Reopen();
+        _queues.Pass(1);
+        Assert.Equal(4, _queues.Run(batch => batch.CancelMove("dead", task)).Numbers[0]);
+        _queues.Pass(1000);
+        Assert.Equal("e", _queues.Ready("dead"));
+
+        _queues.Run(batch => batch.StartMove("dead"));
+        Send("dead", "without a source");
+        _queues.Run(batch => batch.StartMove("dead"));
+        Assert.Equal(("a b c d e", "without a source"), (_queues.Ready("q"), _queues.Ready("dead")));
+        Assert.Equal(
+            [MoveStatus.Failed, MoveStatus.Completed, MoveStatus.Cancelled],
+            MoveTasks.Of(_queues.Store, _queues.Counts("dead").Id).Select(static one => one.Status));
+    }
+
+    [Fact]
+    public void A_receive_stops_at_a_few_large_messages()
+    {
+        _queues.Declare("q");
+        _queues.Send("q", [.. Enumerable.Repeat(new string('x', 3 << 20), 3)]);
+        Assert.Equal(2, Receive("q").Count);
+    }
+
+    [Fact]
+    public void Damaged_commands_leave_rows_that_a_restore_accepts_and_a_delete_removes()
+    {
+        var random = new Prng(7);
+        Action<BatchWriter>[] operations =
+        [
+            batch => batch.CreateQueue("q", SqsAttributes.Table(Fifo, ("DelaySeconds", "0")), ("k", "v")),
+            batch => batch.CreateQueue("d", SqsAttributes.Table(Fifo)),
+            batch => batch.ChangeQueue("q", SqsAttributes.Table((SqsAttributes.RedrivePolicy, "1\nd")), ("k", null)),
+            batch => batch.Send("q", Message("q", "a", "g", $"{_ids}"), Message("q", "b", "h", "same")),
+            batch => batch.ReceiveMessages("q", 2, seconds: 1, attempt: "x"),
+            batch => batch.StartMove("d", "q", rate: 1),
+            batch => batch.CancelMove("d", 5),
+        ];
+        for (int round = 0; round < 3000; round++)
+        {
+            var batch = new BatchWriter("/", KvCaller.Nobody);
+            int start = batch.Length + 6;
+            operations[random.Below(operations.Length)](batch);
+            byte[] command = batch.Finish().ToArray();
+            if (round % 3 != 0) { command[start + random.Below(command.Length - start)] = (byte)random.Below(256); }
+            _queues.Apply(command);
+            _queues.Pass(200);
+        }
+
+        Assert.InRange(_queues.Counts("d").Acknowledged, 1, long.MaxValue);
+        Assert.NotEqual(0, CountOwnRows());
+        _queues.Run(batch => batch.DeleteVirtualHost("/"));
+        _queues.Pass(300_000);
+        Assert.Equal(0, CountOwnRows());
+
+        int CountOwnRows()
+        {
+            int count = 0;
+            using ICursor rows = _queues.Store.OpenCursor([(byte)RowKind.Queue], [0xFF]);
+            for (bool has = rows.SeekFirst(); has; has = rows.Next(), count++)
+            {
+                Assert.True(DumpedRows.IsWellFormed(rows.Key, rows.Value));
+            }
+
+            return count;
+        }
+    }
+
+    private static string? Fault(OpResult result) => SqsCall.ErrorOf(result)?.Code;
+
+    private static SqsSent Sent(OpResult result) => Assert.Single(SqsMessageOperations.Sent(result));
+
+    private OpResult Create(string queue, params (string, string)[] attributes) =>
+        _queues.Run(batch => batch.CreateQueue(queue, SqsAttributes.Table(attributes)));
+
+    private OpResult Change(string queue, params (string, string)[] attributes) =>
+        _queues.Run(batch => batch.ChangeQueue(queue, SqsAttributes.Table(attributes)));
+
+    private SqsSend Message(string queue, string body, string? group, string deduplication) =>
+        new(++_ids, new SqsMessage("id", []) { Group = group }.Encode(queue, Encoding.UTF8.GetBytes(body)), body.Length)
+        {
+            Deduplication = deduplication,
+        };
+
+    private OpResult Send(string queue, string body, string? group = null, string deduplication = "") =>
+        _queues.Run(batch => batch.Send(queue, Message(queue, body, group, deduplication)));
+
+    private List<Entry> Receive(string queue, string attempt = "") =>
+        ReceiptOperations.Received(_queues.Run(batch => batch.ReceiveMessages(queue, 10, seconds: null, attempt)));
+}
