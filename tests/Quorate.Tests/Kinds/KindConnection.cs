@@ -21,6 +21,9 @@ internal sealed class KindConnection(int port) : IDisposable
     /// <summary>How many sockets it has opened.</summary>
     public int Connects { get; private set; }
 
+    /// <summary>False if the next send opens a socket.</summary>
+    public bool IsOpen => _input is not null;
+
     /// <summary>If set, the last byte of each send waits for this task.</summary>
     public Task? LastByte { get; set; }
 
@@ -86,6 +89,13 @@ internal sealed class KindConnection(int port) : IDisposable
         var line = new StringBuilder();
         while (await ReadAsync(1) is [not (byte)'\n' and var next]) { line.Append((char)next); }
         return line.ToString(0, line.Length - 1);
+    }
+
+    /// <summary>Closes the client's half of the connection. A simulated connection closes both.</summary>
+    public void EndSending()
+    {
+        _simulated?.Close();
+        _stream?.Socket.Shutdown(SocketShutdown.Send);
     }
 
     /// <summary>Sends the connection's last bytes, and waits until the server closes it.</summary>

@@ -226,7 +226,7 @@ public sealed class KindContractTests
             await ledger.WriteAsync(busy);
             await ledger.WriteAsync(forwarded);
             await ledger.CheckAsync(idle);
-            Assert.Equal((kind.Name, connects), (kind.Name, idle.Connects));
+            Assert.Equal((kind.Name, kind.MovesConnections), (kind.Name, idle.Connects == connects));
         }));
     }
 
@@ -275,8 +275,21 @@ public sealed class KindContractTests
         await ledger.WriteAsync(client);
 
         door.Node.LosesOutcomes = true;
-        Assert.Equal([Answer.Unknown], await ledger.AppendAsync(client, 10));
-        Assert.DoesNotContain(Answer.Done, await ledger.AppendAsync(client, 10, 100_000, 10, 10));
+        if (Sample(name).RetriesUnknownOutcomes)
+        {
+            int proposals = door.Node.Proposals;
+            Task<Answer[]> answers = ledger.AppendAsync(client, 10, 100_000, 10, 10);
+            await Eventually.TrueAsync(() => door.Node.Proposals > proposals + 3);
+            Assert.False(answers.IsCompleted);
+            door.Node.LosesOutcomes = false;
+            Assert.All(await answers, static answer => Assert.Equal(Answer.Done, answer));
+        }
+        else
+        {
+            Assert.Equal([Answer.Unknown], await ledger.AppendAsync(client, 10));
+            Assert.DoesNotContain(Answer.Done, await ledger.AppendAsync(client, 10, 100_000, 10, 10));
+        }
+
         door.Node.LosesOutcomes = false;
         await ledger.WriteAsync(client);
         await ledger.CheckAsync(client);
@@ -360,7 +373,7 @@ public sealed class KindContractTests
             string name = kind.Name;
             Verb[] verbs = [.. kind.Verbs];
             Assert.Contains(verbs, static verb => verb is { IsBeforeLogin: false, Row: not null });
-            string page = Repository.Path($"docs/protocols/{name}-reference.md");
+            string page = Repository.Path($"docs/protocols/{kind.Reference}");
             string[] rows = [.. File.ReadLines(page).Where(static line => line is ['|', ..])];
             Assert.DoesNotContain(
                 verbs, verb => verb.Row is { } text && !rows.Any(row => row.Contains(text, StringComparison.Ordinal)));

@@ -64,7 +64,11 @@ public sealed class KindLockTests
             Assert.Equal((false, false), await TryAsync(cluster, kind, "b", app));
         }
 
-        await ChangeAsync(cluster, "role grant-keyspace app readwrite * --prefix list");
+        foreach (string prefix in Kinds.Select(static kind => kind.ListPrefix).Distinct())
+        {
+            await ChangeAsync(cluster, $"role grant-keyspace app readwrite * --prefix {prefix}");
+        }
+
         foreach (KindSample kind in Kinds)
         {
             await EventuallyAsync((true, true), cluster, kind, "b", app);

@@ -43,6 +43,18 @@ internal abstract class KindSample
     /// <summary>True if the protocol promises that the writes of one connection take effect in order.</summary>
     public abstract bool KeepsOrder { get; }
 
+    /// <summary>The page in docs/protocols/ that has a row for each verb.</summary>
+    public virtual string Reference => $"{Name}-reference.md";
+
+    /// <summary>The prefix of a grant that covers the list.</summary>
+    public virtual string ListPrefix => "list";
+
+    /// <summary>False if a member closes its connections when the keyspace leaves it.</summary>
+    public virtual bool MovesConnections => true;
+
+    /// <summary>True if its door repeats a command of unknown outcome, which the machine then recognizes.</summary>
+    public virtual bool RetriesUnknownOutcomes => false;
+
     /// <summary>True if its door streams large values to and from volumes, and so never holds a whole one.</summary>
     public bool HasVolumes => DoorTable.Kinds.Catalog.Find(Name)!.Volumes is not null;
 
