@@ -17,7 +17,7 @@ internal sealed record BackupWorkload : SimWorkload
     private int _busy;
 
     /// <summary>The clients whose transactions the backups must keep whole.</summary>
-    public required BankWorkload Bank { get; init; }
+    public required ISimLedger Bank { get; init; }
 
     /// <summary>False to read each keyspace at its own moment, which the check must reject. Default: true.</summary>
     public bool IsOneMoment { get; init; } = true;

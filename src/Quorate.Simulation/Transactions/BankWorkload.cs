@@ -8,7 +8,7 @@ namespace Quorate.Simulation;
 /// Transfers between accounts in several keyspaces, whose sum is always 0. A transfer also writes receipts and events
 /// without a condition, so the final state shows how often each of those parts was executed.
 /// </summary>
-internal sealed record BankWorkload : TransactionWorkload
+internal sealed record BankWorkload : TransactionWorkload, ISimLedger
 {
     private const int EventsOfEach = 3;
 
@@ -26,11 +26,7 @@ internal sealed record BankWorkload : TransactionWorkload
     /// <inheritdoc/>
     public override void Finish(SimCluster cluster) => CheckState(cluster, cluster, "in the end", long.MaxValue);
 
-    /// <summary>Demands that a state has no half transfer, and all that were acknowledged before a time.</summary>
-    /// <param name="cluster">The cluster.</param>
-    /// <param name="state">The state.</param>
-    /// <param name="where">Names the state in a failure.</param>
-    /// <param name="since">The time, in simulated microseconds.</param>
+    /// <inheritdoc/>
     public void CheckState(SimCluster cluster, ISimState state, string where, long since)
     {
         long[] balances = new long[Keys];

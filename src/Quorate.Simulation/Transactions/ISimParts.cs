@@ -17,6 +17,17 @@ internal interface ISimState
     T Read<T>(string keyspace, int slot, Func<IReadView, T> read);
 }
 
+/// <summary>A workload that knows what its transactions must have left in a state.</summary>
+internal interface ISimLedger
+{
+    /// <summary>Demands that a state has no half transaction, and all that were acknowledged before a time.</summary>
+    /// <param name="cluster">The cluster.</param>
+    /// <param name="state">The state.</param>
+    /// <param name="where">Names the state in a failure.</param>
+    /// <param name="since">The time, in simulated microseconds.</param>
+    void CheckState(SimCluster cluster, ISimState state, string where, long since);
+}
+
 /// <summary>How the workloads of transactions use a kind of keyspace.</summary>
 internal interface ISimParts
 {

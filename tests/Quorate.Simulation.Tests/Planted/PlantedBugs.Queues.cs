@@ -40,6 +40,8 @@ internal static partial class PlantedBugs
             "QueueQueries.Taken(state.Store, receipt)",
             "QueueQueries.Deliveries(state.Store, queue.Id, 0, 0).Cast<Entry?>()"
             + ".FirstOrDefault(one => one?.Order == receipt.Order)"),
+        new("queues-a-transaction-commits-with-a-stale-receipt", 0, "QueuePartRunner.Run",
+            "Delivered(ack.Receipt) is null", "ack.Receipt == default"),
         new("queues-the-first-queue-frees-a-shared-body", 0, "Bodies.Release", "others > 0", "others < 0"),
         new("queues-auto-ack-deletes-before-the-door-has-read", 0, "Dispatcher.Return",
             "state.Topology.Queue(taken.Queue) is not", "taken.IsAutoAck || state.Topology.Queue(taken.Queue) is not"),

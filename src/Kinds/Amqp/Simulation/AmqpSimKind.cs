@@ -10,6 +10,7 @@ internal static class AmqpSimKind
     public static SimKind Kind { get; } = new(AmqpKind.Machine, Idle(), Workload)
     {
         Shapes = QueueScenario.Shapes,
+        Parts = ReceiptScenario.Parts,
         HasOwnQuorumLoss = true,
         Faults = [nameof(MemberOutages)],
         Scenarios =

@@ -11,6 +11,7 @@ internal static class QueueScenario
     /// <summary>Every tenth run ends with a quorum loss, whose survivors hold every committed entry.</summary>
     public static SimPlan Plan(ulong seed) => seed % 10 == 0
         ? QuorumLossScenario.Plan(seed, static drawn => Plan(drawn, losesQuorum: true), mayLoseWrites: false)
+        : seed % 8 == 7 ? ReceiptScenario.Plan(seed)
         : Plan(seed, losesQuorum: false);
 
     /// <summary>The keyspace for the scenario <c>everything</c>.</summary>

@@ -79,17 +79,7 @@ internal sealed class SimCommand
     public string Body { get; set; } = "";
 
     /// <summary>The reason for which the message first became a dead letter, or null if it is none.</summary>
-    public string? DeathReason
-    {
-        get
-        {
-            ReadOnlySpan<byte> name = "x-first-death-reasonS"u8;
-            int at = Header.AsSpan().IndexOf(name);
-            if (at < 0) { return null; }
-            ReadOnlySpan<byte> value = Header.AsSpan(at + name.Length);
-            return Encoding.ASCII.GetString(value.Slice(4, BinaryPrimitives.ReadInt32BigEndian(value)));
-        }
-    }
+    public string? DeathReason => TextHeader("x-first-death-reasonS"u8);
 
     /// <summary>Reads an integer of so many bytes.</summary>
     public long Number(int size)
@@ -111,9 +101,24 @@ internal sealed class SimCommand
     public SimDelivery Delivery()
     {
         if (Method == SimMethod.Deliver) { Text(); }
-        return new((ulong)Number(8), IsRedelivered: Number(1) != 0, Body, DeathReason);
+        return new((ulong)Number(8), IsRedelivered: Number(1) != 0, Body, DeathReason)
+        {
+            Receipt = TextHeader("x-receiptS"u8),
+        };
+    }
+
+    private string? TextHeader(ReadOnlySpan<byte> nameAndType)
+    {
+        int at = Header.AsSpan().IndexOf(nameAndType);
+        if (at < 0) { return null; }
+        ReadOnlySpan<byte> value = Header.AsSpan(at + nameAndType.Length);
+        return Encoding.ASCII.GetString(value.Slice(4, BinaryPrimitives.ReadInt32BigEndian(value)));
     }
 }
 
 /// <summary>A message as a consumer receives it.</summary>
-internal sealed record SimDelivery(ulong Tag, bool IsRedelivered, string Body, string? DeathReason = null);
+internal sealed record SimDelivery(ulong Tag, bool IsRedelivered, string Body, string? DeathReason = null)
+{
+    /// <summary>The header <c>x-receipt</c>, if the consumer has asked for it.</summary>
+    public string? Receipt { get; init; }
+}
