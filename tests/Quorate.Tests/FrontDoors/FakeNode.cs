@@ -118,8 +118,8 @@ internal sealed class FakeNode : INodeClient
     /// <summary>True to stamp entries with the agreed time. The entries of a Redis machine always have it.</summary>
     public bool StampsTime { get; set; }
 
-    private HybridTime Stamp =>
-        HybridTime.FromUnixMilliseconds(StampsTime || _machine is RedisMachine ? AgreedTime.ToUnixTimeMilliseconds() : 1);
+    private HybridTime Stamp => HybridTime.FromUnixMilliseconds(
+        StampsTime || _machine is RedisMachine ? AgreedTime.ToUnixTimeMilliseconds() : 1);
 
     /// <summary>Writes that wait for the gate.</summary>
     public int Waiting => _waiting;

@@ -29,7 +29,8 @@ internal sealed class AmqpDoorKind : DoorKind
 
     public override ImmutableArray<KindRoute> Routes => QueueRoutes.Of<QueueServer>();
 
-    public override ImmutableArray<KindCommand> Commands => [.. AdminOperations.Commands, .. new SqsKeyAdmin().Commands];
+    public override ImmutableArray<KindCommand> Commands =>
+        [.. AdminOperations.Commands, .. new SqsKeyAdmin().Commands];
 
     public override EventSink Sink { get; } = new("sqs", static (queue, sent) => new(
         "publish", "", queue, sent.Json,
