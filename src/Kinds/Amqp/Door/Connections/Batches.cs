@@ -117,7 +117,7 @@ internal sealed class Batches(Session session)
     {
         if (IsFlying || session.HasEnded || _next.IsEmpty || HasOperations(_next)) { return; }
         Propose(hasMore: false);
-        if (IsFlying && _answers.IsActive) { _answers.TryFinish(); }
+        if (_answers.IsActive && _answers.TryFinish()) { Finish(); }
     }
 
     /// <summary>Drops large buffers that are not in use, and returns the size of all that it keeps.</summary>
