@@ -12,7 +12,9 @@ public sealed partial class KindNameTests
     [
         "src/Quorate.Aspire.Hosting/ApplicationModel/QuorateMemberResource.cs", // These two expose each kind's port.
         "src/Quorate.Aspire.Hosting/QuorateBuilderExtensions.cs",
-        "src/Quorate.Client/Transactions/KafkaPart.cs", // These three are the client's public API for each kind.
+        "src/Quorate.Client/Transactions/DynamoDbPart.cs", // These five are the client's public API for each kind.
+        "src/Quorate.Client/Transactions/DynamoDbValue.cs",
+        "src/Quorate.Client/Transactions/KafkaPart.cs",
         "src/Quorate.Client/Transactions/QuorateTransaction.cs",
         "src/Quorate.Client/Transactions/RedisPart.cs",
         "src/Quorate.Core/FeatureLevel.cs", // The levels of all kinds form one sequence.

@@ -153,7 +153,7 @@ public static class MessageOperations
             // Later arrivals follow all earlier messages of their priority.
             after = entry.Position < before ? entry.Order : entry.Order | Entry.OrderOf(255, (1L << 54) - 1);
             if (entry.Position >= before) { continue; }
-            if (state.DeadLetters.Redrive(queue, entry, target)) { moved++; }
+            if (state.DeadLetters.SendBack(queue, entry, target)) { moved++; }
             else { stayed++; }
         }
         while (moved < most && state.Budget > 0);

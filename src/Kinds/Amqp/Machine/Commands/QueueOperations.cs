@@ -118,7 +118,7 @@ public static class QueueOperations
         if (!from.AtEnd) { return Refusals.Malformed; }
         if (Guards.FindQueue(state, name, Need.Write, out LiveQueue queue) is { } refusal) { return refusal; }
         long ready = queue.Counts.Ready;
-        state.Backlog.Purge(queue, includesHidden);
+        state.Backlog.Clear(queue, includesHidden);
         return OpResult.Done(ready);
     }
 

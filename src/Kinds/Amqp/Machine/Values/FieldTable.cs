@@ -99,9 +99,13 @@ public readonly struct FieldTable
     }
 
     /// <summary>Returns a text that is equal for tables with equivalent fields in any order.</summary>
-    internal string Canonical() => string.Concat(Fields().OrderBy(static field => field.Name, StringComparer.Ordinal)
-        .Select(static field => string.Create(
-            CultureInfo.InvariantCulture,
-            $"{field.Name.Length}:{field.Name}{(field.Value.Number is null ? field.Value.Type : 'l')}"
-            + $"{field.Value.ToString().Length}:{field.Value}")));
+    internal string Canonical()
+    {
+        IEnumerable<(string Key, FieldValue Value)> fields = Fields();
+        return string.Concat(fields.OrderBy(static field => field.Key, StringComparer.Ordinal)
+            .Select(static field => string.Create(
+                CultureInfo.InvariantCulture,
+                $"{field.Key.Length}:{field.Key}{(field.Value.Number is null ? field.Value.Type : 'l')}"
+                + $"{field.Value.ToString().Length}:{field.Value}")));
+    }
 }

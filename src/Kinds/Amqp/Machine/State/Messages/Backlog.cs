@@ -146,7 +146,7 @@ internal sealed class Backlog(QueueState state)
     /// <summary>Empties a queue at once. Timers release what this step cannot.</summary>
     /// <param name="queue">The queue.</param>
     /// <param name="includesHidden">True to purge the delayed messages and those taken by receipt too.</param>
-    public void Purge(LiveQueue queue, bool includesHidden)
+    public void Clear(LiveQueue queue, bool includesHidden)
     {
         QueueCounts counts = state.Change(queue.Counts);
         (long shelf, bool hadReady) = (counts.Shelf, counts.Ready > 0);

@@ -48,7 +48,7 @@ internal sealed class DeadLetters(QueueState state)
     /// <param name="entry">Its copy.</param>
     /// <param name="target">Where it goes; null for the queue in which it last died.</param>
     /// <returns>False if it stays, because that queue is unknown, forbidden or full.</returns>
-    public bool Redrive(LiveQueue queue, in Entry entry, LiveQueue? target)
+    public bool SendBack(LiveQueue queue, in Entry entry, LiveQueue? target)
     {
         Message message = Bodies.Copy(state, entry);
         FieldTable death = message.Properties.Headers["x-death"]?.Items() is [{ Table: { } last }, ..] ? last : default;

@@ -135,10 +135,10 @@ internal sealed class Dispatcher(QueueState state)
     public void NoteSent(ChannelState channel, long through)
     {
         through = Math.Min(through, channel.News);
-        if (through <= channel.Sent) { return; }
+        if (through <= channel.SentThrough) { return; }
         List<Entry> sent = Unsent(channel, through);
         bool wasFull = channel.IsWindowFull;
-        state.Change(channel).Sent = through;
+        state.Change(channel).SentThrough = through;
         foreach (Entry entry in sent)
         {
             (channel.Unsent, channel.UnsentBytes) = (channel.Unsent - 1, channel.UnsentBytes - entry.Size);
@@ -151,7 +151,7 @@ internal sealed class Dispatcher(QueueState state)
     /// <summary>Returns the deliveries to a channel's consumers that are not yet sent, up to a number.</summary>
     public List<Entry> Unsent(ChannelState channel, long through) => channel.Unsent == 0 ? [] :
     [
-        .. QueueQueries.Deliveries(state.Store, channel.Connection, channel.Number, channel.Sent)
+        .. QueueQueries.Deliveries(state.Store, channel.Connection, channel.Number, channel.SentThrough)
             .TakeWhile(entry => entry.Delivery <= through).Where(static entry => entry.Consumer != 0),
     ];
 
@@ -270,7 +270,7 @@ internal sealed class Dispatcher(QueueState state)
     private void MakeRoom(ChannelState channel, in Entry taken)
     {
         (bool, bool) before = (channel.IsWindowFull, channel.IsPrefetchFull);
-        if (taken.Delivery > channel.Sent)
+        if (taken.Delivery > channel.SentThrough)
         {
             (channel.Unsent, channel.UnsentBytes) = (channel.Unsent - 1, channel.UnsentBytes - taken.Size);
         }

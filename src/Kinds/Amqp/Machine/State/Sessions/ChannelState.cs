@@ -38,9 +38,9 @@ public sealed class ChannelState : CachedRow
     internal long Lease { get; init; }
 
     /// <summary>The door has sent the deliveries up to this number.</summary>
-    internal long Sent { get; set; }
+    internal long SentThrough { get; set; }
 
-    /// <summary>The messages that its consumers hold and that follow <see cref="Sent"/>.</summary>
+    /// <summary>The messages that its consumers hold and that follow <see cref="SentThrough"/>.</summary>
     internal long Unsent { get; set; }
 
     internal long UnsentBytes { get; set; }
@@ -66,7 +66,7 @@ public sealed class ChannelState : CachedRow
             Lease = from.VarInt(),
             Prefetch = from.VarInt(),
             Unacknowledged = from.VarInt(),
-            Sent = from.VarInt(),
+            SentThrough = from.VarInt(),
             Unsent = from.VarInt(),
             UnsentBytes = from.VarInt(),
             News = from.VarInt(),
@@ -78,7 +78,7 @@ public sealed class ChannelState : CachedRow
     }
 
     internal override void Write(ByteWriter to) => to.Numbers(
-        Connection, Number, Lease, Prefetch, Unacknowledged, Sent, Unsent, UnsentBytes, News, Dismissals, Timeout);
+        Connection, Number, Lease, Prefetch, Unacknowledged, SentThrough, Unsent, UnsentBytes, News, Dismissals, Timeout);
 
     internal override void Save(IStoreWriter store, ByteWriter scratch)
     {

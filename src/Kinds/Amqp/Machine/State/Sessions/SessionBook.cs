@@ -128,7 +128,7 @@ internal sealed class SessionBook
         _connections[channel.Connection].Channels.Remove(channel.Number);
         foreach (Consumer consumer in ConsumersOf([channel])) { Cancel(consumer); }
         channel.Remove(_state.Store);
-        _state.Sweeps.Return(Rows.Key(RowKind.Taken, channel.Connection, channel.Number), channel.Sent);
+        _state.Sweeps.Return(Rows.Key(RowKind.Taken, channel.Connection, channel.Number), channel.SentThrough);
     }
 
     public void Add(Consumer consumer)

@@ -77,7 +77,7 @@ public static class MoveTasks
             state.Backlog.ReadFront(queue, 1, front);
             if (moved >= task.Total || front.Count == 0) { status = MoveStatus.Completed; }
             else if (state.Budget <= 0 || (task.Rate > 0 && moved - task.Moved >= task.Rate)) { break; }
-            else if (state.DeadLetters.Redrive(queue, front[0], target)) { moved++; }
+            else if (state.DeadLetters.SendBack(queue, front[0], target)) { moved++; }
             else { status = MoveStatus.Failed; }
         }
 

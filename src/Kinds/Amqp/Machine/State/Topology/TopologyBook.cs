@@ -114,7 +114,7 @@ internal sealed class TopologyBook
         while (queue.Consumers is [.., Consumer last]) { _state.Sessions.Dismiss(last); }
         StopExpiryTimer(queue);
         Unbind(queue.Incoming);
-        _state.Backlog.Purge(queue, includesHidden: true);
+        _state.Backlog.Clear(queue, includesHidden: true);
         queue.Counts.Remove(_state.Store);
         _state.Store.Delete(Rows.Key(RowKind.Moves, queue.Id));
         _state.Store.Delete(queue.Definition.Key);
