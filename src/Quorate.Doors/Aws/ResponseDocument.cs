@@ -20,15 +20,16 @@ internal sealed class ResponseDocument : IBufferWriter<byte>, IDisposable
 
     private readonly MemoryClient _memory;
     private readonly List<(byte[] Bytes, int Length)> _pieces = [];
-    private readonly Crc32 _crc = new();
+    private readonly Crc32? _crc;
     private long _capacity;
     private long _length;
     private string _contentType = JsonType;
 
     /// <param name="memory">The connection's memory.</param>
-    public ResponseDocument(MemoryClient memory)
+    /// <param name="hasChecksum">False for SQS, whose .NET SDK fails the check of responses without fields.</param>
+    public ResponseDocument(MemoryClient memory, bool hasChecksum = true)
     {
-        _memory = memory;
+        (_memory, _crc) = (memory, hasChecksum ? new() : null);
         Json = new(this, new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true });
     }
 
@@ -82,7 +83,7 @@ internal sealed class ResponseDocument : IBufferWriter<byte>, IDisposable
     public async ValueTask SendAsync(HttpResponse response, int status)
     {
         response.Header("Content-Type", _contentType);
-        response.Header("x-amz-crc32", _crc.GetCurrentHashAsUInt32());
+        if (_crc is not null) { response.Header("x-amz-crc32", _crc.GetCurrentHashAsUInt32()); }
         response.Begin(status, _length);
         foreach ((byte[] bytes, int length) in _pieces)
         {
@@ -100,7 +101,7 @@ internal sealed class ResponseDocument : IBufferWriter<byte>, IDisposable
         }
 
         _pieces.Clear();
-        _crc.Reset();
+        _crc?.Reset();
         (_capacity, _length, _contentType) = (0, 0, JsonType);
         _memory.Replies.Shrink(0);
         _memory.Scratch.Shrink(0);
@@ -110,7 +111,7 @@ internal sealed class ResponseDocument : IBufferWriter<byte>, IDisposable
     public void Advance(int count)
     {
         (byte[] bytes, int length) = _pieces[^1];
-        _crc.Append(bytes.AsSpan(length, count));
+        _crc?.Append(bytes.AsSpan(length, count));
         _pieces[^1] = (bytes, length + count);
         _length += count;
     }

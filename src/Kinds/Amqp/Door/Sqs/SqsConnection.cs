@@ -15,7 +15,7 @@ internal sealed class SqsConnection(QueueHttpSession session, string scheme) : I
 
     private readonly SqsAuthenticator _authenticator = new(session);
     private readonly RequestDocument _request = new(session.Memory, session.Transport.Gone);
-    private readonly ResponseDocument _response = new(session.Memory);
+    private readonly ResponseDocument _response = new(session.Memory, hasChecksum: false);
 
     /// <summary>Reads the body of a request, and sends the whole response.</summary>
     public async ValueTask ServeAsync(HttpRequest head, HttpBody body)
