@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.Json.Nodes;
+using Quorate.Amqp.Verbs.Lesson;
 using Quorate.Client;
 using Quorate.Client.Calls;
 using Quorate.FrontDoors.Etcd.Protos;
@@ -27,6 +28,7 @@ internal sealed record Trial(
         new("saga", ["refund"], static (TrialLab lab, string _, CancellationToken stop) =>
             SagaTransfer.RunAsync(lab, stop)),
         new("lose-disk", ["upload", "destroy", "repair"], LostDisk.RunAsync),
+        new("redeliver", ["kill-consumer", "kill-leader"], Redelivery.RunAsync),
     ];
 
     private Trial(
