@@ -22,7 +22,7 @@ public sealed class DashboardServer : IFrontDoor
     private static readonly TimeSpan BetweenLooks = TimeSpan.FromSeconds(2); // At whether who has a stream may still have it.
 
     // Other fields of an action, and the text of its refusal, may hold a key or a value.
-    private static readonly string[] AuditedFields = ["topic", "group", "to", "bucket", "method"];
+    private static readonly string[] AuditedFields = ["topic", "group", "to", "bucket", "method", "vhost", "queue"];
 
     private readonly DashboardOptions _options;
     private readonly DoorHost _host;

@@ -63,6 +63,7 @@ internal static class CommandLine
             SiteCommand.Create(),
             TransactionCommand.Create(),
             StreamCommand.Create(),
+            QueueCommand.Create(),
             S3Command.Create(),
             DynamoDbCommand.Create(),
             SqsCommand.Create(),

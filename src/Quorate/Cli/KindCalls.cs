@@ -8,15 +8,18 @@ namespace Quorate.Cli;
 /// <summary>The connection options of one command, and its calls to the commands of a kind's door.</summary>
 internal sealed class KindCalls
 {
+    /// <summary>The default of <c>--timeout</c> for a command that answers at once.</summary>
+    public const double DefaultSeconds = 7;
+
     private readonly string _kind;
     private readonly EndpointsOption _endpoints;
-    private readonly Option<double> _timeout = Common.Timeout();
+    private readonly Option<double> _timeout;
     private readonly Option<string> _format = Common.Format();
 
     /// <summary>Adds the options to a command.</summary>
-    public KindCalls(Verb verb, string kind)
+    public KindCalls(Verb verb, string kind, double timeoutSeconds = DefaultSeconds)
     {
-        (_kind, _endpoints) = (kind, new(defaultKeyspace: kind));
+        (_kind, _endpoints, _timeout) = (kind, new(defaultKeyspace: kind), Common.Timeout(timeoutSeconds));
         verb.Add(_endpoints);
         verb.Add(_timeout);
         verb.Add(_format);
