@@ -5,7 +5,51 @@ namespace Quorate.Simulation.Tests.Planted;
 internal static partial class PlantedBugs
 {
     private static IEnumerable<PlantedBug> InQueues =>
-        InQueueMachine.Select(static bug => bug with { Scenario = "queues" });
+        InQueueDoor.Concat(InQueueMachine).Select(static bug => bug with { Scenario = "queues" });
+
+    private static ImmutableArray<PlantedBug> InQueueDoor =>
+    [
+        new("queues-a-confirm-precedes-the-commit", 2, "Publishing.Publish", "session.Batches.Add(step)",
+            """
+            if (step.Number > 0)
+            {
+                session.Client.Output.Frames.Begin(channel.Number, Method.BasicAck).U64((ulong)step.Number).U8(0).End();
+            }
+
+            session.Batches.Add(step with { Number = 0 })
+            """),
+        new("queues-an-unknown-outcome-becomes-a-nack", 0, "Batches.Refuse", "_mayBeApplied |=",
+            """
+            foreach (Step step in outcome == RequestOutcome.Unknown ? _flying.Steps : [])
+            {
+                if (step is not { Method: Method.BasicPublish, Number: > 0 }) { continue; }
+                _client.Output.Frames.Begin(step.Channel!.Number, Method.BasicNack).U64((ulong)step.Number).U8(0).End();
+            }
+
+            _mayBeApplied |=
+            """),
+        new("queues-two-batches-are-in-flight", 0, "Batches.Propose", "if (IsFlying)",
+            """
+            if (IsFlying && HasOperations(_next))
+            {
+                _ = _client.Keyspace.Node.ProposeAsync(session.Lease.Shard, _next.Writer.Finish(_number + 1).ToArray());
+            }
+
+            if (IsFlying)
+            """),
+
+        // The door sees a snapshot only as a jump of the applied index.
+        new("queues-the-door-misses-deliveries-after-a-snapshot", 0, "MemberLease.Collect",
+            "_seen = view.AppliedIndex;",
+            """
+            if (_seen != default && view.AppliedIndex.Value > _seen.Value + 50)
+            {
+                _news = QueueQueries.News(view, Id, _news).Select(static one => one.Number).LastOrDefault(_news);
+            }
+
+            _seen = view.AppliedIndex;
+            """),
+    ];
 
     private static ImmutableArray<PlantedBug> InQueueMachine =>
     [
