@@ -42,7 +42,7 @@ internal static partial class PlantedBugs
         new("queues-the-door-misses-deliveries-after-a-snapshot", 0, "MemberLease.Collect",
             "_seen = view.AppliedIndex;",
             """
-            if (_seen != default && view.AppliedIndex.Value > _seen.Value + 50)
+            if (_seen != default && view.AppliedIndex.Value > _seen.Value + 30)
             {
                 _news = QueueQueries.News(view, Id, _news).Select(static one => one.Number).LastOrDefault(_news);
             }

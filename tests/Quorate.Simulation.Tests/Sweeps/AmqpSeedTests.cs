@@ -13,12 +13,12 @@ public sealed class AmqpSeedTests
 
     [Fact]
     [Trait("Category", "Long")]
-    public void The_first_seeds_hold() => Sweep.First("queues", 6);
+    public void The_first_seeds_hold() => Sweep.First("queues", 7);
 
     [Fact]
     [Trait("Category", "Long")]
     public void A_run_repeats_exactly() => Assert.Equal(
-        SimRun.Execute(Sweep.Plan("queues", 7)).TraceHash, SimRun.Execute(Sweep.Plan("queues", 7)).TraceHash);
+        SimRun.Execute(Sweep.Plan("queues", 9)).TraceHash, SimRun.Execute(Sweep.Plan("queues", 9)).TraceHash);
 
     [Fact]
     public void One_unacknowledged_message_does_not_make_the_disk_grow()

@@ -7,6 +7,9 @@ namespace Quorate.Amqp.Simulation;
 /// <summary>Isolates or pauses one member at a time, while its clients stay connected.</summary>
 internal sealed record MemberOutages : SimFault
 {
+    /// <summary>The shard that the member holds. Default: that of the first keyspace that is created.</summary>
+    public ShardId Shard { get; init; } = new(2);
+
     /// <summary>The mean time between two attempts. An attempt during an outage does nothing.</summary>
     public required TimeSpan Interval { get; init; }
 
@@ -21,7 +24,7 @@ internal sealed record MemberOutages : SimFault
         Every(cluster, random, Interval, end, () =>
         {
             SimNode node = AnyNode(cluster, random);
-            if (cluster.Now < until || node.Core is null) { return; }
+            if (cluster.Now < until || node.Core?.Shows(Shard) != true) { return; }
             long longest = (long)For.TotalMicroseconds;
             long span = Math.Min(random.Between(longest / 2, longest), end - cluster.Now);
             until = cluster.Now + span + 1_000_000;

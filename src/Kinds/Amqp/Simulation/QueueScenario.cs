@@ -56,18 +56,19 @@ internal static class QueueScenario
         SimPlan sweep = SwarmScenario.Registers(seed);
         var random = new Prng(seed ^ 0x9E0E5);
 
-        // A member that is away for more than 10 s loses its lease. A shorter absence ends with a snapshot.
-        bool endsLeases = random.Chance(1, 3);
-        TimeSpan away = endsLeases ? Millis(20_000, 30_000) : Millis(2_000, 6_000);
+        // A member that is away for more than 10 s loses its lease. A shorter absence may end with a snapshot.
+        (bool endsLeases, bool needsSnapshots) = (seed % 4 == 0, seed % 2 == 1);
+        TimeSpan away = endsLeases ? Millis(22_000, 30_000) : Millis(2_500, 4_500);
         List<SimFault> aimed =
         [
             new ClockJumps { Interval = Millis(1_000, 4_000) },
             new BrokenConnections { RequestPercent = random.Below(2), AnswerPercent = 1 },
             new CrashLeader { Interval = Millis(2_000, 6_000), Down = Millis(300, 2_000) },
+            new FullDisks { Interval = Millis(1_500, 4_000), For = Millis(1_000, 4_000) },
             new VolumeMoves { Interval = Millis(1_000, 4_000), MovesAllShards = true },
         ];
         aimed.RemoveAll(_ => random.Chance(2, 3));
-        aimed.Add(new MemberOutages { Interval = Millis(1_000, 3_000), For = away });
+        aimed.Add(new MemberOutages { Interval = Millis(500, 1_500), For = away });
 
         // Under many faults few requests succeed, so most runs have only a few of the sweep's.
         int of = random.Chance(1, 3) ? 1 : 6;
@@ -89,8 +90,10 @@ internal static class QueueScenario
             {
                 Layout = [new("queues", AmqpKind.Machine) { Replicas = losesQuorum ? 0 : 3 }],
                 Transactions = false,
-                LogRetainBytes = Math.Min(4_000, sweep.Options.LogRetainBytes),
-                FlushEntries = Math.Min(100, sweep.Options.FlushEntries),
+                LogRetainBytes = needsSnapshots ? 500 : sweep.Options.LogRetainBytes,
+                FlushEntries = needsSnapshots ? 15 : sweep.Options.FlushEntries,
+                MaxJobMicros = needsSnapshots ? 3_000 : sweep.Options.MaxJobMicros,
+                SlowJobMicros = needsSnapshots ? 0 : sweep.Options.SlowJobMicros,
 
                 // As in production, the queue of proposals must hold the largest batch. The sweep's may not.
                 MaxWaitingBytes = 1_000_000,

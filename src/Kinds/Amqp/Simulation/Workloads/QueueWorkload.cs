@@ -60,6 +60,9 @@ internal sealed record QueueWorkload(string Exchange, ImmutableArray<SimQueue> B
         void StartClients()
         {
             hasStarted = _isDeclared = true;
+
+            // The agreed time follows only a jump of most clocks, which the fault of single jumps rarely makes.
+            if (HasTimers) { Cluster.After(random.Between(0, 3_000_000), () => ClockJumps.SetAllAhead(Cluster)); }
             for (int i = 0; i < Clients; i++)
             {
                 Prng own = random.Split(0);
