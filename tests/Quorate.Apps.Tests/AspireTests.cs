@@ -250,7 +250,7 @@ public sealed class AspireTests : IDisposable
     {
         ReferenceExpression hosts = amqp.GetConnectionProperties().Single(static one => one.Key == "Hosts").Value;
         Assert.Matches(@"^(127\.0\.0\.1:\d+,?){3}$", await hosts.GetValueAsync(Stop));
-        HostApplicationBuilder service = Host.CreateEmptyApplicationBuilder(settings: null);
+        var service = new HostApplicationBuilder(new HostApplicationBuilderSettings { DisableDefaults = true });
         service.Configuration[$"ConnectionStrings:{amqp.Name}"] = await amqp.GetConnectionStringAsync(Stop);
         service.AddRabbitMQClient(amqp.Name);
         using IHost host = service.Build();
