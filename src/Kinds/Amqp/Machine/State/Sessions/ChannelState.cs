@@ -78,7 +78,8 @@ public sealed class ChannelState : CachedRow
     }
 
     internal override void Write(ByteWriter to) => to.Numbers(
-        Connection, Number, Lease, Prefetch, Unacknowledged, SentThrough, Unsent, UnsentBytes, News, Dismissals, Timeout);
+        Connection, Number, Lease, Prefetch, Unacknowledged, SentThrough, Unsent, UnsentBytes, News, Dismissals,
+        Timeout);
 
     internal override void Save(IStoreWriter store, ByteWriter scratch)
     {
