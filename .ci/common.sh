@@ -23,6 +23,7 @@ declare -A soak=(
   [redis-programs]='Programs.ProgramTests Programs.SentinelClientTests'
   [dynamodb-clients]='DynamoDbClientTests'
   [sqs-clients]='SqsClientTests'
+  [queue-clients]='A_messaging_framework'
   [s3-clients]='A_further_S3_client'
   [samples]='Quorate.Apps.Tests'
   [installs]='InstallTests'

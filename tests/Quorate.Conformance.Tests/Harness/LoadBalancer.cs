@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 
-namespace Quorate.Conformance.Tests.Redis.Programs;
+namespace Quorate.Conformance.Tests;
 
 /// <summary>Stands in front of several nodes where a program takes one address: a new connection goes to a node that answers.</summary>
 internal sealed class LoadBalancer : IDisposable

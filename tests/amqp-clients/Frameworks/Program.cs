@@ -1,0 +1,30 @@
+// A publisher and a consumer on MassTransit or Wolverine. AmqpProgram.cs describes the variables and the output.
+using Frameworks;
+
+IFramework framework = args[0] == "MassTransit" ? new MassTransitJobs() : new WolverineJobs();
+HostApplicationBuilder builder = Host.CreateApplicationBuilder();
+builder.Logging.SetMinimumLevel(LogLevel.Warning).AddConsole(log => log.LogToStandardErrorThreshold = LogLevel.Trace);
+framework.Configure(builder, new Uri(Jobs.Variable("URL")));
+using IHost host = builder.Build();
+await host.StartAsync();
+
+await framework.CheckAsync(host);
+Console.WriteLine("checked");
+for (int job = 0; job < 10_000 && !File.Exists(Jobs.Variable("STOP")); job++)
+{
+    try
+    {
+        await framework.PublishAsync(host, new Job(job));
+        Console.WriteLine($"confirmed {job}");
+    }
+    catch (Exception e)
+    {
+        Console.Error.WriteLine($"job {job} has an unknown outcome: {e.Message}");
+    }
+
+    await Task.Delay(50);
+}
+
+await framework.CheckAsync(host);
+Console.WriteLine("checked");
+await host.WaitForShutdownAsync();
