@@ -200,7 +200,7 @@ internal sealed class AmqpConnection
             if (frame.Type == FrameType.Heartbeat || (frame.Channel == 0 && frame.Type != FrameType.Method))
             {
                 throw new ProtocolException(
-                    ErrorCode.UnexpectedFrame, $"unexpected frame of type {(int)frame.Type} on channel {frame.Channel}");
+                    ErrorCode.UnexpectedFrame, $"unexpected frame type {(int)frame.Type} on channel {frame.Channel}");
             }
 
             if (frame.Channel != 0)
@@ -226,7 +226,11 @@ internal sealed class AmqpConnection
     private void Watch()
     {
         if (_phase > Phase.Draining) { return; }
-        if (_stops.IsCancellationRequested) { throw new ProtocolException(ErrorCode.ConnectionForced, Leases.Shutdown); }
+        if (_stops.IsCancellationRequested)
+        {
+            throw new ProtocolException(ErrorCode.ConnectionForced, Leases.Shutdown);
+        }
+
         bool isBlocked = Session?.Batches.IsBlocked == true;
         bool hasHungUp = _hungUp.IsCancellationRequested || _client.Input.HasEnded;
         if (Output.IsBroken || (hasHungUp && (isBlocked || Output.IsBackedUp))) { Close(null); }

@@ -78,7 +78,7 @@ internal sealed class Answers(Session session)
 
     private bool TryAnswer(Batch batch, in Step step)
     {
-        if (step.Channel is not { } channel || (channel.HasFailed && step.Method != Method.ChannelClose)) { return true; }
+        if (step.Channel is not { } channel || step.IsDropped) { return true; }
         if (session.IsAnswering && _client.Output.IsBackedUp) { return false; }
         OpResult result = step.Operation >= 0 ? _results[step.Operation]
             : _stopped.Contains(channel) ? new(Outcome.Skipped)

@@ -63,7 +63,7 @@ internal sealed class Batch
     public void Settle(in Step step, Settlement how, long delivery)
     {
         Step open = _settling.Step;
-        if (open.Channel != step.Channel || (open.Method, open.Traits, _settling.How) != (step.Method, step.Traits, how))
+        if ((open.Channel, open.Method, open.Traits, _settling.How) != (step.Channel, step.Method, step.Traits, how))
         {
             Seal();
             _settling = (step, how);
@@ -114,7 +114,8 @@ internal sealed class Batch
     private void Seal()
     {
         if (_settled.Count == 0) { return; }
-        Begin(_settling.Step with { Number = _settled.Count }).Settle(_settling.How, CollectionsMarshal.AsSpan(_settled));
+        Begin(_settling.Step with { Number = _settled.Count })
+            .Settle(_settling.How, CollectionsMarshal.AsSpan(_settled));
         _settled.Clear();
     }
 }

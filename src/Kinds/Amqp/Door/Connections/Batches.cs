@@ -75,7 +75,7 @@ internal sealed class Batches(Session session)
         return _heldChannels.Count > 0 && _heldChannels.Contains(channel) ? _held : _next;
     }
 
-    /// <summary>Takes the outcome of the batch in flight, and writes as many of its answers as the client takes.</summary>
+    /// <summary>Takes the outcome of the batch in flight, and writes those of its answers that have room.</summary>
     public void Resume()
     {
         if (_proposal.TryTake(out ProposeResult result))
@@ -265,10 +265,7 @@ internal sealed class Batches(Session session)
     {
         foreach (Step step in steps)
         {
-            if (step.Channel is not { HasFailed: true } || step.Method == Method.ChannelClose)
-            {
-                For(step).Copy(source, step);
-            }
+            if (!step.IsDropped) { For(step).Copy(source, step); }
         }
     }
 }

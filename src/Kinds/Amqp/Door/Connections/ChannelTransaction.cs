@@ -37,7 +37,8 @@ internal sealed class ChannelTransaction(long connection)
         foreach (Step step in _requests.Steps)
         {
             if (!step.Has(StepTraits.Publishes)) { continue; }
-            batches.Add(step with { Traits = step.Traits | StepTraits.Internal }).CheckPublish(_requests.MessageOf(step));
+            batches.Add(step with { Traits = step.Traits | StepTraits.Internal })
+                .CheckPublish(_requests.MessageOf(step));
         }
 
         foreach (Step step in _requests.Steps) { batches.For(step).Copy(_requests, step); }

@@ -54,7 +54,7 @@ internal sealed class Channels(Session session) : IDisposable
             Count(channel);
             return UnfinishedBytes <= MaxUnfinishedBytes ? isServed : throw new ProtocolException(
                 ErrorCode.ResourceError,
-                $"the unfinished messages and transactions of a connection can have at most {MaxUnfinishedBytes} bytes");
+                $"unfinished messages and transactions exceed the limit of {MaxUnfinishedBytes} bytes");
         }
         catch (ProtocolException error) when (error.IsOfChannel)
         {

@@ -8,7 +8,7 @@ using Quorate.StateMachines.Common;
 
 namespace Quorate.Amqp.Door.Connections;
 
-/// <summary>What the parts of one connection share: the socket, the memory, and what the client has announced.</summary>
+/// <summary>What the parts of one connection share: its socket, its memory and the client's settings.</summary>
 [SuppressMessage("Design", "CA1001", Justification = "Release disposes of them before the connection's last turn.")]
 internal sealed class Client : IInlineCaller
 {

@@ -5,7 +5,7 @@ using Quorate.Core;
 
 namespace Quorate.Amqp.Door.Connections;
 
-/// <summary>Writes the messages that the machine has given to a connection's channels, and reports them as sent.</summary>
+/// <summary>Writes the messages that the machine has given to a connection, and reports them as sent.</summary>
 /// <param name="session">The connection.</param>
 internal sealed class Deliveries(Session session)
 {
@@ -77,7 +77,9 @@ internal sealed class Deliveries(Session session)
             ?? throw new ProtocolException(ErrorCode.ConnectionForced, "this member cannot read the keyspace now");
 
         // The message has returned to its queue if a close of the channel was in the same batch.
-        if (view is null || QueueQueries.Taken(view, new(session.Id, channel.Id, result.Numbers[0], 0)) is not { } entry)
+        Entry? taken =
+            view is null ? null : QueueQueries.Taken(view, new(session.Id, channel.Id, result.Numbers[0], 0));
+        if (view is null || taken is not { } entry)
         {
             frames.Begin(channel.Number, Method.BasicGetEmpty).Short(""u8).End();
             return true;
@@ -116,7 +118,7 @@ internal sealed class Deliveries(Session session)
         _unsent.Clear();
     }
 
-    /// <summary>Adds the reports of what was sent to the next batch, if they are due or it is proposed anyway.</summary>
+    /// <summary>Adds reports of what was sent to the next batch, if they are due or it is proposed anyway.</summary>
     public void Report()
     {
         if (_unreported.Count == 0 || _isStopped || !(session.Batches.HasNext || _client.Turns.IsDue(_reportAt)))
@@ -199,7 +201,8 @@ internal sealed class Deliveries(Session session)
     // The notice follows a consumer's last delivery, because the same view has shown that there is no further one.
     private void NotifyCancels(IReadView view, Channel channel)
     {
-        HashSet<long> alive = [.. QueueQueries.Consumers(view, session.Id, channel.Id).Select(static one => one.Number)];
+        HashSet<long> alive =
+            [.. QueueQueries.Consumers(view, session.Id, channel.Id).Select(static one => one.Number)];
         foreach (Subscriber consumer in channel.ByNumber.Values)
         {
             if (!consumer.HasStarted || alive.Contains(consumer.Number)) { continue; }

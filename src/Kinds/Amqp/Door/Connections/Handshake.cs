@@ -6,7 +6,7 @@ using Quorate.Replication;
 
 namespace Quorate.Amqp.Door.Connections;
 
-/// <summary>Serves channel 0 from <c>connection.start</c> to <c>open-ok</c>, and a later change of the secret.</summary>
+/// <summary>Serves channel 0 until the connection is open, and a later change of the secret.</summary>
 /// <param name="client">The client.</param>
 internal sealed class Handshake(Client client)
 {

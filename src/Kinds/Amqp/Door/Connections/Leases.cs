@@ -52,7 +52,7 @@ internal sealed class Leases(QueueKeyspace keyspace) : IDisposable
     }
 
     /// <summary>Closes the connections of a lease that may still exist in the machine.</summary>
-    /// <remarks>Later connections have a new token, which ends that lease. With the old one they would renew it.</remarks>
+    /// <remarks>Later connections get a new token, which ends that lease and cannot renew it.</remarks>
     public void GiveUp(MemberLease lease, string reason)
     {
         lock (_gate)

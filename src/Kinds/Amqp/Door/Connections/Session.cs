@@ -4,7 +4,7 @@ using Quorate.Core;
 
 namespace Quorate.Amqp.Door.Connections;
 
-/// <summary>A connection that exists in the machine. It can outlast its socket, until the machine has ended it.</summary>
+/// <summary>A connection that exists in the machine. It outlasts its socket until the machine ends it.</summary>
 internal sealed class Session
 {
     private readonly Leases _leases;

@@ -48,6 +48,9 @@ internal readonly record struct Step(Method Method, Channel? Channel, StepTraits
     /// <summary>The name of a declared queue, a <see cref="Subscriber"/>, or the error that closes a channel.</summary>
     public object? State { get; init; }
 
+    /// <summary>True if its channel has failed, which leaves only the channel's close to be done.</summary>
+    public bool IsDropped => Channel is { HasFailed: true } && Method != Method.ChannelClose;
+
     /// <summary>True if it has any of these traits.</summary>
     public bool Has(StepTraits traits) => (Traits & traits) != 0;
 

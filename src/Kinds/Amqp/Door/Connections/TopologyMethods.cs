@@ -95,7 +95,8 @@ internal static class TopologyMethods
         Traits traits = TraitOf(bits & 2, Traits.Durable) | TraitOf(bits & 4, Traits.Exclusive)
             | TraitOf(bits & 8, Traits.AutoDelete) | (name.Length == 0 ? Traits.ServerNamed : Traits.None);
         bool isPassive = (bits & 1) != 0;
-        channel.LastQueue = name = isPassive || name.Length > 0 ? channel.QueueOf(name) : NewName(session, "amq.gen-");
+        if (name.Length == 0) { name = isPassive ? channel.LastQueue ?? "" : NewName(session, "amq.gen-"); }
+        channel.LastQueue = name;
         BatchWriter batch = session.Batches.Add(step with { State = name });
         if (isPassive) { batch.CheckQueue(name); }
         else { batch.DeclareQueue(name, traits, arguments); }
