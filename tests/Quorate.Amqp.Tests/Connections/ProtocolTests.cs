@@ -43,7 +43,8 @@ public sealed class ProtocolTests : IDisposable
         ["540 NOT_IMPLEMENTED - immediate=true"] = static client => client.Publish("q", "a", bits: 2),
         ["540 NOT_IMPLEMENTED - prefetch_size!=0 (10)"] =
             static client => client.Send(Method.BasicQos, static to => to.U32(10).U16(0).U8(0)),
-        ["540 NOT_IMPLEMENTED - active=false"] = static client => client.Send(Method.ChannelFlow, static to => to.U8(0)),
+        ["540 NOT_IMPLEMENTED - active=false"] =
+            static client => client.Send(Method.ChannelFlow, static to => to.U8(0)),
         ["540 NOT_IMPLEMENTED - requeue=false"] =
             static client => client.Send(Method.BasicRecover, static to => to.U8(0)),
     };

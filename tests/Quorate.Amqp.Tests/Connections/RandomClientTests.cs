@@ -3,6 +3,7 @@ using Quorate.Amqp.Door.Connections;
 using Quorate.Amqp.Door.Wire;
 using Quorate.Amqp.Machine;
 using Quorate.Core;
+using Quorate.FrontDoors.Common;
 using Quorate.Replication;
 using Xunit;
 
@@ -68,7 +69,8 @@ public sealed class RandomClientTests
         }
 
         Assert.Equal(sent, received);
-        Assert.Equal((sent.Count, sent.Count, 0), ((int)confirmed, door.Queues.Counts("q").Acknowledged, door.MemoryInUse));
+        Assert.Equal((sent.Count, sent.Count), ((int)confirmed, door.Queues.Counts("q").Acknowledged));
+        Assert.Equal(0, door.MemoryInUse);
     }
 
     [Fact]
@@ -89,7 +91,8 @@ public sealed class RandomClientTests
 
             client.Frames.Raw(bytes);
             while (client.Frames.Length > 0) { client.Flush(1 + random.Below(400)); }
-            errors.UnionWith(client.Read().Where(static one => one.Method is Method.ChannelClose or Method.ConnectionClose)
+            errors.UnionWith(client.Read()
+                .Where(static one => one.Method is Method.ChannelClose or Method.ConnectionClose)
                 .Select(static one => one.Error[..3]));
             client.HangUp();
             Assert.True(client.IsClosed, $"seed {seed}");
@@ -105,7 +108,7 @@ public sealed class RandomClientTests
     public void Tags_agree_with_a_sorted_dictionary(int seed)
     {
         var random = new Prng((ulong)seed);
-        var memory = new FrontDoors.Common.RequestMemory();
+        var memory = new RequestMemory();
         var model = new SortedDictionary<ulong, long>();
         using (var tags = new Unacknowledged(memory))
         {

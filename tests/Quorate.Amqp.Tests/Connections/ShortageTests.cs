@@ -1,5 +1,6 @@
 using Quorate.Amqp.Door.Wire;
 using Quorate.Amqp.Machine;
+using Quorate.Core;
 using Quorate.Replication;
 using Xunit;
 

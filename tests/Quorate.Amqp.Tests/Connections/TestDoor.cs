@@ -9,7 +9,7 @@ using Xunit;
 
 namespace Quorate.Amqp.Tests;
 
-/// <summary>The real door over a machine in memory. It runs on the test's thread, and on a clock that it moves.</summary>
+/// <summary>The real door over a machine in memory. It runs on the test's thread and on simulated time.</summary>
 internal sealed class TestDoor : DoorScheduler, INodeClient, IDisposable
 {
     private readonly PriorityQueue<Action, (long Time, long Order)> _work = new();

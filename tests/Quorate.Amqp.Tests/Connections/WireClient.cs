@@ -40,7 +40,7 @@ internal sealed record Received(ushort Channel, Method Method, byte[] Fields)
     }
 }
 
-/// <summary>A client of a <see cref="TestDoor"/> that writes frames by hand. Nothing is sent until it flushes.</summary>
+/// <summary>A client of a <see cref="TestDoor"/> that writes raw frames, and sends them when it flushes.</summary>
 internal sealed class WireClient : IDuplexPipe
 {
     private readonly TestDoor _door;
@@ -114,10 +114,11 @@ internal sealed class WireClient : IDuplexPipe
 
     public WireClient Get(string queue) => Send(Method.BasicGet, to => to.U16(0).Short(queue).U8(0));
 
-    public WireClient Ack(ulong tag, bool isMultiple = false) => Send(Method.BasicAck, to => to.U64(tag).Bit(isMultiple));
+    public WireClient Ack(ulong tag, bool isMultiple = false) =>
+        Send(Method.BasicAck, to => to.U64(tag).Bit(isMultiple));
 
-    public WireClient Close(ushort channel) =>
-        Send(channel == 0 ? Method.ConnectionClose : Method.ChannelClose, static to => to.U16(200).U8(0).U32(0), channel);
+    public WireClient Close(ushort channel) => Send(
+        channel == 0 ? Method.ConnectionClose : Method.ChannelClose, static to => to.U16(200).U8(0).U32(0), channel);
 
     public WireClient Publish(string queue, string body, string exchange = "", byte bits = 0, byte[]? properties = null)
     {
@@ -180,7 +181,8 @@ internal sealed class WireClient : IDuplexPipe
             else
             {
                 Assert.Null(_open);
-                _open = new(frame.Channel, frame.Payload.IsEmpty ? Method.None : fields.Method(), fields.Rest.ToArray());
+                Method method = frame.Payload.IsEmpty ? Method.None : fields.Method();
+                _open = new(frame.Channel, method, fields.Rest.ToArray());
                 _missing = _open.Method is Method.BasicDeliver or Method.BasicGetOk or Method.BasicReturn ? -1 : 0;
             }
 
