@@ -183,7 +183,7 @@ public sealed class ProtocolTests : IDisposable
     [Fact]
     public void A_consumer_timeout_closes_the_channel_and_returns_the_message()
     {
-        _door.Change(static queues => queues.Declare("slow", ("x-consumer-timeout", 2000L)));
+        _door.Change(static queues => queues.Declare("slow", ("x-consumer-timeout", 2000)));
         var client = WireClient.Open(_door);
         client.Consume("slow").Publish("slow", "a").Expect(Method.BasicConsumeOk, Method.BasicDeliver);
         _door.Run(2000);

@@ -133,7 +133,7 @@ public sealed class RandomClientTests
 
     private static byte[] Conversation(WireClient client)
     {
-        byte[] table = TestQueues.Table(("x-max-length", 5L), ("k", "v")).Bytes.ToArray();
+        byte[] table = TestQueues.Table(("x-max-length", 5), ("k", "v")).Bytes.ToArray();
         byte[] properties = default(MessageProperties).With(MessageProperty.Headers, table)
             .With(MessageProperty.Expiration, "9000"u8).Bytes.ToArray();
         client.Greet().Send(Method.ChannelOpen, static to => to.U8(0))

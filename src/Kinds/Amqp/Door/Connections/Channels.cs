@@ -6,7 +6,7 @@ namespace Quorate.Amqp.Door.Connections;
 
 /// <summary>Opens and closes the channels of a connection, and passes their frames on.</summary>
 /// <param name="session">The connection.</param>
-internal sealed class Channels(Session session) : IDisposable
+internal sealed class Channels(Session session)
 {
     private const int MaxUnfinishedBytes = 2 * QueueLimits.BodyBytes;
 
@@ -98,7 +98,7 @@ internal sealed class Channels(Session session) : IDisposable
     }
 
     /// <summary>Returns the memory of all channels.</summary>
-    public void Dispose()
+    public void ReturnMemory()
     {
         foreach (Channel channel in _byId.Values) { channel.Unacknowledged.Dispose(); }
     }

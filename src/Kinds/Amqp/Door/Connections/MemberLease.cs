@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using Quorate.Amqp.Machine;
 using Quorate.Core;
 using Quorate.FrontDoors.Common;
@@ -9,7 +8,6 @@ using Quorate.StateMachines.Common;
 namespace Quorate.Amqp.Door.Connections;
 
 /// <summary>Renews one lease of this member, and passes its news to its connections. Thread-safe.</summary>
-[SuppressMessage("Design", "CA2213", Justification = "The removal of the last connection stops the timer.")]
 internal sealed class MemberLease : ShardObserver
 {
     private const int RenewalMilliseconds = 3000;

@@ -59,7 +59,10 @@ internal sealed class Session
             if (view is not null && QueueQueries.Connection(view, Id) is null) { Lose(WhyGone(view)); }
         }
 
-        if (Batches.HasNext) { Continue(hasMore: !Client.Input.WaitsForClient); }
+        // The node works on the next batch while this turn reads. Proposing can take time, so the answers go first.
+        if (!Batches.HasNext || Batches.IsFlying) { return; }
+        Client.Output.Send();
+        Continue(hasMore: !Client.Input.WaitsForClient);
     }
 
     /// <summary>Proposes what is due. Returns true if the next batch has more room now.</summary>
@@ -130,7 +133,7 @@ internal sealed class Session
         if (HasEnded) { return; }
         HasEnded = true;
         Deliveries.Stop();
-        Channels.Dispose();
+        Channels.ReturnMemory();
         _leases.Leave(Lease, Id);
     }
 }
