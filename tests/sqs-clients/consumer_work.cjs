@@ -20,7 +20,7 @@ async function work() {
   consumer.start();
 
   // A round ends when all its messages have arrived, so a lost message stops the work.
-  for (let rounds = 1, tags; !tags?.done; rounds++) {
+  for (let rounds = 1, tags; tags?.done === undefined; rounds++) {
     const Entries = ['a', 'b', 'c'].map(Id => ({ Id, MessageBody: `${rounds} ${Id} ü😀` }));
     const arrivals = Entries.map(entry => new Promise(arrive => waiting.set(entry.MessageBody, arrive)));
     await sqs.sendMessageBatch({ QueueUrl, Entries });
