@@ -48,7 +48,7 @@ public sealed class DefinitionsTests
     [InlineData("{'queues':[{'name':'q'}]}", "name the virtual host with --vhost")]
     [InlineData("{'queues':[{'name':'q','vhost':'/','durable':1}]}", "queue 'q' in vhost '/': 'durable' must be true")]
     [InlineData("{'policies':[{'name':'p','vhost':'/','pattern':'[[:digit:]]'}]}", "regular expression")]
-    [InlineData("{'policies':[{'name':'p','vhost':'/','pattern':'','priority':'1'}]}", "'priority' must be")]
+    [InlineData("{'policies':[{'name':'p','vhost':'/','pattern':'','priority':1.5}]}", "'priority' must be")]
     public void An_error_names_its_place(string json, string expected) => Assert.Contains(
         expected, Assert.Throws<ManagementException>(() => Read(json).Findings.ThrowIfInvalid()).Message,
         StringComparison.Ordinal);
@@ -111,7 +111,7 @@ public sealed class DefinitionsTests
                {'name':'tie','vhost':'/','pattern':'^tie$','definition':{'expires':2} },
                {'name':'elsewhere','vhost':'b','pattern':'','priority':9,'definition':{'expires':3} },
                {'name':'x','vhost':'/','pattern':'','priority':9,'apply-to':'exchanges','definition':{'expires':4} },
-               {'name':'a','vhost':'/','pattern':'^a','priority':1,'definition':
+               {'name':'a','vhost':'/','pattern':'^a','priority':1.0,'definition':
                  {'max-length':10,'overflow':'reject-publish','delivery-limit':3} }]}
             """);
 

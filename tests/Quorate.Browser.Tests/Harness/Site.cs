@@ -42,6 +42,9 @@ public sealed partial class Site : IAsyncDisposable
     /// <summary>The first node's DynamoDB endpoint.</summary>
     public string DynamoDbUrl => DynamoDbOfFirstNode().Match(_dev!.Log).Groups["url"].Value;
 
+    /// <summary>The first node's AMQP endpoint.</summary>
+    public string AmqpUrl => AmqpOfFirstNode().Match(_dev!.Log).Value;
+
     /// <summary>Opens the link as somebody new with all nodes whole, whatever the test before has left, goes to a page, and does what the test does; then demands that the console had no error, and that nobody else was asked for anything.</summary>
     /// <param name="path">As in the address, behind <c>#/</c>.</param>
     /// <param name="look">The test.</param>
@@ -212,4 +215,7 @@ public sealed partial class Site : IAsyncDisposable
 
     [GeneratedRegex(@"aws dynamodb .*--endpoint-url (?<url>\S+)")]
     private static partial Regex DynamoDbOfFirstNode();
+
+    [GeneratedRegex(@"amqp://[\d.:]+")]
+    private static partial Regex AmqpOfFirstNode();
 }

@@ -176,6 +176,30 @@ public sealed class ManagementTests(ManagedQueues server) : IClassFixture<Manage
         Assert.Equal(3, (await server.RunAsync("queue peek orders")).ExitCode);
     }
 
+    // Each redriven message expires again at once, and returns behind the others.
+    [Fact]
+    public async Task A_redrive_of_several_steps_moves_each_message_once()
+    {
+        await using IConnection connection = await server.ConnectAsync("/");
+        await using IChannel channel = await connection.CreateChannelAsync();
+        await channel.QueueDeclareAsync("expired", true, false, false);
+        await channel.QueueDeclareAsync("brief", true, false, false, new Dictionary<string, object?>
+        {
+            ["x-message-ttl"] = 0,
+            ["x-dead-letter-exchange"] = "",
+            ["x-dead-letter-routing-key"] = "expired",
+        });
+        for (int i = 0; i < 1100; i++) { await channel.BasicPublishAsync("", "brief", BitConverter.GetBytes(i)); }
+        await Eventually.TrueAsync(async () => await channel.MessageCountAsync("expired") == 1100);
+
+        Assert.Equal(1100, (int)(await server.JsonAsync("queue redrive expired"))["moved"]!);
+
+        await Eventually.TrueAsync(async () => await channel.MessageCountAsync("expired") == 1100);
+        JsonArray messages = (await server.JsonAsync("queue peek expired --count 2000"))["messages"]!.AsArray();
+        Assert.Equal(1100, messages.DistinctBy(message => (string)message!["body64"]!).Count());
+        Assert.All(messages, message => Assert.Equal(2, (int)message!["death"]!["count"]!));
+    }
+
     [Fact]
     public async Task A_file_with_an_error_changes_nothing_and_a_second_import_is_harmless()
     {

@@ -12,6 +12,9 @@ namespace Quorate.Amqp.Door;
 /// <summary>What the clients of one keyspace share on this member. Thread-safe.</summary>
 internal sealed class QueueKeyspace : KeyspaceHandle, IDisposable
 {
+    /// <summary>The version of RabbitMQ that the door reports. Clients choose their behavior by it.</summary>
+    public const string RabbitMqVersion = "4.2.0";
+
     private readonly ConcurrentDictionary<string, QueueMeter> _meters = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<Type, Lazy<object>> _parts = new();
     private readonly LineLimiter _limiter = new(TimeSpan.FromMinutes(1));

@@ -26,7 +26,7 @@ internal sealed class Handshake(Client client)
                 "direct_reply_to",
             ]).Select(static name => (name, FieldValue.Of(true)))))),
         ("platform", FieldValue.Of($"Quorate {typeof(Handshake).Assembly.GetName().Version?.ToString(2)}")),
-        ("product", FieldValue.Of("RabbitMQ")), ("version", FieldValue.Of("4.2.0")));
+        ("product", FieldValue.Of("RabbitMQ")), ("version", FieldValue.Of(QueueKeyspace.RabbitMqVersion)));
 
     private readonly Pending<Login> _login = new(client.Turns.Wake);
     private readonly Pending<Session> _opening = new(client.Turns.Wake);

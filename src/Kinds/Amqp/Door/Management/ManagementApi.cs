@@ -115,6 +115,11 @@ internal sealed class ManagementApi(QueueHttpSession session, HttpRequest head, 
 
                 return 200;
             case ("POST", ["definitions"] or ["definitions", _]):
+                if (head.Header("content-type")?.StartsWith("multipart/", StringComparison.Ordinal) == true)
+                {
+                    throw new ManagementException(415, "Send the file as the body, as 'curl --data-binary' does.");
+                }
+
                 // Only an administrator gets the memory for a file. No view stays open while it arrives.
                 await CallAsync(shard, target, DefinitionsImport.Authorize).ConfigureAwait(false);
                 using (JsonDocument file = SavedJson.Parse(await ReceiveAsync().ConfigureAwait(false)))

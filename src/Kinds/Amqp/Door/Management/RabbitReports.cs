@@ -6,9 +6,6 @@ namespace Quorate.Amqp.Door.Management;
 /// <summary>Describes a keyspace in the JSON of RabbitMQ's management API.</summary>
 internal static class RabbitReports
 {
-    /// <summary>The version of RabbitMQ by which clients choose their behavior.</summary>
-    public const string Version = "4.2.0";
-
     /// <summary>Returns the version, and the totals of what the sender may see.</summary>
     public static JsonObject Overview(AdminCall call)
     {
@@ -17,9 +14,9 @@ internal static class RabbitReports
         return new()
         {
             ["product_name"] = "RabbitMQ",
-            ["product_version"] = Version,
-            ["rabbitmq_version"] = Version,
-            ["management_version"] = Version,
+            ["product_version"] = QueueKeyspace.RabbitMqVersion,
+            ["rabbitmq_version"] = QueueKeyspace.RabbitMqVersion,
+            ["management_version"] = QueueKeyspace.RabbitMqVersion,
             ["cluster_name"] = "quorate",
             ["disable_stats"] = false,
             ["rates_mode"] = "none",

@@ -26,7 +26,7 @@ internal static class DefinitionsExport
             [.. from queue in queues where queue.Policy["x-queue-type"] is not null select queue.VirtualHost];
 
         call.Json.WriteStartObject();
-        call.Json.WriteString("rabbit_version", RabbitReports.Version);
+        call.Json.WriteString("rabbit_version", QueueKeyspace.RabbitMqVersion);
         call.WriteArray("vhosts", hosts.Select(name => new JsonObject
         {
             ["name"] = name,

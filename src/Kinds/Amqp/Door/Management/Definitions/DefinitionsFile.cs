@@ -44,8 +44,8 @@ internal sealed class DefinitionsFile
     /// <summary>The refusal of a larger file.</summary>
     public const string TooLarge = "The file exceeds 16 MiB. Export and import one virtual host at a time.";
 
-    private const string NoUsers = "Users and permissions are not imported. Create them with 'quorate user add' and "
-        + "'quorate role grant-keyspace'.";
+    private const string NoUsers =
+        "Users and permissions must be created with 'quorate user add' and 'quorate role grant-keyspace'.";
 
     private static readonly string[] Sections = ["vhosts", "exchanges", "queues", "bindings", "policies", "users"];
 

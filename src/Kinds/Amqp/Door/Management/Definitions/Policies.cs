@@ -37,6 +37,11 @@ internal sealed class Policies(Findings findings)
         if (!_byVirtualHost.TryGetValue(virtualHost, out List<Policy>? all)) { _byVirtualHost[virtualHost] = all = []; }
         all.Add(policy);
         _uses[policy] = 0;
+        if (policy.Definition.TryGetValue(ExchangeKey, out JsonElement name) && name.ValueKind != JsonValueKind.String)
+        {
+            findings.Error(policy.Subject, $"'{ExchangeKey}' must be a string");
+        }
+
         foreach (string key in policy.Definition.Keys.Except([ExchangeKey, .. Limits, .. Choices]))
         {
             findings.Skip(

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 
@@ -27,11 +28,10 @@ internal sealed record Policy(
             entry.Error("'apply-to' must be all, exchanges, queues, classic_queues, quorum_queues or streams");
         }
 
-        long priority = 0;
-        if (entry.Field("priority") is { } number
-            && !(number.ValueKind == JsonValueKind.Number && number.TryGetInt64(out priority)))
+        string number = entry.Field("priority")?.ToString() ?? "0";
+        if (!long.TryParse(number, NumberStyles.Float, CultureInfo.InvariantCulture, out long priority))
         {
-            entry.Error("'priority' must be a whole number without quotes");
+            entry.Error("'priority' must be a whole number");
         }
 
         Dictionary<string, JsonElement> definition = entry.Table("definition");
