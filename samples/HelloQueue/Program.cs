@@ -19,7 +19,9 @@ consumer.ReceivedAsync += async (_, delivery) =>
         transaction.Queues("amqp").Acknowledge((byte[])delivery.BasicProperties.Headers!["x-receipt"]!);
         return Task.CompletedTask;
     });
-    await channel.BasicAckAsync(delivery.DeliveryTag, multiple: false);
+    if (result.Committed) { await channel.BasicAckAsync(delivery.DeliveryTag, multiple: false); }
+    else { await channel.BasicRejectAsync(delivery.DeliveryTag, requeue: true); }
+
     done.TrySetResult(result.Committed);
 };
 var arguments = new Dictionary<string, object?> { ["x-receipts"] = true };

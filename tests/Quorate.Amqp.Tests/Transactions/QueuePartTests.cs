@@ -59,16 +59,19 @@ public sealed class QueuePartTests
         Assert.Equal("", _queues.Ready("out"));
     }
 
-    [Fact]
-    public void An_SQS_receipt_counts_until_its_visibility_timeout_ends()
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1001)]
+    public void An_SQS_receipt_counts_until_its_message_is_received_again(int milliseconds)
     {
         string first = Receive();
         _queues.Pass(1001);
-        Assert.Equal("ConditionFailed 0", Decide(first));
         string second = Receive();
-        Assert.Equal(("ConditionFailed 0", "Done null"), (Decide(first), Decide(second)));
+        _queues.Pass(milliseconds);
+        Assert.Equal(
+            ("ConditionFailed 0", "Done null", "ConditionFailed 0"), (Decide(first), Decide(second), Decide(second)));
         _queues.Pass(1001);
-        Assert.Equal("", _queues.Ready("in"));
+        Assert.Equal(("", 0, 1), (_queues.Ready("in"), _queues.Counts("in").Ready, _queues.Counts("in").Acknowledged));
 
         string Receive() =>
             $"['ack','{ReceiptOperations.Received(_queues.Run(static to => to.Receive("in", 1, 1000)))[0].Receipt}']";

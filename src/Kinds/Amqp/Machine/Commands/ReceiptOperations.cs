@@ -103,16 +103,7 @@ public static class ReceiptOperations
             return default;
         }
 
-        byte[] key = Rows.Key(RowKind.Ready, queue.Counts.Shelf, receipt.Order);
-        if (Entry.Find(state.Store, key) is not { Deliveries: > 0 } entry || entry.Receipt != receipt)
-        {
-            return new(Outcome.Nothing);
-        }
-
-        state.Backlog.Remove(queue, entry);
-        state.Backlog.Drop(entry);
-        queue.Counts.Acknowledged++;
-        return default;
+        return receipt.Owner == queue.Id && state.Backlog.DeleteReturned(receipt) ? default : new(Outcome.Nothing);
     }
 
     internal static OpResult ChangeDeadline(QueueState state, ref ByteReader from)

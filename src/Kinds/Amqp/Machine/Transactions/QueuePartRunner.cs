@@ -58,8 +58,11 @@ internal sealed class QueuePartRunner(QueuePartRunner.Beginning begin) : ITransa
 
     private static string Text(ReadOnlySpan<byte> name) => Encoding.UTF8.GetString(name);
 
+    // A receipt counts as long as DeleteMessage accepts it, which would otherwise delete a message without its work.
+    private Entry? Delivered(Receipt receipt) => Held(receipt) ?? _state.Backlog.FindReturned(receipt);
+
     // The rows of a closed channel or a deleted queue can outlive them, but their deliveries have ended.
-    private Entry? Delivered(Receipt receipt) =>
+    private Entry? Held(Receipt receipt) =>
         QueueQueries.Taken(_state.Store, receipt) is { } taken && taken.Order == receipt.Order
         && _state.Topology.Queue(taken.Queue) is not null
         && (taken.Owner == taken.Queue || _state.Sessions.Channel(taken.Owner, taken.Channel) is not null)
@@ -155,7 +158,10 @@ internal sealed class QueuePartRunner(QueuePartRunner.Beginning begin) : ITransa
     {
         if (step is not PublishStep publish)
         {
-            if (Delivered(((AckStep)step).Receipt) is { } taken) { _state.Dispatcher.Acknowledge(taken); }
+            Receipt receipt = ((AckStep)step).Receipt;
+            if (Held(receipt) is { } taken) { _state.Dispatcher.Acknowledge(taken); }
+            else { _state.Backlog.DeleteReturned(receipt); }
+
             return 0;
         }
 

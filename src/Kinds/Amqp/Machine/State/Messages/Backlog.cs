@@ -69,6 +69,25 @@ internal sealed class Backlog(QueueState state)
         state.Groups.Leave(queue, entry);
     }
 
+    /// <summary>Returns the ready message that was last received with this SQS receipt, or null.</summary>
+    public Entry? FindReturned(Receipt receipt) =>
+        state.Topology.Queue(receipt.Owner) is { } queue
+        && Entry.Find(state.Store, Rows.Key(RowKind.Ready, queue.Counts.Shelf, receipt.Order)) is { } entry
+        && entry.Deliveries > 0 && entry.Receipt == receipt
+            ? entry
+            : null;
+
+    /// <summary>Acknowledges the message that <see cref="FindReturned"/> finds. False if there is none.</summary>
+    public bool DeleteReturned(Receipt receipt)
+    {
+        if (FindReturned(receipt) is not { } entry) { return false; }
+        LiveQueue queue = state.Topology.Queue(receipt.Owner)!;
+        Remove(queue, entry);
+        Drop(entry);
+        queue.Counts.Acknowledged++;
+        return true;
+    }
+
     public void Count(LiveQueue queue, in Entry entry, int sign)
     {
         state.Change(queue.Counts).Ready += sign;
