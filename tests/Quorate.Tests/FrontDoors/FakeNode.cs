@@ -274,8 +274,12 @@ internal sealed class FakeNode : INodeClient
         return new Subscription(() => _published.TryRemove(published, out _));
     }
 
+    /// <summary>True to leave its keyspace out of <see cref="Keyspaces"/>.</summary>
+    public bool IsDeleted { get; set; }
+
     public KeyspaceList Keyspaces => _kind == Catalog.KeyValue ? _machine.Keyspaces : new(
         new ShardId(Storage is null ? 2UL : 3),
+        IsDeleted ? [] :
         [new("cache", Shard, _kind.Id, [], QuotaBytes: 0) { Volumes = Storage is null ? [] : [Storage.Volume] }]);
 
     public int Level { get; set; } = FeatureLevel.Newest;

@@ -213,6 +213,19 @@ public sealed class NotificationTests : IAsyncDisposable
             page.ToString().Split('\n').ToHashSet());
     }
 
+    [Fact]
+    public async Task Events_that_are_deleted_with_their_keyspace_are_reported()
+    {
+        CancellationToken stop = TestContext.Current.CancellationToken;
+        await Client.OkAsync(Put, Rules(Rule("missing", Created)), "x-amz-skip-destination-validation: true");
+        await Client.OkAsync("PUT /box/k", "x");
+        await Task.Run(() => _relay.Jobs.StartDue(stop), stop); // On the pool, the sender ends within the pass.
+        _server.Node.IsDeleted = true;
+        _relay.Jobs.StartDue(stop);
+        _relay.Jobs.StartDue(stop);
+        Assert.Equal(1, _log.Count("s3-events-dropped keyspace=cache events=1 "));
+    }
+
     private static string Rules(params string[] rules) =>
         $"<NotificationConfiguration>{string.Concat(rules)}</NotificationConfiguration>";
 

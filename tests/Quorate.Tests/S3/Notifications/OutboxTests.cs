@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.S3.Door.Notifications;
 using Quorate.S3.Machine;
 using Quorate.S3.Machine.Events;
 using Quorate.S3.Machine.Index;
@@ -77,6 +78,10 @@ public sealed class OutboxTests
         _index.Restart();
         Put(request: 9);
         Assert.Equal([(7UL, 2L), (9, 1)], Outbox.All(_index.Store).Select(static one => (one.Key.History, one.Count)));
+
+        // New events must not overtake the old ones.
+        List<Outbox> newestFirst = [.. Outbox.All(_index.Store).OrderByDescending(static one => one.First)];
+        Assert.Equal(7UL, NotificationRelay.Sendable(newestFirst).Single().Key.History);
 
         // A member of an earlier release would refuse these rows.
         Assert.Equal(

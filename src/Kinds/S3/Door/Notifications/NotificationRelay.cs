@@ -18,8 +18,12 @@ internal sealed class NotificationRelay(
 {
     // The limit is for each target keyspace, because only a keyspace without a leader is slow to answer.
     private const int MaxSendersOfKeyspace = 32;
+    private const string Deleted = "The keyspace was deleted while these events were waiting.";
 
-    private readonly ConcurrentDictionary<ShardId, (long Count, long Since)> _pending = [];
+    // A leader counts the waiting events in every pass, so an older count is that of a former leader.
+    private static readonly TimeSpan MaxAgeOfCount = TimeSpan.FromSeconds(10);
+
+    private readonly ConcurrentDictionary<ShardId, Pending> _pending = [];
     private long _sent;
     private long _dropped;
     private long _failures;
@@ -34,7 +38,11 @@ internal sealed class NotificationRelay(
 
     public INodeLog Log => log;
 
-    private LeaderJobs Jobs => field ??= new(node, scheduler, "s3-notifications", Select, _ => [new Job(this)]);
+    public LeaderJobs Jobs => field ??= new(node, scheduler, "s3-notifications", Select, _ => [new Job(this)]);
+
+    /// <summary>Returns each target's oldest outbox. A restore or a recovery begins another one.</summary>
+    public static List<Outbox> Sendable(List<Outbox> outboxes) =>
+        [.. outboxes.OrderBy(static one => one.First).DistinctBy(static one => one.Key.Target)];
 
     /// <summary>Works until it is cancelled.</summary>
     public Task RunAsync(CancellationToken stop) => Jobs.RunAsync(TimeSpan.FromSeconds(1), stop);
@@ -61,7 +69,7 @@ internal sealed class NotificationRelay(
     /// <summary>Writes the metrics. Only its leader reports an index, so sums over members are right.</summary>
     public void WriteMetrics(MetricsText page, string? only)
     {
-        (string Name, (long Count, long Since) Pending)[] keyspaces =
+        (string Name, Pending Pending)[] keyspaces =
         [
             .. from map in node.Keyspaces.All
                where map.Machine == S3Kind.Machine.Id && (only is null || map.Name == only)
@@ -81,10 +89,10 @@ internal sealed class NotificationRelay(
             "quorate_s3_event_failures_total", "counter", "Failed attempts to send events.",
             Volatile.Read(ref _failures));
 
-        void Gauge(string name, string help, Func<(long Count, long Since), long> read)
+        void Gauge(string name, string help, Func<Pending, long> read)
         {
             page.Begin(name, "gauge", help);
-            foreach ((string keyspace, (long, long) pending) in keyspaces)
+            foreach ((string keyspace, Pending pending) in keyspaces)
             {
                 page.Sample(name, read(pending), ("keyspace", keyspace));
             }
@@ -95,9 +103,21 @@ internal sealed class NotificationRelay(
     private ShardId[] Select(KeyspaceList list)
     {
         ShardId[] indexes = [.. from map in list.All where map.Machine == S3Kind.Machine.Id select map.Shard];
-        foreach (ShardId gone in _pending.Keys.Except(indexes)) { _pending.TryRemove(gone, out _); }
+        foreach (ShardId gone in _pending.Keys.Except(indexes))
+        {
+            if (_pending.TryRemove(gone, out Pending last) && last.Count > 0
+                && scheduler.GetElapsedTime(last.CountedAt) < MaxAgeOfCount)
+            {
+                log.Write(
+                    LogSeverity.Error, "s3-events-dropped",
+                    [new("keyspace", last.Keyspace), new("events", last.Count), new("reason", Deleted)]);
+            }
+        }
+
         return indexes;
     }
+
+    private readonly record struct Pending(string Keyspace, long Count, long Since, long CountedAt);
 
     // It waits for no sender, so one target delays no other.
     private sealed class Job(NotificationRelay relay) : IShardJob
@@ -109,7 +129,10 @@ internal sealed class NotificationRelay(
             if (relay.Read(shard, Outbox.All) is not { } outboxes) { return Task.FromResult(false); }
             relay._pending[shard] = outboxes.Count == 0
                 ? default
-                : (outboxes.Sum(static one => one.Count), outboxes.Min(static one => one.Since));
+                : new Pending(
+                    map.Name, outboxes.Sum(static one => one.Count), outboxes.Min(static one => one.Since),
+                    relay.Scheduler.GetTimestamp());
+            outboxes = Sendable(outboxes);
             _senders = outboxes.ToDictionary(
                 static one => one.Key, one => _senders.GetValueOrDefault(one.Key) ?? new(relay, map));
             foreach (IGrouping<string, Outbox> ofKeyspace in outboxes.GroupBy(static one => one.Key.Target.Keyspace))

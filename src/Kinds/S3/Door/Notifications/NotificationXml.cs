@@ -63,6 +63,12 @@ internal sealed class NotificationXml(Func<string, string?> defaultKeyspaceOf, s
             ? text
             : throw ApiErrors.InvalidArgument($"{what} can have at most {maxBytes} bytes.");
 
+    // By default, mc asks for MinIO's events of reads, and it prints only the message.
+    private static S3Exception UnknownEvent(string name) => ApiErrors.InvalidArgument(
+        $"The event is not supported for notifications: {name}. Select only events of changes, such as "
+        + "s3:ObjectCreated:* and s3:ObjectRemoved:*. With mc, pass --event put,delete.")
+        .With("ArgumentName", "Event").With("ArgumentValue", name);
+
     private static int ReadEvents(XmlInput element, XmlOutput response)
     {
         int events = 0;
@@ -70,8 +76,7 @@ internal sealed class NotificationXml(Func<string, string?> defaultKeyspaceOf, s
         {
             events |= EventNames.MaskOf(name) is > 0 and var mask
                 ? mask
-                : throw ApiErrors.InvalidArgument("The event is not supported for notifications.")
-                    .With("ArgumentName", "Event").With("ArgumentValue", name[..Math.Min(name.Length, MaxArnLength)]);
+                : throw UnknownEvent(name[..Math.Min(name.Length, MaxArnLength)]);
             response.Add("Event", name);
         }
 
