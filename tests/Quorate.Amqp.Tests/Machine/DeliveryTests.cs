@@ -17,6 +17,18 @@ public sealed class DeliveryTests
     }
 
     [Fact]
+    public void A_lost_member_ends_the_consumer_of_its_exclusive_auto_delete_queue()
+    {
+        var queues = new TestQueues { RenewsLeases = false };
+        TestClient client = queues.Connect();
+        client.Run(static batch => batch.DeclareQueue("replies", Traits.Exclusive | Traits.AutoDelete));
+        client.Consume("replies");
+        queues.Pass(QueueLimits.LeaseMilliseconds);
+        Assert.Null(QueueQueries.Queue(queues.Store, "/", "replies"));
+        Assert.Empty(QueueQueries.Connections(queues.Store));
+    }
+
+    [Fact]
     public void A_repeated_batch_gets_its_reply_again_and_changes_nothing()
     {
         byte[] first = _client.Command(batch => Publish(batch, "", "q", "1")).ToArray();

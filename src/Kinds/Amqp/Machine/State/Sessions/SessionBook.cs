@@ -99,7 +99,12 @@ internal sealed class SessionBook
             channel.Remove(_state.Store);
         }
 
-        foreach (long queue in connection.Queues) { _state.Topology.Delete(_state.Topology.Queue(queue)!); }
+        foreach (long id in connection.Queues)
+        {
+            // An auto-delete queue has already ended with its consumer.
+            if (_state.Topology.Queue(id) is { } queue) { _state.Topology.Delete(queue); }
+        }
+
         if (connection.Channels.Count > 0)
         {
             _state.Sweeps.Return(Rows.Key(RowKind.Taken, connection.Id), sentThrough: long.MaxValue);
