@@ -155,6 +155,32 @@ public sealed class ProtocolTests : IDisposable
         Assert.Equal(("b", true), (left.Text, left.Tag.Bit));
     }
 
+    [Theory]
+    [InlineData("x-max-length")]
+    [InlineData("x-max-length-bytes")]
+    public void A_transaction_that_does_not_fit_into_a_queue_acknowledges_nothing(string limit)
+    {
+        _door.Change(queues => queues.Declare("small", (limit, 1), ("x-overflow", "reject-publish")));
+        _door.Change(static queues => queues.Send("q", "job"));
+        var client = WireClient.Open(_door);
+        client.Send(Method.TxSelect).Get("q").Expect(Method.TxSelectOk, Method.BasicGetOk);
+        client.Ack(1).Publish("small", "a").Publish("small", "b").Send(Method.TxCommit);
+        Assert.EndsWith("queue 'small' in vhost '/' is full", client.Expect(Method.ChannelClose)[0].Error);
+        Assert.Equal(("job", ""), (_door.Queues.Ready("q"), _door.Queues.Ready("small")));
+    }
+
+    [Fact]
+    public void A_transaction_that_fills_a_queue_by_requeuing_keeps_its_publish()
+    {
+        _door.Change(static queues => queues.Declare("small", ("x-max-length", 1), ("x-overflow", "reject-publish")));
+        _door.Change(static queues => queues.Send("small", "old"));
+        var client = WireClient.Open(_door);
+        client.Send(Method.TxSelect).Get("small").Expect(Method.TxSelectOk, Method.BasicGetOk);
+        client.Send(Method.BasicReject, static to => to.U64(1).Bit(true)).Publish("small", "new")
+            .Send(Method.TxCommit).Expect(Method.TxCommitOk);
+        Assert.Equal("old new", _door.Queues.Ready("small"));
+    }
+
     [Fact]
     public void A_direct_reply_reaches_its_channel()
     {

@@ -90,8 +90,6 @@ internal sealed class Answers(Session session)
                 return Defer(step with { Number = result.Numbers[1] });
             case Outcome.Contested or Outcome.Failed:
                 return Fail(batch, step, new((ErrorCode)result.Code, result.Text));
-            case Outcome.Rejected when step.Has(StepTraits.Transacted):
-                return Fail(batch, step, ProtocolException.Precondition("partial tx completion"));
             case Outcome.NoSpace or Outcome.Skipped or Outcome.Later:
                 LacksSpace |= result.Outcome == Outcome.NoSpace;
                 return Defer(step);

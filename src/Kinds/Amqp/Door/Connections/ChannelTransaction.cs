@@ -20,7 +20,7 @@ internal sealed class ChannelTransaction(long connection)
     public void Publish(in Step step, scoped in Message message)
     {
         CheckRoom(message.Properties.Bytes.Length + message.Body.Length);
-        _requests.Add(step with { Traits = step.Traits | StepTraits.Transacted }).Publish(message);
+        _requests.Add(step).Publish(message);
     }
 
     /// <summary>Adds the settlement of a message.</summary>
@@ -28,7 +28,7 @@ internal sealed class ChannelTransaction(long connection)
     {
         CheckRoom(0);
         _settled.Add(message);
-        _requests.Settle(step with { Traits = StepTraits.Transacted }, how, message.Delivery);
+        _requests.Settle(step with { Traits = StepTraits.None }, how, message.Delivery);
     }
 
     /// <summary>Adds all requests to one batch, after checks that make the machine run all of them or none.</summary>

@@ -25,9 +25,6 @@ internal enum StepTraits
 
     /// <summary>The message of this <c>basic.get</c> needs no acknowledgement.</summary>
     AutoAck = 32,
-
-    /// <summary>It belongs to a channel's transaction.</summary>
-    Transacted = 64,
 }
 
 /// <summary>What the door needs to answer one request. Requests are answered in the order of their steps.</summary>

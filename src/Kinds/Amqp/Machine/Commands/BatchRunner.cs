@@ -68,6 +68,8 @@ internal static class BatchRunner
             isLater |= state.Connection is not null && channel != transacting
                 && state.Publisher.Copies >= QueueLimits.CopiesPerCommand;
             if (operation == Op.CheckPublish) { transacting = channel; }
+            else { state.Publisher.Checked.Clear(); }
+            state.Publisher.IsCommitting = channel == transacting;
             Outcome stop = stopped?.GetValueOrDefault(channel) ?? Outcome.Done;
             bool passes = stop == Outcome.Done || (stop == Outcome.NoSpace && settles && channel != transacting)
                 || (stop == Outcome.Failed && operation == Op.CloseChannel);

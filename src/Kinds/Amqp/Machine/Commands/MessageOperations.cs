@@ -26,8 +26,12 @@ public static class MessageOperations
     /// Fails if publishing the message would fail or be rejected, and changes nothing. A channel's transaction checks
     /// all its messages first, without their bodies, so that it takes effect as a whole or not at all.
     /// </summary>
-    public static void CheckPublish(this BatchWriter batch, scoped in Message message) =>
-        (message with { Body = default }).Write(batch.Add(Op.CheckPublish));
+    public static void CheckPublish(this BatchWriter batch, scoped in Message message)
+    {
+        ByteWriter to = batch.Add(Op.CheckPublish);
+        to.VarInt(message.Body.Length);
+        (message with { Body = default }).Write(to);
+    }
 
     /// <summary>
     /// Takes the first ready message for the channel, with the consumer number 0. Returns its delivery number and the
@@ -79,10 +83,18 @@ public static class MessageOperations
 
     internal static OpResult CheckPublish(QueueState state, ref ByteReader from)
     {
+        int size = from.VarInt32();
         if (!Message.TryParse(from.Raw(from.Remaining), out Message message)) { return Refusals.Malformed; }
         if (state.IsShort) { return new(Outcome.NoSpace); }
         OpResult result = state.Publisher.Check(message);
         if (result.Outcome != Outcome.Done) { return result; }
+        if (state.Publisher.FindFull(state.Publisher.Checked, size) is { } full)
+        {
+            return new(
+                ReplyCode.PreconditionFailed,
+                $"the transaction was rolled back, because {Refusals.Queue(state, full.Definition.Name)} is full");
+        }
+
         state.Publisher.Copies += state.Publisher.Router.Targets.Count;
         return state.Publisher.Copies <= 2 * QueueLimits.CopiesPerCommand ? default : new(
             ReplyCode.PreconditionFailed, $"a transaction can make at most {QueueLimits.CopiesPerCommand} copies");

@@ -102,7 +102,8 @@ internal sealed class QueueState
         (Store, Clock, Now, Budget) = (store, clock, now, BudgetPerStep);
         (Connection, Channel, Rights, IsShort) = (null, 0, default, false);
         Dispatcher.Begin();
-        Publisher.Copies = 0;
+        (Publisher.Copies, Publisher.IsCommitting) = (0, false);
+        Publisher.Checked.Clear();
     }
 
     public QueueRights RightsOf(in KvCaller caller) => QueueRights.Of(Store, caller, _users);

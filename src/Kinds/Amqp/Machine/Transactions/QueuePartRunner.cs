@@ -115,14 +115,9 @@ internal sealed class QueuePartRunner(QueuePartRunner.Beginning begin) : ITransa
                 return Invalid($"Its messages would have more than {QueueLimits.CopiesPerCommand} copies in queues.");
             }
 
-            foreach (LiveQueue queue in _state.Publisher.Router.Targets.OfType<LiveQueue>())
+            if (_state.Publisher.FindFull(added, message.Body.Length) is { } queue)
             {
-                (long bytes, long messages) = added.GetValueOrDefault(queue.Id);
-                (bytes, messages) = added[queue.Id] = (bytes + message.Body.Length, messages + 1);
-                if (queue.Rejects(bytes, messages))
-                {
-                    return new(TransactionStatus.NoSpace, $"The queue '{queue.Definition.Name}' is full.");
-                }
+                return new(TransactionStatus.NoSpace, $"The queue '{queue.Definition.Name}' is full.");
             }
         }
 

@@ -11,6 +11,12 @@ internal sealed class Publisher(QueueState state)
     /// <summary>How many copies the current command has made or checked.</summary>
     public long Copies { get; set; }
 
+    /// <summary>What the checked messages of a channel's transaction will add to queues, by their ids.</summary>
+    public Dictionary<long, (long Bytes, long Messages)> Checked { get; } = [];
+
+    /// <summary>True while a checked transaction publishes. No queue may refuse a part of it.</summary>
+    public bool IsCommitting { get; set; }
+
     /// <summary>The number of the message that the current operation has published.</summary>
     public long LastNumber { get; private set; }
 
@@ -52,6 +58,20 @@ internal sealed class Publisher(QueueState state)
         };
     }
 
+    /// <summary>Counts the routed message, and returns a queue that would refuse it after the earlier ones.</summary>
+    public LiveQueue? FindFull(Dictionary<long, (long Bytes, long Messages)> added, int size)
+    {
+        foreach (Destination target in Router.Targets)
+        {
+            if (target is not LiveQueue { Settings.RejectsPublish: true } queue) { continue; }
+            (long bytes, long messages) = added.GetValueOrDefault(queue.Id);
+            (bytes, messages) = added[queue.Id] = (bytes + size, messages + 1);
+            if (queue.Rejects(bytes, messages)) { return queue; }
+        }
+
+        return null;
+    }
+
     /// <summary>Publishes a message of the command's sender.</summary>
     /// <param name="message">The message.</param>
     /// <param name="encoded">Its encoding.</param>
@@ -61,7 +81,7 @@ internal sealed class Publisher(QueueState state)
         OpResult result = Check(message);
         if (result.Outcome != Outcome.Done) { return result; }
         if (message.Properties.HasHeader("BCC"u8)) { encoded = HideBlindCopies(message).Encode(); }
-        return Distribute(message, encoded, state.Now, delay, mayReject: true) ? default : new(Outcome.Rejected);
+        return Distribute(message, encoded, state.Now, delay, mayReject: !IsCommitting) ? default : new(Outcome.Rejected);
     }
 
     /// <summary>Routes a message that the keyspace already has, and which no queue may therefore refuse.</summary>
