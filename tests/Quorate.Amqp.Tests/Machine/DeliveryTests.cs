@@ -1,5 +1,6 @@
 using Quorate.Amqp.Machine;
 using Quorate.Core;
+using Quorate.Tests.StateMachines;
 using Xunit;
 using static Quorate.Amqp.Tests.TestQueues;
 
@@ -14,6 +15,51 @@ public sealed class DeliveryTests
     {
         _queues.Declare("q");
         _client = _queues.Connect();
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void An_urgent_or_requeued_message_causes_no_scan_of_the_consumed_ones(bool isUrgent)
+    {
+        const int Rounds = 300;
+        var queues = new TestQueues();
+        queues.Declare("long", ("x-max-priority", 5));
+        queues.Send("long", [.. Enumerable.Repeat("m", Rounds + 1)]);
+        TestClient client = queues.Connect();
+        long Take() => client.Run(static batch => batch.Get("long")).Numbers[0];
+        queues.Store.Deleted = new(CheckedStore.ByBytes);
+        long first = Take();
+        for (int i = 0; i < Rounds; i++)
+        {
+            if (isUrgent) { queues.Run(static batch => TestQueues.Publish(batch, "", "long", "u", priority: 5)); }
+            else { client.Run(batch => batch.Settle(Settlement.Requeue, first)); }
+            first = Take();
+            Take();
+        }
+
+        Assert.Equal(0, queues.Counts("long").Ready);
+        Assert.InRange(queues.Store.SteppedOver, 1, 10 * Rounds);
+    }
+
+    [Fact]
+    public void Many_scattered_returns_are_delivered_in_their_order()
+    {
+        var queues = new TestQueues();
+        queues.Declare("long");
+        queues.Declare("other");
+        string[] bodies = [.. Enumerable.Range(0, 40).Select(static i => $"m{i}")];
+        foreach (string body in bodies)
+        {
+            queues.Send("long", body);
+            queues.Send("other", [.. Enumerable.Repeat("", 70)]);
+        }
+
+        TestClient client = queues.Connect();
+        client.Consume("long");
+        client.Run(batch => batch.Settle(
+            Settlement.Requeue, [.. client.Held.Select(static entry => entry.Delivery).Reverse()]));
+        Assert.Equal(string.Join(' ', bodies), client.Bodies);
     }
 
     [Fact]

@@ -35,23 +35,28 @@ internal sealed class Backlog(QueueState state)
     public void PutReady(LiveQueue queue, in Entry entry)
     {
         state.Put(Rows.Key(RowKind.Ready, queue.Counts.Shelf, entry.Order), entry);
-        queue.Front = Math.Min(queue.Front, entry.Order);
+        queue.Ranges.Add(entry.Order);
 
         // Its timer has fired while the message was elsewhere.
         if (entry.Expiry != 0 && HasPassed(entry.Expiry)) { AddExpiryTimer(entry); }
     }
 
-    /// <summary>Reads the first ready messages.</summary>
+    /// <summary>Reads some of the first ready messages, and none only if the queue has none.</summary>
     public void ReadFront(LiveQueue queue, long most, List<Entry> entries)
     {
         entries.Clear();
-        foreach (Entry entry in QueueQueries.Ready(state.Store, queue.Counts, Math.Max(0, queue.Front - 1)))
+        long shelf = queue.Counts.Shelf;
+        while (entries.Count == 0 && queue.Ranges.First is (long from, long to))
         {
-            entries.Add(entry);
-            if (entries.Count >= most) { break; }
-        }
+            foreach (Entry entry in Rows.Scan(
+                state.Store, Rows.Key(RowKind.Ready, shelf, from), Rows.Key(RowKind.Ready, shelf, to), Entry.Read))
+            {
+                entries.Add(entry);
+                if (entries.Count >= most) { break; }
+            }
 
-        queue.Front = entries.Count > 0 ? entries[0].Order : long.MaxValue;
+            queue.Ranges.Advance(entries.Count > 0 ? entries[0].Order : null);
+        }
     }
 
     /// <summary>Takes a ready message out. Its group stays closed until the message leaves the group.</summary>

@@ -88,8 +88,8 @@ internal sealed class LiveQueue(QueueDefinition definition, QueueCounts counts, 
     /// </summary>
     public SortedSet<Consumer> Candidates { get; } = new(Consumer.ByTurn);
 
-    /// <summary>No ready message has a lower order. This only saves reads, and differs between replicas.</summary>
-    public long Front { get; set; }
+    /// <summary>Where its ready messages can be.</summary>
+    public ReadyRanges Ranges { get; } = new();
 
     /// <summary>True while the dispatcher has it in its list.</summary>
     public bool IsMarked { get; set; }
