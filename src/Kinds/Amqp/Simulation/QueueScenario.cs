@@ -84,6 +84,7 @@ internal static class QueueScenario
         List<AmqpWorkload> workloads = [.. queues.Select(one => one with { FastestPercent = fastest })];
         workloads.Add(new QueueLifeWorkload { FastestPercent = fastest });
         while (workloads.Count > 2) { workloads.RemoveAt(random.Below(workloads.Count)); }
+        if (seed % 8 == 3) { workloads[0] = new QueueWorkload("queue-prompt", [new("prompt", SimReading.Prompt)]); }
         return sweep with
         {
             Options = TransactionScenario.OptionsOf(sweep.Options, random) with
@@ -102,7 +103,7 @@ internal static class QueueScenario
             [
                 .. workloads.Select(one => one with
                 {
-                    Clients = 2 + random.Below(2),
+                    Clients = (one.Name == "queue-prompt" ? 4 : 2) + random.Below(2),
                     ThinkMillis = (endsLeases ? 150 : 60) + random.Below(100),
                 }),
             ],

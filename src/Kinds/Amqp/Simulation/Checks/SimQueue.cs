@@ -9,6 +9,9 @@ internal enum SimReading
     /// <summary>They consume or get messages, and ack, nack or reject them.</summary>
     Acks,
 
+    /// <summary>They ack each message at once and never leave, so only the door can make them stop.</summary>
+    Prompt,
+
     /// <summary>They consume or get messages with auto-ack.</summary>
     AutoAck,
 

@@ -87,10 +87,27 @@ internal sealed record QueueWorkload(string Exchange, ImmutableArray<SimQueue> B
     private void StartConsumer(SimQueue queue, Prng random, long end)
     {
         if (queue.Reading == SimReading.Receipts) { new SimReceiver(this, queue, random, end).Start(); }
+        else if (queue.Reading == SimReading.Prompt)
+        {
+            KeepConnected(random, end, link => AcknowledgeAll(queue, link), closes: false);
+        }
         else if (queue.Reading != SimReading.None)
         {
             KeepConnected(random, end, link => new SimConsumer(this, queue, link, random, end).Start(), closes: false);
         }
+    }
+
+    // With a prefetch limit of 1, no later delivery can hide one that the door has missed.
+    private void AcknowledgeAll(SimQueue queue, SimAmqpLink link)
+    {
+        long askedAt = Cluster.Now;
+        link.OnDelivery = delivery =>
+        {
+            Ledger.Deliver(queue, delivery, askedAt).MayBeAcknowledged |= link.IsOpen;
+            link.Ack(delivery.Tag);
+        };
+        link.Ask(SimMethod.Qos, [0u, (ushort)1, Bits(false)]);
+        link.Consume(queue.Name);
     }
 
     private void StartPublisher(SimAmqpLink link, Prng random, long end)
