@@ -84,7 +84,13 @@ internal static class QueueScenario
         List<AmqpWorkload> workloads = [.. queues.Select(one => one with { FastestPercent = fastest })];
         workloads.Add(new QueueLifeWorkload { FastestPercent = fastest });
         while (workloads.Count > 2) { workloads.RemoveAt(random.Below(workloads.Count)); }
-        if (seed % 8 == 3) { workloads[0] = new QueueWorkload("queue-prompt", [new("prompt", SimReading.Prompt)]); }
+        if (seed % 8 == 3)
+        {
+            // Only outages strike here, because a crash or a broken connection would free a consumer that is stuck.
+            workloads[0] = new QueueWorkload("queue-prompt", [new("prompt", SimReading.Prompt)]);
+            faults = faults.RemoveAll(static fault => fault is not MemberOutages);
+        }
+
         return sweep with
         {
             Options = TransactionScenario.OptionsOf(sweep.Options, random) with
