@@ -140,6 +140,17 @@ public sealed class ProtocolTests : IDisposable
     }
 
     [Fact]
+    public void A_delivery_that_comes_in_a_snapshot_is_sent()
+    {
+        var client = WireClient.Open(_door);
+        client.Consume("q").Expect(Method.BasicConsumeOk);
+        _door.Change(static queues => queues.Send("q", "logged"));
+        Assert.Equal("logged", client.Expect(Method.BasicDeliver)[0].Text);
+        _door.InstallSnapshot(static queues => queues.Send("q", "skipped"));
+        Assert.Equal("skipped", client.Expect(Method.BasicDeliver)[0].Text);
+    }
+
+    [Fact]
     public void A_transaction_takes_effect_as_a_whole_or_not_at_all()
     {
         _door.Change(static queues => queues.Send("q", "old"));

@@ -89,6 +89,14 @@ internal sealed class TestDoor : DoorScheduler, INodeClient, IDisposable
         if (_work.TryPeek(out _, out (long Time, long) late) && late.Time <= Queues.Clock) { Run(); }
     }
 
+    /// <summary>Changes the machine as a snapshot does: the door sees none of its entries.</summary>
+    public void InstallSnapshot(Action<TestQueues> change)
+    {
+        _applied += 1000;
+        Change(change);
+        Queues.Reopen();
+    }
+
     /// <summary>Changes the machine as another member's client would.</summary>
     public void Change(Action<TestQueues> change)
     {

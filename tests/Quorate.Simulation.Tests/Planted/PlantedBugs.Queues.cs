@@ -48,7 +48,12 @@ internal static partial class PlantedBugs
             }
 
             _seen = view.AppliedIndex;
-            """),
+            """)
+        {
+            Test = new(
+                "Quorate.Amqp.Tests", "Quorate.Amqp.Tests.ProtocolTests.A_delivery_that_comes_in_a_snapshot_is_sent",
+                "none of the first 38 seeds shows it"),
+        },
     ];
 
     private static ImmutableArray<PlantedBug> InQueueMachine =>
