@@ -26,7 +26,9 @@ public sealed class SqsDoorTests(SqsCluster queues) : IClassFixture<SqsCluster>
         await channel.BasicPublishAsync("", "both", mandatory: true, properties, new byte[] { 0, 0xFF }, Stop);
         Message message = Assert.Single(await ReceiveAsync(client, url));
         Assert.Equal("data:application/octet-stream;base64,AP8=", message.Body);
-        Assert.Equal(["Quorate.BodyEncoding", "n"], message.MessageAttributes.Keys.Order(StringComparer.Ordinal));
+        Assert.Equal(
+            ["Quorate.BodyEncoding", "n", "x-dotnet-pub-seq-no"], // RabbitMQ.Client adds the last header.
+            message.MessageAttributes.Keys.Order(StringComparer.Ordinal));
 
         var number = new MessageAttributeValue { DataType = "Number", StringValue = "8" };
         string id = (await client.SendMessageAsync(
