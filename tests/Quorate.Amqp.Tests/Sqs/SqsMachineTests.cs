@@ -124,6 +124,41 @@ public sealed class SqsMachineTests
         Assert.Empty(Receive("q"));
     }
 
+    [Theory]
+    [InlineData("")]
+    [InlineData("true")]
+    public void A_shorter_retention_period_deletes_old_messages_without_a_receive(string isFifo)
+    {
+        Create("q", (SqsAttributes.FifoQueue, isFifo));
+        for (int n = 0; n < 1100; n++) { Send("q", "a", $"{n / 2}", isFifo.Length > 0 ? $"{n}" : ""); }
+        Assert.Equal(10, Receive("q").Count);
+        Change("q", ("MessageRetentionPeriod", "60"));
+        _queues.Pass(59_999);
+        Assert.Equal(1100, _queues.Counts("q").Ready);
+        _queues.Pass(1000);
+        Assert.Empty(QueueQueries.AllBodies(_queues.Store));
+    }
+
+    [Fact]
+    public void A_late_delete_finds_a_message_that_waits_for_its_group()
+    {
+        Create("q", Fifo);
+        foreach (char body in "abcd") { Send("q", $"{body}", "g", $"{body}"); }
+        List<Entry> first = Receive("q");
+        _queues.Run(batch => batch.ChangeDeadline("q", first[3].Receipt, 40_000));
+        _queues.Pass(30_000);
+        Assert.Equal(Outcome.Done, Delete(first[0])); // A later message is in flight.
+        _queues.Pass(10_000);
+        Assert.Equal(Outcome.Done, Delete(first[2])); // An earlier message is ready.
+        Assert.Equal((Outcome.Nothing, 2), (Delete(first[2]), _queues.Counts("q").Ready));
+
+        Assert.Equal("b d", _queues.Bodies(Receive("q")));
+        _queues.Pass(30_000);
+        Assert.Equal(Outcome.Nothing, Delete(first[3]));
+
+        Outcome Delete(Entry entry) => _queues.Run(batch => batch.DeleteReceived("q", entry.Receipt)).Outcome;
+    }
+
     [Fact]
     public void A_redrive_policy_needs_a_queue_of_the_same_type_that_allows_it()
     {

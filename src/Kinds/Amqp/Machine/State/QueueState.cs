@@ -13,6 +13,7 @@ internal enum TimerKind : byte
     Dispatch = 5,
     Memo = 6,
     Move = 7,
+    Retention = 8,
 }
 
 /// <summary>The books of one replica, and the context of the command or timer that is being applied.</summary>

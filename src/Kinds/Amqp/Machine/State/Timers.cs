@@ -52,6 +52,9 @@ internal static class Timers
             case TimerKind.Move:
                 MoveTasks.Continue(state, Number(0), Number(1));
                 break;
+            case TimerKind.Retention:
+                state.Backlog.Shorten(Number(0), Number(1));
+                break;
             case TimerKind.Dispatch:
                 if (state.Topology.Queue(Number(0)) is { } queue) { state.Dispatcher.Mark(queue); }
                 break;

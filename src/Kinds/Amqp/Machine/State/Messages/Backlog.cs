@@ -5,6 +5,8 @@ namespace Quorate.Amqp.Machine;
 /// <summary>Keeps the messages that no consumer holds: the ready ones and the delayed ones.</summary>
 internal sealed class Backlog(QueueState state)
 {
+    private const int RowsPerStep = 500;
+
     /// <summary>Gives a queue a new message.</summary>
     /// <param name="queue">The queue.</param>
     /// <param name="entry">Its copy.</param>
@@ -32,8 +34,15 @@ internal sealed class Backlog(QueueState state)
     }
 
     /// <summary>Writes the row of a ready message that is already counted.</summary>
-    public void PutReady(LiveQueue queue, in Entry entry)
+    public void PutReady(LiveQueue queue, Entry entry)
     {
+        if (ExpiresEarlier(entry))
+        {
+            state.RemoveTimer(entry.Expiry, TimerKind.MessageExpiry, entry.Queue, entry.Order);
+            entry = Retained(entry);
+            AddExpiryTimer(entry);
+        }
+
         state.Put(Rows.Key(RowKind.Ready, queue.Counts.Shelf, entry.Order), entry);
         queue.Ranges.Add(entry.Order);
 
@@ -74,10 +83,11 @@ internal sealed class Backlog(QueueState state)
         state.Groups.Leave(queue, entry);
     }
 
-    /// <summary>Returns the ready message that was last received with this SQS receipt, or null.</summary>
+    /// <summary>Returns the ready or blocked message that was last received with this SQS receipt, or null.</summary>
     public Entry? FindReturned(Receipt receipt) =>
         state.Topology.Queue(receipt.Owner) is { } queue
-        && Entry.Find(state.Store, Rows.Key(RowKind.Ready, queue.Counts.Shelf, receipt.Order)) is { } entry
+        && (Entry.Find(state.Store, Rows.Key(RowKind.Ready, queue.Counts.Shelf, receipt.Order))
+            ?? state.Groups.FindBlocked(queue, receipt.Order)) is { } entry
         && entry.Deliveries > 0 && entry.Receipt == receipt
             ? entry
             : null;
@@ -87,7 +97,7 @@ internal sealed class Backlog(QueueState state)
     {
         if (FindReturned(receipt) is not { } entry) { return false; }
         LiveQueue queue = state.Topology.Queue(receipt.Owner)!;
-        Remove(queue, entry);
+        if (!state.Groups.RemoveBlocked(queue, entry)) { Remove(queue, entry); }
         Drop(entry);
         queue.Counts.Acknowledged++;
         return true;
@@ -122,6 +132,21 @@ internal sealed class Backlog(QueueState state)
             Remove(queue, entry);
             state.DeadLetters.Kill(queue, entry, DeathReason.Expired);
         }
+    }
+
+    /// <summary>Applies a shorter retention period to the ready messages after an order, in steps.</summary>
+    public void Shorten(long queueId, long after)
+    {
+        if (state.Topology.Queue(queueId) is not { } queue) { return; }
+        List<Entry> entries = [.. QueueQueries.Ready(state.Store, queue.Counts, after).Take(RowsPerStep)];
+        state.Budget -= entries.Count;
+        foreach (Entry entry in entries)
+        {
+            if (ExpiresEarlier(entry)) { PutReady(queue, entry); }
+        }
+
+        if (entries.Count < RowsPerStep) { return; }
+        state.AddTimer(state.Clock, TimerKind.Retention, queueId, entries[^1].Order);
     }
 
     /// <summary>Keeps a copy until a timer fires.</summary>
@@ -211,6 +236,8 @@ internal sealed class Backlog(QueueState state)
         entry.Retention != 0 && state.Topology.Queue(entry.Queue)?.Settings.MessageTtl is > 0 and long period
             ? entry with { Expiry = entry.Expiry + period - entry.Retention, Retention = period }
             : entry;
+
+    private bool ExpiresEarlier(in Entry entry) => entry.Retention != 0 && Retained(entry).Expiry < entry.Expiry;
 
     // A message of a FIFO queue must not overtake one that was sent while the queue had a longer delay.
     private long LastDelay(LiveQueue queue)

@@ -36,6 +36,24 @@ internal sealed class GroupBook(QueueState state)
         return entry;
     }
 
+    /// <summary>Returns the blocked message with this order, or null. Its body names its group.</summary>
+    public Entry? FindBlocked(LiveQueue queue, long order)
+    {
+        var wanted = new Entry { Order = order };
+        return queue.Settings.IsFifo && QueueQueries.TryReadMessage(state.Store, wanted.Position, out Message message)
+            ? Entry.Find(state.Store, BlockedKey(queue, wanted with { Group = message.Group ?? "" }))
+            : null;
+    }
+
+    /// <summary>Takes a blocked message out of its queue. Returns false if it is not blocked.</summary>
+    public bool RemoveBlocked(LiveQueue queue, in Entry entry)
+    {
+        if (entry.Group is null || !state.Store.TryGet(BlockedKey(queue, entry), out _)) { return false; }
+        state.Store.Delete(BlockedKey(queue, entry));
+        state.Backlog.Count(queue, entry, -1);
+        return true;
+    }
+
     /// <summary>Notes that a message that was taken out is settled, or is back among the blocked ones.</summary>
     public void Leave(LiveQueue? queue, in Entry entry)
     {

@@ -97,7 +97,13 @@ internal sealed class TopologyBook
     public void Redefine(LiveQueue queue, QueueDefinition definition)
     {
         Weight += definition.Weight - queue.Definition.Weight;
+        long? ttl = queue.Settings.MessageTtl;
         queue.Redefine(definition);
+        if (queue.Settings.IsSqs && queue.Settings.MessageTtl < ttl)
+        {
+            _state.AddTimer(_state.Clock, TimerKind.Retention, queue.Id, 0);
+        }
+
         Save(definition.Key, definition.Write);
         StopExpiryTimer(queue);
         Use(queue);
