@@ -102,7 +102,10 @@ public sealed class SqsDoorTests(SqsCluster queues) : IClassFixture<SqsCluster>
         ];
         foreach (Func<Task> call in forbidden) { Assert.Equal("AccessDenied", await CodeAsync(call)); }
 
+        Task<List<Message>> waiting = ReceiveAsync(reader, open);
         Administer("sqs key delete reader");
+        await root.SendMessageAsync(open, "c", Stop);
+        Assert.Equal("InvalidClientTokenId", await CodeAsync(() => waiting));
         Assert.Equal("InvalidClientTokenId", await CodeAsync(() => reader.ListQueuesAsync("", Stop)));
     }
 

@@ -34,6 +34,7 @@ internal static class ReceiveAction
         QueueKeyspace keyspace = call.Session.Keyspace;
         long begun = keyspace.Scheduler.GetTimestamp();
         bool hasWork;
+        bool hasWaited = false;
         using (IReadView view = await call.ViewAsync(ReadLevel.Local).ConfigureAwait(false))
         {
             hasWork = QueueQueries.Queue(view, SqsCall.Host, request.Queue) is { } queue
@@ -45,11 +46,7 @@ internal static class ReceiveAction
             call.Session.Stops, call.Gone, call.Session.Connection.ConnectionClosed);
         while (true)
         {
-            if (hasWork && await TakeAsync(call, request).ConfigureAwait(false) is { Count: > 0 } found)
-            {
-                return found;
-            }
-
+            if (hasWork && await TryAsync().ConfigureAwait(false) is { Count: > 0 } found) { return found; }
             if (hasWork && ends.IsCancellationRequested) { return []; }
             QueueDefinition queue;
             using (IReadView view = await call.ViewAsync(ReadLevel.Linearizable).ConfigureAwait(false))
@@ -60,12 +57,24 @@ internal static class ReceiveAction
 
             int seconds = request.Wait ?? new SqsAttributes(queue).Number("ReceiveMessageWaitTimeSeconds");
             TimeSpan left = TimeSpan.FromSeconds(seconds) - keyspace.Scheduler.GetElapsedTime(begun);
-            if (left <= TimeSpan.Zero) { return hasWork ? await TakeAsync(call, request).ConfigureAwait(false) : []; }
+            if (left <= TimeSpan.Zero) { return hasWork ? await TryAsync().ConfigureAwait(false) : []; }
             if (hasWork) { continue; }
+            hasWaited = true;
             List<Entry> taken = await keyspace.Part(static owner => new LongPolls(owner))
-                .WaitAsync(queue.Id, request.Most, left, () => TakeAsync(call, request), ends.Token)
+                .WaitAsync(queue.Id, request.Most, left, TryAsync, ends.Token)
                 .ConfigureAwait(false);
             if (taken.Count > 0 || ends.IsCancellationRequested) { return taken; }
+        }
+
+        // The machine checks only the user, and the access key may have been deleted during the wait.
+        async ValueTask<List<Entry>> TryAsync()
+        {
+            if (hasWaited && !call.Caller.IsOpen)
+            {
+                await call.Authenticator.IdentifyAsync(call, hasBody: true).ConfigureAwait(false);
+            }
+
+            return await TakeAsync(call, request).ConfigureAwait(false);
         }
     }
 

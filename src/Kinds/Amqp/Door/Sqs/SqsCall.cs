@@ -28,6 +28,9 @@ internal sealed class SqsCall(QueueHttpSession session, string id, SqsOutput out
     /// <summary>The connection.</summary>
     public QueueHttpSession Session => session;
 
+    /// <summary>Checks the request's access key.</summary>
+    public required SqsAuthenticator Authenticator { get; init; }
+
     /// <summary>The action, once it is known.</summary>
     public SqsAction? Action { get; set; }
 

@@ -24,6 +24,7 @@ internal sealed class SqsConnection(QueueHttpSession session, string scheme) : I
         var output = new SqsOutput(_response, isXml: head.Header("x-amz-target") is null, id);
         var call = new SqsCall(session, id, output, $"{scheme}://{head.Header("host")}")
         {
+            Authenticator = _authenticator,
             Head = head,
             Port = session.Port,
             Gone = session.Transport.Gone,
