@@ -192,6 +192,26 @@ public sealed class ProtocolTests : IDisposable
         Assert.Equal("old new", _door.Queues.Ready("small"));
     }
 
+    [Theory]
+    [InlineData(256, true)]
+    [InlineData(1024, false)]
+    public void The_limit_of_interleaved_messages_follows_the_memory_budget(long mebibytes, bool isRefused)
+    {
+        using var door = new TestDoor(mebibytes << 20);
+        var client = WireClient.Open(door);
+        byte[] part = new byte[4000];
+        for (ushort channel = 2; channel <= 4; channel++)
+        {
+            client.Send(Method.ChannelOpen, static to => to.U8(0), channel).Expect(Method.ChannelOpenOk);
+            client.Send(Method.BasicPublish, static to => to.U32(0).U8(0), channel).Frames
+                .Begin(FrameType.Header, channel).U16(60).U16(0).U64(QueueLimits.BodyBytes).U16(0).End();
+            client.Frames.Reserve(3000 * (part.Length + Frame.Overhead));
+            for (int i = 0; i < 3000; i++) { client.Frames.Begin(FrameType.Body, channel).Raw(part).End(); }
+        }
+
+        client.Declare("q").Expect(isRefused ? Method.ConnectionClose : Method.QueueDeclareOk);
+    }
+
     [Fact]
     public void A_direct_reply_reaches_its_channel()
     {

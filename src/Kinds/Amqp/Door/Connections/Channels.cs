@@ -8,7 +8,9 @@ namespace Quorate.Amqp.Door.Connections;
 /// <param name="session">The connection.</param>
 internal sealed class Channels(Session session)
 {
-    private const int MaxUnfinishedBytes = 2 * QueueLimits.BodyBytes;
+    // Some clients interleave the frames of all their channels, so many messages can arrive at the same time.
+    private readonly long _maxUnfinishedBytes =
+        Math.Clamp(session.Client.Keyspace.Memory.Bytes / 8, 2 * QueueLimits.BodyBytes, 16 * QueueLimits.BodyBytes);
 
     private readonly Dictionary<ushort, Channel> _byNumber = [];
     private readonly Dictionary<long, Channel> _byId = [];
@@ -52,9 +54,10 @@ internal sealed class Channels(Session session)
             else { _publishing.Continue(channel, frame); }
 
             Count(channel);
-            return UnfinishedBytes <= MaxUnfinishedBytes ? isServed : throw new ProtocolException(
+            return UnfinishedBytes <= _maxUnfinishedBytes ? isServed : throw new ProtocolException(
                 ErrorCode.ResourceError,
-                $"unfinished messages and transactions exceed the limit of {MaxUnfinishedBytes} bytes");
+                $"unfinished messages and transactions exceed the limit of {_maxUnfinishedBytes} bytes; "
+                + "publish on fewer channels at a time");
         }
         catch (ProtocolException error) when (error.IsOfChannel)
         {

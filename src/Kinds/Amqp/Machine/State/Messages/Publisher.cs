@@ -81,7 +81,9 @@ internal sealed class Publisher(QueueState state)
         OpResult result = Check(message);
         if (result.Outcome != Outcome.Done) { return result; }
         if (message.Properties.HasHeader("BCC"u8)) { encoded = HideBlindCopies(message).Encode(); }
-        return Distribute(message, encoded, state.Now, delay, mayReject: !IsCommitting) ? default : new(Outcome.Rejected);
+        return Distribute(message, encoded, state.Now, delay, mayReject: !IsCommitting)
+            ? default
+            : new(Outcome.Rejected);
     }
 
     /// <summary>Routes a message that the keyspace already has, and which no queue may therefore refuse.</summary>
