@@ -251,6 +251,8 @@ public sealed class ManagementTests(ManagedQueues server) : IClassFixture<Manage
         JsonArray listed = (await server.JsonAsync("queue list --vhost many"))["queues"]!.AsArray();
         Assert.Equal(names, listed.Select(queue => (string)queue!["name"]!));
         Assert.Equal(names, await NamesAsync("queues/many"));
+        JsonNode page = (await server.ApiAsync("GET", "queues/many?page=1&use_regex=true&name=-0001.%24")).Body!;
+        Assert.Equal("10 10 10000", $"{page["item_count"]} {page["filtered_count"]} {page["total_count"]}");
         Assert.Equal(10_000, (await server.JsonAsync("queue export --vhost many"))["bindings"]!.AsArray().Count);
         (await server.RunAsync("queue vhost delete many --yes")).Succeeded();
     }

@@ -148,21 +148,25 @@ internal sealed class ManagementApi(QueueHttpSession session, HttpRequest head, 
     private Func<AdminCall, ValueTask> ReaderOf(string[] path) => path switch
     {
         ["overview"] => static call => call.Reply(RabbitReports.Overview(call)),
-        ["feature-flags"] => call => WriteList(call, RabbitReports.FeatureFlags(), static flag => flag),
-        ["vhosts"] => call => WriteList(call, call.VirtualHosts(), static name => new JsonObject { ["name"] = name }),
+        ["feature-flags"] => call =>
+            WriteList(call, RabbitReports.FeatureFlags(), static flag => $"{flag["name"]}", static flag => flag),
+        ["vhosts"] => call => WriteList(
+            call, call.VirtualHosts(), static name => name, static name => new JsonObject { ["name"] = name }),
         ["vhosts", _] => static call => call.Reply(new JsonObject { ["name"] = call.VirtualHosts().Single() }),
         ["queues"] or ["queues", _] => call => WriteList(
-            call, call.VirtualHosts().SelectMany(host => call.QueuesOf(host)), one => RabbitReports.Queue(call, one)),
+            call, call.VirtualHosts().SelectMany(host => call.QueuesOf(host)), static one => one.Name,
+            one => RabbitReports.Queue(call, one)),
         ["queues", _, _] => static call => call.Reply(RabbitReports.Queue(call, call.Queue())),
-        ["exchanges"] or ["exchanges", _] => call =>
-            WriteList(call, call.VirtualHosts().SelectMany(call.ExchangesOf), RabbitReports.Exchange),
+        ["exchanges"] or ["exchanges", _] => call => WriteList(
+            call, call.VirtualHosts().SelectMany(call.ExchangesOf), static one => one.Name, RabbitReports.Exchange),
         ["definitions"] or ["definitions", _] => DefinitionsExport.Write,
         _ => throw new ManagementException(
             501, "Quorate does not serve this call of the management API. Use AMQP, or 'quorate queue'."),
     };
 
-    // As in RabbitMQ, the parameter page turns the array into an object.
-    private ValueTask WriteList<T>(AdminCall call, IEnumerable<T> items, Func<T, JsonNode> describe)
+    // As in RabbitMQ, the parameter page turns the array into an object, and only pages are filtered by name.
+    private ValueTask WriteList<T>(
+        AdminCall call, IEnumerable<T> items, Func<T, string> nameOf, Func<T, JsonNode> describe)
     {
         if (head.Query("page") is not { } number)
         {
@@ -177,14 +181,17 @@ internal sealed class ManagementApi(QueueHttpSession session, HttpRequest head, 
             throw ManagementException.Invalid($"'page' must be positive, and 'page_size' must be 1 to {MaxPageSize}.");
         }
 
-        T[][] pages = [.. items.Chunk(size)];
-        (T[] shown, int total) = (pages.ElementAtOrDefault(page - 1) ?? [], pages.Sum(static one => one.Length));
+        T[] all = [.. items];
+        var filter = new NameFilter(head.Query("name") ?? "", head.Query("use_regex") == "true");
+        List<T> matching = filter.Apply(all, nameOf, session.Keyspace.Scheduler);
+        T[][] pages = [.. matching.Chunk(size)];
+        T[] shown = pages.ElementAtOrDefault(page - 1) ?? [];
         return call.Reply(new JsonObject
         {
             ["items"] = new JsonArray([.. shown.Select(describe)]),
             ["item_count"] = shown.Length,
-            ["filtered_count"] = total,
-            ["total_count"] = total,
+            ["filtered_count"] = matching.Count,
+            ["total_count"] = all.Length,
             ["page"] = page,
             ["page_count"] = pages.Length,
             ["page_size"] = size,

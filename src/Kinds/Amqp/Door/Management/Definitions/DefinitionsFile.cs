@@ -182,6 +182,13 @@ internal sealed class DefinitionsFile
     {
         Resource queue = ReadResource(entry, "queue");
         string? listed = entry.Text("type");
+
+        // Some versions of RabbitMQ store this word when a virtual host has no default type.
+        if (queue.Arguments.GetValueOrDefault("x-queue-type").ToString() == "undefined")
+        {
+            queue.Arguments.Remove("x-queue-type");
+        }
+
         string type = queue.Arguments.TryGetValue("x-queue-type", out JsonElement argument)
             ? argument.ToString()
             : listed ?? _defaultTypes.GetValueOrDefault(queue.VirtualHost, "classic");

@@ -97,9 +97,10 @@ internal sealed class DefinitionsImport
         {
             FieldTable arguments = TableOf(one.Subject, one.Arguments);
             FieldTable policy = TableOf(one.Subject, _file.Policies.ArgumentsOf(one, queueType: null));
+            bool replaces = !policy.IsEmpty || _file.Policies.AppliesTo(one, queueType: null);
             _exists[("exchanges", one.Subject)] = existing.Contains(one.Name);
             Add(new(one.Subject, host, batch =>
-                batch.DeclareExchange(one.Name, one.Type, TraitsOf(one), arguments, policy.IsEmpty ? null : policy)));
+                batch.DeclareExchange(one.Name, one.Type, TraitsOf(one), arguments, replaces ? policy : null)));
         }
     }
 
@@ -120,21 +121,30 @@ internal sealed class DefinitionsImport
             FieldTable arguments = TableOf(one.Subject, one.Arguments);
             FieldTable policy = TableOf(one.Subject, _file.Policies.ArgumentsOf(one, one.Type));
             if (one.Type != "classic") { arguments = arguments.With("x-queue-type", FieldValue.Of(one.Type)); }
-
-            // Its application may rely on the default type of the virtual host, and declare none.
-            if (one.Type == "quorum" && _file.VirtualHosts.GetValueOrDefault(host) == one.Type)
-            {
-                policy = policy.With("x-queue-type", FieldValue.Of(one.Type));
-            }
-
             _exists[("queues", one.Subject)] = existing.TryGetValue(one.Name, out QueueDefinition? old);
-            if (!policy.IsEmpty && old?.Settings().IsSqs == true)
+            bool isSqs = old?.Settings().IsSqs == true;
+            if (!policy.IsEmpty && isSqs)
             {
                 _file.Findings.Error(one.Subject, "it is an SQS queue, whose attributes a policy would replace");
             }
 
+            // As in RabbitMQ, an earlier policy stays unless one of the file takes its place.
+            FieldTable earlier = old?.Policy ?? default;
+            if (policy.IsEmpty && !earlier.IsEmpty && (isSqs || !_file.Policies.AppliesTo(one, one.Type)))
+            {
+                policy = earlier;
+            }
+
+            // Its application may rely on the default type of the virtual host, and declare none.
+            if (one.Type == "quorum" && policy["x-queue-type"] is null
+                && (_file.VirtualHosts.GetValueOrDefault(host) == one.Type || earlier["x-queue-type"] is not null))
+            {
+                policy = policy.With("x-queue-type", FieldValue.Of(one.Type));
+            }
+
+            bool replaces = !policy.Bytes.Span.SequenceEqual(earlier.Bytes.Span);
             Add(new(one.Subject, host, batch =>
-                batch.DeclareQueue(one.Name, TraitsOf(one), arguments, policy.IsEmpty ? null : policy)));
+                batch.DeclareQueue(one.Name, TraitsOf(one), arguments, replaces ? policy : null)));
         }
     }
 

@@ -87,6 +87,9 @@ internal sealed class Policies(Findings findings)
         return added;
     }
 
+    /// <summary>True if a policy applies to an exchange or a queue, even if it sets no argument.</summary>
+    public bool AppliesTo(Resource resource, string? queueType) => Winners(resource, queueType).Any();
+
     /// <summary>Returns the policies that were applied, and reports the others.</summary>
     public JsonArray Report()
     {
