@@ -51,12 +51,17 @@ internal sealed class DotnetClientProgram : AmqpProgram
         {
             try
             {
-                await publishing.BasicPublishAsync("", Given.Name, Encoding.UTF8.GetBytes($"{job}"));
+                await publishing.BasicPublishAsync("", Given.Name, Encoding.UTF8.GetBytes($"{job}"))
+                    .AsTask().WaitAsync(TimeSpan.FromSeconds(10));
                 _lines.Enqueue($"confirmed {job}");
             }
             catch (Exception e) when (Given.Confirm && e is OperationInterruptedException or ObjectDisposedException)
             {
                 // The outcome is unknown, and the client is reconnecting.
+            }
+            catch (TimeoutException)
+            {
+                // RabbitMQ.Client 7.2 can wait forever for a confirm if its connection breaks during the publish.
             }
 
             await RealTime.PassAsync(50);

@@ -14,7 +14,8 @@ for (int job = 0; job < 10_000 && !File.Exists(Jobs.Variable("STOP")); job++)
 {
     try
     {
-        await framework.PublishAsync(host, new Job(job));
+        // RabbitMQ.Client 7.2 can wait forever for a confirm if its connection breaks during the publish.
+        await framework.PublishAsync(host, new Job(job)).WaitAsync(TimeSpan.FromSeconds(10));
         Console.WriteLine($"confirmed {job}");
     }
     catch (Exception e)
