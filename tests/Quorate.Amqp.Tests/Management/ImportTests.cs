@@ -3,7 +3,6 @@ using Quorate.Amqp.Door.Management;
 using Quorate.Amqp.Door.Management.Definitions;
 using Quorate.Amqp.Machine;
 using Quorate.Core;
-using Quorate.Node;
 using Quorate.Replication;
 using Quorate.StateMachines.Common;
 using Xunit;
@@ -49,8 +48,7 @@ public sealed class ImportTests : IDisposable
         Assert.Equal("classic", QueueQueries.Queue(view, "/", "q")!.Settings().Type);
     }
 
-    private async Task<IReadView> ReadAsync() =>
-        (await ((INodeClient)_door).ReadAsync(ShardId.First, ReadLevel.Local)).View!;
+    private async Task<IReadView> ReadAsync() => (await _door.ReadAsync(ShardId.First, ReadLevel.Local)).View!;
 
     private async Task ImportAsync(string file)
     {

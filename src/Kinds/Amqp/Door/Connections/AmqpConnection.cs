@@ -241,8 +241,9 @@ internal sealed class AmqpConnection
         }
         else if (Session is not null) { KeepHeartbeats(isBlocked); }
 
-        static ProtocolException Unavailable() =>
-            new(ErrorCode.InternalError, "this member cannot reach a quorum; try again, or try another member");
+        static ProtocolException Unavailable() => new(
+            ErrorCode.InternalError,
+            "this member cannot reach a quorum, or is overloaded; try again, or try another member");
     }
 
     private void KeepHeartbeats(bool isBlocked)
