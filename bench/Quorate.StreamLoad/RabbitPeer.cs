@@ -206,7 +206,8 @@ internal sealed class RabbitPeer : StreamPeer
         {
             ReadOnlySpan<byte> body = ReceiveFrame(out byte kind);
             if (kind != MethodFrame) { continue; }
-            (short gotType, short gotMethod) = (BinaryPrimitives.ReadInt16BigEndian(body), BinaryPrimitives.ReadInt16BigEndian(body[2..]));
+            (short gotType, short gotMethod) =
+                (BinaryPrimitives.ReadInt16BigEndian(body), BinaryPrimitives.ReadInt16BigEndian(body[2..]));
             if (gotType != type || gotMethod != method) { throw new InvalidDataException($"{gotType}.{gotMethod} in place of {type}.{method}: {Encoding.Latin1.GetString(body)}"); }
             return body[4..].ToArray();
         }

@@ -98,7 +98,7 @@ public sealed class ModelTests
                     Any(null, null, null, "0", "50"), (byte)_random.Below(4), Any("g", "h"));
                 break;
             case < 43:
-                Traits traits = Any<Traits>(0, 0, 0, Traits.AutoDelete, Traits.Exclusive);
+                Traits traits = Any<Traits>(0, 0, Traits.AutoDelete) | Any<Traits>(0, 0, 0, Traits.Exclusive);
                 batch.DeclareQueue(queue, traits, Arguments(), Policy());
                 break;
             case < 46:

@@ -71,7 +71,7 @@ internal sealed class QueueKeyspace : KeyspaceHandle, IDisposable
     public ValueTask<ReadResult> ViewAsync(ReadLevel level, CancellationToken stop) =>
         Find() is { } shard ? Node.ReadAsync(shard, level, stop) : new(new ReadResult(RequestOutcome.NoShard, null));
 
-    /// <summary>Waits until a condition holds in this member's applied state. Returns false after the timeout.</summary>
+    /// <summary>Waits until a condition holds in the applied state. Returns false after the timeout.</summary>
     /// <param name="holds">Runs after each change, so it must be cheap. Equal delegates run once for all.</param>
     /// <param name="timeout">The maximum time to wait.</param>
     /// <param name="stop">Ends the wait early, also with false.</param>

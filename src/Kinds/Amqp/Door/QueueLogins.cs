@@ -1,5 +1,4 @@
 using Quorate.Amqp.Machine;
-using Quorate.Core;
 using Quorate.FrontDoors.AccessKeys;
 using Quorate.FrontDoors.Audit;
 using Quorate.FrontDoors.Common;

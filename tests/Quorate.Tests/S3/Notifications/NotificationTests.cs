@@ -29,7 +29,7 @@ public sealed class NotificationTests : IAsyncDisposable
     private List<Outbox> Outboxes => _relay.Read(FakeNode.Shard, Outbox.All)!;
 
     private JsonNode[] Records =>
-        [.. _server.Targets.Received.Select(static one => one.Message["Records"]?[0]).OfType<JsonNode>()];
+        [.. _server.Targets.Received.Select(static one => one.Message[nameof(Records)]?[0]).OfType<JsonNode>()];
 
     public ValueTask DisposeAsync() => _server.DisposeAsync();
 

@@ -72,10 +72,11 @@ internal sealed class MemberLease : ShardObserver
     public void Watch() => Watch(Shard);
 
     /// <summary>Opens a view of the applied state, which the caller disposes of. Returns null without one.</summary>
-    public IReadView? Read() =>
-        _keyspace.Node.ReadAsync(Shard, ReadLevel.Local) is { IsCompletedSuccessfully: true } read
-            ? read.Result.View
-            : null;
+    public IReadView? Read()
+    {
+        ValueTask<ReadResult> read = _keyspace.Node.ReadAsync(Shard, ReadLevel.Local);
+        return read.IsCompletedSuccessfully ? read.Result.View : null;
+    }
 
     /// <summary>Closes all connections, which then remove themselves.</summary>
     public void End(string reason)

@@ -87,7 +87,7 @@ internal static class QueueReports
     }
 
     // The queues that the dead-letter exchange may reach. It evaluates neither patterns nor headers.
-    private static IEnumerable<string> DeadLetterQueues(AdminCall call, QueueDefinition queue)
+    private static SortedSet<string> DeadLetterQueues(AdminCall call, QueueDefinition queue)
     {
         QueueSettings settings = queue.Settings();
         if (settings.DeadLetterExchange is not { Length: > 0 } first)

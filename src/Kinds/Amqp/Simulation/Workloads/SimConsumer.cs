@@ -1,5 +1,4 @@
 using Quorate.Core;
-using Quorate.Simulation;
 using static Quorate.Amqp.Simulation.SimFrames;
 
 namespace Quorate.Amqp.Simulation;
