@@ -74,14 +74,14 @@ internal static class RabbitReports
     /// <summary>Returns the fields that a queue and an exchange have in common.</summary>
     public static JsonObject Resource(
         string host, string name, string type, Traits traits, FieldTable arguments) => new()
-    {
-        ["name"] = name,
-        ["vhost"] = host,
-        ["type"] = type,
-        ["durable"] = traits.HasFlag(Traits.Durable),
-        ["auto_delete"] = traits.HasFlag(Traits.AutoDelete),
-        ["arguments"] = FieldJson.Of(arguments),
-    };
+        {
+            ["name"] = name,
+            ["vhost"] = host,
+            ["type"] = type,
+            ["durable"] = traits.HasFlag(Traits.Durable),
+            ["auto_delete"] = traits.HasFlag(Traits.AutoDelete),
+            ["arguments"] = FieldJson.Of(arguments),
+        };
 
     /// <summary>Returns the definition of a policy, whose keys are the arguments without <c>x-</c>.</summary>
     public static JsonObject PolicyOf(FieldTable policy) => FieldJson.Of(FieldTable.Of(

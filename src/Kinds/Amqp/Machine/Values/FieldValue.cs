@@ -57,9 +57,22 @@ public readonly struct FieldValue
     /// <summary>RabbitMQ's name of the type, for error messages.</summary>
     public string TypeName => Type switch
     {
-        't' => "bool", 'b' => "byte", 'B' => "unsignedbyte", 's' => "short", 'u' => "unsignedshort",
-        'I' => "signedint", 'i' => "unsignedint", 'l' or 'L' => "long", 'f' => "float", 'd' => "double",
-        'D' => "decimal", 'S' => "longstr", 'A' => "array", 'T' => "timestamp", 'F' => "table", 'x' => "binary",
+        't' => "bool",
+        'b' => "byte",
+        'B' => "unsignedbyte",
+        's' => "short",
+        'u' => "unsignedshort",
+        'I' => "signedint",
+        'i' => "unsignedint",
+        'l' or 'L' => "long",
+        'f' => "float",
+        'd' => "double",
+        'D' => "decimal",
+        'S' => "longstr",
+        'A' => "array",
+        'T' => "timestamp",
+        'F' => "table",
+        'x' => "binary",
         _ => "void",
     };
 
