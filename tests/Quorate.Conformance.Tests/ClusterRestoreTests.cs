@@ -154,6 +154,7 @@ public sealed class ClusterRestoreTests
                 [
                     "--keyspace-listen", $"cache=redis://127.0.0.1:{_ports[2 * i]}",
                     "--kafka-listen", $"127.0.0.1:{_ports[(2 * i) + 1]}",
+                    "--bcrypt-cost", "4", // On a busy machine, the default cost can outlast the timeout of a login.
                 ]);
             try
             {

@@ -15,7 +15,8 @@ public abstract class SignedCluster : IDisposable
     protected SignedCluster(string kind, string? keyCommand = null)
     {
         (_kind, _directory) = (kind, Directory.CreateTempSubdirectory($"quorate-{kind}-").FullName);
-        Cluster = new(Ports.Count, "start", _directory, i => [$"--{kind}-listen", $"127.0.0.1:{Ports[i]}"]);
+        Cluster = new(
+            Ports.Count, "start", _directory, i => [$"--{kind}-listen", $"127.0.0.1:{Ports[i]}", "--bcrypt-cost", "4"]);
         try
         {
             Cluster.StartAll();
