@@ -44,6 +44,9 @@ internal static class ReceiptScenario
                     new(consumers.Effects, Catalog.KeyValue) { Replicas = 1 + random.Below(3) },
                 ],
                 MaxWaitingBytes = 1_000_000,
+
+                // Slow jobs go on after the faults. With flushes of 8 s, the consumers cannot finish within the limit.
+                SlowJobMicros = Math.Min(sweep.Options.SlowJobMicros, 1_000_000),
             },
             Workloads =
                 random.Chance(1, 2) ? [consumers, new BackupWorkload { Bank = consumers, Clients = 1 }] : [consumers],
