@@ -70,7 +70,7 @@ internal sealed class Channels(Session session)
 
     /// <summary>Closes a channel after its earlier requests.</summary>
     /// <param name="channel">The channel.</param>
-    /// <param name="error">What the client is told. Null answers the client's own close.</param>
+    /// <param name="error">The error for the client. Null answers the client's own close.</param>
     public void Close(Channel channel, ProtocolException? error)
     {
         var step = new Step(Method.ChannelClose, channel) { State = error };

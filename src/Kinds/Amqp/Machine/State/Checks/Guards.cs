@@ -19,7 +19,7 @@ internal static class Guards
 
     public static bool IsReserved(string name) => name.StartsWith("amq.", StringComparison.Ordinal);
 
-    /// <summary>Whoever knows the name that the server gave a queue needs no grant for it.</summary>
+    /// <summary>A client that knows the name of a server-named queue needs no grant for it.</summary>
     public static bool MayRead(in QueueRights rights, QueueDefinition queue) =>
         IsReserved(queue.Name) || rights.MayRead(queue.VirtualHost, queue.Name);
 

@@ -153,7 +153,7 @@ internal sealed class Publisher(QueueState state)
             Properties = message.Properties.With(message.Properties.Headers.Without("BCC")),
         };
 
-    // Whoever knows the name that the server gave a queue may send replies to it.
+    // A client that knows the name of a server-named queue may send replies to it.
     private bool IsDenied(string queue) =>
         !queue.StartsWith("amq.", StringComparison.Ordinal) && !state.Rights.MayWrite(state.Host.Name, queue);
 
