@@ -10,7 +10,7 @@ using static Quorate.Conformance.Tests.Access.ProtectedServer;
 
 namespace Quorate.Conformance.Tests.Access;
 
-/// <summary>Every route to a keyspace's data against every way to protect it: the table in docs/operations/security.md.</summary>
+/// <summary>Every route to a keyspace's data against every way to protect it: see docs/operations/security-reference.md.</summary>
 [Trait("Category", "Long")]
 public sealed partial class DataRouteTests(ProtectedServer server) : IClassFixture<ProtectedServer>
 {
