@@ -64,6 +64,9 @@ internal sealed class MemoryClient : IDisposable
     /// <summary>True while the connection cannot send, because its client does not read.</summary>
     public bool IsBlocked => _isBlocked;
 
+    /// <summary>The sum of all past waits for the client to read.</summary>
+    public TimeSpan BlockedTime { get; private set; }
+
     /// <summary>True if the connection has been unable to send for the stall timeout.</summary>
     public bool HasStoppedReading => _isBlocked && IsOverdue(Volatile.Read(ref _blockedSince));
 
@@ -103,9 +106,17 @@ internal sealed class MemoryClient : IDisposable
     private async ValueTask<T> WatchBlockedAsync<T>(ValueTask<T> flush)
     {
         NoteBlocked();
+        long begun = _blockedSince;
         _isBlocked = true;
-        T result = await flush.ConfigureAwait(false);
-        _isBlocked = false;
-        return result;
+        try
+        {
+            T result = await flush.ConfigureAwait(false);
+            _isBlocked = false;
+            return result;
+        }
+        finally
+        {
+            BlockedTime += Scheduler.GetElapsedTime(begun);
+        }
     }
 }

@@ -2,7 +2,9 @@ using System.Buffers;
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Connections;
 using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Metrics;
 using Quorate.FrontDoors.Sockets;
+using Quorate.FrontDoors.Traces;
 
 namespace Quorate.FrontDoors.Http1;
 
@@ -42,6 +44,8 @@ internal sealed class HttpTransport : ByteSource, IDisposable
     private long _phaseEnd = Never; // While this is set, progress does not extend the deadline.
     private long _deadline = Never;
     private bool _isIdle;
+    private TimeSpan _receiveTime;
+    private TimeSpan _blockedBefore;
 
     /// <param name="connection">The connection, decrypted if it was TLS.</param>
     /// <param name="memory">Its memory and its clock.</param>
@@ -76,6 +80,16 @@ internal sealed class HttpTransport : ByteSource, IDisposable
 
     /// <summary>The most bytes of a body that one send should have.</summary>
     public int PieceBytes => 2 * _memory.SmallBytes;
+
+    /// <summary>The waits for the client since <see cref="BeginTiming"/>.</summary>
+    public RequestWaits Waits => new(_receiveTime, _memory.BlockedTime - _blockedBefore);
+
+    /// <summary>Starts to time a request, and returns what <see cref="CallMeter.Begin"/> does.</summary>
+    public long BeginTiming()
+    {
+        (_receiveTime, _blockedBefore) = (default, _memory.BlockedTime);
+        return CallMeter.Begin();
+    }
 
     /// <summary>Waits for the first byte of a request. Returns false if the connection should end.</summary>
     public async ValueTask<bool> WaitForRequestAsync(bool isFirst)
@@ -186,7 +200,12 @@ internal sealed class HttpTransport : ByteSource, IDisposable
             Release();
             if (hasEnded) { return default; }
             Volatile.Write(ref _deadline, _phaseEnd == Never ? After(StallTimeout) : _phaseEnd);
-            ReadResult read = await _connection.Transport.Input.ReadAsync(Gone).ConfigureAwait(false);
+            ValueTask<ReadResult> reading = _connection.Transport.Input.ReadAsync(Gone);
+            long? begun = _isIdle || reading.IsCompleted ? null : _memory.Scheduler.GetTimestamp();
+            ReadResult read;
+            try { read = await reading.ConfigureAwait(false); }
+            finally { _receiveTime += begun is { } since ? _memory.Scheduler.GetElapsedTime(since) : default; }
+
             Volatile.Write(ref _deadline, Never);
             (_holdsRead, _unread, hasEnded) = (true, read.Buffer, read.IsCompleted);
         }

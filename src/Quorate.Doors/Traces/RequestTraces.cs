@@ -56,7 +56,11 @@ public sealed class RequestTraces(INodeClient node, Func<IReadOnlyList<ReportedN
     }
 
     /// <summary>A request that is traced has ended. Under too many some are left out.</summary>
-    public void Add(TracedRequest request) => _waiting.Writer.TryWrite(request);
+    /// <remarks>The console's requests are left out too, because its polls would displace those of clients.</remarks>
+    public void Add(TracedRequest request)
+    {
+        if (!request.Request.IsFromConsole) { _waiting.Writer.TryWrite(request); }
+    }
 
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()

@@ -1,3 +1,4 @@
+using System.Net;
 using Quorate.FrontDoors.Traces;
 using Quorate.Node;
 
@@ -16,6 +17,12 @@ public sealed record SlowRequest(string Door, string Call, byte[] Key, TimeSpan 
 {
     /// <summary>When it ended, by <see cref="Environment.TickCount64"/>.</summary>
     public long At { get; } = Environment.TickCount64;
+
+    /// <summary>Where the time went outside the node.</summary>
+    internal RequestWaits Waits { get; init; }
+
+    /// <summary>True if the console has sent it. Its connections are in memory, so they have the port 0.</summary>
+    internal bool IsFromConsole => IPEndPoint.TryParse(Client, out IPEndPoint? address) && address.Port == 0;
 }
 
 /// <summary>The last slow and refused requests of a node, whatever door they came by. Any thread.</summary>

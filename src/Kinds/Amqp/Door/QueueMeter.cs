@@ -38,6 +38,9 @@ internal readonly record struct CallDetails(ConnectionContext Connection, string
     /// <summary>The times of the command or the read.</summary>
     public RequestTimes? Times { get; init; }
 
+    /// <summary>The waits for a client of HTTP.</summary>
+    public RequestWaits Waits { get; init; }
+
     /// <summary>The client's <c>traceparent</c> header.</summary>
     public string? TraceParent { get; init; }
 }
@@ -82,7 +85,10 @@ internal sealed class QueueMeter(QueueKeyspace keyspace, string call, CallType t
         AmqpKind.Machine.Name, Call,
         details.User.Length == 0 ? SlowRequests.Cut(Encoding.UTF8.GetBytes(details.Target ?? "")) : [], took,
         details.Error ?? outcome.ToString().ToLowerInvariant(), $"{details.Connection.RemoteEndPoint}",
-        ClusterUser.Shown(details.User), details.Times);
+        ClusterUser.Shown(details.User), details.Times)
+    {
+        Waits = details.Waits,
+    };
 
     // The names follow OpenTelemetry's conventions for messaging. Only SQS's actions begin with a capital.
     private ImmutableArray<KeyValuePair<string, object>> Attributes(in CallDetails details, int requests) =>

@@ -72,7 +72,7 @@ internal sealed class TableConnection : HttpSession, IInlineCaller
     private async ValueTask<ByteSource?> ServeRequestAsync()
     {
         var call = new TableCall(_keyspace, _response.Json, Memory) { Port = Port, Gone = Transport.Gone };
-        (OperationMeter meter, long begun) = (_keyspace.Meters.Other, CallMeter.Begin());
+        (OperationMeter meter, long begun) = (_keyspace.Meters.Other, Transport.BeginTiming());
         var outcome = CallOutcome.Failed;
         AwsException? error = null;
         HttpBody? body = null;

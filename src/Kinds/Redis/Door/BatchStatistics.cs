@@ -13,7 +13,7 @@ internal static class BatchStatistics
     private const int MaxWordBytes = 64;
 
     /// <summary>Records the batch that the session's runner has just run.</summary>
-    public static void NoteBatch(RedisSession session, long begun, long microseconds)
+    public static void NoteBatch(RedisSession session, long begun, long microseconds, TimeSpan blocked)
     {
         RedisKeyspace keyspace = session.Keyspace;
         ReadOnlySpan<CommandSpec> specs = session.Runner.Specs;
@@ -24,7 +24,7 @@ internal static class BatchStatistics
             Count(keyspace, specs[first], microseconds, i - first);
         }
 
-        if (!specs.IsEmpty) { NoteRequest(session, begun, TimeSpan.FromMicroseconds(microseconds)); }
+        if (!specs.IsEmpty) { NoteRequest(session, begun, TimeSpan.FromMicroseconds(microseconds), blocked); }
         if (keyspace.Uses is { } uses) { NoteUses(session, uses); }
         if (keyspace.SlowLog.Wants(microseconds)) { NoteSlowBatch(session, microseconds); }
     }
@@ -90,12 +90,12 @@ internal static class BatchStatistics
     }
 
     // Batches that took long, were refused, or are traced. SLOWLOG has settings and words of its own.
-    private static void NoteRequest(RedisSession session, long begun, TimeSpan took)
+    private static void NoteRequest(RedisSession session, long begun, TimeSpan took, TimeSpan blocked)
     {
         SlowRequests slow = session.Keyspace.SlowRequests;
         if ((took >= RequestTimes.Slow || session.Runner.Refusal is not null) && slow.TryEnter())
         {
-            slow.Recent.Add(Describe(session, took));
+            slow.Recent.Add(Describe(session, took) with { Waits = new(default, blocked) });
         }
 
         // The protocol carries no trace context, so traces begin here.

@@ -474,9 +474,10 @@ internal sealed class RedisSession
         if (Runner.IsWriting) { await Keyspace.Evictor.SettleAsync().ConfigureAwait(false); }
         Runner.HasWritten = Runner.IsWriting;
         Tracking.Begin(Runner.Batch);
-        long begun = Stopwatch.GetTimestamp();
+        (long begun, TimeSpan blocked) = (Stopwatch.GetTimestamp(), Output.Client.BlockedTime);
         bool isDone = await Runner.RunAsync().ConfigureAwait(false);
-        BatchStatistics.NoteBatch(this, begun, (long)Stopwatch.GetElapsedTime(begun).TotalMicroseconds);
+        BatchStatistics.NoteBatch(
+            this, begun, (long)Stopwatch.GetElapsedTime(begun).TotalMicroseconds, Output.Client.BlockedTime - blocked);
         if (isDone) { BatchStatistics.CountFailures(this, _bytes.Written); }
         Runner.Forget();
         if (!isDone) { return; }

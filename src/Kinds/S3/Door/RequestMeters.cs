@@ -39,7 +39,10 @@ internal sealed class RequestMeters
         SlowRequest Describe() => new(
             "s3", meter.Call,
             exchange.Caller.IsOpen ? SlowRequests.Cut(Encoding.UTF8.GetBytes($"{exchange.Bucket}/{exchange.Key}")) : [],
-            took, Status(), exchange.Session.Address, exchange.Caller.Name, exchange.Times);
+            took, Status(), exchange.Session.Address, exchange.Caller.Name, exchange.Times)
+        {
+            Waits = exchange.Waits,
+        };
     }
 
     // The names follow OpenTelemetry's conventions for the AWS SDK.

@@ -28,7 +28,7 @@ internal static class S3Connection
     {
         using var exchange = new S3Exchange(session);
         HttpResponse response = session.Response;
-        long begun = CallMeter.Begin();
+        long begun = session.Transport.BeginTiming();
         var outcome = CallOutcome.Failed;
         S3Exception? refusal = null;
         HttpBody? body = null;

@@ -3,6 +3,7 @@ using Quorate.Core;
 using Quorate.FrontDoors.AccessKeys;
 using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Http1;
+using Quorate.FrontDoors.Traces;
 using Quorate.Node;
 using Quorate.Replication;
 using Quorate.S3.Door.Chunks;
@@ -16,6 +17,7 @@ namespace Quorate.S3.Door;
 internal sealed class S3Exchange(S3Session session) : IDisposable
 {
     private RequestBody? _body;
+    private TimeSpan _chunkTime;
 
     /// <summary>The connection.</summary>
     public S3Session Session => session;
@@ -86,6 +88,9 @@ internal sealed class S3Exchange(S3Session session) : IDisposable
     /// <summary>Where the time went in the node, if it has reported that.</summary>
     public RequestTimes? Times { get; private set; }
 
+    /// <summary>Where the time went outside the node.</summary>
+    public RequestWaits Waits => session.Transport.Waits with { Chunks = _chunkTime };
+
     /// <summary>The encoded bytes from which <see cref="Body"/> is made at its first use.</summary>
     public ByteSource Source { get; set; } = session.Transport;
 
@@ -95,6 +100,9 @@ internal sealed class S3Exchange(S3Session session) : IDisposable
         {
             Beginning = ReleaseView,
         };
+
+    // A clock that stands still while the member waits for the client.
+    private TimeSpan OwnTime => Keyspace.Scheduler.GetElapsedTime(0) - Waits.Receive - Waits.Send;
 
     // Only a small request for one object may continue on a thread of the node.
     private IInlineCaller? Inline =>
@@ -145,6 +153,10 @@ internal sealed class S3Exchange(S3Session session) : IDisposable
         return result.Outcome == RequestOutcome.Done ? result.Reply : throw S3Exception.Of(result.Outcome);
     }
 
+    /// <summary>Counts the time until disposal as time for chunks, without the waits for the client.</summary>
+    /// <param name="hasChunks">False for a body that the index holds, which is not timed.</param>
+    public ChunkTimer TimeChunks(bool hasChunks) => hasChunks ? new(this, OwnTime) : default;
+
     /// <summary>Continues on a thread that long work may hold up.</summary>
     public ThreadChange LeaveThread() => new(Keyspace.Scheduler.HasThreads);
 
@@ -156,5 +168,15 @@ internal sealed class S3Exchange(S3Session session) : IDisposable
         Memory.Requests.Shrink(0);
         Memory.Replies.Shrink(0);
         Memory.Scratch.Shrink(0);
+    }
+
+    /// <summary>See <see cref="TimeChunks"/>.</summary>
+    internal readonly struct ChunkTimer(S3Exchange? exchange, TimeSpan begun) : IDisposable
+    {
+        /// <inheritdoc/>
+        public void Dispose()
+        {
+            if (exchange is not null) { exchange._chunkTime += exchange.OwnTime - begun; }
+        }
     }
 }

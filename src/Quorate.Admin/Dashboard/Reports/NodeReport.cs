@@ -86,7 +86,7 @@ public sealed class NodeReport(INodeClient node, Func<NodeCounters> counters, Ev
             ["peers"] = new JsonObject(counted.Peers.Select(peer => KeyValuePair.Create(names[peer.Peer], (JsonNode?)Link(peer)))),
             ["load"] = calls.Load(_recent),
             ["events"] = new JsonArray([.. events.Recent.After(isSameRun ? asked.Events : 0).Select(logged => Event(logged.Number, logged.Item, names))]),
-            ["slow"] = new JsonArray([.. (Host?.Slow.Recent.After(isSameRun ? asked.Slow : 0) ?? []).Select(static slow => Slow(slow.Number, slow.Item))]),
+            ["slow"] = new JsonArray([.. (Host?.Slow.Recent.After(isSameRun ? asked.Slow : 0) ?? []).Select(slow => Slow(slow.Number, slow.Item))]),
         };
         if (Host?.Slow.Traces is { } traces) { report["traces"] = new JsonArray([.. traces.Recent.After(isSameRun ? asked.Traces : 0).Select(static trace => TraceReport.Of(trace.Number, trace.Item))]); }
         return report;
@@ -187,7 +187,7 @@ public sealed class NodeReport(INodeClient node, Func<NodeCounters> counters, Ev
         number, Environment.TickCount64 - logged.At, logged.Name, logged.Severity.ToString().ToLowerInvariant(),
         EventText.Of(logged, node, names));
 
-    private static JsonArray Slow(long number, SlowRequest request)
+    private JsonArray Slow(long number, SlowRequest request)
     {
         JsonObject slow = Request(request);
         if (request.Times is { } times)
@@ -195,6 +195,17 @@ public sealed class NodeReport(INodeClient node, Func<NodeCounters> counters, Ev
             foreach ((string stage, TimeSpan time) in ((string, TimeSpan)[])[("queue", times.Queue), ("log", times.Log), ("sync", times.Sync), ("majority", times.Majority), ("apply", times.Apply)])
             {
                 slow[stage] = Brief.Milliseconds(time.TotalMilliseconds);
+            }
+        }
+
+        // Members report these from the level of the first release that knows them.
+        if (node.Level >= FeatureLevel.QueueKeyspaces)
+        {
+            (TimeSpan receive, TimeSpan send, TimeSpan chunks) = request.Waits;
+            (string, TimeSpan)[] waits = [("receive", receive), ("send", send), ("chunks", chunks)];
+            foreach ((string stage, TimeSpan time) in waits)
+            {
+                if (time > TimeSpan.Zero) { slow[stage] = Brief.Milliseconds(time.TotalMilliseconds); }
             }
         }
 

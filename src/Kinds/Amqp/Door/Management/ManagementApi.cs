@@ -30,7 +30,7 @@ internal sealed class ManagementApi(QueueHttpSession session, HttpRequest head, 
     /// <summary>Authenticates the client, and sends a whole response.</summary>
     public static async ValueTask ServeAsync(QueueHttpSession session, HttpRequest head, HttpBody body)
     {
-        (long begun, CallOutcome outcome) = (CallMeter.Begin(), CallOutcome.Canceled);
+        (long begun, CallOutcome outcome) = (session.Transport.BeginTiming(), CallOutcome.Canceled);
         using var api = new ManagementApi(session, head, body);
         try
         {
@@ -43,7 +43,7 @@ internal sealed class ManagementApi(QueueHttpSession session, HttpRequest head, 
         finally
         {
             session.Keyspace.Meter("management", CallType.Reads)
-                .Record(outcome, begun, new(session.Connection, api._caller.User));
+                .Record(outcome, begun, new(session.Connection, api._caller.User) { Waits = session.Transport.Waits });
         }
     }
 

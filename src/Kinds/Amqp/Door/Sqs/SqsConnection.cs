@@ -29,7 +29,7 @@ internal sealed class SqsConnection(QueueHttpSession session, string scheme) : I
             Port = session.Port,
             Gone = session.Transport.Gone,
         };
-        (long begun, CallOutcome outcome) = (CallMeter.Begin(), CallOutcome.Failed);
+        (long begun, CallOutcome outcome) = (session.Transport.BeginTiming(), CallOutcome.Failed);
         AwsException? error = null;
         try
         {
@@ -64,6 +64,7 @@ internal sealed class SqsConnection(QueueHttpSession session, string scheme) : I
                     Target = call.Subject,
                     Error = error?.Code,
                     Times = call.Times,
+                    Waits = session.Transport.Waits,
                     TraceParent = head.Header("traceparent"),
                 });
         }

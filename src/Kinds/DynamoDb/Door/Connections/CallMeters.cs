@@ -61,7 +61,10 @@ internal sealed class OperationMeter(TableOperation? operation) : CallMeter(oper
         SlowRequest Describe() => new(
             DynamoDbKind.Machine.Name, Call,
             call.Caller.IsOpen ? SlowRequests.Cut(Encoding.UTF8.GetBytes(call.Subject)) : [],
-            took, Status(), session.Address, call.Caller.Name, call.Times);
+            took, Status(), session.Address, call.Caller.Name, call.Times)
+        {
+            Waits = session.Transport.Waits,
+        };
     }
 
     // The names follow OpenTelemetry's conventions for the AWS SDK.

@@ -122,7 +122,7 @@ internal static class StreamRoutes
 
     private static DashboardAnswer OnlyRoot() => DashboardAnswer.Refuse(
         StatusCodes.Status403Forbidden,
-        "Only dashboard users with the role root can use the Streams page. Other users need a grant on the keyspace.");
+        "Only console users with the role root can use the Streams page. Other users need a grant on the keyspace.");
 
     private static Task ConnectAsync(DoorHost host, KafkaServer door, string keyspace, ConnectionContext connection)
     {

@@ -19,7 +19,7 @@ internal static class RedisElements
     private const int FewFields = 100; // Of a stream entry.
     private const int MaxFields = 10_000; // Of the one stream entry that the request selects.
     private const string TooLarge =
-        "is larger than 2 MiB, so the dashboard cannot show it. Use a Redis client to read it.";
+        "is larger than 2 MiB, so the console cannot show it. Use a Redis client to read it.";
 
     // For each reply of TYPE, the command that returns the size.
     private static readonly FrozenDictionary<string, string> Counts = new Dictionary<string, string>

@@ -64,6 +64,8 @@ internal static class ObjectReads
         using var reader = new ObjectReader(exchange.Keyspace, exchange.Shard, exchange.Gone);
         reader.Open(call.View, version, range);
         exchange.ReleaseView();
+        using S3Exchange.ChunkTimer timer =
+            exchange.TimeChunks(version.Content.Kind is ContentKind.Chunks or ContentKind.Parts);
         await reader.ReadAsync(range.Length, response.WriteAsync).ConfigureAwait(false);
     }
 

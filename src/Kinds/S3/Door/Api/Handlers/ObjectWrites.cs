@@ -36,8 +36,13 @@ internal static class ObjectWrites
         (S3Exchange exchange, RequestBody sent) = (call.Exchange, call.Exchange.Body);
         StoredChecksums.RequireStorable(call, sent.Algorithm);
         using var writer = new ObjectWriter(exchange.Keyspace, exchange.Shard, exchange.Gone);
-        NewBody body = (await writer.WriteAsync(call.View, call.Bucket, sent.Length, sent.ReadAsync)
-            .ConfigureAwait(false)).WithDigests(sent.Md5, sent.Checksum);
+        NewBody body;
+        using (exchange.TimeChunks(sent.Length is null || sent.Length > exchange.Keyspace.Limits.InlineBytes))
+        {
+            body = (await writer.WriteAsync(call.View, call.Bucket, sent.Length, sent.ReadAsync).ConfigureAwait(false))
+                .WithDigests(sent.Md5, sent.Checksum);
+        }
+
         return await call.CommitAsync(() => build(body), body.Stored).ConfigureAwait(false);
     }
 

@@ -25,6 +25,7 @@ internal sealed class StreamedCopy(S3Exchange exchange, ChecksumAlgorithm algori
     {
         _reader.Open(exchange.View, source, range);
         _left = range.Length;
+        using S3Exchange.ChunkTimer timer = exchange.TimeChunks(source.Size > exchange.Keyspace.Limits.InlineBytes);
         NewBody body = await _writer.WriteAsync(exchange.View, target, range.Length, ReadAsync).ConfigureAwait(false);
         _digests.Finish();
         return body.WithDigests(_digests.Md5, _digests.Checksum);
