@@ -4,7 +4,7 @@ using System.Text;
 
 namespace Quorate.Conformance.Tests.Differential;
 
-/// <summary>The generated part of docs/protocols/etcd-reference.md.</summary>
+/// <summary>The generated part of Differences.md, which lies beside this file.</summary>
 internal static class DifferenceTable
 {
     public const string Begin = "<!-- Generated: begin. Do not edit. -->";
@@ -13,7 +13,16 @@ internal static class DifferenceTable
     private const int LongestValue = 90;
 
     /// <summary>The page, between the two marks above.</summary>
-    public static string Page => Path.Combine(Sources.Directory, "docs", "protocols", "etcd-reference.md");
+    public static string Page =>
+        Path.Combine(Sources.Directory, "tests", "Quorate.Conformance.Tests", "Differential", "Differences.md");
+
+    /// <summary>The page of the manual that ends with the list of the headings.</summary>
+    public static string Reference => Path.Combine(Sources.Directory, "docs", "protocols", "etcd-reference.md");
+
+    /// <summary>The headings of a generated text, as a Markdown list.</summary>
+    public static string Headings(string text) => string.Concat(text.Split('\n')
+        .Where(static line => line.StartsWith("**", StringComparison.Ordinal))
+        .Select(static line => $"- {line.Trim('*')}\n"));
 
     /// <summary>All that the suite found: masks, and a row for each answer that differs, with the reason.</summary>
     public static string Text(DifferentialFindings findings, ImmutableArray<KnownDifference> known)

@@ -25,13 +25,19 @@ public sealed class DifferentialTests(ITestOutputHelper output)
         int begin = page.IndexOf(DifferenceTable.Begin, StringComparison.Ordinal) + DifferenceTable.Begin.Length;
         int end = page.IndexOf(DifferenceTable.End, StringComparison.Ordinal);
         string generated = "\n" + DifferenceTable.Text(findings, KnownDifferences.All);
+        CancellationToken cancellation = TestContext.Current.CancellationToken;
+        string reference = await File.ReadAllTextAsync(DifferenceTable.Reference, cancellation);
+        int list = reference.LastIndexOf("\n\n", StringComparison.Ordinal) + 2;
+        string headings = DifferenceTable.Headings(generated);
         if (Environment.GetEnvironmentVariable("WRITE_DIFFERENCES") == "1")
         {
-            await File.WriteAllTextAsync(DifferenceTable.Page, page[..begin] + generated + page[end..], TestContext.Current.CancellationToken);
+            await File.WriteAllTextAsync(DifferenceTable.Page, page[..begin] + generated + page[end..], cancellation);
+            await File.WriteAllTextAsync(DifferenceTable.Reference, reference[..list] + headings, cancellation);
             return;
         }
 
         Assert.Equal(generated, page[begin..end]);
+        Assert.Equal(headings, reference[list..]);
     }
 
     private static string Show(Difference d) => $"{d.Group}/{d.Case}/{d.Door} {d.Field}\n    {d.Step.Text}\n    etcd: {d.Etcd ?? "-"}\n    ours: {d.Ours ?? "-"}";

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace Quorate.Tests.Kafka;
 
-/// <summary>A Kafka setting takes effect, or is refused, or is listed in the guide as having no effect.</summary>
+/// <summary>A Kafka setting takes effect, or is refused, or is listed in the manual as having no effect.</summary>
 public sealed class SettingsGuideTests
 {
     [Fact]
@@ -62,7 +62,7 @@ public sealed class SettingsGuideTests
 
     // The names in the first column of the table under a heading.
     private static IEnumerable<string> Listed(string heading) =>
-        File.ReadLines(Path.Combine(Repository.Root, "docs", "protocols", "kafka.md"))
+        File.ReadLines(Path.Combine(Repository.Root, "docs", "protocols", "kafka-reference.md"))
             .SkipWhile(line => line != $"### {heading}").Skip(1).TakeWhile(static line => !line.StartsWith('#'))
             .Where(static line => line.StartsWith("| `", StringComparison.Ordinal))
             .SelectMany(static line => line.Split('|')[1].Split(',')).Select(static name => name.Trim(' ', '`'))

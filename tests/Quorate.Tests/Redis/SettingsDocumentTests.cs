@@ -7,7 +7,7 @@ using Xunit;
 
 namespace Quorate.Tests.Redis;
 
-/// <summary>Every setting takes effect, is refused, or is listed in the guide as having no meaning.</summary>
+/// <summary>Every setting takes effect, is refused, or is listed in the manual as having no meaning.</summary>
 public sealed class SettingsDocumentTests
 {
     private const string Effective = "Settings that take effect";
@@ -117,7 +117,7 @@ public sealed class SettingsDocumentTests
 
     // The names in the first column of the table under a heading.
     private static IEnumerable<string> Listed(string heading) =>
-        File.ReadLines(Path.Combine(Repository.Root, "docs", "protocols", "redis.md"))
+        File.ReadLines(Path.Combine(Repository.Root, "docs", "protocols", "redis-reference.md"))
             .SkipWhile(line => line != "### " + heading).Skip(1).TakeWhile(static line => !line.StartsWith('#'))
             .Where(static line => line.StartsWith('|'))
             .SelectMany(static row => Regex.Matches(row.Split('|')[1], "`([^`]+)`"))
