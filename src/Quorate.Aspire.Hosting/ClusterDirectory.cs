@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using Quorate.Linked;
 
 namespace Aspire.Hosting;
 
@@ -45,7 +46,7 @@ internal sealed class ClusterDirectory : IDisposable
             if (!File.Exists(file))
             {
                 var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
-                if (OperatingSystem.IsWindows())
+                if (Platform.IsWindows)
                 {
                     Directory.CreateDirectory(PathOf(member));
                 }

@@ -1,6 +1,7 @@
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Quorate.Linked;
 using Quorate.Node.Tls;
 
 namespace Quorate.Client;
@@ -54,7 +55,8 @@ public sealed class TlsOptions
         {
             // A context, since of a plain certificate .NET sends that one alone. What of the file is no part of the chain is left out.
             options.ClientCertificateContext = SslStreamCertificateContext.Create(
-                X509Certificate2.CreateFromPemFile(CertificateFile, KeyFile), Certificates(CertificateFile), offline: true);
+                Platform.ForTls(X509Certificate2.CreateFromPemFile(CertificateFile, KeyFile)),
+                Certificates(CertificateFile), offline: true);
         }
 
         return options;

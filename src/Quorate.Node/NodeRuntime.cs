@@ -146,6 +146,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     // Asked once the node runs, so there is a watch.
     private NodeConfig WithSpace(NodeConfig node) => node with
     {
+        DefersQuarantine = !Platform.RenamesOpenDirectories,
         VolumeFiles = files => new GuardedFileSystem(files, bytes => _space.Admits(bytes), () => _space.AdmitsFile()),
         Placement = node.Placement is { Space: null } placement
             ? placement with { Space = () => (_space.TotalBytes, _space.UsableBytes) }

@@ -31,7 +31,7 @@ internal static class ServerMemory
         long whole = memory.HighMemoryLoadThresholdBytes / 9 * 10; // The threshold is nine tenths of what there is.
         if (HeapBytes(whole, memory.TotalAvailableMemoryBytes, beside) is not { } heap) { return; }
         _trimAbove = whole / 4 * 3;
-        if (OperatingSystem.IsLinux()) { Files.Libc.KeepHeapSmall(); }
+        if (Platform.UsesLinuxCalls) { Files.Libc.KeepHeapSmall(); }
         AppContext.SetData("GCHeapHardLimit", (ulong)heap);
         try
         {

@@ -162,6 +162,12 @@ public sealed record NodeConfig
     /// <summary>Wraps the data directory for <see cref="INodeVolumes.Files"/>. Default: it is used as it is.</summary>
     public Func<IFileSystem, IFileSystem> VolumeFiles { get; init; } = static files => files;
 
+    /// <summary>
+    /// True if a job renames damaged files, because the disk refuses that while a view has them open. Default: false,
+    /// they are renamed at once.
+    /// </summary>
+    public bool DefersQuarantine { get; init; }
+
     /// <summary>For simulated runs. Default: null, as in production.</summary>
     public Buggify? Buggify { get; init; }
 

@@ -63,6 +63,7 @@ public sealed partial class NodeCore : IDisposable
         _sites = new(this, _runner);
         _recovery = new(this);
         _startWait = new(this);
+        Cleanup = new(this);
         Clock = new(this, config.TickMilliseconds, config.Raft.ElectionTicks);
         FirstElections = new(this);
         Quotas = new(this, _runner);
@@ -134,6 +135,8 @@ public sealed partial class NodeCore : IDisposable
     public bool ReadyToStop => _inFlight.Count == 0 && _replicas.Values.All(replica => !replica.HoldsLeadership);
 
     internal IFileSystem Files { get; }
+
+    internal FileCleanup Cleanup { get; }
 
     internal NodeConfig Config { get; }
 
@@ -273,6 +276,7 @@ public sealed partial class NodeCore : IDisposable
         _sites.Tick();
         Quotas.Tick();
         WriteMemory.Tick();
+        Cleanup.Tick();
         _runner?.Tick();
         if (_isStopping && Now % Config.Raft.HeartbeatTicks == 0) { HandAllOver(); } // Who was asked before may have died.
         TickScrub();

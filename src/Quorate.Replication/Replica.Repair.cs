@@ -13,6 +13,9 @@ internal sealed partial class Replica
 {
     private RepairMark? _mark;
     private bool _isUnmarking;
+    private bool _owesQuarantine; // Until it is done, only the mark keeps the damaged generations out of use.
+    private bool _isQuarantining;
+    private long _quarantineTick;
 
     /// <summary>What was found in its files; null if nothing was, or they are not in use any more.</summary>
     public CorruptFileException? Damage { get; private set; }
@@ -24,7 +27,8 @@ internal sealed partial class Replica
     /// True if its files may be given up. A leader hands over first. One that is halted keeps its log in memory: if that gets too much,
     /// whoever leads can fill it anew, and it waits no longer.
     /// </summary>
-    public bool CanBeReplaced => _raft.Role != Role.Leader && (_raft.CanBeSpared || (IsHalted && _raft.LogBytes > Config.MaxWaitingBytes));
+    public bool CanBeReplaced => _raft.Role != Role.Leader && !HasMarkJob
+        && (_raft.CanBeSpared || (IsHalted && _raft.LogBytes > Config.MaxWaitingBytes));
 
     /// <summary>True while it has no state to be read: what was there is damaged, and the snapshot is not here yet.</summary>
     public bool IsBlank { get; private set; }
@@ -40,6 +44,9 @@ internal sealed partial class Replica
 
     /// <summary>The same, of its log.</summary>
     public LogPosition Promises => _raft.Promises;
+
+    // Such a job could delete the mark of a successor, or rename its files.
+    private bool HasMarkJob => Config.DefersQuarantine && (_isQuarantining || _isUnmarking);
 
     /// <summary>True if the file belongs to the state that is in use.</summary>
     public bool Uses(string path) =>
@@ -82,6 +89,12 @@ internal sealed partial class Replica
     private void TickRepair()
     {
         if (Damage is not null && Now % Config.Raft.HeartbeatTicks == 0) { TransferToBest(_raft.CanTakeOver); }
+        if (_owesQuarantine)
+        {
+            if (!_isQuarantining && Now >= _quarantineTick) { Quarantine(_mark!.Through); }
+            return;
+        }
+
         if (_mark is null || _isUnmarking || IsBlank || Damage is not null || !_raft.HoldsWhatItPromised) { return; }
         _isUnmarking = true;
         _node.Run(new FileJob(
@@ -99,6 +112,22 @@ internal sealed partial class Replica
                 _mark = null;
                 Probes.Refilled.Hit();
                 _node.Report(Shard, "replica-healed", $"replica={Id} index={_engine.Applied.Index}");
+            }));
+    }
+
+    private void Quarantine(int through)
+    {
+        _isQuarantining = true;
+        _node.Run(new FileJob(
+            $"{Shard} set damaged files aside",
+            () => ReplicaStore.Quarantine(Files, Directory, through),
+            failure =>
+            {
+                // Another job may have deleted an old generation meanwhile, or the whole shard.
+                bool isGone = failure is DiskException { Fault: DiskFault.NotFound };
+                if (failure is not null && !isGone && !FileJob.IsSurvivable(failure)) { throw failure; }
+                (_isQuarantining, _owesQuarantine) = (false, failure is not null);
+                _quarantineTick = Now + Config.Raft.ElectionTicks;
             }));
     }
 }

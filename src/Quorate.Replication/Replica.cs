@@ -79,10 +79,12 @@ internal sealed partial class Replica
         Volume = _machine is IVolumeMachine volume ? new(node, this, volume) : null;
         Volume?.CreateDirectory();
         _mark = RepairMark.Read(Files, Directory);
-        if (_mark is not null) { ReplicaStore.Quarantine(Files, Directory, _mark.Through); }
+        _owesQuarantine = _mark is not null && Config.DefersQuarantine;
+        if (_mark is not null && !_owesQuarantine) { ReplicaStore.Quarantine(Files, Directory, _mark.Through); }
         LogIndex released = _mark is null && recovered is not null ? recovered.Released.Index : LogIndex.Zero;
         (_engine, _generation) = ReplicaStore.OpenEngine(
-            Files, Directory, Config.Engine, _keys, node.Cache, released, first: Math.Max(_mark?.Through ?? 0, used.Generation) + 1);
+            Files, Directory, Config.Engine, _keys, node.Cache, released,
+            first: Math.Max(_mark?.Through ?? 0, used.Generation) + 1, damaged: _owesQuarantine ? _mark!.Through : 0);
         IsBlank = _mark is not null && _engine.Flushed.Index == LogIndex.Zero;
         _applied = new(Config.DedupeEntries);
         _clock = new(this, _machine);
@@ -244,6 +246,9 @@ internal sealed partial class Replica
     public ByteWriter FrameTo(NodeId node) => _node.FrameTo(node);
 
     public void Run(CoreJob job) => _node.Run(job);
+
+    /// <summary>See <see cref="FileCleanup"/>.</summary>
+    public void CleanUp(string name, Action delete) => _node.Cleanup.Run(name, delete);
 
     /// <summary>The running jobs that store a received snapshot. They may create this replica's directory.</summary>
     public int ReceivingJobs { get; set; }

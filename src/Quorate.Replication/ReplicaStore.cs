@@ -121,9 +121,9 @@ internal static class ReplicaStore
     public static void DeleteGeneration(IFileSystem files, string directory, int number)
     {
         string name = Generation(directory, number);
-        if (!files.Exists(name)) { return; }
         string deleted = $"{directory}/{DeletedPrefix}{number.ToString("D6", CultureInfo.InvariantCulture)}";
         files.DeleteDirectory(deleted);
+        if (!files.Exists(name)) { return; }
         files.Rename(name, deleted);
         files.SyncDirectory(directory);
         files.DeleteDirectory(deleted);
@@ -213,12 +213,14 @@ internal static class ReplicaStore
     /// <param name="cache">The node's.</param>
     /// <param name="released">The log was told that everything up to here is in files, so it has forgotten it.</param>
     /// <param name="first">Number of the generation that is created if there is none.</param>
+    /// <param name="damaged">The generations up to this number are ignored.</param>
     /// <exception cref="CorruptFileException">Files are damaged, or end before <paramref name="released"/>. Nothing was deleted.</exception>
     public static (StorageEngine Engine, int Generation) OpenEngine(
-        IFileSystem files, string directory, EngineOptions options, EngineKeys keys, BlockCache cache, LogIndex released, int first = 1)
+        IFileSystem files, string directory, EngineOptions options, EngineKeys keys, BlockCache cache,
+        LogIndex released, int first = 1, int damaged = 0)
     {
         IReadOnlyList<string> names = files.List(directory);
-        List<int> generations = Generations(names);
+        List<int> generations = Generations(names).FindAll(number => number > damaged);
         LogIndex flushed = LogIndex.Zero;
         foreach (int number in generations)
         {

@@ -160,11 +160,16 @@ public sealed partial class SimNode
         Exception? failure = null;
         try
         {
+            Disk.Scanner = _scanner;
             job.Run();
         }
         catch (Exception thrown) when (thrown is DiskException or CorruptFileException)
         {
             failure = thrown;
+        }
+        finally
+        {
+            Disk.Scanner = null;
         }
 
         bool isCompaction = failure is null && job.Name.Contains(" compact ", StringComparison.Ordinal);

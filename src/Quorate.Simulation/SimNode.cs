@@ -22,6 +22,7 @@ public sealed partial class SimNode : INodeHost
     private readonly SortedDictionary<long, Action> _onCrash = [];
     private readonly Dictionary<Type, object> _shared = [];
     private NodeCore? _core;
+    private readonly Prng? _scanner;
     private WriteAheadLog? _log;
     private int _life;
     private long _connections;
@@ -35,6 +36,8 @@ public sealed partial class SimNode : INodeHost
         Index = index;
         Id = IdOf(index);
         Clock = new(() => cluster.Now);
+        Disk = new() { HasWindowsRules = cluster.Options.WindowsFiles };
+        _scanner = Disk.HasWindowsRules ? random.Clone().Split(1) : null;
     }
 
     /// <summary>Position in <see cref="SimCluster.Nodes"/>.</summary>
@@ -44,7 +47,7 @@ public sealed partial class SimNode : INodeHost
     public NodeId Id { get; }
 
     /// <summary>Its disk.</summary>
-    public SimDisk Disk { get; } = new();
+    public SimDisk Disk { get; }
 
     /// <summary>Its clocks.</summary>
     public SimClock Clock { get; }

@@ -173,6 +173,12 @@ public sealed record SimOptions
     /// </summary>
     public bool DisksForget { get; init; }
 
+    /// <summary>
+    /// True if the disks follow the file rules of Windows, and a scanner sometimes holds a file that a job needs.
+    /// Default: false.
+    /// </summary>
+    public bool WindowsFiles { get; init; }
+
     /// <summary>Milliseconds of a tick. Default: 10.</summary>
     public int TickMilliseconds { get; init; } = 10;
 
@@ -231,6 +237,7 @@ public sealed record SimOptions
         NodeId node, Func<ShardId, int, IStateMachine?> machines, IEnumerable<ShardDescriptor> shards, Buggify? buggify) => new()
         {
             Buggify = buggify,
+            DefersQuarantine = WindowsFiles,
             Cluster = Cluster,
             Node = node,
             Bootstrap = [.. shards],

@@ -20,7 +20,8 @@ internal sealed record DoorPlace(IPEndPoint Clients, IPEndPoint Door);
 /// <param name="Amqp">By clients of AMQP and SQS.</param>
 /// <remarks>
 /// Everything from 127.0.0.1 to 127.255.255.254 is this machine, and connections are made from 127.0.0.1. So each node has an address of its own, whose ports nobody takes while it is
-/// down, and clusters in other tests and processes are never in the way.
+/// down, and clusters in other tests and processes are never in the way. macOS has only 127.0.0.1, so there
+/// the nodes have different ports, and this process does not give them to its next clusters.
 /// </remarks>
 internal sealed record NodePlace(
     IPEndPoint Peers, DoorPlace Etcd, DoorPlace Redis, DoorPlace Kafka, DoorPlace S3, DoorPlace DynamoDb,
@@ -29,6 +30,9 @@ internal sealed record NodePlace(
     // Below those that systems give out by themselves: a program that listens on all addresses is seldom here.
     private const int LeastPort = 10_000;
     private const int MostPort = 32_000;
+    private const int PortsPerNode = 13;
+
+    private static int _portsGiven = RandomNumberGenerator.GetInt32(MostPort - LeastPort);
 
     /// <summary>As a setting of the server.</summary>
     /// <param name="place">Where.</param>
@@ -45,13 +49,26 @@ internal sealed record NodePlace(
     {
         for (int attempt = 0; attempt < 20; attempt++)
         {
-            int port = RandomNumberGenerator.GetInt32(LeastPort, MostPort);
-            (byte high, byte low) = ((byte)RandomNumberGenerator.GetInt32(1, 255), (byte)RandomNumberGenerator.GetInt32(0, 255));
-            NodePlace[] places = [.. Enumerable.Range(1, nodes).Select(node => At(new IPAddress([127, high, low, (byte)node]), port))];
+            NodePlace[] places = Platform.HasLoopbackRange ? OnOwnAddresses(nodes) : OnOwnPorts(nodes);
             if (places.SelectMany(static place => place.All()).All(MachineProbe.IsFree)) { return places; }
         }
 
         throw new IOException("no free ports were found on 127.0.0.0/8; a test cluster needs 13 ports per node");
+    }
+
+    private static NodePlace[] OnOwnAddresses(int nodes)
+    {
+        int port = RandomNumberGenerator.GetInt32(LeastPort, MostPort);
+        byte high = (byte)RandomNumberGenerator.GetInt32(1, 255);
+        byte low = (byte)RandomNumberGenerator.GetInt32(0, 255);
+        return [.. Enumerable.Range(1, nodes).Select(node => At(new IPAddress([127, high, low, (byte)node]), port))];
+    }
+
+    private static NodePlace[] OnOwnPorts(int nodes)
+    {
+        int count = nodes * PortsPerNode;
+        int first = LeastPort + ((Interlocked.Add(ref _portsGiven, count) - count) % (MostPort - LeastPort));
+        return [.. Enumerable.Range(0, nodes).Select(node => At(IPAddress.Loopback, first + (node * PortsPerNode)))];
     }
 
     private static NodePlace At(IPAddress address, int port)

@@ -35,7 +35,10 @@ public sealed class TestCluster : IAsyncDisposable
         _places = NodePlace.Find(options.Nodes);
         _links = new NodeLinks(_places);
         Endpoints = [.. _places.Select(static place => new Uri($"http://{place.Etcd.Clients}"))];
-        _nodes = [.. _places.Select((place, node) => new TestNode(Settings(node), [place.Etcd, .. OthersOf(place).Select(static other => other.Place)], _log.Of(NameOf(node)), links => _links.Control(node, links)))];
+        _nodes = [.. _places.Select((place, node) => new TestNode(Settings(node), [place.Etcd, .. OthersOf(place).Select(static other => other.Place)], _log.Of(NameOf(node)), links => _links.Control(node, links))
+        {
+            SkipsSync = options.InMemory && Platform.MemoryDirectory is null,
+        })];
         Client = NewClient(Endpoints);
         _end = new Lazy<Task>(EndAsync);
     }

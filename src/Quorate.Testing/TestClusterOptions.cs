@@ -9,8 +9,8 @@ public sealed class TestClusterOptions
     public int Nodes { get; set; } = 3;
 
     /// <summary>
-    /// Stores the data in memory (<c>/dev/shm</c>), which is faster if the disk is slow. By default, the nodes write
-    /// and fsync files on disk.
+    /// Stores the data in memory (<c>/dev/shm</c>), which is faster if the disk is slow. macOS and Windows use a
+    /// temporary directory without fsync instead. By default, the nodes write and fsync files on disk.
     /// </summary>
     public bool InMemory { get; set; }
 
@@ -68,7 +68,5 @@ public sealed class TestClusterOptions
         {
             yield return $"ElectionTimeout is {ElectionTimeout}; it must be from 50 ms to 50 s.";
         }
-
-        if (InMemory && !Directory.Exists(ClusterFolder.Memory)) { yield return $"InMemory is set, but this machine has no {ClusterFolder.Memory}."; }
     }
 }

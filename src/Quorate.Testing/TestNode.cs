@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.Host;
 using Quorate.Node;
+using Quorate.Node.Files;
 using Quorate.Node.Logging;
 using Quorate.Replication;
 using Quorate.Settings;
@@ -28,6 +29,9 @@ internal sealed class TestNode(ServerSettings settings, IReadOnlyList<DoorPlace>
     /// <summary>Its clock.</summary>
     public TurnedClock Clock { get; } = new();
 
+    /// <summary>True if its files are never flushed to disk.</summary>
+    public bool SkipsSync { get; init; }
+
     /// <summary>What runs; null while it is down.</summary>
     public NodeRuntime? Runtime { get; private set; }
 
@@ -47,7 +51,12 @@ internal sealed class TestNode(ServerSettings settings, IReadOnlyList<DoorPlace>
         CancellationTokenSource stop = _stop = new();
         var surroundings = new ServerSurroundings
         {
-            Machine = new NodeSurroundings { Clock = Clock, SkippedTime = () => Clock.Skipped },
+            Machine = new NodeSurroundings
+            {
+                Clock = Clock,
+                SkippedTime = () => Clock.Skipped,
+                Files = SkipsSync ? static root => new RealFileSystem(root) { Syncs = SyncMode.None } : null,
+            },
             Links = links,
             IsGuest = true,
             Listening = listening.SetResult,

@@ -44,7 +44,7 @@ internal sealed class DirectoryCopy : IDisposable
             if (Path.GetFileName(entry) == ChunkDirectory.Name) { continue; } // Chunks are read in place.
             string target = Path.Combine(to, Path.GetFileName(entry));
             if (Directory.Exists(entry)) { CopyFolder(entry, target); }
-            else if (IsImmutable(entry) && !OperatingSystem.IsWindows()) { File.CreateSymbolicLink(target, entry); }
+            else if (IsImmutable(entry) && !Platform.IsWindows) { File.CreateSymbolicLink(target, entry); }
             else { CopyContent(entry, target); } // On Windows, only administrators may create symbolic links.
         }
     }

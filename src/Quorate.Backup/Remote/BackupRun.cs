@@ -113,7 +113,7 @@ internal sealed class BackupRun(RpcClient client, DumpDownload download, Catalog
 
     private static FileStream Hold(string path)
     {
-        if (OperatingSystem.IsWindows()) { Directory.CreateDirectory(path); }
+        if (Platform.IsWindows) { Directory.CreateDirectory(path); }
         else { Directory.CreateDirectory(path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute); }
         try
         {

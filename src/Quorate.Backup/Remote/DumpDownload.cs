@@ -114,7 +114,7 @@ internal sealed class DumpDownload(RpcClient client, Func<RpcClient> connectDefa
         using IFile file = files.Open(part, OpenMode.Create);
 
         // All values and the passwords' hashes are in it; etcdctl's snapshots are their owner's only, too.
-        if (!OperatingSystem.IsWindows()) { File.SetUnixFileMode(Path.Combine(files.Root, part), UnixFileMode.UserRead | UnixFileMode.UserWrite); }
+        if (!Platform.IsWindows) { File.SetUnixFileMode(Path.Combine(files.Root, part), UnixFileMode.UserRead | UnixFileMode.UserWrite); }
         await using RpcStream<SnapshotRequest, SnapshotResponse> stream =
             client.OpenStream(Rpcs.Snapshot, endpoint, requireLeader: false, stop);
         await stream.WriteAsync(request);

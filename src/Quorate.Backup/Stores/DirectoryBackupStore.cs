@@ -61,7 +61,7 @@ internal sealed class DirectoryBackupStore(string path) : IBackupStore
         try
         {
             using IFile file = files.Open(part, OpenMode.Create);
-            if (!OperatingSystem.IsWindows())
+            if (!Platform.IsWindows)
             {
                 // A backup contains all values and the hashes of all passwords.
                 File.SetUnixFileMode(Path.Combine(path, part), UnixFileMode.UserRead | UnixFileMode.UserWrite);

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Quorate.Linked;
 
 namespace Quorate.Client;
 
@@ -32,7 +33,7 @@ internal static class SettingsFile
     {
         string next = $"{path}.{Guid.NewGuid():n}.new"; // Another instance on this machine may keep the same file.
         var options = new FileStreamOptions { Mode = FileMode.Create, Access = FileAccess.Write };
-        if (!OperatingSystem.IsWindows()) { options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite; }
+        if (!Platform.IsWindows) { options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite; }
         try
         {
             using (var file = new FileStream(next, options))

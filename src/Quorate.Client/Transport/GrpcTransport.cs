@@ -4,6 +4,7 @@ using System.Net;
 using System.Net.Sockets;
 using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
+using Quorate.Linked;
 
 namespace Quorate.Client.Calls;
 
@@ -24,6 +25,7 @@ internal sealed class GrpcTransport : ITransport
             UseProxy = false, // A cluster's own address is never behind the user's web proxy.
             ActivityHeadersPropagator = null, // This client has activities of its own, one per call and not per attempt.
             ConnectTimeout = options.ConnectTimeout,
+            ConnectCallback = Platform.RetriesRefusedConnections ? ConnectAsync : null,
             EnableMultipleHttp2Connections = true, // Watches hold a stream each; servers limit streams per connection.
             KeepAlivePingDelay = options.KeepAlivePingDelay,
             KeepAlivePingTimeout = options.KeepAlivePingTimeout,
@@ -103,6 +105,23 @@ internal sealed class GrpcTransport : ITransport
             wasSent ? $"the connection to {endpoint} broke: {cause.GetBaseException().Message}" : $"{endpoint} cannot be reached: {cause.GetBaseException().Message}",
             wasSent,
             cause);
+    }
+
+    private static async ValueTask<Stream> ConnectAsync(
+        SocketsHttpConnectionContext context, CancellationToken cancellationToken)
+    {
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        try
+        {
+            Platform.FailFast(socket, context.DnsEndPoint.Host);
+            await socket.ConnectAsync(context.DnsEndPoint, cancellationToken).ConfigureAwait(false);
+            return new NetworkStream(socket, ownsSocket: true);
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
     }
 
     private HttpRequestMessage NewMessage(

@@ -194,7 +194,7 @@ public sealed class DoorHost : IAsyncDisposable
 
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore();
-        if (OperatingSystem.IsLinux())
+        if (Platform.HasEpoll)
         {
             SocketThreads threads = _threads = new SocketThreads(Options.Supervisor);
             builder.Services.AddSingleton<IConnectionListenerFactory>(

@@ -33,7 +33,7 @@ public sealed class DataDirectoryLock : IDisposable
     public static DataDirectoryLock Take(string root)
     {
         string path = Path.Combine(root, FileName);
-        if (OperatingSystem.IsWindows()) { return new DataDirectoryLock(OpenAlone(root, path)); }
+        if (Platform.IsWindows) { return new DataDirectoryLock(OpenAlone(root, path)); }
 
         // Not by the class library: it takes a lock of its own on each file it opens, which would get in our way here.
         SafeFileHandle file = Libc.OpenOrCreate(path);
@@ -49,7 +49,7 @@ public sealed class DataDirectoryLock : IDisposable
             if (Libc.Lock(file, Libc.LockExclusiveNoWait) != 0)
             {
                 int errno = Marshal.GetLastPInvokeError();
-                throw errno == Libc.WouldBlock
+                throw errno == Platform.Numbers.WouldBlock
                     ? new DataDirectoryInUseException($"the data directory {root} is in use by {Holder(file)}")
                     : DiskExceptions.FromErrno(errno, "lock", path);
             }
@@ -78,7 +78,7 @@ public sealed class DataDirectoryLock : IDisposable
     {
         string path = Path.Combine(root, FileName);
         if (!File.Exists(path)) { return null; }
-        if (OperatingSystem.IsWindows())
+        if (Platform.IsWindows)
         {
             try { return new(File.OpenHandle(path, FileMode.Open, FileAccess.Read, FileShare.Read)); }
             catch (IOException e) when (DiskExceptions.FromException(e, "lock", path).Fault == DiskFault.InUse)
@@ -92,7 +92,7 @@ public sealed class DataDirectoryLock : IDisposable
         int errno = Marshal.GetLastPInvokeError();
         using (file)
         {
-            throw errno == Libc.WouldBlock
+            throw errno == Platform.Numbers.WouldBlock
                 ? new DataDirectoryInUseException($"the data directory {root} is in use by {Holder(file)}")
                 : DiskExceptions.FromErrno(errno, "lock", path);
         }

@@ -8,12 +8,14 @@ internal static class DiskExceptions
 {
     public static DiskFault FaultOf(int errno) => errno switch
     {
-        Libc.NoSpace or Libc.QuotaExceeded or WindowsErrors.DiskFull or WindowsErrors.HandleDiskFull or WindowsErrors.QuotaExceeded => DiskFault.Full,
+        Libc.NoSpace or WindowsErrors.DiskFull or WindowsErrors.HandleDiskFull or WindowsErrors.QuotaExceeded => DiskFault.Full,
         Libc.NoEntry or Libc.NotDirectory or WindowsErrors.FileNotFound or WindowsErrors.PathNotFound or WindowsErrors.NotDirectory => DiskFault.NotFound,
-        Libc.Exists or Libc.NotEmpty or WindowsErrors.FileExists or WindowsErrors.Exists or WindowsErrors.NotEmpty => DiskFault.Exists,
+        Libc.Exists or WindowsErrors.FileExists or WindowsErrors.Exists or WindowsErrors.NotEmpty => DiskFault.Exists,
         Libc.AccessDenied or Libc.NotPermitted or Libc.ReadOnly or WindowsErrors.AccessDenied or WindowsErrors.WriteProtected => DiskFault.Denied,
         Libc.TooManyFiles or Libc.FileTableFull or WindowsErrors.TooManyFiles => DiskFault.TooManyFiles,
         WindowsErrors.SharingViolation or WindowsErrors.LockViolation => DiskFault.InUse,
+        _ when errno == Platform.Numbers.QuotaExceeded => DiskFault.Full,
+        _ when errno == Platform.Numbers.NotEmpty => DiskFault.Exists,
         _ => DiskFault.Failed,
     };
 
@@ -21,7 +23,7 @@ internal static class DiskExceptions
 
     // EPERM: the file system has no hard links, or the kernel allows them to the file's owner only (fs.protected_hardlinks).
     public static DiskException FromLink(int errno, string path) => Create(
-        errno is Libc.OtherDevice or Libc.NotPermitted or Libc.TooManyLinks or Libc.NotSupported
+        errno == Platform.Numbers.NotSupported || errno is Libc.OtherDevice or Libc.NotPermitted or Libc.TooManyLinks
             or WindowsErrors.OtherDevice or WindowsErrors.InvalidFunction or WindowsErrors.TooManyLinks or WindowsErrors.NotSupported ? DiskFault.CannotLink : FaultOf(errno),
         errno, "link", path);
 

@@ -19,8 +19,8 @@ internal sealed partial class FileName
     // The system call is used directly, because older C libraries have no wrapper. 0: not available.
     private static readonly nint StatCall = RuntimeInformation.ProcessArchitecture switch
     {
-        Architecture.X64 when OperatingSystem.IsLinux() => 332,
-        Architecture.Arm64 when OperatingSystem.IsLinux() => 291,
+        Architecture.X64 when Platform.HasInodes => 332,
+        Architecture.Arm64 when Platform.HasInodes => 291,
         _ => 0,
     };
 
@@ -41,10 +41,10 @@ internal sealed partial class FileName
     /// <summary>True if the path certainly leads to no file. Other errors are no evidence.</summary>
     public static bool IsMissing(string path)
     {
-        if (!OperatingSystem.IsWindows())
+        if (!Platform.IsWindows)
         {
-            return Libc.Access(path, mode: 0) != 0
-                && Marshal.GetLastPInvokeError() is Libc.NoEntry or Libc.NotDirectory or Libc.StaleHandle;
+            int errno = Libc.Access(path, mode: 0) == 0 ? 0 : Marshal.GetLastPInvokeError();
+            return errno is Libc.NoEntry or Libc.NotDirectory || errno == Platform.Numbers.StaleHandle;
         }
 
         try { return !WindowsFiles.Exists(path); }

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
 using Quorate.Core;
@@ -7,25 +8,23 @@ namespace Quorate.Node.Files;
 
 // The calls that the class library lacks, or whose errors it swallows: on .NET 10.0.12 for Linux, FlushToDisk and Flush(true)
 // return normally when fsync fails, because the native shim compares before it assigns.
+// The error numbers here are the same on Linux and macOS. Platform.Numbers has those that differ.
 internal static partial class Libc
 {
     public const int NotPermitted = 1;
     public const int NoEntry = 2;
     public const int Interrupted = 4;
-    public const int WouldBlock = 11;
     public const int AccessDenied = 13;
     public const int Exists = 17;
     public const int OtherDevice = 18;
     public const int NotDirectory = 20;
+    public const int InvalidArgument = 22;
     public const int FileTableFull = 23;
     public const int TooManyFiles = 24;
+    public const int UnknownRequest = 25;
     public const int NoSpace = 28;
     public const int ReadOnly = 30;
     public const int TooManyLinks = 31;
-    public const int NotEmpty = 39;
-    public const int NotSupported = 95;
-    public const int StaleHandle = 116;
-    public const int QuotaExceeded = 122;
 
     public const int LockExclusiveNoWait = 2 | 4; // LOCK_EX | LOCK_NB.
 
@@ -39,25 +38,66 @@ internal static partial class Libc
 
     public const int WriteAndSearch = 2 | 1; // W_OK | X_OK.
 
-    // O_DIRECTORY differs between processors and is not needed to open a directory for reading.
-    private const int ReadOnlyCloseOnExec = 0x80000; // O_RDONLY | O_CLOEXEC.
-
-    private const int ReadWriteCreateCloseOnExec = 0x80000 | 0x40 | 2; // O_CLOEXEC | O_CREAT | O_RDWR.
+    private const int ReadWrite = 2; // O_RDWR; O_RDONLY is 0.
 
     private const int OwnerOnly = 0x180; // 0600.
 
-    private const int OfThread = 3; // CLOCK_THREAD_CPUTIME_ID.
+    // O_DIRECTORY differs between processors and is not needed to open a directory for reading.
+    public static SafeFileHandle OpenDirectory(string path) => Open(path, Platform.Numbers.CloseOnExec);
 
-    private const int SinceStart = 7; // CLOCK_BOOTTIME.
+    public static SafeFileHandle OpenToRead(string path) => Open(path, Platform.Numbers.CloseOnExec);
 
-    public static SafeFileHandle OpenDirectory(string path) => Open(path, ReadOnlyCloseOnExec, mode: 0);
+    public static SafeFileHandle OpenOrCreate(string path)
+    {
+        SafeFileHandle file = Open(path, Platform.Numbers.CloseOnExec | ReadWrite);
+        if (!file.IsInvalid || Marshal.GetLastPInvokeError() != NoEntry) { return file; }
+        file.Dispose();
 
-    public static SafeFileHandle OpenToRead(string path) => Open(path, ReadOnlyCloseOnExec, mode: 0);
+        // The mode of open is a variadic argument, which .NET cannot pass on Apple's Arm processors.
+        file = Create(path, OwnerOnly);
+        if (file.IsInvalid) { return file; }
+        file.Dispose();
+        return Open(path, Platform.Numbers.CloseOnExec | ReadWrite);
+    }
 
-    public static SafeFileHandle OpenOrCreate(string path) => Open(path, ReadWriteCreateCloseOnExec, OwnerOnly);
+    /// <summary>Flushes a file or a directory. Returns 0, or -1 and sets the last error.</summary>
+    public static int Flush(SafeFileHandle file, SyncMode mode)
+    {
+        if (!Platform.HasFullSync || mode != SyncMode.Durable) { return Sync(file); }
+        while (Control(file, Platform.Numbers.FullSync) != 0)
+        {
+            // Only a file system without F_FULLFSYNC gets fsync. After an I/O error, fsync could report success.
+            int errno = Marshal.GetLastPInvokeError();
+            if (errno is InvalidArgument or UnknownRequest || errno == Platform.Numbers.NotSupported)
+            {
+                return Sync(file);
+            }
+
+            if (errno != Interrupted) { return -1; }
+        }
+
+        return 0;
+    }
+
+    /// <summary>The number of files that this process may have open; -1 if it is unknown or unlimited.</summary>
+    public static unsafe long OpenFilesLimit()
+    {
+        nuint* limits = stackalloc nuint[4]; // A struct rlimit, with room to spare. The soft limit comes first.
+        bool isKnown = GetLimit(Platform.Numbers.OpenFilesLimit, limits) == 0 && limits[0] <= int.MaxValue;
+        return isKnown ? (long)limits[0] : -1;
+    }
+
+    [LibraryImport("libc", EntryPoint = "getrlimit")]
+    private static unsafe partial int GetLimit(int resource, nuint* limits);
+
+    [LibraryImport("libc", EntryPoint = "fcntl", SetLastError = true)]
+    private static partial int Control(SafeFileHandle file, int command);
+
+    [LibraryImport("libc", EntryPoint = "creat", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
+    private static partial SafeFileHandle Create(string path, int mode);
 
     [LibraryImport("libc", EntryPoint = "open", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    private static partial SafeFileHandle Open(string path, int flags, int mode);
+    private static partial SafeFileHandle Open(string path, int flags);
 
     // Not its alias for 64-bit offsets: musl does not give that to dlsym, and on 64-bit systems they are the same.
     [LibraryImport("libc", EntryPoint = "posix_fadvise")]
@@ -87,15 +127,16 @@ internal static partial class Libc
     }
 
     /// <summary>Milliseconds since the machine was started, also those in which it slept or this process stood still.</summary>
-    public static long MillisecondsSinceStart() => OperatingSystem.IsWindows()
+    public static long MillisecondsSinceStart() => Platform.IsWindows
         ? Stopwatch.GetTimestamp() / (Stopwatch.Frequency / 1000) // Its counter goes on while the machine sleeps.
-        : ByKernel(SinceStart).Ticks / TimeSpan.TicksPerMillisecond;
+        : ByKernel(Platform.Numbers.BootClock).Ticks / TimeSpan.TicksPerMillisecond;
 
     /// <summary>This thread's CPU time. Windows counts it too coarsely, so elapsed time stands in.</summary>
     public static TimeSpan ThreadTime() =>
-        OperatingSystem.IsWindows() ? Stopwatch.GetElapsedTime(0) : ByKernel(OfThread);
+        Platform.IsWindows ? Stopwatch.GetElapsedTime(0) : ByKernel(Platform.Numbers.ThreadClock);
 
     // Apart, since a call without a transition is bound as soon as the method around it is compiled.
+    [MethodImpl(MethodImplOptions.NoInlining)]
     private static unsafe TimeSpan ByKernel(int clock)
     {
         TimeSpec time;
@@ -112,7 +153,7 @@ internal static partial class Libc
     public static partial int DataSync(SafeFileHandle file);
 
     [LibraryImport("libc", EntryPoint = "fsync", SetLastError = true)]
-    public static partial int Sync(SafeFileHandle file);
+    private static partial int Sync(SafeFileHandle file);
 
     [LibraryImport("libc", EntryPoint = "link", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     public static partial int Link(string existing, string added);
@@ -133,7 +174,7 @@ internal static partial class Libc
     public static unsafe (long Total, long Free) CountInodes(string path)
     {
         long* fields = stackalloc long[32]; // A struct statvfs of 64-bit systems, with room to spare.
-        if (!Environment.Is64BitProcess || StatFileSystem(path, fields) != 0) { return default; }
+        if (!Platform.HasInodes || !Environment.Is64BitProcess || StatFileSystem(path, fields) != 0) { return default; }
         (long total, long free) = (fields[5], fields[7]);
         return total > 0 && free >= 0 && free <= total ? (total, free) : default;
     }

@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace Quorate.Node.Files;
 
 /// <summary>File descriptors of this process.</summary>
@@ -8,28 +6,18 @@ public static class OpenFiles
     /// <summary>How many are open, and how many may be; -1 if the system does not tell.</summary>
     public static (long Open, long Most) Count()
     {
+        if (Platform.IsWindows) { return (-1, -1); }
         try
         {
-            return (Directory.EnumerateFileSystemEntries("/proc/self/fd").LongCount(), Most());
+            string directory = Platform.HasProcFiles ? "/proc/self/fd" : "/dev/fd";
+            return (Directory.EnumerateFileSystemEntries(directory).LongCount(), Most());
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return (-1, -1);
+            return (-1, Most());
         }
     }
 
     /// <summary>How many may be open; -1 if the system does not tell.</summary>
-    public static long Most()
-    {
-        try
-        {
-            string? line = File.ReadLines("/proc/self/limits").FirstOrDefault(l => l.StartsWith("Max open files", StringComparison.Ordinal));
-            string[] words = line?.Split(' ', StringSplitOptions.RemoveEmptyEntries) ?? [];
-            return words.Length > 3 && long.TryParse(words[3], CultureInfo.InvariantCulture, out long limit) ? limit : -1;
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return -1;
-        }
-    }
+    public static long Most() => Platform.IsWindows ? -1 : Libc.OpenFilesLimit();
 }

@@ -14,6 +14,8 @@ internal class RealFile(string path, SafeFileHandle handle, DiskWaits waits, Res
 
     public string Path { get; } = path;
 
+    public SyncMode Syncs { get; init; }
+
     public long Length
     {
         get
@@ -49,7 +51,7 @@ internal class RealFile(string path, SafeFileHandle handle, DiskWaits waits, Res
 
     public void ForgetCached(long offset, long length)
     {
-        if (OperatingSystem.IsWindows()) { return; } // It takes no such advice, here nor below.
+        if (!Platform.HasFileAdvice) { return; }
 
         // Only whole pages are dropped, and none that is not on the disk yet. It is advice: that it failed changes nothing for the reader.
         long from = offset & ~(PageBytes - 1);
@@ -58,7 +60,7 @@ internal class RealFile(string path, SafeFileHandle handle, DiskWaits waits, Res
 
     public void Prefetch(long offset, long length)
     {
-        if (OperatingSystem.IsWindows()) { return; }
+        if (!Platform.HasFileAdvice) { return; }
         if (waits.MayName(offset, Stopwatch.GetTimestamp())) { Advise(offset, length, Libc.WillNeed); }
     }
 
@@ -85,7 +87,7 @@ internal class RealFile(string path, SafeFileHandle handle, DiskWaits waits, Res
 
     public bool TryAllocate(long length)
     {
-        if (!OperatingSystem.IsLinux() || Libc.Allocate(handle, mode: 0, offset: 0, length) != 0) { return false; }
+        if (!Platform.HasFileAllocation || Libc.Allocate(handle, mode: 0, offset: 0, length) != 0) { return false; }
 
         // This caches the file in single pages without reading the disk. Large writes would create large folios, which
         // each later write dirties as a whole.
@@ -95,9 +97,14 @@ internal class RealFile(string path, SafeFileHandle handle, DiskWaits waits, Res
 
     public virtual void Sync()
     {
+        if (Syncs == SyncMode.None) { return; }
+
         // Not retried, not even after EINTR: Linux may have marked the pages clean already.
-        if (OperatingSystem.IsWindows()) { WindowsFiles.Sync(handle, Path); }
-        else if (Libc.DataSync(handle) != 0) { throw DiskExceptions.FromErrno(Marshal.GetLastPInvokeError(), "sync", Path); }
+        if (Platform.IsWindows) { WindowsFiles.Sync(handle, Path); }
+        else if ((Platform.HasDataSync ? Libc.DataSync(handle) : Libc.Flush(handle, Syncs)) != 0)
+        {
+            throw DiskExceptions.FromErrno(Marshal.GetLastPInvokeError(), "sync", Path);
+        }
     }
 
     public virtual void Dispose() => handle.Dispose();

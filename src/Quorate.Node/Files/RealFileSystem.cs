@@ -24,7 +24,7 @@ public readonly record struct DiskSpace(long TotalBytes, long FreeBytes)
         FreeBytes, (long)((double)TotalBytes * Math.Max(0, FreeInodes - ReservedInodes) / TotalInodes));
 }
 
-/// <summary>The files of one data directory on a real disk, of Linux or Windows; any thread.</summary>
+/// <summary>The files of one data directory on a real disk; any thread.</summary>
 /// <remarks>
 /// Paths are relative, with '/'; "" and "." are the data directory itself. A path that would leave it (absolute, "..") is refused
 /// before the disk is asked. Every error of the disk becomes a <see cref="DiskException"/>.
@@ -49,25 +49,30 @@ public sealed class RealFileSystem : IFileSystem
     internal RealFileSystem(string root, long mostRead)
     {
         _room = new(mostRead, path => OpenHandle(path, FileMode.Open, FileAccess.Read, isReopened: true));
-        if (!OperatingSystem.IsLinux() && !OperatingSystem.IsWindows())
+        if (!Platform.IsSupported)
         {
             throw new PlatformNotSupportedException(
-                "the server supports only Linux, where its durability is tested, and Windows; on other systems, run it "
-                + "in a container");
+                "the server runs on Linux, and for development on macOS and Windows; on other systems, use a "
+                + "container");
         }
 
         _root = Path.TrimEndingDirectorySeparator(Path.GetFullPath(root));
         Reserve = new(_root);
+        bool isTemporary = _root.StartsWith(Path.GetTempPath(), StringComparison.Ordinal);
+        Syncs = isTemporary ? SyncMode.Temporary : SyncMode.Durable;
         try
         {
-            if (OperatingSystem.IsWindows()) { WindowsFiles.CreatePrivateDirectory(_root); }
+            if (Platform.IsWindows) { WindowsFiles.CreatePrivateDirectory(_root); }
             else if (!Directory.Exists(_root))
             {
                 Directory.CreateDirectory(_root, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
 
                 // Only this makes its own name durable. A directory that may be written and not read cannot be synced.
                 using SafeFileHandle above = Libc.OpenDirectory(Path.GetDirectoryName(_root) ?? "/");
-                if (!above.IsInvalid && Libc.Sync(above) != 0) { throw DiskExceptions.FromErrno(Marshal.GetLastPInvokeError(), "sync", root); }
+                if (!above.IsInvalid && Libc.Flush(above, Syncs) != 0)
+                {
+                    throw DiskExceptions.FromErrno(Marshal.GetLastPInvokeError(), "sync", root);
+                }
             }
         }
         catch (Exception e) when (DiskExceptions.IsDiskError(e)) { throw DiskExceptions.FromException(e, "create", root); }
@@ -78,7 +83,7 @@ public sealed class RealFileSystem : IFileSystem
     public static DiskException? Objection(string root)
     {
         string path = Path.TrimEndingDirectorySeparator(Path.GetFullPath(root));
-        if (OperatingSystem.IsWindows()) { return WindowsFiles.Objection(path); }
+        if (Platform.IsWindows) { return WindowsFiles.Objection(path); }
 
         // What is not there yet is created in the nearest directory above it that is.
         while (Libc.Access(path, mode: 0) != 0 && Marshal.GetLastPInvokeError() == Libc.NoEntry
@@ -94,10 +99,13 @@ public sealed class RealFileSystem : IFileSystem
     }
 
     /// <inheritdoc/>
-    public bool ReadsWait => !OperatingSystem.IsWindows() && _waits.AreFrequent; // There nothing can be named beforehand.
+    public bool ReadsWait => Platform.HasFileAdvice && _waits.AreFrequent; // Without advice, nothing is prefetched.
 
     /// <summary>Absolute path of the data directory.</summary>
     public string Root => _root;
+
+    /// <summary>How far a sync takes the data. It is temporary below the system's temporary directory.</summary>
+    internal SyncMode Syncs { get; init; }
 
     /// <summary>The file that is deleted when a write finds the disk full.</summary>
     internal ReserveFile Reserve { get; }
@@ -111,7 +119,7 @@ public sealed class RealFileSystem : IFileSystem
     /// <exception cref="DiskException">The disk does not tell.</exception>
     public DiskSpace Space()
     {
-        if (OperatingSystem.IsWindows()) { return WindowsFiles.Space(_root); }
+        if (Platform.IsWindows) { return WindowsFiles.Space(_root); }
         try
         {
             var drive = new DriveInfo(_root);
@@ -130,7 +138,10 @@ public sealed class RealFileSystem : IFileSystem
     {
         if (mode == OpenMode.Read)
         {
-            var file = new ReadFile(path, OpenHandle(path, FileMode.Open, FileAccess.Read), _waits, _room);
+            var file = new ReadFile(path, OpenHandle(path, FileMode.Open, FileAccess.Read), _waits, _room)
+            {
+                Syncs = Syncs,
+            };
             _room.Add(file);
             return file;
         }
@@ -138,15 +149,15 @@ public sealed class RealFileSystem : IFileSystem
         FileMode how = mode == OpenMode.Create ? FileMode.CreateNew : FileMode.Open;
         SafeFileHandle handle = OpenHandle(path, how, FileAccess.ReadWrite);
         return mode == OpenMode.ReadWrite && IsOfLog(path)
-            ? new LogFile(path, Full(path), handle, _waits, Reserve)
-            : new RealFile(path, handle, _waits, Reserve);
+            ? new LogFile(path, Full(path), handle, _waits, Reserve) { Syncs = Syncs }
+            : new RealFile(path, handle, _waits, Reserve) { Syncs = Syncs };
     }
 
     /// <inheritdoc/>
     public bool Exists(string path)
     {
         // The class library's Exists says false for every error; "I could not look" must not read as "it is not there".
-        if (OperatingSystem.IsWindows())
+        if (Platform.IsWindows)
         {
             try { return WindowsFiles.Exists(Full(path)); }
             catch (Exception e) when (DiskExceptions.IsDiskError(e)) { throw DiskExceptions.FromException(e, "look up", path); }
@@ -190,7 +201,7 @@ public sealed class RealFileSystem : IFileSystem
         _room.Keep(path);
         try
         {
-            if (OperatingSystem.IsWindows()) { WindowsFiles.DeleteDirectory(Full(path), path); }
+            if (Platform.IsWindows) { WindowsFiles.DeleteDirectory(Full(path), path); }
             else { Directory.Delete(Full(path), recursive: true); }
         }
         catch (DirectoryNotFoundException) { }
@@ -203,7 +214,7 @@ public sealed class RealFileSystem : IFileSystem
         _room.Keep(path);
 
         // unlink, because File.Delete is content when there is no such file.
-        if (OperatingSystem.IsWindows()) { WindowsFiles.Delete(Full(path), path); }
+        if (Platform.IsWindows) { WindowsFiles.Delete(Full(path), path); }
         else if (Libc.Unlink(Full(path)) != 0) { throw DiskExceptions.FromErrno(Marshal.GetLastPInvokeError(), "delete", path); }
     }
 
@@ -212,7 +223,7 @@ public sealed class RealFileSystem : IFileSystem
     {
         _room.Keep(from);
         _room.Keep(to);
-        if (OperatingSystem.IsWindows()) { WindowsFiles.Rename(Full(from), Full(to), from); }
+        if (Platform.IsWindows) { WindowsFiles.Rename(Full(from), Full(to), from); }
         else if (Libc.Rename(Full(from), Full(to)) != 0)
         {
             throw DiskExceptions.FromErrno(Marshal.GetLastPInvokeError(), "rename", from);
@@ -222,21 +233,25 @@ public sealed class RealFileSystem : IFileSystem
     /// <inheritdoc/>
     public void HardLink(string existing, string added)
     {
-        if (OperatingSystem.IsWindows()) { WindowsFiles.Link(Full(existing), Full(added), existing); }
+        if (Platform.IsWindows) { WindowsFiles.Link(Full(existing), Full(added), existing); }
         else if (Libc.Link(Full(existing), Full(added)) != 0) { throw DiskExceptions.FromLink(Marshal.GetLastPInvokeError(), existing); }
     }
 
     /// <inheritdoc/>
     public void SyncDirectory(string directory)
     {
-        if (OperatingSystem.IsWindows())
+        if (Syncs == SyncMode.None) { return; }
+        if (Platform.IsWindows)
         {
             WindowsFiles.SyncDirectory(Full(directory), directory);
             return;
         }
 
         using SafeFileHandle handle = OpenDirectory(directory);
-        if (Libc.Sync(handle) != 0) { throw DiskExceptions.FromErrno(Marshal.GetLastPInvokeError(), "sync", directory); }
+        if (Libc.Flush(handle, Syncs) != 0)
+        {
+            throw DiskExceptions.FromErrno(Marshal.GetLastPInvokeError(), "sync", directory);
+        }
     }
 
     private static bool IsOfLog(string path) => path.StartsWith(NodeCore.WalDirectory, StringComparison.Ordinal)
@@ -256,7 +271,7 @@ public sealed class RealFileSystem : IFileSystem
             try
             {
                 // Sharing everything makes the lock that the class library takes a shared one: the directory's lock is what counts.
-                return OperatingSystem.IsWindows() ? WindowsFiles.Open(full, how, access) : File.OpenHandle(full, how, access, FileShare.ReadWrite | FileShare.Delete);
+                return Platform.IsWindows ? WindowsFiles.Open(full, how, access) : File.OpenHandle(full, how, access, FileShare.ReadWrite | FileShare.Delete);
             }
             catch (Exception e) when (DiskExceptions.IsDiskError(e))
             {
@@ -289,7 +304,7 @@ public sealed class RealFileSystem : IFileSystem
             }
         }
 
-        if (!OperatingSystem.IsWindows()) { return $"{_root}/{path}"; }
+        if (!Platform.IsWindows) { return $"{_root}/{path}"; }
         return path.AsSpan().ContainsAny('\\', ':')
             ? throw new ArgumentException($"'{path}' is not a path inside the data directory", nameof(path))
             : Path.Join(_root, path.Replace('/', '\\'));

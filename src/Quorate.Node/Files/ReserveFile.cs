@@ -86,9 +86,9 @@ internal sealed class ReserveFile(string root, Func<string, long, bool>? create 
         {
             File.Delete(path);
             using SafeFileHandle file = File.OpenHandle(
-                path, FileMode.CreateNew, FileAccess.Write, preallocationSize: OperatingSystem.IsWindows() ? bytes : 0);
-            if (OperatingSystem.IsWindows()) { RandomAccess.SetLength(file, bytes); }
-            while (!OperatingSystem.IsWindows() && bytes > 0 && Libc.Allocate(file, Libc.KeepSize, 0, bytes) != 0)
+                path, FileMode.CreateNew, FileAccess.Write, preallocationSize: Platform.HasFileAllocation ? 0 : bytes);
+            if (!Platform.HasFileAllocation) { RandomAccess.SetLength(file, bytes); }
+            while (Platform.HasFileAllocation && bytes > 0 && Libc.Allocate(file, Libc.KeepSize, 0, bytes) != 0)
             {
                 int errno = Marshal.GetLastPInvokeError();
                 if (errno != Libc.Interrupted) { return DiskExceptions.FaultOf(errno) != DiskFault.Full; }

@@ -19,7 +19,7 @@ internal sealed class DirectoryWatch(string root, NodeCore core, WriteAheadLog l
     private const int FilesPerLook = 256;
 
     // Only an open file can be told from a copy in its place. Further files are checked for their existence.
-    private readonly long _maxOpen = OperatingSystem.IsLinux() ? Math.Clamp(OpenFiles.Most() / 32, 0, 2048) : 0;
+    private readonly long _maxOpen = Platform.HasInodes ? Math.Clamp(OpenFiles.Most() / 32, 0, 2048) : 0;
     private readonly Dictionary<RequiredFile, (SafeFileHandle File, FileName Name)> _open = [];
     private readonly Lock _gate = new();
     private IEnumerator<RequiredFile>? _pass;

@@ -45,7 +45,7 @@ internal sealed class PeerConnection : IDisposable
             const int Tcp = 6; // IPPROTO_TCP.
             const int Information = 11; // TCP_INFO: struct tcp_info, whose tcpi_rtt has microseconds.
             const int RoundTripAt = 68;
-            if (!OperatingSystem.IsLinux()) { return null; }
+            if (!Platform.HasEpoll) { return null; }
             Span<byte> info = stackalloc byte[RoundTripAt + sizeof(uint)];
             try
             {
@@ -83,7 +83,7 @@ internal sealed class PeerConnection : IDisposable
     // How many of these bytes a plain socket takes now. It may be none: it is full, TLS, or broken, which a write will tell.
     public int SendWithoutWaiting(ReadOnlySpan<byte> bytes)
     {
-        if (Stream is not NetworkStream || !OperatingSystem.IsLinux()) { return 0; }
+        if (Stream is not NetworkStream || !Platform.HasEpoll) { return 0; }
         try { return Math.Max(0, SocketCalls.Send(_socket.SafeHandle, bytes, moreFollows: false)); }
         catch (ObjectDisposedException) { return 0; }
     }

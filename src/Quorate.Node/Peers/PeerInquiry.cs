@@ -23,6 +23,7 @@ public static class PeerInquiry
         using var connection = new PeerConnection(socket, timeout);
         try
         {
+            Platform.FailFast(socket, address.Host);
             socket.Connect(address.Host, address.Port);
             connection.Open(streams(socket, address));
             return PeerHandshake.Ask(connection.Stream, connection.Reader, question.Span);

@@ -80,6 +80,7 @@ internal sealed partial class PeerNetwork : ICallConnections
         try
         {
             Prepare(connection.Socket);
+            Platform.FailFast(connection.Socket, address.Host);
             connection.Socket.Connect(address.Host, address.Port);
             connection.Open(_options.Streams(connection.Socket, address));
             bool isServed = PeerHandshake.Dial(connection.Stream, connection.Reader, _self, address.Node, purpose) != 0;

@@ -312,6 +312,7 @@ internal sealed partial class PeerNetwork : IDisposable
             connection = new PeerConnection(socket, _options.HandshakeTimeout);
             _dialing[connection] = 0;
             Prepare(socket);
+            Platform.FailFast(socket, address.Host);
             socket.Connect(address.Host, address.Port);
             connection.LearnRemote();
             connection.Open(_options.Streams(socket, address));

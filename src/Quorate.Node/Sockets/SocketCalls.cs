@@ -15,7 +15,7 @@ internal static partial class SocketCalls
     public const uint Changes = 1u << 31; // EPOLLET: told once when something comes, not as long as it is there.
 
     public const int Interrupted = Libc.Interrupted;
-    public const int WouldBlock = Libc.WouldBlock;
+    public const int WouldBlock = 11; // EAGAIN.
 
     private const int Add = 1;
     private const int Change = 3;

@@ -59,7 +59,7 @@ public static class TlsFiles
         {
             X509Certificate2 pair = X509Certificate2.CreateFromPem(Encoding.UTF8.GetString(certificate.Bytes), keyText);
             all.RemoveAt(0);
-            return (pair, all);
+            return (Platform.ForTls(pair), all);
         }
         catch (Exception e) when (e is CryptographicException or ArgumentException)
         {

@@ -168,7 +168,7 @@ internal sealed class TlsMaterial
     }
 
     // The platform takes one list for all versions; without the suites of 1.3 it would switch 1.3 off.
-    private static CipherSuitesPolicy? Suites(TlsIdentity options) => options.CipherSuites.IsEmpty || OperatingSystem.IsWindows()
+    private static CipherSuitesPolicy? Suites(TlsIdentity options) => options.CipherSuites.IsEmpty || Platform.IsWindows
         ? null
         : new CipherSuitesPolicy(
         [

@@ -176,13 +176,12 @@ internal sealed class SnapshotReceiver
     {
         string incoming = _incoming;
         bool alsoFinal = IsFinishing;
-        _replica.Run(new FileJob(
+        _replica.CleanUp(
             $"{Offer.Shard} snapshot delete",
             () =>
             {
                 _replica.Files.DeleteDirectory(incoming);
                 if (alsoFinal) { ReplicaStore.DeleteGeneration(_replica.Files, _directory, Generation); }
-            },
-            static failure => _ = failure)); // What is left is deleted when the node starts.
+            });
     }
 }

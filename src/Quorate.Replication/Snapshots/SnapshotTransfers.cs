@@ -267,10 +267,9 @@ internal sealed class SnapshotTransfers(
     }
 
     /// <summary>Deletes the files of a generation that is not in use, in a job.</summary>
-    public void DeleteGeneration(int generation) => node.Run(new FileJob(
+    public void DeleteGeneration(int generation) => node.Cleanup.Run(
         $"{replica.Shard} delete old files",
-        () => ReplicaStore.DeleteGeneration(node.Files, replica.Directory, generation),
-        static failure => _ = failure)); // What is left is deleted when the node starts.
+        () => ReplicaStore.DeleteGeneration(node.Files, replica.Directory, generation));
 
     /// <summary>Gives up the snapshot that is being received, if there is one.</summary>
     public void AbandonReceiver()

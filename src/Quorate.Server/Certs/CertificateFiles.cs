@@ -71,7 +71,7 @@ internal static class CertificateFiles
     private static void Write(string path, string text, UnixFileMode mode)
     {
         var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
-        if (!OperatingSystem.IsWindows()) { options.UnixCreateMode = mode; }
+        if (!Platform.IsWindows) { options.UnixCreateMode = mode; }
         using var stream = new FileStream(path, options);
         stream.Write(Encoding.ASCII.GetBytes(text));
     }

@@ -79,7 +79,7 @@ internal static class DashboardSettings
         if (ReadToken(file) is { Length: > 0 }) { return; }
         File.Delete(file); // An empty one, of a start that was cut short.
         var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
-        if (!OperatingSystem.IsWindows()) { options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite; }
+        if (!Platform.IsWindows) { options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite; }
         using var writer = new StreamWriter(file, options);
         writer.WriteLine(RandomNumberGenerator.GetHexString(32, lowercase: true));
     }

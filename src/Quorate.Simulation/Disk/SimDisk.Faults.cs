@@ -341,6 +341,7 @@ public sealed partial class SimDisk
         Events++;
         var io = new SimIo(Events, kind, path, bytes);
         if (io.IsChange) { Changes++; }
+        FailIfScanned(kind, operation, path);
         DiskFault? fault = FailAtEvent == Events ? DiskFault.Failed : Fault?.Invoke(io);
         return fault is { } refusal
             ? throw Injected(refusal, operation, path)

@@ -151,6 +151,7 @@ public sealed partial class SimDisk : IFileSystem
                 throw Refused(DiskFault.Exists, "rename", to);
             }
 
+            FailIfOpenBelow(node, from);
             Renaming?.Invoke(from, to);
             Change(new NameChange(fromDirectory, fromName, toDirectory, toName, node));
             CrashIf(crash);
@@ -222,6 +223,7 @@ public sealed partial class SimDisk : IFileSystem
 
     internal void ForgetCached(SimFile file, long offset, long length)
     {
+        if (HasWindowsRules) { return; }
         lock (_lock) { file.Node.ForgetCached(offset, length); }
     }
 

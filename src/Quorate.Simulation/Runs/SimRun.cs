@@ -23,7 +23,10 @@ public static class SimRun
     {
         SimTrace? tracer = trace is null ? null : new(trace);
         tracer?.WriteHeading(plan.ToText());
-        using var cluster = SimCluster.Start(plan.Seed, plan.Options, tracer);
+
+        // The recorded seeds and those of planted bugs are smaller, and keep their runs.
+        bool isWindows = plan.Options.WindowsFiles || (plan.Seed >= 1_000_000 && plan.Seed % 8 == 7);
+        using var cluster = SimCluster.Start(plan.Seed, plan.Options with { WindowsFiles = isWindows }, tracer);
         SimulationException? failure = null;
         int acknowledged = 0;
         try

@@ -20,7 +20,7 @@ internal static partial class BenchClock
     /// <returns>False if the time is over.</returns>
     public static bool WaitReadable(Socket socket, long nanoseconds)
     {
-        if (!OperatingSystem.IsLinux()) { return socket.Poll((int)Math.Clamp(nanoseconds / 1000, 0, 1_000_000), SelectMode.SelectRead); }
+        if (!Platform.UsesLinuxCalls) { return socket.Poll((int)Math.Clamp(nanoseconds / 1000, 0, 1_000_000), SelectMode.SelectRead); }
         var descriptor = new PollDescriptor { Descriptor = (int)socket.Handle, Events = PollIn };
         var timeout = new TimeSpec { Seconds = nanoseconds / 1_000_000_000, Nanoseconds = nanoseconds % 1_000_000_000 };
         return PPoll(ref descriptor, 1, ref timeout, 0) != 0;
@@ -32,7 +32,7 @@ internal static partial class BenchClock
     /// <param name="nanoseconds">The time; 0 does not wait.</param>
     public static void WaitReadable(Socket[] sockets, bool[] isReadable, long nanoseconds)
     {
-        if (!OperatingSystem.IsLinux())
+        if (!Platform.UsesLinuxCalls)
         {
             List<Socket> ready = [.. sockets];
             Socket.Select(ready, null, null, (int)Math.Clamp(nanoseconds / 1000, 0, 1_000_000));

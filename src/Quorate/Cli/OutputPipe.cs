@@ -16,7 +16,7 @@ internal static partial class OutputPipe
     /// <summary>True if the writer is the standard output and its reader is gone. Always false on Windows.</summary>
     public static bool IsClosed(TextWriter output)
     {
-        if (OperatingSystem.IsWindows() || !ReferenceEquals(output, Console.Out)) { return false; }
+        if (Platform.IsWindows || !ReferenceEquals(output, Console.Out)) { return false; }
         var descriptor = new PollDescriptor { Descriptor = StandardOutput, Events = PollOut };
         return Poll(ref descriptor, 1, 0) > 0 && (descriptor.Found & (PollError | PollHangUp)) != 0;
     }

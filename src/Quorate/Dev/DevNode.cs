@@ -17,8 +17,6 @@ namespace Quorate.Dev;
 internal sealed partial class DevNode : IDisposable
 {
     private const string Token = "quorate-dev";
-    private const int Continue = 18; // SIGCONT
-    private const int Stop = 19; // SIGSTOP
 
     private static readonly TimeSpan LongestEnd = TimeSpan.FromSeconds(5);
 
@@ -189,7 +187,7 @@ internal sealed partial class DevNode : IDisposable
 
         // Who stands still does not see that its stdin ends, and would outlive us: a shell sees it, and lets it go on.
         _guard = Process.Start(new ProcessStartInfo("/bin/sh", ["-c", $"trap '' INT; read end; kill -CONT {Pid}"]) { RedirectStandardInput = true })!;
-        Signal(Stop);
+        Signal(Platform.Numbers.StopSignal);
         IsPaused = true;
         Status = null;
     }
@@ -197,7 +195,7 @@ internal sealed partial class DevNode : IDisposable
     /// <summary>SIGCONT.</summary>
     public void Resume()
     {
-        if (IsRunning && IsPaused) { Signal(Continue); }
+        if (IsRunning && IsPaused) { Signal(Platform.Numbers.ContinueSignal); }
         EndPause();
     }
 

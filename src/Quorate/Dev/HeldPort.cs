@@ -26,7 +26,7 @@ internal sealed class HeldPort : IDisposable
             _socket.Dispose();
         }
 
-        if (!OperatingSystem.IsLinux()) { _socket.Dispose(); }
+        if (!Platform.CanHoldPorts) { _socket.Dispose(); }
     }
 
     /// <summary>Its number.</summary>

@@ -48,6 +48,7 @@ internal static class DoctorCommand
             ServerSettings settings = options.Read(parsed, problems);
             List<Finding> findings =
                 await ExamineAsync(settings, problems, TimeSpan.FromSeconds(parsed.GetValue(verify)));
+            findings.Add(SystemCallChecks.Run(SystemCallChecks.All));
             if (problems.Count == 0)
             {
                 using RpcClient? client = ClientOf(parsed, endpoints, settings, IsRunning(findings));

@@ -43,7 +43,7 @@ internal static partial class MachineChecks
         // The structure has 208 bytes; with modes = 0 nothing is set.
         byte* state = stackalloc byte[256];
         new Span<byte>(state, 256).Clear();
-        int result = OperatingSystem.IsWindows() ? -1 : AskClock(state);
+        int result = Platform.UsesLinuxCalls ? AskClock(state) : -1;
         string now = DateTimeOffset.UtcNow.ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture);
         return result switch
         {

@@ -35,7 +35,7 @@ internal static class EtcdCommand
             output.WriteLine($"etcd Version: {FrontDoors.Etcd.EtcdVersion.Server}");
             output.WriteLine($"Git SHA: {BuildInfo.Commit}");
             output.WriteLine($"Go Version: none, {RuntimeInformation.FrameworkDescription}");
-            output.WriteLine($"Go OS/Arch: {(OperatingSystem.IsWindows() ? "windows" : "linux")}/{GoArchitecture}");
+            output.WriteLine($"Go OS/Arch: {Platform.Name}/{GoArchitecture}");
             output.WriteLine($"Quorate Version: {BuildInfo.Version}");
             return (int)ExitCode.Ok;
         }

@@ -6,9 +6,9 @@ namespace Quorate.Host;
 internal static class ProgramName
 {
     /// <summary>True if it was started as <c>etcd</c>.</summary>
-    public static bool IsEtcd { get; } = OperatingSystem.IsWindows()
+    public static bool IsEtcd { get; } = Platform.IsWindows
         ? string.Equals(Path.GetFileName(Environment.ProcessPath), "etcd.exe", StringComparison.OrdinalIgnoreCase)
-        : Path.GetFileName(ZerothArgument()) == "etcd";
+        : Path.GetFileName(Platform.HasProcFiles ? ZerothArgument() : Environment.ProcessPath) == "etcd";
 
     // .NET replaces the zeroth argument by the assembly's path; the kernel has the one that was given.
     private static string ZerothArgument()

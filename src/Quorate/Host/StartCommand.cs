@@ -30,7 +30,7 @@ internal static class StartCommand
         {
             Description = "Run under the Windows service manager, and append stderr to this file.",
             HelpName = "file",
-            Hidden = !OperatingSystem.IsWindows(),
+            Hidden = !Platform.IsWindows,
         };
         var verb = new Verb(
             "start",
@@ -50,7 +50,7 @@ internal static class StartCommand
         {
             TextWriter error = parsed.InvocationConfiguration.Error;
             if (parsed.GetValue(serviceLog) is not { } log) { return StartAsync(parsed, error, CancellationToken.None); }
-            if (OperatingSystem.IsWindows()) { return Task.FromResult(WindowsService.Run(log, (stderr, stop) => StartAsync(parsed, stderr, stop))); }
+            if (Platform.IsWindows) { return Task.FromResult(WindowsService.Run(log, (stderr, stop) => StartAsync(parsed, stderr, stop))); }
             error.WriteLine("--service-log is only for the Windows service manager. Use --log-outputs for a log file.");
             return Task.FromResult((int)ExitCode.Usage);
         });
@@ -101,7 +101,7 @@ internal static class StartCommand
             LogSeverity.Info, "starting", new LogField("name", settings.Name), new LogField("version", BuildInfo.Version),
             new LogField("commit", BuildInfo.Commit), new LogField("pid", Environment.ProcessId));
         foreach (string warning in warnings) { log.Write(LogSeverity.Warning, "setting", new LogField("message", warning)); }
-        if (OperatingSystem.IsWindows())
+        if (!Platform.IsLinux)
         {
             const string Message = "The durability of acknowledged writes after a power loss is tested only on Linux.";
             log.Write(LogSeverity.Warning, "untested-system", new LogField("message", Message));

@@ -30,10 +30,13 @@ internal sealed partial class StopSignals : IDisposable
     /// </summary>
     public void EndAsEtcd()
     {
-        if (_number == 0 || Environment.ProcessId == 1 || OperatingSystem.IsWindows()) { return; }
+        if (_number == 0 || Environment.ProcessId == 1 || Platform.IsWindows) { return; }
         SetHandler(_number, 0); // SIG_DFL.
         if (Send(Environment.ProcessId, _number) == 0) { Thread.Sleep(Patience); } // The kernel ends us within.
     }
+
+    /// <summary>Calls both imports with the signal 0, which changes nothing. For <c>doctor</c>.</summary>
+    public static bool CanSend() => Send(Environment.ProcessId, 0) == 0 && SetHandler(0, 0) == -1;
 
     /// <summary>Asks for a stop as a signal would.</summary>
     public void Request()

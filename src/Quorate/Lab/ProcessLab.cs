@@ -80,7 +80,7 @@ internal sealed class ProcessLab : ILab, IAsyncDisposable
     public string? CannotDo(LabAction action)
     {
         if (!_can.ContainsKey(action)) { return OneMachine; }
-        if (OperatingSystem.IsWindows() && (action == LabActions.Pause || action == LabActions.Resume))
+        if (Platform.IsWindows && (action == LabActions.Pause || action == LabActions.Resume))
         {
             return "Windows has no signal that pauses a process. Use the simulation.";
         }

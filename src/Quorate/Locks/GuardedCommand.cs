@@ -63,7 +63,7 @@ internal static partial class GuardedCommand
     // Windows has told it itself, as it tells all programs of a console. It may have ended.
     private static void Ask(int process)
     {
-        if (!OperatingSystem.IsWindows()) { _ = Kill(process, SigTerm); }
+        if (!Platform.IsWindows) { _ = Kill(process, SigTerm); }
     }
 
     private static Process Start(ProcessStartInfo start)

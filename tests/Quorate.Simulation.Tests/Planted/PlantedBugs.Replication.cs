@@ -47,7 +47,7 @@ internal static partial class PlantedBugs
             "else if (_written == _total && !IsFinishing)", "else if (_written >= _total / 2 && !IsFinishing)") { Scenario = "snapshots" },
         new("node-with-an-old-disk-asks-nobody", 7, "Replica.Replica", "Life = life", "Life = 0") { Scenario = "old-disks" },
         new("damaged-files-are-not-set-aside", 0, "Replica.Replica",
-            "if (_mark is not null) { ReplicaStore.Quarantine(Files, Directory, _mark.Through); }", "") { Scenario = "damage" },
+            "ReplicaStore.Quarantine(Files, Directory, _mark.Through);", "") { Scenario = "damage" },
         new("a-minority-is-trusted", 0, "ReplicaCheck.Judge",
             "foreach (StateReport report in check.Wrong)", "foreach (StateReport report in check.Reports.Where(report => check.Wrong.Any() && report.Hash == check.Agreed))") { Scenario = "silent" },
         new("refilled-replica-reuses-sequences", 11, "Replica.Replace",

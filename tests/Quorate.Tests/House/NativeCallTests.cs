@@ -13,13 +13,18 @@ public sealed class NativeCallTests
     // linked long ago but, from 1.2.4 on, not to dlsym (get_lfs64 in its ldso/dynlink.c). A new name is looked up there before it is added.
     private static readonly string[] KnownToMusl =
     [
-        "access", "adjtimex", "clock_gettime", "epoll_create1", "epoll_ctl", "epoll_wait", "eventfd", "fallocate",
-        "fdatasync", "flock", "fsync", "kill", "link", "open", "poll", "posix_fadvise", "ppoll", "recv", "rename",
-        "send", "signal", "statvfs", "syscall", "unlink",
+        "access", "adjtimex", "clock_gettime", "creat", "epoll_create1", "epoll_ctl", "epoll_wait", "eventfd",
+        "fallocate", "fcntl", "fdatasync", "flock", "fsync", "getrlimit", "kill", "link", "open", "poll",
+        "posix_fadvise", "ppoll", "recv", "rename", "send", "signal", "statvfs", "syscall", "unlink",
     ];
 
     [Fact]
-    public void Every_native_function_is_one_that_musl_has()
+    public void Every_native_function_is_one_that_musl_has() => Assert.Equal(
+        KnownToMusl.Select(static name => $"libc {name}"),
+        Imports().Where(static name => name.StartsWith("libc ", StringComparison.Ordinal)));
+
+    /// <summary>The library and the name of each function that the product imports.</summary>
+    internal static SortedSet<string> Imports()
     {
         var called = new SortedSet<string>(StringComparer.Ordinal);
         foreach (string assembly in Directory.EnumerateFiles(AppContext.BaseDirectory, "*uorate*.dll"))
@@ -27,8 +32,7 @@ public sealed class NativeCallTests
             if (Path.GetFileName(assembly) != "Quorate.Tests.dll") { called.UnionWith(CallsOf(assembly)); }
         }
 
-        called.RemoveWhere(static name => !name.StartsWith("libc ", StringComparison.Ordinal)); // Those of Windows.
-        Assert.Equal(KnownToMusl.Select(static name => $"libc {name}"), called);
+        return called;
     }
 
     private static IEnumerable<string> CallsOf(string assembly)

@@ -1,0 +1,40 @@
+using Quorate.Core;
+
+namespace Quorate.Simulation.Disk;
+
+// The file rules of Windows. Their refusals are no faults, so they do not excuse a node that stops.
+public sealed partial class SimDisk
+{
+    private const int CallsPerScan = 200;
+
+    /// <summary>
+    /// True if a directory cannot be renamed while a file below it is open, and cached bytes cannot be dropped.
+    /// </summary>
+    public bool HasWindowsRules { get; init; }
+
+    /// <summary>While set, it decides which opens, renames and deletions find the file held by a scanner.</summary>
+    internal Prng? Scanner { get; set; }
+
+    private void FailIfScanned(SimIoKind kind, string operation, string path)
+    {
+        if (kind is SimIoKind.Open or SimIoKind.Rename or SimIoKind.Delete && Scanner?.Chance(1, CallsPerScan) == true)
+        {
+            throw Refused(DiskFault.InUse, operation, path, "another program has it open");
+        }
+    }
+
+    private void FailIfOpenBelow(SimNode node, string path)
+    {
+        if (!HasWindowsRules || node is not SimDirectoryNode) { return; }
+
+        // A file counts if it was opened by a name in this directory, and is still there.
+        SimFile[] opened = [.. _open.Where(file => file.Path.StartsWith(path + "/", StringComparison.Ordinal))];
+        Visit(node, [], below =>
+        {
+            if (Array.Find(opened, file => file.Node == below) is { } open)
+            {
+                throw Refused(DiskFault.InUse, "rename", path, $"{open.Path} is open");
+            }
+        });
+    }
+}
