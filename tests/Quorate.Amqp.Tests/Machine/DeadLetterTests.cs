@@ -1,4 +1,5 @@
 using Quorate.Amqp.Machine;
+using Quorate.StateMachines.Common;
 using Xunit;
 using static Quorate.Amqp.Tests.TestQueues;
 
@@ -175,6 +176,25 @@ public sealed class DeadLetterTests
         _queues.Pass(1);
         Assert.Equal(6, _queues.Counts("dead").Ready);
         Assert.Null(QueueQueries.Queue(_queues.Store, "/", "q"));
+    }
+
+    [Theory]
+    [InlineData(3000, 1)]
+    [InlineData(6, 4 << 20)]
+    public void Dead_letters_that_wait_outlive_their_queue(int count, int size)
+    {
+        Declare("q", "dead", ("x-message-ttl", 0));
+        var batch = new BatchWriter("/", KvCaller.Nobody);
+        for (int i = 0; i < count; i++) { Publish(batch, "", "q", new string('m', size)); }
+        batch.DeleteQueue("q");
+        _queues.Results(batch.Finish());
+        Assert.Null(QueueQueries.Queue(_queues.Store, "/", "q"));
+        Assert.Equal(0, _queues.Counts("dead").Ready);
+
+        _queues.Reopen();
+        _queues.Pass(1);
+        Assert.Equal(count, _queues.Counts("dead").Ready);
+        Assert.Equal("q expired 1", Deaths(_queues.Entries("dead")[^1]));
     }
 
     private void Declare(string queue, string target, params (string, object)[] arguments) =>

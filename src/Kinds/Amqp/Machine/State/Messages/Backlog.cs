@@ -168,6 +168,7 @@ internal sealed class Backlog(QueueState state)
     public void EndDelay(long holder, long position)
     {
         if (Entry.Find(state.Store, Rows.Key(RowKind.Delayed, holder, position)) is not { } held) { return; }
+        if (held.Fate != DeathReason.None && state.Topology.Queue(holder) is null) { return; } // A sweep moves it.
         Unhold(held);
         Entry entry = held with { Deadline = 0, Fate = DeathReason.None };
         switch (state.Topology.Find(holder))
@@ -208,7 +209,8 @@ internal sealed class Backlog(QueueState state)
 
         if (!includesHidden) { return; }
         long end = counts.PurgedBefore = counts.Shelf;
-        if (counts.Delayed > 0)
+        if (counts.Delayed > 0 && state.Topology.Queue(queue.Id) is null) { state.Sweeps.Vacate(queue.Definition); }
+        else if (counts.Delayed > 0)
         {
             state.Sweeps.Discard(Rows.Key(RowKind.Delayed, queue.Id), Rows.Key(RowKind.Delayed, queue.Id, end));
         }

@@ -30,7 +30,18 @@ internal sealed class DeadLetters(QueueState state)
         state.Backlog.Drop(entry);
     }
 
-    /// <summary>The same, but a timer does the routing. This keeps steps short and avoids recursion.</summary>
+    /// <summary>Routes a dead letter whose queue was deleted while it waited. The caller drops the copy.</summary>
+    public void MoveFrom(QueueDefinition deleted, in Entry entry)
+    {
+        if (state.Topology.Host(deleted.VirtualHost) is not { } host) { return; }
+        var queue = new LiveQueue(deleted, new(), host);
+        if (ExchangeOf(queue, entry.Fate) is { } exchange)
+        {
+            state.Publisher.Forward(exchange, Describe(Bodies.Copy(state, entry), queue, entry.Fate), entry.Time);
+        }
+    }
+
+    /// <summary>Like <see cref="Kill"/>, but a timer routes it. This keeps steps short and avoids recursion.</summary>
     public void Doom(LiveQueue queue, in Entry entry, DeathReason reason)
     {
         if (ExchangeOf(queue, reason) is not null)

@@ -9,13 +9,16 @@ namespace Quorate.Amqp.Machine;
 /// <param name="SentThrough">The last delivery that a client may have seen.</param>
 /// <param name="Lower">The first key that is left.</param>
 /// <param name="Upper">The end of the range.</param>
-internal sealed record Sweep(long Id, bool Returns, long SentThrough, byte[] Lower, byte[] Upper)
+/// <param name="Deleted">The deleted queue whose waiting dead letters this sweep still has to move.</param>
+internal sealed record Sweep(
+    long Id, bool Returns, long SentThrough, byte[] Lower, byte[] Upper, QueueDefinition? Deleted = null)
 {
     /// <summary>Returns come first, because consumers wait for them.</summary>
     public byte[] Key => Rows.Key(RowKind.Sweep, Returns ? 0 : 1, Id);
 
-    public static Sweep Read(ref ByteReader from) =>
-        new(from.VarInt(), from.Bool(), from.VarInt(), from.Bytes().ToArray(), from.Bytes().ToArray());
+    public static Sweep Read(ref ByteReader from) => new(
+        from.VarInt(), from.Bool(), from.VarInt(), from.Bytes().ToArray(), from.Bytes().ToArray(),
+        from.Bool() ? QueueDefinition.Read(ref from) : null);
 
     public bool Covers(ReadOnlySpan<byte> key) => key.SequenceCompareTo(Lower) >= 0 && key.SequenceCompareTo(Upper) < 0;
 }
@@ -33,6 +36,13 @@ internal sealed class SweepBook(QueueState state, IStoreReader opened)
 
     /// <summary>Discards the messages whose keys have a prefix, or those of them that lie before a key.</summary>
     public void Discard(byte[] prefix, byte[]? end = null) => Run(new(0, false, 0, prefix, end ?? Rows.EndOf(prefix)));
+
+    /// <summary>Discards the delayed messages of a deleted queue, and moves the dead letters among them.</summary>
+    public void Vacate(QueueDefinition deleted)
+    {
+        byte[] prefix = Rows.Key(RowKind.Delayed, deleted.Id);
+        Save(new(state.NextId(), false, 0, prefix, Rows.EndOf(prefix), deleted));
+    }
 
     public void Continue()
     {
@@ -61,7 +71,18 @@ internal sealed class SweepBook(QueueState state, IStoreReader opened)
             }
 
             state.Budget -= 1 + rows.Count;
-            foreach ((byte[] key, Entry entry) in rows) { Handle(sweep, key, entry); }
+            foreach ((byte[] key, Entry entry) in rows)
+            {
+                // A dead letter is copied, so a few large ones can use up the budget.
+                if (sweep.Deleted is not null && state.Budget <= 0)
+                {
+                    Save(sweep with { Lower = key });
+                    return;
+                }
+
+                Handle(sweep, key, entry);
+            }
+
             if (rows.Count < RowsPerRead)
             {
                 if (sweep.Id != 0) { state.Store.Delete(sweep.Key); }
@@ -84,11 +105,12 @@ internal sealed class SweepBook(QueueState state, IStoreReader opened)
             case RowKind.Taken:
                 state.Dispatcher.Discard(entry);
                 return;
-            case RowKind.Delayed when entry.Fate != DeathReason.None && state.Topology.Queue(entry.Queue) is not null:
+            case RowKind.Delayed when entry.Fate != DeathReason.None && sweep.Deleted is null:
                 return; // A purge leaves dead letters on their way.
             case RowKind.Delayed:
                 state.RemoveTimer(entry.Deadline, TimerKind.Delay, entry.Queue, entry.Position);
                 state.Backlog.Unhold(entry);
+                if (entry.Fate != DeathReason.None) { state.DeadLetters.MoveFrom(sweep.Deleted!, entry); }
                 break;
             default:
                 state.Store.Delete(key);
@@ -111,6 +133,8 @@ internal sealed class SweepBook(QueueState state, IStoreReader opened)
         value.VarInt(sweep.SentThrough);
         value.Bytes(sweep.Lower);
         value.Bytes(sweep.Upper);
+        value.Bool(sweep.Deleted is not null);
+        sweep.Deleted?.Write(value);
         state.Store.Put(sweep.Key, value.Written);
         IsBusy = true;
     }
