@@ -10,7 +10,7 @@ public sealed class LiveTests(Site site)
 {
     // Goal: what a client writes moves the numbers on the page, without anybody touching it.
     [Fact]
-    public Task A_write_is_seen() => site.SeeAsync("keyspaces", async page =>
+    public Task A_write_is_seen() => site.SeeAsync("keyspaces/1", async page =>
     {
         ILocator applied = page.Locator("td[data-title='Applied index']").First;
         string before = await applied.InnerTextAsync();

@@ -16,14 +16,18 @@ internal sealed class LoadFigures
     private readonly SortedDictionary<int, (long From, long To)> _gaps = [];
     private int _lastGap;
     private int _openWrites;
-    private long _waitingSince = -1; // Writes have been asked for and none was answered since; -1: none waits.
+    private bool _wantsWrite; // The wait includes a write, so only an acknowledged write ends it.
+    private long _waitingSince = -1; // Requests have needed the leader since then, without success; -1 if none has.
 
     /// <summary>A question leaves.</summary>
     public void Asked(LoadKind kind, long now)
     {
+        // Linearizable reads count too: during an election, all clients may be waiting for one, and send no write.
+        if (kind == LoadKind.Eventual) { return; }
+        if (_waitingSince < 0) { _waitingSince = now; }
         if (kind != LoadKind.Write) { return; }
         _openWrites++;
-        if (_waitingSince < 0) { _waitingSince = now; }
+        _wantsWrite = true;
     }
 
     /// <summary>It has ended.</summary>
@@ -40,6 +44,7 @@ internal sealed class LoadFigures
         if (!span.TryGetValue(operation.Node, out int[]? outcomes)) { span.Add(operation.Node, outcomes = new int[4]); }
         outcomes[outcome switch { LoadOutcome.Ok => 0, LoadOutcome.Refused => 1, _ => 2 }]++;
         if (isOld) { outcomes[3]++; }
+        if (kind == LoadKind.Linearizable && outcome == LoadOutcome.Ok && !_wantsWrite) { EndGap(now, -1); }
         if (kind != LoadKind.Write) { return; }
         _openWrites--;
         if (outcome == LoadOutcome.Ok) { EndGap(now, _openWrites > 0 ? now : -1); }
@@ -75,6 +80,7 @@ internal sealed class LoadFigures
         }
 
         _waitingSince = waitingSince;
+        _wantsWrite = waitingSince >= 0;
     }
 
     private static string NameOf(LoadKind kind) => kind switch { LoadKind.Write => "write", LoadKind.Linearizable => "linearizable", _ => "eventual" };

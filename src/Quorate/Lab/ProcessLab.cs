@@ -106,6 +106,12 @@ internal sealed class ProcessLab : ILab, IAsyncDisposable
         await _turn.WaitAsync();
         try
         {
+            // The leader may have changed since the last poll, and the fault would then hit a follower.
+            if (step.Node is "leader" or "follower" || step.To is "leader" or "follower")
+            {
+                await Task.WhenAll(_cluster.Nodes.Select(static one => one.AskAsync()));
+            }
+
             DevNode? node = step.Action.Target == LabTarget.All ? _cluster.Nodes[0] : Find(step.Node, other: null);
             DevNode? to = step.Action.Target == LabTarget.Link ? Find(step.To, node) : node;
             if (node is null || to is null)

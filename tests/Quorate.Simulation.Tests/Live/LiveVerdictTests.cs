@@ -155,6 +155,25 @@ public sealed class LiveVerdictTests
     }
 
     [Fact]
+    public void An_outage_is_a_gap_even_if_all_clients_wait_for_reads()
+    {
+        var verdict = new LiveVerdict(static () => []);
+        void Ask(LoadKind kind, long from, long to, LoadOutcome outcome) => verdict.Ended(
+            verdict.Asked(new(0, Key: 0, kind, kind == LoadKind.Write ? (int)to : 0), "n2", from), new(outcome), to);
+        Ask(LoadKind.Linearizable, 100_000, 1_100_000, LoadOutcome.Unknown);
+        Ask(LoadKind.Linearizable, 1_110_000, 1_200_000, LoadOutcome.Ok);
+
+        // A read that succeeds does not end a gap in which a write has failed.
+        Ask(LoadKind.Write, 2_000_000, 3_000_000, LoadOutcome.Unknown);
+        Ask(LoadKind.Linearizable, 3_100_000, 3_200_000, LoadOutcome.Ok);
+        Ask(LoadKind.Write, 3_300_000, 3_400_000, LoadOutcome.Ok);
+
+        var scene = new JsonObject();
+        verdict.AddTo(scene, new(), 9_000_000);
+        Assert.Equal("""{"1":[0.1,1.2],"2":[2,3.4]}""", scene["load"]!["gaps"]!.ToJsonString());
+    }
+
+    [Fact]
     public void Keys_change_every_five_seconds_and_no_value_is_written_twice()
     {
         var plan = new LoadPlan(new Prng(5));

@@ -10,7 +10,7 @@ import { Shards } from "../parts/shards.js";
 import { Table, useFirst } from "../parts/table.js";
 import { Role } from "../parts/tags.js";
 
-const FewGroups = 6; // So many are all shown in detail: the keyspaces of "quorate dev" and their first volumes.
+const FewGroups = 8; // So many are all shown in detail: the keyspaces of "quorate dev" and their first volumes.
 const MaxReported = 100; // By one member; see NodeReport.
 
 const modes = { probe: "Probing", replicate: "Streaming entries", snapshot: "Sending a snapshot" };
