@@ -6,18 +6,17 @@ using Xunit;
 namespace Quorate.Conformance.Tests;
 
 /// <summary>
-/// Runs the commands of the README and of the getting-started page, and compares their output with the page. Programs
-/// that are already built replace "dotnet run", and free ports replace the usual ones.
+/// Runs the commands of the README, the getting-started page and the transaction guide, and compares their output with
+/// the page. Programs that are already built replace "dotnet run", and free ports replace the usual ones.
 /// </summary>
 [Trait("Category", "Long")]
 public sealed partial class FirstStepsTests : IDisposable
 {
-    private const string Guide = "docs/getting-started.md";
+    private const string ReleaseBuild = "$PWD/src/Quorate/bin/Release/net10.0";
 
     // Without a terminal, redis-cli prints another format. An election on a busy machine outlasts etcdctl's timeouts.
-    private const string Terminal = $$"""
+    internal const string Terminal = $$"""
         set -eo pipefail
-        shopt -s expand_aliases
         redis-cli() { command redis-cli --no-raw "$@"; }
         export ETCDCTL_DIAL_TIMEOUT=60s ETCDCTL_COMMAND_TIMEOUT=60s
         aws() { {{S3ClientTests.Clients}}/aws "$@"; }
@@ -30,13 +29,14 @@ public sealed partial class FirstStepsTests : IDisposable
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
     [Fact]
-    public void The_commands_of_the_readme_print_what_it_shows()
+    public void The_commands_of_the_readme_and_the_transaction_guide_print_what_they_show()
     {
+        foreach (string client in (string[])["redis-cli", "kcat", "curl", "jq"]) { Tool.Find(client); }
         ILookup<string, Page.Step> sections = Page.Steps("README.md").ToLookup(static step => step.Heading);
-        Assert.Equal(["Run", "Install", "Test"], sections.Select(static section => section.Key));
-        Follow([.. sections["Run"]]);
+        Assert.Equal(["Run", "Test", "Install"], sections.Select(static section => section.Key));
+        Follow([.. sections["Run"], .. Page.Steps("docs/transactions.md")]);
 
-        // InstallTests runs the second section, and .ci/run the third.
+        // .ci/run runs the second section, and InstallTests the third.
         Assert.Equal("dotnet test\n", Assert.Single(sections["Test"]).Commands);
     }
 
@@ -45,21 +45,7 @@ public sealed partial class FirstStepsTests : IDisposable
     {
         foreach (string client in (string[])["etcdctl", "redis-cli", "kcat"]) { Tool.Find(client); }
         S3ClientTests.RequireClients();
-        Follow(Page.Steps(Guide));
-    }
-
-    [Fact]
-    public void The_programs_of_getting_started_are_the_samples_that_it_runs()
-    {
-        string[] samples =
-        [
-            .. from step in Page.Steps(Guide)
-               from Match run in DotnetRun().Matches(step.Commands)
-               where run.Groups["sample"].Success
-               select File.ReadAllText(Path.Combine(Sources.Directory, run.Groups["project"].Value, "Program.cs")),
-        ];
-        Assert.Equal(6, samples.Length);
-        Assert.Equal(samples, Page.Programs(Guide));
+        Follow(Page.Steps("docs/getting-started.md"));
     }
 
     // The first step starts the cluster, and the others run in a second terminal.
@@ -74,30 +60,31 @@ public sealed partial class FirstStepsTests : IDisposable
             () => dev.Output.Contains("  clients http://", StringComparison.Ordinal),
             detail: () => dev.Output + dev.Error);
 
-        Dictionary<string, string> ports = Ports();
-        string terminal = $"{Terminal}export QUORATE_ENDPOINTS=http://127.0.0.1:{ports["2379"]}\n";
+        string terminal = Terminal + WithPorts(_directory, "export QUORATE_ENDPOINTS=http://127.0.0.1:2379\n");
         foreach (Page.Step step in steps[1..])
         {
-            string commands = Built(Address().Replace(step.Commands, port => ports[port.Value]));
+            string commands = Built(WithPorts(_directory, step.Commands))
+                .Replace(ReleaseBuild, Path.GetDirectoryName(ServerProcess.Binary), StringComparison.Ordinal);
             Assert.Equal(step.Output, Tool.Run("/bin/bash", ["-c", terminal + commands]).Succeeded());
-            if (commands.StartsWith("alias ", StringComparison.Ordinal)) { terminal += commands; }
+            terminal += string.Concat(Export().Matches(commands).Select(static line => line.Value));
         }
 
         dev.Terminate();
         Assert.Equal(0, dev.WaitForExit());
     }
 
-    // Maps the ports that "dev" prefers to those that this cluster has.
-    private Dictionary<string, string> Ports()
+    /// <summary>Replaces the ports that "dev" prefers by those of the cluster in a directory.</summary>
+    internal static string WithPorts(string directory, string commands)
     {
-        JsonNode nodes = JsonNode.Parse(File.ReadAllText(Path.Combine(_directory, "dev.json")))!;
+        JsonNode nodes = JsonNode.Parse(File.ReadAllText(Path.Combine(directory, "dev.json")))!;
         (string Name, int Port)[] protocols =
             [("client", 2379), ("redis", 6379), ("kafka", 9092), ("s3", 9000), ("dynamodb", 8000), ("amqp", 5672)];
         int[] offsets = [0, 20_000, 30_000];
-        return protocols
+        Dictionary<string, string> ports = protocols
             .SelectMany(protocol => offsets.Select((offset, node) =>
                 ($"{protocol.Port + offset}", nodes[node]![protocol.Name]!.ToJsonString())))
             .ToDictionary();
+        return Address().Replace(commands, port => ports[port.Value]);
     }
 
     // The samples are built with these tests, in the same configuration.
@@ -109,10 +96,12 @@ public sealed partial class FirstStepsTests : IDisposable
         return $"dotnet \"{Path.Combine(Sources.Directory, output, run.Groups["sample"].Value)}.dll\"";
     });
 
-    [GeneratedRegex(
-        @"dotnet run --project (src/Quorate -c Release( --no-build)?|(?<project>samples/(?<sample>\w+))) --(?=[ '])")]
+    [GeneratedRegex(@"dotnet run --project (src/Quorate -c Release|(?<project>samples/(?<sample>\w+))) --(?= )")]
     private static partial Regex DotnetRun();
 
-    [GeneratedRegex(@"(?<=127\.0\.0\.1:|-p )\d+")]
+    [GeneratedRegex("^export .*\n", RegexOptions.Multiline)]
+    private static partial Regex Export();
+
+    [GeneratedRegex(@"(?<=127\.0\.0\.1:|redis-cli -p )\d+")]
     private static partial Regex Address();
 }

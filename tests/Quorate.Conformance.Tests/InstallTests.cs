@@ -30,12 +30,16 @@ public sealed class InstallTests(NewMachine machine) : IClassFixture<NewMachine>
     public void The_commands_of_the_readme_run_in_a_clone()
     {
         ILookup<string, Page.Step> sections = Page.Steps("README.md").ToLookup(static step => step.Heading);
-        Page.Step use = sections["Run"].Last();
-        Assert.EndsWith(use.Output, machine.Shell(use.Commands), StringComparison.Ordinal);
+        machine.Shell(sections["Run"].First().Commands.Replace(" dev\n", " version\n", StringComparison.Ordinal));
+        foreach (Page.Step step in sections["Run"].Skip(1))
+        {
+            string commands = FirstStepsTests.WithPorts(Path.Combine(machine.Home, "dev"), step.Commands);
+            Assert.Equal(step.Output, machine.Shell(FirstStepsTests.Terminal + commands));
+        }
 
         machine.Shell(Assert.Single(sections["Install"]).Commands);
         string installed = Path.Combine(machine.Home, ".dotnet", "tools", "quorate");
-        Assert.Equal("greeting\nhello\n", machine.Shell($"{installed} kv get greeting"));
+        Assert.Contains("orders", machine.Shell($"{installed} stream list"), StringComparison.Ordinal);
     }
 
     // Goal: the first program in each package's README runs as it stands there, with the package and with the project in a clone.

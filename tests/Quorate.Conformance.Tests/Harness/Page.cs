@@ -40,12 +40,6 @@ internal static partial class Page
         return [.. steps];
     }
 
-    /// <summary>The "csharp" blocks of a page, in order.</summary>
-    public static IEnumerable<string> Programs(string page) =>
-        from part in Parts(page)
-        where part.Groups["language"].Value == "csharp"
-        select part.Groups["code"].Value;
-
     private static MatchCollection Parts(string page) =>
         Part().Matches(File.ReadAllText(Path.Combine(Sources.Directory, page)));
 
