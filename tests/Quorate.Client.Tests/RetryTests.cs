@@ -195,6 +195,30 @@ public sealed class RetryTests
         Assert.Equal(9, (await client.Kv.PutAsync("k", "v")).Revision);
     }
 
+    [Fact]
+    public async Task Each_login_that_times_out_doubles_the_time_for_the_next_one()
+    {
+        var limits = new List<double>();
+        using var slow = new ScriptedTransport
+        {
+            OnCall = (asked, _) =>
+            {
+                if (asked.Request is Proto.PutRequest)
+                {
+                    return Task.FromResult<object>(new Proto.PutResponse { Header = new() });
+                }
+
+                limits.Add(asked.Headers.Timeout!.Value.TotalSeconds);
+                return limits.Count < 3
+                    ? Task.FromException<object>(new OperationCanceledException())
+                    : Task.FromResult<object>(new Proto.AuthenticateResponse { Token = "t" });
+            },
+        };
+        using QuorateClient client = slow.Client(static options => (options.User, options.Password) = ("u", "p"));
+        await client.Kv.PutAsync("k", "v");
+        Assert.Equal([3, 6, 12], limits);
+    }
+
     // Goal: whoever waits for less than an attempt may take does not meet the same silent member at each of its turns.
     [Fact]
     public async Task A_member_that_was_silent_until_its_caller_gave_up_is_left_out()

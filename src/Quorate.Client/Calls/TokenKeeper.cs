@@ -10,6 +10,7 @@ internal sealed class TokenKeeper(ITransport transport, QuorateClientOptions opt
     private readonly Proto.AuthenticateRequest? _who =
         options.User is null ? null : new() { Name = options.User, Password = options.Password };
 
+    private int _slowLogins; // Logins in a row that timed out. Guarded by the gate.
     private volatile Token? _current;
     private volatile string? _password; // In the form of a token, once a login has found no quorum.
     private volatile bool _isPasswordRejected; // The servers are etcd or an older release.
@@ -23,9 +24,10 @@ internal sealed class TokenKeeper(ITransport transport, QuorateClientOptions opt
         : "Basic " + Convert.ToBase64String(Encoding.UTF8.GetBytes($"{_who.Name}:{_who.Password}"));
 
     // A command that has no other endpoint to try would fail after one slow login, whatever its own timeout is.
+    // A password check takes a busy machine seconds, so each login that timed out doubles the time for the next one.
     private TimeSpan LoginTimeout => options is { Rules.WaitsForEndpoints: false, Endpoints.Count: 1 }
         ? TimeSpan.FromMinutes(2)
-        : options.AttemptTimeout;
+        : options.AttemptTimeout * (1 << Math.Min(_slowLogins, 4));
 
     /// <summary>The token to send; null: none.</summary>
     /// <param name="endpoint">Where to log in, if need be: where the request goes too.</param>
@@ -94,6 +96,7 @@ internal sealed class TokenKeeper(ITransport transport, QuorateClientOptions opt
             Proto.AuthenticateResponse answer = await transport.CallAsync(
                 endpoint, Rpcs.Authenticate, who, new(Token: null, LoginTimeout, requireLeader), stop.Token)
                 .ConfigureAwait(false);
+            _slowLogins = 0;
             return answer.Token;
         }
         catch (RpcFailure e) when (e.Message == FailureClassifier.AuthNotEnabled)
@@ -112,6 +115,7 @@ internal sealed class TokenKeeper(ITransport transport, QuorateClientOptions opt
         {
             // The login was sent, perhaps; the request that it is for was not.
             cancellationToken.ThrowIfCancellationRequested();
+            _slowLogins++;
             throw new RpcFailure(StatusCode.Unavailable, $"{options.User} could not log in: {endpoint} does not answer", wasSent: false, e);
         }
     }
