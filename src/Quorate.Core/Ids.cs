@@ -11,7 +11,7 @@ public readonly record struct NodeId(ulong Value) : IComparable<NodeId>
     public int CompareTo(NodeId other) => Value.CompareTo(other.Value);
 
     /// <inheritdoc/>
-    public override string ToString() => $"node {Value:x}";
+    public override string ToString() => $"member {Value:x}";
 }
 
 /// <summary>Identity of a cluster, the same on all its nodes; peers of another cluster are refused.</summary>

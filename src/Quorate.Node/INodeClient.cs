@@ -172,7 +172,7 @@ public interface INodeClient
     ValueTask<RequestOutcome> MoveAsync(PlacementChange.Move move) => new(RequestOutcome.NoShard);
 
     /// <summary>What this node knows about volumes.</summary>
-    INodeVolumes Volumes => throw new NotSupportedException("This node cannot hold volumes.");
+    INodeVolumes Volumes => throw new NotSupportedException("This member cannot hold volumes.");
 
     /// <summary>Adds a volume to a keyspace; see <see cref="NodeCore.AddVolume"/>.</summary>
     ValueTask<RequestOutcome> AddVolumeAsync(Keyspace seen, bool isCoded) => new(RequestOutcome.NoShard);

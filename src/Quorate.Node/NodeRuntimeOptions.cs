@@ -88,7 +88,7 @@ public sealed record NodeRuntimeOptions
 
         foreach (PeerAddress peer in Peers)
         {
-            if (peer.Node == NodeId.None) { yield return $"peers lists {peer.Host}:{peer.Port} without a node id."; }
+            if (peer.Node == NodeId.None) { yield return $"peers lists {peer.Host}:{peer.Port} without a member ID."; }
             if (string.IsNullOrWhiteSpace(peer.Host)) { yield return $"peers lists {peer.Node} without a host."; }
             if (peer.Port is < 1 or > 65535) { yield return $"peers lists {peer.Node} with port {peer.Port}; it must be from 1 to 65535."; }
         }

@@ -190,7 +190,7 @@ public sealed partial class NodeCore
                 if (disowned == _directory && IsTimeToTell())
                 {
                     Report(default, NodeEvent.Disowned, $"by={from} directory={_directory:x16} reason=\"the peer knows "
-                        + "this node by a different data directory, so this node's votes and log are lost\"");
+                        + "this member by a different data directory, so its votes and log are lost\"");
                 }
 
                 return true;

@@ -46,9 +46,10 @@ internal static class NodeIdentity
             throw new CorruptFileException(FileName, 0, "its content is not a valid identity");
         }
 
+        string whose = $"the data directory belongs to {lines[1]}, {lines[2]}; this server is {ours[0]}, {ours[1]}. ";
         throw new WrongDataDirectoryException(
-            $"the data directory belongs to {lines[1]}, {lines[2]}; this node is {ours[0]}, {ours[1]}. " +
-            "Use the directory of this node, or an empty one to join as a new node");
+            whose.Replace(", node ", ", member ", StringComparison.Ordinal) +
+            "Use the directory of this member, or an empty one to join as a new member");
     }
 
     /// <summary>Whose directory it is; null if it is new.</summary>

@@ -29,7 +29,7 @@ internal sealed class PeerDirectories
             string[] words = line.Split(' ');
             bool isGood = words.Length == 4 && words[0] == "node" && words[2] == "directory" &
                 TryHex(words[1], out ulong node) & TryHex(words[3], out ulong directory) && _known.TryAdd(new(node), directory);
-            if (!isGood) { throw new CorruptFileException(FileName, 0, $"'{line}' does not name a node and its directory"); }
+            if (!isGood) { throw new CorruptFileException(FileName, 0, $"'{line}' does not name a member and its directory"); }
         }
     }
 

@@ -90,7 +90,7 @@ public sealed class StoppedNode : IDisposable
     public void Dispose()
     {
         // A job holds its files open until it is completed. After this failure, a replica starts no other job.
-        var failure = new DiskException(DiskFault.InUse, "run", "a job", "the node is closing");
+        var failure = new DiskException(DiskFault.InUse, "run", "a job", "the member is closing");
         foreach (NodeJob job in _host.Jobs.ToArray()) { _node.JobDone(job, failure); }
         _host.Jobs.Clear();
         _node.Dispose();

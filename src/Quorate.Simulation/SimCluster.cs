@@ -269,7 +269,7 @@ public sealed partial class SimCluster : IDisposable
             foreach (SimNode node in Nodes)
             {
                 if (node.Core?.StatusOf(shard) is not { } status) { continue; }
-                text.Append(CultureInfo.InvariantCulture, $"; {shard} node {node.Index + 1}: replica {status.Replica.Value} {status.Role} term {status.Term.Value}, leader {status.Leader.Value}, ");
+                text.Append(CultureInfo.InvariantCulture, $"; {shard} member {node.Index + 1}: replica {status.Replica.Value} {status.Role} term {status.Term.Value}, leader {status.Leader.Value}, ");
                 text.Append(CultureInfo.InvariantCulture, $"applied {status.Applied} of {status.Commit} of {status.LastIndex}{(node.Core.IsAsleep(shard) ? ", asleep" : "")}, members {string.Join(' ', status.Members.Select(static member => member.Replica.Value))}");
             }
         }
@@ -345,7 +345,7 @@ public sealed partial class SimCluster : IDisposable
                     continue;
                 }
 
-                Demand(hash == known.Hash, SimCheck.States, $"{shard}: nodes {known.Node + 1} and {node.Index + 1} differ in state at entry {applied}");
+                Demand(hash == known.Hash, SimCheck.States, $"{shard}: members {known.Node + 1} and {node.Index + 1} differ in state at entry {applied}");
             }
         }
     }
@@ -484,8 +484,8 @@ public sealed partial class SimCluster : IDisposable
         Reported[change.Name] = Reported.GetValueOrDefault(change.Name) + 1;
         if (change.Name == "membership-changed" && (change.Shard == ShardId.First || change.Shard == ShardId.Cluster)) { NoteMembersOf(Nodes[node]); }
         bool isExplained = change.Name is not ("state-differs" or "state-undecided") || Changes.HaveHappened;
-        Demand(isExplained, SimCheck.States, $"node {node + 1} found a difference between states that nothing has changed: {change.Detail}");
-        _recent.Enqueue($"{Now,12} us node {node + 1} {change.Shard} {change.Name} {change.Detail}");
+        Demand(isExplained, SimCheck.States, $"member {node + 1} found a difference between states that nothing has changed: {change.Detail}");
+        _recent.Enqueue($"{Now,12} us member {node + 1} {change.Shard} {change.Name} {change.Detail}");
         if (_recent.Count > 60) { _recent.Dequeue(); }
         Observer?.Changed(node, change.Name, change.Detail, Now);
         Changed?.Invoke(node, change);

@@ -266,7 +266,7 @@ public sealed partial class SimNode
         int rounds = 0;
         while (core.Flush())
         {
-            _cluster.Demand(++rounds < MostFlushes, SimCheck.Liveness, $"node {Index + 1} has something to flush for ever");
+            _cluster.Demand(++rounds < MostFlushes, SimCheck.Liveness, $"member {Index + 1} has something to flush for ever");
         }
     }
 

@@ -275,7 +275,7 @@ public sealed partial class SimNode : INodeHost
     {
         bool isDamage = cause is not DiskException;
         bool isExplained = isDamage ? IsDamaged : Disk.Refusals > _refusals;
-        _cluster.Demand(isExplained, SimCheck.Invariants, $"node {Index + 1} died of {cause.GetType().Name}: {cause.Message}");
+        _cluster.Demand(isExplained, SimCheck.Invariants, $"member {Index + 1} died of {cause.GetType().Name}: {cause.Message}");
         _cluster.Log(Index, new(default, "fatal", cause.Message));
         Tell("fatal");
         IsLost |= isDamage && HasDamagedLog;

@@ -220,7 +220,7 @@ public sealed partial class DisasterRecoveryTests : IDisposable
     [GeneratedRegex(@"(?<=127\.0\.0\.1:)\d+")]
     private static partial Regex Port();
 
-    [GeneratedRegex("(?<=--confirm )[0-9a-f]{8}")]
+    [GeneratedRegex("(?<=--yes )[0-9a-f]{8}")]
     private static partial Regex Code();
 
     [GeneratedRegex(@"\b[0-9a-f]{8}\b|\d{4}-[-\d]+T[:\d]+Z|(?<=revision |^\w+ +)\d+")]

@@ -21,7 +21,7 @@ public sealed class SimShrinkerTests
         Assert.InRange(shrinker.Plan().Span, TimeSpan.FromSeconds(3), TimeSpan.FromSeconds(3.2));
         Assert.Equal(
             (3, 0, 1, 2), (shrinker.Plan().Options.Nodes, shrinker.Plan().Options.Spares, shrinker.Plan().Options.Shards, shrinker.Plan().Workloads.Single().Clients));
-        Assert.Contains("3 nodes", kept);
+        Assert.Contains("3 members", kept);
         Assert.InRange(shrinker.Runs, 5, 60);
 
         // The printed cuts say all of it: the run with them, on a plan drawn afresh, is the same run.

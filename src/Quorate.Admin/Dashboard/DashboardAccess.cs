@@ -35,7 +35,7 @@ internal static class DashboardAccess
         bool isOwn = origin == $"{request.Scheme}://{request.Host}" || origin == $"https://{request.Host}"; // A proxy may have taken TLS off.
         if (!isOwn && (isAction || origin.Length > 0))
         {
-            return $"The Origin header is '{origin}'. It must be the dashboard's own origin.";
+            return $"The Origin header is '{origin}'. It must be the console's own origin.";
         }
 
         if (!isAction) { return null; }

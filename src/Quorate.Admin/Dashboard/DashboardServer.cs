@@ -294,7 +294,7 @@ public sealed class DashboardServer : IFrontDoor
         bool hasUsers = await _sessions.AskForUsersAsync(context.RequestAborted);
         string sentence = hasUsers
             ? "Log in with your user name and password."
-            : "Open the login link to use the dashboard. " + _options.WhereIsTheLink;
+            : "Open the login link to use the console. " + _options.WhereIsTheLink;
         return DashboardAnswer.Json(new JsonObject { ["error"] = sentence, ["login"] = hasUsers ? "password" : "link" }) with { Status = StatusCodes.Status401Unauthorized };
     }
 

@@ -38,6 +38,11 @@ internal sealed class RpcBackupSource(
         }
         catch (RpcFailure e)
         {
+            if (e.IsOtherProtocol)
+            {
+                throw new CliException(ExitCode.Failed, $"{e.Message}. No backup was written.", e);
+            }
+
             if (e.Kind != FailureKind.Final && await findLoss(client, stop) is { } loss)
             {
                 throw new BackupInterruptedException(

@@ -298,8 +298,9 @@ internal sealed class LiveRestore
         }
     }
 
-    private bool MayPass(RpcFailure failure) => failure.Kind is FailureKind.NotNow or FailureKind.Unknown
-        || (failure.Kind == FailureKind.NotSent && _hasReachedCluster);
+    private bool MayPass(RpcFailure failure) => failure.Kind == FailureKind.NotSent || failure.IsOtherProtocol
+        ? _hasReachedCluster
+        : failure.Kind is FailureKind.NotNow or FailureKind.Unknown;
 
     // Returns true if the cluster has confirmed it.
     private async Task<bool> CancelAsync()

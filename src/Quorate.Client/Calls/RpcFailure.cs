@@ -9,6 +9,9 @@ internal sealed class RpcFailure(StatusCode status, string message, bool wasSent
     /// <summary>False only if no byte of the request left this process.</summary>
     public bool WasSent { get; } = wasSent;
 
+    /// <summary>True if the endpoint broke the rules of HTTP/2, as the port of another protocol does.</summary>
+    public bool IsOtherProtocol { get; init; }
+
     /// <summary>True if the server refused the call because of who made it.</summary>
     public bool IsDenied => FailureClassifier.ToException(this, mayHaveHappened: false) is AccessDeniedException;
 

@@ -11,6 +11,13 @@ namespace Quorate.Client.Calls;
 /// <summary>gRPC on <see cref="SocketsHttpHandler"/>: one connection per endpoint and server's stream limit, all calls multiplexed.</summary>
 internal sealed class GrpcTransport : ITransport
 {
+    // Error codes of HTTP/2.
+    private const long ProtocolError = 0x1;
+    private const long Http11Required = 0xd;
+
+    private const string UseEtcdPort =
+        "use an address of --listen-client-urls, by default port 2379, with https:// if it uses TLS";
+
     private readonly HttpMessageInvoker _http;
     private readonly int _mostAnswerBytes;
     private readonly string? _keyspace;
@@ -100,11 +107,17 @@ internal sealed class GrpcTransport : ITransport
     {
         bool wasSent = wasAskedFor
             && cause is not HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError or HttpRequestError.SecureConnectionError };
-        return new(
-            StatusCode.Unavailable,
-            wasSent ? $"the connection to {endpoint} broke: {cause.GetBaseException().Message}" : $"{endpoint} cannot be reached: {cause.GetBaseException().Message}",
-            wasSent,
-            cause);
+        Exception root = cause.GetBaseException();
+        bool isOtherProtocol = root is HttpProtocolException { ErrorCode: ProtocolError or Http11Required };
+
+        // The ports of Kafka and of peers, and ports with TLS, close the connection, as a server that dies does.
+        bool mayBeOtherPort = wasSent || root is HttpIOException;
+        string address = endpoint.GetLeftPart(UriPartial.Authority);
+        string what = isOtherProtocol ? $"{address} does not speak gRPC: {UseEtcdPort}"
+            : wasSent ? $"the connection to {endpoint} broke: {root.Message}"
+            : $"{endpoint} cannot be reached: {root.Message}";
+        string advice = mayBeOtherPort && !isOtherProtocol ? $" (if this persists, {UseEtcdPort})" : "";
+        return new(StatusCode.Unavailable, what + advice, wasSent, cause) { IsOtherProtocol = isOtherProtocol };
     }
 
     private static async ValueTask<Stream> ConnectAsync(

@@ -104,7 +104,7 @@ internal abstract class KeyAdmin(string kind)
         return KeyOwner.Find(request.View, name) ?? throw new KindCommandException(
             name.Length == 0 ? $"authentication is disabled, so name the user: quorate {kind} key create USER"
             : ClusterUser.IsQualified(name) ? "a user of the cluster needs a password to have access keys"
-            : $"the keyspace {request.Keyspace.Name} has no such user; create one with 'quorate user add NAME "
+            : $"the keyspace {request.Keyspace.Name} has no such user; create one with 'quorate user create NAME "
                 + $"--keyspace {request.Keyspace.Name}', or grant the keyspace to a user of the cluster");
     }
 }

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Quorate.Node.Files;
 
 namespace Quorate.FrontDoors.Etcd;
 
@@ -94,7 +95,7 @@ public sealed class JwtKey : IDisposable
 
     private static AsymmetricAlgorithm Read(string method, byte[] file, string name)
     {
-        string pem = System.Text.Encoding.UTF8.GetString(file);
+        string pem = SavedText.ToPem(file);
         bool isCurve = method[0] == 'E';
         try
         {

@@ -222,7 +222,7 @@ internal static class EtcdErrors
     public static readonly EtcdError HoldsVolumes =
         Of(
             GrpcStatus.FailedPrecondition,
-            "the member is running and holds volumes, so it may have the only copy of some data; nothing was changed. "
+            "the member is running and holds volumes, so it may have the last replica of data; nothing was changed. "
             + "Drain it first: quorate member drain NAME. To replace it without a spare member, stop it first");
     public static readonly EtcdError HoldsLastFragments =
         Of(
@@ -246,7 +246,7 @@ internal static class EtcdErrors
     public static readonly EtcdError ClusterRecordsMove =
         Of(
             GrpcStatus.Unavailable,
-            "the cluster's metadata is moving to its own Raft group, which takes a moment; nothing was changed, try "
+            "the cluster's metadata is moving to its own shard, which takes a moment; nothing was changed, try "
             + "again");
 
     /// <summary>No build that this one knows of has such a kind.</summary>

@@ -96,12 +96,12 @@ internal sealed class EtcdMetrics
         PlacedGroup[] groups = [.. report.Groups()];
         PlacedGroup[] here = [.. groups.Where(group => group.Shard.On(_options.Node.Node) is not null)];
         int led = report.Nodes.FirstOrDefault(member => member.Node == _options.Node.Node)?.Load?.Shards.Count(static held => held.IsLeader) ?? 0;
-        page.Begin("quorate_groups", "gauge", "Raft groups that are assigned to this member, by its role.");
+        page.Begin("quorate_groups", "gauge", "Shards that are assigned to this member, by its role.");
         page.Sample("quorate_groups", led, ("role", "leader"));
         page.Sample("quorate_groups", Math.Max(0, here.Length - led), ("role", "follower"));
         page.One(
             "quorate_groups_asleep", "gauge",
-            "Idle Raft groups on this member, which use no processor time.", report.Asleep);
+            "Idle shards on this member, which use no processor time.", report.Asleep);
         page.One(
             "quorate_shards_under_replicated", "gauge",
             "Shards with fewer reachable replicas than their replication factor.",
@@ -229,7 +229,7 @@ internal sealed class EtcdMetrics
             "quorate_log_sync_queue_bytes", "gauge",
             "Bytes queued for the thread that fsyncs the log.", counters.SyncQueueBytes);
         page.One(
-            "quorate_inbox_requests", "gauge", "Requests queued for the node's main loop.", counters.InboxRequests);
+            "quorate_inbox_requests", "gauge", "Requests queued for the member's main loop.", counters.InboxRequests);
         page.One("quorate_jobs_waiting", "gauge", "Flushes, compactions and snapshots that wait for a thread.", counters.JobsWaiting);
         page.One(
             "quorate_jobs_running", "gauge", "Flushes, compactions and snapshots in progress.", counters.JobsRunning);

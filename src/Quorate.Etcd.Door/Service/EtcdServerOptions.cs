@@ -20,6 +20,9 @@ public record EtcdServiceOptions : MemberServices
     /// <summary>Where clients reach this keyspace on this member by a port of its own. Default: empty, there is none.</summary>
     public ImmutableArray<string> KeyspaceUrls { get; init; } = [];
 
+    /// <summary>The version of the program, for <c>quorate status</c>. Default: none.</summary>
+    public string QuorateVersion { get; init; } = "";
+
     /// <summary>
     /// Bytes that this member's data may take. What would let it grow beyond raises the alarm NOSPACE and is refused. Default: 0, no quota
     /// (etcd: 2 GiB): here no store is too large for memory.

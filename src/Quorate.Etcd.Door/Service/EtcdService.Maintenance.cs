@@ -27,6 +27,7 @@ internal sealed partial class EtcdService
         {
             Header = Served.Header(revision),
             Version = EtcdVersion.Server,
+            QuorateVersion = request.WithQuorateVersion ? _options.QuorateVersion : "",
             StorageVersion = EtcdVersion.Cluster,
             DbSizeQuota = Quota,
             DowngradeInfo = new DowngradeInfo(),

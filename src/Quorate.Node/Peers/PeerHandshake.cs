@@ -205,7 +205,7 @@ internal static class PeerHandshake
         if (hello.From == self.Node)
         {
             return (PeerRefusal.Self, hello.Incarnation == self.Incarnation
-                ? "the node connected to itself"
+                ? "the member connected to itself"
                 : $"another process runs as {self.Node}");
         }
 

@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using System.Text;
+using Quorate.Node.Files;
 
 namespace Quorate.Node.Tls;
 
@@ -42,7 +42,7 @@ public static class TlsFiles
     internal static (X509Certificate2 Certificate, X509Certificate2Collection Intermediates) ParsePair(TlsContent certificate, TlsContent key)
     {
         X509Certificate2Collection all = ParseCertificates(certificate);
-        string keyText = Encoding.UTF8.GetString(key.Bytes);
+        string keyText = SavedText.ToPem(key.Bytes);
         if (!keyText.Contains("PRIVATE KEY-----", StringComparison.Ordinal))
         {
             throw new TlsFileException(key.File, key.Path, "has no private key in PEM");
@@ -57,7 +57,7 @@ public static class TlsFiles
 
         try
         {
-            X509Certificate2 pair = X509Certificate2.CreateFromPem(Encoding.UTF8.GetString(certificate.Bytes), keyText);
+            X509Certificate2 pair = X509Certificate2.CreateFromPem(SavedText.ToPem(certificate.Bytes), keyText);
             all.RemoveAt(0);
             return (Platform.ForTls(pair), all);
         }
@@ -72,7 +72,7 @@ public static class TlsFiles
         var all = new X509Certificate2Collection();
         try
         {
-            all.ImportFromPem(Encoding.UTF8.GetString(content.Bytes));
+            all.ImportFromPem(SavedText.ToPem(content.Bytes));
         }
         catch (Exception e) when (e is CryptographicException or ArgumentException)
         {

@@ -90,7 +90,7 @@ internal sealed class RecoveryPlanner
     }
 
     private static string NameOf(SurvivingShard shard) =>
-        shard.Shard == ShardId.Cluster ? "the cluster's own group" : $"{shard.Shard} of '{shard.Mapped.Keyspace}'";
+        shard.Shard == ShardId.Cluster ? "the cluster's own shard" : $"{shard.Shard} of '{shard.Mapped.Keyspace}'";
 
     private static string NamesOf(IEnumerable<NodeId> members) => string.Join(", ", members);
 

@@ -47,7 +47,7 @@ internal static class DashboardSettings
                     $"{TokenFile})\". The event 'dashboard' in the server's log has the path of that file.",
                 OnlyShows = door.AdminActions
                     ? null
-                    : "The dashboard is read-only. To allow changes, start the server with --admin-actions.",
+                    : "The console is read-only. To allow changes, start the server with --admin-actions.",
             },
             start.Host, start.Log);
     }

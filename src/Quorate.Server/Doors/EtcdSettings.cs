@@ -32,6 +32,7 @@ internal static class EtcdSettings
             Kinds = start.Kinds,
             Shard = ShardId.First,
             Members = Member,
+            QuorateVersion = BuildInfo.Version,
             ElectionTimeout = TimeSpan.FromMilliseconds(settings.ElectionMilliseconds),
             QuotaBytes = Math.Max(0, settings.QuotaBackendBytes),
             WatchProgressInterval = settings.WatchProgressInterval,

@@ -17,7 +17,7 @@ internal static class MemberPorts
         string keyspace = settings.KeyspaceListens.FirstOrDefault(listen => listen.Url == url)?.Keyspace ?? "";
         (Purpose purpose, string title) = key == SettingKeys.ListenPeerUrls ? (Purpose.Peer, "peer")
             : key == SettingKeys.ListenMetricsUrls ? (Purpose.Metrics, "metrics")
-            : key == SettingKeys.ListenAdminUrls ? (Purpose.Dashboard, "dashboard")
+            : key == SettingKeys.ListenAdminUrls ? (Purpose.Dashboard, "console")
             : key == SettingKeys.ListenClientHttpUrls ? (Purpose.Client, "HTTP")
             : key == SettingKeys.ReadListen ? (Purpose.Client, "read")
             : keyspace.Length == 0 ? (Purpose.Client, "client")

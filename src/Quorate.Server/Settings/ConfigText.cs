@@ -1,5 +1,4 @@
-using System.Globalization;
-using System.Text;
+using Quorate.Node.Files;
 
 namespace Quorate.Settings;
 
@@ -41,28 +40,17 @@ internal static class ConfigText
         }
     }
 
-    /// <summary>Turns a file's bytes into UTF-8 by their mark or, without one, by the zeros that ASCII has in UTF-16, as the specifications of JSON and YAML have it.</summary>
+    /// <summary>Turns a file's bytes into UTF-8.</summary>
     internal static byte[]? ToUtf8(string path, byte[] bytes, out string problem)
     {
         problem = "";
-        Encoding encoding = bytes switch
-        {
-            [0xFF, 0xFE, 0, 0, ..] => new UTF32Encoding(bigEndian: false, byteOrderMark: true, throwOnInvalidCharacters: true),
-            [0xFF, 0xFE, ..] or [not 0, 0, ..] => new UnicodeEncoding(bigEndian: false, byteOrderMark: true, throwOnInvalidBytes: true),
-            [0xFE, 0xFF, ..] or [0, not 0, ..] => new UnicodeEncoding(bigEndian: true, byteOrderMark: true, throwOnInvalidBytes: true),
-            _ => new UTF8Encoding(encoderShouldEmitUTF8Identifier: true, throwOnInvalidBytes: true),
-        };
-        int mark = bytes.AsSpan().StartsWith(encoding.Preamble) ? encoding.Preamble.Length : 0;
         try
         {
-            return Encoding.UTF8.GetBytes(encoding.GetString(bytes, mark, bytes.Length - mark));
+            return SavedText.ToUtf8(bytes).ToArray();
         }
-        catch (DecoderFallbackException e)
+        catch (SavedTextException e)
         {
-            int line = 1 + bytes.AsSpan(0, Math.Clamp(mark + e.Index, 0, bytes.Length)).Count((byte)'\n');
-            problem = string.Create(
-                CultureInfo.InvariantCulture,
-                $"{path} line {line}: the text is not valid {encoding.WebName.ToUpperInvariant()}. Save it as UTF-8");
+            problem = $"{path} {e.Message}";
             return null;
         }
     }

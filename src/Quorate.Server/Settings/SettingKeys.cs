@@ -477,13 +477,13 @@ internal static class SettingKeys
 
     public static readonly SettingKey ListenAdminUrls = new(
         "listen-admin-urls", "addresses", "none",
-        "The addresses of the web dashboard, for example `localhost:2378`. Without an address the dashboard is "
+        "The addresses of the web console, for example `localhost:2378`. Without an address the console is "
         + "disabled.");
 
     public static readonly SettingKey AdminActions = new(
         "admin-actions", "bool", "false",
-        "Allow changes from the dashboard, such as editing data, moving leaders, compacting and clearing alarms. "
-        + "Without it the dashboard is read-only.");
+        "Allow changes from the console, such as editing data, moving leaders, compacting and clearing alarms. "
+        + "Without it the console is read-only.");
 
     public static readonly SettingKey ListenMetricsUrls = new(
         "listen-metrics-urls", "addresses", "none",
@@ -527,7 +527,7 @@ internal static class SettingKeys
     public static readonly SettingKey TraceAddress = new(
         "distributed-tracing-address", "address", "localhost:4317",
         "The trace collector: `host:port` for OTLP/gRPC, or a URL such as `http://host:4318` for OTLP/HTTP. With "
-        + "`none`, only the dashboard shows traces.");
+        + "`none`, only the console shows traces.");
 
     public static readonly SettingKey TraceServiceName = new(
         "distributed-tracing-service-name", "name", "quorate", "The service name in traces.")
@@ -585,7 +585,7 @@ internal static class SettingKeys
             PeerCertFile, PeerKeyFile, PeerClientCertFile, PeerClientKeyFile, PeerTrustedCaFile, PeerClientCertAuth,
             PeerCrlFile, PeerCertAllowedCn, PeerCertAllowedHostname, PeerAutoTls),
         new("TLS options", SelfSignedCertValidity, TlsMinVersion, TlsMaxVersion, CipherSuites),
-        new("Dashboard and metrics", ListenAdminUrls, AdminActions, ListenMetricsUrls, Metrics),
+        new("Console and metrics", ListenAdminUrls, AdminActions, ListenMetricsUrls, Metrics),
         new("Logging", LogLevel, LogOutputs, LogFormat, AuditLog),
         new("Tracing", EnableTraces, TraceAddress, TraceServiceName, TraceInstanceId, TraceSamplingRate),
     ];

@@ -209,7 +209,7 @@ internal sealed class SimEtcdServer
 
     // An exception of the disk is a fault's doing; any other is a bug.
     private void ReportBug(string rpc, Exception exception) => _cluster.Demand(
-        exception is DiskException or CorruptFileException, SimCheck.Invariants, $"{rpc} on node {_node.Index + 1} failed: {exception}");
+        exception is DiskException or CorruptFileException, SimCheck.Invariants, $"{rpc} on member {_node.Index + 1} failed: {exception}");
 }
 
 /// <summary>A request that a server has taken.</summary>

@@ -258,9 +258,9 @@ public sealed record MemberRequests : SimFault
                 ImmutableArray<NodeId> group = [.. ShardMembers.Read(view).Select(static member => member.Node)];
                 ImmutableArray<NodeId> records = [.. MemberQueries.All(view).Select(static member => new NodeId(member.Id))];
                 bool isSame = records.IsEmpty || group.SequenceEqual(records);
-                cluster.Demand(isSame, SimCheck.States, $"node {node.Index + 1}: the group is {string.Join(' ', group)}, its records are of {string.Join(' ', records)}");
+                cluster.Demand(isSame, SimCheck.States, $"member {node.Index + 1}: the group is {string.Join(' ', group)}, its records are of {string.Join(' ', records)}");
                 bool isBack = group.Any(member => MemberQueries.IsRemoved(view, member));
-                cluster.Demand(!isBack, SimCheck.States, $"node {node.Index + 1}: a member of {string.Join(' ', group)} was removed before");
+                cluster.Demand(!isBack, SimCheck.States, $"member {node.Index + 1}: a member of {string.Join(' ', group)} was removed before");
             }
         }
     }

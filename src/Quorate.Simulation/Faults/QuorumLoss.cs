@@ -64,7 +64,7 @@ public sealed record QuorumLoss : SimFault
         {
             bool isListed = leader.Map.Members.Any(member => member.Node == node.Id) ||
                 MemberQueries.All(view).Any(member => member.Id == node.Id.Value);
-            cluster.Demand(!isListed, SimCheck.Protocol, $"node {node.Index + 1} was given up, and is still a member");
+            cluster.Demand(!isListed, SimCheck.Protocol, $"member {node.Index + 1} was given up, and is still listed");
         }
     }
 

@@ -44,7 +44,7 @@ internal sealed class ApplyInvariant(SimCluster cluster)
         bool isSame = commands == known.Commands && (before == known.Before || before == LogIndex.Zero || known.Before == LogIndex.Zero);
         cluster.Demand(
             isSame, SimCheck.Logs,
-            $"{shard}: nodes {known.Node + 1} and {node + 1} applied different commands at entry {index} (after {known.Before} and {before})");
+            $"{shard}: members {known.Node + 1} and {node + 1} applied different commands at entry {index} (after {known.Before} and {before})");
         if (known.Before == LogIndex.Zero) { _applied[(shard, index)] = (commands, before, node); }
     }
 

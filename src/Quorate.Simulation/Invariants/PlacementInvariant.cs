@@ -71,7 +71,7 @@ internal sealed class PlacementInvariant
     {
         string replica = Field(change, "replica");
         int known = _created.GetValueOrDefault((change.Shard, replica), -1);
-        _cluster.Demand(known < 0, SimCheck.Protocol, $"{change.Shard}: node {node + 1} creates replica {replica}, which node {known + 1} had before");
+        _cluster.Demand(known < 0, SimCheck.Protocol, $"{change.Shard}: member {node + 1} creates replica {replica}, which member {known + 1} had before");
         _created.Add((change.Shard, replica), node);
         _groups.Remove((node, change.Shard)); // A shard that starts empty has none of its earlier members.
     }

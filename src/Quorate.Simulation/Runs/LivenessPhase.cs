@@ -33,7 +33,7 @@ internal static class LivenessPhase
             // A site begins a new epoch whenever it starts.
             if (cluster.IsSite(shard)) { continue; }
             bool isSame = !before.TryGetValue((shard, node), out ulong known) || known == hash;
-            cluster.Demand(isSame, SimCheck.States, $"{shard}: node {node + 1} has another state after its log was replayed");
+            cluster.Demand(isSame, SimCheck.States, $"{shard}: member {node + 1} has another state after its log was replayed");
         }
     }
 

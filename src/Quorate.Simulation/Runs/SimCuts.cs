@@ -72,7 +72,7 @@ public sealed record SimCuts
             Span is { } span ? string.Create(CultureInfo.InvariantCulture, $"--span {span.TotalSeconds:0.######}") : null,
             Number("--clients", Clients),
             Number("--keys", Keys),
-            Number("--nodes", Nodes),
+            Number("--members", Nodes),
             Number("--shards", Shards),
             Number("--spares", Spares),
         ];

@@ -54,5 +54,5 @@ public sealed record SimPlan
     /// <summary>The plan in one line.</summary>
     public string ToText() => string.Create(
         CultureInfo.InvariantCulture,
-        $"seed {Seed}: {Options.Nodes} nodes, {Options.Spares} spares, {Options.Shards} shards; {Span.TotalSeconds:0.######} s of {string.Join(", ", Workloads.Select(w => $"{w.Name} by {w.Clients} clients on {w.Keys} keys"))}; faults {(Faults.IsEmpty ? "none" : string.Join(", ", Faults.Select(f => f.Name)))}");
+        $"seed {Seed}: {Options.Nodes} members, {Options.Spares} spares, {Options.Shards} shards; {Span.TotalSeconds:0.######} s of {string.Join(", ", Workloads.Select(w => $"{w.Name} by {w.Clients} clients on {w.Keys} keys"))}; faults {(Faults.IsEmpty ? "none" : string.Join(", ", Faults.Select(f => f.Name)))}");
 }

@@ -54,7 +54,7 @@ public sealed class SimShrinker
             SimPlan plan = Plan();
             CutNumber("spares", plan.Options.Spares, 0, count => Cuts with { Spares = count });
             CutNumber("shards", plan.Options.Shards, 1, count => Cuts with { Shards = count });
-            CutNumber("nodes", plan.Options.Nodes, 1, count => Cuts with { Nodes = count });
+            CutNumber("members", plan.Options.Nodes, 1, count => Cuts with { Nodes = count });
             CutNumber("clients", plan.Workloads.Max(workload => workload.Clients), 1, count => Cuts with { Clients = count });
             CutNumber("keys", plan.Workloads.Max(workload => workload.Keys), 1, count => Cuts with { Keys = count });
             if (Cuts.ToString() == before.ToString() || _stop.IsCancellationRequested) { break; }

@@ -77,10 +77,10 @@ public abstract record EtcdClientWorkload : SimWorkload
             RangeResponse? response = null;
             node.Do(_ => door.Servers[node.Index].Serve(Rpcs.Range.Path, request.ToByteArray(), 1_000_000, (error, bytes) =>
             {
-                cluster.Demand(error is null, SimCheck.Liveness, $"node {node.Index + 1} refuses a read of its own: {error}");
+                cluster.Demand(error is null, SimCheck.Liveness, $"member {node.Index + 1} refuses a read of its own: {error}");
                 response = RangeResponse.Parser.ParseFrom(bytes);
             }, user, isOfThisNode: true));
-            cluster.Demand(response is not null, SimCheck.Liveness, $"node {node.Index + 1} does not answer a read of its own");
+            cluster.Demand(response is not null, SimCheck.Liveness, $"member {node.Index + 1} does not answer a read of its own");
             take(response!);
         }
     }

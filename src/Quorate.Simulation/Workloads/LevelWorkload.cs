@@ -172,7 +172,7 @@ public sealed record LevelWorkload : SimWorkload
             long revision = KvQueries.CurrentRevision(view);
             reader.Cluster.Demand(
                 seen.Seen.All(one => one.Shard.Value <= shard.Value && (one.Shard != shard || one.Position <= (ulong)revision)), SimCheck.Histories,
-                $"a session that has seen {string.Join(", ", seen.Seen)} is shown revision {revision} of {shard} by node {node.Index + 1}");
+                $"a session that has seen {string.Join(", ", seen.Seen)} is shown revision {revision} of {shard} by member {node.Index + 1}");
             reader.HasSeen(shard, revision);
         }, end);
     }
@@ -244,10 +244,10 @@ public sealed record LevelWorkload : SimWorkload
         };
         bool isEnough = served.Kind == ReadKind.Linearizable || (served.Kind == level.Kind && served.Behind <= level.Most);
         cluster.Trace(node.Index, "read", applied, $"{level.Kind} {level.Most} of {shard}: {served.Kind} {served.Behind}, entry {applied}");
-        cluster.Demand(isEnough, SimCheck.Histories, $"a read of node {node.Index + 1} at {level.Kind} {level.Most} was given {served.Kind} {served.Behind}");
+        cluster.Demand(isEnough, SimCheck.Histories, $"a read of member {node.Index + 1} at {level.Kind} {level.Most} was given {served.Kind} {served.Behind}");
         cluster.Demand(
             applied >= least, SimCheck.Histories,
-            $"node {node.Index + 1} says {served.Kind} {served.Behind} of a view of {shard} at entry {applied}, which must have entry {least}");
+            $"member {node.Index + 1} says {served.Kind} {served.Behind} of a view of {shard} at entry {applied}, which must have entry {least}");
         look(shard, view);
     }
 

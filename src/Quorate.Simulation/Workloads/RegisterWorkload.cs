@@ -145,7 +145,7 @@ public sealed record RegisterWorkload : SimWorkload
                         using IReadView? next = core.OpenLocalView(shard);
                         cluster.Demand(
                             next is null || Store.RevisionOf(next) >= revision, SimCheck.Answers,
-                            $"node {node.Index + 1} tells of revision {revision} before a reader can see it");
+                            $"member {node.Index + 1} tells of revision {revision} before a reader can see it");
                     },
                     Finish = (outcome, matched) => finish(
                         outcome switch { RequestOutcome.Done => HistoryEventType.Ok, RequestOutcome.Unknown => HistoryEventType.Info, _ => HistoryEventType.Fail },

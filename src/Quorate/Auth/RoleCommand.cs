@@ -7,13 +7,13 @@ using Quorate.Kv;
 
 namespace Quorate.Auth;
 
-/// <summary><c>quorate role add|list|get|delete|grant-permission|revoke-permission</c>.</summary>
+/// <summary><c>quorate role create|list|get|delete|grant-permission|revoke-permission</c>.</summary>
 internal static class RoleCommand
 {
     /// <summary>Creates the verb.</summary>
     public static Command Create() => new Verb(
         "role", "Manage roles, which are sets of permissions on keys and keyspaces.",
-        "quorate role add readers", "quorate role grant-permission readers read --prefix app/", "quorate role get readers")
+        "quorate role create readers", "quorate role grant-permission readers read --prefix app/", "quorate role describe readers")
     {
         Add(), List(), Get(), Delete(), Grant(), Revoke(),
         KeyspaceGrantCommand.Grant(), KeyspaceGrantCommand.Revoke(), KeyspaceGrantCommand.List(),
@@ -23,7 +23,8 @@ internal static class RoleCommand
     {
         Argument<string> role = Role();
         return new Verb(
-            "add", "Create a role with no permissions. Exit code 3 if it already exists.", "quorate role add readers")
+            "create", "Create a role with no permissions. Exit code 3 if it already exists.",
+            "quorate role create readers")
         {
             role,
         }.With(
@@ -41,7 +42,7 @@ internal static class RoleCommand
     private static Verb Get()
     {
         Argument<string> role = Role();
-        return new Verb("get", "Show a role's permissions.", "quorate role get readers", "quorate role get readers --format json") { role }.With(
+        return new Verb("describe", "Show a role's permissions.", "quorate role describe readers", "quorate role describe readers --format json") { role }.With(
             Rpcs.RoleGet,
             parsed => new AuthRoleGetRequest { Role = parsed.GetValue(role)! },
             (output, parsed, answer) =>

@@ -5,13 +5,13 @@ using Quorate.FrontDoors.Etcd.Protos;
 
 namespace Quorate.Auth;
 
-/// <summary><c>quorate user add|list|get|delete|passwd|grant-role|revoke-role</c>.</summary>
+/// <summary><c>quorate user create|list|get|delete|passwd|grant-role|revoke-role</c>.</summary>
 internal static class UserCommand
 {
     /// <summary>Creates the verb.</summary>
     public static Command Create() => new Verb(
         "user", "Manage users. Clients must log in after 'quorate auth enable'.",
-        "quorate user add alice", "quorate user grant-role alice readers", "quorate kv get greeting --user alice")
+        "quorate user create alice", "quorate user grant-role alice readers", "quorate kv get greeting --user alice")
     {
         Add(), List(), Get(), Delete(), Password(), GrantRole(), RevokeRole(),
     };
@@ -25,10 +25,10 @@ internal static class UserCommand
             Description = "Create a user that authenticates only with a client certificate.",
         };
         return new Verb(
-            "add",
+            "create",
             "Create a user. If you give no password, the command prompts for one or reads it from standard input. Exit "
             + "code 3 if the user already exists.",
-            "quorate user add alice", "quorate user add alice --no-password")
+            "quorate user create alice", "quorate user create alice --no-password")
         {
             user, noPassword,
         }.With(
@@ -63,7 +63,7 @@ internal static class UserCommand
     private static Verb Get()
     {
         Argument<string> user = User();
-        return new Verb("get", "Show a user's roles.", "quorate user get alice") { user }.With(
+        return new Verb("describe", "Show a user's roles.", "quorate user describe alice") { user }.With(
             Rpcs.UserGet,
             parsed => new AuthUserGetRequest { Name = parsed.GetValue(user)! },
             (output, parsed, answer) =>

@@ -25,16 +25,17 @@ internal static class ScheduleCommand
     /// <summary>Creates the command.</summary>
     public static Command Create() => new Verb(
         "schedule", "Let the cluster back itself up to S3-compatible storage at an interval.", SetExample,
-        "quorate backup schedule show")
+        "quorate backup schedule describe")
     {
         Set(),
         Subcommand(
-            "show",
+            "describe",
             "Show the schedule, the last good backup and the last failure. Exit code 3 if there is no schedule, and "
             + "10 if the last attempt failed, a backup is overdue, or the last one is not as of one moment.",
             ShowAsync),
         Subcommand("run", "Take a scheduled backup now, and wait for it. Exit code 1 if it fails.", RunAsync),
-        Subcommand("clear", "End the schedule. A running backup is cancelled, and existing backups stay.", ClearAsync),
+        Subcommand(
+            "delete", "Delete the schedule. A running backup is cancelled, and existing backups stay.", ClearAsync),
     };
 
     private static Verb Set()

@@ -72,7 +72,8 @@ internal static class BenchCommand
         BenchResult result = plan.Workload.Run(plan, progress);
         if (isJson) { output.WriteLine(BenchReport.Json(plan, result).ToJsonString()); }
         else { BenchReport.Text(output, plan, result); }
-        return result.Code;
+        return result.Code == ExitCode.Ok ? ExitCode.Ok : throw new CliException(
+            result.Code, "No request succeeded. Check that --endpoints names etcd ports, by default 2379.");
     }
 
     // A and B take turns, and who goes first alternates, so that a machine that gets slower or faster favours neither.

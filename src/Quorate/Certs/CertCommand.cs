@@ -17,7 +17,7 @@ internal static class CertCommand
         "cert",
         "Create a certificate authority (CA) and TLS certificates for development. The keys are ECDSA P-256 in PEM "
         + "format, readable only by their owner.",
-        "quorate cert ca --dir certs", "quorate cert node a --hosts localhost,127.0.0.1 --dir certs", "quorate cert client alice --dir certs")
+        "quorate cert ca --dir certs", "quorate cert member a --hosts localhost,127.0.0.1 --dir certs", "quorate cert client alice --dir certs")
     {
         Authority(), Node(), Client(),
     };
@@ -42,7 +42,7 @@ internal static class CertCommand
             Write(where, AuthorityName, CertificateMaker.Authority(parsed.GetValue(name)!, DateTimeOffset.UtcNow, Validity(parsed, days)));
             TextWriter output = parsed.InvocationConfiguration.Output;
             Told(output, where, AuthorityName);
-            output.WriteLine($"Next: quorate cert node NAME --hosts HOST,... --dir {where}");
+            output.WriteLine($"Next: quorate cert member NAME --hosts HOST,... --dir {where}");
             return (int)ExitCode.Ok;
         });
         return verb;
@@ -60,8 +60,8 @@ internal static class CertCommand
             DefaultValueFactory = _ => "localhost,127.0.0.1",
         };
         var verb = new Verb(
-            "node", "Create a member's certificate for client and peer connections: NAME.crt and NAME.key.",
-            "quorate cert node a --hosts a.example.org,10.0.0.1 --dir certs")
+            "member", "Create a member's certificate for client and peer connections: NAME.crt and NAME.key.",
+            "quorate cert member a --hosts a.example.org,10.0.0.1 --dir certs")
         {
             name, hosts, directory, days,
         };

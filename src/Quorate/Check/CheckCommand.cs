@@ -3,6 +3,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json.Nodes;
 using Quorate.Cli;
+using Quorate.Node.Files;
 using Quorate.Simulation.Checkers;
 
 namespace Quorate.Check;
@@ -82,7 +83,7 @@ internal static class CheckCommand
     private static History Read(string path)
     {
         if (!File.Exists(path)) { throw new CliException(ExitCode.Precondition, $"there is no file {path}"); }
-        using FileStream stream = File.OpenRead(path);
+        using var stream = new SavedTextStream(File.OpenRead(path));
         return HistoryReader.Read(stream);
     }
 

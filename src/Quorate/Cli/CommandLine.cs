@@ -23,6 +23,7 @@ using Quorate.Locks;
 using Quorate.Maintenance;
 using Quorate.Members;
 using Quorate.Migrate;
+using Quorate.Node.Files;
 using Quorate.Placements;
 using Quorate.Recovery;
 using Quorate.S3.Verbs;
@@ -35,55 +36,76 @@ namespace Quorate.Cli;
 /// <summary>The tree of verbs, and what every verb has in common: usage errors, exceptions, exit codes.</summary>
 internal static class CommandLine
 {
-    /// <summary>All verbs. To add one: its class, and a line here.</summary>
+    /// <summary>All verbs. To add one: its class, and a line in one of these groups.</summary>
     /// <param name="catalog">The kinds that can be restored. Null: those of the server.</param>
     public static RootCommand Create(Catalog? catalog = null)
     {
-        var root = new RootCommand(
+        var root = new GroupedCommands(
             "Quorate is a Raft-replicated data store that serves the etcd, Redis, Kafka, S3, DynamoDB, AMQP and SQS "
             + "protocols from separate keyspaces. To try it, run 'quorate dev', which starts a local cluster of three "
-            + "members.")
-        {
+            + "members.");
+        root.Add("Run Quorate",
+        [
             DevCommand.Create(CapLab.Experiment),
             StartCommand.Create(),
             EtcdCommand.Create(),
-            StatusCommand.Create(),
-            HealthCommand.Create(),
-            DoctorCommand.Create(),
+        ]);
+        root.Add("Work with data",
+        [
             KeysCommand.Create(),
-            LeaseCommand.Create(),
             WatchCommand.Create(),
+            LeaseCommand.Create(),
             LockCommand.Create(),
             ElectCommand.Create(),
-            MemberCommand.Create(),
-            ClusterCommand.Create(),
-            RecoverCommand.Create(),
-            KeyspaceCommand.Create(),
-            ShardCommand.Create(),
-            SiteCommand.Create(),
             TransactionCommand.Create(),
             StreamCommand.Create(),
             QueueCommand.Create(),
             S3Command.Create(),
             DynamoDbCommand.Create(),
             SqsCommand.Create(),
+        ]);
+        root.Add("Operate a cluster",
+        [
+            StatusCommand.Create(),
+            HealthCommand.Create(),
+            DoctorCommand.Create(),
+            KeyspaceCommand.Create(),
+            MemberCommand.Create(),
+            ClusterCommand.Create(),
+            ShardCommand.Create(),
+            SiteCommand.Create(),
+            AlarmCommand.Create(),
+            DefragCommand.Create(),
+        ]);
+        root.Add("Control access",
+        [
             UserCommand.Create(),
             RoleCommand.Create(),
             AuthCommand.Create(),
-            AlarmCommand.Create(),
-            DefragCommand.Create(),
-            SnapshotCommand.Create(),
-            RestoreCommand.Create(catalog ?? DoorTable.Kinds.Catalog),
-            BackupCommand.Create(),
-            InspectCommand.Create(),
-            BenchCommand.Create(),
             CertCommand.Create(),
+        ]);
+        root.Add("Back up, recover and migrate",
+        [
+            BackupCommand.Create(),
+            RestoreCommand.Create(catalog ?? DoorTable.Kinds.Catalog),
+            SnapshotCommand.Create(),
+            RecoverCommand.Create(),
             MigrateCommand.Create(),
+            InspectCommand.Create(),
+        ]);
+        root.Add("Test and benchmark",
+        [
+            BenchCommand.Create(),
             SimCommand.Create(),
             CheckCommand.Create(),
-            CompletionsCommand.Create(),
+        ]);
+        root.Add("About this program",
+        [
+            HelpCommand.Create(),
             VersionCommand.Create(),
-        };
+            CompletionsCommand.Create(),
+        ]);
+        CommandAliases.AddTo(root);
         foreach (Option option in root.Options)
         {
             if (option is HelpOption) { option.Action = new HelpPage(); }
@@ -122,6 +144,12 @@ internal static class CommandLine
         if (args is ["etcd", .. string[] etcdArgs]) { return await Guard(() => EtcdCommand.RunAsync(etcdArgs, output, error), error); }
 
         ParseResult parsed = Parse(args, catalog);
+        if (CommandPath.Of(parsed.RootCommandResult.Command, args) is { Unknown: not null } path)
+        {
+            error.WriteLine(path.Refusal);
+            return (int)ExitCode.Usage;
+        }
+
         if (UsageErrors.Of(parsed, args) is [_, ..] problems)
         {
             foreach (string problem in problems) { error.WriteLine(problem); }
@@ -154,8 +182,13 @@ internal static class CommandLine
         }
         catch (CliException e)
         {
-            error.WriteLine(e.Message);
+            error.WriteLine(VerbCalls.WithoutPrefix(e.Message));
             return (int)e.Code;
+        }
+        catch (SavedTextException e)
+        {
+            error.WriteLine($"Line {e.Line} of the input is not valid {e.EncodingName}. Save it as UTF-8.");
+            return (int)ExitCode.Usage;
         }
         catch (Quorate.Core.CorruptFileException e)
         {
@@ -164,7 +197,7 @@ internal static class CommandLine
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            error.WriteLine(e.Message);
+            error.WriteLine(VerbCalls.WithoutPrefix(e.Message));
             return (int)ExitCode.Failed;
         }
     }

@@ -72,8 +72,12 @@ internal sealed class EndpointsOption : Option<string>
 
     /// <summary>The keyspace that was asked for; null if none was.</summary>
     /// <exception cref="CliException">It is no keyspace's name.</exception>
-    public string? Keyspace(ParseResult parsed) => _keyspace is null || parsed.GetValue(_keyspace) is not { } name ? null
-        : KeyspaceRules.IsName(name) ? name
+    public string? Keyspace(ParseResult parsed) => _keyspace is null ? null : KeyspaceName(parsed.GetValue(_keyspace));
+
+    /// <summary>Checks the value of a <c>--keyspace</c>, and returns it.</summary>
+    /// <exception cref="CliException">It is no keyspace's name.</exception>
+    public static string? KeyspaceName(string? name) => name is null || KeyspaceRules.IsName(name)
+        ? name
         : throw new CliException(
             ExitCode.Usage,
             $"--keyspace is '{name}'; a keyspace name has 1 to {KeyspaceRules.MaxNameLength} characters (a-z, 0-9, "

@@ -38,9 +38,14 @@ internal sealed class HelpPage : SynchronousCommandLineAction
         output.WriteLine();
         Section(output, "Usage", Usages(parseResult.CommandResult), usage => output.WriteLine($"  {usage}"));
         int width = command.Subcommands.Select(static one => one.Name.Length).DefaultIfEmpty().Max();
-        Section(
-            output, "Commands", command.Subcommands,
-            one => Wrap(output, $"  {one.Name.PadRight(width)}  ", FirstSentence(one.Description ?? "")));
+        var root = command as GroupedCommands;
+        foreach (IGrouping<string?, Command> group in command.Subcommands.GroupBy(one => root?.HeadingOf(one)))
+        {
+            Section(
+                output, group.Key ?? "Commands", group,
+                one => Wrap(output, $"  {one.Name.PadRight(width)}  ", FirstSentence(one.Description ?? "")));
+        }
+
         Section(
             output, "Arguments", command.Arguments, one => WriteEntry(output, $"<{one.Name}>", one.Description ?? ""));
         var verb = command as Verb;
@@ -77,10 +82,11 @@ internal sealed class HelpPage : SynchronousCommandLineAction
 
     private static string Term(Option option)
     {
-        IEnumerable<string> names = option.Aliases.Prepend(option.Name).Where(static name => name[0] == '-');
+        // Long aliases are former spellings.
+        IEnumerable<string> names = option.Aliases.Where(static name => name is ['-', _]).Append(option.Name);
         string value = option.HelpName ?? (option.ValueType == typeof(string) ? option.Name.TrimStart('-') : "number");
         bool isSwitch = option.ValueType == typeof(bool) || option.Arity.MaximumNumberOfValues == 0;
-        return string.Join(", ", names.OrderBy(static name => name.Length > 2))
+        return string.Join(", ", names)
             + (isSwitch ? "" : $" <{value}>")
             + (option.Required ? " (required)" : "");
     }

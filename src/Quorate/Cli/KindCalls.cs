@@ -35,6 +35,17 @@ internal sealed class KindCalls
         request.Kind = _kind;
         using RpcClient client = Common.Client(parsed, _endpoints);
         TimeSpan timeout = Common.TimeoutOf(parsed, _timeout);
-        return (await VerbCalls.CallAsync(client, Rpcs.KindCommand, request, timeout, isWrite, stop)).Payload.Memory;
+        try
+        {
+            return (await VerbCalls.CallAsync(client, Rpcs.KindCommand, request, timeout, isWrite, stop))
+                .Payload.Memory;
+        }
+        catch (CliException e) when (e.InnerException?.Message == FailureClassifier.NoSpace)
+        {
+            throw new CliException(
+                e.Code,
+                "The keyspace has reached its quota, or a disk is full. Free some space, or raise the quota with "
+                + "'quorate keyspace update'.", e);
+        }
     }
 }

@@ -32,7 +32,7 @@ internal static class PasswordInput
     {
         if (FromTerminal($"New {what} for {user}: ") is not { } typed)
         {
-            return Console.In.ReadLine() ?? throw new CliException(
+            return TextInput.FirstLine(Console.OpenStandardInput()) ?? throw new CliException(
                 ExitCode.Usage,
                 $"No {what} was given. Pass it on standard input, or run the command in a terminal. Nothing was "
                 + "changed.");

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Invocation;
 using System.CommandLine.Parsing;
-using Quorate.Settings;
 
 namespace Quorate.Cli;
 
@@ -23,10 +22,14 @@ internal static class UsageErrors
         if (problems.Length > 0) { return problems; }
         if (parsed.UnmatchedTokens is not [string word, ..]) { return [.. parsed.Errors.Select(Explain)]; }
         return command.Subcommands.Count > 0
-            ? [$"Unknown command '{word}'.{Suggestion(word, command.Subcommands.Select(static c => c.Name))}"]
+            ? [UnknownCommand(command, word)]
             : MayBePassword(parsed) ? ["Unexpected argument. It is not shown, because it may be a password."]
             : [$"Unexpected argument '{word}'."];
     }
+
+    /// <summary>The error for a word that names no subcommand.</summary>
+    public static string UnknownCommand(Command parent, string word) =>
+        $"Unknown command '{word}'.{Suggestions.ForCommand(parent, word)}";
 
     /// <summary>
     /// Whether a word is an option, known or not. That includes an option whose hyphens an editor has turned into a
@@ -46,6 +49,12 @@ internal static class UsageErrors
     // The parser's own message for a value of the wrong type names a .NET type.
     private static string Explain(ParseError error)
     {
+        if (error.SymbolResult is OptionResult { Tokens: [], IdentifierToken: { } flag } empty
+            && error.Message.StartsWith("Required argument missing", StringComparison.Ordinal))
+        {
+            return $"{flag.Value} needs a value. {empty.Option.Description}";
+        }
+
         Type? type = error.SymbolResult switch
         {
             OptionResult option => option.Option.ValueType,
@@ -77,6 +86,7 @@ internal static class UsageErrors
     {
         Command command = parsed.CommandResult.Command;
         string[] names = [.. OptionsOf(command)];
+        string[] spellings = [.. names, .. command.Options.SelectMany(static option => option.Aliases)];
         Token[] arguments = [.. parsed.CommandResult.Children.OfType<ArgumentResult>().SelectMany(static a => a.Tokens)];
         IEnumerable<string> unknown = parsed.Tokens
             .TakeWhile(static token => token.Type != TokenType.DoubleDash)
@@ -85,10 +95,10 @@ internal static class UsageErrors
             .Concat(parsed.UnmatchedTokens.Intersect(words))
             .Where(IsOption)
             .Select(FlagOf)
-            .Concat(words.Select(static word => word.Split('=')[0]).Where(flag => names.Contains($"-{flag}")));
+            .Concat(words.Select(static word => word.Split('=')[0]).Where(flag => spellings.Contains($"-{flag}")));
         string advice = command.Arguments.Count > 0 ? " An argument that begins with a dash must follow '--'." : "";
         return unknown.Distinct().Select(flag =>
-            $"Unknown option '{flag}'.{(Suggestion(flag, names) is { Length: > 0 } hint ? hint : advice)}");
+            $"Unknown option '{flag}'.{(Suggestions.ForOption(flag, names) is { Length: > 0 } hint ? hint : advice)}");
     }
 
     // The parser takes the value of --prefix=yes for an argument, and the unknown option in --to --dry-run for a value.
@@ -135,17 +145,6 @@ internal static class UsageErrors
 
     private static IEnumerable<string> OptionsOf(Command command) => command.Options
         .Where(static option => !option.Hidden)
-        .SelectMany(static option => option.Aliases.Prepend(option.Name))
-        .Where(static name => name.Length > 2)
+        .Select(static option => option.Name)
         .Append("--help");
-
-    // The closest name, or else the shortest one that the word abbreviates. Empty if there is neither.
-    private static string Suggestion(string word, IEnumerable<string> names)
-    {
-        if (Spelling.Hint(word, names) is { Length: > 0 } hint) { return hint; }
-        string? longer = names
-            .Where(name => word.TrimStart('-').Length >= 3 && name.StartsWith(word, StringComparison.Ordinal))
-            .MinBy(static name => name.Length);
-        return longer is null ? "" : $" Did you mean {longer}?";
-    }
 }

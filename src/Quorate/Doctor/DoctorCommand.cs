@@ -45,7 +45,7 @@ internal static class DoctorCommand
         verb.SetAction(async (parsed, stop) =>
         {
             var problems = new List<string>();
-            ServerSettings settings = options.Read(parsed, problems);
+            ServerSettings settings = options.Read(parsed, problems, out _);
             List<Finding> findings =
                 await ExamineAsync(settings, problems, TimeSpan.FromSeconds(parsed.GetValue(verify)));
             findings.Add(SystemCallChecks.Run(SystemCallChecks.All));

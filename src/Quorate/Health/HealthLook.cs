@@ -57,7 +57,7 @@ internal sealed record HealthLook(IReadOnlyList<EndpointStatus> Endpoints)
 
     /// <summary>"ok", or what is wrong with an endpoint.</summary>
     public string Verdict(EndpointStatus endpoint) =>
-        !endpoint.IsHealthy ? endpoint.Health
+        !endpoint.IsHealthy ? VerbCalls.WithoutPrefix(endpoint.Health)
         : Lag(endpoint) > MostLag ? string.Create(CultureInfo.InvariantCulture, $"{Lag(endpoint)} entries behind")
         : "ok";
 

@@ -26,7 +26,10 @@ internal sealed class SettingOptions
     }
 
     /// <summary>Flags win over variables, variables over the file.</summary>
-    public ServerSettings Read(ParseResult parsed, List<string> problems)
+    /// <param name="parsed">The command line.</param>
+    /// <param name="problems">Gets what is wrong.</param>
+    /// <param name="isComplete">False if the file has errors, so that defaults may stand in for its settings.</param>
+    public ServerSettings Read(ParseResult parsed, List<string> problems, out bool isComplete)
     {
         List<RawSetting> given = [.. _flags
             .Where(f => parsed.GetResult(f) is { Implicit: false })
@@ -34,7 +37,9 @@ internal sealed class SettingOptions
         IReadOnlyDictionary<string, string> environment = StartCommand.EnvironmentNow();
         List<RawSetting> variables = SettingsBuilder.FromEnvironment(environment, problems);
         string? file = parsed.GetValue(_config) ?? environment.GetValueOrDefault("QUORATE_CONFIG");
+        int before = problems.Count;
         List<RawSetting> keys = string.IsNullOrEmpty(file) ? [] : JsonSettings.FromFile(file, problems);
+        isComplete = problems.Count == before;
         return MemberSettings.Build(SettingsDefaults.Start, problems, [given, variables, keys, OtelVariables.Read(environment)]);
     }
 }

@@ -64,9 +64,9 @@ internal static class StartCommand
                 problems.Add("--lab is for the servers that 'quorate dev' starts. It needs --stop-with-stdin.");
             }
 
-            ServerSettings settings = options.Read(parsed, problems);
+            ServerSettings settings = options.Read(parsed, problems, out bool isComplete);
             bool isRunning = parsed.GetValue(check) && MachineProbe.IsInUse(settings.DataDir);
-            problems.AddRange(MachineProbe.Problems(settings, allowsTakenPorts: isRunning));
+            if (isComplete) { problems.AddRange(MachineProbe.Problems(settings, allowsTakenPorts: isRunning)); }
             if (problems.Count > 0)
             {
                 error.WriteLine($"The settings have {problems.Count} {(problems.Count == 1 ? "error" : "errors")}:");

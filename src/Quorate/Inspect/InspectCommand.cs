@@ -92,7 +92,7 @@ internal static class InspectCommand
         var path = new Argument<string>("path") { Description = "A data directory." };
         var verb = new Verb(
             "token",
-            "Print the dashboard's login token, for example in a container without a shell. The server may be running.",
+            "Print the console's login token, for example in a container without a shell. The server may be running.",
             "quorate inspect token ./default.quorate")
         {
             path,

@@ -37,6 +37,7 @@ internal static class KeyspaceCommand
                 + ". Default: etcd.",
             HelpName = "protocol",
             DefaultValueFactory = _ => Catalog.KeyValue.Name,
+            CustomParser = static given => given.Tokens[0].Value.ToLowerInvariant(),
         };
         var limit = new Option<string>("--maxmemory")
         {

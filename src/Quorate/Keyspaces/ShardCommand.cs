@@ -17,7 +17,8 @@ internal static class ShardCommand
     /// <summary>Creates the verb.</summary>
     public static Command Create() => new Verb(
         "shard", "List and split shards, and move their replicas.",
-        "quorate shard list", "quorate shard show 4", "quorate shard move 4 --from a --to d", "quorate shard split 4")
+        "quorate shard list", "quorate shard describe 4", "quorate shard move 4 --from a --to d",
+        "quorate shard split 4")
     {
         List(), Show(), Move(), Split(),
     };
@@ -49,8 +50,8 @@ internal static class ShardCommand
         Argument<ulong> number = Number();
         var (endpoints, timeout, format) = (Common.ClusterEndpoints(), Common.Timeout(), Common.Format());
         var verb = new Verb(
-            "show", "Show one shard and the members that hold it. Exit code 3 if it does not exist.",
-            "quorate shard show 4", "quorate shard show 4 --format json")
+            "describe", "Show one shard and the members that hold it. Exit code 3 if it does not exist.",
+            "quorate shard describe 4", "quorate shard describe 4 --format json")
         {
             number, endpoints, timeout, format,
         };
@@ -155,7 +156,7 @@ internal static class ShardCommand
                     throw new CliException(
                         ExitCode.OutcomeUnknown,
                         $"Shard {split} is still being split, and shard {begun.Shard} has no slots yet. Check with "
-                        + $"'quorate shard show {begun.Shard}'.");
+                        + $"'quorate shard describe {begun.Shard}'.");
                 }
 
                 GroupInfo[] shards = [.. ShardsOf(await ReadAsync(client, left, cancellationToken)).Select(static one => one.Shard)];

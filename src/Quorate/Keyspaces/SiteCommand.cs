@@ -13,7 +13,7 @@ internal static class SiteCommand
 
     /// <summary>Creates the command.</summary>
     public static Command Create() => new Verb(
-        "site", "Manage the sites of available keyspaces. A site is a full copy that accepts writes independently.",
+        "site", "Manage the sites of available keyspaces. A site holds all data and accepts writes on its own.",
         "quorate site list", "quorate site add carts --region ap", "quorate site replace carts 4 --yes")
     {
         List(),

@@ -11,7 +11,7 @@ internal sealed class SiteOptions
 {
     public Option<int?> Sites { get; } = new("--sites")
     {
-        Description = "Make an available keyspace with 2 to 7 sites, each a full copy on one member. Sites accept "
+        Description = "Make an available keyspace with 2 to 7 sites, each with all data on one member. Sites accept "
             + $"writes independently, so the keyspace is only eventually consistent. Only for {Kinds} keyspaces.",
         HelpName = "number",
     };

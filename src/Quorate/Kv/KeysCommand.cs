@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text;
 using Google.Protobuf;
 using Quorate.Cli;
 using Quorate.Client.Calls;
@@ -7,17 +8,19 @@ using Quorate.Leases;
 
 namespace Quorate.Kv;
 
-/// <summary><c>quorate kv get|put|del|txn</c>.</summary>
+/// <summary><c>quorate kv get|put|delete|txn</c>.</summary>
 internal static class KeysCommand
 {
     /// <summary>The most bytes read from stdin: more than any server takes, less than would hurt here.</summary>
     private const int MaxInputBytes = 16 * 1024 * 1024;
 
+    private static readonly string TooLarge = $"Standard input exceeds the limit of {MaxInputBytes} bytes.";
+
     /// <summary>Creates the verb.</summary>
     public static Command Create() => new Verb(
         "kv", "Read and write keys through the etcd v3 API.",
         "quorate kv put greeting hello", "quorate kv get greeting", "quorate kv get --prefix app/ --keys-only",
-        "quorate kv del greeting --endpoints http://127.0.0.1:2379,http://127.0.0.1:22379")
+        "quorate kv delete greeting --endpoints http://127.0.0.1:2379,http://127.0.0.1:22379")
     {
         Get(), Put(), Delete(), Txn(),
     };
@@ -84,7 +87,7 @@ internal static class KeysCommand
         var key = new Argument<string>("key") { Description = "The key." };
         var value = new Argument<string?>("value")
         {
-            Description = "The value. If it is omitted or '-', it is read from standard input.",
+            Description = "The value. If it is omitted or '-', it is read from standard input, byte for byte.",
             Arity = ArgumentArity.ZeroOrOne,
         };
         var prevKv = new Option<bool>("--prev-kv") { Description = "Print the previous key and value." };
@@ -160,8 +163,8 @@ internal static class KeysCommand
         var prevKv = new Option<bool>("--prev-kv") { Description = "Print the deleted keys and values." };
         var (endpoints, timeout, format) = (Common.Endpoints(), Common.Timeout(), Common.Format());
         var verb = new Verb(
-            "del", "Delete a key or a range of keys, and print the number deleted. Exit code 3 if no key matches.",
-            "quorate kv del greeting", "quorate kv del --prefix app/")
+            "delete", "Delete a key or a range of keys, and print the number deleted. Exit code 3 if no key matches.",
+            "quorate kv delete greeting", "quorate kv delete --prefix app/")
         {
             keys.Key, keys.End, keys.Prefix, keys.FromKey,
             prevKv, endpoints, timeout, format,
@@ -201,11 +204,12 @@ internal static class KeysCommand
         };
         verb.SetAction(async (parsed, cancellationToken) =>
         {
-            ByteString text = await ReadInputAsync(cancellationToken);
+            ReadOnlyMemory<byte> text =
+                await TextInput.ReadAsync(Console.OpenStandardInput(), MaxInputBytes, TooLarge, cancellationToken);
             TxnRequest request;
             try
             {
-                request = TxnText.Parse(text.ToStringUtf8());
+                request = TxnText.Parse(Encoding.UTF8.GetString(text.Span));
             }
             catch (TxnTextException e)
             {
@@ -244,10 +248,7 @@ internal static class KeysCommand
         while ((read = await stdin.ReadAsync(piece, cancellationToken)) > 0)
         {
             buffer.Write(piece, 0, read);
-            if (buffer.Length > MaxInputBytes)
-            {
-                throw new CliException(ExitCode.Usage, $"Standard input exceeds the limit of {MaxInputBytes} bytes.");
-            }
+            if (buffer.Length > MaxInputBytes) { throw new CliException(ExitCode.Usage, TooLarge); }
         }
 
         return ByteString.CopyFrom(buffer.GetBuffer(), 0, (int)buffer.Length);

@@ -48,10 +48,11 @@ internal sealed record EndpointStatus(
         Uri endpoint, EndpointAccess access, TimeSpan timeout, CancellationToken cancellationToken)
     {
         using RpcClient client = access.Connect(endpoint);
+        var request = new StatusRequest { WithQuorateVersion = true };
         StatusResponse? status = null;
         try
         {
-            status = await client.CallAsync(Rpcs.Status, new StatusRequest(), timeout, cancellationToken);
+            status = await client.CallAsync(Rpcs.Status, request, timeout, cancellationToken);
             long started = Stopwatch.GetTimestamp();
             // The key etcdctl's `endpoint health` asks for; it need not exist.
             try
@@ -74,7 +75,7 @@ internal sealed record EndpointStatus(
             // The read has waited for the end of an election; the status was asked in the middle of it.
             if (status.Leader == 0 || status.Errors.Count > 0)
             {
-                status = await client.CallAsync(Rpcs.Status, new StatusRequest(), timeout, cancellationToken);
+                status = await client.CallAsync(Rpcs.Status, request, timeout, cancellationToken);
             }
 
             string health = status.Leader == 0 ? "no leader" : status.Errors.Count > 0 ? string.Join("; ", status.Errors) : "ok";
@@ -101,8 +102,9 @@ internal static class StatusCommand
         var (endpoints, timeout, format) = (Common.Endpoints(), Common.Timeout(), Common.Format());
         var verb = new Verb(
             "status",
-            "Show the status of each endpoint. The table has the member ID, version, size, leadership, Raft term, Raft "
-            + "index and health. Exit code 10 if an endpoint is unhealthy, 4 if none is reachable.",
+            "Show the status of each endpoint. The table has the member ID, the versions of Quorate and of its etcd "
+            + "API, size, leadership, Raft term, Raft index and health. Exit code 10 if an endpoint is unhealthy, 4 if "
+            + "none is reachable.",
             "quorate status", "quorate status --endpoints http://127.0.0.1:2379,http://127.0.0.1:22379 --format json")
         {
             endpoints, timeout, format,
@@ -165,6 +167,7 @@ internal static class StatusCommand
         ["isLeader"] = e.Status is { } s && s.Leader != 0 && s.Leader == s.Header.MemberId,
         ["isLearner"] = e.Status?.IsLearner,
         ["version"] = e.Status?.Version,
+        ["quorateVersion"] = QuorateVersion(e.Status),
         ["dbSize"] = e.Status?.DbSize,
         ["revision"] = e.Status?.Header?.Revision,
         ["raftTerm"] = e.Status?.RaftTerm,
@@ -174,23 +177,35 @@ internal static class StatusCommand
 
     private static void WriteTable(TextWriter output, EndpointStatus[] all)
     {
-        List<string[]> rows = [["ENDPOINT", "ID", "VERSION", "DB SIZE", "LEADER", "TERM", "INDEX", "APPLIED", "REVISION", "HEALTH"]];
+        List<string[]> rows =
+        [
+            [
+                "ENDPOINT", "ID", "VERSION", "ETCD", "DB SIZE", "LEADER", "TERM", "INDEX", "APPLIED", "REVISION",
+                "HEALTH",
+            ],
+        ];
         foreach (EndpointStatus e in all)
         {
             StatusResponse? s = e.Status;
+            string health = VerbCalls.WithoutPrefix(e.Health);
             rows.Add(s is null
-                ? [e.Endpoint.OriginalString, "-", "-", "-", "-", "-", "-", "-", "-", e.Health]
+                ? [e.Endpoint.OriginalString, "-", "-", "-", "-", "-", "-", "-", "-", "-", health]
                 :
                 [
-                    e.Endpoint.OriginalString, Hex(s.Header.MemberId)!, s.Version, Table.Size(s.DbSize),
+                    e.Endpoint.OriginalString, Hex(s.Header.MemberId)!, QuorateVersion(s) ?? "-", s.Version,
+                    Table.Size(s.DbSize),
                     s.Leader != 0 && s.Leader == s.Header.MemberId ? "yes" : s.IsLearner ? "learner" : "no",
                     Number(s.RaftTerm), Number(s.RaftIndex), Number(s.RaftAppliedIndex), Number((ulong)s.Header.Revision),
-                    e.IsHealthy ? string.Create(CultureInfo.InvariantCulture, $"ok, {e.Milliseconds:0.0} ms") : e.Health,
+                    e.IsHealthy ? string.Create(CultureInfo.InvariantCulture, $"ok, {e.Milliseconds:0.0} ms") : health,
                 ]);
         }
 
         Table.Write(output, rows);
     }
+
+    // etcd and earlier releases report none.
+    private static string? QuorateVersion(StatusResponse? status) =>
+        status is { QuorateVersion.Length: > 0 } ? status.QuorateVersion : null;
 
     private static string? Hex(ulong? id) => id is { } known ? Table.Hex(known) : null;
 

@@ -116,8 +116,8 @@ internal static class TxnText
         {
             "put" => Put(plain, flags, number),
             "get" => Get(plain, flags, number),
-            "del" => Delete(plain, flags, number),
-            _ => throw new TxnTextException(number, $"'{operation}' is not put, get or del"),
+            "delete" or "del" => Delete(plain, flags, number),
+            _ => throw new TxnTextException(number, $"'{operation}' is not put, get or delete"),
         };
     }
 

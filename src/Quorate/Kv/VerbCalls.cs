@@ -63,6 +63,9 @@ internal static class VerbCalls
         return new CliException(code, $"{e.Message}{meaning}", e);
     }
 
+    /// <summary>Removes the prefix of errors that etcd's clients need. It misleads about other kinds.</summary>
+    public static string WithoutPrefix(string text) => text.Replace("etcdserver: ", "", StringComparison.Ordinal);
+
     // A member reports its status without a quorum.
     private static async Task<bool> HasNoLeaderAsync(RpcClient client, CancellationToken stop)
     {

@@ -97,26 +97,37 @@ internal static class MemberCommand
     private static Verb MoveLeader()
     {
         Argument<string> member = Member();
+
+        // QUORATE_KEYSPACE does not count here, because released scripts expect the default keyspace.
+        var keyspace = new Option<string?>("--keyspace")
+        {
+            Description = "The keyspace whose leader moves. In a sharded keyspace, only the first shard's leader "
+                + "moves. Default: the keyspace that the endpoints serve.",
+            HelpName = "name",
+        };
         var (endpoints, timeout) = (Common.ClusterEndpoints(), Common.Timeout());
         var verb = new Verb(
             "move-leader",
             "Transfer leadership to a member. The endpoints must include the current leader. Exit code 3 if there is "
             + "no such voting member.",
-            "quorate member move-leader b --endpoints http://10.0.0.1:2379,http://10.0.0.2:2379")
+            "quorate member move-leader b --endpoints http://10.0.0.1:2379,http://10.0.0.2:2379",
+            "quorate member move-leader n2 --keyspace redis --endpoints 2379,22379,32379")
         {
-            member, endpoints, timeout,
+            member, keyspace, endpoints, timeout,
         };
         verb.SetAction(async (parsed, cancellationToken) =>
         {
+            EndpointAccess access = endpoints.Access(parsed, EndpointsOption.KeyspaceName(parsed.GetValue(keyspace)));
             TimeSpan wait = Common.TimeoutOf(parsed, timeout);
             using RpcClient client = Common.Client(parsed, endpoints);
             FrontDoors.Etcd.Protos.Member to = await MemberCalls.FindAsync(client, parsed.GetValue(member)!, wait, cancellationToken);
-            EndpointAccess access = endpoints.Access(parsed);
             foreach (Uri endpoint in Common.EndpointUris(parsed, endpoints))
             {
                 using RpcClient one = access.Connect(endpoint);
                 StatusResponse status = await VerbCalls.CallAsync(one, Rpcs.Status, new StatusRequest(), wait, isWrite: false, cancellationToken);
-                if (status.Leader != status.Header.MemberId) { continue; }
+
+                // A member without a replica has no Raft index, and reports the leader of the cluster.
+                if (status.Leader != status.Header.MemberId || status.RaftIndex == 0) { continue; }
                 await VerbCalls.CallAsync(one, Rpcs.MoveLeader, new MoveLeaderRequest { TargetID = to.ID }, wait, isWrite: true, cancellationToken);
                 parsed.InvocationConfiguration.Output.WriteLine($"member {Table.Hex(to.ID)} is the leader");
                 return (int)ExitCode.Ok;

@@ -21,9 +21,10 @@ internal sealed class RecoverCommand
         Description = "Print the plan and its confirmation code, and change nothing.",
     };
 
-    private readonly Option<string?> _confirm = new("--confirm")
+    private readonly Option<string?> _confirm = new("--yes", "--confirm")
     {
-        Description = "Carry out the plan without a prompt. The code is printed with the plan, and confirms no other.",
+        Description = "Confirm the plan without a prompt. Give the code that --dry-run prints with the plan; it "
+            + "confirms no other plan.",
         HelpName = "code",
     };
 
@@ -47,7 +48,7 @@ internal sealed class RecoverCommand
             + "and acts only when you confirm it. Any surviving member can be the endpoint. If the command is "
             + "interrupted, run it again. Exit code 3 if it refuses or is not confirmed, 10 if a shard stays "
             + "unavailable or an erasure-coded volume is lost.",
-            "quorate recover", "quorate recover --user root --dry-run", "quorate recover --confirm 5c1e07aa")
+            "quorate recover", "quorate recover --user root --dry-run", "quorate recover --yes 5c1e07aa")
         {
             command._dryRun, command._confirm, command._startEmpty, command._endpoints, command._timeout,
             command._format,
@@ -90,13 +91,13 @@ internal sealed class RecoverCommand
             throw new CliException(
                 ExitCode.Precondition,
                 $"The code {TerminalText.Clean(code)} does not confirm this plan. Nothing was changed. Read the plan "
-                + $"again; to carry it out, use --confirm {plan.Code}");
+                + $"again; to carry it out, use --yes {plan.Code}");
         }
 
         if (Console.IsInputRedirected)
         {
             throw new CliException(
-                ExitCode.Precondition, $"Nothing was changed. To carry out this plan, add --confirm {plan.Code}");
+                ExitCode.Precondition, $"Nothing was changed. To carry out this plan, add --yes {plan.Code}");
         }
 
         error.Write("Type 'yes' to carry out this plan: ");
@@ -166,7 +167,7 @@ internal sealed class RecoverCommand
         (bool isDryRun, string? code) = (parsed.GetValue(_dryRun), parsed.GetValue(_confirm));
         if (isDryRun && code is not null)
         {
-            throw new CliException(ExitCode.Usage, "Give either --dry-run or --confirm. Nothing was changed.");
+            throw new CliException(ExitCode.Usage, "Give either --dry-run or --yes. Nothing was changed.");
         }
 
         (TextWriter output, TextWriter error) =
@@ -191,7 +192,7 @@ internal sealed class RecoverCommand
         if (plan.HasWork) { IdentifierReuse.WarnOfRecovery(await QuorumAdvice.FindStatusAsync(client, stop), text); }
         if (isDryRun || !plan.HasWork)
         {
-            if (plan.HasWork) { text.WriteLine($"To carry out this plan, use --confirm {plan.Code}"); }
+            if (plan.HasWork) { text.WriteLine($"To carry out this plan, use --yes {plan.Code}"); }
             if (isJson) { output.WriteLine(plan.ToJson("planned").ToJsonString()); }
             return isDryRun ? ExitCode.Ok : ExitCode.Unhealthy;
         }

@@ -61,7 +61,7 @@ internal static class SimCommand
         };
         var shrink = new Option<bool>("--shrink")
         {
-            Description = "Minimize the first failing seed: fewer faults, clients, nodes and shards, and less time.",
+            Description = "Minimize the first failing seed: fewer faults, clients, members and shards, and less time.",
         };
         var record = new Option<string?>("--record")
         {

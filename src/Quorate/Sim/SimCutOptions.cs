@@ -29,9 +29,9 @@ internal sealed class SimCutOptions
 
     private readonly Option<int?> _clients = new("--clients") { Description = "Maximum clients per workload." };
     private readonly Option<int?> _keys = new("--keys") { Description = "Maximum keys per workload." };
-    private readonly Option<int?> _nodes = new("--nodes") { Description = "Maximum number of nodes." };
+    private readonly Option<int?> _nodes = new("--members", "--nodes") { Description = "Maximum number of members." };
     private readonly Option<int?> _shards = new("--shards") { Description = "Maximum number of shards." };
-    private readonly Option<int?> _spares = new("--spares") { Description = "Maximum number of spare nodes." };
+    private readonly Option<int?> _spares = new("--spares") { Description = "Maximum number of spare members." };
 
     /// <summary>Adds the options to a verb.</summary>
     public void AddTo(Verb verb) => verb.AddGroup(
@@ -73,5 +73,6 @@ internal sealed class SimCutOptions
 
     private static int? Count(ParseResult parsed, Option<int?> option, int least) => parsed.GetValue(option) is not { } count || count >= least
         ? parsed.GetValue(option)
-        : throw new CliException(ExitCode.Usage, $"{option.Name} is {count}; it must be at least {least}.");
+        : throw new CliException(
+            ExitCode.Usage, $"{Common.TypedName(parsed, option)} is {count}; it must be at least {least}.");
 }

@@ -70,13 +70,9 @@ internal static class TransactionRunCommand
             throw new CliException(ExitCode.Usage, $"The file '{path}' does not exist.");
         }
 
-        await using Stream input = path == "-" ? Console.OpenStandardInput() : File.OpenRead(path);
-        byte[] bytes = new byte[RequestedTransaction.MaxBodyBytes + 1];
-        int length = await input.ReadAtLeastAsync(bytes, bytes.Length, throwOnEndOfStream: false, stop);
-        ReadOnlySpan<byte> mark = Encoding.UTF8.Preamble;
-        return length < bytes.Length
-            ? bytes[(bytes.AsSpan().StartsWith(mark) ? mark.Length : 0)..length]
-            : throw new CliException(ExitCode.Usage, RequestedTransaction.BodyTooLarge.Message);
+        Stream input = path == "-" ? Console.OpenStandardInput() : File.OpenRead(path);
+        string tooLarge = RequestedTransaction.BodyTooLarge.Message;
+        return (await TextInput.ReadAsync(input, RequestedTransaction.MaxBodyBytes, tooLarge, stop)).ToArray();
     }
 
     // The rest of the text stays as it is.

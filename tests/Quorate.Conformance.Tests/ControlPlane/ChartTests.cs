@@ -141,8 +141,8 @@ public sealed class ChartTests : IAsyncLifetime
         await _release.WaitForLogAsync("orders-0", "has no quorum", line);
         await _release.WaitForLogAsync("orders-1", "has no quorum", line);
         string plan = (await _release.ExecAsync("orders-2", "quorate recover --dry-run")).Succeeded();
-        string code = Regex.Match(plan, @"--confirm (\w+)").Groups[1].Value;
-        (await _release.ExecAsync("orders-2", $"quorate recover --confirm {code}")).Succeeded();
+        string code = Regex.Match(plan, @"--yes (\w+)").Groups[1].Value;
+        (await _release.ExecAsync("orders-2", $"quorate recover --yes {code}")).Succeeded();
         await _release.WaitForPodsAsync();
         Assert.Equal("orders-2", Assert.Single((await _release.MembersAsync(3)).Intersect(members)).Key);
         await _release.WriteAndCheckAsync();

@@ -54,7 +54,7 @@ internal static class Surface
         return [.. lines.Distinct().Order(StringComparer.Ordinal)];
     }
 
-    // Verbs, their options by each name, and the words that an option takes if they are a few.
+    // Verbs and their options by each name, and the words that an option takes if they are a few.
     private static IEnumerable<string> Of(Command verb, string path)
     {
         yield return $"verb {path}";
@@ -65,7 +65,9 @@ internal static class Surface
             foreach (CompletionItem word in option.GetCompletions(CompletionContext.Empty)) { yield return $"option {path} {option.Name} {word.Label}"; }
         }
 
-        foreach (string line in verb.Subcommands.SelectMany(inner => Of(inner, $"{path} {inner.Name}"))) { yield return line; }
+        IEnumerable<string> below = verb.Subcommands.SelectMany(
+            inner => inner.Aliases.Prepend(inner.Name).SelectMany(name => Of(inner, $"{path} {name}")));
+        foreach (string line in below) { yield return line; }
     }
 
     // Names with their types, and each with its labels: name{label="value",...} number.

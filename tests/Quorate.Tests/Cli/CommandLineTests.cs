@@ -86,10 +86,10 @@ public class CommandLineTests
     [InlineData("", "serves the etcd, Redis, Kafka, S3, DynamoDB")]
     [InlineData("sim", "\nOutput options:\n  --trace <file>\n      Write every event")]
     [InlineData("bench put", "\nLoad options:\n  -c, --clients <number>\n")]
-    [InlineData("keyspace create", "\n  --replicas, --copies <number>\n")]
+    [InlineData("keyspace create", "\n  --replicas <number>\n")]
     [InlineData("shard move", "\n  --from <member> (required)\n")]
     [InlineData("kv put", "\nUsage:\n  quorate kv put <key> [<value>] [options]\n")]
-    public async Task Help_shows_usage_groups_and_aliases(string command, string expected)
+    public async Task Help_shows_usage_groups_and_short_options(string command, string expected)
     {
         string[] words = command.Split(' ', StringSplitOptions.RemoveEmptyEntries);
         (_, string output, _) = await RunAsync([.. words, "--help"]);

@@ -37,7 +37,7 @@ public sealed class SimTests
         string again = output.Split('\n').Single(line => line.Contains("replay: ", StringComparison.Ordinal)).Trim();
         Assert.Equal(
             "replay: quorate sim --seed 3 --scenario picky --without CrashLeader,Partitions --span 2.5 --clients 2 "
-            + "--keys 1 --nodes 1 --shards 1 --spares 0",
+            + "--keys 1 --members 1 --shards 1 --spares 0",
             again);
 
         (code, string repeated, _) = await Run(again.Split(' ')[3..]);

@@ -25,6 +25,7 @@ public sealed class UsageErrorTests
     [InlineData("kv del --keyspace= team z", "--keyspace has no value after '='.")]
     [InlineData("statsu", "Unknown command 'statsu'. Did you mean status?")]
     [InlineData("kv nonsense", "Unknown command 'nonsense'.")]
+    [InlineData("recover --yes", "--yes needs a value. Confirm the plan without a prompt. Give the code ")]
     [InlineData("kv get a b c", "Unexpected argument 'c'.")]
     [InlineData("user add alice hunter2", "Unexpected argument. It is not shown")]
     [InlineData("status -phunter2", "Unknown option '-p'.")]
@@ -68,7 +69,7 @@ public sealed class UsageErrorTests
     public void Every_command_refuses_an_unknown_option_in_every_position()
     {
         (string[] Path, Command Command)[] commands = [.. Below(CommandLine.Create(), [])];
-        Assert.Contains(commands, static one => one.Path is ["kv", "del"]);
+        Assert.Contains(commands, static one => one.Path is ["kv", "delete"]);
         foreach ((string[] path, Command command) in commands)
         {
             if (path is ["etcd"]) { continue; } // EtcdFlagsTests covers its own parser.

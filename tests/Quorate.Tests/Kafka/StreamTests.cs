@@ -38,7 +38,7 @@ public sealed class StreamTests
     {
         using var input = new MemoryStream(Encoding.UTF8.GetBytes(text));
         CancellationToken stop = TestContext.Current.CancellationToken;
-        List<List<byte[]>> lines = await ProduceCommand.ReadLinesAsync(input, stop).ToListAsync(stop);
+        List<List<byte[]>> lines = await ProduceCommand.ReadLinesAsync(input, false, stop).ToListAsync(stop);
         Assert.Equal(expected?.Split('|') ?? [], lines.SelectMany(static some => some).Select(Encoding.UTF8.GetString));
     }
 

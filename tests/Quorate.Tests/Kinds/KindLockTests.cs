@@ -258,7 +258,8 @@ public sealed class KindLockTests
     private static async Task RefusedAsync(KindCluster cluster, string command, string reason)
     {
         (int code, string output) = await cluster.TryRunAsync(command);
-        bool isMistyped = code == (int)ExitCode.Usage && !output.Contains("etcdserver:", StringComparison.Ordinal);
+        string[] refusedLogins = ["user name is empty", "authentication failed"];
+        bool isMistyped = code == (int)ExitCode.Usage && !refusedLogins.Any(output.Contains);
         Assert.True(
             code != (int)ExitCode.Ok && !isMistyped && output.Contains(reason, StringComparison.Ordinal),
             $"{command}: exit code {code}: {output}");

@@ -7,13 +7,13 @@ using static Quorate.Amqp.Verbs.QueueVerb;
 
 namespace Quorate.Amqp.Verbs;
 
-/// <summary><c>quorate queue vhost list|add|delete</c>.</summary>
+/// <summary><c>quorate queue vhost list|create|delete</c>.</summary>
 internal static class VirtualHostCommands
 {
     /// <summary>Creates the command.</summary>
     public static Verb Create() => new(
         "vhost", "Manage virtual hosts, which are namespaces for exchanges and queues.",
-        "quorate queue vhost add shop", "quorate queue vhost list")
+        "quorate queue vhost create shop", "quorate queue vhost list")
     {
         List(), Add(), Delete(),
     };
@@ -32,11 +32,14 @@ internal static class VirtualHostCommands
     private static Verb Add()
     {
         Argument<string> name = Name();
-        var verb = new Verb("add", "Add a virtual host, unless it exists.", "quorate queue vhost add shop") { name };
+        var verb = new Verb("create", "Create a virtual host, unless it exists.", "quorate queue vhost create shop")
+        {
+            name,
+        };
         return Runs(verb, async run =>
         {
             JsonNode result = await run.CallAsync(AdminOperations.AddVirtualHost, new(run.Parsed.GetValue(name)));
-            run.Print(result, $"Virtual host {result["name"]} {((bool)result["created"]! ? "added" : "exists")}");
+            run.Print(result, $"Virtual host {result["name"]} {((bool)result["created"]! ? "created" : "exists")}");
         });
     }
 

@@ -6,6 +6,7 @@ using System.Text.Json.Nodes;
 using Quorate.Cli;
 using Quorate.Kafka.Door.Client;
 using Quorate.Kafka.Machine.Records;
+using Quorate.Node.Files;
 using Quorate.Settings;
 
 namespace Quorate.Kafka.Verbs;
@@ -42,6 +43,11 @@ internal static class ProduceCommand
                 + "or crc32 as in librdkafka and kcat.",
             DefaultValueFactory = static _ => "murmur2",
         };
+        var binary = new Option<bool>("--binary")
+        {
+            Description = "Keep every byte but the LF that ends a line. Default: drop the CR of CRLF and a byte order "
+                + "mark, and convert UTF-16 with such a mark to UTF-8.",
+        };
         hash.AcceptOnlyFromAmong("murmur2", "crc32");
         var verb = new Verb(
             "produce",
@@ -51,7 +57,7 @@ internal static class ProduceCommand
             "seq 5 | quorate stream produce numbers",
             "echo 'alice:hello' | quorate stream produce greetings --key-separator :")
         {
-            topic, separator, partition, hash,
+            topic, separator, partition, hash, binary,
         };
         return verb.Runs(async run =>
         {
@@ -64,10 +70,10 @@ internal static class ProduceCommand
             var written = new SortedDictionary<int, (long First, long Count)>();
             var producer = new StreamProducer(client, name);
             Partitioner partitioner = KeyPartitions.Named(parsed.GetValue(hash)).GetValueOrDefault();
-            using Stream input = Console.OpenStandardInput();
             long lines = 0;
             int turn = 0;
-            await foreach (List<byte[]> some in ReadLinesAsync(input, stop))
+            await foreach (List<byte[]> some in
+                ReadLinesAsync(Console.OpenStandardInput(), parsed.GetValue(binary), stop))
             {
                 turn++;
                 var records = new SortedDictionary<int, List<StreamRecord>>();
@@ -118,12 +124,12 @@ internal static class ProduceCommand
 
     /// <summary>
     /// Reads as many lines as are there, so that a pipe is written in large pieces and a person's line at once. A line
-    /// ends with LF or CRLF, and a UTF-8 byte order mark is not part of the first one.
+    /// ends with LF. Unless the input is binary, it may also end with CRLF, and a byte order mark names the encoding.
     /// </summary>
     internal static async IAsyncEnumerable<List<byte[]>> ReadLinesAsync(
-        Stream input, [EnumeratorCancellation] CancellationToken stop)
+        Stream source, bool isBinary, [EnumeratorCancellation] CancellationToken stop)
     {
-        bool isFirst = true;
+        await using Stream input = isBinary ? source : new SavedTextStream(source);
         byte[] buffer = new byte[FirstBytes];
         int held = 0;
         while (true)
@@ -153,10 +159,8 @@ internal static class ProduceCommand
                     bytes = 0;
                 }
 
-                int mark = isFirst && buffer.AsSpan(begin..end).StartsWith("\uFEFF"u8) ? "\uFEFF"u8.Length : 0;
-                bool hasReturn = end < held && end > begin && buffer[end - 1] == '\r';
-                if (begin + mark < held) { lines.Add(buffer[(begin + mark)..(hasReturn ? end - 1 : end)]); }
-                isFirst = false;
+                bool hasReturn = !isBinary && end < held && end > begin && buffer[end - 1] == '\r';
+                lines.Add(buffer[begin..(hasReturn ? end - 1 : end)]);
                 bytes += record;
                 begin = Math.Min(end + 1, held);
             }

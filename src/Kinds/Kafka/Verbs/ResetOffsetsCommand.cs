@@ -49,7 +49,7 @@ internal sealed class ResetOffsetsCommand
         HelpName = "duration",
     };
 
-    private readonly Option<bool> _execute = new("--execute")
+    private readonly Option<bool> _execute = new("--yes", "--execute")
     {
         Description = "Commit the new offsets. Without this flag the command only shows them.",
     };
@@ -64,7 +64,7 @@ internal sealed class ResetOffsetsCommand
             "Reset the committed offsets of a consumer group. Exits with 3 if the group has active members, "
             + "and with 5 if the outcome is unknown.",
             "quorate stream reset-offsets billing --to-earliest",
-            "quorate stream reset-offsets billing --topic orders --by-duration 2h --execute")
+            "quorate stream reset-offsets billing --topic orders --by-duration 2h --yes")
         {
             _group, _topic, _partition, _earliest, _latest, _offset, _time, _ago, _execute,
         };
@@ -81,7 +81,7 @@ internal sealed class ResetOffsetsCommand
         if (reset.CreatesGroup)
         {
             parsed.InvocationConfiguration.Error.WriteLine(
-                $"Warning: the consumer group {reset.Group} does not exist, so --execute creates it. "
+                $"Warning: the consumer group {reset.Group} does not exist, so --yes creates it. "
                 + "'quorate stream groups' lists the groups.");
         }
 
@@ -110,7 +110,7 @@ internal sealed class ResetOffsetsCommand
                 change.Previous < 0 ? "-" : Number(change.Previous), Number(change.Offset),
             ]),
         ]);
-        if (!executes) { run.Output.WriteLine("Nothing was changed. Add --execute to commit these offsets."); }
+        if (!executes) { run.Output.WriteLine("Nothing was changed. Add --yes to commit these offsets."); }
     }
 
     private StreamPosition PositionOf(ParseResult parsed)

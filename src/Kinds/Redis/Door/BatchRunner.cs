@@ -77,7 +77,7 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
     public static string? ErrorOf(RequestOutcome outcome) => outcome switch
     {
         RequestOutcome.NoLeader => "NOREPLICAS Not enough good replicas to write.",
-        RequestOutcome.TooBusy => "TRYAGAIN too many requests are pending on this node",
+        RequestOutcome.TooBusy => "TRYAGAIN too many requests are pending on this member",
         RequestOutcome.NoSpace => "OOM command not allowed when used memory > 'maxmemory'. The disk of this member is "
             + "nearly full: delete keys, or add space.",
         RequestOutcome.OverQuota => "OOM command not allowed when used memory > 'maxmemory'. The keyspace has reached "

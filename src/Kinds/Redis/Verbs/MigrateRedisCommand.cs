@@ -91,7 +91,8 @@ internal static class MigrateRedisCommand
 
     // A bare name is taken for a file, so that a mistyped file name is not looked up as a host.
     private static bool IsAddress(string text) => !File.Exists(text) && !Path.IsPathRooted(text)
-        && (text.Contains(':', StringComparison.Ordinal) || text == "localhost" || ushort.TryParse(text, out _));
+        && text.Split(',', StringSplitOptions.TrimEntries).Any(static one =>
+            one.Contains(':', StringComparison.Ordinal) || one == "localhost" || ushort.TryParse(one, out _));
 
     private static RedisServer[] Servers(ParseResult parsed, MigrationSideOptions side)
     {

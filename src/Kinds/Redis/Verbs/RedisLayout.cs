@@ -126,7 +126,7 @@ internal sealed class RedisLayout
     private static RedisLayout Read(RedisServer asked)
     {
         using var link = new RedisLink(asked);
-        link.Demand("PING");
+        link.Greet();
         if (!link.IsCluster()) { return new([asked], []); }
         var slots = new Master?[KeySlot.Count];
         var nodes = new List<RedisServer> { asked };

@@ -78,6 +78,24 @@ internal sealed class RedisLink : IDisposable
     /// <exception cref="CliException">It is refused for good.</exception>
     public RedisReply Demand(params ReadOnlySpan<string> words) => Accepted(words[0], Do(words));
 
+    /// <summary>Checks that the server speaks the Redis protocol, and throws as <see cref="Demand"/> does.</summary>
+    public void Greet()
+    {
+        RedisReply reply;
+        try
+        {
+            reply = Do("PING");
+        }
+        catch (IOException e)
+        {
+            throw new IOException(
+                $"{Server} did not answer PING ({TerminalText.Clean(e.Message.TrimEnd('.'))}): use a Redis port, with "
+                + "rediss:// if it uses TLS", e);
+        }
+
+        Accepted("PING", reply);
+    }
+
     /// <summary>Reads the reply to a command that was sent, and throws as <see cref="Demand"/> does.</summary>
     public RedisReply ReadAccepted(string command) => Accepted(command, Reader.Read());
 

@@ -108,7 +108,7 @@ public static class KeyRoutes
         return DashboardAnswer.Refuse(
             StatusCodes.Status503ServiceUnavailable,
             $"This member has no usable replica of {keyspace}. " +
-            (holders.Length > 0 ? $"Open the dashboard of {string.Join(" or ", holders)}." : "Try again later."));
+            (holders.Length > 0 ? $"Open the console of {string.Join(" or ", holders)}." : "Try again later."));
     }
 
     private static IKeyBrowser? Find(DoorHost host, INodeClient node, DoorKinds kinds, Keyspace? keyspace, string name)

@@ -42,7 +42,8 @@ internal abstract class SignedLoad(LoadPlan plan)
 
     /// <summary>Returns the exception for a failed request.</summary>
     protected static IOException Refusal(string request, int status, string error) =>
-        new($"{request} failed with status {status}: {TerminalText.Clean(error)}");
+        new($"{request} failed with status {status}: {TerminalText.Clean(error)}"
+            + (status is 404 or 405 ? " (check that --endpoints names the port of this API)" : ""));
 
     /// <summary>Creates the container unless it exists.</summary>
     protected abstract void CreateContainer(LoadConnection connection);

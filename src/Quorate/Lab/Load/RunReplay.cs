@@ -3,6 +3,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json.Nodes;
 using Quorate.Cli;
+using Quorate.Node.Files;
 using Quorate.Simulation.Live;
 
 namespace Quorate.Lab.Load;
@@ -59,7 +60,7 @@ internal sealed class RunReplay : IDisposable
         }
 
         var problems = new List<string>();
-        RunFile? run = RunFileReader.Read(bytes, problems);
+        RunFile? run = RunFileReader.Read(SavedText.ToUtf8(bytes), problems);
         if (run is not null && alsoWrong is not null) { problems.AddRange(alsoWrong(run)); }
         if (problems.Count == 0) { return run!; }
         throw new CliException(ExitCode.Usage, $"{path} is not a valid run file:\n  {string.Join("\n  ", problems)}");

@@ -93,9 +93,9 @@ public sealed class PublicBucketTests
         await Eventually.HoldsAsync(async () =>
         {
             plan = await RecoverAsync("--dry-run");
-            Assert.Contains("--confirm", plan);
+            Assert.Contains("--yes", plan);
         });
-        await RecoverAsync($"--confirm {plan.TrimEnd()[^8..]}");
+        await RecoverAsync($"--yes {plan.TrimEnd()[^8..]}");
 
         using KindConnection anyone = cluster.Connect(_kind, "b");
         Assert.Equal(200, (await anyone.InsistAsync("GET /box/public/a")).Status);

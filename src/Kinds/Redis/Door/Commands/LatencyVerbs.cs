@@ -66,8 +66,8 @@ internal static class LatencyVerbs
         else
         {
             text.Append(
-                "Each write waits for an fsync on a quorum of nodes. Check the disk with quorate doctor, and list slow "
-                + "commands with SLOWLOG GET.\n");
+                "Each write waits for an fsync on a quorum of members. Check the disk with quorate doctor, and list "
+                + "slow commands with SLOWLOG GET.\n");
         }
 
         reply.Verbatim("txt"u8, Encoding.ASCII.GetBytes(text.ToString()));

@@ -34,7 +34,7 @@ internal static class ServerVerbs
         ("slowlog|reset", DoorVerbs.EverywhereAsync),
         ("time", DoorVerbs.Now(Time)),
         ("shutdown", DoorVerbs.No(
-            "ERR SHUTDOWN is not supported, because it would stop all keyspaces of this node; stop the process")),
+            "ERR SHUTDOWN is not supported, because it would stop all keyspaces of this member; stop the process")),
         ("replicaof", DoorVerbs.Now(ReplicaOf)),
         ("slaveof", DoorVerbs.Now(ReplicaOf)),
         ("failover", DoorVerbs.No(NotHere)),

@@ -45,7 +45,7 @@ internal sealed class DefinitionsFile
     public const string TooLarge = "The file exceeds 16 MiB. Export and import one virtual host at a time.";
 
     private const string NoUsers =
-        "Users and permissions must be created with 'quorate user add' and 'quorate role grant-keyspace'.";
+        "Users and permissions must be created with 'quorate user create' and 'quorate role grant-keyspace'.";
 
     private static readonly string[] Sections = ["vhosts", "exchanges", "queues", "bindings", "policies", "users"];
 

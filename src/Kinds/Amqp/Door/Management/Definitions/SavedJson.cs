@@ -1,6 +1,5 @@
-using System.Text;
 using System.Text.Json;
-using System.Text.Unicode;
+using Quorate.Node.Files;
 
 namespace Quorate.Amqp.Door.Management.Definitions;
 
@@ -24,7 +23,8 @@ internal static class SavedJson
     {
         try
         {
-            ReadOnlyMemory<byte> json = ToUtf8(file);
+            ReadOnlyMemory<byte> json = SavedText.ToUtf8(file);
+            if (json.Span.Trim(" \t\r\n"u8).IsEmpty) { throw ManagementException.Invalid("The file is empty."); }
             CheckTokens(json.Span);
             return JsonDocument.Parse(json, Options);
         }
@@ -34,32 +34,15 @@ internal static class SavedJson
             string reason = e.Message.Split(" LineNumber:")[0];
             throw ManagementException.Invalid($"The file is not valid JSON{line}: {reason}");
         }
-        catch (Exception e) when (e is InvalidOperationException or DecoderFallbackException)
+        catch (SavedTextException e)
+        {
+            throw ManagementException.Invalid(
+                $"Line {e.Line} of the file is not valid {e.EncodingName}. Save the file as UTF-8.");
+        }
+        catch (InvalidOperationException)
         {
             throw ManagementException.Invalid("The file has a string that is not valid Unicode. Save it as UTF-8.");
         }
-    }
-
-    private static ReadOnlyMemory<byte> ToUtf8(ReadOnlyMemory<byte> file)
-    {
-        // JSON begins with an ASCII character, so a zero byte reveals UTF-16 without a byte order mark.
-        if (file.Span is [0xFF, 0xFE, ..] or [0xFE, 0xFF, ..] or [0, not 0, ..] or [not 0, 0, ..])
-        {
-            var utf16 = new UnicodeEncoding(file.Span[0] is 0xFE or 0, byteOrderMark: false, throwOnInvalidBytes: true);
-            file = Encoding.UTF8.GetBytes(utf16.GetString(file.Span));
-        }
-
-        if (file.Span.StartsWith(Encoding.UTF8.Preamble)) { file = file[Encoding.UTF8.Preamble.Length..]; }
-        if (file.Span.Trim(" \t\r\n"u8).IsEmpty) { throw ManagementException.Invalid("The file is empty."); }
-        if (Utf8.IsValid(file.Span)) { return file; }
-        int line = 1;
-        foreach (Range range in file.Span.Split((byte)'\n'))
-        {
-            if (!Utf8.IsValid(file.Span[range])) { break; }
-            line++;
-        }
-
-        throw ManagementException.Invalid($"Line {line} of the file is not valid UTF-8. Save the file as UTF-8.");
     }
 
     // This bounds the document's memory. It also finds an escaped half of a surrogate pair, which the parser accepts.

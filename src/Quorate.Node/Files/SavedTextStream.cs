@@ -1,0 +1,97 @@
+using System.Text;
+
+namespace Quorate.Node.Files;
+
+/// <summary>
+/// Reads <see cref="SavedText"/> of any length as UTF-8, as it arrives. It drops a byte order mark and converts UTF-16
+/// and UTF-32. Other input passes unchanged, even if it is not valid UTF-8.
+/// </summary>
+/// <param name="input">Is disposed of with this stream.</param>
+internal sealed class SavedTextStream(Stream input) : Stream
+{
+    private readonly byte[] _piece = new byte[256 * 1024];
+    private ReadOnlyMemory<byte> _ready;
+    private (Encoding Encoding, Decoder Decoder)? _wide;
+    private bool _hasBegun;
+    private bool _hasEnded;
+    private long _line = 1;
+
+    public override bool CanRead => true;
+
+    public override bool CanSeek => false;
+
+    public override bool CanWrite => false;
+
+    public override long Length => throw new NotSupportedException();
+
+    public override long Position
+    {
+        get => throw new NotSupportedException();
+        set => throw new NotSupportedException();
+    }
+
+    /// <exception cref="SavedTextException">The input is not valid in the encoding of its mark.</exception>
+    public override int Read(byte[] buffer, int offset, int count)
+    {
+        while (_ready.IsEmpty && !_hasEnded)
+        {
+            if (_hasBegun && _wide is null) { return input.Read(buffer, offset, count); }
+            _ready = ToUtf8(_hasBegun ? _piece.AsMemory(0, Fill(0)) : Begin());
+        }
+
+        count = Math.Min(count, _ready.Length);
+        _ready[..count].CopyTo(buffer.AsMemory(offset));
+        _ready = _ready[count..];
+        return count;
+    }
+
+    public override void Flush()
+    {
+    }
+
+    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
+
+    public override void SetLength(long value) => throw new NotSupportedException();
+
+    public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
+
+    protected override void Dispose(bool disposing)
+    {
+        if (disposing) { input.Dispose(); }
+        base.Dispose(disposing);
+    }
+
+    // It waits for more bytes only inside a mark, so that a short line from a terminal is passed on at once.
+    private ReadOnlyMemory<byte> Begin()
+    {
+        _hasBegun = true;
+        ReadOnlyMemory<byte> start = default;
+        while (!_hasEnded && SavedText.MayBeginMark(start)) { start = _piece.AsMemory(0, Fill(start.Length)); }
+        if (SavedText.MarkedEncoding(start) is not { } marked) { return start; }
+        if (marked is not UTF8Encoding) { _wide = (marked, marked.GetDecoder()); }
+        return start[marked.Preamble.Length..];
+    }
+
+    private int Fill(int held)
+    {
+        int read = input.Read(_piece, held, _piece.Length - held);
+        _hasEnded = read == 0;
+        return held + read;
+    }
+
+    private ReadOnlyMemory<byte> ToUtf8(ReadOnlyMemory<byte> bytes)
+    {
+        if (_wide is not { } wide) { return bytes; }
+        char[] chars = new char[wide.Encoding.GetMaxCharCount(bytes.Length)];
+        try
+        {
+            int count = wide.Decoder.GetChars(bytes.Span, chars, flush: _hasEnded);
+            _line += chars.AsSpan(0, count).Count('\n');
+            return Encoding.UTF8.GetBytes(chars, 0, count);
+        }
+        catch (DecoderFallbackException e)
+        {
+            throw SavedText.Invalid(wide.Encoding, bytes.Span, e, _line);
+        }
+    }
+}
