@@ -15,7 +15,7 @@ export function Lessons({ state, route }) {
   // A simulation begins with the lesson; until then its text stands beside the processes.
   const isSimulated = lesson.in === "simulation" && state.sim !== undefined;
   return html`<${Bench} key=${lesson.lesson} scene=${isSimulated ? state.sim : state} mode=${isSimulated ? "simulation" : "processes"}
-    aside=${(tools) => html`<${Lesson} lesson=${lesson} next=${next} ...${tools} />`} />`;
+    shows=${lesson.shows} aside=${(tools) => html`<${Lesson} lesson=${lesson} next=${next} ...${tools} />`} />`;
 }
 
 function List({ lessons, problem }) {

@@ -12,6 +12,7 @@ import { Picture } from "./picture.js";
 import { storyOf } from "./scene.js";
 import { useLabShortcuts } from "./shortcuts.js";
 import { Story } from "./story.js";
+import { Subject, sceneFor } from "./subjects.js";
 import { Time } from "./time.js";
 import { Verdict } from "./verdict.js";
 
@@ -25,8 +26,10 @@ function useKnown(scene) {
   return { ...scene, nodes: Object.fromEntries(nodes) };
 }
 
-export function Bench({ scene: told, mode, head, aside }) {
-  const scene = useKnown(told);
+export function Bench({ scene: told, mode, head, aside, shows }) {
+  const scene = sceneFor(useKnown(told), shows);
+  const [facts, setFacts] = useState({});
+  const learn = (more) => setFacts((known) => ({ ...known, ...more }));
   const [chosen, choose] = useState(null);
   const [said, say] = useState(null);
   const [judged, setJudged] = useState(null);
@@ -43,7 +46,7 @@ export function Bench({ scene: told, mode, head, aside }) {
   const toggleTime = mode === "simulation" ? () => change("lab/time")({ paused: !scene.time.paused }) : undefined;
   useLabShortcuts({ scene, mode, table, chosen, choose, perform, toggleTime });
 
-  const story = storyOf(scene);
+  const story = (shows ? `Keyspace ${scene.shard ? shows.keyspace : "default"}: ` : "") + storyOf(scene);
   useEffect(() => announce(story), [story]);
 
   const shown = judged ?? (isOpen && scene.verdict?.picture ? scene.verdict : null);
@@ -53,18 +56,19 @@ export function Bench({ scene: told, mode, head, aside }) {
     change("lab/load")({ on: true });
   };
   const models = Object.entries(scene.time?.models ?? {});
+  const hasClients = !shows || scene.load?.on;
   const isBug = !judged && scene.load?.reads === "linearizable" && models.length === 0;
   return html`
     <div class=${`bench ${mode} ${aside ? "with-text" : ""}`}>
-      <div class="top">
+      ${hasClients && html`<div class="top">
         <${Verdict} scene=${scene} start=${start} judge=${judge} isShown=${shown !== null} show=${show} />
         ${head}
-      </div>
+      </div>`}
       ${models.map(([name, sentence]) => html`
         <p key=${name} class="model"><b>This models another system, not Quorate:</b> ${sentence}</p>`)}
       ${mode === "simulation" && html`<${Time} time=${scene.time} change=${change("lab/time")} />`}
       <div class="ground">
-        ${aside?.({ scene, judge, report })}
+        ${aside?.({ scene, judge, report, facts, learn })}
         <section class="sight card" aria-label="Cluster">
           ${shown
             ? html`<${Picture} picture=${shown.picture} title=${judged && "Eventual reads, checked as linearizable"}
@@ -72,13 +76,14 @@ export function Bench({ scene: told, mode, head, aside }) {
             : html`
               <p class="now">${story}</p>
               <${Cluster} scene=${scene} chosen=${chosen} choose=${choose} /><${StillMessages} scene=${scene} />
-              <${Logs} scene=${scene} />`}
+              ${shows ? html`<${Subject} shows=${shows} scene=${scene} facts=${facts} />`
+                : html`<${Logs} scene=${scene} />`}`}
         </section>
         <${Actions} scene=${scene} mode=${mode} table=${table} chosen=${chosen} perform=${perform} said=${said} />
-        <section class="clients card" aria-label="Clients">
+        ${hasClients && html`<section class="clients card" aria-label="Clients">
           <${Load} scene=${scene} change=${change("lab/load")} />
           <${Answers} scene=${scene} table=${table} />
-        </section>
+        </section>`}
         ${!aside && html`<${Story} scene=${scene} table=${table} perform=${perform} />`}
       </div>
     </div>`;

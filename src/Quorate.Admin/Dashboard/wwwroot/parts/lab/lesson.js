@@ -3,6 +3,7 @@ import { act } from "../../live.js";
 import { link } from "../../route.js";
 import { html, useEffect, useRef, useState } from "../../view.js";
 import { kept } from "../kept.js";
+import { isDoneByHand, lastAction } from "./by-hand.js";
 import { useFacts } from "./facts.js";
 import { runOf } from "./scene.js";
 
@@ -10,12 +11,12 @@ import { runOf } from "./scene.js";
 export const predictionOf = ({ lesson }) => JSON.parse(kept.get(`lesson.${lesson}`, "null"));
 const remember = ({ lesson }, prediction) => kept.set(`lesson.${lesson}`, JSON.stringify(prediction));
 
-export function Lesson({ lesson, next, scene, judge, report }) {
+/** `facts` are what the lesson's programs have found, and `learn` adds to them. */
+export function Lesson({ lesson, next, scene, judge, report, facts, learn }) {
   const [answer, setAnswer] = useState(null);
   const [step, setStep] = useState(-1);
   const seen = useFacts(scene, step >= 0);
-  const tried = useRef({}); // What small programs of the lesson have found.
-  const fill = (text) => text.replace(/\{(\w+)\}/g, (hole, name) => tried.current[name] ?? seen[name] ?? hole);
+  const fill = (text) => text.replace(/\{(\w+)\}/g, (hole, name) => facts[name] ?? seen[name] ?? hole);
   const title = useRef(null);
   useEffect(() => { if (step >= 0) title.current.focus(); }, [step]);
   const begin = () => act("lessons/begin", { lesson: lesson.lesson }).then(() => setStep(0), report);
@@ -29,7 +30,7 @@ export function Lesson({ lesson, next, scene, judge, report }) {
       <h1 ref=${title} tabindex="-1">${lesson.title}</h1>
       ${step < 0 ? html`<${Question} lesson=${lesson} answer=${answer} choose=${setAnswer} begin=${begin} />`
       : step < lesson.steps.length ? html`<${Step} key=${step} lesson=${lesson} number=${step} scene=${scene} judge=${judge} report=${report} go=${go}
-        fill=${fill} learn=${(facts) => Object.assign(tried.current, facts)} />`
+        fill=${fill} learn=${learn} />`
       : html`<${Outcome} lesson=${lesson} answer=${answer} fill=${fill} next=${next} />`}
     </section>`;
 }
@@ -42,17 +43,14 @@ function Question({ lesson, answer, choose, begin }) {
     <button class="main" disabled=${answer === null} onClick=${begin}>Start lesson</button>`;
 }
 
-const lastNumber = (steps = {}) => Math.max(0, ...Object.keys(steps).map(Number));
-
 /** Done by the reader's own hand, or by the button: both count. */
 function Step({ lesson, number, scene, judge, report, go, fill, learn }) {
-  const { text, see, wait = 0, do: todo = [], new: begins, judge: isJudged } = lesson.steps[number];
-  const before = useRef(lastNumber(scene.steps));
+  const { text, see, wait = 0, judge: isJudged } = lesson.steps[number];
+  const before = useRef(lastAction(scene));
   const shownRun = useRef(runOf(scene));
   if (shownRun.current !== runOf(scene)) [shownRun.current, before.current] = [runOf(scene), 0];
   const [phase, setPhase] = useState("to do"); // then: busy, done, waited, seen
-  const last = todo.at(-1)?.do;
-  const isByHand = phase === "to do" && !begins && last && Object.entries(scene.steps ?? {}).some(([key, step]) => Number(key) > before.current && step.do === last);
+  const isByHand = phase === "to do" && isDoneByHand(lesson.steps[number], scene, before.current);
   useEffect(() => { if (isByHand) setPhase("done"); }, [isByHand]);
   // On a busy machine the simulation falls behind real time, so the wait must also pass in simulated time.
   const { now, paused } = scene.time ?? {};
