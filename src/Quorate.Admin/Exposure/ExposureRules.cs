@@ -173,7 +173,8 @@ internal static class ExposureRules
 
     private static ExposureEntry Of(string member, MemberPort port, Verdict verdict)
     {
-        ExposureEntry entry = Of("port", $"{port.Title} port {port.Url} of {member}", verdict);
+        string title = port.Purpose == Purpose.Dashboard ? "console" : port.Title;
+        ExposureEntry entry = Of("port", $"{title} port {port.Url} of {member}", verdict);
         (entry.Member, entry.Keyspace, entry.Url, entry.Loopback) = (member, port.Keyspace, port.Url, port.Loopback);
         return entry;
     }

@@ -126,7 +126,21 @@ public sealed class TracedDoorsTests : IAsyncDisposable
             ],
             _traced.Select(Attributes));
         Assert.Equal([null, "ok", "UNKNOWN_MEMBER_ID"], _traced.Select(static traced => traced.Name == "Metadata" ? null : traced.Request.Status));
-        Assert.Empty(door.Slow.Recent.After(0));
+        Assert.DoesNotContain(door.Slow.Recent.After(0), static one => one.Item.Took < RequestTimes.Slow);
+    }
+
+    [Fact]
+    public void The_polls_of_the_console_are_not_traced()
+    {
+        RequestTraces traces = Traces(rate: 1_000_000);
+        foreach (string client in (string[])["127.0.0.1:0", "[::1]:0", "::1:0", "127.0.0.1:50"])
+        {
+            var request = new SlowRequest("kafka", "Metadata", [], default, "ok", client, "", null);
+            traces.Add(new("Metadata", request, Stopwatch.GetTimestamp(), default, default, []));
+        }
+
+        Eventually.True(() => !_traced.IsEmpty, "the trace");
+        Assert.Equal("127.0.0.1:50", Assert.Single(_traced).Request.Client);
     }
 
     // Goal: what nobody can serve is found on the page of slow requests, with the words that its client was told.

@@ -19,9 +19,11 @@ internal sealed record SeenGroup(string Number, JsonObject About, string? Leader
     /// <summary>The last entry of the log of who knows most.</summary>
     public double Last { get; private init; }
 
-    /// <summary>Its keyspace, and its number if the keyspace is sharded or it is a site.</summary>
-    public string Title => About.Text("keyspace")
-        + (WriteSites > 0 ? $" (site {Number})" : About.ContainsKey("slots") ? $" (shard {Number})" : "");
+    /// <summary>Its keyspace, and its number if the keyspace is sharded or it is a site or a volume.</summary>
+    public string Title => About.Text("keyspace") + (
+        About.Is("volume") ? $" (volume {Number})"
+        : WriteSites > 0 ? $" (site {Number})"
+        : About.ContainsKey("slots") ? $" (shard {Number})" : "");
 
     /// <summary>For a site, how many sites a write of its keyspace needs. Otherwise 0.</summary>
     public int WriteSites => (int)About.Number("writeSites");

@@ -38,7 +38,7 @@ internal sealed class PipedDoor : DoorScheduler, IDisposable
         params string[] hosts)
     {
         Apply(new CreateBucket("box"));
-        var keyspace = new S3Keyspace(
+        Keyspace = new S3Keyspace(
             Node, Node.Keyspaces.Find(FakeNode.Shard)!.Name, static _ => throw new NotSupportedException(), 1, this)
         {
             Domains = [.. domains ?? ["localhost", "s3.localhost", "s3.amazonaws.com"]],
@@ -47,10 +47,12 @@ internal sealed class PipedDoor : DoorScheduler, IDisposable
         _connection.Transport = new Ends(_input.Reader, _output.Writer);
         _connection.Features.Set(new DoorPort(scheme, new IPEndPoint(IPAddress.Loopback, 0)));
         _connection.Features.Set(tls);
-        Inline(() => Serving = S3Connection.ServeAsync(_connection, keyspace, known, _stops.Token));
+        Inline(() => Serving = S3Connection.ServeAsync(_connection, Keyspace, known, _stops.Token));
     }
 
     public FakeNode Node { get; } = new(S3Kind.Machine);
+
+    public S3Keyspace Keyspace { get; }
 
     public Task Serving { get; private set; } = Task.CompletedTask;
 

@@ -51,8 +51,14 @@ function Node({ node, groups, hasLab }) {
   </article>`;
 }
 
-const namesOf = (groups) => (
-  groups.length > 3 ? `${count(groups.length)} shards` : groups.map((group) => group.title).join(", "));
+/** Names each keyspace once, and counts the volumes: "default, s3, 2 volumes". */
+export function namesOf(shards) {
+  const volumes = shards.filter((shard) => shard.volume).length;
+  const names = [...Map.groupBy(shards.filter((shard) => !shard.volume), (shard) => shard.keyspace)]
+    .map(([keyspace, own]) => (own.length > 1 ? `${keyspace} (${count(own.length)} shards)` : own[0].title));
+  if (names.length > 3) return `${count(shards.length)} shards`;
+  return [...names, ...(volumes > 0 ? [volumes === 1 ? "1 volume" : `${count(volumes)} volumes`] : [])].join(", ");
+}
 
 function KillButton({ node }) {
   const [refusal, setRefusal] = useState("");

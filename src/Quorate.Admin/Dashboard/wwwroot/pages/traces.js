@@ -2,6 +2,7 @@
 import { html, useRef } from "../view.js";
 import { link } from "../route.js";
 import { Bytes, textOf, bytesOf, visible } from "../parts/bytes.js";
+import { causeOf } from "../parts/cause.js";
 import { clock, span } from "../parts/format.js";
 import { MemberChoice, Search } from "../parts/narrow.js";
 import { Facts, Table, useFirst } from "../parts/table.js";
@@ -53,8 +54,11 @@ function useHeld(traces) {
 
 const Name = ({ of }) => html`${of.call} ${of.key64 !== undefined && html`<${Bytes} of=${of.key64} isCut=${bytesOf(of.key64).length >= MostKeyBytes} />`}`;
 
-// Of what the client has waited for.
-const longestOf = (trace) => trace.parts.filter(([node]) => node === trace.node).sort((one, other) => other[3] - one[3])[0];
+// Of what the client has waited for, unless most of the time was spent outside these stages.
+function longestOf(trace) {
+  const own = trace.parts.filter(([node]) => node === trace.node).sort((one, other) => other[3] - one[3]);
+  return causeOf(own.map(([, kind, , took]) => [kind, took]), trace.took) === "unknown" ? undefined : own[0];
+}
 
 function Waterfall({ of }) {
   const most = longestOf(of);

@@ -11,7 +11,7 @@ export function Maintenance({ state, group }) {
   return html`<p class="key-buttons">
     ${others.length > 0 && (state.from === group.leader
       ? others.map((replica) => html`<button key=${replica.name} onClick=${() => run("move-leader", { to: replica.name })}>Transfer leadership to ${replica.name}</button>`)
-      : html`<span class="quiet">To transfer leadership, open the dashboard of ${group.leader ?? "the leader"}.</span>`)}
+      : html`<span class="quiet">To transfer leadership, open the console of ${group.leader ?? "the leader"}.</span>`)}
     ${(group.kind ?? "etcd") === "etcd" && html`<${Sure} text="Compact history" sure="Discard all earlier versions" run=${() => run("compact")} />`}
     <button onClick=${() => run("disarm")}>Disarm alarms</button>
     ${said && html`<span role="status" class=${said.isBad ? "bad" : ""}>${visible(said.text)}</span>`}

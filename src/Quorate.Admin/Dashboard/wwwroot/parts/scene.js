@@ -22,7 +22,7 @@ export function groupOf(scene, number, nodes = nodesOf(scene)) {
     if (replica !== first && first?.last !== undefined && replica.last !== undefined) replica.behind = Math.max(0, first.last - replica.last);
   }
   const keyspace = group.keyspace ?? `shard ${number}`;
-  const part = group.writeSites ? "site" : group.slots && "shard";
+  const part = group.volume ? "volume" : group.writeSites ? "site" : group.slots && "shard";
   const title = part ? `${keyspace} (${part} ${number})` : keyspace;
   const { term, last, commit } = first ?? {};
   return { ...group, number: Number(number), keyspace, title, leader, term, last, commit, replicas };

@@ -14,7 +14,8 @@ export function Shards({ groups, state, query }) {
     const others = names.filter((name) => name !== group.leader).sort();
     return others.length > 0 && html`<span>${others.map((name, i) => [i > 0 && ", ", member(group, name)])}</span>`;
   };
-  const opener = (group) => html`<a href=${link("keyspaces", [group.number], query)}>${group.keyspace}</a>`;
+  const opener = (group) => html`<span><a href=${link("keyspaces", [group.number], query)}>${group.keyspace}</a>
+    ${group.volume && html` <span class="quiet" title="Holds the chunks of large objects">volume</span>`}</span>`;
   return html`<${Table} label="Shards" rows=${groups} keyOf=${(group) => group.number} columns=${[
     { title: "Keyspace", cell: opener },
     { title: "Protocol", cell: (group) => group.kind },

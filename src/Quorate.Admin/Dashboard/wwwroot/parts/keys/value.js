@@ -73,7 +73,7 @@ export function Key({ place, row, mayChange, seen, deleted }) {
       ${isText && !isWhole(shown) && html`
         <p class="quiet">Showing ${size(bytesOf(shown.value64).length)} of ${size(shown.bytes)}. ${most < MaxBytes
           ? html`<button onClick=${() => setMost(Math.min(MaxBytes, most * 16))}>Show more</button>`
-          : "The dashboard shows at most 1 MiB."}</p>`}
+          : "The console shows at most 1 MiB."}</p>`}
       ${shown.elements && html`<${Elements} key=${shown.type} first=${shown} question=${question}
         mayChange=${isEditable} changed=${changed} />`}
       ${!shown.elements && shown.notice && html`<p class="warn" role="status">${shown.notice}</p>`}
