@@ -22,7 +22,8 @@ public sealed class DashboardServer : IFrontDoor
     private static readonly TimeSpan BetweenLooks = TimeSpan.FromSeconds(2); // At whether who has a stream may still have it.
 
     // Other fields of an action, and the text of its refusal, may hold a key or a value.
-    private static readonly string[] AuditedFields = ["topic", "group", "to", "bucket", "method", "vhost", "queue"];
+    private static readonly string[] AuditedFields =
+        ["topic", "group", "to", "bucket", "method", "vhost", "queue", "operation", "table", "user", "role", "id"];
 
     private readonly DashboardOptions _options;
     private readonly DoorHost _host;

@@ -88,9 +88,4 @@ public static class MaintenanceRoutes
             return result.Error is { } error ? throw new RefusedException(error) : (T)result.Response!;
         }
     }
-
-    private sealed class RefusedException(EtcdError error) : Exception
-    {
-        public EtcdError Error => error;
-    }
 }

@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using Quorate.Core;
 using Quorate.FrontDoors.Dashboard;
 using Quorate.FrontDoors.Dashboard.Keys;
+using Quorate.FrontDoors.Dashboard.Users;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Kinds;
 using Quorate.Node;
@@ -63,6 +64,7 @@ internal static class DashboardSettings
                 OnlyAsks = !route.IsAction,
             }),
         .. MaintenanceRoutes.Of(host),
+        .. UserRoutes.Of(host),
         SecurityRoute.Of(host),
     ];
 

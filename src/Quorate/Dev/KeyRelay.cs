@@ -6,6 +6,7 @@ using Microsoft.AspNetCore.Http;
 using Quorate.Doors;
 using Quorate.FrontDoors.Dashboard;
 using Quorate.FrontDoors.Dashboard.Keys;
+using Quorate.FrontDoors.Dashboard.Users;
 
 namespace Quorate.Dev;
 
@@ -22,6 +23,7 @@ internal sealed class KeyRelay : IDisposable
         Routes =
         [
             .. KeyRoutes.All(AskAsync),
+            .. UserRoutes.All(AskAsync),
             new(SecurityRoute.Path, request => AskAsync(SecurityRoute.Path, request)),
             .. DoorTable.Kinds.All.SelectMany(static kind => kind.Routes).Select(route =>
                 new DashboardRoute(route.Path, request => AskAsync(route.Path, request))

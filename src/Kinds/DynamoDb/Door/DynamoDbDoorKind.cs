@@ -25,7 +25,7 @@ internal sealed class DynamoDbDoorKind : DoorKind
 
     public override ImmutableArray<UrlScheme> Schemes => [Scheme];
 
-    public override ImmutableArray<KindRoute> Routes => [TableRoute.Read];
+    public override ImmutableArray<KindRoute> Routes => TableRoutes.All;
 
     public override ImmutableArray<KindSetting> Settings => [PortDefault.Setting];
 

@@ -11,6 +11,7 @@ import { Overview } from "./pages/overview.js";
 import { Security } from "./pages/security.js";
 import { Slow } from "./pages/slow.js";
 import { Traces } from "./pages/traces.js";
+import { Users } from "./pages/users.js";
 
 export const pages = [
   // `key` follows g; `when`, if given, says whether the state has what the page shows.
@@ -22,6 +23,7 @@ export const pages = [
   { path: "slow", title: "Slow requests", key: "f", view: Slow, when: (state) => state.slow },
   { path: "traces", title: "Traces", key: "r", view: Traces, when: (state) => state.traces },
   { path: "events", title: "Events", key: "e", view: Events, when: (state) => state.events },
+  { path: "users", title: "Users", key: "a", view: Users },
   { path: "security", title: "Security", key: "u", view: Security },
   { path: "lab", title: "Lab", key: "l", view: Lab, when: (state) => state.lab },
   { path: "lessons", title: "Lessons", key: "t", view: Lessons, when: (state) => state.lab },

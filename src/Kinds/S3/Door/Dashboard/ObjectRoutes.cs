@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
 using System.Net;
+using System.Net.Http.Headers;
 using System.Text;
 using System.Text.Json.Nodes;
+using System.Text.Unicode;
 using Microsoft.AspNetCore.Http;
 using Quorate.FrontDoors.Dashboard;
 using Quorate.FrontDoors.Host;
@@ -43,9 +45,11 @@ internal static class ObjectRoutes
             using HttpResponseMessage response = await client.SendAsync(message, request.Stop).ConfigureAwait(false);
             byte[] body = await response.Content.ReadAsByteArrayAsync(request.Stop).ConfigureAwait(false);
             if (!response.IsSuccessStatusCode) { return Refusal(request, keyspace, response.StatusCode, body); }
+            if (message.Method == HttpMethod.Head) { return DashboardAnswer.Json(HeadersOf(response)); }
 
-            // The object's own content type could make a browser run it within the dashboard's origin.
-            return !isWrite ? new(StatusCodes.Status200OK, "application/octet-stream", body) : DashboardAnswer.Json(
+            // The object's own content type could make a browser run it within the console's origin.
+            if (!isWrite) { return new(StatusCodes.Status200OK, "application/octet-stream", body, "object"); }
+            return DashboardAnswer.Json(
                 new JsonObject { ["etag"] = response.Headers.ETag?.Tag, ["xml"] = Encoding.UTF8.GetString(body) });
         }
         catch (FormatException e)
@@ -66,6 +70,20 @@ internal static class ObjectRoutes
         }
     }
 
+    private static JsonObject HeadersOf(HttpResponseMessage response)
+    {
+        var headers = new JsonObject();
+        foreach ((string name, HeaderStringValues values) in
+            response.Content.Headers.NonValidated.Concat(response.Headers.NonValidated))
+        {
+            // HttpClient reads a header as Latin-1, but clients store metadata as UTF-8 too.
+            byte[] bytes = Encoding.Latin1.GetBytes(values.ToString());
+            headers[name.ToLowerInvariant()] = Utf8.IsValid(bytes) ? Encoding.UTF8.GetString(bytes) : values.ToString();
+        }
+
+        return headers;
+    }
+
     private static DashboardAnswer? Objection(INodeClient node, DashboardSession session, string keyspace)
     {
         if (!session.IsRoot && !session.HasGrant(keyspace))
@@ -81,14 +99,14 @@ internal static class ObjectRoutes
     private static DashboardAnswer Refusal(
         DashboardRequest request, string keyspace, HttpStatusCode status, byte[] body)
     {
-        var error = XmlInput.Parse(body);
-        if (error.Value("Code") == S3Error.InvalidAccessKeyId.Code)
+        XmlInput? error = body.Length > 0 ? XmlInput.Parse(body) : null; // The response to a HEAD has no body.
+        if (error?.Value("Code") == S3Error.InvalidAccessKeyId.Code)
         {
             return DashboardAnswer.AskForLogin(keyspace, "Wrong user name or password.");
         }
 
         return status == HttpStatusCode.Forbidden && request.Login is null
             ? DashboardAnswer.AskForLogin(keyspace)
-            : DashboardAnswer.Refuse((int)status, error.Value("Message") ?? $"{status}");
+            : DashboardAnswer.Refuse((int)status, error?.Value("Message") ?? $"The request failed ({status}).");
     }
 }

@@ -10,12 +10,13 @@ internal static class PageRequest
     // Keys are not paths, so "a/../b" must stay as it is.
     private static readonly UriCreationOptions Verbatim = new() { DangerousDisablePathAndQueryCanonicalization = true };
 
-    /// <summary>Returns the request. Only a write can have another method than GET.</summary>
+    /// <summary>Returns the request. A read is a GET, or a HEAD if it says so.</summary>
     /// <exception cref="FormatException">A field is invalid.</exception>
     public static HttpRequestMessage Translate(DashboardRequest request, bool isWrite)
     {
         JsonElement fields = request.Body;
-        string? method = isWrite ? Text(fields, "method") : "GET";
+        string? method = Text(fields, "method");
+        if (!isWrite && method != "HEAD") { method = "GET"; }
         if (isWrite && method is not ("PUT" or "POST" or "DELETE"))
         {
             throw new FormatException("'method' must be PUT, POST or DELETE.");

@@ -24,7 +24,7 @@ export function Preview({ of, field }) {
 export const Content = ({ of, field }) => (of[`${field}64`] === undefined ? html`<span class="quiet">null</span>`
   : html`<${Bytes} of=${of[`${field}64`]} most=${Infinity} isCut=${isCut(of, field)} />${isCut(of, field) && "…"}`);
 
-export function Field({ label, of, field }) {
+export function Field({ label, of, field, whose = "message" }) {
   const [chosen, choose] = useState(null);
   const base64 = of[`${field}64`];
   const views = useMemo(() => base64 !== undefined && viewsOf(base64, isCut(of, field)), [base64]);
@@ -35,7 +35,7 @@ export function Field({ label, of, field }) {
       <span class="actions">${views.map(({ name }) => html`<button key=${name} aria-label=${`${label} as ${name}`}
         aria-pressed=${String(name === view.name)} onClick=${() => choose(name)}>${name}</button>`)}</span>
       <span class="quiet">${view.cutAt && `The first ${size(view.cutAt)} of `}${size(of[`${field}Bytes`])}</span></p>
-    <p class="value" tabindex="0" role="group" aria-label=${`${label} of the message`}>${view.content()}</p>`;
+    <p class="value" tabindex="0" role="group" aria-label=${`${label} of the ${whose}`}>${view.content()}</p>`;
 }
 
 // The ways to show some bytes, the best first. Each is computed once, when it is first shown.

@@ -19,6 +19,7 @@ const keyspacesOf = (state) => [...new Set(
 
 export const page = {
   path: "queues", title: "Queues", key: "q", view: Queues, when: (state) => keyspacesOf(state).length > 0,
+  accessKeys: { kind: "amqp", title: "SQS" },
 };
 
 function Queues({ state, route }) {

@@ -3,6 +3,7 @@ import { html, useRef, useState } from "../view.js";
 import { link, narrow } from "../route.js";
 import { visible } from "../parts/bytes.js";
 import { clock, size } from "../parts/format.js";
+import { KeyspaceChoice, Problem } from "../parts/forms.js";
 import { Form, TextField } from "../parts/keys/editor.js";
 import { Login } from "../parts/keys/login.js";
 import { clientOf } from "../parts/kinds/object-client.js";
@@ -15,17 +16,20 @@ const keyspacesOf = (state) => [...new Set(
 
 export const page = {
   path: "objects", title: "Objects", key: "b", view: Objects, when: (state) => keyspacesOf(state).length > 0,
+  accessKeys: { kind: "s3", title: "S3" },
 };
 
 function Objects({ state, route }) {
   const keyspaces = keyspacesOf(state);
   const [keyspace = keyspaces[0], bucket] = route.rest;
-  const { prefix = "", after } = route.query;
+  const { prefix = "", after, deleted } = route.query;
   const [reloads, setReloads] = useState(0);
   const [notice, setNotice] = useState(null);
   const client = clientOf(keyspace);
+  const list = deleted ? client.listWithDeleted : client.list;
   const { value, error } = usePolled(
-    () => (bucket ? client.list(bucket, prefix, after) : client.buckets()), [keyspace, bucket, prefix, after], reloads);
+    () => (bucket ? list(bucket, prefix, after) : client.buckets()),
+    [keyspace, bucket, prefix, after, deleted], reloads);
   const changed = (text, tone = "good") => {
     setNotice(text && { text, tone });
     setReloads((before) => before + 1);
@@ -37,17 +41,18 @@ function Objects({ state, route }) {
   };
   const store = {
     client, changed, transfer, isBusy: notice?.isBusy, mayChange: state.can?.actions, nodes: state.nodes ?? {},
-    link: (name, query) => link("objects", name ? [keyspace, name] : [keyspace], query),
+    link: (name, query) => link("objects", name ? [keyspace, name] : [keyspace], name && { deleted, ...query }),
   };
   return html`
     <div class="head"><h1>Objects</h1>
-      ${keyspaces.length > 1 && html`<select aria-label="Keyspace" value=${keyspace}
-        onChange=${(event) => (location.hash = link("objects", [event.target.value]))}>
-        ${keyspaces.map((name) => html`<option key=${name} value=${name}>${name}</option>`)}</select>`}
+      <${KeyspaceChoice} page="objects" names=${keyspaces} value=${keyspace} />
       ${bucket && html`<a href=${store.link()}>All buckets</a>
         <input type="search" aria-label="Prefix" placeholder="Prefix" value=${prefix}
-          onInput=${(event) => narrow({ prefix: event.target.value, after: "" })} />`}</div>
-    ${error && html`<p class="bad" role="alert">${visible(error.message)}</p>`}
+          onInput=${(event) => narrow({ prefix: event.target.value, after: "" })} />
+        <label><input type="checkbox" checked=${Boolean(deleted)}
+          onChange=${(event) => narrow({ deleted: event.target.checked ? "1" : "", after: "" })} />
+          Show deleted</label>`}</div>
+    <${Problem} error=${error} />
     ${notice && html`<p class=${notice.tone} role="status">${visible(notice.text)}</p>`}
     ${error?.login && html`<section class="card"><${Login} keyspace=${keyspace} done=${() => changed()} /></section>`}
     ${value && (bucket
@@ -113,7 +118,7 @@ function Bucket({ store, bucket, listing, query }) {
     ${isEmpty ? html`<p class="quiet">${prefix ? "No key has this prefix." : "The bucket has no objects."}</p>` : html`
       <${Table} label="Objects" rows=${listing.rows} keyOf=${(row) => row.key} columns=${[
         { title: "Name", cell: nameOf },
-        { title: "Size", cell: (row) => size(row.size), isNumber: true },
+        { title: "Size", cell: (row) => (row.isDeleted ? "Deleted" : size(row.size)), isNumber: true },
         { title: "Modified", cell: (row) => clock(row.modified) },
       ]} opened=${(row) => isOpen(row) && html`<${Details} store=${store} bucket=${bucket} object=${row} />`} />`}
     ${(after || listing.next) && html`<p class="key-buttons">

@@ -2,6 +2,7 @@
 import { html, useMemo, useState } from "../../view.js";
 import { visible } from "../bytes.js";
 import { Table } from "../table.js";
+import { ChangeItem } from "./table-editor.js";
 
 const MaxColumns = 8;
 
@@ -32,16 +33,22 @@ function layoutOf(items, keys) {
   return { names, isCut: all.length > names.length, rows: items.map((item, i) => ({ i, item, cells: cellsOf(item) })) };
 }
 
-export function Items({ items, keys }) {
-  const [open, setOpen] = useState(null);
+export function Items({ store, items, keys }) {
+  const [open, setOpen] = useState(null); // { row, what }
   const { names, isCut, rows } = useMemo(() => layoutOf(items, keys), [items]);
-  const toggle = (row) => html`<span class="actions"><button aria-expanded=${String(row === open)}
-    onClick=${() => setOpen(row === open ? null : row)}>JSON</button></span>`;
+  const isOpen = (row, what) => open?.row === row && open.what === what;
+  const close = () => setOpen(null);
+  const toggle = (row) => html`<span class="actions">${["JSON", ...store.mayChange ? ["Edit", "Delete"] : []].map(
+    (what) => html`<button key=${what} aria-expanded=${String(isOpen(row, what))}
+      onClick=${() => setOpen(isOpen(row, what) ? null : { row, what })}>${what}</button>`)}</span>`;
+  const opened = (row) => open?.row === row && (open.what === "JSON" ? html`<${Whole} item=${row.item} />`
+    : html`<${ChangeItem} key=${open.what} store=${store} listed=${row.item} isDeletion=${open.what === "Delete"}
+        view=${Whole} done=${store.changed} cancel=${close} />`);
   return rows.length > 0 && html`
     ${isCut && html`<p class="quiet">Only ${MaxColumns} attributes have a column. Click JSON to see a whole item.</p>`}
     <${Table} label="Items" rows=${rows} keyOf=${(row) => row.i} columns=${[
       ...names.map((name, i) => (
         { title: cut(name, 24), cell: ({ cells }) => cells[i] && html`<span class="bytes">${cells[i]}</span>` })),
       { title: "Item", cell: toggle, isNumber: true },
-    ]} opened=${(row) => row === open && html`<${Whole} item=${row.item} />`} />`;
+    ]} opened=${opened} />`;
 }

@@ -1,4 +1,4 @@
-// A small S3 client. Each request travels through the dashboard, which passes it to the keyspace as the page's user.
+// A small S3 client. Each request travels through the console, which passes it to the keyspace as the page's user.
 import { postAs } from "../keys/ask.js";
 
 const PartBytes = 8 * 1024 * 1024;
@@ -6,16 +6,37 @@ const MaxParts = 10000;
 const RangeBytes = 1024 * 1024; // The server returns no larger response.
 const PageSize = 100;
 
-// The page's security policy forbids DOMParser. Keys arrive URL-encoded, so only the quotes of an ETag are escaped.
+const entities = { quot: '"', amp: "&", lt: "<", gt: ">", apos: "'" };
+const unescaped = (xml) => xml?.replace(/&(#x|#)?(\w+);/g, (_, base, name) => (
+  base ? String.fromCodePoint(parseInt(name, base === "#" ? 10 : 16)) : entities[name]));
+
+// The page's security policy forbids DOMParser. Keys arrive URL-encoded.
 const all = (xml, name) => xml.split(`<${name}>`).slice(1).map((rest) => rest.slice(0, rest.indexOf(`</${name}>`)));
-const text = (xml, name) => all(xml, name)[0]?.replaceAll(/&quot;|&#34;/g, '"');
+const text = (xml, name) => unescaped(all(xml, name)[0]);
 const decoded = (node, name) => decodeURIComponent(text(node, name).replaceAll("+", " "));
+
+const foldersOf = (page) =>
+  all(page, "CommonPrefixes").map((node) => ({ key: decoded(node, "Prefix"), isFolder: true }));
+
+const objectOf = (node) => ({
+  key: decoded(node, "Key"), size: text(node, "Size") && Number(text(node, "Size")), etag: text(node, "ETag"),
+  modified: Date.parse(text(node, "LastModified")),
+});
+
+const versionsOf = (page) => [...page.matchAll(/<(Version|DeleteMarker)>(.*?)<\/\1>/gs)].map(([, name, node]) => ({
+  ...objectOf(node), versionId: text(node, "VersionId"), isLatest: text(node, "IsLatest") === "true",
+  isDeleted: name === "DeleteMarker",
+}));
 
 export function clientOf(keyspace) {
   const read = (request) => postAs("objects/read", { keyspace, ...request });
   const write = async (method, request, content = new Blob()) =>
     (await postAs("objects/write", { keyspace, method, ...request, length: content.size }, content)).json();
   const readXml = async (request) => (await read(request)).text();
+
+  const readPage = (bucket, query) =>
+    readXml({ bucket, query: { "encoding-type": "url", "max-keys": `${PageSize}`, ...query } });
+  const about = (bucket, { key, versionId }, query) => ({ bucket, key, query: { versionId, ...query } });
 
   async function uploadParts(object, file, progress) {
     const begun = await write("POST", { ...object, query: { uploads: "" }, type: file.type });
@@ -42,17 +63,30 @@ export function clientOf(keyspace) {
       .map((node) => ({ name: text(node, "Name"), created: Date.parse(text(node, "CreationDate")) })),
 
     async list(bucket, prefix, token) {
-      const query = { "list-type": "2", "encoding-type": "url", "max-keys": `${PageSize}`, delimiter: "/", prefix };
-      const page = await readXml({ bucket, query: { ...query, "continuation-token": token } });
-      const folders = all(page, "CommonPrefixes").map((node) => ({ key: decoded(node, "Prefix"), isFolder: true }));
-      const objects = all(page, "Contents").map((node) => ({
-        key: decoded(node, "Key"), size: Number(text(node, "Size")), etag: text(node, "ETag"),
-        modified: Date.parse(text(node, "LastModified")),
-      }));
-      return { rows: [...folders, ...objects], next: text(page, "NextContinuationToken") };
+      const page = await readPage(bucket, { "list-type": "2", delimiter: "/", prefix, "continuation-token": token });
+      const rows = [...foldersOf(page), ...all(page, "Contents").map(objectOf)];
+      return { rows, next: text(page, "NextContinuationToken") };
     },
 
-    chunks: async (bucket, key) => (await read({ bucket, key, query: { chunks: "" } })).json(),
+    // The same with the keys whose current version is a delete marker. The next page begins with the next key.
+    async listWithDeleted(bucket, prefix, after) {
+      const page = await readPage(bucket, { versions: "", delimiter: "/", prefix, "key-marker": after });
+      const rows = [...foldersOf(page), ...versionsOf(page).filter((row) => row.isLatest)];
+      return { rows, next: text(page, "IsTruncated") === "true" && decoded(page, "NextKeyMarker") };
+    },
+
+    // A key comes before all others that begin with it.
+    async versions(bucket, key, after) {
+      const start = after && { "key-marker": key, "version-id-marker": after };
+      const page = await readPage(bucket, { versions: "", prefix: key, ...start });
+      const rows = versionsOf(page).filter((row) => row.key === key);
+      return { rows, next: rows.length === PageSize && text(page, "IsTruncated") === "true" && rows.at(-1).versionId };
+    },
+
+    headers: async (bucket, object) => (await read({ ...about(bucket, object), method: "HEAD" })).json(),
+    tags: async (bucket, object) => all(await readXml(about(bucket, object, { tagging: "" })), "Tag")
+      .map((node) => [text(node, "Key"), text(node, "Value") ?? ""]),
+    chunks: async (bucket, object) => (await read(about(bucket, object, { chunks: "" }))).json(),
     createBucket: (bucket) => write("PUT", { bucket }),
     remove: (bucket, key) => write("DELETE", { bucket, key }),
 
@@ -60,11 +94,13 @@ export function clientOf(keyspace) {
       ? uploadParts({ bucket, key }, file, progress)
       : write("PUT", { bucket, key, type: file.type }, file)),
 
-    // The ETag makes sure that all ranges belong to the same object.
-    async download(bucket, { key, size, etag }, progress) {
+    // The ETag makes sure that all ranges belong to the same object. The type keeps a browser from rendering the bytes.
+    async download(bucket, object, progress, maxBytes = Infinity) {
+      const size = Math.min(object.size, maxBytes);
       const ranges = [];
       for (let at = 0; at < size; at += RangeBytes) {
-        ranges.push(await (await read({ bucket, key, etag, range: `bytes=${at}-${at + RangeBytes - 1}` })).blob());
+        const range = `bytes=${at}-${Math.min(size, at + RangeBytes) - 1}`;
+        ranges.push(await (await read({ ...about(bucket, object), etag: object.etag, range })).blob());
         progress(Math.min(1, (at + RangeBytes) / size));
       }
       return new Blob(ranges, { type: "application/octet-stream" });

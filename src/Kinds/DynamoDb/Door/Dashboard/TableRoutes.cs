@@ -14,19 +14,28 @@ using Quorate.Node;
 
 namespace Quorate.DynamoDb.Door.Dashboard;
 
-/// <summary>The route of the Tables page. It passes one reading call to this member's door.</summary>
-internal static class TableRoute
+/// <summary>The routes of the Tables page. Each passes one call to this member's door.</summary>
+internal static class TableRoutes
 {
     private const int MaxResponseBytes = 16 * 1024 * 1024; // The JSON of a page can be ten times its size.
 
-    private static readonly ImmutableArray<string> Operations = ["ListTables", "DescribeTable", "Query", "Scan"];
+    private static readonly ImmutableArray<string> Reads = ["ListTables", "DescribeTable", "Query", "Scan", "GetItem"];
 
-    /// <summary>The route.</summary>
-    public static KindRoute Read { get; } =
-        new("tables/read", static (host, node, _, request) => ServeAsync(host, node, request));
+    private static readonly ImmutableArray<string> Writes =
+        ["CreateTable", "DeleteTable", "PutItem", "UpdateItem", "DeleteItem"];
+
+    /// <summary>All routes.</summary>
+    public static ImmutableArray<KindRoute> All { get; } =
+    [
+        new("tables/read", static (host, node, _, request) => ServeAsync(host, node, request, isWrite: false)),
+        new("tables/write", static (host, node, _, request) => ServeAsync(host, node, request, isWrite: true))
+        {
+            IsAction = true,
+        },
+    ];
 
     private static async ValueTask<DashboardAnswer> ServeAsync(
-        DoorHost host, INodeClient node, DashboardRequest request)
+        DoorHost host, INodeClient node, DashboardRequest request, bool isWrite)
     {
         string keyspace = RequestBody.Text(request.Body, "keyspace") ?? DynamoDbKind.Machine.Name;
         if (!request.Session.IsRoot && !request.Session.HasGrant(keyspace))
@@ -42,13 +51,23 @@ internal static class TableRoute
                 "There is no such DynamoDB keyspace. 'quorate start --dynamodb-listen' creates one.");
         }
 
-        using HttpRequestMessage? message = Translate(request.Body);
+        ImmutableArray<string> operations = isWrite ? Writes : Reads;
+        using HttpRequestMessage? message = Translate(request.Body, operations);
         if (message is null)
         {
             return DashboardAnswer.Refuse(
                 StatusCodes.Status400BadRequest,
-                $"'operation' must be one of {string.Join(", ", Operations)}, and 'request' must be its parameters.");
+                $"'operation' must be one of {string.Join(", ", operations)}, and 'request' must be its parameters.");
         }
+
+        if (isWrite && !NamesItsTable(request.Body))
+        {
+            return DashboardAnswer.Refuse(
+                StatusCodes.Status400BadRequest, "'table' must be the TableName of 'request', for the audit log.");
+        }
+
+        // With W = 1, only all sites together know every acknowledged write that a condition must see.
+        if (isWrite && map is { HasSites: true, Quorums.Write: 1 }) { message.Headers.Add("quorate-write", "all"); }
 
         request = request.For(keyspace);
         using HttpClient client = HttpDoorClient.Connect<DynamoDbServer>(host, keyspace, request, MaxResponseBytes);
@@ -63,13 +82,18 @@ internal static class TableRoute
         catch (Exception e) when (e is HttpRequestException
             || (e is OperationCanceledException && !request.Stop.IsCancellationRequested))
         {
+            string advice = isWrite ? "The change may still take effect; check before you retry." : "Try again.";
             return DashboardAnswer.Refuse(
-                StatusCodes.Status503ServiceUnavailable, "The read was interrupted. Try again.");
+                StatusCodes.Status503ServiceUnavailable, $"The request was interrupted. {advice}");
         }
     }
 
-    private static HttpRequestMessage? Translate(JsonElement fields) =>
-        RequestBody.Text(fields, "operation") is { } operation && Operations.Contains(operation)
+    private static bool NamesItsTable(JsonElement fields) =>
+        RequestBody.Text(fields, "table") is { } table
+        && table == RequestBody.Text(fields.GetProperty("request"), "TableName");
+
+    private static HttpRequestMessage? Translate(JsonElement fields, ImmutableArray<string> operations) =>
+        RequestBody.Text(fields, "operation") is { } operation && operations.Contains(operation)
         && fields.TryGetProperty("request", out JsonElement parameters)
             ? new(HttpMethod.Post, "http://localhost/")
             {
@@ -88,6 +112,7 @@ internal static class TableRoute
             "UnrecognizedClientException" => DashboardAnswer.AskForLogin(keyspace, "Wrong user name or password."),
             AwsException.AccessDenied => DashboardAnswer.Refuse(StatusCodes.Status403Forbidden, message),
             "ResourceNotFoundException" => DashboardAnswer.Refuse(StatusCodes.Status404NotFound, message),
+            "ConditionalCheckFailedException" => DashboardAnswer.Refuse(StatusCodes.Status409Conflict, message),
             "ThrottlingException" => DashboardAnswer.Refuse(StatusCodes.Status503ServiceUnavailable, message),
             _ => DashboardAnswer.Refuse((int)status, message),
         };

@@ -1,0 +1,98 @@
+using System.Buffers.Binary;
+using System.Globalization;
+using System.Net;
+using Google.Protobuf;
+using Quorate.FrontDoors.Etcd;
+using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.FrontDoors.Host;
+using Quorate.FrontDoors.Http2;
+
+namespace Quorate.FrontDoors.Dashboard.Users;
+
+/// <summary>
+/// A gRPC client of this member's client port, in memory. Its calls are authorized, forwarded and audited like those
+/// of the command line.
+/// </summary>
+internal sealed class AdminClient : IDisposable
+{
+    private const int MaxResponseBytes = 16 * 1024 * 1024;
+
+    private readonly HttpClient _http;
+    private readonly CancellationToken _stop;
+
+    /// <summary>Creates a client for one request of a page.</summary>
+    public AdminClient(EtcdServer door, string keyspace, DashboardRequest request)
+    {
+        var port = new DoorPort(HttpDoorClient.Scheme, new IPEndPoint(IPAddress.None, 0));
+        var handler = new SocketsHttpHandler
+        {
+            UseProxy = false,
+            ConnectCallback = (_, _) =>
+                new(new DoorStream(connection => door.ServeAsync(connection, port), request.Session.From)),
+        };
+        _http = new HttpClient(handler)
+        {
+            BaseAddress = new Uri("http://localhost"),
+            DefaultRequestVersion = HttpVersion.Version20,
+            DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact,
+            DefaultRequestHeaders = { { KeyspaceChoice.Header, keyspace }, { "te", "trailers" } },
+            MaxResponseContentBufferSize = MaxResponseBytes,
+            Timeout = Timeout.InfiniteTimeSpan,
+        };
+        _stop = request.Stop;
+    }
+
+    /// <summary>Makes the later calls as a user, unless the keyspace needs no login.</summary>
+    /// <exception cref="RefusedException">The password is wrong, or the keyspace is unavailable.</exception>
+    public async Task LoginAsync(DashboardLogin login)
+    {
+        try
+        {
+            var request = new AuthenticateRequest { Name = login.Name, Password = login.Password };
+            AuthenticateResponse response =
+                await AuthAsync("Authenticate", request, AuthenticateResponse.Parser).ConfigureAwait(false);
+            _http.DefaultRequestHeaders.Add(TokenHeader.Grpc, response.Token);
+        }
+        catch (RefusedException e) when (e.Error == EtcdErrors.AuthNotEnabled)
+        {
+            // The keyspace accepts the calls without a token.
+        }
+    }
+
+    /// <summary>Calls a method of etcd's Auth service.</summary>
+    /// <exception cref="RefusedException">The call failed.</exception>
+    public Task<T> AuthAsync<T>(string method, IMessage request, MessageParser<T> parser)
+        where T : IMessage<T> => CallAsync($"/etcdserverpb.Auth/{method}", request, parser);
+
+    /// <summary>Calls an RPC.</summary>
+    /// <exception cref="RefusedException">The call failed.</exception>
+    public async Task<T> CallAsync<T>(string path, IMessage request, MessageParser<T> parser)
+        where T : IMessage<T>
+    {
+        const int Prefix = Http2Connection.GrpcPrefixBytes;
+        byte[] frame = [.. new byte[Prefix], .. request.ToByteArray()];
+        BinaryPrimitives.WriteInt32BigEndian(frame.AsSpan(1), frame.Length - Prefix);
+        using var content = new ByteArrayContent(frame) { Headers = { ContentType = new("application/grpc") } };
+        using HttpResponseMessage response =
+            await _http.PostAsync(new Uri(path, UriKind.Relative), content, _stop).ConfigureAwait(false);
+        byte[] body = await response.Content.ReadAsByteArrayAsync(_stop).ConfigureAwait(false);
+        return Field(response, "grpc-status") switch
+        {
+            "0" => parser.ParseFrom(body.AsSpan(Prefix)),
+            null => throw new RefusedException(EtcdErrors.ConnectionLost),
+            string status => throw new RefusedException(new(
+                (GrpcStatus)int.Parse(status, CultureInfo.InvariantCulture),
+                Uri.UnescapeDataString(Field(response, "grpc-message") ?? ""))),
+        };
+    }
+
+    /// <inheritdoc/>
+    public void Dispose() => _http.Dispose();
+
+    // A response without a message has its status in the headers.
+    private static string? Field(HttpResponseMessage response, string name) =>
+        response.TrailingHeaders.TryGetValues(name, out IEnumerable<string>? values)
+        || response.Headers.TryGetValues(name, out values)
+            ? values.First()
+            : null;
+}

@@ -1,0 +1,55 @@
+// The users and access keys of a keyspace: #/users/s3?find=ali. Each request logs in, so nothing is polled.
+import { html, useState } from "../view.js";
+import { kindPages } from "../kinds.js";
+import { narrow } from "../route.js";
+import { visible } from "../parts/bytes.js";
+import { KeyspaceChoice, Problem } from "../parts/forms.js";
+import { askAs } from "../parts/keys/ask.js";
+import { Login } from "../parts/keys/login.js";
+import { usePolled } from "../parts/polling.js";
+import { AccessKeys } from "../parts/users/access-keys.js";
+import { UserList } from "../parts/users/list.js";
+
+// The page of a kind says whether its keyspaces have access keys.
+const accessKeysOf = (kind) => kindPages.find((page) => page.accessKeys?.kind === kind)?.accessKeys;
+
+export function Users({ state, route }) {
+  // Redis has users of its own, which ACL SETUSER manages.
+  const kinds = new Map(Object.values(state.groups ?? {}).filter((shard) => shard.kind !== "redis")
+    .map((shard) => [shard.keyspace, shard.kind]));
+  const [keyspace = "default"] = route.rest;
+  return html`
+    <div class="head"><h1>Users</h1>
+      <${KeyspaceChoice} page="users" names=${[...new Set(["default", ...kinds.keys()])]} value=${keyspace} /></div>
+    <${OfKeyspace} key=${keyspace} keyspace=${keyspace} accessKeys=${accessKeysOf(kinds.get(keyspace))}
+      find=${route.query.find ?? ""} can=${state.can} />`;
+}
+
+function OfKeyspace({ keyspace, accessKeys, find, can }) {
+  const [reloads, setReloads] = useState(0);
+  const [notice, setNotice] = useState("");
+  const call = (path, fields) => askAs(path, { keyspace, ...fields });
+  const { value, error } = usePolled(() => call("users/list", { find }), [find], reloads, true);
+  const changed = (answer) => {
+    setNotice(answer?.done ?? "");
+    setReloads((before) => before + 1);
+  };
+  const store = { keyspace, call, changed, reloads, mayChange: can?.actions };
+  const search = (event) => {
+    event.preventDefault();
+    narrow({ find: event.target.elements.find.value });
+  };
+  return html`
+    ${can?.why && html`<p class="quiet">${can.why}</p>`}
+    ${notice && html`<p class="good" role="status">${visible(notice)}</p>`}
+    <section class="card key"><h2>${keyspace === "default" ? "Users of the cluster" : `Users of ${keyspace}`}</h2>
+      ${(find || value?.matching > value?.users.length) && html`<form class="key-buttons" onSubmit=${search}>
+        <input type="search" name="find" aria-label="Name contains" placeholder="Name contains" defaultValue=${find} />
+        <button>Search</button></form>`}
+      <${Problem} error=${error} />
+      ${error?.login && html`<${Login} keyspace=${keyspace} done=${changed} />`}
+      ${value && html`<${UserList} store=${store} list=${value} />`}</section>
+    ${accessKeys && !error?.login && html`<${AccessKeys} store=${store} ...${accessKeys} users=${value?.users} />`}
+    ${keyspace === "default" && html`<p class="quiet">
+      Access keys belong to a keyspace. Choose an S3, DynamoDB or AMQP (SQS) keyspace above to manage them.</p>`}`;
+}
