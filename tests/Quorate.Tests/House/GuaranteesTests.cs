@@ -1,4 +1,4 @@
-// Goal: docs/guarantees.md promises nothing without naming what shows it, or saying that nothing does; and whatever it names exists.
+// Goal: the guarantees promise nothing without evidence, unless they say so; and whatever the evidence names exists.
 using System.Text.RegularExpressions;
 using Quorate.Simulation;
 using Quorate.Simulation.Figures;
@@ -7,25 +7,30 @@ using Xunit;
 namespace Quorate.Tests.House;
 
 /// <summary>
-/// Every table row of the page ends in an HTML comment with its evidence. The comment names, in backticks: a test
-/// class, a test, <c>Class.Test</c>, a scenario of the simulator, a fault of the catalogue that a recorded run
-/// survived, or a script of Raft's tests. A row without evidence must tell the reader that it is not tested.
+/// Every table row of a page has a row in the file of the same name in Evidence/, with the same heading and first
+/// cell. That row names, in backticks: a test class, a test, <c>Class.Test</c>, a scenario of the simulator, a fault
+/// of the catalogue that a recorded run survived, or a script of Raft's tests. A row without evidence must tell the
+/// reader that it is not tested.
 /// </summary>
 public sealed partial class GuaranteesTests
 {
     private const string NotTested = "Not tested";
+    private const string Head = "# Heading\n| what | etcd |\n|---|---|\n";
 
     private static readonly SortedSet<string> Tests = TestsInSources();
     private static readonly SortedSet<string> Scripts = new(
         Directory.EnumerateFiles(Repository.Path("tests", "Quorate.Tests", "Raft", "Scripts"), "*.txt").Select(static path => Path.GetFileNameWithoutExtension(path)),
         StringComparer.Ordinal);
 
-    [Fact]
-    public void Every_promise_names_what_shows_it_or_says_that_nothing_does()
+    [Theory]
+    [InlineData("guarantees.md", 70)]
+    [InlineData("guarantees-reference.md", 200)]
+    public void Every_promise_names_what_shows_it_or_says_that_nothing_does(string name, int rows)
     {
-        string page = File.ReadAllText(Repository.Path("docs", "guarantees.md"));
-        Assert.True(Rows(page).Count() > 100, "the page's tables are not found");
-        Assert.Empty(Problems(page));
+        string page = File.ReadAllText(Repository.Path("docs", name));
+        string evidence = File.ReadAllText(Repository.Path("tests", "Quorate.Tests", "House", "Evidence", name));
+        Assert.True(Rows(page).Count() > rows, "the page's tables are not found");
+        Assert.Empty(Problems(page, evidence));
     }
 
     [Theory]
@@ -43,35 +48,49 @@ public sealed partial class GuaranteesTests
     [InlineData("`no_such_script`", "no such script")]
     [InlineData("`P99`", "no run has survived it")]
     [InlineData("`P8`", "no run has survived it")]
-    public void What_is_named_must_exist(string shownBy, string? problem)
-    {
-        string page = $"| what | etcd |\n|---|---|\n| `anything` goes here | `x` <!-- {shownBy} --> |\n\n`y`\n";
-        Assert.Equal(problem, Problems(page).SingleOrDefault()?.Split(": ")[^1]);
-    }
+    public void What_is_named_must_exist(string shownBy, string? problem) => Assert.Equal(
+        problem, OnlyProblem(Head + "| `anything` here | `x` |\n\n`y`\n", Head + $"| `anything` here | {shownBy} |"));
 
     [Theory]
-    [InlineData("Not tested.", null)]
-    [InlineData("Not tested. <!-- `NobodysTests` -->", "no such test class")]
-    [InlineData("`GuaranteesTests`", "names nothing")]
-    public void A_row_without_evidence_must_say_so(string cell, string? problem) => Assert.Equal(
-        problem, Problems($"| what | etcd |\n|---|---|\n| a | {cell} |\n").SingleOrDefault()?.Split(": ")[^1]);
+    [InlineData("| a | Not tested. |", "", null)]
+    [InlineData("| a | Not tested. |", "| a | `NobodysTests` |", "no such test class")]
+    [InlineData("| a | `GuaranteesTests` |", "", "names nothing")]
+    public void A_row_without_evidence_must_say_so(string row, string evidence, string? problem) =>
+        Assert.Equal(problem, OnlyProblem(Head + row, Head + evidence));
 
-    private static IEnumerable<string> Problems(string page)
+    [Theory]
+    [InlineData("| a | x |", "| a | `swarm` |\n| b | `swarm` |", "the page has no such row")]
+    [InlineData("| a | Not tested |", "\n# Other\n|h|\n|-|\n| a | `swarm` |", "the page has no such row")]
+    [InlineData("| a | x |\n# Other\n|h|\n|-|\n| a | y |", "| a | `swarm` |", "names nothing")]
+    [InlineData("| a | x |\n| a | y |", "| a | `swarm` |", "two rows have this name")]
+    public void Evidence_belongs_to_exactly_one_row(string rows, string evidence, string problem) =>
+        Assert.Equal(problem, OnlyProblem(Head + rows, Head + evidence));
+
+    private static string? OnlyProblem(string page, string evidence) =>
+        Problems(page, evidence).SingleOrDefault()?.Split(": ")[^1];
+
+    private static IEnumerable<string> Problems(string page, string evidence)
     {
-        foreach (string row in Rows(page))
+        ILookup<string, string> shownBy = Rows(evidence).ToLookup(static row => row.Key, static row => row.Cells);
+        HashSet<string> seen = [];
+        foreach ((string key, string cells) in Rows(page))
         {
-            Match evidence = Evidence().Match(row);
-            string visible = evidence.Success ? row[..evidence.Index] : row;
-            string[] names = [.. Name().Matches(evidence.Value).Select(static match => match.Groups[1].Value)];
-            if (names.Length == 0 && !visible.Contains(NotTested, StringComparison.Ordinal))
+            if (!seen.Add(key)) { yield return $"{key}: two rows have this name"; }
+            string[] names = [.. Name().Matches(string.Concat(shownBy[key])).Select(static at => at.Groups[1].Value)];
+            if (names.Length == 0 && !cells.Contains(NotTested, StringComparison.Ordinal))
             {
-                yield return $"{visible}: names nothing";
+                yield return $"{key}: names nothing";
             }
 
             foreach (string name in names)
             {
-                if (Problem(name) is { } problem) { yield return $"{visible}: {name}: {problem}"; }
+                if (Problem(name) is { } problem) { yield return $"{key}: {name}: {problem}"; }
             }
+        }
+
+        foreach (string key in shownBy.Select(static rows => rows.Key).Except(seen))
+        {
+            yield return $"{key}: the page has no such row";
         }
     }
 
@@ -90,14 +109,18 @@ public sealed partial class GuaranteesTests
             (facts.Simulated.Faults.GetValueOrDefault(row)?.Passed > 0 || facts.Real.Faults.GetValueOrDefault(row)?.Passed > 0);
     }
 
-    // The rows of all tables, without their headers.
-    private static IEnumerable<string> Rows(string page)
+    // The rows of all tables, without their headers. The key is the heading above the row, and its first cell.
+    private static IEnumerable<(string Key, string Cells)> Rows(string page)
     {
         int lines = 0;
+        string heading = "";
         foreach (string line in page.Split('\n'))
         {
+            if (line.StartsWith('#')) { heading = line.Trim().TrimStart('#', ' '); }
             lines = line.StartsWith('|') ? lines + 1 : 0;
-            if (lines > 2) { yield return line; }
+            if (lines <= 2) { continue; }
+            string[] cells = line.Split('|', 3);
+            yield return ($"{heading}, {cells[1].Trim()}", cells[2]);
         }
     }
 
@@ -125,9 +148,6 @@ public sealed partial class GuaranteesTests
 
         return found;
     }
-
-    [GeneratedRegex("<!--.*-->")]
-    private static partial Regex Evidence();
 
     [GeneratedRegex("`([^`]+)`")]
     private static partial Regex Name();
