@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Measures Quorate beside etcd on this machine, in interleaved rounds, and prints the tables of docs/benchmarks.md: values
+# Measures Quorate beside etcd on this machine, in turns, and prints the tables of docs/benchmarks/etcd.md: values
 # of 256 bytes, keys of 16 bytes drawn uniformly from 100,000. ETCD names the etcd to run (eng/newest-etcd.sh gets one),
 # else it is the system's. Needs curl, python3 and the .NET SDK.
 # With these defaults it takes 35 minutes, with "2 3" 15; let nothing else run meanwhile.
@@ -88,7 +88,7 @@ memory_after_fill() {
   done
 }
 
-echo "| nodes | operation | clients | Quorate /s | p50, p99 ms | etcd /s | p50, p99 ms | ratio | spread of rounds | ratio of p99 |"
+echo "| members | operation | clients | Quorate /s | p50, p99 ms | etcd /s | p50, p99 ms | ratio | spread of rounds | ratio of p99 |"
 echo "| --- | --- | --- | --- | --- | --- | --- | --- | --- | --- |"
 for part in $parts; do
   case $part in

@@ -52,7 +52,7 @@ settle() {
 }
 
 put='{"key":"YQ==","value":"YQ=="}'
-echo "| keyspaces | made in s, CPU ms each | 64 clients: puts /s | p50, p99 ms | us CPU per put | MiB resident, anonymous | asleep: CPU % | MiB resident, anonymous | open files | keyspace list, /metrics, dashboard: ms | first put: p50, p99 ms | started again in s, CPU ms each |"
+echo "| keyspaces | made in s, CPU ms each | 64 clients: puts /s | p50, p99 ms | us CPU per put | MiB resident, anonymous | asleep: CPU % | MiB resident, anonymous | open files | keyspace list, /metrics, console: ms | first put: p50, p99 ms | started again in s, CPU ms each |"
 echo "| --- | --- | --- | --- | --- | --- | --- | --- | --- | --- | --- | --- |"
 for number in $numbers; do
   start_node quorate "groups-$number" "$port" $((port + 10)) 0 "n0=http://127.0.0.1:$((port + 10))"

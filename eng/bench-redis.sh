@@ -95,7 +95,7 @@ groups() {
       one+=" $(run "$leader" set $pipeline)"; leaders+=" $(run "$spread" set $pipeline --cluster)"; node+=" $(run "$spread" set $pipeline)"
     done
     row "16, each leader asked" "set$([ $pipeline = 1 ] || echo ", $pipeline pipelined")" "$leaders" "$one"
-    row "16, one node asked" "set$([ $pipeline = 1 ] || echo ", $pipeline pipelined")" "$node" "$one"
+    row "16, one member asked" "set$([ $pipeline = 1 ] || echo ", $pipeline pipelined")" "$node" "$one"
   done
   stop_servers
 }
@@ -116,11 +116,11 @@ PYTHON
 }
 
 if [[ " $parts " == *" 1 "* || " $parts " == *" 3 "* ]]; then
-  echo "| nodes | command | Quorate /s | p50, p99 ms | Redis /s | p50, p99 ms | ratio | spread of rounds | ratio of p99 |"
+  echo "| members | command | Quorate /s | p50, p99 ms | Redis /s | p50, p99 ms | ratio | spread of rounds | ratio of p99 |"
   echo "| --- | --- | --- | --- | --- | --- | --- | --- | --- |"
 fi
 if [[ " $parts " == *" groups "* ]]; then
-  echo "| groups | command | 16 groups /s | p50, p99 ms | 1 group /s | p50, p99 ms | ratio | spread of rounds | ratio of p99 |"
+  echo "| shards | command | 16 shards /s | p50, p99 ms | 1 shard /s | p50, p99 ms | ratio | spread of rounds | ratio of p99 |"
   echo "| --- | --- | --- | --- | --- | --- | --- | --- | --- |"
 fi
 for part in $parts; do
