@@ -11,34 +11,25 @@ public static class ReliabilityPage
     private const string Introduction = """
         # Reliability
 
-        Quorate is tested by fault injection: in a deterministic simulator, and with real processes. This page
-        summarizes the recorded results. `quorate sim report` generates it from [reliability.json](reliability.json),
-        which has the seeds and the details. [Guarantees](guarantees.md) says what the runs check for.
+        Quorate is tested by fault injection. `quorate sim report` generates this page from
+        [reliability.json](reliability.json), which has the seeds and the details. [Guarantees](guarantees.md) says
+        what the runs check for.
 
-        ## How Quorate is tested
-
-        - **Deterministic simulation.** The simulator runs whole clusters in one thread. It uses the production code
-          for Raft, storage, the state machines and the protocols, and simulates disks, network and clocks. A seed
-          determines the cluster, the workload and the faults, so a build can replay every run exactly.
-        - **Invariant checks.** In every run, all assertions must hold and each request must get one answer. Replicas
-          must be equal at the same log position, and the cluster must recover within a time limit after the faults.
-        - **History checks.** Checkers compare what the clients saw with a model of the workload. They find lost,
-          duplicated and reordered writes, and stale reads.
-        - **Real processes.** The simulator cannot cover the kernel, sockets, threads or the .NET runtime. A second
-          suite therefore injects faults into real server processes.
-        - **Planted bugs.** The tests put deliberate bugs into a copy of the product, to show that the checks catch
-          them.
-
-        The [design notes](../src/Quorate.Simulation/DESIGN.md) describe the simulator and what it can miss.
+        - **Deterministic simulation** runs whole clusters of the production code on simulated disks, networks and
+          clocks. A seed determines the cluster, the workload and the faults, so a build can replay every run exactly.
+          The [design notes](../src/Quorate.Simulation/DESIGN.md) say what the simulator can miss.
+        - **Real processes** get faults too, because the simulator cannot cover the kernel, sockets, threads or the
+          .NET runtime.
+        - **Checkers** compare what the clients saw with a model, to find lost, duplicated and reordered writes, and
+          stale reads. Replicas must also agree, and the cluster must recover within a time limit.
         """;
 
     private const string Reproduce = """
         ## Run the tests yourself
 
         ```
-        quorate sim --seeds 1..200             # 200 random clusters, workloads and faults
-        quorate sim --seed 17                  # one run
-        quorate sim --scenario day --seed 1    # one simulated day of three members
+        quorate sim --seeds 1..200    # 200 random clusters, workloads and faults
+        quorate sim --seed 17         # one run
         ```
 
         `--record docs/reliability.json` adds the runs to this page. The suites with real processes and planted bugs
@@ -86,44 +77,22 @@ public static class ReliabilityPage
     private static void Failed(StringBuilder page, SimulatedFacts simulated)
     {
         if (simulated.Failures + simulated.Failed.Count == 0) { return; }
-        Block(page, """
-            ### Failed runs
-
-            A failed run counts as a bug, in the product or in the simulator, until its cause is known. The tests replay
-            these seeds. A rerun is a seed that was already counted for an earlier build, so the totals omit it.
-
-            | scenario | seed | cause |
-            | --- | --- | --- |
-            """);
-        foreach (FailedRun run in simulated.Failed)
-        {
-            string seed = run.Seed.ToString(CultureInfo.InvariantCulture);
-            Row(page, $"`{run.Scenario}`", run.Again ? $"{seed} (rerun)" : seed, run.Cause ?? "Not known yet.");
-        }
-
         long unnamed = simulated.Failures - simulated.Failed.Count(static run => !run.Again);
-        if (unnamed > 0) { Row(page, Dash, Dash, $"{Number(unnamed)} more, recorded without their seeds"); }
+        long unexplained = unnamed + simulated.Failed.Count(static run => run.Cause is null);
+        Block(page, $"""
+            A failed run can be a bug in the product or in the simulator. `reliability.json` has the seeds and causes
+            under `failed`, and the tests replay these seeds. Failed runs without a known cause: {Grouped(unexplained)}.
+            """);
     }
 
     private static void RecordedScenarios(StringBuilder page, SimulatedFacts simulated)
     {
-        Block(page, """
-            ## Scenarios
-
-            The speed is the ratio of simulated time to wall-clock time, on all cores of the machine that ran the seeds.
-
-            | scenario | what it simulates | runs | simulated hours | speed |
-            | --- | --- | ---: | ---: | ---: |
-            """);
-        foreach ((string name, string[] seeds) in simulated.Seeds)
-        {
-            ScenarioTime time = simulated.Times.GetValueOrDefault(name) ?? new();
-            string about = Scenarios.All.FirstOrDefault(scenario => scenario.Name == name)?.About ?? Dash;
-            string speed = time.RealSeconds == 0
-                ? Dash
-                : string.Create(CultureInfo.InvariantCulture, $"{time.Seconds / time.RealSeconds:0}:1");
-            Row(page, $"`{name}`", about, Number(SeedSet.Parse(seeds).Count), Hours(time.Seconds), speed);
-        }
+        Block(page, "## Scenarios");
+        Block(page, "`quorate sim list` describes the scenarios. These are their numbers of runs:");
+        IEnumerable<string> lines = simulated.Seeds
+            .Select(static scenario => $"`{scenario.Key}` ({Number(SeedSet.Parse(scenario.Value).Count)})")
+            .Chunk(5).Select(static chunk => string.Join(", ", chunk));
+        Block(page, string.Join(",\n", lines));
     }
 
     private static void Faults(StringBuilder page, ReliabilityFacts facts)
@@ -153,27 +122,16 @@ public static class ReliabilityPage
         Block(page, """
             ## Planted bugs
 
-            Most planted bugs are caught by a run with injected faults. A bug that such runs cannot reach, or reach too
-            rarely, has a dedicated test.
+            The tests put deliberate bugs into a copy of the product, to show that the checks catch them. A bug that
+            runs with injected faults reach too rarely, or never, has a dedicated test.
 
-            | class of bug | planted | caught by a run | caught by a dedicated test | missed |
+            | | planted | caught by a run | caught by a dedicated test | missed |
             | --- | ---: | ---: | ---: | ---: |
             """);
-        foreach (PlantedRow row in PlantedCatalogue.All)
-        {
-            PlantedClass(page, Remarked(row.What, row.Missing), [.. bugs.Where(bug => bug.Row == row.Row)]);
-        }
-
-        PlantedClass(page, "other bugs", [.. bugs.Where(static bug => bug.Row == 0)]);
-        PlantedClass(page, "**total**", bugs);
-    }
-
-    private static void PlantedClass(StringBuilder page, string what, IReadOnlyCollection<PlantedFact> bugs)
-    {
         int missed = bugs.Count(static bug => bug.Net is null);
         int byRun = bugs.Count(static bug => bug.Net is not null && bug.Seed is not null);
         int all = bugs.Count;
-        Row(page, what, Number(all), Part(byRun, all), Part(all - byRun - missed, all), Part(missed, all));
+        Row(page, "bugs", Number(all), Part(byRun, all), Part(all - byRun - missed, all), Part(missed, all));
     }
 
     private static void Gaps(StringBuilder page, ReliabilityFacts facts)

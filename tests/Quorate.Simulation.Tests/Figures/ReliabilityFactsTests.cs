@@ -29,29 +29,33 @@ public sealed partial class ReliabilityFactsTests
         Assert.Equal(facts.ToJson(), ReliabilityFacts.Parse(facts.ToJson()).ToJson());
     }
 
-    // Goal: a run that broke a promise can be run again by whoever reads the page, and its cause is added once it is known.
+    // Goal: a run that broke a promise is recorded with its seed, and the page counts it until its cause is known.
     [Fact]
     public void A_failed_run_is_named_and_explained()
     {
         var facts = new ReliabilityFacts();
         Assert.True(facts.Add("swarm", Run(7, new(SimCheck.Histories, "a read saw a|b\nlast changes")), Commit));
         facts = ReliabilityFacts.Parse(facts.ToJson());
-        Assert.NotEmpty(Assert.Single(CellsAfter(facts, "`swarm` | 7")));
+        Assert.Equal(("swarm", 7UL), (facts.Simulated.Failed[0].Scenario, facts.Simulated.Failed[0].Seed));
+        AssertUnexplained(1, facts);
         Assert.Equal((Commit, "a read saw a|b"), (facts.Simulated.Failed[0].Commit, facts.Simulated.Failed[0].Broke));
         facts.AddLine("""{"scenario":"swarm","seed":7,"cause":"a false|alarm"}""");
-        Assert.Equal(["a false\\|alarm"], CellsAfter(facts, "`swarm` | 7"));
+        Assert.Equal("a false|alarm", ReliabilityFacts.Parse(facts.ToJson()).Simulated.Failed[0].Cause);
+        AssertUnexplained(0, facts);
         Assert.Throws<JsonException>(() => facts.AddLine("""{"scenario":"swarm","seed":8,"cause":"a false alarm"}"""));
         Assert.False(facts.Add("swarm", Run(7, new(SimCheck.States, "another state")), "fedcba9"));
         Assert.Equal(1, facts.Simulated.Failures);
-        Assert.DoesNotContain(
-            "alarm", Assert.Single(CellsAfter(facts, "`swarm` | 7 (rerun)")), StringComparison.Ordinal);
-        var older = ReliabilityFacts.Parse("""{"simulated":{"runs":9,"failures":3}}""");
-        Assert.Contains("| 3 more", ReliabilityPage.Write(older), StringComparison.Ordinal);
+        Assert.Null(Assert.Single(facts.Simulated.Failed, run => run.Again).Cause);
+        AssertUnexplained(1, facts);
+        AssertUnexplained(3, ReliabilityFacts.Parse("""{"simulated":{"runs":9,"failures":3}}"""));
+
+        static void AssertUnexplained(int count, ReliabilityFacts known) => Assert.Contains(
+            $"without a known cause: {count}.", ReliabilityPage.Write(known), StringComparison.Ordinal);
     }
 
     // Goal: no failure is recorded and forgotten: each has a cause, and its seed is among those that the sweep tries.
     [Fact]
-    public void Every_failed_run_on_the_page_is_explained_and_kept()
+    public void Every_failed_run_is_explained_and_kept()
     {
         var facts = ReliabilityFacts.Parse(File.ReadAllText(Path.Combine(Root(), "docs", "reliability.json")));
         Assert.Equal(facts.Simulated.Failures, facts.Simulated.Failed.Count(run => !run.Again));
@@ -83,10 +87,9 @@ public sealed partial class ReliabilityFactsTests
         Assert.Equal(("Histories", 17UL, 200), (facts.Planted["ack-before-sync"].Net, facts.Planted["ack-before-sync"].Seed, facts.Planted["ack-before-sync"].Within));
 
         Assert.Equal(["-", "18 (and 2 failed)"], CellsAfter(facts, "P1")[1..]);
-        Assert.Equal(["1", "1", "0", "0"], CellsAfter(facts, PlantedCatalogue.All[0].What));
-        Assert.Equal(["1", "0", "1", "0"], CellsAfter(facts, PlantedCatalogue.All[2].What));
-        Assert.Equal(["1", "0", "0", "1"], CellsAfter(facts, "other bugs"));
-        Assert.Equal(["3", "1", "1", "1"], CellsAfter(facts, "**total**"));
+        Assert.Equal(["3", "1", "1", "1"], CellsAfter(facts, "bugs"));
+        facts.AddLine("""{"bug":"ack-before-quorum","catalogue":2,"net":"Histories","seed":3,"within":200}""");
+        Assert.Equal(["4", "2", "1", "1"], CellsAfter(facts, "bugs"));
 
         foreach (string bad in (string[])["{}", "[]", "{", """{"fault":"Z9","where":"real"}""", """{"fault":"P1","where":"real","checkers":[],"passed":-1}"""])
         {
@@ -97,9 +100,9 @@ public sealed partial class ReliabilityFactsTests
         Assert.Throws<JsonException>(() => ReliabilityFacts.Parse("""{"simulated":{"sruns":1}}"""));
     }
 
-    // Goal: the ratio of simulated to real time is given for each scenario by itself, not as a mean over all kinds of runs.
+    // Goal: times and runs are recorded for each scenario by itself, not as a mean over all kinds of runs.
     [Fact]
-    public void Each_scenario_has_its_own_ratio()
+    public void Each_scenario_has_its_own_times_and_runs()
     {
         var facts = new ReliabilityFacts();
         facts.AddTime("swarm", TimeSpan.FromMinutes(10), TimeSpan.FromSeconds(60));
@@ -107,8 +110,9 @@ public sealed partial class ReliabilityFactsTests
         facts = ReliabilityFacts.Parse(facts.ToJson());
         facts.AddTime("day", TimeSpan.FromHours(24), TimeSpan.FromSeconds(30));
         facts.Simulated.Seeds["day"] = ["1..2", "9"];
-        string about = Scenarios.All.Single(scenario => scenario.Name == "day").About;
-        Assert.Contains($"| `day` | {about} | 3 | 48.0 | 1920:1 |", Lines(facts));
+        ScenarioTime day = facts.Simulated.Times["day"];
+        Assert.Equal((172_800.0, 90.0), (day.Seconds, day.RealSeconds));
+        Assert.Contains("`day` (3)", Lines(facts));
     }
 
     // Goal: without any run the page has a row for each fault of the catalogue, and not one figure.
@@ -122,12 +126,7 @@ public sealed partial class ReliabilityFactsTests
             Assert.Contains(line, lines.SkipWhile(other => other != "## Known gaps"));
         }
 
-        foreach (PlantedRow row in PlantedCatalogue.All)
-        {
-            string line = Assert.Single(lines, line => line.StartsWith($"| {row.What} ", StringComparison.Ordinal));
-            Assert.EndsWith("| - | - | - | - |", line, StringComparison.Ordinal);
-        }
-
+        Assert.Contains("| bugs | - | - | - | - |", lines);
         Assert.Contains("| runs | - | - |", lines);
         Assert.Equal(
             [("P", 10), ("N", 13), ("C", 4), ("D", 18), ("O", 8), ("K", 5), ("L", 3), ("S", 2), ("X", 1)],

@@ -184,7 +184,7 @@ public sealed class SimTests
             Assert.Matches(@"facts\.md: .* 1 record", output);
             string page = await File.ReadAllTextAsync(Path.Combine(directory, "facts.md"));
             Assert.Matches(@"\| D5 \|[^|]+\| - \| 4 \|", page);
-            Assert.Contains("| `picky` | - | 3 |", page, StringComparison.Ordinal);
+            Assert.Contains("`picky` (3)", page, StringComparison.Ordinal);
 
             // A bad line adds nothing, not even the good ones before it.
             await File.AppendAllTextAsync(record, "{}\n");
