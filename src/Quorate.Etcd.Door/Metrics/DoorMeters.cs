@@ -55,9 +55,7 @@ internal sealed class DoorMeters
         Interlocked.Add(ref _sentBytes, bytes);
     }
 
-    private RpcMeter NewMeter(string path) => new(
-        path, _table.ByPath.GetValueOrDefault(path)?.RequestType ?? _table.StreamsByPath[path].RequestType,
-        _measuresCalls);
+    private RpcMeter NewMeter(string path) => new(path, _table.StreamsByPath.GetValueOrDefault(path), _measuresCalls);
 }
 
 /// <summary>Counts checks of health. Any thread; asked for by probes, so a lock is cheap enough.</summary>

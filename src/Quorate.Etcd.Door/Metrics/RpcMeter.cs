@@ -1,4 +1,3 @@
-using Google.Protobuf.Reflection;
 using Quorate.FrontDoors.Etcd;
 
 namespace Quorate.FrontDoors.Metrics;
@@ -7,25 +6,20 @@ namespace Quorate.FrontDoors.Metrics;
 internal sealed class RpcMeter : CallMeter
 {
     private const int Statuses = 17; // Of gRPC, 0 to 16.
+    private readonly EtcdStreamRpc? _stream;
     private long _started;
     private long _received;
     private long _sent;
 
     /// <param name="path"><c>/package.Service/Method</c>.</param>
-    /// <param name="request">Its request's type, in whose file the service is declared.</param>
+    /// <param name="stream">The RPC, if it has a stream; null if it is unary.</param>
     /// <param name="measures">Whether to measure how long calls take.</param>
-    public RpcMeter(string path, MessageDescriptor request, bool measures)
+    public RpcMeter(string path, EtcdStreamRpc? stream, bool measures)
         : base(path[(path.LastIndexOf('.') + 1)..], measures, Statuses)
     {
         int slash = path.LastIndexOf('/');
         (Service, Method) = (path[1..slash], path[(slash + 1)..]);
-        MethodDescriptor? declared = request.File.Services.FirstOrDefault(s => s.FullName == Service)?.FindMethodByName(Method);
-        Type = declared switch
-        {
-            { IsClientStreaming: true } => "bidi_stream",
-            { IsServerStreaming: true } => "server_stream",
-            _ => "unary",
-        };
+        _stream = stream;
     }
 
     /// <summary>The service, with its package.</summary>
@@ -35,10 +29,16 @@ internal sealed class RpcMeter : CallMeter
     public string Method { get; }
 
     /// <summary>unary, server_stream or bidi_stream.</summary>
-    public string Type { get; }
+    public string Type => _stream?.RequestType.File.Services.FirstOrDefault(s => s.FullName == Service)
+        ?.FindMethodByName(Method) switch
+    {
+        { IsClientStreaming: true } => "bidi_stream",
+        { IsServerStreaming: true } => "server_stream",
+        _ => "unary",
+    };
 
     /// <inheritdoc/>
-    public override bool Waits => Type != "unary" || Method is "Lock" or "Campaign";
+    public override bool Waits => _stream is not null || Method is "Lock" or "Campaign";
 
     /// <inheritdoc/>
     public override bool Writes => Method is "Put" or "DeleteRange" or "Txn";

@@ -1,6 +1,7 @@
 using System.Collections.Frozen;
 using System.Collections.Immutable;
 using Google.Protobuf;
+using Google.Protobuf.Reflection;
 using Quorate.FrontDoors.Etcd.Protos;
 
 namespace Quorate.FrontDoors.Etcd;
@@ -18,8 +19,8 @@ internal sealed record EtcdRpc(
     MessageParser Parser,
     Func<EtcdService, IMessage, EtcdCall, ValueTask<EtcdResult>> Handler)
 {
-    /// <summary>The request's type, for reading JSON.</summary>
-    public required Google.Protobuf.Reflection.MessageDescriptor RequestType { get; init; }
+    /// <summary>The request's type, for reading JSON. Descriptors are slow to build, so no start asks for one.</summary>
+    public MessageDescriptor RequestType => Parser.ParseFrom(ByteString.Empty).Descriptor;
 
     /// <summary>An older path of the gateway that is served too; null if there is none.</summary>
     public string? OldJsonPath { get; init; }
@@ -45,16 +46,17 @@ internal sealed record EtcdRpc(
 /// <param name="JsonPath">The gateway's path; null if it has none.</param>
 /// <param name="Access">Who may call it.</param>
 /// <param name="Parser">Reads a request.</param>
-/// <param name="RequestType">The request's type, for reading JSON.</param>
 /// <param name="Handler">Serves it until it returns: null if all went well. Half-close by the caller does not stop it, the call's token does.</param>
 internal sealed record EtcdStreamRpc(
     string Path,
     string? JsonPath,
     EtcdAccess Access,
     MessageParser Parser,
-    Google.Protobuf.Reflection.MessageDescriptor RequestType,
     Func<EtcdService, IEtcdStream, EtcdCall, ValueTask<EtcdError?>> Handler)
 {
+    /// <inheritdoc cref="EtcdRpc.RequestType"/>
+    public MessageDescriptor RequestType => Parser.ParseFrom(ByteString.Empty).Descriptor;
+
     /// <summary>True if a call with <c>hasleader</c> may begin during an election.</summary>
     public bool BeginsInElection { get; init; }
 
@@ -167,14 +169,11 @@ internal static class EtcdRpcs
         string path, string? jsonPath, EtcdAccess access, MessageParser<TRequest> parser,
         Func<EtcdService, IEtcdStream, EtcdCall, ValueTask<EtcdError?>> handler)
         where TRequest : class, IMessage<TRequest>, new() =>
-        new(path, jsonPath, access, parser, new TRequest().Descriptor, handler);
+        new(path, jsonPath, access, parser, handler);
 
     public static EtcdRpc Unary<TRequest>(
         string path, string? jsonPath, EtcdAccess access, MessageParser<TRequest> parser,
         Func<EtcdService, TRequest, EtcdCall, ValueTask<EtcdResult>> handler)
         where TRequest : class, IMessage<TRequest>, new() =>
-        new(path, jsonPath, access, parser, (service, request, call) => handler(service, (TRequest)request, call))
-        {
-            RequestType = new TRequest().Descriptor,
-        };
+        new(path, jsonPath, access, parser, (service, request, call) => handler(service, (TRequest)request, call));
 }
