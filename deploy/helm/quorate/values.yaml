@@ -1,11 +1,13 @@
-# The number of members: 1, or 3 and more. Change it with "helm upgrade" to grow or shrink the cluster.
+# The number of members: 1, or 3 to 100. Change it with "helm upgrade" to grow or shrink the cluster.
 # 0 stops all pods and removes no member.
 replicas: 3
 
 image:
   repository: quorate
   tag: ""              # Default: the chart's appVersion.
+  digest: ""           # Such as sha256:..., in place of the tag.
   pullPolicy: IfNotPresent
+imagePullSecrets: []   # Such as [{name: registry}].
 
 # Kubernetes does not let an upgrade change these two.
 storage:
@@ -17,8 +19,8 @@ redisPort:             # 6379
 kafkaPort:             # 9092
 s3Port:                # closed; usually 9000
 dynamodbPort:          # closed; usually 8000
-amqpPort:              # closed; usually 5672, or 5671 with TLS
-dashboardPort:         # 2378
+amqpPort:              # closed; usually 5672, or 5671 with TLS; also for SQS
+dashboardPort:         # 2378, for the console
 
 # A Secret with tls.crt, tls.key and ca.crt. The certificate must cover *.NAME-members.NAMESPACE.svc.
 # Without it, no connection is encrypted.
@@ -29,14 +31,34 @@ tlsSecret: ""
 rootSecret: ""
 
 # More settings, by their variables, such as QUORATE_QUOTA_BACKEND_BYTES: "8GB".
+# The Service gets the ports of QUORATE_KEYSPACE_LISTEN, such as "big=redis://0.0.0.0:6380".
 environment: {}
 
 # Secrets whose keys all become environment variables, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
 environmentSecrets: []
 
+# See docs/operations/sizing.md.
 resources:
   requests:
     cpu: 250m
     memory: 512Mi
   limits:
     memory: 2Gi
+
+# Where the pods run. These have the form of the pod's fields of the same names.
+nodeSelector: {}
+tolerations: []
+affinity: {}
+priorityClassName: ""
+# Default: prefer different Kubernetes nodes. A constraint without a labelSelector selects the members.
+topologySpreadConstraints: []
+
+commonLabels: {}       # For all objects and pods, but not for the volume claims.
+podLabels: {}
+podAnnotations: {}
+serviceAnnotations: {} # For the Service of the clients.
+
+serviceAccount:
+  create: false
+  name: ""             # Default: the release's name if create is true, and else the namespace's default account.
+  annotations: {}      # Only if create is true.

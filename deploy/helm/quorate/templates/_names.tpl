@@ -5,12 +5,21 @@ app.kubernetes.io/name: quorate
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end }}
 
+{{- define "quorate.allLabels" -}}
+{{ include "quorate.labels" . }}
+{{- with .Values.commonLabels }}{{ toYaml . | nindent 0 }}{{ end }}
+{{- end }}
+
 {{- define "quorate.scheme" }}{{ if .Values.tlsSecret }}https{{ else }}http{{ end }}{{ end }}
 
 {{- define "quorate.domain" }}{{ .Release.Name }}-members.{{ .Release.Namespace }}.svc{{ end }}
 
 {{- define "quorate.image" -}}
+{{- if .Values.image.digest -}}
+image: "{{ .Values.image.repository }}@{{ .Values.image.digest }}"
+{{- else -}}
 image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
+{{- end }}
 imagePullPolicy: {{ .Values.image.pullPolicy }}
 {{- end }}
 
@@ -47,5 +56,33 @@ imagePullPolicy: {{ .Values.image.pullPolicy }}
     secretKeyRef:
       name: {{ . | quote }}
       key: password
+{{- end }}
+{{- end }}
+
+{{- /* The ports of QUORATE_KEYSPACE_LISTEN that other pods can reach, as a YAML map. */ -}}
+{{- define "quorate.keyspacePorts" -}}
+{{- $usual := dict
+  "redis" 6379 "rediss" 6379 "redis+cluster" 7000 "rediss+cluster" 7000 "redis+sentinel" 26379 "rediss+sentinel" 26379
+  "kafka" 9092 "kafkas" 9092 "s3" 9000 "s3s" 9000 "dynamodb" 8000 "dynamodbs" 8000 "amqp" 5672 "amqps" 5671 }}
+{{- $ports := dict }}
+{{- range splitList "," (get (.Values.environment | default dict) "QUORATE_KEYSPACE_LISTEN") }}
+{{- $entry := splitList "=" (trim . | lower | trimSuffix "/") }}
+{{- $url := splitList "://" (last $entry) }}
+{{- $address := last $url }}
+{{- $scheme := ternary (first $url) (first $entry) (gt (len $url) 1) }}
+{{- $port := regexFind ":[0-9]+$" $address | trimPrefix ":" | default (get $usual $scheme) | toString | atoi }}
+{{- /* An address without a host is a loopback address too. */}}
+{{- $isLocal := regexMatch "^(localhost|127\\.[0-9.]+|\\[::1\\]|[0-9]*)(:[0-9]+)?$" $address }}
+{{- if and $port (not $isLocal) }}{{ $_ := set $ports (print "keyspace-" $port) $port }}{{ end }}
+{{- end }}
+{{- toYaml $ports }}
+{{- end }}
+
+{{- /* The fields that the pods of the members and of the Job share. */ -}}
+{{- define "quorate.placement" -}}
+{{- range $name := list "imagePullSecrets" "nodeSelector" "tolerations" "priorityClassName" }}
+{{- with get $.Values $name }}
+{{ toYaml (dict $name .) }}
+{{- end }}
 {{- end }}
 {{- end }}

@@ -2,7 +2,7 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: {{ .Release.Name | quote }}
-  labels: {{- include "quorate.labels" . | nindent 4 }}
+  labels: {{- include "quorate.allLabels" . | nindent 4 }}
 spec:
   maxUnavailable: 1
   selector:

@@ -42,7 +42,7 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ .Release.Name | quote }}
-  labels: {{- include "quorate.labels" . | nindent 4 }}
+  labels: {{- include "quorate.allLabels" . | nindent 4 }}
 spec:
   replicas: {{ .Values.replicas }}
   serviceName: {{ .Release.Name }}-members
@@ -52,8 +52,20 @@ spec:
     matchLabels: {{- include "quorate.labels" . | nindent 6 }}
   template:
     metadata:
-      labels: {{- include "quorate.labels" . | nindent 8 }}
+      {{- $labels := include "quorate.allLabels" . | fromYaml }}
+      labels: {{- mergeOverwrite $labels (.Values.podLabels | default dict) | toYaml | nindent 8 }}
+      {{- with .Values.podAnnotations }}
+      annotations: {{- toYaml . | nindent 8 }}
+      {{- end }}
     spec:
+      {{- with include "quorate.placement" . }}{{ . | trim | nindent 6 }}{{ end }}
+      {{- with .Values.affinity }}
+      affinity: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- $account := .Values.serviceAccount | default dict }}
+      {{- if or $account.create $account.name }}
+      serviceAccountName: {{ $account.name | default .Release.Name | quote }}
+      {{- end }}
       terminationGracePeriodSeconds: 60
       enableServiceLinks: false
       securityContext:
@@ -61,11 +73,11 @@ spec:
         runAsUser: 1654
         fsGroup: 1654
       topologySpreadConstraints:
-        - maxSkew: 1
-          topologyKey: kubernetes.io/hostname
-          whenUnsatisfiable: ScheduleAnyway
-          labelSelector:
-            matchLabels: {{- include "quorate.labels" . | nindent 14 }}
+        {{- $apart := dict "maxSkew" 1 "topologyKey" "kubernetes.io/hostname" "whenUnsatisfiable" "ScheduleAnyway" }}
+        {{- $members := dict "matchLabels" (include "quorate.labels" . | fromYaml) }}
+        {{- range .Values.topologySpreadConstraints | default (list $apart) }}
+        {{- list (set (deepCopy .) "labelSelector" (.labelSelector | default $members)) | toYaml | nindent 8 }}
+        {{- end }}
       containers:
         - name: quorate
           {{- include "quorate.image" . | nindent 10 }}
@@ -104,7 +116,7 @@ spec:
               containerPort: 2380
             - name: metrics
               containerPort: 2381
-            {{- range $name, $port := $ports }}
+            {{- range $name, $port := merge (include "quorate.keyspacePorts" . | fromYaml) $ports }}
             - name: {{ $name }}
               containerPort: {{ $port }}
             {{- end }}

@@ -4,7 +4,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ .Release.Name }}-members
-  labels: {{- include "quorate.labels" . | nindent 4 }}
+  labels: {{- include "quorate.allLabels" . | nindent 4 }}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -23,13 +23,16 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ .Release.Name | quote }}
-  labels: {{- include "quorate.labels" . | nindent 4 }}
+  labels: {{- include "quorate.allLabels" . | nindent 4 }}
+  {{- with .Values.serviceAnnotations }}
+  annotations: {{- toYaml . | nindent 4 }}
+  {{- end }}
 spec:
   selector: {{- include "quorate.labels" . | nindent 4 }}
   ports:
     - name: clients
       port: 2379
-    {{- range $name, $port := omit $ports "dashboard" }}
+    {{- range $name, $port := merge (omit $ports "dashboard") (include "quorate.keyspacePorts" . | fromYaml) }}
     - name: {{ $name }}
       port: {{ $port }}
     {{- end }}

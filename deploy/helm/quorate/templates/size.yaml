@@ -26,7 +26,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ .Release.Name }}-size
-  labels: {{- include "quorate.labels" . | nindent 4 }}
+  labels: {{- include "quorate.allLabels" . | nindent 4 }}
   annotations:
     helm.sh/hook: pre-install,pre-upgrade,pre-rollback
     helm.sh/hook-weight: "-1"
@@ -37,7 +37,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ .Release.Name }}-settled
-  labels: {{- include "quorate.labels" . | nindent 4 }}
+  labels: {{- include "quorate.allLabels" . | nindent 4 }}
   annotations:
     helm.sh/hook: pre-install,pre-upgrade,pre-rollback
     helm.sh/hook-weight: "1"
@@ -54,7 +54,7 @@ apiVersion: batch/v1
 kind: Job
 metadata:
   name: {{ .Release.Name }}-shrink
-  labels: {{- include "quorate.labels" . | nindent 4 }}
+  labels: {{- include "quorate.allLabels" . | nindent 4 }}
   annotations:
     helm.sh/hook: {{ if $mayShrink }}pre-upgrade,{{ end }}pre-rollback
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
@@ -66,7 +66,19 @@ spec:
       labels:
         app.kubernetes.io/name: quorate-shrink
         app.kubernetes.io/instance: {{ .Release.Name | quote }}
+        {{- with .Values.commonLabels }}{{ toYaml . | nindent 8 }}{{ end }}
     spec:
+      {{- with include "quorate.placement" . }}{{ . | trim | nindent 6 }}{{ end }}
+      {{- /* A rule that keeps the members apart could leave no place for this pod. */}}
+      {{- with (.Values.affinity | default dict).nodeAffinity }}
+      affinity:
+        nodeAffinity: {{- toYaml . | nindent 10 }}
+      {{- end }}
+      {{- /* An account that the chart creates may not exist yet when this hook runs. */}}
+      {{- $account := .Values.serviceAccount | default dict }}
+      {{- if and $account.name (not $account.create) }}
+      serviceAccountName: {{ $account.name | quote }}
+      {{- end }}
       restartPolicy: Never
       enableServiceLinks: false
       securityContext:
