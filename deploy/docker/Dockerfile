@@ -4,7 +4,9 @@ FROM mcr.microsoft.com/dotnet/sdk:10.0-noble AS build
 RUN apt-get update && apt-get install -y --no-install-recommends clang zlib1g-dev && rm -rf /var/lib/apt/lists/*
 WORKDIR /source
 COPY . .
-RUN eng/package.sh --only native /out && mkdir /data
+# The version of the binary. Default: that of Directory.Build.props.
+ARG RELEASE
+RUN eng/package.sh ${RELEASE:+--version "$RELEASE"} --only native /out && mkdir /data
 
 FROM mcr.microsoft.com/dotnet/runtime-deps:10.0-noble-chiseled
 COPY --from=build /out/quorate /usr/local/bin/quorate

@@ -1,37 +1,86 @@
-# Three members on one machine, to try a cluster:
-#   docker compose -f deploy/docker/compose.yaml up --build
-#   quorate status --endpoints http://127.0.0.1:2379,http://127.0.0.1:22379,http://127.0.0.1:32379
+# Three members on one machine, with all protocols and the console:
+#   docker compose -f deploy/docker/compose.yaml up --build --wait
+#   docker compose -f deploy/docker/compose.yaml exec a quorate inspect token /data
+# Open http://localhost:2378/login?t=TOKEN with the token that the second command prints.
+#
+# The host reaches member a at 127.0.0.1 on the usual ports, member b at 20000 more, and member c at 30000 more.
+# Other services of this file use the names a, b and c with the usual ports, but port 19092 for Kafka.
 x-member: &member
   image: quorate
   build:
     context: ../..
     dockerfile: deploy/docker/Dockerfile
   restart: on-failure
-  # It hands over what it leads and lets requests end.
+  # A member transfers its leadership and lets requests finish.
   stop_grace_period: 60s
   environment: &environment
     QUORATE_LISTEN_CLIENT_URLS: http://0.0.0.0:2379
     QUORATE_LISTEN_PEER_URLS: http://0.0.0.0:2380
+    QUORATE_LISTEN_ADMIN_URLS: http://0.0.0.0:2378
+    QUORATE_ADMIN_ACTIONS: "true"
+    QUORATE_REDIS_LISTEN: redis://0.0.0.0:6379
+    QUORATE_KAFKA_LISTEN: kafka://0.0.0.0:9092
+    QUORATE_S3_LISTEN: s3://0.0.0.0:9000
+    QUORATE_DYNAMODB_LISTEN: dynamodb://0.0.0.0:8000
     QUORATE_AMQP_LISTEN: amqp://0.0.0.0:5672
+    # Kafka clients connect to the addresses that their listener advertises, so containers need a second listener.
+    QUORATE_KEYSPACE_LISTEN: kafka=kafka://0.0.0.0:19092
+    QUORATE_KAFKA_ENDPOINTS: kafka://127.0.0.1:19092
     QUORATE_INITIAL_CLUSTER: a=http://a:2380,b=http://b:2380,c=http://c:2380
-    # Beyond its own machine a server wants TLS. This network ends at this machine.
+    # There is no TLS and no authentication, so the ports are published only on the host's loopback address.
     QUORATE_ALLOW_PLAINTEXT: "true"
+    # These two keep out the websites that are open in the host's browser.
+    QUORATE_HOST_WHITELIST: localhost,127.0.0.1,a,b,c
+    QUORATE_CORS: http://localhost:*,http://127.0.0.1:*
 
 services:
   a:
     <<: *member
-    environment: { <<: *environment, QUORATE_NAME: a, QUORATE_ADVERTISE_CLIENT_URLS: "http://127.0.0.1:2379" }
-    ports: ["127.0.0.1:2379:2379", "127.0.0.1:5672:5672"]
+    environment:
+      <<: *environment
+      QUORATE_NAME: a
+      QUORATE_ADVERTISE_CLIENT_URLS: http://127.0.0.1:2379
+      QUORATE_KEYSPACE_ADVERTISE: redis=127.0.0.1:6379,kafka=127.0.0.1:9092,kafka=kafka://a:19092
+    ports:
+      - "127.0.0.1:2378:2378" # console
+      - "127.0.0.1:2379:2379" # etcd
+      - "127.0.0.1:6379:6379" # Redis
+      - "127.0.0.1:9092:9092" # Kafka
+      - "127.0.0.1:9000:9000" # S3
+      - "127.0.0.1:8000:8000" # DynamoDB
+      - "127.0.0.1:5672:5672" # AMQP and SQS
     volumes: ["data-a:/data"]
   b:
     <<: *member
-    environment: { <<: *environment, QUORATE_NAME: b, QUORATE_ADVERTISE_CLIENT_URLS: "http://127.0.0.1:22379" }
-    ports: ["127.0.0.1:22379:2379", "127.0.0.1:25672:5672"]
+    environment:
+      <<: *environment
+      QUORATE_NAME: b
+      QUORATE_ADVERTISE_CLIENT_URLS: http://127.0.0.1:22379
+      QUORATE_KEYSPACE_ADVERTISE: redis=127.0.0.1:26379,kafka=127.0.0.1:29092,kafka=kafka://b:19092
+    ports:
+      - "127.0.0.1:22378:2378" # console
+      - "127.0.0.1:22379:2379" # etcd
+      - "127.0.0.1:26379:6379" # Redis
+      - "127.0.0.1:29092:9092" # Kafka
+      - "127.0.0.1:29000:9000" # S3
+      - "127.0.0.1:28000:8000" # DynamoDB
+      - "127.0.0.1:25672:5672" # AMQP and SQS
     volumes: ["data-b:/data"]
   c:
     <<: *member
-    environment: { <<: *environment, QUORATE_NAME: c, QUORATE_ADVERTISE_CLIENT_URLS: "http://127.0.0.1:32379" }
-    ports: ["127.0.0.1:32379:2379", "127.0.0.1:35672:5672"]
+    environment:
+      <<: *environment
+      QUORATE_NAME: c
+      QUORATE_ADVERTISE_CLIENT_URLS: http://127.0.0.1:32379
+      QUORATE_KEYSPACE_ADVERTISE: redis=127.0.0.1:36379,kafka=127.0.0.1:39092,kafka=kafka://c:19092
+    ports:
+      - "127.0.0.1:32378:2378" # console
+      - "127.0.0.1:32379:2379" # etcd
+      - "127.0.0.1:36379:6379" # Redis
+      - "127.0.0.1:39092:9092" # Kafka
+      - "127.0.0.1:39000:9000" # S3
+      - "127.0.0.1:38000:8000" # DynamoDB
+      - "127.0.0.1:35672:5672" # AMQP and SQS
     volumes: ["data-c:/data"]
 
 # Compose reads a name of one letter as a Windows drive.

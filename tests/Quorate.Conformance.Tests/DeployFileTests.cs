@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using k8s;
 using k8s.Models;
 using Quorate.Settings;
@@ -25,6 +26,24 @@ public sealed class DeployFileTests
                 .Select(static service => (string)Assert.Single((List<object>)service["volumes"])));
     }
 
+    [Fact]
+    public void Compose_accepts_its_file_and_publishes_ports_only_on_loopback()
+    {
+        string file = Path.Combine(Sources.Directory, "deploy", "docker", "compose.yaml");
+        string json = Tool.Run(Tool.Find("docker-compose"), ["-f", file, "config", "--format", "json"]).Succeeded();
+        Assert.Equal(
+            Enumerable.Repeat("127.0.0.1", 3 * 7),
+            JsonNode.Parse(json)!["services"]!.AsObject().SelectMany(static one => one.Value!["ports"]!.AsArray())
+                .Select(static port => $"{port!["host_ip"]}"));
+    }
+
+    [Fact]
+    public void The_workflow_passes_the_linter()
+    {
+        string file = Path.Combine(Sources.Directory, ".github", "workflows", "ci.yml");
+        Assert.Equal("", Tool.Run(Tool.Find("actionlint"), [file]).Succeeded());
+    }
+
     // ChartPodTests and the part "kubernetes" of .ci/soak run the chart. These tests only render it.
     [Theory]
     [InlineData("replicas=3")]
@@ -32,6 +51,8 @@ public sealed class DeployFileTests
     [InlineData("replicas=1,redisPort=0,kafkaPort=19092,s3Port=9000,dashboardPort=0,storage.className=fast")]
     [InlineData("replicas=1,dynamodbPort=8000,amqpPort=5672")]
     [InlineData("replicas=5,rootSecret=root,environmentSecrets={s3},environment.QUORATE_DATA_DIR=/data/other")]
+    [InlineData(@"environment.QUORATE_KEYSPACE_LISTEN=big=redis://0.0.0.0:6380\, t=http://[::]:12379/")]
+    [InlineData(@"environment.QUORATE_KEYSPACE_LISTEN=redis=redis+sentinel://0.0.0.0\,s3=0.0.0.0\,kafka=0.0.0.0:9093")]
     public void The_pods_of_the_chart_have_valid_settings(string values)
     {
         List<object> objects = Render(values);
@@ -92,7 +113,7 @@ public sealed class DeployFileTests
 
     private static string Chart => Path.Combine(Sources.Directory, "deploy", "helm", "quorate");
 
-    private static Tool.Result Template(string values) =>
+    internal static Tool.Result Template(string values) =>
         Tool.Run(Tool.Find("helm"), ["template", "no", Chart, "--set", values]);
 
     // Strict parsing refuses a field that Kubernetes does not know.
