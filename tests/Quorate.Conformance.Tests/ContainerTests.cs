@@ -16,15 +16,47 @@ namespace Quorate.Conformance.Tests;
 [Trait("Category", "Long")]
 public sealed partial class ContainerTests
 {
-    // Goal: the members of the compose file make a cluster, and whoever writes sees no failure when its leader is stopped as "docker stop" does.
+    // Goal: the members of the compose file make a cluster that serves the host on all published ports, and a writer
+    // sees no failure when the leader is stopped as "docker stop" does.
     [Fact]
     public Task The_compose_file_makes_a_cluster()
     {
         using StreamReader text = File.OpenText(PathOf("docker", "compose.yaml"));
         var file = new DeserializerBuilder().Build().Deserialize<Dictionary<string, object>>(new MergingParser(new Parser(text)));
-        return RunAsync([.. Map(file["services"]).Select(static service => new Member($"{service.Key}", Map(Map(service.Value)["environment"]).ToDictionary(static v => $"{v.Key}", static v => $"{v.Value}")))]);
+        return RunAsync(
+        [
+            .. Map(file["services"]).Select(static service => new Member(
+                $"{service.Key}",
+                Map(Map(service.Value)["environment"]).ToDictionary(static v => $"{v.Key}", static v => $"{v.Value}"),
+                [.. ((List<object>)Map(service.Value)["ports"]).Cast<string>()])),
+        ]);
 
         static Dictionary<object, object> Map(object node) => (Dictionary<object, object>)node;
+    }
+
+    // Goal: the addresses and the link that dev prints work from outside its network, with published ports or without.
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Dev_serves_beyond_loopback_when_asked(bool isPublished)
+    {
+        using var network = new NetworkLab(2, seed: 1);
+        string address = isPublished ? "127.0.0.1" : network.AddressOf(0);
+        string listen = isPublished ? "0.0.0.0" : address;
+        using var dev = new ServerProcess("dev", 0, 0, "dev", "--no-keys", "--members", "1", "--listen", listen)
+        {
+            Launch = start => network.Launch(0, start),
+        };
+        dev.Start();
+        dev.WaitForLog("Ctrl-C");
+        Assert.Contains($"warning: listening on {listen} without encryption", dev.Log, StringComparison.Ordinal);
+        Assert.Equal($"http://{address}:2379", Assert.Single(DevOutput.ClientUrls(dev.Log)));
+        Match link = Link().Match(dev.Log);
+        Assert.Equal(isPublished ? "localhost" : address, link.Groups[1].Value);
+        int[] ports = isPublished ? [2378, 2379, 6379, 9092, 9000, 8000, 5672] : [];
+        using var host = new ContainerHost(network, ports.Select(static port => (0, $"127.0.0.1:{port}:{port}")));
+        await host.CheckProtocolsAsync(address, offset: 0, link.Groups[2].Value);
+        dev.Stop();
     }
 
     private static string PathOf(params string[] parts) => Path.Combine([Sources.Directory, "deploy", .. parts]);
@@ -35,7 +67,7 @@ public sealed partial class ContainerTests
         string[] command = JsonSerializer.Deserialize<string[]>(Command().Match(image).Groups[1].Value)!;
         string[] check = JsonSerializer.Deserialize<string[]>(Check().Match(image).Groups[1].Value)!;
         Assert.Equal("quorate", check[0]);
-        using var network = new NetworkLab(members.Length, seed: 1);
+        using var network = new NetworkLab(members.Length + 1, seed: 1);
         DirectoryInfo data = Directory.CreateTempSubdirectory("quorate-containers-");
         ServerProcess[] servers = [.. members.Select((member, i) => new ServerProcess(member.Host, 2379, 2380, command) { Host = network.AddressOf(i), Launch = start => Launch(i, start) })];
         try
@@ -52,6 +84,17 @@ public sealed partial class ContainerTests
                 });
             }
 
+            using var host = new ContainerHost(
+                network, members.SelectMany(static (member, i) => member.Ports.Select(port => (i, port))));
+            int[] offsets = [0, 20_000, 30_000];
+            for (int i = 0; i < servers.Length; i++)
+            {
+                string token = Tool.Quorate("inspect", "token", $"{data.FullName}/{i}").Succeeded().Trim();
+                await host.CheckProtocolsAsync("127.0.0.1", offsets[i], token);
+            }
+
+            // This is how another service of the file reaches Kafka.
+            await host.ExpectAsync($"kcat -L -b {network.AddressOf(0)}:19092", $" at {network.AddressOf(2)}:19092");
             await StopLeaderUnderWritesAsync(servers);
         }
         finally
@@ -109,5 +152,8 @@ public sealed partial class ContainerTests
     [GeneratedRegex("""^ENV (\w+)=(.*)$""", RegexOptions.Multiline)]
     private static partial Regex Variable();
 
-    private sealed record Member(string Host, Dictionary<string, string> Environment);
+    [GeneratedRegex(@"http://(\S+):2378/login\?t=(\w+)")]
+    private static partial Regex Link();
+
+    private sealed record Member(string Host, Dictionary<string, string> Environment, string[] Ports);
 }

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Globalization;
 using System.Text.RegularExpressions;
 using Xunit;
 
@@ -78,9 +77,6 @@ public sealed partial class DevTests
     // Reads up to the last line that dev prints once it is ready.
     private static async Task<(string[] Urls, int[] Children, string Directory)> ReadyAsync(Process dev)
     {
-        var urls = new List<string>();
-        var children = new List<int>();
-        string directory = "";
         string all = "";
         while (!all.Contains("Ctrl-C", StringComparison.Ordinal))
         {
@@ -88,16 +84,9 @@ public sealed partial class DevTests
                 .WaitAsync(Longest, TestContext.Current.CancellationToken);
             Assert.True(line is not null, "dev ended before it was ready:\n" + all);
             all += line + "\n";
-            if (NodeLine().Match(line) is { Success: true } node)
-            {
-                urls.Add(node.Groups["url"].Value);
-                children.Add(int.Parse(node.Groups["pid"].Value, CultureInfo.InvariantCulture));
-            }
-
-            if (StartingLine().Match(line) is { Success: true } starting) { directory = starting.Groups["directory"].Value; }
         }
 
-        return ([.. urls], [.. children], directory);
+        return (DevOutput.ClientUrls(all), DevOutput.ProcessIds(all), StartingLine().Match(all).Groups[1].Value);
     }
 
     // By its command line: an id may belong to another process soon, and one that nobody has waited for yet has none.
@@ -113,9 +102,6 @@ public sealed partial class DevTests
         }
     }
 
-    [GeneratedRegex(@"^  n\d  clients (?<url>\S+)  peers \S+  pid (?<pid>\d+)  log ")]
-    private static partial Regex NodeLine();
-
-    [GeneratedRegex("^starting 3 nodes in (?<directory>.+)$")]
+    [GeneratedRegex("starting 3 members; data and logs: (.+)")]
     private static partial Regex StartingLine();
 }

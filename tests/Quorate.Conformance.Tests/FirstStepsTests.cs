@@ -57,7 +57,7 @@ public sealed partial class FirstStepsTests : IDisposable
         using var dev = new RunningTool(
             "/bin/bash", "-c", $"exec {Built(steps[0].Commands).TrimEnd()} --no-keys --data-dir \"{_directory}\"");
         Eventually.True(
-            () => dev.Output.Contains("  clients http://", StringComparison.Ordinal),
+            () => dev.Output.Contains("Ctrl-C", StringComparison.Ordinal),
             detail: () => dev.Output + dev.Error);
 
         string terminal = Terminal + WithPorts(_directory, "export QUORATE_ENDPOINTS=http://127.0.0.1:2379\n");

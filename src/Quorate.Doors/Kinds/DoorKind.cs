@@ -26,6 +26,9 @@ internal abstract class DoorKind
     /// <summary>The protocol's name in a sentence.</summary>
     public abstract string Title { get; }
 
+    /// <summary>All protocols that its port serves, for the table of addresses that <c>dev</c> prints.</summary>
+    public virtual string Protocols => Title;
+
     /// <summary>The URL schemes of its ports. <c>--NAME-listen</c> and <c>dev</c> use the first.</summary>
     public abstract ImmutableArray<UrlScheme> Schemes { get; }
 

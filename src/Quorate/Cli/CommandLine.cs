@@ -143,7 +143,7 @@ internal static class CommandLine
         // etcd's flags follow Go's rules (-name x, --name=x), which the parser of all other verbs does not know.
         if (args is ["etcd", .. string[] etcdArgs]) { return await Guard(() => EtcdCommand.RunAsync(etcdArgs, output, error), error); }
 
-        ParseResult parsed = Parse(args, catalog);
+        ParseResult parsed = ParseAlone(args) ?? Parse(args, catalog);
         if (CommandPath.Of(parsed.RootCommandResult.Command, args) is { Unknown: not null } path)
         {
             error.WriteLine(path.Refusal);
@@ -172,6 +172,16 @@ internal static class CommandLine
                 ProcessTerminationTimeout = null, // Every verb that runs on handles signals itself.
             }),
             error);
+    }
+
+    // Building all commands takes the JIT half a second, in each process of "dev". Help and errors still need them.
+    private static ParseResult? ParseAlone(string[] args)
+    {
+        if (args is not ["dev" or "start", ..]) { return null; }
+        Command only = args[0] == "dev" ? DevCommand.Create(CapLab.Experiment) : StartCommand.Create();
+        var root = new RootCommand { only };
+        ParseResult parsed = root.Parse(args, new ParserConfiguration { ResponseFileTokenReplacer = null });
+        return parsed.Action == only.Action ? parsed : null;
     }
 
     private static async Task<int> Guard(Func<Task<int>> run, TextWriter error)

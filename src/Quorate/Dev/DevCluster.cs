@@ -19,12 +19,16 @@ internal sealed class DevCluster : IDisposable
     /// <param name="experiment">Needs ports of its own.</param>
     /// <param name="isDirect">There is nothing between them.</param>
     /// <param name="isTraced">They trace all requests.</param>
-    public DevCluster(NodePorts[] ports, string directory, LabExperiment experiment, bool isDirect, bool isTraced)
+    /// <param name="addresses">Where their clients connect.</param>
+    public DevCluster(
+        NodePorts[] ports, string directory, LabExperiment experiment, bool isDirect, bool isTraced,
+        DevAddresses addresses)
     {
         string cluster = string.Join(',', ports.Select((p, i) => $"n{i + 1}={DevNode.PeerUrlOf(p)}"));
         Nodes =
         [
-            .. ports.Select((p, i) => new DevNode($"n{i + 1}", p, directory, cluster, experiment, isDirect, isTraced)),
+            .. ports.Select((p, i) =>
+                new DevNode($"n{i + 1}", p, directory, cluster, experiment, isDirect, isTraced, addresses)),
         ];
         if (!isDirect) { Links = new PeerLinks([.. ports.Zip(Nodes, static (p, node) => (p.Peer, (Func<int>)(() => node.PeerPort)))], id => Array.FindIndex(Nodes, node => node.Id == id)); }
     }
@@ -75,7 +79,7 @@ internal sealed class DevCluster : IDisposable
 
             bool[] answers = await Task.WhenAll(Nodes.Select((n, i) => ready[i] ? Task.FromResult(true) : n.IsReadyAsync()));
             answers.CopyTo(ready, 0);
-            if (ready.Contains(false)) { await Task.Delay(50, stop); }
+            if (ready.Contains(false)) { await Task.Delay(20, stop); }
         }
     }
 

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Diagnostics;
 using System.Globalization;
-using System.Net;
 using Quorate.Cli;
 using Quorate.FrontDoors.Dashboard;
 using Quorate.FrontDoors.Host;
@@ -24,7 +23,7 @@ internal static class DevCommand
     /// <summary>Creates the verb.</summary>
     public static Command Create(LabExperiment experiment)
     {
-        var nodes = new Option<int>("--nodes", "-n")
+        var nodes = new Option<int>("--members", "-n", "--nodes")
         {
             Description = "Number of members, 1 to 5. Default: 3.",
             DefaultValueFactory = _ => 3,
@@ -40,6 +39,18 @@ internal static class DevCommand
                 + "A cluster in an existing --data-dir keeps its ports. Default: 0.",
             HelpName = "number",
         };
+        var listen = new Option<string?>("--listen")
+        {
+            Description = "Also accept clients and browsers at this IP address, without encryption or authentication. "
+                + "Use 0.0.0.0 for all interfaces, for example in a container. Default: only 127.0.0.1.",
+            HelpName = "address",
+        };
+        var advertise = new Option<string?>("--advertise")
+        {
+            Description = "Host name or IP address at which clients reach this machine. Kafka clients receive it, and "
+                + "the console's link has it. Default: the address of --listen, or 127.0.0.1 in place of 0.0.0.0.",
+            HelpName = "host",
+        };
         var direct = new Option<bool>("--direct")
         {
             Description = "Connect the members directly, without the relays that inject network faults. Use this for "
@@ -47,7 +58,7 @@ internal static class DevCommand
         };
         var trace = new Option<bool>("--trace")
         {
-            Description = "Trace all requests. The dashboard shows where each request spent its time on all members.",
+            Description = "Trace all requests. The console shows where each request spent its time on all members.",
         };
         var steps = new Option<string?>("--steps")
         {
@@ -64,19 +75,24 @@ internal static class DevCommand
         };
         var verb = new Verb(
             "dev",
-            "Run a local development cluster with a dashboard and a fault injection lab. Each member is a separate "
+            "Run a local development cluster with a console and a fault injection lab. Each member is a separate "
             + "process. Press k to kill the leader, r to restart stopped members, i to isolate the leader, m to heal "
             + "all faults, and q to quit.",
-            "quorate dev", "quorate dev --nodes 1 --port-offset 100",
+            "quorate dev", "quorate dev --members 1 --port-offset 100", "quorate dev --listen 0.0.0.0",
             "quorate dev --data-dir ./play --no-keys --exit-after 30", "quorate dev --steps run.json --no-keys")
         {
-            nodes, dataDir, portOffset, direct, trace, steps, noKeys, exitAfter,
+            nodes, dataDir, portOffset, listen, advertise, direct, trace, steps, noKeys, exitAfter,
         };
         verb.SetAction(async parsed =>
         {
             RunFile? run = parsed.GetValue(steps) is { } path ? RunReplay.ReadFile(path) : null;
             int count = run?.Nodes ?? parsed.GetValue(nodes);
-            if (count is < 1 or > 5) { throw new CliException(ExitCode.Usage, $"--nodes is {count}; it must be 1 to 5."); }
+            if (count is < 1 or > 5)
+            {
+                string flag = parsed.GetResult(nodes)?.IdentifierToken?.Value ?? nodes.Name;
+                throw new CliException(ExitCode.Usage, $"{flag} is {count}; it must be 1 to 5.");
+            }
+
             if (parsed.GetValue(exitAfter) is { } seconds and not (>= 0 and <= 86_400))
             {
                 throw new CliException(ExitCode.Usage, $"--exit-after is {seconds}; it must be 0 to 86400 seconds.");
@@ -89,20 +105,21 @@ internal static class DevCommand
                     ExitCode.Usage, $"--port-offset is {offset}; it must be 0 to {DevPorts.MaxOffset}.");
             }
 
+            var addresses = DevAddresses.Read(parsed.GetValue(listen), parsed.GetValue(advertise));
             TimeSpan? after = parsed.GetValue(exitAfter) is { } s ? TimeSpan.FromSeconds(s) : null;
             using var signals = new StopSignals();
             bool hasKeys = !parsed.GetValue(noKeys) && !Console.IsInputRedirected;
             var screen = new DevScreen(parsed.InvocationConfiguration.Output, isTerminal: !Console.IsOutputRedirected, hasKeys);
             return (int)await RunAsync(
                 count, offset, parsed.GetValue(dataDir), parsed.GetValue(direct), parsed.GetValue(trace), run, after,
-                experiment, screen, signals);
+                addresses, experiment, screen, signals);
         });
         return verb;
     }
 
     private static async Task<ExitCode> RunAsync(
         int count, int portOffset, string? dataDir, bool isDirect, bool isTraced, RunFile? run, TimeSpan? exitAfter,
-        LabExperiment experiment, DevScreen screen, StopSignals signals)
+        DevAddresses addresses, LabExperiment experiment, DevScreen screen, StopSignals signals)
     {
         ExitCode outcome = ExitCode.Ok;
         string directory = dataDir is null
@@ -114,10 +131,12 @@ internal static class DevCommand
             var remarks = new List<string>();
             NodePorts[] ports = DevPorts.Choose(count, portOffset, dataDir is null ? null : directory, remarks);
             foreach (string remark in remarks) { screen.Line(remark); }
-            using var cluster = new DevCluster(ports, directory, experiment, isDirect || count == 1, isTraced);
+            if (addresses.Warning is { } warning) { screen.Line(warning); }
+            using var cluster =
+                new DevCluster(ports, directory, experiment, isDirect || count == 1, isTraced, addresses);
             if (run is not null) { RunReplay.Check(run, new ProcessLab(cluster)); }
             long started = Stopwatch.GetTimestamp();
-            screen.Line($"starting {count} {(count == 1 ? "node" : "nodes")} in {directory}");
+            screen.Line($"starting {count} {(count == 1 ? "member" : "members")}; data and logs: {directory}");
             try
             {
                 await cluster.StartAsync(StartTimeout, signals.Token);
@@ -130,12 +149,14 @@ internal static class DevCommand
                 var lessons = new LessonRoutes([.. lab.Routes, .. keys.Routes], processes.LoadUrls, cluster);
                 var options = new DashboardOptions
                 {
-                    Ports = [PageAt(DevPorts.Dashboard(portOffset))],
+                    Ports = addresses.ConsolePorts(DevPorts.Dashboard(portOffset)),
+                    Hosts = addresses.Names,
                     Source = lab,
                     Routes = [.. lab.Routes, .. lessons.All, .. keys.Routes],
                 };
-                await using DoorHost host = await ServeAsync(options, signals.Token);
-                screen.Ready(cluster, Stopwatch.GetElapsedTime(started), ((DashboardServer)host.Doors[0]).LinkOf(host.Addresses[0].Port));
+                await using DoorHost host = await ServeAsync(options, addresses, signals.Token);
+                string link = ((DashboardServer)host.Doors[0]).LinkOf(host.Addresses[^1].Port);
+                screen.Ready(cluster, Stopwatch.GetElapsedTime(started), addresses.AdvertisedLink(link), addresses);
                 using RunReplay? replay = run is null ? null : new RunReplay(run, processes, load);
                 await LiveAsync(cluster, processes, replay, screen, exitAfter, signals);
                 if (replay is not null) { outcome = await replay.EndAsync(); }
@@ -157,9 +178,7 @@ internal static class DevCommand
         }
     }
 
-    private static DoorPort PageAt(int port) => new("http", new IPEndPoint(IPAddress.Loopback, port));
-
-    private static async Task<DoorHost> ServeAsync(DashboardOptions page, CancellationToken stop)
+    private static async Task<DoorHost> ServeAsync(DashboardOptions page, DevAddresses addresses, CancellationToken stop)
     {
         try
         {
@@ -167,7 +186,8 @@ internal static class DevCommand
         }
         catch (IOException) when (page.Ports[0].Address.Port > 0)
         {
-            return await ServeAsync(page with { Ports = [PageAt(0)] }, stop); // Another program, or another dev, was faster.
+            // Another program, or another dev, was faster.
+            return await ServeAsync(page with { Ports = addresses.ConsolePorts(0) }, addresses, stop);
         }
     }
 
@@ -182,8 +202,8 @@ internal static class DevCommand
             if (key == 'q') { return; }
             LabStep[] steps = StepsOf(key, cluster);
             foreach (LabStep step in steps) { screen.Line((await lab.DoQuietlyAsync(step)).Sentence); }
-            if (key == 'r' && steps.Length == 0) { screen.Line("all nodes are running"); }
-            while (lab.News.TryDequeue(out string? news)) { screen.Line($"from the dashboard: {news}"); }
+            if (key == 'r' && steps.Length == 0) { screen.Line("all members are running"); }
+            while (lab.News.TryDequeue(out string? news)) { screen.Line($"from the console: {news}"); }
             bool isOver = replay is { IsOver: true };
             while (replay is not null && replay.Lines.TryDequeue(out string? told)) { screen.Line(told); }
             if (isOver) { return; }

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Runtime.InteropServices;
+using System.Text;
 using Quorate.Client.Calls;
 using Quorate.Core;
 using Quorate.Doors;
@@ -31,14 +32,16 @@ internal sealed partial class DevNode : IDisposable
     private Process? _process;
     private Process? _guard;
     private Task _asking = Task.CompletedTask;
+    private volatile bool _hasLoggedReady;
 
     /// <summary>Prepares a node; <see cref="Start"/> runs it.</summary>
     public DevNode(
         string name, NodePorts ports, string directory, string initialCluster, LabExperiment experiment, bool isDirect,
-        bool isTraced)
+        bool isTraced, DevAddresses addresses)
     {
         Name = name;
         ClientUrl = $"http://127.0.0.1:{ports.Client}";
+        ClientPort = ports.Client;
         PeerUrl = PeerUrlOf(ports);
         KindPorts = [.. DoorTable.Kinds.All.Zip(ports.Kinds)];
         Id = ClusterIdentity.MemberId([PeerUrl], Token);
@@ -56,14 +59,11 @@ internal sealed partial class DevNode : IDisposable
         _arguments =
         [
             "start", "--stop-with-stdin", "--lab", "--name", name, "--data-dir", Path.Combine(directory, name),
-            "--listen-client-urls", ClientUrl, "--initial-advertise-peer-urls", PeerUrl,
-            .. KindPorts.SelectMany(static one => new[] { $"--{one.Kind.Name}-listen", $"127.0.0.1:{one.Port}" }),
+            .. addresses.ArgumentsOf(ports), "--initial-advertise-peer-urls", PeerUrl,
             .. _labPorts.SelectMany(one =>
                 new[] { "--keyspace-listen", $"{one.Key}={experiment.Scheme}://127.0.0.1:{one.Value.Number}" }),
             "--listen-peer-urls", string.Create(CultureInfo.InvariantCulture, $"http://127.0.0.1:{PeerPort}"), "--listen-admin-urls", AdminUrl, "--admin-actions",
             "--initial-cluster", initialCluster, "--initial-cluster-token", Token,
-            // Pages of other sites could write keys into a server without users, which etcd's defaults let them.
-            "--host-whitelist", "localhost,127.0.0.1", "--cors", "http://localhost:*,http://127.0.0.1:*",
             // Three nodes share a laptop's disk: a quarter of the usual log.
             "--wal-segment-bytes", "16777216",
             .. isTraced ? Traced() : [],
@@ -76,8 +76,11 @@ internal sealed partial class DevNode : IDisposable
     /// <summary>As the cluster knows it.</summary>
     public NodeId Id { get; private set; }
 
-    /// <summary>For clients.</summary>
+    /// <summary>For clients on this machine.</summary>
     public string ClientUrl { get; }
+
+    /// <summary>The port of the etcd API.</summary>
+    public int ClientPort { get; }
 
     /// <summary>For the lab's own load, whose answers can be lost. Users' clients do not come this way, so it costs them nothing.</summary>
     public string LoadUrl => $"http://127.0.0.1:{_load.Port}";
@@ -138,6 +141,7 @@ internal sealed partial class DevNode : IDisposable
         {
             RedirectStandardInput = true, // Its end tells the child that we are gone, however we went.
             RedirectStandardError = true,
+            StandardErrorEncoding = Encoding.UTF8,
             RedirectStandardOutput = true,
             UseShellExecute = false,
         };
@@ -151,6 +155,7 @@ internal sealed partial class DevNode : IDisposable
         }
 
         start.Environment.Remove("QUORATE_CONFIG");
+        _hasLoggedReady = false;
         Process process = Process.Start(start)!;
         _process = process; // The one before is not disposed of: other threads may be asking whether it runs.
         // Unbuffered: people read it while the node runs, and after it died.
@@ -277,6 +282,7 @@ internal sealed partial class DevNode : IDisposable
     /// <summary>True once it serves clients of all protocols.</summary>
     public async Task<bool> IsReadyAsync()
     {
+        if (!_hasLoggedReady) { return false; } // Earlier requests would take the processor from the starting members.
         try
         {
             var request = new HealthCheckRequest { Service = "readyz/linearizable_read" }; // Also on a full disk.
@@ -369,18 +375,34 @@ internal sealed partial class DevNode : IDisposable
     [LibraryImport("libc", EntryPoint = "kill")]
     private static partial int SendSignal(int process, int number);
 
-    private static async Task CopyAsync(Process process, FileStream log)
+    private async Task CopyAsync(Process process, FileStream log)
+    {
+        await using (log)
+        {
+            try
+            {
+                while (await process.StandardError.ReadLineAsync() is { } line)
+                {
+                    if (line.Contains(" event=ready ", StringComparison.Ordinal)) { _hasLoggedReady = true; }
+                    Append(log, line);
+                }
+            }
+            catch (Exception e) when (e is IOException or ObjectDisposedException or InvalidOperationException)
+            {
+                // The process has been disposed of.
+            }
+        }
+    }
+
+    private static void Append(FileStream log, string line)
     {
         try
         {
-            await using (log)
-            {
-                await process.StandardError.BaseStream.CopyToAsync(log);
-            }
+            log.Write(Encoding.UTF8.GetBytes(line + "\n"));
         }
-        catch (Exception e) when (e is IOException or ObjectDisposedException or InvalidOperationException)
+        catch (IOException)
         {
-            // The log is for people; the node goes on without.
+            // The disk is full. The log is for people; the member continues without it.
         }
     }
 }

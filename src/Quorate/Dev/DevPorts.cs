@@ -63,7 +63,8 @@ internal static class DevPorts
             if (kept.Length != nodes)
             {
                 throw new CliException(
-                    ExitCode.Precondition, $"{directory} holds a cluster of {kept.Length} nodes; give --nodes {kept.Length}, or another directory.");
+                    ExitCode.Precondition,
+                    $"{directory} holds a cluster of another size; use --members {kept.Length}, or another directory.");
             }
 
             // The ids of the members do not come from this one, and the first release wrote none.

@@ -1,5 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
+using Quorate.Cli;
+using Quorate.Doors;
 using Quorate.FrontDoors.Kinds;
 
 namespace Quorate.Dev;
@@ -42,33 +44,36 @@ internal sealed class DevScreen
     /// <summary>What there is, and what to type next.</summary>
     /// <param name="cluster">The nodes.</param>
     /// <param name="took">Until all were ready.</param>
-    /// <param name="page">The dashboard's link.</param>
-    public void Ready(DevCluster cluster, TimeSpan took, string page)
+    /// <param name="page">The console's link.</param>
+    /// <param name="addresses">Where clients connect.</param>
+    public void Ready(DevCluster cluster, TimeSpan took, string page, DevAddresses addresses)
     {
-        string first = cluster.Nodes[0].ClientUrl;
         Line(string.Create(CultureInfo.InvariantCulture, $"ready after {took.TotalSeconds:0.0} s"));
-        Line($"Dashboard and lab: {page}");
+        Line($"Console and lab: {page}");
         Line("");
-        foreach (DevNode node in cluster.Nodes)
-        {
-            Line($"  {node.Name}  clients {node.ClientUrl}  peers {node.PeerUrl}  pid {node.Pid}  log {node.LogPath}");
-        }
-
+        Line("Clients can connect to any member:");
+        Table.Write(
+            _output,
+            [
+                Row("member", static node => node.Name),
+                Row("etcd", node => addresses.Advertised(node.ClientPort)),
+                .. DoorTable.Kinds.All.Select(
+                    (kind, i) => Row(kind.Protocols, node => addresses.Advertised(node.KindPorts[i].Port))),
+                Row("process", static node => node.Pid.ToString(CultureInfo.InvariantCulture)),
+            ]);
         Line("");
         Line("In another terminal:");
-        Line($"  export ETCDCTL_API=3 QUORATE_ENDPOINTS={cluster.Endpoints}");
-        Line($"  etcdctl --endpoints {first} put greeting hello");
-        Line($"  etcdctl --endpoints {cluster.Endpoints} endpoint status -w table");
+        Line($"  export QUORATE_ENDPOINTS={cluster.Endpoints}");
+        Line("  quorate status");
+        Line($"  etcdctl --endpoints {cluster.Nodes[0].ClientUrl} put greeting hello");
         foreach ((DoorKind kind, int port) in cluster.Nodes[0].KindPorts) { Line($"  {kind.Example(port)}"); }
-        Line($"  quorate kv get greeting --endpoints {cluster.Nodes[^1].ClientUrl}");
-        Line($"  quorate status --endpoints {cluster.Endpoints}");
-        Line($"  quorate bench put --clients 64 --endpoints {cluster.Endpoints}");
-        Line($"  curl -s {first}/version");
         Line("");
         Line(
             _hasKeys
-                ? "Keys: k kill -9 the leader, r restart dead nodes, i isolate the leader, m heal all faults, q quit"
-                : "Ctrl-C stops all nodes.");
+                ? "Keys: k kill -9 the leader, r restart dead members, i isolate the leader, m heal all faults, q quit"
+                : "Ctrl-C stops all members.");
+
+        string[] Row(string title, Func<DevNode, string> cell) => [$"  {title}", .. cluster.Nodes.Select(cell)];
     }
 
     /// <summary>Shows the state: in place on a terminal; else a line when it changes, and every 5 s while there are writes.</summary>

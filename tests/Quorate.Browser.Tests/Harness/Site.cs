@@ -31,7 +31,7 @@ public sealed partial class Site : IAsyncDisposable
     public string Origin => new Uri(Link).GetLeftPart(UriPartial.Authority) + "/";
 
     /// <summary>Where etcd's clients reach the first node.</summary>
-    public string ClientUrl => FirstNode().Match(_dev!.Log).Groups["url"].Value;
+    public string ClientUrl => DevOutput.ClientUrls(_dev!.Log)[0];
 
     /// <summary>The first node's Redis port.</summary>
     public string RedisPort => RedisOfFirstNode().Match(_dev!.Log).Groups["port"].Value;
@@ -109,7 +109,7 @@ public sealed partial class Site : IAsyncDisposable
     /// <summary>The same on a <c>dev</c> that the test has started.</summary>
     internal static async Task PutAsync(ServerProcess dev, string key, byte[] value)
     {
-        string url = $"{FirstNode().Match(dev.Log).Groups["url"].Value}/v3/kv/put";
+        string url = $"{DevOutput.ClientUrls(dev.Log)[0]}/v3/kv/put";
         using var http = new HttpClient();
         await Eventually.TrueAsync(async () =>
         {
@@ -203,9 +203,6 @@ public sealed partial class Site : IAsyncDisposable
 
     [GeneratedRegex(@"http://\S+/login\?t=\w+")]
     private static partial Regex LoginLink();
-
-    [GeneratedRegex(@"n1  clients (?<url>\S+)")]
-    private static partial Regex FirstNode();
 
     [GeneratedRegex(@"redis-cli -p (?<port>\d+)")]
     private static partial Regex RedisOfFirstNode();

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Globalization;
 using System.Text;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
@@ -13,15 +12,13 @@ public sealed partial class DevPage : IAsyncLifetime
     private static readonly TimeSpan Longest = Eventually.Deadline;
 
     private readonly HttpClient _page = new() { Timeout = TimeSpan.FromMinutes(2) };
-    private readonly List<string> _clientUrls = [];
-    private readonly List<int> _nodes = [];
     private Process? _dev;
 
     /// <summary>Where clients reach the nodes.</summary>
-    public IReadOnlyList<string> ClientUrls => _clientUrls;
+    public IReadOnlyList<string> ClientUrls { get; private set; } = [];
 
     /// <summary>The processes of the nodes.</summary>
-    public IReadOnlyList<int> Nodes => _nodes;
+    public IReadOnlyList<int> Nodes { get; private set; } = [];
 
     /// <summary>Where their data is.</summary>
     public string DataDirectory { get; } = Directory.CreateTempSubdirectory("quorate-dev-").FullName;
@@ -90,13 +87,9 @@ public sealed partial class DevPage : IAsyncLifetime
             if (line is null) { Assert.Fail($"dev ended before it was ready:\n{all}{await errors.WaitAsync(Longest)}"); }
             all += line + "\n";
             if (Link().Match(line) is { Success: true } found) { link = found.Value; }
-            if (Clients().Match(line) is { Success: true } node)
-            {
-                _clientUrls.Add(node.Groups[1].Value);
-                _nodes.Add(int.Parse(node.Groups[2].Value, CultureInfo.InvariantCulture));
-            }
         }
 
+        (ClientUrls, Nodes) = (DevOutput.ClientUrls(all), DevOutput.ProcessIds(all));
         _ = _dev.StandardOutput.ReadToEndAsync(); // Else it waits for a reader some day.
         _page.BaseAddress = new Uri(link[..link.IndexOf("login", StringComparison.Ordinal)]);
         _page.DefaultRequestHeaders.Add("Origin", _page.BaseAddress.GetLeftPart(UriPartial.Authority));
@@ -106,7 +99,4 @@ public sealed partial class DevPage : IAsyncLifetime
 
     [GeneratedRegex(@"http://localhost:\d+/login\?t=\w+")]
     private static partial Regex Link();
-
-    [GeneratedRegex(@"^  n\d  clients (\S+) .* pid (\d+)  log \S+/n\d\.log$")]
-    private static partial Regex Clients();
 }

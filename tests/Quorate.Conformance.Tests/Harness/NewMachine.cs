@@ -41,11 +41,10 @@ public sealed class NewMachine : IDisposable
         string dev = Directory.CreateDirectory(Path.Combine(Home, "dev")).FullName;
         ServerProcess.ChooseDevPorts(dev);
         _dev = new RunningTool("/usr/bin/env", Command(New, $"dotnet tool exec quorate@{Version} --yes -- dev --no-keys --data-dir {dev}"));
-        string[] nodes = [];
         try
         {
             Eventually.True(
-                () => (nodes = [.. _dev.Output.Split('\n').Where(static line => line.Contains("  clients http://", StringComparison.Ordinal))]).Length == 3,
+                () => _dev.Output.Contains("Ctrl-C", StringComparison.Ordinal),
                 detail: () => _dev.Output + _dev.Error);
         }
         catch (TimeoutException)
@@ -54,7 +53,7 @@ public sealed class NewMachine : IDisposable
             throw;
         }
 
-        Cluster = string.Join(',', nodes.Select(static line => line.Split("  clients ")[1].Split(' ')[0]));
+        Cluster = string.Join(',', DevOutput.ClientUrls(_dev.Output));
     }
 
     public string Home { get; } = Directory.CreateTempSubdirectory("quorate-install-").FullName;

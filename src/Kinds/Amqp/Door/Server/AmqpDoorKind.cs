@@ -25,6 +25,8 @@ internal sealed class AmqpDoorKind : DoorKind
 
     public override string Title => "AMQP";
 
+    public override string Protocols => "AMQP, SQS";
+
     public override ImmutableArray<UrlScheme> Schemes => [Scheme];
 
     public override ImmutableArray<KindRoute> Routes => QueueRoutes.Of<QueueServer>();
