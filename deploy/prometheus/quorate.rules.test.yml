@@ -155,7 +155,7 @@ tests:
           - exp_labels: {severity: critical, job: never}
             exp_annotations:
               summary: never has had no good backup for 2h 30m 0s
-              description: quorate backup schedule show prints the last failure.
+              description: quorate backup schedule describe prints the last failure.
       - {eval_time: 29m, alertname: QuorateBackupFails}
       - eval_time: 64m
         alertname: QuorateBackupFails
@@ -163,7 +163,7 @@ tests:
           - exp_labels: {severity: warning, job: never}
             exp_annotations:
               summary: the last 7 scheduled backups of never have failed
-              description: quorate backup schedule show prints the last failure.
+              description: quorate backup schedule describe prints the last failure.
   - interval: 1m
     input_series:
       - {series: 'quorate_shards_without_majority{job="quorate", instance="a"}', values: '0x19 2x10'}

@@ -202,14 +202,14 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.job }} has had no good backup for {{ $value | humanizeDuration }}"
-          description: quorate backup schedule show prints the last failure.
+          description: quorate backup schedule describe prints the last failure.
       - alert: QuorateBackupFails
         expr: min by (job) (quorate_backup_consecutive_failures and quorate_backup_interval_seconds > 0) > 0
         for: 30m
         labels: {severity: warning}
         annotations:
           summary: "the last {{ $value }} scheduled backups of {{ $labels.job }} have failed"
-          description: quorate backup schedule show prints the last failure.
+          description: quorate backup schedule describe prints the last failure.
       # The gauge covers the schedule. The counter also covers manual backups, and a cluster that is being upgraded.
       - alert: QuorateBackupInconsistent
         expr: min by (job) (quorate_backup_last_success_inconsistent and quorate_backup_interval_seconds > 0) > 0 or sum by (job) (increase(quorate_backup_inconsistent_total[1h])) > 0

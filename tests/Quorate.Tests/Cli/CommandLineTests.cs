@@ -155,6 +155,18 @@ public class CommandLineTests
         Assert.Contains("cannot connect", report, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(0x1, "does not speak gRPC")]
+    [InlineData(0xd, "does not speak gRPC")]
+    [InlineData(0x2, "broke")]
+    public void The_port_of_another_protocol_is_explained_and_proves_nothing_about_a_write(int code, string expected)
+    {
+        var cause = new HttpRequestException("", new HttpProtocolException(code, "invalid data", null));
+        CliException told = VerbCalls.Explain(GrpcTransport.Broken(new("http://a:9000"), cause, true), isWrite: true);
+        Assert.Matches($"a:9000/? {expected}.* --listen-client-urls", told.Message);
+        Assert.Equal(ExitCode.OutcomeUnknown, told.Code);
+    }
+
     [Fact]
     public async Task Version_is_told_for_people_and_programs()
     {

@@ -58,6 +58,22 @@ public sealed class OperatorCommandTests : IAsyncDisposable
         await RunAsync("defrag --keyspace other", ExitCode.Precondition);
     }
 
+    [Fact]
+    public async Task Other_kinds_of_keyspaces_are_not_mistaken_for_etcd()
+    {
+        await _servers.Start("a").ReadyAsync();
+        Assert.Matches($@" {BuildInfo.Version} +3\.6\.", await RunAsync("status"));
+        await Eventually.HoldsAsync(() => RunAsync("keyspace create amqp --kind AMQP --quota-bytes 1"));
+        Assert.StartsWith(
+            "amqp is ", await RunAsync("kv get a --keyspace amqp", ExitCode.Precondition), StringComparison.Ordinal);
+        await RunAsync("member move-leader a --keyspace amqp");
+        await RunAsync("member move-leader a --keyspace other", ExitCode.Precondition);
+        await Eventually.HoldsAsync(async () => Assert.StartsWith(
+            "The keyspace has reached its quota",
+            await RunAsync($"queue vhost create {Guid.NewGuid():N}", ExitCode.Failed), StringComparison.Ordinal));
+    }
+
+    // Returns the errors of a command that is expected to fail.
     private async Task<string> RunAsync(string line, ExitCode expected = ExitCode.Ok)
     {
         using var output = new StringWriter { NewLine = "\n" };
@@ -65,6 +81,6 @@ public sealed class OperatorCommandTests : IAsyncDisposable
         string[] args = [.. line.Split(' '), "--endpoints", $"{_servers.Port("a")}", "--timeout", "1m"];
         int code = await CommandLine.RunAsync(args, output, error);
         Assert.True(code == (int)expected, $"'{line}' returned {code}: {error}");
-        return output.ToString();
+        return (expected == ExitCode.Ok ? output : error).ToString();
     }
 }

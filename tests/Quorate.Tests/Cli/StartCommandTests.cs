@@ -65,6 +65,18 @@ public sealed class StartCommandTests : IDisposable
         Assert.Contains($"ports in use are accepted: {port}", output, StringComparison.Ordinal);
     }
 
+    // The file may well override the port, so an error about it would mislead.
+    [Fact]
+    public async Task An_invalid_file_causes_no_errors_about_ports()
+    {
+        using var taken = new TcpListener(IPAddress.Loopback, 0);
+        taken.Start();
+        string file = Path.Combine(_directory.Path, "q.json");
+        await File.WriteAllTextAsync(file, "{ name }", TestContext.Current.CancellationToken);
+        (_, _, string error) = await CheckAsync($"{((IPEndPoint)taken.LocalEndpoint).Port}", "--config", file);
+        Assert.Matches("^The settings have 1 error:\\s+.*not valid JSON", error);
+    }
+
     [Fact]
     public async Task An_error_names_the_alias_that_was_typed()
     {
