@@ -258,8 +258,8 @@ public sealed class KindLockTests
     private static async Task RefusedAsync(KindCluster cluster, string command, string reason)
     {
         (int code, string output) = await cluster.TryRunAsync(command);
-        string[] refusedLogins = ["user name is empty", "authentication failed"];
-        bool isMistyped = code == (int)ExitCode.Usage && !refusedLogins.Any(output.Contains);
+        string[] ofServer = ["user name is empty", "authentication failed", "can have a change topic"];
+        bool isMistyped = code == (int)ExitCode.Usage && !ofServer.Any(output.Contains);
         Assert.True(
             code != (int)ExitCode.Ok && !isMistyped && output.Contains(reason, StringComparison.Ordinal),
             $"{command}: exit code {code}: {output}");
