@@ -7,6 +7,7 @@ public sealed class SnippetTests
 {
     [Theory]
     [InlineData("docs/dotnet/client.md", 10, "Snippets.cs")]
+    [InlineData("docs/dotnet/aws.md", 1, "AwsFailoverTests.cs")]
     [InlineData("docs/transactions.md", 1, "TransactionSnippets.cs")]
     [InlineData("docs/protocols/queues.md", 1, "../../samples/HelloQueue/Program.cs")]
     [InlineData("docs/dotnet/workflows.md", 3, "WorkflowSnippets.cs")]

@@ -21,6 +21,12 @@ public sealed class FakeTime : TimeProvider
         get { lock (_gate) { return _timers.Count; } }
     }
 
+    /// <summary>When the next timer fires, or null if none waits.</summary>
+    public TimeSpan? NextDue
+    {
+        get { lock (_gate) { return _timers.Min(static timer => (TimeSpan?)timer.Due); } }
+    }
+
     public override long GetTimestamp() => Now.Ticks;
 
     public override DateTimeOffset GetUtcNow()

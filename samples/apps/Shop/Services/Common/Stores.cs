@@ -1,6 +1,7 @@
 using Amazon.DynamoDBv2;
 using Amazon.Runtime;
 using Amazon.S3;
+using Quorate.Aws;
 using Quorate.Client;
 using StackExchange.Redis;
 
@@ -9,18 +10,24 @@ namespace Shop.Common;
 /// <summary>Registers the standard clients of Quorate's protocols. Each of them knows all members.</summary>
 internal static class Stores
 {
+    private const int AwsRetries = 2;
+
+    private static readonly TimeSpan AwsTimeout = TimeSpan.FromSeconds(10);
+
     public static void AddRedis(this WebApplicationBuilder builder) =>
         builder.Services.AddSingleton(static all => all.GetRequiredService<IConnectionMultiplexer>().GetDatabase());
 
     public static void AddDynamoDb(this WebApplicationBuilder builder) =>
         builder.Services.AddSingleton<IAmazonDynamoDB>(_ => new AmazonDynamoDBClient(
             Credentials(builder.Configuration),
-            Connect(new AmazonDynamoDBConfig(), builder.Configuration.Connection("quorate-dynamodb"))));
+            new AmazonDynamoDBConfig { Timeout = AwsTimeout, MaxErrorRetry = AwsRetries }
+                .UseQuorate(builder.Configuration.Connection("quorate-dynamodb"))));
 
     public static void AddS3(this WebApplicationBuilder builder) =>
         builder.Services.AddSingleton<IAmazonS3>(_ => new AmazonS3Client(
             Credentials(builder.Configuration),
-            Connect(new AmazonS3Config { ForcePathStyle = true }, builder.Configuration.Connection("quorate-s3"))));
+            new AmazonS3Config { Timeout = AwsTimeout, MaxErrorRetry = AwsRetries }
+                .UseQuorate(builder.Configuration.Connection("quorate-s3"))));
 
     /// <summary>Returns the part of a transaction that changes the DynamoDB tables.</summary>
     public static DynamoDbPart Tables(this QuorateTransaction transaction) => transaction.DynamoDb("dynamodb");
@@ -32,15 +39,4 @@ internal static class Stores
     // Quorate accepts any access key until you enable authentication.
     private static BasicAWSCredentials Credentials(ConfigurationManager configuration) =>
         new(configuration["Aws:AccessKey"] ?? "shop", configuration["Aws:SecretKey"] ?? "shop");
-
-    private static T Connect<T>(T config, string urls)
-        where T : ClientConfig
-    {
-        Uri[] members = [.. urls.Split(',').Select(static url => new Uri(url))];
-        config.ServiceURL = members[0].OriginalString;
-        config.AuthenticationRegion = "us-east-1";
-        config.HttpClientFactory = new MemberFailover(members);
-        config.MaxErrorRetry = 2;
-        return config;
-    }
 }
