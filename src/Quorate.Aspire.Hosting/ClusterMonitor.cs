@@ -33,6 +33,7 @@ internal sealed partial class ClusterMonitor(QuorateResource cluster) : IHealthC
                 .OfType<QuorateProtocolResource>().Where(protocol => protocol.Parent == cluster),
         ];
         string?[] states = new string?[cluster.Members.Count];
+        ILogger terminal = start.Services.GetRequiredService<ILoggerFactory>().CreateLogger("Quorate.Aspire.Hosting");
         bool hasStarted = false;
         await foreach (ResourceEvent change in start.Notifications.WatchAsync(stop).ConfigureAwait(false))
         {
@@ -41,7 +42,12 @@ internal sealed partial class ClusterMonitor(QuorateResource cluster) : IHealthC
             states[member.Index] = change.Snapshot.State?.Text;
             if (states[member.Index] == KnownResourceStates.FailedToStart)
             {
+                // A resource's log appears only in the dashboard, and the AppHost's log in the terminal.
                 LogNotStarted(start.Logger, member.Name, member.Command);
+                if (states.Count(static one => one == KnownResourceStates.FailedToStart) == 1)
+                {
+                    LogNotStarted(terminal, member.Name, member.Command);
+                }
             }
 
             int running = Array.IndexOf(states, KnownResourceStates.Running);
@@ -95,6 +101,7 @@ internal sealed partial class ClusterMonitor(QuorateResource cluster) : IHealthC
 
     [LoggerMessage(
         LogLevel.Error,
-        "The member {Member} could not run '{Command}'. Put the quorate tool on the PATH, or call WithExecutable.")]
+        "The member {Member} could not run '{Command}'. Install the server with 'dotnet tool install --global Quorate' "
+        + "and put it on the PATH, or pass its path to WithExecutable.")]
     private static partial void LogNotStarted(ILogger logger, string member, string command);
 }

@@ -78,12 +78,19 @@ public static class QuorateBuilderExtensions
         return builder;
     }
 
-    /// <summary>Sets the path of the <c>quorate</c> program, absolute or relative to the AppHost's project.</summary>
+    /// <summary>
+    /// Sets the path of the <c>quorate</c> program or of <c>quorate.dll</c>, absolute or relative to the AppHost's
+    /// project.
+    /// </summary>
     public static IResourceBuilder<QuorateResource> WithExecutable(
         this IResourceBuilder<QuorateResource> builder, string path)
     {
         string program = FullPath(builder, path);
-        return builder.ConfigureMembers(member => member.WithCommand(program));
+
+        // A missing assembly remains the command, so that the member fails to start and the error names it.
+        bool isAssembly = program.EndsWith(".dll", StringComparison.OrdinalIgnoreCase) && File.Exists(program);
+        return builder.ConfigureMembers(member =>
+            member.WithCommand(isAssembly ? "dotnet" : program).Resource.Assembly = isAssembly ? program : null);
     }
 
     /// <summary>Keeps the data between runs. The number of members and their peer ports must stay the same.</summary>

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using Aspire.Hosting;
@@ -5,6 +6,7 @@ using Aspire.Hosting.ApplicationModel;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 using Quorate.Client;
 using RabbitMQ.Client;
 using StackExchange.Redis;
@@ -46,6 +48,7 @@ public sealed class AspireTests : IDisposable
         using var client = new QuorateClient(await AddressesAsync(db));
         using var http = new HttpClient();
         await client.Kv.PutAsync("key", "value", cancellationToken: Stop);
+        Assert.Contains("\"name\":\"n2\"", await MembersAsync(db), StringComparison.Ordinal);
         await using var cache = await ConnectionMultiplexer.ConnectAsync(
             $"{string.Join(',', await AddressesAsync(redis))},connectRetry=10,asyncTimeout=60000");
         Assert.Equal(3, cache.GetEndPoints().Length);
@@ -110,6 +113,7 @@ public sealed class AspireTests : IDisposable
             using var client = new QuorateClient(await AddressesAsync(db));
             Assert.Equal(expected, (await client.Kv.GetAsync("key", cancellationToken: Stop))?.Value.ToString());
             await client.Kv.PutAsync("key", "value", cancellationToken: Stop);
+            Assert.Contains("\"name\":\"db-1\"", await MembersAsync(db), StringComparison.Ordinal);
             await app.StopAsync(Stop);
         }
 
@@ -182,14 +186,26 @@ public sealed class AspireTests : IDisposable
         await app.StopAsync(Stop);
     }
 
-    [Fact]
-    public async Task A_missing_program_fails_the_cluster()
+    [Theory]
+    [InlineData("quorate-not-on-the-path")]
+    [InlineData("missing")]
+    [InlineData("missing.dll")]
+    public async Task A_missing_program_fails_the_cluster_and_the_terminal_names_it(string program)
     {
-        IDistributedApplicationBuilder builder = Builder();
-        builder.AddQuorate("db").WithExecutable(Path.Combine(_data.FullName, "missing"));
+        IDistributedApplicationBuilder builder = Builder("--Logging:LogLevel:Quorate.Aspire.Hosting=Error");
+        using var terminal = new Terminal();
+        builder.Services.AddSingleton<ILoggerProvider>(terminal);
+        var db = builder.AddQuorate("db").WithMembers(3);
+        if (program.StartsWith("missing", StringComparison.Ordinal))
+        {
+            db.WithExecutable(Path.Combine(_data.FullName, program));
+        }
+        else { db.ConfigureMembers(member => member.WithCommand(program)); }
+
         await using DistributedApplication app = builder.Build();
         await app.StartAsync(Stop);
         await app.ResourceNotifications.WaitForResourceAsync("db", KnownResourceStates.FailedToStart, Stop);
+        Assert.Contains($"{program}'. Install the server", Assert.Single(terminal.Lines), StringComparison.Ordinal);
         await app.StopAsync(Stop);
     }
 
@@ -244,7 +260,15 @@ public sealed class AspireTests : IDisposable
     private async Task<string[]> AddressesAsync(IResourceBuilder<IResourceWithConnectionString> resource) =>
         (await resource.Resource.GetConnectionStringAsync(Stop))!.Split(',');
 
-    // Sends ApiVersions v0 with the correlation id 7, and expects that id and no error.
+    private async Task<string> MembersAsync(IResourceBuilder<QuorateResource> db)
+    {
+        using var http = new HttpClient();
+        using var request = new StringContent("""{"linearizable":true}""");
+        using HttpResponseMessage members =
+            await http.PostAsync($"{(await AddressesAsync(db))[0]}/v3/cluster/member/list", request, Stop);
+        return await members.Content.ReadAsStringAsync(Stop);
+    }
+
     // A service with Aspire's RabbitMQ integration publishes through one member, and SQS receives through another.
     private async Task AssertServesQueuesAsync(IResourceWithConnectionString amqp, string sqs)
     {
@@ -266,6 +290,7 @@ public sealed class AspireTests : IDisposable
         Assert.Matches("resize", await received.Content.ReadAsStringAsync(Stop));
     }
 
+    // Sends ApiVersions v0 with the correlation id 7, and expects that id and no error.
     private async Task AssertSpeaksKafkaAsync(string address)
     {
         using var broker = new TcpClient();
@@ -274,5 +299,25 @@ public sealed class AspireTests : IDisposable
         byte[] answer = new byte[10];
         await broker.GetStream().ReadExactlyAsync(answer, Stop);
         Assert.Equal([0, 0, 0, 7, 0, 0], answer[4..]);
+    }
+
+    private sealed class Terminal : ILoggerProvider, ILogger
+    {
+        public ConcurrentQueue<string> Lines { get; } = [];
+
+        public ILogger CreateLogger(string categoryName) => this;
+
+        public bool IsEnabled(LogLevel logLevel) => true;
+
+        public IDisposable? BeginScope<TState>(TState state)
+            where TState : notnull => null;
+
+        public void Log<TState>(
+            LogLevel logLevel, EventId eventId, TState state, Exception? exception,
+            Func<TState, Exception?, string> formatter) => Lines.Enqueue(formatter(state, exception));
+
+        public void Dispose()
+        {
+        }
     }
 }

@@ -21,9 +21,16 @@ public sealed class QuorateMemberResource : ExecutableResource
 
     internal string ConsoleUrl => $"{Url("console")}/login?t={_cluster.Data.ConsoleTokenOf(Name)}";
 
+    /// <summary>The assembly that the command <c>dotnet</c> runs, or null if the command is the server.</summary>
+    internal string? Assembly { get; set; }
+
+    /// <summary>The name within the cluster. Persistent data has recorded the resource's name.</summary>
+    private string MemberName => _cluster.Data.Persistent is null ? $"n{Index + 1}" : Name;
+
     internal string[] Arguments() =>
     [
-        "start", "--name", Name, "--data-dir", _cluster.Data.PathOf(Name),
+        .. Assembly is null ? [] : new[] { Assembly },
+        "start", "--name", MemberName, "--data-dir", _cluster.Data.PathOf(Name),
         "--listen-client-urls", Url("etcd"),
         "--redis-listen", Address("redis"),
         "--kafka-listen", Address("kafka"),
@@ -32,7 +39,8 @@ public sealed class QuorateMemberResource : ExecutableResource
         "--amqp-listen", Address("amqp"),
         "--listen-admin-urls", Url("console"), "--admin-actions",
         "--listen-peer-urls", Url("peer"),
-        "--initial-cluster", string.Join(',', _cluster.Members.Select(static one => $"{one.Name}={one.Url("peer")}")),
+        "--initial-cluster",
+        string.Join(',', _cluster.Members.Select(static one => $"{one.MemberName}={one.Url("peer")}")),
     ];
 
     internal async Task<bool> IsReadyAsync(CancellationToken cancellationToken) =>

@@ -11,7 +11,7 @@ public sealed class QuorateResource : Resource, IResourceWithConnectionString
     {
     }
 
-    /// <summary>The members, which are named NAME-1, NAME-2 and so on.</summary>
+    /// <summary>The members, whose resources are named NAME-1, NAME-2 and so on.</summary>
     public IReadOnlyList<QuorateMemberResource> Members { get; internal set; } = [];
 
     /// <inheritdoc/>
