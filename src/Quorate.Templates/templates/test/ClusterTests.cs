@@ -2,7 +2,7 @@ using Quorate.Client;
 using Quorate.Testing;
 using Xunit;
 
-/// <summary>Tests with a cluster of three nodes in this process. A test that fails shows their logs.</summary>
+/// <summary>Tests with a cluster of three members in this process. A test that fails shows their logs.</summary>
 public sealed class ClusterTests(ITestOutputHelper output) : IAsyncLifetime
 {
     private TestCluster _cluster = null!;

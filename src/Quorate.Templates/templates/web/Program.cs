@@ -11,14 +11,15 @@ builder.Services.AddHealthChecks().AddQuorate();
 
 WebApplication app = builder.Build();
 
-// All instances have the same settings and the same cache. "quorate kv put config/QuorateWeb/Greeting Servus" changes the greeting while they run.
+// All instances share the settings and the cache. To change the greeting while they run:
+// quorate kv put config/QuorateWeb/Greeting Servus
 app.MapGet("/", async (IConfiguration settings, HybridCache cache, CancellationToken stop) =>
 {
     string made = await cache.GetOrCreateAsync("made", static _ => ValueTask.FromResult($"{DateTime.UtcNow:T}"), cancellationToken: stop);
     return $"{settings["Greeting"] ?? "Hello"}, since {made}";
 });
 
-// Ready tells whether requests may come; live, whether the process must be started anew, which would mend no cluster.
+// Readiness checks the cluster. Liveness does not, because restarting this process would not repair the cluster.
 app.MapHealthChecks("/health");
 app.MapHealthChecks("/health/ready", new HealthCheckOptions { Predicate = static check => check.Tags.Contains("ready") });
 app.MapHealthChecks("/health/live", new HealthCheckOptions { Predicate = static _ => false });
