@@ -5,7 +5,10 @@ using Quorate.Client;
 
 namespace Quorate.AspNetCore;
 
-/// <summary>Where the keys of an application lie, and the client that reaches them; one per client. The layout is a contract: docs/dotnet/aspnetcore.md.</summary>
+/// <summary>
+/// The location of an application's keys, and the client that reaches them. The layout is a contract:
+/// docs/dotnet/packages-reference.md.
+/// </summary>
 internal sealed class AppSpace
 {
     // Longer than an election takes.
