@@ -29,7 +29,7 @@ declare -A soak=(
   [installs]='InstallTests'
   [bench-scripts]='BenchScriptTests'
 )
-parts=$(printf '%s\n' "${!soak[@]}" seeds redis8 | sort | xargs) # These two run fresh seeds.
+parts=$(printf '%s\n' "${!soak[@]}" seeds redis8 portable wine cross-publish | sort | xargs) # .ci/soak has these five.
 
 results="$(mktemp -d)"
 chmod 755 "$results" # One test starts the binary as another user.

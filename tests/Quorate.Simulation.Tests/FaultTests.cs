@@ -54,7 +54,7 @@ public sealed class FaultTests
         int healed = 0;
         for (ulong seed = 1; seed <= 15; seed++)
         {
-            using var trace = new StringWriter();
+            using var trace = new StringWriter { NewLine = "\n" };
             SimResult result = SimRun.Execute(NarrowScenarios.Damage(seed), trace);
             Assert.Null(result.Failure);
             struck.UnionWith(result.Struck.Keys);
@@ -75,7 +75,7 @@ public sealed class FaultTests
         int found = 0;
         for (ulong seed = 1; seed <= 8; seed++)
         {
-            using var trace = new StringWriter();
+            using var trace = new StringWriter { NewLine = "\n" };
             SimResult result = SimRun.Execute(CheckScenarios.Silent(seed), trace);
             Assert.Null(result.Failure);
             string text = trace.ToString();
@@ -95,7 +95,7 @@ public sealed class FaultTests
         int agreed = 0;
         for (ulong seed = 1; seed <= 8; seed++)
         {
-            using var trace = new StringWriter();
+            using var trace = new StringWriter { NewLine = "\n" };
             Assert.Null(SimRun.Execute(CheckScenarios.Sweep(seed), trace).Failure);
             if (trace.ToString().Contains(" state-agreed", StringComparison.Ordinal)) { agreed++; }
         }

@@ -8,8 +8,8 @@ public sealed class SimTraceTests
     [Fact]
     public void A_trace_changes_nothing_and_repeats()
     {
-        using var first = new StringWriter();
-        using var second = new StringWriter();
+        using var first = new StringWriter { NewLine = "\n" };
+        using var second = new StringWriter { NewLine = "\n" };
         SimResult untraced = SimRun.Execute(NarrowScenarios.Elections(3));
         SimResult traced = SimRun.Execute(NarrowScenarios.Elections(3), first);
         SimRun.Execute(NarrowScenarios.Elections(3), second);

@@ -138,6 +138,7 @@ internal static class CommandLine
     /// <returns>An <see cref="ExitCode"/>.</returns>
     public static async Task<int> RunAsync(string[] args, TextWriter output, TextWriter error, Catalog? catalog = null)
     {
+        output.NewLine = error.NewLine = "\n"; // Also on Windows, as etcdctl does.
         if (ProgramName.IsEtcd) { args = ["etcd", .. args]; }
 
         // etcd's flags follow Go's rules (-name x, --name=x), which the parser of all other verbs does not know.

@@ -66,6 +66,7 @@ internal static class DevCommand
                 + "was violated.",
             HelpName = "run.json",
         };
+        var withInput = new Option<bool>("--stop-with-stdin") { Description = "Stop when stdin ends.", Hidden = true };
         var noKeys = new Option<bool>("--no-keys") { Description = "Ignore the keyboard. Use this in scripts." };
         var exitAfter = new Option<double?>("--exit-after")
         {
@@ -83,6 +84,7 @@ internal static class DevCommand
         {
             nodes, dataDir, portOffset, listen, advertise, direct, trace, steps, noKeys, exitAfter,
         };
+        verb.Add(withInput);
         verb.SetAction(async parsed =>
         {
             RunFile? run = parsed.GetValue(steps) is { } path ? RunReplay.ReadFile(path) : null;
@@ -108,6 +110,7 @@ internal static class DevCommand
             var addresses = DevAddresses.Read(parsed.GetValue(listen), parsed.GetValue(advertise));
             TimeSpan? after = parsed.GetValue(exitAfter) is { } s ? TimeSpan.FromSeconds(s) : null;
             using var signals = new StopSignals();
+            if (parsed.GetValue(withInput)) { signals.RequestWhenInputEnds(); }
             bool hasKeys = !parsed.GetValue(noKeys) && !Console.IsInputRedirected;
             var screen = new DevScreen(parsed.InvocationConfiguration.Output, isTerminal: !Console.IsOutputRedirected, hasKeys);
             return (int)await RunAsync(

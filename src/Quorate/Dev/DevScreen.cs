@@ -29,13 +29,17 @@ internal sealed class DevScreen
         _hasKeys = hasKeys;
     }
 
+    // The classic console of Windows prints escape sequences as text.
+    private static string ClearLine =>
+        Platform.IsWindows ? $"\r{new string(' ', Math.Max(20, WindowWidth() - 1))}\r" : "\r\x1b[2K";
+
     /// <summary>The next key pressed, in lower case; zero if there is none.</summary>
     public char ReadKey() => _hasKeys && Console.KeyAvailable ? char.ToLowerInvariant(Console.ReadKey(intercept: true).KeyChar) : '\0';
 
     /// <summary>A line that stays.</summary>
     public void Line(string text)
     {
-        if (_shown.Length > 0) { _output.Write("\r\x1b[2K"); }
+        if (_shown.Length > 0) { _output.Write(ClearLine); }
         _output.WriteLine(text);
         if (_shown.Length > 0) { _output.Write(_shown); }
         _output.Flush();
@@ -87,7 +91,7 @@ internal sealed class DevScreen
         {
             int width = Math.Max(20, WindowWidth() - 1); // A line that wraps cannot be rewritten.
             _shown = line.Length > width ? line[..width] : line;
-            _output.Write("\r\x1b[2K" + _shown);
+            _output.Write(ClearLine + _shown);
             _output.Flush();
             return;
         }
@@ -102,7 +106,7 @@ internal sealed class DevScreen
     /// <summary>Takes the rewritten line away: what follows is the end.</summary>
     public void EndStatus()
     {
-        if (_shown.Length > 0) { _output.Write("\r\x1b[2K"); }
+        if (_shown.Length > 0) { _output.Write(ClearLine); }
         _shown = "";
     }
 

@@ -23,6 +23,9 @@ public sealed partial class DevPage : IAsyncLifetime
     /// <summary>Where their data is.</summary>
     public string DataDirectory { get; } = Directory.CreateTempSubdirectory("quorate-dev-").FullName;
 
+    /// <summary>True to run without what only Linux has.</summary>
+    public bool IsPortable { get; init; }
+
     /// <summary>For calls that are to fail.</summary>
     public HttpClient Http => _page;
 
@@ -30,6 +33,7 @@ public sealed partial class DevPage : IAsyncLifetime
     {
         ServerProcess.ChooseDevPorts(DataDirectory);
         var start = new ProcessStartInfo(ServerProcess.Binary, ["dev", "--no-keys", "--data-dir", DataDirectory]) { RedirectStandardOutput = true, RedirectStandardError = true, RedirectStandardInput = true };
+        if (IsPortable) { start.Environment["QUORATE_PORTABLE"] = "1"; }
         _dev = Process.Start(start)!;
         try
         {

@@ -175,7 +175,7 @@ public sealed class AddressTests
     {
         Uri endpoint = HealthCommand.EndpointOf(new Member { Name = "a", ClientURLs = { "http://a b:2379" } });
         HealthLook look = await HealthLook.TakeAsync([endpoint], new(null, null, null), TimeSpan.FromSeconds(1), TestContext.Current.CancellationToken);
-        var text = new StringWriter();
+        var text = new StringWriter { NewLine = "\n" };
         look.Write(text);
         Assert.Contains("a=http://a b:2379", text.ToString(), StringComparison.Ordinal);
         Assert.Contains("--advertise-client-urls", text.ToString(), StringComparison.Ordinal);

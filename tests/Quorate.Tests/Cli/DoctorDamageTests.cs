@@ -114,7 +114,7 @@ public sealed class DoctorDamageTests
     private static void AssertNamed(string root, string path)
     {
         List<Finding> findings = DamageChecks.All(root, Eventually.Deadline);
-        string name = Path.GetRelativePath(root, path);
+        string name = House.Repository.Relative(root, path);
         Assert.True(
             findings.Exists(f => f.Severity == Severity.Problem && f.What.Contains(name, StringComparison.Ordinal)),
             $"{name}: {string.Join('\n', findings)}");

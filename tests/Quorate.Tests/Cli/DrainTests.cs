@@ -31,7 +31,7 @@ public class DrainTests
         };
 
         using var client = new RpcClient([new Uri($"http://{door.Address}")]);
-        using var output = new StringWriter();
+        using var output = new StringWriter { NewLine = "\n" };
         Task<ExitCode> waiting = MemberModes.WaitAsync(client, new Member { ID = empty.Node.Value, Name = "d" }, TimeSpan.FromMinutes(1), output, default);
         if (isLeaving)
         {

@@ -41,7 +41,7 @@ public sealed class HealthTests
     public void Json_and_table_say_the_same()
     {
         var look = new HealthLook([Status("a", leader: 1), new EndpointStatus(new Uri("http://c:1"), null, "connection refused", 0, IsReachable: false)]);
-        var text = new StringWriter();
+        var text = new StringWriter { NewLine = "\n" };
         look.Write(text);
         Assert.Contains("connection refused", text.ToString(), StringComparison.Ordinal);
         Assert.Contains("1 of 2 endpoints are healthy.", text.ToString(), StringComparison.Ordinal);

@@ -15,7 +15,7 @@ public sealed class IdentifierReuseTests
     public void A_restore_is_refused_and_a_recovery_warns(int level, bool reuses)
     {
         var status = new PlacementStatusResponse { FeatureLevel = level };
-        using var plan = new StringWriter();
+        using var plan = new StringWriter { NewLine = "\n" };
         IdentifierReuse.WarnOfRecovery(status, plan);
         Assert.Equal(reuses, plan.ToString().StartsWith("Warning:", StringComparison.Ordinal));
         Assert.Equal(reuses, Record.Exception(() => IdentifierReuse.RefuseRestore("a", status)) is CliException);

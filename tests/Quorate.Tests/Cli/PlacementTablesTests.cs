@@ -56,7 +56,7 @@ public sealed class PlacementTablesTests
         PlacementStatusResponse status = StatusOf(members: 4, voters: 4);
         status.UnderReplicated = 1;
         (status.Members[0].SilenceMilliseconds, status.Members[0].Copies, status.Members[0].IsLost) = (5_000, 1, isLost);
-        using var text = new StringWriter();
+        using var text = new StringWriter { NewLine = "\n" };
         PlacementTables.WritePlan(text, status);
         Assert.StartsWith(told, text.ToString(), StringComparison.Ordinal);
     }

@@ -53,7 +53,7 @@ public sealed class ReadinessTests : IAsyncDisposable
         ];
         foreach ((string command, string endpoints, ExitCode code) in cases)
         {
-            using var said = new StringWriter();
+            using var said = new StringWriter { NewLine = "\n" };
             string[] arguments = [.. command.Split(' '), "--endpoints", endpoints, "--timeout", "100"];
             int ended = await CommandLine.RunAsync(arguments, said, said);
             Assert.Contains("different clusters", said.ToString(), StringComparison.Ordinal);

@@ -14,6 +14,7 @@ public sealed class ServiceManagerTests
     [InlineData("@")]
     public void Systemd_is_told(string kind)
     {
+        Assert.SkipUnless(Platform.IsLinux, "only Linux has systemd");
         string name = Path.Combine(Path.GetTempPath(), $"quorate-notify-{Guid.NewGuid():n}");
         string address = kind == "@" ? "@" + name : name;
         using var socket = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified);
@@ -34,6 +35,7 @@ public sealed class ServiceManagerTests
     [Fact]
     public async Task Who_hangs_is_not_alive()
     {
+        Assert.SkipUnless(Platform.IsLinux, "only Linux has systemd");
         string name = Path.Combine(Path.GetTempPath(), $"quorate-notify-{Guid.NewGuid():n}");
         using var socket = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified);
         socket.Bind(new UnixDomainSocketEndPoint(name));

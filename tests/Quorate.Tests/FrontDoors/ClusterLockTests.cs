@@ -202,7 +202,7 @@ public sealed class ClusterLockTests
 
         async Task<string> StreamAsync(string command)
         {
-            using var text = new StringWriter();
+            using var text = new StringWriter { NewLine = "\n" };
             string[] arguments = ["stream", .. command.Split(' '), "--endpoints", cluster.UrlOf(kafka, "a")];
             await Quorate.Cli.CommandLine.RunAsync(arguments, text, text);
             return text.ToString();

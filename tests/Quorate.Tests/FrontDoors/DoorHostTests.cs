@@ -141,7 +141,7 @@ public sealed class DoorHostTests : IDisposable
 
             string name = Encoding.ASCII.GetString(read.Buffer.Slice(0, end));
             input.AdvanceTo(read.Buffer.GetPosition(1, end));
-            bool isInline = connection.Features.Get<IInlineSocket>() is not null || !OperatingSystem.IsLinux();
+            bool isInline = connection.Features.Get<IInlineSocket>() is not null || !Platform.HasEpoll;
             string answer = $"{name}, {port.Scheme} {port.Keyspace} {connection.Features.Get<CertificateUser>()?.Name ?? "-"} {isInline}\n";
             await connection.Transport.Output.WriteAsync(Encoding.ASCII.GetBytes(answer));
         }

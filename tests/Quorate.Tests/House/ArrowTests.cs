@@ -81,7 +81,7 @@ public sealed class ArrowTests
 
     // What templates hold are the beginnings of others' projects.
     private static IEnumerable<string> Projects(string folder) =>
-        Directory.EnumerateFiles(Repository.Path(folder), "*.csproj", SearchOption.AllDirectories).Where(static path => !path.Contains("/Quorate.Templates/templates/", StringComparison.Ordinal));
+        Directory.EnumerateFiles(Repository.Path(folder), "*.csproj", SearchOption.AllDirectories).Where(static path => !path.Replace('\\', '/').Contains("/Quorate.Templates/templates/", StringComparison.Ordinal));
 
     [Fact]
     public void Every_project_is_named_in_ARCHITECTURE_and_has_its_DESIGN()

@@ -21,7 +21,7 @@ public sealed partial class FolderTests
 
     private static readonly Dictionary<string, string> Folders = Directory
         .EnumerateFiles(Repository.Path("src"), "*.csproj", SearchOption.AllDirectories)
-        .Where(static path => !path.Contains("/Quorate.Templates/", StringComparison.Ordinal))
+        .Where(static path => !path.Contains("Quorate.Templates", StringComparison.Ordinal))
         .ToDictionary(static path => Path.GetFileNameWithoutExtension(path), static at => Path.GetDirectoryName(at)!);
 
     public static TheoryData<string> Projects => [.. Folders.Keys.Except(Tangled).Order(StringComparer.Ordinal)];
@@ -33,7 +33,7 @@ public sealed partial class FolderTests
         string root = Folders[project];
         string[] cycles = Cycles(
             from path in Directory.EnumerateFiles(root, "*.cs", SearchOption.AllDirectories)
-            let file = Path.GetRelativePath(root, path)
+            let file = Repository.Relative(root, path)
             where file.Split('/')[0] is not ("bin" or "obj")
             select (file, File.ReadAllText(path)));
         Assert.True(cycles.Length == 0, $"These uses form cycles:\n{string.Join('\n', cycles)}");

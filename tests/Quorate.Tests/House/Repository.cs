@@ -13,10 +13,14 @@ internal static class Repository
 
     public static string Path(params string[] parts) => System.IO.Path.Combine([Root, .. parts]);
 
+    /// <summary>A path from a folder, with '/' on every system.</summary>
+    public static string Relative(string folder, string path) =>
+        System.IO.Path.GetRelativePath(folder, path).Replace('\\', '/');
+
     /// <summary>The source files below a folder, as sorted paths from the root.</summary>
     public static IEnumerable<string> Sources(string folder) =>
         Directory.EnumerateFiles(Path(folder), "*", SearchOption.AllDirectories)
-            .Select(static path => System.IO.Path.GetRelativePath(Root, path))
+            .Select(static path => Relative(Root, path))
             .Where(static path => System.IO.Path.GetExtension(path) is ".cs" or ".js")
             .Where(static path => !path.Split('/').Any(static part => part is "bin" or "obj"))
             .Order(StringComparer.Ordinal);

@@ -14,7 +14,7 @@ public sealed partial class TidyTests
     private static readonly string[] Pages =
     [
         .. Directory.EnumerateFiles(Repository.Root, "*.md", SearchOption.AllDirectories)
-            .Select(static path => Path.GetRelativePath(Repository.Root, path))
+            .Select(static path => Repository.Relative(Repository.Root, path))
             .Where(static path => !path.Split('/').Any(static part => part is "bin" or "obj" or "TestResults" or ".git")),
     ];
 
@@ -30,7 +30,7 @@ public sealed partial class TidyTests
     [Fact]
     public void The_number_of_long_lines_of_code_does_not_grow() => Assert.InRange(
         Directory.EnumerateFiles(Repository.Root, "*.cs", SearchOption.AllDirectories)
-            .Where(static path => !Path.GetRelativePath(Repository.Root, path).Split('/')
+            .Where(static path => !Repository.Relative(Repository.Root, path).Split('/')
                 .Any(static part => part is "bin" or "obj" or "artifacts"))
             .Sum(static path => File.ReadLines(path).Count(static line => line.Length > Columns)),
         0, 13_261);

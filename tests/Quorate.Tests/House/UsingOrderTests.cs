@@ -13,7 +13,7 @@ public sealed partial class UsingOrderTests
         [
             .. from folder in (string[])["src", "tests", "bench", "samples"]
                from path in Directory.EnumerateFiles(Repository.Path(folder), "*.cs", SearchOption.AllDirectories)
-               where !Path.GetRelativePath(Repository.Root, path).Split('/').Any(static part => part is "bin" or "obj")
+               where !Repository.Relative(Repository.Root, path).Split('/').Any(static part => part is "bin" or "obj")
                select path,
         ];
         Assert.NotEmpty(files);

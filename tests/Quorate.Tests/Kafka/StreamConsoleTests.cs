@@ -158,7 +158,7 @@ public sealed class StreamConsoleTests : IAsyncDisposable
 
     private static async Task<(int Code, string Text)> RunAsync(string line)
     {
-        using var text = new StringWriter();
+        using var text = new StringWriter { NewLine = "\n" };
         return (await CommandLine.RunAsync(line.Split(' '), text, text), text.ToString());
     }
 

@@ -54,6 +54,7 @@ public sealed class FileRoomTests : IDisposable
     [Fact]
     public void A_file_that_was_closed_for_others_outlives_its_name()
     {
+        Assert.SkipWhen(Platform.IsWindows, "Windows does not rename a directory with open files");
         Write("other", "xx");
         _files.Rename("other", PathOf(0));
         _files.Delete(PathOf(1));

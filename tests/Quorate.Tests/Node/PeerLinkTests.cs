@@ -26,6 +26,7 @@ public sealed class PeerLinkTests
     [Fact]
     public void A_node_listens_on_all_its_addresses()
     {
+        Assert.SkipUnless(Platform.HasLoopbackRange, "this system has only 127.0.0.1");
         var second = new IPEndPoint(IPAddress.Parse("127.0.0.2"), 0);
         using var one = new PeerEnd(1, o => o with { Answer = static question => question.ToArray(), ListenToo = [second, o.Listen, second] });
         Assert.Equal(["127.0.0.1", "127.0.0.2"], one.Network.Locals.Select(static local => local.Address.ToString()));
@@ -157,6 +158,7 @@ public sealed class PeerLinkTests
     [Fact]
     public void A_link_comes_back_after_the_other_side_restarted_on_its_port()
     {
+        Assert.SkipUnless(Platform.HasLoopbackRange, "this system has only 127.0.0.1");
         using var one = new PeerEnd(1);
         int port;
         using (var two = new PeerEnd(2, address: "127.0.0.4"))

@@ -151,7 +151,7 @@ public sealed class RealFileSystemTests : IDisposable
     {
         Assert.Equal(DiskFault.Failed, DiskExceptions.FaultOf(5)); // EIO
         Assert.Equal(DiskFault.Full, DiskExceptions.FaultOf(28)); // ENOSPC
-        Assert.Equal(DiskFault.Full, DiskExceptions.FaultOf(122)); // EDQUOT
+        Assert.Equal(DiskFault.Full, DiskExceptions.FaultOf(OperatingSystem.IsMacOS() ? 69 : 122)); // EDQUOT
         Assert.Equal(DiskFault.Denied, DiskExceptions.FaultOf(30)); // EROFS
         Assert.Equal(DiskFault.TooManyFiles, DiskExceptions.FaultOf(24)); // EMFILE
         Assert.Equal(DiskFault.TooManyFiles, DiskExceptions.FaultOf(23)); // ENFILE

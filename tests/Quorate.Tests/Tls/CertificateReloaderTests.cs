@@ -160,8 +160,12 @@ public sealed class CertificateReloaderTests : IDisposable
         DateTimeOffset now = DateTimeOffset.UtcNow;
         CertificateFiles.EnsureSelfSigned(directory, "client", ["localhost", "127.0.0.1"], 1, now);
         string first = File.ReadAllText(CertificateFiles.Certificate(directory, "client"));
-        if (OperatingSystem.IsWindows()) { return; }
-        Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(CertificateFiles.Key(directory, "client")));
+        if (!OperatingSystem.IsWindows())
+        {
+            UnixFileMode mode = File.GetUnixFileMode(CertificateFiles.Key(directory, "client"));
+            Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, mode);
+        }
+
         CertificateFiles.EnsureSelfSigned(directory, "client", ["127.0.0.1"], 1, now.AddDays(300));
         Assert.Equal(first, File.ReadAllText(CertificateFiles.Certificate(directory, "client")));
         CertificateFiles.EnsureSelfSigned(directory, "client", ["127.0.0.1"], 1, now.AddDays(340));
