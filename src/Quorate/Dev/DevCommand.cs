@@ -142,9 +142,8 @@ internal static class DevCommand
             screen.Line($"starting {count} {(count == 1 ? "member" : "members")}; data and logs: {directory}");
             try
             {
-                await cluster.StartAsync(StartTimeout, signals.Token);
-                turn?.Dispose();
-                await cluster.AskAsync();
+                // The console opens meanwhile. Nobody can use it before its link is printed.
+                Task starting = cluster.StartAsync(StartTimeout, signals.Token);
                 var processes = new ProcessLab(cluster);
                 var load = new ProcessLoad(processes);
                 await using var lab = new LabHost(processes, load, experiment.Open(cluster, processes));
@@ -158,6 +157,9 @@ internal static class DevCommand
                     Routes = [.. lab.Routes, .. lessons.All, .. keys.Routes],
                 };
                 await using DoorHost host = await ServeAsync(options, addresses, signals.Token);
+                await starting;
+                turn?.Dispose();
+                await cluster.AskAsync();
                 string link = ((DashboardServer)host.Doors[0]).LinkOf(host.Addresses[^1].Port);
                 screen.Ready(cluster, Stopwatch.GetElapsedTime(started), addresses.AdvertisedLink(link), addresses);
                 using RunReplay? replay = run is null ? null : new RunReplay(run, processes, load);

@@ -191,7 +191,10 @@ internal sealed partial class DevNode : IDisposable
         if (!IsRunning || IsPaused) { return; }
 
         // Who stands still does not see that its stdin ends, and would outlive us: a shell sees it, and lets it go on.
-        _guard = Process.Start(new ProcessStartInfo("/bin/sh", ["-c", $"trap '' INT; read end; kill -CONT {Pid}"]) { RedirectStandardInput = true })!;
+        // The image has no shell and needs none, because all processes end with their container.
+        string[] script = ["-c", $"trap '' INT; read end; kill -CONT {Pid}"];
+        var guard = new ProcessStartInfo("/bin/sh", script) { RedirectStandardInput = true };
+        _guard = File.Exists(guard.FileName) ? Process.Start(guard) : null;
         Signal(Platform.Numbers.StopSignal);
         IsPaused = true;
         Status = null;

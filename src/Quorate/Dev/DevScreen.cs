@@ -67,7 +67,10 @@ internal sealed class DevScreen
             ]);
         Line("");
         Line("In another terminal:");
-        Line($"  export QUORATE_ENDPOINTS={cluster.Endpoints}");
+        Line(
+            Platform.IsWindows
+                ? $"  $env:QUORATE_ENDPOINTS=\"{cluster.Endpoints}\""
+                : $"  export QUORATE_ENDPOINTS={cluster.Endpoints}");
         Line("  quorate status");
         Line($"  etcdctl --endpoints {cluster.Nodes[0].ClientUrl} put greeting hello");
         foreach ((DoorKind kind, int port) in cluster.Nodes[0].KindPorts) { Line($"  {kind.Example(port)}"); }
