@@ -19,7 +19,7 @@ internal sealed record EtcdRpc(
     MessageParser Parser,
     Func<EtcdService, IMessage, EtcdCall, ValueTask<EtcdResult>> Handler)
 {
-    /// <summary>The request's type, for reading JSON. Descriptors are slow to build, so no start asks for one.</summary>
+    /// <summary>The request's type, for reading JSON. It is slow to build, so a start must not use it.</summary>
     public MessageDescriptor RequestType => Parser.ParseFrom(ByteString.Empty).Descriptor;
 
     /// <summary>An older path of the gateway that is served too; null if there is none.</summary>

@@ -183,7 +183,8 @@ internal static class DevCommand
         }
     }
 
-    private static async Task<DoorHost> ServeAsync(DashboardOptions page, DevAddresses addresses, CancellationToken stop)
+    private static async Task<DoorHost> ServeAsync(
+        DashboardOptions page, DevAddresses addresses, CancellationToken stop)
     {
         try
         {

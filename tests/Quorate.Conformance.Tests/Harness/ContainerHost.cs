@@ -30,11 +30,12 @@ internal sealed class ContainerHost : IDisposable
         string file = Path.Combine(_directory.FullName, "haproxy.cfg");
         File.WriteAllText(
             file,
-            "global\n maxconn 100\ndefaults\n timeout connect 1m\n timeout client 5m\n timeout server 5m\n" + listeners);
+            "global\n maxconn 100\ndefaults\n timeout connect 1m\n timeout client 5m\n timeout server 5m\n"
+            + listeners);
         _proxy = network.Launch(network.Nodes - 1, new ProcessStartInfo(Tool.Find("haproxy"), ["-db", "-f", file]));
     }
 
-    /// <summary>Uses all protocols and the console of the member whose ports are the usual ones plus an offset.</summary>
+    /// <summary>Uses all protocols and the console of a member, at the usual ports plus an offset.</summary>
     public async Task CheckProtocolsAsync(string host, int offset, string token)
     {
         await ExpectAsync($"'{ServerProcess.Binary}' member list --endpoints {At(2379)}", $"http://{At(2379)}");
@@ -43,7 +44,8 @@ internal sealed class ContainerHost : IDisposable
 
         string kcat = $"{Tool.Find("kcat")} -b {At(9092)}";
         await ExpectAsync($"{kcat} -L", $" at {At(9092)}");
-        await ExpectAsync($"echo {offset}! | {kcat} -P -t t && {kcat} -C -e -X fetch.wait.max.ms=10 -t t", $"{offset}!");
+        await ExpectAsync(
+            $"echo {offset}! | {kcat} -P -t t && {kcat} -C -e -X fetch.wait.max.ms=10 -t t", $"{offset}!");
 
         string file = $"{At(9000)}/bucket/{offset}";
         await ExpectAsync($"{Curl} -X PUT {At(9000)}/bucket; {Curl} -X PUT -d stored {file}; {Curl} {file}", "stored");
