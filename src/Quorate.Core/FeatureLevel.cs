@@ -149,6 +149,9 @@ public static class FeatureLevel
     /// <summary>A bucket can report its changes to a queue or a Kafka topic.</summary>
     public const int BucketNotifications = 20;
 
+    /// <summary>The Redis settings <c>maxclients</c> and <c>timeout</c> take effect.</summary>
+    public const int RedisClientLimits = 20;
+
     /// <summary>This build's.</summary>
     public const int Newest = QueueKeyspaces;
 }

@@ -30,6 +30,12 @@ internal sealed class Logins(ServedKeyspace served, Passwords passwords, UserAdm
     /// <summary>Gives a token for a password. It is good at every member, as soon as this is answered.</summary>
     public async ValueTask<EtcdResult> Authenticate(AuthenticateRequest request, EtcdCall call)
     {
+        try { return await IssueToken(request, call).ConfigureAwait(false); }
+        catch (PasswordsBusyException) { return EtcdErrors.TooManyRequests; }
+    }
+
+    private async ValueTask<EtcdResult> IssueToken(AuthenticateRequest request, EtcdCall call)
+    {
         while (true)
         {
             (IReadView? view, EtcdError? error) =
@@ -53,7 +59,8 @@ internal sealed class Logins(ServedKeyspace served, Passwords passwords, UserAdm
             if (found.OfCluster is null && otherwise.Error is null) { return otherwise; }
             if (found is { OfCluster: null, Own.HasPassword: false }) { return EtcdErrors.NoPasswordUser; }
             KvUser? user = await passwords.Recognize(
-                found, request.Password, _member.Auth.PasswordCost, call.Stop).ConfigureAwait(false);
+                found, new(served.Name, request.Name, request.Password), _member.Auth.PasswordCost, call.Stop)
+                .ConfigureAwait(false);
             if (user is null) { return otherwise; }
             if (state.IsSource && await users.AddVerifiers(user.Name, user.Password, request.Password, call.Stop)
                 .ConfigureAwait(false))
@@ -111,9 +118,14 @@ internal sealed class Logins(ServedKeyspace served, Passwords passwords, UserAdm
 
         // Callers go on with the name alone, which means the cluster's user if there is one.
         if (found.OfCluster is not null) { found = found with { Own = null }; }
-        KvUser? user =
-            await passwords.Recognize(found, password, _member.Auth.PasswordCost, stop).ConfigureAwait(false);
-        return user is not null ? (user.PasswordRevision, null) : (0, EtcdErrors.AuthFailed);
+        try
+        {
+            KvUser? user = await passwords
+                .Recognize(found, new(served.Name, name, password), _member.Auth.PasswordCost, stop)
+                .ConfigureAwait(false);
+            return user is not null ? (user.PasswordRevision, null) : (0, EtcdErrors.AuthFailed);
+        }
+        catch (PasswordsBusyException) { return (0, EtcdErrors.TooManyRequests); }
     }
 
     // Any other client continues without a login, and is refused where that matters.

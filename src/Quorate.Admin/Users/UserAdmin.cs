@@ -191,7 +191,7 @@ internal sealed class UserAdmin(ServedKeyspace served, Passwords passwords, User
         foreach (DoorKind kind in kinds)
         {
             byte[] verifier = await new Passwords(kind.PasswordForm)
-                .Hash(password, _member.Auth.PasswordCost, stop).ConfigureAwait(false);
+                .Hash(AsOperator(password), _member.Auth.PasswordCost, stop).ConfigureAwait(false);
             EtcdResult stored = await Administer(
                 new KvCommand.VerifierSet(name, hash, kind.Machine.Id, verifier),
                 new EtcdCall(RequireLeader: false, stop) { IsMember = true },
@@ -235,8 +235,16 @@ internal sealed class UserAdmin(ServedKeyspace served, Passwords passwords, User
             return ([], EtcdErrors.PasswordTooLong);
         }
 
-        return (await passwords.Hash(password, _member.Auth.PasswordCost, stop).ConfigureAwait(false), null);
+        try
+        {
+            int cost = _member.Auth.PasswordCost;
+            return (await passwords.Hash(AsOperator(password), cost, stop).ConfigureAwait(false), null);
+        }
+        catch (PasswordsBusyException) { return ([], EtcdErrors.TooManyRequests); }
     }
+
+    // A new password takes the operator's turn, so that failing logins do not delay it.
+    private LoginAttempt AsOperator(string password) => new(served.Name, KvUser.Root, password);
 
     private static Permission ToMessage(KvPermission permission) => new()
     {

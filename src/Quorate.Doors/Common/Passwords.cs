@@ -7,8 +7,8 @@ using Quorate.StateMachines.Common;
 namespace Quorate.FrontDoors.Common;
 
 /// <summary>
-/// Hashes passwords and compares them with hashes, as many at a time as there are processors, but for very many. Remembers for a short time that one was right, for
-/// etcd's clients log in for each command. Any thread.
+/// Hashes passwords and compares them with hashes, in the order of <see cref="PasswordQueue"/>. Remembers for a short
+/// time that one was right, because etcd's clients log in for each command. Any thread.
 /// </summary>
 /// <remarks>
 /// It remembers a keyed hash of the stored hash and the password. That the one was made of the other stays true, so there is nothing to forget when users
@@ -21,7 +21,7 @@ internal sealed class Passwords
     public const long RememberedMilliseconds = 300_000;
 
     // The processors are the process's, whichever keyspace is logged in to.
-    private static readonly SemaphoreSlim Turns = new(ServerThreads.Cores);
+    private static readonly PasswordQueue Turns = new(ServerThreads.Cores, maxWaiting: 4096);
 
     // Every kind of keyspace has the passwords of the cluster's users in the form of the default keyspace.
     private static readonly Passwords OfCluster = new(PasswordForm.Hash);
@@ -48,44 +48,49 @@ internal sealed class Passwords
     }
 
     /// <summary>What is to be stored of a password.</summary>
-    public Task<byte[]> Hash(string password, int cost, CancellationToken stop) => Work(() => _form.Make(password, cost), stop);
+    public Task<byte[]> Hash(LoginAttempt login, int cost, CancellationToken stop) =>
+        Turns.RunAsync(login, () => _form.Make(login.Password, cost), stop);
 
     /// <summary>True if the hash was made of the password.</summary>
     /// <param name="hash">Empty for who has none, or is not there: no password is right, and the time that takes does not tell.</param>
-    /// <param name="password">The password.</param>
+    /// <param name="login">What the client has sent.</param>
     /// <param name="cost">Of hashes that are made now.</param>
     /// <param name="stop">Ends the wait for a processor.</param>
-    public async ValueTask<bool> IsRight(ReadOnlyMemory<byte> hash, string password, int cost, CancellationToken stop)
+    public async ValueTask<bool> IsRight(
+        ReadOnlyMemory<byte> hash, LoginAttempt login, int cost, CancellationToken stop)
     {
         if (hash.IsEmpty) { hash = _form.OfNone(cost); }
-        UInt128 proof = ProofOf(hash.Span, password);
-        return IsRemembered(proof) || await Work(() => Compare(hash, password, proof), stop).ConfigureAwait(false);
+        UInt128 proof = ProofOf(hash.Span, login.Password);
+        return IsRemembered(proof)
+            || await Turns.RunAsync(login, () => Compare(hash, login.Password, proof), stop).ConfigureAwait(false);
     }
 
     /// <summary>Finds the user that a login means; null if there is none, after the same work for any name.</summary>
     /// <param name="users">The users with the name.</param>
-    /// <param name="password">The password.</param>
+    /// <param name="login">What the client has sent.</param>
     /// <param name="cost">Of hashes that are made now.</param>
     /// <param name="stop">Ends the wait for a processor.</param>
-    public async ValueTask<KvUser?> Recognize(LoginCandidates users, string password, int cost, CancellationToken stop)
+    public async ValueTask<KvUser?> Recognize(
+        LoginCandidates users, LoginAttempt login, int cost, CancellationToken stop)
     {
         (ClusterUser? copied, KvUser? own, ReadOnlyMemory<byte> anyPassword) = users;
-        if (await IsRightFor(copied, password, stop).ConfigureAwait(false)) { return copied!.AsUser; }
+        if (await IsRightFor(copied, login, stop).ConfigureAwait(false)) { return copied!.AsUser; }
         ReadOnlyMemory<byte> hash = own is { HasPassword: true } ? own.Password : default;
-        if (!await IsRight(hash, password, cost, stop).ConfigureAwait(false) || hash.IsEmpty)
+        if (!await IsRight(hash, login, cost, stop).ConfigureAwait(false) || hash.IsEmpty)
         {
-            await HideAbsenceAsync(copied, anyPassword, password, stop).ConfigureAwait(false);
+            await HideAbsenceAsync(copied, anyPassword, login, stop).ConfigureAwait(false);
             return null;
         }
 
-        NoteOwnLogin(copied, password);
+        NoteOwnLogin(copied, login.Password);
         return own;
     }
 
     /// <summary>True if the password is that of a user of the cluster.</summary>
-    public static async ValueTask<bool> IsRightFor(ClusterUser? user, string password, CancellationToken stop) =>
-        user is { Password.IsEmpty: false } && !OfCluster.IsRemembered(~OfCluster.ProofOf(user.Password.Span, password))
-        && await OfCluster.IsRight(user.Password, password, cost: 0, stop).ConfigureAwait(false);
+    public static async ValueTask<bool> IsRightFor(ClusterUser? user, LoginAttempt login, CancellationToken stop) =>
+        user is { Password.IsEmpty: false }
+        && !OfCluster.IsRemembered(~OfCluster.ProofOf(user.Password.Span, login.Password))
+        && await OfCluster.IsRight(user.Password, login, cost: 0, stop).ConfigureAwait(false);
 
     /// <summary>
     /// Does the work that <see cref="IsRightFor"/> has skipped for a missing user, so that the duration of a failed
@@ -93,13 +98,13 @@ internal sealed class Passwords
     /// </summary>
     /// <param name="user">The cluster's user with the name.</param>
     /// <param name="anyPassword">As <see cref="ClusterUsers.AnyPassword"/>.</param>
-    /// <param name="password">The password.</param>
+    /// <param name="login">What the client has sent.</param>
     /// <param name="stop">Ends the wait for a processor.</param>
     public static Task HideAbsenceAsync(
-        ClusterUser? user, ReadOnlyMemory<byte> anyPassword, string password, CancellationToken stop) =>
+        ClusterUser? user, ReadOnlyMemory<byte> anyPassword, LoginAttempt login, CancellationToken stop) =>
         user is { Password.IsEmpty: false } || anyPassword.IsEmpty
             ? Task.CompletedTask
-            : Work(() => PasswordForm.Hash.IsOf(anyPassword, password), stop);
+            : Turns.RunAsync(login, () => PasswordForm.Hash.IsOf(anyPassword, login.Password), stop);
 
     /// <summary>
     /// Remembers that the right password of a keyspace's user is wrong for the cluster's user with the same name. The
@@ -144,23 +149,5 @@ internal sealed class Passwords
         Span<byte> proof = stackalloc byte[HMACSHA256.HashSizeInBytes];
         HMACSHA256.HashData(_secret, [.. hash, .. Encoding.UTF8.GetBytes(password)], proof);
         return BinaryPrimitives.ReadUInt128LittleEndian(proof);
-    }
-
-    // On a thread of its own: the thread pool has no more threads than processors at first, and all other requests need them.
-    private static async Task<T> Work<T>(Func<T> work, CancellationToken stop)
-    {
-        await Turns.WaitAsync(stop).ConfigureAwait(false);
-        try
-        {
-            return await Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default).ConfigureAwait(false);
-        }
-        catch (TaskSchedulerException)
-        {
-            return await Task.Run(work, CancellationToken.None).ConfigureAwait(false); // The system allows no more threads.
-        }
-        finally
-        {
-            Turns.Release();
-        }
     }
 }

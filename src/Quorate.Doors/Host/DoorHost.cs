@@ -16,7 +16,6 @@ using Microsoft.Extensions.Logging;
 using Quorate.FrontDoors.Dashboard.Reports;
 using Quorate.FrontDoors.Sockets;
 using Quorate.FrontDoors.Transactions;
-using Quorate.Node.Files;
 using Quorate.Node.Logging;
 using Quorate.Node.Peers;
 
@@ -30,10 +29,8 @@ public sealed class DoorHost : IAsyncDisposable
     private readonly List<IFrontDoor> _doors = [];
     private readonly Http1Transport _http1 = new();
     private readonly VirtualEndPoint _members = new("members");
-    private readonly long _mostConnections = OpenFiles.Most() is > 0 and var most ? most / 2 : long.MaxValue; // Of all ports: the node needs files too, and ends if it cannot write.
     private SocketThreads? _threads;
     private WebApplication? _app;
-    private long _connections;
     private int _transfers; // The connections of doors that have transfers. Idle ones end when the host stops.
 
     private DoorHost(DoorHostOptions options, INodeLog log)
@@ -232,6 +229,8 @@ public sealed class DoorHost : IAsyncDisposable
             endpoint.Run(connection => ServeAsync(() => ServeMember!(connection)));
         });
         var tls = Options.Tls is { } keeper ? new TlsLayer(keeper, Options.FirstBytesTimeout, _log) : null;
+        var budget = new ConnectionBudget(
+            _doors.SelectMany(static door => door.Ports), Options.TotalConnections, Options.MaxConnections);
         foreach (IFrontDoor door in _doors)
         {
             foreach (DoorPort port in door.Ports)
@@ -239,7 +238,7 @@ public sealed class DoorHost : IAsyncDisposable
                 kestrel.Listen(port.Address, endpoint =>
                 {
                     endpoint.Protocols = HttpProtocols.Http1; // Never reached: the door ends the pipeline.
-                    endpoint.Use(next => connection => AdmitAsync(connection, door, port, next));
+                    endpoint.Use(next => connection => AdmitAsync(connection, door, port, budget, next));
                     if (port.IsTls) { tls!.AddTo(endpoint, port, door.TlsProtocols); }
                     endpoint.Run(connection => ServeAsync(connection, door, port));
                 });
@@ -247,40 +246,36 @@ public sealed class DoorHost : IAsyncDisposable
         }
     }
 
-    private async Task AdmitAsync(ConnectionContext connection, IFrontDoor door, DoorPort port, ConnectionDelegate next)
+    private async Task AdmitAsync(
+        ConnectionContext connection, IFrontDoor door, DoorPort port, ConnectionBudget budget, ConnectionDelegate next)
     {
-        long kept = port.Role == PortRole.Pages ? _mostConnections / 8 : 0; // Who asks whether the node is well must not hear that it has many clients.
-        bool hasFiles = Interlocked.Increment(ref _connections) - kept <= _mostConnections;
-        try
+        bool isLocal = connection.RemoteEndPoint is IPEndPoint { Address: var from } && IPAddress.IsLoopback(from);
+        if (budget.TryEnter(port, isLocal) is not { } leave)
         {
-            if (!hasFiles || !port.TryEnter(Options.MaxConnections))
-            {
-                await RefuseAsync(connection, door, port, hasFiles).ConfigureAwait(false);
-                return;
-            }
+            await ServeAsync(() => RefuseAsync(connection, door, port, budget.Total)).ConfigureAwait(false);
+            return;
+        }
 
-            try { await next(connection).ConfigureAwait(false); }
-            finally { port.Leave(); }
-        }
-        finally
-        {
-            Interlocked.Decrement(ref _connections);
-        }
+        try { await next(connection).ConfigureAwait(false); }
+        finally { leave(); }
     }
 
-    private async Task RefuseAsync(ConnectionContext connection, IFrontDoor door, DoorPort port, bool hasFiles)
+    private async Task RefuseAsync(ConnectionContext connection, IFrontDoor door, DoorPort port, long total)
     {
+        port.CountRefusal();
         if (_limiter.MayWrite("connections-full", out long suppressed))
         {
             _log.Write(
                 LogSeverity.Warning, "connections-full", new("port", port.Url), new("connections", port.Connections), new("suppressed", suppressed),
-                new("reason", hasFiles
+                new("reason", port.Connections >= Options.MaxConnections
                     ? $"the limit is {Options.MaxConnections} connections per port"
-                    : $"the limit is {_mostConnections} connections on all ports together, which is half of the "
-                        + "open file limit; raise that limit (ulimit -n)"));
+                    : $"the port has used its share of the member's {total} connections; raise the open file limit "
+                        + "(ulimit -n), of which they may use half, or the memory limit, of which each needs 32 KiB"));
         }
 
-        if (!port.IsTls && !door.FullAnswer.IsEmpty) { await connection.Transport.Output.WriteAsync(door.FullAnswer).ConfigureAwait(false); }
+        if (port.IsTls) { return; }
+        if (door.FullAnswer.IsEmpty) { await HttpRefusal.SendAsync(connection).ConfigureAwait(false); }
+        else { await connection.Transport.Output.WriteAsync(door.FullAnswer).ConfigureAwait(false); }
     }
 
     private async Task ServeAsync(ConnectionContext connection, IFrontDoor door, DoorPort port)

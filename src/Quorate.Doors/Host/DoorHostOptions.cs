@@ -32,6 +32,9 @@ public sealed record DoorHostOptions
     /// </summary>
     internal TimeSpan TransferTimeout { get; init; } = TimeSpan.FromSeconds(40);
 
+    /// <summary>The connections that all ports share.</summary>
+    internal long TotalConnections { get; init; } = ConnectionBudget.OfProcess();
+
     /// <summary>The audit log of all doors. The host closes it after them.</summary>
     internal AuditLog Audit { get; init; } = AuditLog.None;
 

@@ -23,6 +23,7 @@ public enum PortRole
 public sealed class DoorPort(string scheme, IPEndPoint address)
 {
     private int _connections;
+    private long _refusals;
 
     /// <summary>Of its URL.</summary>
     public string Scheme { get; } = scheme;
@@ -51,6 +52,9 @@ public sealed class DoorPort(string scheme, IPEndPoint address)
     /// <summary>Connections that are open.</summary>
     public int Connections => Volatile.Read(ref _connections);
 
+    /// <summary>Connections that were refused because of a limit.</summary>
+    internal long Refusals => Volatile.Read(ref _refusals);
+
     /// <summary>Its name among the ports of its door: by scheme and order, so nodes that are set up alike have ports of the same names. <c>kafka</c>, <c>kafka/2</c>, <c>kafkas</c>.</summary>
     internal string NameAmong(ImmutableArray<DoorPort> all)
     {
@@ -59,14 +63,9 @@ public sealed class DoorPort(string scheme, IPEndPoint address)
         return place == 1 ? Scheme : $"{Scheme}/{place}";
     }
 
-    /// <summary>A connection has come. False if there is no room for it; then it does not count.</summary>
-    internal bool TryEnter(int most)
-    {
-        if (Interlocked.Increment(ref _connections) <= most) { return true; }
-        Leave();
-        return false;
-    }
+    /// <summary>Counts connections that have begun or, if the number is negative, ended.</summary>
+    internal void CountConnections(int change) => Interlocked.Add(ref _connections, change);
 
-    /// <summary>A connection has ended.</summary>
-    internal void Leave() => Interlocked.Decrement(ref _connections);
+    /// <summary>Counts a connection that was refused because of a limit.</summary>
+    internal void CountRefusal() => Interlocked.Increment(ref _refusals);
 }

@@ -11,15 +11,26 @@ internal static class DoorMetrics
     /// <param name="keyspace">The only keyspace that the reader may know of; null: all.</param>
     public static void Write(MetricsText page, IReadOnlyList<IFrontDoor> doors, string? keyspace)
     {
-        page.Begin(
+        WritePorts(
             "quorate_connections", "gauge",
             "Open client connections, by the keyspace of their port. The label is empty if clients select the "
-            + "keyspace.");
-        foreach (IFrontDoor door in doors)
+            + "keyspace.",
+            static port => port.Connections);
+        WritePorts(
+            "quorate_connections_refused_total", "counter",
+            "Client connections that were refused because of a limit, by the keyspace of their port.",
+            static port => port.Refusals);
+
+        void WritePorts(string name, string type, string help, Func<DoorPort, long> count)
         {
-            foreach (IGrouping<string?, DoorPort> ports in door.Ports.Where(port => keyspace is null || port.Keyspace == keyspace).GroupBy(static port => port.Keyspace))
+            page.Begin(name, type, help);
+            foreach (IFrontDoor door in doors)
             {
-                page.Sample("quorate_connections", ports.Sum(static port => port.Connections), ("door", door.Name), ("keyspace", ports.Key ?? ""));
+                foreach (IGrouping<string?, DoorPort> ports in door.Ports
+                    .Where(port => keyspace is null || port.Keyspace == keyspace).GroupBy(static port => port.Keyspace))
+                {
+                    page.Sample(name, ports.Sum(count), ("door", door.Name), ("keyspace", ports.Key ?? ""));
+                }
             }
         }
 

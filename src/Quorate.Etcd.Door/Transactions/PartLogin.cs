@@ -52,7 +52,8 @@ internal sealed record PartLogin(KvCaller? Caller, (string User, string Password
         }
 
         KvUser? user = await service.Admin.Passwords
-            .Recognize(found, password, service.Served.Member.Auth.PasswordCost, stop).ConfigureAwait(false);
+            .Recognize(found, new(service.Served.Name, name, password), service.Served.Member.Auth.PasswordCost, stop)
+            .ConfigureAwait(false);
 
         // Like a token, this caller is refused by a shard that has a newer password.
         return user is null ? otherwise : new(new KvCaller(KvCredential.Token, user.Name, state.Revision));

@@ -91,6 +91,16 @@ internal sealed class PartPlanning(INodeClient node, Func<string, EtcdService?> 
 
     private async ValueTask<PlanAnswer> PlanHereAsync(Keyspace keyspace, PlanQuestion question, CancellationToken stop)
     {
+        try { return await LogInAndPlanAsync(keyspace, question, stop).ConfigureAwait(false); }
+        catch (PasswordsBusyException)
+        {
+            return new([], TransactionError.Unavailable("Too many logins are waiting. Try again later."));
+        }
+    }
+
+    private async ValueTask<PlanAnswer> LogInAndPlanAsync(
+        Keyspace keyspace, PlanQuestion question, CancellationToken stop)
+    {
         if (serviceOf(keyspace.Name) is not { } service || service.Shard != keyspace.Shard)
         {
             return Unavailable(keyspace.Name);
@@ -125,7 +135,8 @@ internal sealed class PartPlanning(INodeClient node, Func<string, EtcdService?> 
             if (denial is not null && login?.OfProtocol is var (name, password))
             {
                 (ClusterUser? copied, _, ReadOnlyMemory<byte> anyPassword) = AuthQueries.Candidates(view, name);
-                await Passwords.HideAbsenceAsync(copied, anyPassword, password, stop).ConfigureAwait(false);
+                await Passwords.HideAbsenceAsync(copied, anyPassword, new(keyspace.Name, name, password), stop)
+                    .ConfigureAwait(false);
             }
             else if (answer.Error is { Status: 507 } && service.Served.IsEtcd)
             {

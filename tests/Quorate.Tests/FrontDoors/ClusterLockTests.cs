@@ -170,7 +170,8 @@ public sealed class ClusterLockTests
         ShardId first = cluster.NodeOf("a").Keyspaces.Find(redis.Name)!.Shard;
         using IReadView? view = (await cluster.NodeOf("a").ReadAsync(first, ReadLevel.Local)).View;
         var login = new RedisLogin(new StructureReader(view!, clock: 0, unixTime: 0, seed: 0), "unknown");
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(async () => await login.TryAsync([1], new(true)));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(
+            async () => await login.TryAsync(redis.Name, [1], new(true)));
     }
 
     // The stream commands log in with SCRAM.

@@ -33,6 +33,7 @@ public sealed class DoorTableTests
         [
             "quorate_connections{door=\"etcd\",keyspace=\"\"} 2", // The client's, and the one that asks.
             "quorate_connections{door=\"test\",keyspace=\"cache\"} 0",
+            "quorate_connections_refused_total{door=\"test\",keyspace=\"cache\"} 0",
             "quorate_requests_total{door=\"etcd\",keyspace=\"default\",call=\"KV/Put\",outcome=\"ok\"} 1",
             "quorate_requests_total{door=\"etcd\",keyspace=\"default\",call=\"KV/Put\",outcome=\"refused\"} 1",
             "quorate_requests_total{door=\"test\",keyspace=\"cache\",call=\"GET\",outcome=\"ok\"} 2",

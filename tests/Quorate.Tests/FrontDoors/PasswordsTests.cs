@@ -50,7 +50,8 @@ public class PasswordsTests
         async Task<(bool IsRight, int Compared)> Ask(byte[] stored, string password)
         {
             compared = 0;
-            bool isRight = await passwords.IsRight(stored, password, 4, TestContext.Current.CancellationToken);
+            bool isRight = await passwords.IsRight(
+                stored, new("k", "app", password), 4, TestContext.Current.CancellationToken);
             return (isRight, compared);
         }
     }
@@ -71,8 +72,8 @@ public class PasswordsTests
             },
             static () => 0);
         var users = new LoginCandidates(exists ? new("app", hash, default, []) : null, Own: null, hash);
-        Exception? further =
-            await Record.ExceptionAsync(async () => await passwords.Recognize(users, "wrong", cost: 4, stop.Token));
+        Exception? further = await Record.ExceptionAsync(
+            async () => await passwords.Recognize(users, new("k", "app", "wrong"), cost: 4, stop.Token));
         Assert.Equal((true, !exists), (stop.IsCancellationRequested, further is OperationCanceledException));
     }
 
@@ -89,7 +90,8 @@ public class PasswordsTests
                 return all.Wait(TimeSpan.FromSeconds(10));
             },
             static () => 0);
-        Task<bool>[] logins = [.. Enumerable.Range(0, 100).Select(_ => passwords.IsRight(new byte[1], "p", 4, CancellationToken.None).AsTask())];
+        Task<bool>[] logins = [.. Enumerable.Range(0, 100)
+            .Select(_ => passwords.IsRight(new byte[1], new("k", "app", "p"), 4, CancellationToken.None).AsTask())];
         all.Set();
         Assert.All(await Task.WhenAll(logins), Assert.True);
         Assert.InRange(compared, 1, Environment.ProcessorCount);

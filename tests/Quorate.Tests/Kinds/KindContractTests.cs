@@ -1,6 +1,8 @@
+using System.Net;
 using System.Text.Json;
 using Quorate.Core;
 using Quorate.Doors;
+using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Transactions;
 using Quorate.Replication;
 using Quorate.Simulation;
@@ -308,6 +310,44 @@ public sealed class KindContractTests
             Assert.All(await ledger.AppendAsync(client, sizes), static answer => Assert.Equal(Answer.Done, answer));
             await ledger.CheckAsync(client);
         });
+
+    // The neighbor's leak leaves the kind a share. The kind's own leak is refused, and spares its first client.
+    [Theory]
+    [MemberData(nameof(Kinds))]
+    public async Task Connections_that_leak_at_another_port_do_not_shut_clients_out(string name)
+    {
+        const int Total = 32;
+        var other = new DoorPort("test", new IPEndPoint(IPAddress.Loopback, 0)) { Keyspace = "other" };
+        await using KindDoor door = await KindDoor.OpenAsync(
+            Sample(name), options: new() { TotalConnections = Total, FirstBytesTimeout = TimeSpan.FromHours(1) },
+            beside: new FrontDoors.TestDoor([other], static (leak, _) => Task.Delay(-1, leak.ConnectionClosed)));
+        using KindConnection client = door.Connect();
+        var leaked = new List<KindConnection>();
+        try
+        {
+            await LeakAsync(1);
+            var ledger = new Ledger(Sample(name));
+            await ledger.BeginAsync(client);
+            await LeakAsync(0);
+            await ledger.WriteAsync(client);
+        }
+        finally
+        {
+            leaked.ForEach(static one => one.Dispose());
+        }
+
+        async Task LeakAsync(int place)
+        {
+            for (int i = 0; i < Total; i++)
+            {
+                leaked.Add(new(door.Host.Addresses[place].Port));
+                await leaked[^1].SendAsync([]);
+            }
+
+            DoorPort port = door.Host.Doors[place].Ports[0];
+            await Eventually.TrueAsync(() => port.Refusals > 0 && port.Connections + port.Refusals >= Total);
+        }
+    }
 
     // Each silent client asks for 64 MB, far more than sockets hold.
     [Fact]

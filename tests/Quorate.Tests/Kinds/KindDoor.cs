@@ -14,12 +14,15 @@ internal sealed class KindDoor(FakeNode node, DoorHost host, EtcdDoor.Lines log)
 {
     public FakeNode Node => node;
 
+    public DoorHost Host => host;
+
     /// <summary>Null for etcd, whose door has no descriptor.</summary>
     public DoorKind? Kind { get; private init; }
 
     public IEnumerable<string> Log => log.All;
 
-    public static async Task<KindDoor> OpenAsync(KindSample sample, RequestMemory? memory = null)
+    public static async Task<KindDoor> OpenAsync(
+        KindSample sample, RequestMemory? memory = null, DoorHostOptions? options = null, IFrontDoor? beside = null)
     {
         memory ??= new(64 << 20);
         DoorKinds kinds = DoorTable.NewKinds();
@@ -31,7 +34,9 @@ internal sealed class KindDoor(FakeNode node, DoorHost host, EtcdDoor.Lines log)
         {
             Keyspace = node.Keyspaces.Find(FakeNode.Shard)?.Name,
         };
-        return new KindDoor(node, await DoorHost.StartAsync(new(), host => [Open(host)], log), log) { Kind = kind };
+        DoorHost started = await DoorHost.StartAsync(
+            options ?? new(), host => beside is null ? [Open(host)] : [Open(host), beside], log);
+        return new KindDoor(node, started, log) { Kind = kind };
 
         IFrontDoor Open(DoorHost host) => kind is null
             ? new EtcdServer(

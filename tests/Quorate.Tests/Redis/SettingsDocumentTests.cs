@@ -27,6 +27,8 @@ public sealed class SettingsDocumentTests
         ["slowlog-max-len"] = ("0", Shows("CONFIG SET slowlog-log-slower-than 0;PING;SLOWLOG LEN", ":0")),
         ["tracking-table-max-keys"] = ("1", Shows("HELLO 3;CLIENT TRACKING ON;MGET a b", "invalidate")),
         ["command-memory-limit"] = ("1mb", Shows("EVAL return#string.rep('x',2e6) 0", "command-memory-limit")),
+        ["maxclients"] = ("1", static client => Task.FromResult(!(Enters(client) && Enters(client)))),
+        ["timeout"] = ("1", TimesOutAsync),
         ["latency-monitor-threshold"] = ("1", NotesLatencyAsync),
         ["notify-keyspace-events"] = ("Eg", PublishesEventsAsync),
     };
@@ -101,6 +103,15 @@ public sealed class SettingsDocumentTests
 
     private static Func<DoorClient, Task<bool>> Shows(string commands, string text) => async client =>
         (await client.DoTogether(commands.Split(';'))).Contains(text, StringComparison.Ordinal);
+
+    private static bool Enters(DoorClient client) => client.Session.Keyspace.Clients.Enter(client.Session);
+
+    private static Task<bool> TimesOutAsync(DoorClient client)
+    {
+        client.Session.IdleSince = 0;
+        client.Session.Keyspace.Clients.CloseIdle(now: 1001);
+        return Task.FromResult(client.IsCut);
+    }
 
     private static Task<bool> NotesLatencyAsync(DoorClient client)
     {

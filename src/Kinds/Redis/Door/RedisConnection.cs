@@ -76,11 +76,21 @@ internal static class RedisConnection
             socket.SendsInline = true;
         }
 
-        keyspace.Counters.CountConnection();
-        keyspace.Sessions[session.Id] = session;
-        keyspace.Access.Admit(session);
+        bool hasRoom = keyspace.Clients.Enter(session);
         try
         {
+            if (!hasRoom && known.IsEmpty) // A client that moves here from another member was admitted there.
+            {
+                keyspace.Counters.CountRejection();
+                connection.Features.Get<DoorPort>()?.CountRefusal();
+                output.Write(ClientLimits.FullError.Span);
+                await output.FlushAsync().ConfigureAwait(false);
+                return null;
+            }
+
+            keyspace.Counters.CountConnection();
+            keyspace.Sessions[session.Id] = session;
+            keyspace.Access.Admit(session);
             if ((known.IsEmpty ? known : await session.GoOnAsync(known).ConfigureAwait(false)) is { } come)
             {
                 try
@@ -111,6 +121,7 @@ internal static class RedisConnection
         }
         finally
         {
+            keyspace.Clients.Leave(session);
             output.End();
             session.End();
             await input.StopAsync(next).ConfigureAwait(false);
@@ -147,6 +158,7 @@ internal static class RedisConnection
         {
             if (buffer.IsFull) { await buffer.GrowAsync(expected: 0, stops).ConfigureAwait(false); }
             buffer.Trim();
+            session.IdleSince = scheduler.CoarseMilliseconds;
             if (!buffer.HasAdopted && ahead.HasReadAhead
                 && await ahead.TakeAsync(stops).ConfigureAwait(false) is { } chunk)
             {
@@ -165,6 +177,7 @@ internal static class RedisConnection
                 isLast = buffer.Take(input, read.Buffer, isTrusted: session.User is not null) && read.IsCompleted;
             }
 
+            session.IdleSince = long.MaxValue;
             if (buffer.Length > 0 && session.TryLeave()) { break; }
             int received = 0;
             while (buffer.Length >= parser.Needed

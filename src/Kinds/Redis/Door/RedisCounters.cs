@@ -14,6 +14,7 @@ internal sealed class RedisCounters
 
     private readonly CommandCount[] _byCommand = [.. CommandTable.WithSubcommands.OrderBy(static spec => spec.Index).Select(static spec => new CommandCount(spec))];
     private long _connections;
+    private long _rejections;
     private long _commands;
     private long _errors;
     private long _evicted;
@@ -30,6 +31,9 @@ internal sealed class RedisCounters
 
     /// <summary>Connections so far.</summary>
     public long Connections => Volatile.Read(ref _connections);
+
+    /// <summary>Connections that <c>maxclients</c> has refused.</summary>
+    public long Rejections => Volatile.Read(ref _rejections);
 
     /// <summary>Commands so far.</summary>
     public long Commands => Volatile.Read(ref _commands);
@@ -97,6 +101,9 @@ internal sealed class RedisCounters
     /// <summary>A client has come.</summary>
     public void CountConnection() => Interlocked.Increment(ref _connections);
 
+    /// <summary>A client was refused.</summary>
+    public void CountRejection() => Interlocked.Increment(ref _rejections);
+
     /// <summary>What became of a command.</summary>
     public CommandCount this[CommandSpec spec] => _byCommand[spec.Index];
 
@@ -127,6 +134,7 @@ internal sealed class RedisCounters
     public void Reset()
     {
         Volatile.Write(ref _connections, 0);
+        Volatile.Write(ref _rejections, 0);
         Volatile.Write(ref _commands, 0);
         Volatile.Write(ref _errors, 0);
         Volatile.Write(ref _evicted, 0);

@@ -56,6 +56,7 @@ internal sealed class RedisKeyspace : KeyspaceHandle, IChangeListener
         Tracking = new KeyTracking(Sessions);
         Evictor = new CacheEvictor(this);
         Access = new AccessGate(this);
+        Clients = new ClientLimits(this);
         Members = new MemberCalls(this, node);
         Feeds = new MemberFeeds(this);
         Latency = new LatencyLog(Scheduler);
@@ -129,6 +130,9 @@ internal sealed class RedisKeyspace : KeyspaceHandle, IChangeListener
 
     /// <summary>Who may come in.</summary>
     public AccessGate Access { get; }
+
+    /// <summary>Limits the number of clients and their idle time.</summary>
+    public ClientLimits Clients { get; }
 
     /// <summary>While clients are to wait.</summary>
     public ClientPause Pause { get; } = new();
@@ -344,6 +348,7 @@ internal sealed class RedisKeyspace : KeyspaceHandle, IChangeListener
             Latency.Configure(Settings.Read(view, Settings.LatencyThreshold));
             SlowLog.Configure(Settings.Read(view, Settings.SlowerThan), Settings.Read(view, Settings.SlowLogLength));
             Access.Log.Configure(Settings.Read(view, Settings.AccessLogLength));
+            Clients.Configure(view);
         }
     }
 

@@ -8,6 +8,7 @@ namespace Quorate.Redis.Door;
 /// <summary>The users that a login may mean, as of one state. The cluster's user comes first.</summary>
 internal sealed class RedisLogin
 {
+    private readonly string _name;
     private readonly ClusterUser? _copied;
     private readonly AccessUser? _ofCluster;
     private readonly AccessUser? _own;
@@ -18,7 +19,7 @@ internal sealed class RedisLogin
     public RedisLogin(StructureReader state, string? name)
     {
         if (name is not null) { _anyPassword = ClusterUsers.AnyPassword(state.Store); }
-        name ??= AccessUser.Default;
+        _name = name ??= AccessUser.Default;
         _own = state.FindUser(name);
         ClusterUser? copied = ClusterUsers.Find(state.Store, Encoding.UTF8.GetString(Encoding.Latin1.GetBytes(name)));
         if (copied is null) { return; }
@@ -33,13 +34,14 @@ internal sealed class RedisLogin
     public bool NeedsNoPassword => _copied is null && _own is { NeedsNoPassword: true };
 
     /// <summary>Returns the user with this password, or null. A slow hash runs on a thread of its own.</summary>
-    public async ValueTask<AccessUser?> TryAsync(byte[] password, CancellationToken stop)
+    public async ValueTask<AccessUser?> TryAsync(string keyspace, byte[] password, CancellationToken stop)
     {
         string text = Encoding.UTF8.GetString(password);
-        if (await Passwords.IsRightFor(_copied, text, stop).ConfigureAwait(false)) { return _ofCluster; }
+        var login = new LoginAttempt(keyspace, _name, text);
+        if (await Passwords.IsRightFor(_copied, login, stop).ConfigureAwait(false)) { return _ofCluster; }
         if (_own?.Takes(password) != true)
         {
-            await Passwords.HideAbsenceAsync(_copied, _anyPassword, text, stop).ConfigureAwait(false);
+            await Passwords.HideAbsenceAsync(_copied, _anyPassword, login, stop).ConfigureAwait(false);
             return null;
         }
 

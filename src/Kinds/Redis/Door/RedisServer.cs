@@ -45,7 +45,7 @@ internal sealed class RedisServer(RedisServerOptions options) : ConnectionDoor<R
     public override string Name => DoorName;
 
     /// <inheritdoc/>
-    public override ReadOnlyMemory<byte> FullAnswer { get; } = "-ERR max number of clients reached\r\n"u8.ToArray();
+    public override ReadOnlyMemory<byte> FullAnswer => ClientLimits.FullError;
 
     /// <inheritdoc/>
     public override ReadOnlyMemory<byte> AwayAnswer { get; } =
@@ -163,6 +163,7 @@ internal sealed class RedisServer(RedisServerOptions options) : ConnectionDoor<R
             {
                 keyspace.LookForLeft();
                 keyspace.RenewLeases();
+                keyspace.Clients.CloseIdle(keyspace.Scheduler.CoarseMilliseconds);
                 foreach (Sentinel sentinel in keyspace.Sentinels.Values) { sentinel.Tick(); }
                 keyspace.IsShortOfSpace = _options.Node.ProblemsOf(keyspace.Name)
                     .Any(static problem => problem.Check is HealthProblem.DiskSpace or HealthProblem.Quota);

@@ -168,6 +168,12 @@ internal sealed class RedisSession
     /// <summary>When it connected and when it sent its last command, by Environment.TickCount64.</summary>
     public (long Connected, long LastCommand) Times { get; private set; } = (Environment.TickCount64, Environment.TickCount64);
 
+    /// <summary>
+    /// Since when the connection has waited for input, by <see cref="DoorScheduler.CoarseMilliseconds"/>. It is the
+    /// maximum value while a command runs or blocks.
+    /// </summary>
+    public long IdleSince { get; set; } = long.MaxValue;
+
     /// <summary>Bytes of its last command.</summary>
     public int RequestBytes { get; set; }
 

@@ -47,9 +47,10 @@ internal static class ServerInfo
             ("process_id", Text(Environment.ProcessId)), ("run_id", RunId),
             ("tcp_port", session.LocalAddress[(session.LocalAddress.LastIndexOf(':') + 1)..]), ("uptime_in_seconds", Text(Uptime(session))), ("uptime_in_days", Text(Uptime(session) / 86400)),
             ("quorate_keyspace", session.Keyspace.Name)))),
-        ("Clients", static (_, figures) => new(
+        ("Clients", static (session, figures) => new(
             Sums(figures, "connected_clients", "blocked_clients", "tracking_clients", "pubsub_clients") +
-            Sums(figures, "watching_clients", "total_blocking_keys") + Lines(("maxclients", "10000")))),
+            Sums(figures, "watching_clients", "total_blocking_keys") +
+            Lines(("maxclients", Text(session.Keyspace.Clients.MaxClients))))),
         ("Memory", static (session, _) => MemoryAsync(session)),
         ("Persistence", static (session, _) => new(Lines(
             ("loading", "0"), ("async_loading", "0"), ("rdb_changes_since_last_save", "0"), ("rdb_bgsave_in_progress", "0"), ("rdb_last_save_time", Text(session.Keyspace.Scheduler.GetUtcNow().ToUnixTimeSeconds())), ("rdb_last_bgsave_status", "ok"),
@@ -76,9 +77,9 @@ internal static class ServerInfo
         if (hasLeader) { await keyspace.Subscriptions.ReadAsync(session, Count).ConfigureAwait(false); }
         if (channels.Length == 0) { Count(keyspace.Channels); }
         return Sums(figures, "total_connections_received", "total_commands_processed", "instantaneous_ops_per_sec") +
-            Sums(figures, "total_net_input_bytes", "total_net_output_bytes") +
+            Sums(figures, "total_net_input_bytes", "total_net_output_bytes", "rejected_connections") +
             Lines(
-                ("rejected_connections", "0"), ("expired_keys", Text(keyspace.Counters.Expired)),
+                ("expired_keys", Text(keyspace.Counters.Expired)),
                 ("evicted_keys", Text(keyspace.Counters.Evicted))) +
             Sums(figures, "keyspace_hits", "keyspace_misses") + channels + Sums(figures, "total_error_replies") +
             Sums(figures, "tracking_total_keys", "tracking_total_items", "tracking_total_prefixes");

@@ -1,5 +1,6 @@
 using System.Text;
 using Quorate.Core;
+using Quorate.FrontDoors.Common;
 using Quorate.Node;
 using Quorate.Redis.Machine;
 using Quorate.Replication;
@@ -79,7 +80,19 @@ internal sealed class SessionAccess(RedisSession session)
                 return false;
             }
 
-            if (await login.TryAsync(words[password].ToArray(), session.Gone).ConfigureAwait(false) is not { } user)
+            AccessUser? user;
+            try
+            {
+                user = await login.TryAsync(_keyspace.Name, words[password].ToArray(), session.Gone)
+                    .ConfigureAwait(false);
+            }
+            catch (PasswordsBusyException)
+            {
+                session.Runner.Fail(RequestOutcome.TooBusy, replies: 1);
+                return false;
+            }
+
+            if (user is null)
             {
                 var denial = new AccessDenial(AccessReason.Password, Encoding.Latin1.GetString(words[0]));
                 _keyspace.Access.Log.Add(asked, denial, session);

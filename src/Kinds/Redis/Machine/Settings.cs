@@ -45,6 +45,15 @@ public static class Settings
     /// <summary>Refusals that ACL LOG holds.</summary>
     public const string AccessLogLength = "acllog-max-len";
 
+    /// <summary>Clients that each member serves at once.</summary>
+    public const string MaxClients = "maxclients";
+
+    /// <summary>The default and the maximum of <see cref="MaxClients"/>. A port accepts no more.</summary>
+    public const int MaxClientsLimit = 10_000;
+
+    /// <summary>Seconds after which an idle client is disconnected; 0: never.</summary>
+    public const string IdleTimeout = "timeout";
+
     private const byte Kind = (byte)'c';
     private const int MostCounted = 100_000; // Rows, when a keyspace becomes a cache: members must not stand still for it.
 
@@ -120,11 +129,13 @@ public static class Settings
     }
 
     /// <summary>The value of a setting, as it was set or by default.</summary>
-    public static string Read(IStoreReader store, string name) => name switch
+    public static string Read(IStoreReader store, string name, int level = FeatureLevel.Newest) => name switch
     {
         MaxMemory => (MemoryLimit.Read(store)?.Bytes ?? 0).ToString(CultureInfo.InvariantCulture),
         MaxMemoryPolicy => MemoryLimit.NameOf(MemoryLimit.Read(store)?.Policy ?? EvictionPolicy.NoEviction),
-        _ => store.TryGet(Row(name), out ReadOnlySpan<byte> value) ? Encoding.Latin1.GetString(value) : Known[name].Default,
+        _ => store.TryGet(Row(name, level), out ReadOnlySpan<byte> value)
+            ? Encoding.Latin1.GetString(value)
+            : Known[name].Default,
     };
 
     /// <summary>Which events are published, and under which of the two names for each.</summary>
@@ -151,7 +162,9 @@ public static class Settings
             for (int i = 2; i < call.Count && !isAsked; i++) { isAsked = Glob.Matches(Encoding.Latin1.GetBytes(Encoding.Latin1.GetString(call[i]).ToLowerInvariant()), name); }
             if (!isAsked || !Exists(call, setting)) { continue; }
             call.Reply.Bulk(name);
-            call.Reply.Bulk(Encoding.Latin1.GetBytes(setting.Name == Password ? AccessCommands.ReadPassword(call.Data) : Read(call.Data.Store, setting.Name)));
+            call.Reply.Bulk(Encoding.Latin1.GetBytes(setting.Name == Password
+                ? AccessCommands.ReadPassword(call.Data)
+                : Read(call.Data.Store, setting.Name, call.Data.Level)));
             count++;
         }
 
@@ -188,7 +201,11 @@ public static class Settings
             }
 
             (string? value, string? objection) = Judge(setting, given, Read(call.Data.Store, setting.Name));
-            if (call.Data.Level >= FeatureLevel.OneRedis) { objection ??= RangeError(setting, value!); }
+            if (call.Data.Level >= FeatureLevel.OneRedis)
+            {
+                objection ??= RangeError(setting, value!, call.Data.Level);
+            }
+
             if (objection is null && !changes.TryAdd(setting.Name, value!)) { objection = "duplicate parameter"; }
             if (objection is not null)
             {
@@ -208,7 +225,7 @@ public static class Settings
         foreach ((string name, string value) in changes)
         {
             if (name == Password) { AccessCommands.SetPassword(call.Data, value); }
-            else { call.Data.Writer.Put(Row(name), Encoding.Latin1.GetBytes(value)); }
+            else { call.Data.Writer.Put(Row(name, call.Data.Level), Encoding.Latin1.GetBytes(value)); }
         }
 
         call.Data.Listener?.Configured();
@@ -260,17 +277,25 @@ public static class Settings
     };
 
     // A negative length or threshold would be accepted and then treated as another value.
-    private static string? RangeError(Setting setting, string value)
+    private static string? RangeError(Setting setting, string value, int level)
     {
         long? minimum = setting.Name switch
         {
             SlowerThan => -1,
             SlowLogLength or LatencyThreshold or TrackedKeys or AccessLogLength => 0,
             CommandMemoryLimit => CommandMemory.MinLimit,
+            MaxClients when level >= FeatureLevel.RedisClientLimits => 1,
+            IdleTimeout when level >= FeatureLevel.RedisClientLimits => 0,
             _ => null,
         };
         if (minimum is null) { return null; }
-        long maximum = setting.Name == CommandMemoryLimit ? CommandMemory.MaxLimit : long.MaxValue;
+        long maximum = setting.Name switch
+        {
+            CommandMemoryLimit => CommandMemory.MaxLimit,
+            MaxClients => MaxClientsLimit,
+            IdleTimeout => int.MaxValue,
+            _ => long.MaxValue,
+        };
         long number = long.Parse(value, CultureInfo.InvariantCulture);
         return number < minimum || number > maximum
             ? FormattableString.Invariant($"argument must be between {minimum} and {maximum} inclusive")
@@ -288,6 +313,10 @@ public static class Settings
     }
 
     private static byte[] Row(string name) => [0x03, Kind, .. Encoding.ASCII.GetBytes(name)];
+
+    // Earlier levels stored any value for the client limits, without effect. An upgrade must not enforce those values.
+    private static byte[] Row(string name, int level) =>
+        Row(level >= FeatureLevel.RedisClientLimits && name is MaxClients or IdleTimeout ? name + "/enforced" : name);
 
     private sealed record Setting(string Name, string Default, Shape Shape, int Level = FeatureLevel.First);
 }

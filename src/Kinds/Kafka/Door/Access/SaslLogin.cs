@@ -85,7 +85,8 @@ internal sealed class SaslLogin(KafkaSession session, KafkaKeyspace keyspace)
     private async ValueTask<byte[]?> CompareAsync(string name, string password)
     {
         (LoginCandidates users, _) = await FindAsync(name).ConfigureAwait(false);
-        KvUser? user = await keyspace.Passwords.Recognize(users, password, cost: 0, session.Gone).ConfigureAwait(false);
+        KvUser? user = await keyspace.Passwords
+            .Recognize(users, new(keyspace.Name, name, password), cost: 0, session.Gone).ConfigureAwait(false);
         return user is not null ? LetIn(user, []) : null;
     }
 

@@ -168,7 +168,7 @@ internal sealed class RedisKeys(INodeClient node, Keyspace keyspace, RedisKeyspa
         if (request.Login is { } login)
         {
             user = await new RedisLogin(state, Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(login.Name)))
-                .TryAsync(Encoding.UTF8.GetBytes(login.Password), request.Stop).ConfigureAwait(false);
+                .TryAsync(keyspace.Name, Encoding.UTF8.GetBytes(login.Password), request.Stop).ConfigureAwait(false);
             if (user is null) { return RedisErrors.WrongPassword(keyspace.Name); }
         }
         else if (user is not { IsOpen: true }) { return DashboardAnswer.AskForLogin(keyspace.Name); }

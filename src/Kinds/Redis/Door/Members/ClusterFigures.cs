@@ -45,6 +45,7 @@ internal sealed class ClusterFigures
             ("tracking_total_items", readers),
             ("tracking_total_prefixes", prefixes),
             ("total_connections_received", counters.Connections),
+            ("rejected_connections", counters.Rejections),
             ("total_commands_processed", counters.Commands),
             ("instantaneous_ops_per_sec", counters.Rate()),
             ("total_net_input_bytes", counters.NetworkBytes.Input),
