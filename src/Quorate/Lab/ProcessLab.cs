@@ -87,7 +87,7 @@ internal sealed class ProcessLab : ILab, IAsyncDisposable
 
         bool needsLinks = action.Target == LabTarget.Link || action == LabActions.Isolate;
         return !needsLinks || _cluster.Links is not null ? null
-            : Nodes.Length == 1 ? "A single member has no links. Start the cluster with 'quorate dev --nodes 3'."
+            : Nodes.Length == 1 ? "A single member has no links. Start the cluster with 'quorate dev --members 3'."
             : "Link faults need the relays between the members. Start 'quorate dev' without --direct.";
     }
 
