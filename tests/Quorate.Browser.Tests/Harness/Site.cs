@@ -176,6 +176,11 @@ public sealed partial class Site : IAsyncDisposable
     // The browser itself says so in the console when a server is gone, has no leader for a moment, or wants a login. The page must say it too; tests see to that.
     private static bool IsExpected(string text) => text.Contains("net::ERR_", StringComparison.Ordinal) || text.Contains("status of 401", StringComparison.Ordinal)
         || text.Contains("status of 503", StringComparison.Ordinal)
+        || (text.Contains("status of 409", StringComparison.Ordinal) // Another client has changed the item.
+            && text.Contains("api/tables/write", StringComparison.Ordinal))
+        || (text.Contains("status of 403", StringComparison.Ordinal) // Only a refusal tells that a login is needed.
+            && (text.Contains("api/users/list", StringComparison.Ordinal)
+                || text.Contains("api/access-keys/list", StringComparison.Ordinal)))
         || (text.Contains("status of 404", StringComparison.Ordinal) // The key that is shown has been deleted.
             && (text.Contains("api/keys/show", StringComparison.Ordinal)
                 || text.Contains("api/objects/read", StringComparison.Ordinal)));

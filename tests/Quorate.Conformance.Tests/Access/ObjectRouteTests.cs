@@ -21,15 +21,17 @@ public sealed class ObjectRouteTests(ProtectedServer server) : IClassFixture<Pro
         Assert.Equal(HttpStatusCode.OK, await CallAsync("write", Object + ""","method":"PUT" """));
 
         const string Delete = Object + ""","method":"DELETE" """;
+        const string Head = Object + ""","method":"HEAD" """;
         const string Chunks = Object + ""","query":{"chunks":""}""";
         foreach (string? login in (string?[])[null, "app:pw", "root:wrong"])
         {
             Assert.Equal(HttpStatusCode.Forbidden, await CallAsync("read", Object, login));
+            Assert.Equal(HttpStatusCode.Forbidden, await CallAsync("read", Head, login));
             Assert.Equal(HttpStatusCode.Forbidden, await CallAsync("read", Chunks, login));
             Assert.Equal(HttpStatusCode.Forbidden, await CallAsync("write", Delete, login));
         }
 
-        // A read cannot choose its method or add a header, so it changes nothing.
+        // A read cannot choose a method that writes, or add a header, so it changes nothing.
         Assert.Equal(HttpStatusCode.OK, await CallAsync("read", Delete));
         Assert.Equal(HttpStatusCode.BadRequest, await CallAsync("read", Object + ""","range":"bytes=0-\r\nA: b" """));
         Assert.Equal(HttpStatusCode.BadRequest, await CallAsync("read", Object + ""","query":7"""));

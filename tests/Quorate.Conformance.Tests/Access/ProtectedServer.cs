@@ -68,6 +68,8 @@ public sealed class ProtectedServer : IDisposable
 
     internal string AuditFile { get; }
 
+    internal string Log => _cluster.Servers[0].Log;
+
     internal string Scratch => _cluster.DataDirectory;
 
     internal HttpClient Http { get; } = new(new HttpClientHandler { UseCookies = false, UseProxy = false });
