@@ -20,11 +20,12 @@ public sealed class ObjectPreviewTests(Site site, OneMember member) : IClassFixt
     private static readonly byte[] Pixel = Convert.FromBase64String(
         "iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mP8z8BQDwAEhQGAhKmMIQAAAABJRU5ErkJggg==");
 
+    // No text contains the next one, so the test cannot mistake the previous preview for the new one.
     private static readonly (string Key, string Type, string Text)[] Scripts =
     [
         ("a.html", "text/html", Html), ("b.svg", "image/svg+xml", Svg), ("c.xml", "application/xml", Xml),
-        ("d.pdf", "application/pdf", Pdf), ("e.png", "image/png", Svg), ("f.js", "text/javascript", Mark),
-        ("g.gif", "text/html", "GIF89a" + Html),
+        ("d.pdf", "application/pdf", Pdf), ("e.png", "image/png", Svg),
+        ("f.js", "text/javascript", Mark + ";"), ("g.gif", "text/html", "GIF89a" + Html),
     ];
 
     [Fact]

@@ -66,7 +66,10 @@ internal sealed class KeyRelay : IDisposable
             if (request.Login is { } login) { message.Headers.Add("X-Quorate-Login", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{login.Name}:{login.Password}"))); }
             if (hasBody) { AddBody(message, request); }
             using HttpResponseMessage answer = await _http.SendAsync(message, request.Stop);
-            return new DashboardAnswer((int)answer.StatusCode, "application/json", await answer.Content.ReadAsByteArrayAsync(request.Stop));
+            return new DashboardAnswer(
+                (int)answer.StatusCode, answer.Content.Headers.ContentType?.ToString() ?? "application/json",
+                await answer.Content.ReadAsByteArrayAsync(request.Stop),
+                answer.Content.Headers.ContentDisposition?.FileName?.Trim('"'));
         }
         catch (Exception e) when (e is HttpRequestException or IOException || (e is OperationCanceledException && !request.Stop.IsCancellationRequested))
         {

@@ -82,7 +82,12 @@ public sealed partial class Site : IAsyncDisposable
         string origin = new Uri(link).GetLeftPart(UriPartial.Authority) + "/";
         page.PageError += (_, error) => complaints.Add(error);
         page.Console += (_, message) => { if (message.Type is "error" or "warning" && !IsExpected($"{message.Text} {message.Location}")) { complaints.Add($"{message.Text} {message.Location}"); } };
-        page.Request += (_, request) => { if (!request.Url.StartsWith(origin, StringComparison.Ordinal) && !request.Url.StartsWith("data:", StringComparison.Ordinal)) { complaints.Add("asked " + request.Url); } };
+        page.Request += (_, request) =>
+        {
+            string[] own = [origin, "blob:" + origin, "data:"];
+            if (own.Any(start => request.Url.StartsWith(start, StringComparison.Ordinal))) { return; }
+            complaints.Add("asked " + request.Url);
+        };
         var failed = new ConcurrentQueue<string>(); // Many tests cause some, so they only help to explain a failure.
         page.RequestFailed += (_, request) => failed.Enqueue($"{request.Failure} {request.Url}");
         try

@@ -1,5 +1,5 @@
 // DynamoDB tables and their items. The address holds the search: #/tables/dynamodb/orders?partition=ann
-import { html, useState } from "../view.js";
+import { html, useEffect, useState } from "../view.js";
 import { link, narrow } from "../route.js";
 import { visible } from "../parts/bytes.js";
 import { count, size } from "../parts/format.js";
@@ -42,11 +42,18 @@ function Tables({ state, route }) {
     read: (operation, request) => askAs("tables/read", { keyspace, operation, request }),
     write: (operation, request) => askAs("tables/write", { keyspace, operation, request, table: request.TableName }),
   };
-  // Describing a table measures it, so only the list of names is polled.
+  // Describing a table measures it, so it is repeated only while the table or an index is being created.
+  const [looks, setLooks] = useState(0);
   const { value, error } = usePolled(
     () => (name ? store.read("DescribeTable", { TableName: name })
       : store.read("ListTables", { ExclusiveStartTableName: after, Limit: PageTables })),
-    [keyspace, name, after], reloads, Boolean(name));
+    [keyspace, name, after], reloads + looks, Boolean(name));
+  useEffect(() => {
+    const table = value?.response.Table;
+    const states = table ? [table.TableStatus, ...indexesOf(table).map((index) => index.IndexStatus)] : [];
+    const timer = states.includes("CREATING") ? setTimeout(() => setLooks(looks + 1), 2000) : 0;
+    return () => clearTimeout(timer);
+  }, [value]);
   return html`
     <div class="head"><h1>Tables</h1>
       <${KeyspaceChoice} page="tables" names=${keyspaces} value=${keyspace} />
@@ -135,7 +142,8 @@ function Contents({ store: ofKeyspace, table, query }) {
   const { after, ...search } = query;
   const [isCreating, setCreating] = useState(false);
   const { value, error } = usePolled(
-    async () => (await store.read(...requestOf(table, query))).response, [query, store.reloads], store.reloads, true);
+    async () => (await store.read(...requestOf(table, query))).response,
+    [query, store.reloads, table.TableStatus], store.reloads, true);
   const linkTo = (fields) => link("tables", [store.keyspace, table.TableName], fields);
   const run = (fields) => (linkTo(fields) === linkTo(query) ? store.changed() : (location.hash = linkTo(fields)));
   const created = (text) => {
