@@ -49,7 +49,7 @@ public sealed class ObjectPreviewTests(Site site, OneMember member) : IClassFixt
 
             // The address of a download has the console's origin, so a tab must save it and not show it.
             IDownload download = await page.RunAndWaitForDownloadAsync(() => page.PushAsync("Download"));
-            Assert.Equal(text, await File.ReadAllTextAsync(await download.PathAsync()));
+            Assert.Equal(text, File.ReadAllText(await download.PathAsync()));
             await page.RunAndWaitForDownloadAsync(() => page.EvaluateAsync("url => { location = url; }", download.Url));
         }
 
@@ -107,6 +107,6 @@ public sealed class ObjectPreviewTests(Site site, OneMember member) : IClassFixt
         await Expect(page.Named(AriaRole.Group, "Tags")).ToContainTextAsync("stage: first draft");
         await Expect(page.Locator("img.preview")).ToHaveJSPropertyAsync("naturalWidth", 1);
         IDownload download = await page.RunAndWaitForDownloadAsync(() => page.PushAsync("Download"));
-        Assert.Equal(Pixel, await File.ReadAllBytesAsync(await download.PathAsync()));
+        Assert.Equal(Pixel, File.ReadAllBytes(await download.PathAsync()));
     });
 }
