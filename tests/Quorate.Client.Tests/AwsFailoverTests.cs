@@ -32,20 +32,20 @@ public sealed class AwsFailoverTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Another_member_gets_the_host_and_the_path_that_were_signed()
+    public async Task Another_member_gets_the_host_the_path_and_the_headers_that_were_signed()
     {
         await _members[0].KillAsync();
         using var s3 = new AmazonS3Client(Key, Configure(new AmazonS3Config()));
         using var sqs = new AmazonSQSClient(Key, Configure(new AmazonSQSConfig()));
-        await s3.DeleteObjectAsync("notes", "a/../b c", Stop);
+        await s3.PutObjectAsync(Upload(), Stop);
         await sqs.DeleteMessageAsync("http://elsewhere.invalid/0/jobs", "receipt", Stop);
 
         string host = new Uri(_members[0].Url).Authority;
         Assert.Equal([host, host], _members[1].Requests.Select(static request => request.Host));
 
         using var plain = new AmazonS3Client(Key, new AmazonS3Config { ServiceURL = _members[1].Url });
-        await plain.DeleteObjectAsync("notes", "a/../b c", Stop);
-        Assert.Equal(_members[1].Requests.Last().Target, _members[1].Requests.First().Target);
+        await plain.PutObjectAsync(Upload(), Stop);
+        Assert.Equal(_members[1].Requests.Last().Head, _members[1].Requests.First().Head);
     }
 
     [Fact]
@@ -241,9 +241,10 @@ public sealed class AwsFailoverTests : IAsyncLifetime
     private static PutObjectRequest Upload() => new()
     {
         BucketName = "notes",
-        Key = "a",
+        Key = "a/../b c",
+        ContentType = "text/plain; charset=UTF-8",
         InputStream = PipeReader.Create(new MemoryStream("one way"u8.ToArray())).AsStream(),
-        Headers = { ContentLength = 7 },
+        Headers = { ContentLength = 7, ContentDisposition = "attachment;filename=a.txt" },
     };
 
     private T Configure<T>(T config, int retries = 0)

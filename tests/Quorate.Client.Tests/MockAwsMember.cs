@@ -30,8 +30,8 @@ internal sealed class MockAwsMember : IAsyncDisposable
 
     public string Url { get; private set; } = "";
 
-    /// <summary>The signed requests that have arrived completely.</summary>
-    public ConcurrentQueue<(string Host, string Target, string Body)> Requests { get; } = [];
+    /// <summary>The signed requests that have arrived completely. Head has the path and the content headers.</summary>
+    public ConcurrentQueue<(string Host, string Head, string Body)> Requests { get; } = [];
 
     /// <summary>The number of health checks that have arrived.</summary>
     public int Checks => Volatile.Read(ref _checks);
@@ -66,7 +66,10 @@ internal sealed class MockAwsMember : IAsyncDisposable
         if (isSigned)
         {
             using var body = new StreamReader(request.Body);
-            Requests.Enqueue((request.Host.Value!, request.Path + request.QueryString, await body.ReadToEndAsync()));
+            string head = string.Join('\n', request.Headers
+                .Where(static header => header.Key.StartsWith("Content-", StringComparison.Ordinal))
+                .Select(static header => $"{header}").Prepend(request.Path + request.QueryString));
+            Requests.Enqueue((request.Host.Value!, head, await body.ReadToEndAsync()));
             await Work.WaitAsync(http.RequestAborted);
         }
         else { Interlocked.Increment(ref _checks); }
