@@ -3,6 +3,7 @@ using System.IO.Compression;
 using System.Net;
 using System.Reflection.Metadata;
 using System.Reflection.PortableExecutable;
+using System.Text.Json.Nodes;
 using Xunit;
 
 namespace Quorate.Conformance.Tests;
@@ -52,6 +53,7 @@ public sealed class InstallTests(NewMachine machine) : IClassFixture<NewMachine>
         using RunningTool client = machine.Run(source, "Client");
         using RunningTool trip = machine.Run(source, "Workflows", machine.Cluster, $"trip-{source}", "Lisbon");
         using RunningTool testing = machine.Run(source, "Testing");
+        using RunningTool notes = machine.Run(source, "Aws", machine.S3);
         using RunningTool server = machine.Run(source, "Server", "--urls", urls[0]);
         using RunningTool visits = machine.Run(source, "AspNetCore", "--urls", urls[1], "--ConnectionStrings:quorate", machine.Cluster);
         using RunningTool discovery = machine.Run(source, "ServiceDiscovery", "--urls", urls[2]);
@@ -63,6 +65,8 @@ public sealed class InstallTests(NewMachine machine) : IClassFixture<NewMachine>
         Assert.Contains("Completed: Trip { To = Lisbon, Hotel = room 17, Flight = QR 4 }", trip.Output, StringComparison.Ordinal);
         Assert.True(testing.WaitForExit() == 0, testing.Error);
         Assert.EndsWith("hello again\n", testing.Output, StringComparison.Ordinal);
+        Assert.True(notes.WaitForExit() == 0, notes.Error);
+        Assert.Equal("hello\n", notes.Output);
         Assert.Equal("visit 1, those before the last restart included", await GetAsync(server, urls[0]));
         Assert.Equal("visit 1, whichever instance answers", await GetAsync(visits, urls[1]));
         Assert.StartsWith("visit 2", await GetAsync(discovery, urls[2]), StringComparison.Ordinal); // It finds the server's program by its name.
@@ -121,12 +125,44 @@ public sealed class InstallTests(NewMachine machine) : IClassFixture<NewMachine>
         Assert.Contains("Total: 1, Errors: 0, Failed: 0", tests.Output, StringComparison.Ordinal);
     }
 
+    // The template's own ports and server are used, and no tool is installed.
+    [Fact]
+    public async Task The_Aspire_template_runs_with_its_default_settings()
+    {
+        string folder = machine.Create("quorate-aspire", "My-App");
+        string settings = await File.ReadAllTextAsync(Path.Combine(folder, "Web", "Properties", "launchSettings.json"));
+        using var http = new HttpClient { Timeout = Eventually.Deadline };
+        http.BaseAddress = new((string)JsonNode.Parse(settings)!["profiles"]!["http"]!["applicationUrl"]!);
+        using RunningTool host = machine.Launch(
+            Path.Combine(folder, "AppHost"), "--ASPIRE_DASHBOARD_TELEMETRY_OPTOUT=true",
+            "--ASPIRE_VERSION_CHECK_DISABLED=true", "--DcpPublisher:WaitForResourceCleanup=true");
+        await Eventually.TrueAsync(
+            () => host.Output.Contains("/login?t=", StringComparison.Ordinal), detail: () => host.Output + host.Error);
+        await Eventually.TrueAsync(IsHealthyAsync, detail: () => host.Output + host.Error);
+        Assert.StartsWith("Visit 1.", await http.GetStringAsync("/"), StringComparison.Ordinal);
+        Assert.Equal("1", await http.GetStringAsync("/visits"));
+        host.Terminate();
+        host.WaitForExit();
+
+        async Task<bool> IsHealthyAsync()
+        {
+            try
+            {
+                return await http.GetStringAsync("/health") == "Healthy";
+            }
+            catch (HttpRequestException)
+            {
+                return false; // The service waits for the cluster.
+            }
+        }
+    }
+
     // Goal: every package shows who made it and from what, and debuggers find the symbols of all that is run.
     [Fact]
     public void Every_package_is_complete()
     {
         string[] packages = [.. Directory.EnumerateFiles(machine.Feed, "*.nupkg")];
-        Assert.Equal(11, packages.Length);
+        Assert.Equal(12, packages.Length);
         foreach (string path in packages)
         {
             using ZipArchive package = ZipFile.OpenRead(path);

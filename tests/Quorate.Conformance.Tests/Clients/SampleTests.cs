@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.Json.Nodes;
 using Quorate.Client;
 using Xunit;
 
@@ -91,6 +92,34 @@ public sealed class SampleTests
         using RunningTool refused = Sample("Workflow", Urls(cluster), "trip-2", "Atlantis");
         Assert.Equal(0, refused.WaitForExit());
         Assert.EndsWith("Compensated: Trip { To = Atlantis, Hotel = , Flight =  }\n", refused.Output, StringComparison.Ordinal);
+    }
+
+    // The second run shows that the refused sale of the first has changed neither the counter nor the topic.
+    [Fact]
+    public void HelloTransaction()
+    {
+        string directory = Directory.CreateTempSubdirectory("quorate-sample-").FullName;
+        try
+        {
+            ServerProcess.ChooseDevPorts(directory, 1);
+            using var dev = RunningTool.Quorate("dev", "-n", "1", "--no-keys", "--data-dir", directory);
+            WaitFor(dev, "Ctrl-C");
+            JsonNode ports = JsonNode.Parse(File.ReadAllText(Path.Combine(directory, "dev.json")))![0]!;
+            string etcd = $"http://127.0.0.1:{ports["client"]}", tables = $"http://127.0.0.1:{ports["dynamodb"]}";
+            foreach (string results in (string[])["sold 3, record at offset 0", "sold 6, record at offset 1"])
+            {
+                using RunningTool sale = Sample("HelloTransaction", etcd, tables, $"127.0.0.1:{ports["kafka"]}");
+                Assert.True(sale.WaitForExit() == 0, sale.Error);
+                Assert.Equal($"committed: stock 2, {results}\nrefused: stock 2\n", sale.Output);
+            }
+
+            dev.Terminate();
+            Assert.Equal(0, dev.WaitForExit());
+        }
+        finally
+        {
+            Directory.Delete(directory, recursive: true);
+        }
     }
 
     private static string Urls(ClusterProcesses cluster) => string.Join(',', cluster.Servers.Select(static server => server.Endpoint));

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Text.Json.Nodes;
 
 namespace Quorate.Conformance.Tests;
 
@@ -20,7 +21,8 @@ public sealed class NewMachine : IDisposable
 {
     public const string Version = "0.0.1-test";
 
-    private static readonly string[] Packages = ["Client", "AspNetCore", "ServiceDiscovery", "Workflows", "Server", "Testing"];
+    private static readonly string[] Packages =
+        ["Client", "AspNetCore", "ServiceDiscovery", "Workflows", "Server", "Testing", "Aws"];
 
     // One compiler for all builds here, warm after the first, and nobody else's.
     private static readonly string Compiler = $"quorate-install-{Environment.ProcessId}";
@@ -30,6 +32,7 @@ public sealed class NewMachine : IDisposable
 
     private readonly RunningTool _dev;
     private readonly HashSet<Source> _built = [];
+    private bool _hasTemplates;
 
     public NewMachine()
     {
@@ -65,6 +68,10 @@ public sealed class NewMachine : IDisposable
     /// <summary>The client URLs of the cluster, by commas.</summary>
     public string Cluster { get; }
 
+    /// <summary>The S3 URLs of the cluster, separated by commas.</summary>
+    public string S3 => string.Join(',', JsonNode.Parse(File.ReadAllText(Path.Combine(Home, "dev", "dev.json")))!
+        .AsArray().Select(static ports => $"http://127.0.0.1:{ports!["s3"]}"));
+
     // Where projects are made, beside the clone.
     private string New => Path.Combine(Home, "new");
 
@@ -88,6 +95,19 @@ public sealed class NewMachine : IDisposable
         string output = OutputOf(source, name);
         return new("/usr/bin/env", [.. Command(output, $"dotnet {NameOf(source, name)}.dll"), .. arguments]);
     }
+
+    /// <summary>Creates and builds a project from a template, as its user would, and returns its folder.</summary>
+    internal string Create(string template, string name)
+    {
+        InstallTemplates();
+        Dotnet($"new {template} -n {name}");
+        Dotnet($"build {name}");
+        return Path.Combine(New, name);
+    }
+
+    /// <summary>Starts a project that is built, with its launch settings.</summary>
+    internal RunningTool Launch(string project, params string[] arguments) =>
+        new("/usr/bin/env", [.. Command(project, "dotnet run --no-build --"), .. arguments]);
 
     /// <summary>Where a program is, once it is built.</summary>
     internal string OutputOf(Source source, string name)
@@ -133,6 +153,13 @@ public sealed class NewMachine : IDisposable
         return [.. Variables, "bash", "-c", Script, "bash", Home, directory, .. command.Split(' ')];
     }
 
+    private void InstallTemplates()
+    {
+        if (_hasTemplates) { return; }
+        Dotnet($"new install {Path.Combine(Feed, $"Quorate.Templates.{Version}.nupkg")}");
+        _hasTemplates = true;
+    }
+
     // One build for all programs of a kind.
     private void MakeAll(Source source)
     {
@@ -161,7 +188,7 @@ public sealed class NewMachine : IDisposable
 
         if (source == Source.Packages)
         {
-            Dotnet($"new install {Path.Combine(Feed, $"Quorate.Templates.{Version}.nupkg")}");
+            InstallTemplates();
             Dotnet($"new quorate-worker -n My-Worker -o {folder}/My-Worker");
             Dotnet($"new quorate-web -n Shop -o {folder}/Shop");
             Dotnet($"new quorate-test -n My.Tests -o {folder}/My.Tests");
