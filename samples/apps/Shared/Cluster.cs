@@ -64,15 +64,20 @@ internal sealed record Cluster(string[] Endpoints, string Redis, string Kafka, U
         Console.WriteLine("Starting a cluster of three nodes.");
         string data = Directory.CreateTempSubdirectory("quorate-app-").FullName;
 
-        // The shell waits for the end of its input, which comes however this program ends, and stops the nodes then.
-        const string Script = """trap '' INT; "$0" dev --no-keys --trace --data-dir "$1" </dev/null & read end; kill $!; wait""";
-        var start = new ProcessStartInfo("/bin/sh", ["-c", Script, Path.Combine(AppContext.BaseDirectory, "quorate"), data]) { RedirectStandardInput = true, RedirectStandardOutput = true };
+        // It stops the nodes at the end of its input, which comes however this program ends.
+        string[] arguments = ["dev", "--no-keys", "--stop-with-stdin", "--trace", "--data-dir", data];
+        string name = OperatingSystem.IsWindows() ? "quorate.exe" : "quorate";
+        var start = new ProcessStartInfo(Path.Combine(AppContext.BaseDirectory, name), arguments)
+        {
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+        };
         Process dev = Process.Start(start)!;
         Uri? lab = null;
         for (string? line = ""; !line.StartsWith("Ctrl-C", StringComparison.Ordinal);)
         {
             line = await dev.StandardOutput.ReadLineAsync() ?? throw new InvalidOperationException("the cluster did not start; see above");
-            if (line.Split("make it fail: ") is [_, string link]) { lab = new Uri(link); }
+            if (line.Contains("/login?t=", StringComparison.Ordinal)) { lab = new Uri(line.Split(' ')[^1]); }
         }
 
         _ = dev.StandardOutput.ReadToEndAsync();

@@ -1,7 +1,8 @@
 using System.Diagnostics;
+using System.Runtime.InteropServices;
 
 /// <summary>Another process of this program, for what only several instances show. It ends with this one; if it dies before, it is started again a while later.</summary>
-internal sealed class Instance : IDisposable
+internal sealed partial class Instance : IDisposable
 {
     private static readonly TimeSpan Rest = TimeSpan.FromSeconds(4);
 
@@ -46,6 +47,14 @@ internal sealed class Instance : IDisposable
     {
         if (State != "runs") { return; }
         _frozenUntil = DateTime.UtcNow.AddSeconds(seconds);
+        if (OperatingSystem.IsWindows())
+        {
+            Process frozen = _process;
+            _ = NtSuspendProcess(frozen.SafeHandle);
+            _ = Task.Delay(seconds * 1000).ContinueWith(_ => NtResumeProcess(frozen.SafeHandle), TaskScheduler.Default);
+            return;
+        }
+
         Process.Start("/bin/sh", ["-c", $"kill -STOP {_process.Id}; sleep {seconds}; kill -CONT {_process.Id}"]).Dispose();
     }
 
@@ -56,6 +65,12 @@ internal sealed class Instance : IDisposable
         _process.StandardInput.Close();
         _process.WaitForExit(TimeSpan.FromSeconds(10));
     }
+
+    [LibraryImport("ntdll")]
+    private static partial int NtSuspendProcess(SafeHandle process);
+
+    [LibraryImport("ntdll")]
+    private static partial int NtResumeProcess(SafeHandle process);
 
     private async Task KeepAsync()
     {
