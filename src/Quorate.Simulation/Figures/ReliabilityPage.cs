@@ -52,7 +52,7 @@ public static class ReliabilityPage
         Failed(page, facts.Simulated);
         RecordedScenarios(page, facts.Simulated);
         Faults(page, facts);
-        Planted(page, facts.Planted.Values);
+        Planted(page, [.. facts.Planted.Values]);
         Gaps(page, facts);
         Block(page, Reproduce);
         return page.ToString();
@@ -117,7 +117,7 @@ public static class ReliabilityPage
         }
     }
 
-    private static void Planted(StringBuilder page, IReadOnlyCollection<PlantedFact> bugs)
+    private static void Planted(StringBuilder page, PlantedFact[] bugs)
     {
         Block(page, """
             ## Planted bugs
@@ -130,7 +130,7 @@ public static class ReliabilityPage
             """);
         int missed = bugs.Count(static bug => bug.Net is null);
         int byRun = bugs.Count(static bug => bug.Net is not null && bug.Seed is not null);
-        int all = bugs.Count;
+        int all = bugs.Length;
         Row(page, "bugs", Number(all), Part(byRun, all), Part(all - byRun - missed, all), Part(missed, all));
     }
 

@@ -48,7 +48,7 @@ public sealed class RequestWaitsTests
     }
 
     // The real clock decides whether a request is listed.
-    private static void BecomeSlow() => Thread.Sleep(RequestTimes.Slow * 1.2);
+    private static void BecomeSlow() => RealTime.Pass(RequestTimes.Slow * 1.2);
 
     private static RequestWaits WaitsOf(SlowRequests slow, string call)
     {

@@ -43,8 +43,8 @@ public sealed partial class PlatformTests
         ];
         Assert.Equal(typeof(UnixNumbers).GetProperties().Length, different.Length);
         Assert.All(different.Concat(shared), one => Assert.Equal(go.GetValueOrDefault(one.Name), one.Value));
-        Assert.Equal(go["LOCK_EX"] | go["LOCK_NB"], Libc.LockExclusiveNoWait);
-        Assert.Equal(go["LOCK_SH"] | go["LOCK_NB"], Libc.LockSharedNoWait);
+        Assert.Equal(Libc.LockExclusiveNoWait, go["LOCK_EX"] | go["LOCK_NB"]);
+        Assert.Equal(Libc.LockSharedNoWait, go["LOCK_SH"] | go["LOCK_NB"]);
     }
 
     [Fact]

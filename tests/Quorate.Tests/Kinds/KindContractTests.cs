@@ -320,7 +320,7 @@ public sealed class KindContractTests
         var other = new DoorPort("test", new IPEndPoint(IPAddress.Loopback, 0)) { Keyspace = "other" };
         await using KindDoor door = await KindDoor.OpenAsync(
             Sample(name), options: new() { TotalConnections = Total, FirstBytesTimeout = TimeSpan.FromHours(1) },
-            beside: new FrontDoors.TestDoor([other], static (leak, _) => Task.Delay(-1, leak.ConnectionClosed)));
+            beside: new FrontDoors.TestDoor([other], static (leak, _) => RealTime.ForeverAsync(leak.ConnectionClosed)));
         using KindConnection client = door.Connect();
         var leaked = new List<KindConnection>();
         try
