@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Help;
 using System.CommandLine.Invocation;
+using System.Net.Sockets;
 using Quorate.Amqp.Verbs;
 using Quorate.Auth;
 using Quorate.Backup;
@@ -194,6 +195,12 @@ internal static class CommandLine
         catch (CliException e)
         {
             error.WriteLine(VerbCalls.WithoutPrefix(e.Message));
+            if (e.Code == ExitCode.CannotConnect
+                && e.GetBaseException() is SocketException { SocketErrorCode: SocketError.ConnectionRefused })
+            {
+                error.WriteLine("Check the address, and that the server runs. 'quorate dev' starts a local cluster.");
+            }
+
             return (int)e.Code;
         }
         catch (SavedTextException e)

@@ -149,6 +149,9 @@ public class CommandLineTests
             Assert.Equal((int)ExitCode.CannotConnect, code);
         }
 
+        (int _, string _, string advice) = await RunAsync(["kv", "get", "a", "--endpoints", endpoint]);
+        Assert.Contains("'quorate dev' starts a local cluster", advice, StringComparison.Ordinal);
+
         (int bench, string report, string _) = await RunAsync(
             ["bench", "put", "--total", "1", "--warm-up", "0", "--endpoints", endpoint, "--format", "json"]);
         Assert.Equal((int)ExitCode.CannotConnect, bench);
