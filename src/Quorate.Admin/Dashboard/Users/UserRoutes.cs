@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Microsoft.AspNetCore.Http;
+using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Host;
 using Quorate.StateMachines.Cluster;
@@ -81,6 +82,12 @@ internal static class UserRoutes
         if (error == EtcdErrors.AuthFailed || error == EtcdErrors.NoPasswordUser)
         {
             return DashboardAnswer.AskForLogin(keyspace, DashboardSessions.WrongPassword);
+        }
+
+        if (error == EtcdErrors.PasswordTooLong)
+        {
+            return DashboardAnswer.Refuse(
+                StatusCodes.Status400BadRequest, $"A password can have at most {PasswordHash.MaxPasswordBytes} bytes.");
         }
 
         int status = JsonGateway.HttpStatus(error.Status);

@@ -10,22 +10,21 @@ import { usePolled } from "../parts/polling.js";
 import { AccessKeys } from "../parts/users/access-keys.js";
 import { UserList } from "../parts/users/list.js";
 
-// The page of a kind says whether its keyspaces have access keys.
-const accessKeysOf = (kind) => kindPages.find((page) => page.accessKeys?.kind === kind)?.accessKeys;
+// The page of a kind says whether its keyspaces have etcd's users, and gives the title of their access keys, if any.
+const usersOf = (kind) => (kind === "etcd" ? { kind } : kindPages.find((page) => page.users?.kind === kind)?.users);
 
 export function Users({ state, route }) {
-  // Redis has users of its own, which ACL SETUSER manages.
-  const kinds = new Map(Object.values(state.groups ?? {}).filter((shard) => shard.kind !== "redis")
+  const kinds = new Map(Object.values(state.groups ?? {}).filter((shard) => usersOf(shard.kind))
     .map((shard) => [shard.keyspace, shard.kind]));
   const [keyspace = "default"] = route.rest;
   return html`
     <div class="head"><h1>Users</h1>
       <${KeyspaceChoice} page="users" names=${[...new Set(["default", ...kinds.keys()])]} value=${keyspace} /></div>
-    <${OfKeyspace} key=${keyspace} keyspace=${keyspace} accessKeys=${accessKeysOf(kinds.get(keyspace))}
+    <${OfKeyspace} key=${keyspace} keyspace=${keyspace} ...${usersOf(kinds.get(keyspace))}
       find=${route.query.find ?? ""} can=${state.can} />`;
 }
 
-function OfKeyspace({ keyspace, accessKeys, find, can }) {
+function OfKeyspace({ keyspace, kind, accessKeys, find, can }) {
   const [reloads, setReloads] = useState(0);
   const [notice, setNotice] = useState("");
   const call = (path, fields) => askAs(path, { keyspace, ...fields });
@@ -49,7 +48,8 @@ function OfKeyspace({ keyspace, accessKeys, find, can }) {
       <${Problem} error=${error} />
       ${error?.login && html`<${Login} keyspace=${keyspace} done=${changed} />`}
       ${value && html`<${UserList} store=${store} list=${value} />`}</section>
-    ${accessKeys && !error?.login && html`<${AccessKeys} store=${store} ...${accessKeys} users=${value?.users} />`}
+    ${accessKeys && !error?.login && html`
+      <${AccessKeys} store=${store} kind=${kind} title=${accessKeys} list=${value} />`}
     ${keyspace === "default" && html`<p class="quiet">
       Access keys belong to a keyspace. Choose an S3, DynamoDB or AMQP (SQS) keyspace above to manage them.</p>`}`;
 }

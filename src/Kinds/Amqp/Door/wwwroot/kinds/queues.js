@@ -19,7 +19,7 @@ const keyspacesOf = (state) => [...new Set(
 
 export const page = {
   path: "queues", title: "Queues", key: "q", view: Queues, when: (state) => keyspacesOf(state).length > 0,
-  accessKeys: { kind: "amqp", title: "SQS" },
+  users: { kind: "amqp", accessKeys: "SQS" },
 };
 
 function Queues({ state, route }) {

@@ -21,7 +21,7 @@ const keyspacesOf = (state) => [...new Set(
 export const page = {
   path: "tables", title: "Tables", key: "d", view: Tables, when: (state) => keyspacesOf(state).length > 0,
   lab: { cap: { title: "CAP", view: Comparison } },
-  accessKeys: { kind: "dynamodb", title: "DynamoDB" },
+  users: { kind: "dynamodb", accessKeys: "DynamoDB" },
 };
 
 const PageTables = 25; // Each one is described.

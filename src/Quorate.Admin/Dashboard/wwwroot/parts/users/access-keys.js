@@ -7,7 +7,9 @@ import { Form, TextField } from "../keys/editor.js";
 import { usePolled } from "../polling.js";
 import { Table, useFirst } from "../table.js";
 
-export function AccessKeys({ store, kind, title, users = [] }) {
+/** `list` is the response of users/list, which only an administrator gets. */
+export function AccessKeys({ store, kind, title, list }) {
+  const { users = [], enabled: hasLogin = true } = list ?? {};
   const call = (what, fields) => store.call(`access-keys/${what}`, { kind, ...fields });
   const { value, error } = usePolled(() => call("list"), [], store.reloads, true);
   const [rows, more] = useFirst(value?.keys ?? []);
@@ -41,8 +43,8 @@ export function AccessKeys({ store, kind, title, users = [] }) {
         ? html`<p class="key-buttons"><button onClick=${() => setUser("")}>New access key</button></p>`
         : html`<${Form} label="New access key" action="Create access key" send=${() => call("create", { user })}
             done=${show} cancel=${() => setUser(null)}>
-            <${TextField} label="Owner" placeholder="A user's name; empty for yourself" list="owners" value=${user}
-              set=${setUser} />
+            <${TextField} label="Owner" placeholder=${`A user's name${hasLogin ? "; empty for yourself" : ""}`}
+              required=${!hasLogin} list="owners" value=${user} set=${setUser} />
             <datalist id="owners">${users.map(({ name }) => html`<option key=${name} value=${name} />`)}</datalist>
             <p class="quiet">The key has the permissions of its owner.</p><//>`)}
   </section>`;
