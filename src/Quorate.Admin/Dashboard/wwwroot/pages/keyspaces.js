@@ -37,7 +37,8 @@ export function Keyspaces({ state, route }) {
 }
 
 function Group({ group, state }) {
-  const lanes = group.replicas.filter((one) => one.tail).map((one) => ({ ...one, condition: one.up ? "" : "dead" }));
+  const hasLane = (one) => one.tail?.length > 0; // A member reports the last entries of its first shards only.
+  const lanes = group.replicas.filter(hasLane).map((one) => ({ ...one, condition: one.up ? "" : "dead" }));
   const all = group.replicas.find((one) => one.name === group.leader)?.progress ?? {};
   const rows = group.replicas.map((one) => ({ ...one, ...all[one.name] }));
   const role = (one) => (
@@ -51,8 +52,8 @@ function Group({ group, state }) {
       tone=${(one) => (one.up ? "" : "down")} columns=${[
       { title: "Member", cell: (one) => html`<a href=${link("nodes", [one.name])}>${one.name}</a>` },
       { title: "Role", cell: role },
-      number("Last index", (one) => !one.tail && count(one.last), "The last entry in its log"),
-      number("Commit index", (one) => !one.tail && count(one.commit), "A quorum has all entries up to this one"),
+      number("Last index", (one) => !hasLane(one) && count(one.last), "The last entry in its log"),
+      number("Commit index", (one) => !hasLane(one) && count(one.commit), "A quorum has all entries up to this one"),
       number("Applied index", (one) => count(one.applied), "Local reads see the entries up to this one"),
       number("Lag", (one) => count(one.behind), "Entries that the leader has and this replica lacks"),
       { title: "Replication", cell: (one) => modes[one.state] },
