@@ -2,11 +2,13 @@ using System.Collections.Immutable;
 using System.Net.Http.Headers;
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using Quorate.Doors;
 using Quorate.FrontDoors.Dashboard;
 using Quorate.FrontDoors.Dashboard.Keys;
 using Quorate.FrontDoors.Dashboard.Users;
+using Quorate.StateMachines.Cluster;
 
 namespace Quorate.Dev;
 
@@ -14,7 +16,11 @@ namespace Quorate.Dev;
 internal sealed class KeyRelay : IDisposable
 {
     private readonly DevCluster _cluster;
-    private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false, ConnectTimeout = TimeSpan.FromSeconds(2) }) { Timeout = TimeSpan.FromSeconds(10) };
+    private readonly HttpClient _http =
+        new(new SocketsHttpHandler { UseProxy = false, ConnectTimeout = TimeSpan.FromSeconds(2) })
+        {
+            Timeout = TimeSpan.FromSeconds(30), // Hashing a password can take more than 10 s on a busy machine.
+        };
 
     /// <param name="cluster">The nodes.</param>
     public KeyRelay(DevCluster cluster)
@@ -23,14 +29,14 @@ internal sealed class KeyRelay : IDisposable
         Routes =
         [
             .. KeyRoutes.All(AskAsync),
-            .. UserRoutes.All(AskAsync),
+            .. UserRoutes.All((path, request) => AskAsUserAsync(path, request, KeyspaceRules.DefaultName)),
             new(SecurityRoute.Path, request => AskAsync(SecurityRoute.Path, request)),
-            .. DoorTable.Kinds.All.SelectMany(static kind => kind.Routes).Select(route =>
-                new DashboardRoute(route.Path, request => AskAsync(route.Path, request))
+            .. DoorTable.Kinds.All.SelectMany(kind => kind.Routes.Select(route =>
+                new DashboardRoute(route.Path, request => AskAsUserAsync(route.Path, request, kind.Name))
                 {
                     IsAction = route.IsAction,
                     OnlyAsks = !route.IsAction,
-                }),
+                })),
         ];
     }
 
@@ -48,10 +54,28 @@ internal sealed class KeyRelay : IDisposable
         message.Content.Headers.ContentType = new("application/json");
     }
 
+    // This console has no login of its own. If the cluster has users, the page must therefore ask for one of them.
+    private async ValueTask<DashboardAnswer> AskAsUserAsync(string path, DashboardRequest request, string usualKeyspace)
+    {
+        DashboardAnswer answer = await AskAsync(path, request);
+        if (answer.Status != StatusCodes.Status403Forbidden) { return answer; }
+        DashboardAnswer session = await AskAsync("session", request with { Body = default, Content = null });
+        bool isAnonymous = session.Status == StatusCodes.Status200OK
+            && JsonNode.Parse(session.Body.Span) is { } who && !(bool)who["isRoot"]! && (string?)who["user"] is "";
+        if (!isAnonymous) { return answer; }
+        string wrong = request.Login is null ? "" : $"{DashboardSessions.WrongPassword} ";
+        return DashboardAnswer.AskForLogin(
+            RequestBody.Text(request.Body, "keyspace") is { Length: > 0 } keyspace ? keyspace : usualKeyspace,
+            $"{wrong}Log in as a user of the cluster.");
+    }
+
     private async ValueTask<DashboardAnswer> AskAsync(string path, DashboardRequest request)
     {
         // With users on, nodes do not tell us who leads: then any that runs.
-        if ((_cluster.Leader ?? _cluster.Nodes.FirstOrDefault(static node => node.Status is not null) ?? _cluster.Nodes.FirstOrDefault(static node => node.IsRunning)) is not { } node)
+        DevNode? node = _cluster.Leader
+            ?? _cluster.Nodes.FirstOrDefault(static one => one.Status is not null)
+            ?? _cluster.Nodes.FirstOrDefault(static one => one is { IsRunning: true, IsPaused: false });
+        if (node is null)
         {
             return DashboardAnswer.Refuse(StatusCodes.Status503ServiceUnavailable, "No member is responding.");
         }
