@@ -19,8 +19,14 @@ public sealed class SocketTransportTests : IAsyncDisposable
 {
     private static readonly TimeSpan Longest = Eventually.Deadline;
 
-    private readonly SocketThreads _threads = new(Supervisor.None);
+    private readonly SocketThreads _threads;
     private IConnectionListener? _listener;
+
+    public SocketTransportTests()
+    {
+        Assert.SkipUnless(Platform.HasEpoll, "this transport needs epoll; other systems use Kestrel's");
+        _threads = new(Supervisor.None);
+    }
 
     public async ValueTask DisposeAsync()
     {

@@ -60,7 +60,7 @@ public sealed partial class StatusPagesTests
         Assert.Contains(samples.Keys, key => key.StartsWith("grpc_server_started_total{grpc_method=\"Watch\"", StringComparison.Ordinal)
             && key.Contains("bidi_stream", StringComparison.Ordinal));
         Assert.InRange(samples["etcd_network_client_grpc_received_bytes_total"], 12, 100);
-        Assert.InRange(samples["process_open_fds"], 3, samples["process_max_fds"]);
+        if (!Platform.IsWindows) { Assert.InRange(samples["process_open_fds"], 3, samples["process_max_fds"]); }
 
         door.Node.HasLeader = false;
         Assert.Equal(0, Samples(await door.Get("/metrics"))["etcd_server_has_leader"]);

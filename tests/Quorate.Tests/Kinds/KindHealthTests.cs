@@ -90,6 +90,7 @@ public sealed class KindHealthTests
     [Fact]
     public async Task No_kind_acknowledges_a_write_after_the_data_directory_was_moved()
     {
+        Assert.SkipWhen(Platform.IsWindows, "Windows does not rename a directory with open files");
         await using var cluster = new KindCluster(KindSample.All, "a");
         await cluster.CreateAsync();
         KindConnection[] clients = [.. KindSample.All.Select(kind => cluster.Connect(kind, "a"))];

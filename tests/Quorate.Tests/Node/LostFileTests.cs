@@ -15,6 +15,7 @@ public sealed class LostFileTests
     [InlineData("wal/*", "replace")]
     public async Task A_log_that_lost_its_name_acknowledges_nothing(string path, string how)
     {
+        SkipIfUnsupported(path, how);
         using var nodes = new Nodes(1);
         using var aside = new TempDirectory();
         NodeRuntime node = await StartAsync(nodes);
@@ -32,6 +33,7 @@ public sealed class LostFileTests
     [InlineData("shards/1/gen-000001", "delete")]
     public async Task An_idle_node_notices_the_loss(string path, string how)
     {
+        SkipIfUnsupported(path, how);
         using var nodes = new Nodes(1);
         using var aside = new TempDirectory();
         NodeRuntime node = await StartAsync(nodes);
@@ -39,6 +41,14 @@ public sealed class LostFileTests
         FatalError error = await node.Fatal.WaitAsync(Eventually.Deadline);
         Assert.Equal(12, error.ExitCode);
         Assert.Contains("deleted, moved or replaced", error.Cause.Message, StringComparison.Ordinal);
+    }
+
+    private static void SkipIfUnsupported(string path, string how)
+    {
+        Assert.SkipWhen(how == "replace" && !Platform.HasInodes, "only inode numbers tell a file from its copy");
+        Assert.SkipWhen(
+            Platform.IsWindows && path is not ("wal/*" or "identity"),
+            "Windows moves neither the lock nor a directory with open files");
     }
 
     // The log prepares its next segment when it starts. After that, the node leaves its files alone.
