@@ -97,8 +97,10 @@ internal static class UsageErrors
             .Select(FlagOf)
             .Concat(words.Select(static word => word.Split('=')[0]).Where(flag => spellings.Contains($"-{flag}")));
         string advice = command.Arguments.Count > 0 ? " An argument that begins with a dash must follow '--'." : "";
-        return unknown.Distinct().Select(flag =>
-            $"Unknown option '{flag}'.{(Suggestions.ForOption(flag, names) is { Length: > 0 } hint ? hint : advice)}");
+        return unknown.Distinct().Select(flag => spellings.Contains(flag)
+            ? $"{flag} must follow the command '{command.Name}'."
+            : $"Unknown option '{flag}'."
+                + (Suggestions.ForOption(flag, names) is { Length: > 0 } hint ? hint : advice));
     }
 
     // The parser takes the value of --prefix=yes for an argument, and the unknown option in --to --dry-run for a value.

@@ -10,6 +10,8 @@ public sealed class UsageErrorTests
 {
     [Theory]
     [InlineData("status --endpoint a", "Unknown option '--endpoint'. Did you mean --endpoints?")]
+    [InlineData("--endpoints 2379 kv get a", "--endpoints must follow the command 'get'.")]
+    [InlineData("kv -e 2379 get a", "-e must follow the command 'get'.")]
     [InlineData("start --data /x", "Unknown option '--data'. Did you mean --data-dir?")]
     [InlineData("status --usre=root:secret", "Unknown option '--usre'. Did you mean --user?")]
     [InlineData("status --password secret", "Unknown option '--password'.")]
