@@ -59,6 +59,22 @@ public sealed class ClientLimitsTests
         await client.Served;
     }
 
+    [Fact(Timeout = 120_000)]
+    public async Task A_client_that_takes_no_replies_times_out()
+    {
+        DoorClient admin = _cluster.Connect(0);
+        await admin.Do("SETRANGE large 500000 x");
+        Assert.Equal("+OK", await admin.Do("CONFIG SET timeout 1"));
+        Client client = await ConnectAsync("GET large");
+        await Eventually.TrueAsync(() => Door.Sessions.Values.Any(static one => one.Output.Client.IsBlocked));
+        RedisSession session = Assert.Single(Door.Sessions.Values);
+        await Eventually.TrueAsync(() => session.Output.StalledTime > TimeSpan.FromSeconds(1));
+        Door.Clients.CloseIdle(Environment.TickCount64);
+        Assert.True(session.IsClosing);
+        await client.StopReadingAsync(); // A pipe has no socket to reset.
+        await client.Served;
+    }
+
     [Theory]
     [InlineData(FeatureLevel.ScriptCommands, "10000 0")]
     [InlineData(FeatureLevel.Newest, "3 1")]
@@ -99,6 +115,8 @@ public sealed class ClientLimitsTests
         public PipeReader Input => Requests.Reader;
 
         public PipeWriter Output => _replies.Writer;
+
+        public ValueTask StopReadingAsync() => _replies.Reader.CompleteAsync();
 
         // Returns the first line of the replies.
         public async Task<string?> ReadAsync()

@@ -35,7 +35,7 @@ internal sealed class ClientLimits(RedisKeyspace keyspace)
         if (!session.IsSentinel) { Interlocked.Decrement(ref _clients); }
     }
 
-    /// <summary>Disconnects the clients that have been idle for too long. To be called once a second.</summary>
+    /// <summary>Disconnects the clients that have neither sent nor read for too long. Called once a second.</summary>
     /// <param name="now">As <see cref="RedisSession.IdleSince"/>.</param>
     public void CloseIdle(long now)
     {
@@ -43,8 +43,8 @@ internal sealed class ClientLimits(RedisKeyspace keyspace)
         if (timeout == 0) { return; }
         foreach ((_, RedisSession session) in keyspace.Sessions)
         {
-            if (session.IdleSince < now - timeout
-                && !session.IsSentinel && !session.IsSubscribed && !keyspace.Monitors.Has(session))
+            bool isIdle = session.IdleSince < now - timeout || session.Output.StalledTime.TotalMilliseconds > timeout;
+            if (isIdle && !session.IsSentinel && !session.IsSubscribed && !keyspace.Monitors.Has(session))
             {
                 session.Kill();
             }

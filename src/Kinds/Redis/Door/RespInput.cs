@@ -54,6 +54,9 @@ internal sealed class RespInput(PipeReader pipe, BacklogBudget budget, TimeProvi
     /// </summary>
     public bool HasReadAhead { get; private set; }
 
+    /// <summary>The timestamp at which bytes were last read ahead.</summary>
+    public long LastRead { get; private set; }
+
     /// <summary>Begins to read ahead, until the result is disposed of.</summary>
     public Wait ReadAhead()
     {
@@ -132,6 +135,7 @@ internal sealed class RespInput(PipeReader pipe, BacklogBudget budget, TimeProvi
             while (goesOn)
             {
                 ReadResult read = await pipe.ReadAsync().ConfigureAwait(false);
+                LastRead = clock.GetTimestamp();
                 lock (_gate) { _isReading = goesOn = Take(read); }
             }
         }

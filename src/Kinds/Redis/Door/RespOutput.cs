@@ -32,6 +32,7 @@ internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTa
     private long _chunkBytes;
     private long _pushedBytes;
     private long _replyBytes; // Written since the output was last empty.
+    private long _waitsSince = long.MaxValue; // A timestamp, renewed whenever the client takes a piece.
 
     /// <summary>Goes on reading while the client does not take its replies; null if there is nothing to read.</summary>
     public RespInput? Input { get; init; }
@@ -50,6 +51,12 @@ internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTa
     {
         get { lock (_gate) { return _chunkBytes - _sentOfFirst + _last.Length; } }
     }
+
+    /// <summary>For how long the session has waited for a client that neither takes replies nor sends.</summary>
+    public TimeSpan StalledTime =>
+        Math.Max(Volatile.Read(ref _waitsSince), Input?.LastRead ?? 0) is var since and not long.MaxValue
+            ? client.Scheduler.GetElapsedTime(since)
+            : TimeSpan.Zero;
 
     /// <summary>True if the session must call <see cref="FlushAsync"/> before it runs more commands.</summary>
     public bool MustFlush => Volatile.Read(ref _replyBytes) > SmallBytes || client.Replies.Bytes > 0;
@@ -171,8 +178,10 @@ internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTa
 
     private async ValueTask WaitAsync(Task flushing)
     {
+        lock (_gate) { _waitsSince = client.Scheduler.GetTimestamp(); }
         if (Input is null) { await flushing.ConfigureAwait(false); }
         else { await Input.WaitForClientAsync(flushing).ConfigureAwait(false); }
+        lock (_gate) { _waitsSince = long.MaxValue; }
         client.Replies.Shrink(0);
     }
 
@@ -183,6 +192,7 @@ internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTa
             FlushResult result = await client.WatchAsync(flush).ConfigureAwait(false);
             lock (_gate)
             {
+                if (_waitsSince != long.MaxValue) { _waitsSince = client.Scheduler.GetTimestamp(); }
                 if (result.IsCompleted) { End(); }
                 if (!TrySend(out flush)) { continue; }
                 _isFlushing = false;
