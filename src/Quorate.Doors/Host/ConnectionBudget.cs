@@ -43,8 +43,12 @@ internal sealed class ConnectionBudget
 
     /// <summary>Returns the connections that this process can afford. The node needs files and memory too.</summary>
     public static long OfProcess() => Math.Min(
-        OpenFiles.Most() is > 0 and var files ? files / 2 : long.MaxValue,
-        GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / HeapBytesPerConnection);
+        OfFiles(OpenFiles.Count()), GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / HeapBytesPerConnection);
+
+    /// <summary>Returns half of the file descriptors that are still free.</summary>
+    /// <remarks>The JIT's runtime holds about 200 for assemblies, and aborts if it gets none for a thread.</remarks>
+    public static long OfFiles((long Open, long Most) files) =>
+        files.Most > 0 ? Math.Max(files.Most / 16, (files.Most - Math.Max(0, files.Open)) / 2) : long.MaxValue;
 
     /// <summary>Counts a new connection.</summary>
     /// <param name="port">Its port.</param>

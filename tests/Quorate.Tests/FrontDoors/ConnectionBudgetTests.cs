@@ -12,6 +12,14 @@ public sealed class ConnectionBudgetTests
     private readonly DoorPort _pages = Port(null, PortRole.Pages);
     private readonly DoorPort[] _others = [.. "aabcdefg".Select(static name => Port(name.ToString()))];
 
+    [Theory]
+    [InlineData(212, 512, 150)]
+    [InlineData(500, 512, 32)]
+    [InlineData(-1, 512, 256)]
+    [InlineData(-1, -1, long.MaxValue)]
+    public void Files_that_are_open_already_are_not_given_to_clients(long open, long limit, long connections) =>
+        Assert.Equal(connections, ConnectionBudget.OfFiles((open, limit)));
+
     [Fact]
     public void One_port_gets_nearly_all_and_leaks_everywhere_leave_the_reserves()
     {
