@@ -12,6 +12,8 @@ import { UserList } from "../parts/users/list.js";
 
 // The page of a kind says whether its keyspaces have etcd's users, and gives the title of their access keys, if any.
 const usersOf = (kind) => (kind === "etcd" ? { kind } : kindPages.find((page) => page.users?.kind === kind)?.users);
+const withKeys = new Intl.ListFormat("en", { type: "disjunction" })
+  .format(kindPages.flatMap((page) => page.users?.accessKeys ?? []));
 
 export function Users({ state, route }) {
   const kinds = new Map(Object.values(state.groups ?? {}).filter((shard) => usersOf(shard.kind))
@@ -51,5 +53,5 @@ function OfKeyspace({ keyspace, kind, accessKeys, find, can }) {
     ${accessKeys && !error?.login && html`
       <${AccessKeys} store=${store} kind=${kind} title=${accessKeys} list=${value} />`}
     ${keyspace === "default" && html`<p class="quiet">
-      Access keys belong to a keyspace. Choose an S3, DynamoDB or AMQP (SQS) keyspace above to manage them.</p>`}`;
+      Access keys belong to a keyspace. To manage them, choose a keyspace above that serves ${withKeys}.</p>`}`;
 }
