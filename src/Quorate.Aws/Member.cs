@@ -117,6 +117,10 @@ internal sealed class Member : IDisposable
         IDisposable owner = socket;
         try
         {
+            // Without these probes, a request would wait for ever for a machine that has lost its power.
+            socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
+            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, 15);
+            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, 5);
             await socket.ConnectAsync(Url.IdnHost, Url.Port, stop).ConfigureAwait(false);
             var stream = new NetworkStream(socket, ownsSocket: true);
             if (Url.Scheme == "http") { return stream; }

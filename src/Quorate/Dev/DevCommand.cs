@@ -15,7 +15,8 @@ namespace Quorate.Dev;
 /// <summary><c>quorate dev</c>: a cluster on this machine in one terminal.</summary>
 internal static class DevCommand
 {
-    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(60);
+    // A member that fails is reported at once. This only ends a start that hangs, and must spare an overloaded machine.
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(3);
 
     // A new leader is to be seen as soon as there is one.
     private static readonly TimeSpan AskEvery = TimeSpan.FromMilliseconds(250);

@@ -102,9 +102,8 @@ internal static class StatusCommand
         var (endpoints, timeout, format) = (Common.Endpoints(), Common.Timeout(), Common.Format());
         var verb = new Verb(
             "status",
-            "Show the status of each endpoint. The table has the member ID, the versions of Quorate and of its etcd "
-            + "API, size, leadership, Raft term, Raft index and health. Exit code 10 if an endpoint is unhealthy, 4 if "
-            + "none is reachable.",
+            "Show the status of each endpoint. The table has the member ID, version, size, leadership, Raft term, Raft "
+            + "index and health. Exit code 10 if an endpoint is unhealthy, 4 if none is reachable.",
             "quorate status", "quorate status --endpoints http://127.0.0.1:2379,http://127.0.0.1:22379 --format json")
         {
             endpoints, timeout, format,
@@ -179,20 +178,17 @@ internal static class StatusCommand
     {
         List<string[]> rows =
         [
-            [
-                "ENDPOINT", "ID", "VERSION", "ETCD", "DB SIZE", "LEADER", "TERM", "INDEX", "APPLIED", "REVISION",
-                "HEALTH",
-            ],
+            ["ENDPOINT", "ID", "VERSION", "DB SIZE", "LEADER", "TERM", "INDEX", "APPLIED", "REVISION", "HEALTH"],
         ];
         foreach (EndpointStatus e in all)
         {
             StatusResponse? s = e.Status;
             string health = VerbCalls.WithoutPrefix(e.Health);
             rows.Add(s is null
-                ? [e.Endpoint.OriginalString, "-", "-", "-", "-", "-", "-", "-", "-", "-", health]
+                ? [e.Endpoint.OriginalString, "-", "-", "-", "-", "-", "-", "-", "-", health]
                 :
                 [
-                    e.Endpoint.OriginalString, Hex(s.Header.MemberId)!, QuorateVersion(s) ?? "-", s.Version,
+                    e.Endpoint.OriginalString, Hex(s.Header.MemberId)!, QuorateVersion(s) ?? s.Version,
                     Table.Size(s.DbSize),
                     s.Leader != 0 && s.Leader == s.Header.MemberId ? "yes" : s.IsLearner ? "learner" : "no",
                     Number(s.RaftTerm), Number(s.RaftIndex), Number(s.RaftAppliedIndex), Number((ulong)s.Header.Revision),

@@ -62,7 +62,7 @@ public sealed class OperatorCommandTests : IAsyncDisposable
     public async Task Other_kinds_of_keyspaces_are_not_mistaken_for_etcd()
     {
         await _servers.Start("a").ReadyAsync();
-        Assert.Matches($@" {BuildInfo.Version} +3\.6\.", await RunAsync("status"));
+        Assert.Matches($@" {BuildInfo.Version} +\d", await RunAsync("status"));
         await Eventually.HoldsAsync(() => RunAsync("keyspace create amqp --kind AMQP --quota-bytes 1"));
         Assert.StartsWith(
             "amqp is ", await RunAsync("kv get a --keyspace amqp", ExitCode.Precondition), StringComparison.Ordinal);
