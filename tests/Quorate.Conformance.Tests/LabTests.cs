@@ -70,6 +70,32 @@ public sealed partial class LabTests : IAsyncLifetime
         Assert.Equal(HttpStatusCode.OK, await PutAsync("Accept", "*/*"));
     }
 
+    [Fact]
+    public async Task The_pages_of_a_locked_cluster_ask_for_a_login_and_avoid_a_paused_member()
+    {
+        string[] flags = ["--endpoints", string.Join(',', _dev.ClientUrls), "--timeout", "60"];
+        foreach (string line in (string[])["user create root:pw", "user grant-role root root", "auth lock"])
+        {
+            Tool.Quorate([.. line.Split(' '), .. flags]).Succeeded();
+        }
+
+        Assert.Equal(HttpStatusCode.OK, await DoAsync("""{"do":"pause","node":"n1"}"""));
+        await ExpectAsync("streams", null, "\"login\":\"keyspace\",\"keyspace\":\"kafka\"");
+        await ExpectAsync("objects/read", "root:wrong", "password is wrong");
+        await ExpectAsync("objects/read", "root:pw", "<Buckets");
+        Assert.Equal(HttpStatusCode.OK, await DoAsync("""{"do":"resume","node":"n1"}"""));
+
+        // The other members may not have a leader yet.
+        Task ExpectAsync(string route, string? login, string expected) => Eventually.HoldsAsync(async () =>
+        {
+            using var request = new HttpRequestMessage(HttpMethod.Post, $"api/{route}");
+            request.Content = new StringContent("{}", Encoding.UTF8, "application/json");
+            request.Headers.Add("X-Quorate-Login", Convert.ToBase64String(Encoding.UTF8.GetBytes(login ?? "")));
+            using HttpResponseMessage response = await _dev.Http.SendAsync(request);
+            Assert.Contains(expected, await response.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+        });
+    }
+
     private static long[] Leaders(JsonNode state) =>
         [.. state["nodes"]!.AsObject().Where(static node => IsUp(node.Value!)).Select(static node => node.Value!["groups"]?["1"]).Where(static group => group?["role"]?.GetValue<string>() == "leader").Select(static group => group!["term"]!.GetValue<long>())];
 

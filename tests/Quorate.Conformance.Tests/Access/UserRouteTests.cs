@@ -9,6 +9,8 @@ namespace Quorate.Conformance.Tests.Access;
 [Trait("Category", "Long")]
 public sealed class UserRouteTests(ProtectedServer server) : IClassFixture<ProtectedServer>
 {
+    private const string Half = "0123456789012345678901234567890123456789";
+
     private static readonly string[] Changes = ["create", "password", "grant-role", "revoke-role", "delete"];
 
     [Fact]
@@ -51,6 +53,7 @@ public sealed class UserRouteTests(ProtectedServer server) : IClassFixture<Prote
     [InlineData("create", """ "user":"eve","password":"" """, "must not be empty")]
     [InlineData("create", """ "user":"a:b","password":"x" """, "colon")]
     [InlineData("create", """ "user":"app","password":"x" """, "already exists")]
+    [InlineData("create", $""" "user":"eve","password":"{Half}{Half}" """, "at most 72 bytes")]
     [InlineData("password", """ "user":7,"password":"x" """, "must not be empty")]
     [InlineData("delete", """ "user":"root" """, "root must exist")]
     public async Task A_bad_request_is_explained(string route, string fields, string expected)
