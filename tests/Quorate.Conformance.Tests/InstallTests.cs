@@ -40,7 +40,9 @@ public sealed class InstallTests(NewMachine machine) : IClassFixture<NewMachine>
 
         machine.Shell(Assert.Single(sections["Install"]).Commands);
         string installed = Path.Combine(machine.Home, ".dotnet", "tools", "quorate");
-        Assert.Contains("orders", machine.Shell($"{installed} stream list"), StringComparison.Ordinal);
+        string list = $"{installed} stream list -e 127.0.0.1:9092";
+        list = FirstStepsTests.WithPorts(Path.Combine(machine.Home, "dev"), list);
+        Assert.Contains("orders", machine.Shell(list), StringComparison.Ordinal);
     }
 
     // Goal: the first program in each package's README runs as it stands there, with the package and with the project in a clone.

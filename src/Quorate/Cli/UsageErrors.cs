@@ -95,7 +95,8 @@ internal static class UsageErrors
             .Concat(parsed.UnmatchedTokens.Intersect(words))
             .Where(IsOption)
             .Select(FlagOf)
-            .Concat(words.Select(static word => word.Split('=')[0]).Where(flag => spellings.Contains($"-{flag}")));
+            .Concat(words.Select(static word => word.Split('=')[0])
+                .Where(flag => flag is ['-', ..] && spellings.Contains($"-{flag}")));
         string advice = command.Arguments.Count > 0 ? " An argument that begins with a dash must follow '--'." : "";
         return unknown.Distinct().Select(flag => spellings.Contains(flag)
             ? $"{flag} must follow the command '{command.Name}'."

@@ -57,6 +57,7 @@ public sealed class UsageErrorTests
     [InlineData("kv put --prev-kv=false a -", "a", "-")]
     [InlineData("kv put @scope/name @daily", "@scope/name", "@daily")]
     [InlineData("kv put /h put", "/h", "put")]
+    [InlineData("kv put e f", "e", "f")]
     [InlineData("kv put --user=--odd:name -e2379 [suggest] a=b", "[suggest]", "a=b")]
     public void Arguments_are_data(string line, string key, string value)
     {
