@@ -1,5 +1,6 @@
 using Deque.AxeCore.Commons;
 using Deque.AxeCore.Playwright;
+using System.Text.RegularExpressions;
 using Microsoft.Playwright;
 using Xunit;
 using static Microsoft.Playwright.Assertions;
@@ -59,7 +60,9 @@ public sealed class AccessibilityTests(Site site)
         for (int i = 0; i < 10 && await said.TextContentAsync() is { Length: > 0 }; i++) { await page.ReloadAsync(); } // An election of the nodes' own was said just now.
         await Expect(said).ToBeEmptyAsync();
         await page.Locator(".tile.leads").GetByRole(AriaRole.Button, new() { Name = "kill" }).ClickAsync();
-        await Expect(said).ToContainTextAsync("is the leader");
+
+        // The page sums up the changes if the member led more than three shards.
+        await Expect(said).ToContainTextAsync(new Regex(@"is the leader|\d shards have new leaders"));
         await page.GetByRole(AriaRole.Button, new() { Name = "restart" }).ClickAsync();
         await Expect(page.Locator(".tile.down")).ToHaveCountAsync(0);
     });
