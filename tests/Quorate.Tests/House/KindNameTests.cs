@@ -12,6 +12,7 @@ public sealed partial class KindNameTests
     [
         "src/Quorate.Aspire.Hosting/ApplicationModel/QuorateMemberResource.cs", // These two expose each kind's port.
         "src/Quorate.Aspire.Hosting/QuorateBuilderExtensions.cs",
+        "src/Quorate.Aws/QuorateAwsExtensions.cs", // The SDK's S3 client needs other settings than the rest.
         "src/Quorate.Client/Transactions/DynamoDbPart.cs", // These five are the client's public API for each kind.
         "src/Quorate.Client/Transactions/DynamoDbValue.cs",
         "src/Quorate.Client/Transactions/KafkaPart.cs",
