@@ -238,7 +238,7 @@ public sealed class LockedClusterTests : IDisposable
                 case "Redis": probes.AddRange(SocketProbes.Redis(number, readsOnly: !isLocked)); break;
                 case "Kafka": probes.AddRange(SocketProbes.Kafka(number)); break;
                 case "peer": probes.AddRange(PeerProbes(number, isLocked)); break;
-                case "dashboard":
+                case "console":
                     string token = File.ReadAllText(_cluster.PathOf($"{port.Member}/admin-token")).Trim();
                     probes.AddRange(await http.DashboardAsync(port.Url, isLocked ? null : token));
                     break;

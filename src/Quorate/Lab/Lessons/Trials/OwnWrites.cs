@@ -20,7 +20,7 @@ internal static class OwnWrites
         int missed = 0;
         for (int i = 1; i <= Times; i++)
         {
-            PutResult written = await writer.Kv.PutAsync(Key, Trial.Text(i), cancellationToken: stop);
+            PutResult written = await RepeatAsync(() => writer.Kv.PutAsync(Key, Trial.Text(i), null, stop));
             RangeResult read = await reader.Kv.RangeAsync(Key, AsItIs, stop);
             while (way == "with-revision" && read.Revision < written.Revision)
             {
@@ -31,7 +31,17 @@ internal static class OwnWrites
             if (read.Items.IsEmpty || read.Items[0].ModRevision < written.Revision) { missed++; }
         }
 
-        await writer.Kv.DeleteAsync(Key, cancellationToken: stop);
+        await RepeatAsync(() => writer.Kv.DeleteAsync(Key, cancellationToken: stop));
         return new JsonObject { [way == "with-revision" ? "missedWithRevision" : "missed"] = missed, ["writes"] = Times };
+    }
+
+    // Slow links can cause an election. A write that applies twice does no harm here, and the lesson has a time limit.
+    private static async Task<T> RepeatAsync<T>(Func<Task<T>> write)
+    {
+        while (true)
+        {
+            try { return await write(); }
+            catch (OutcomeUnknownException) { }
+        }
     }
 }
