@@ -21,6 +21,8 @@ public sealed partial class KindNameTests
         "src/Quorate.Core/FeatureLevel.cs", // The levels of all kinds form one sequence.
         "src/Quorate.Server/Doors/DoorTable.cs",
         "src/Quorate.Simulation/Runs/SimKinds.cs",
+        "src/Quorate.Templates/templates/aspire/AppHost/Program.cs", // These two are a user's application.
+        "src/Quorate.Templates/templates/aspire/Web/Program.cs",
         "src/Quorate.Testing/NodePlace.cs", // These three have the public option of each kind.
         "src/Quorate.Testing/TestCluster.cs",
         "src/Quorate.Testing/TestClusterOptions.cs",
