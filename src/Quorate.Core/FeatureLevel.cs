@@ -152,6 +152,9 @@ public static class FeatureLevel
     /// <summary>The Redis settings <c>maxclients</c> and <c>timeout</c> take effect.</summary>
     public const int RedisClientLimits = 20;
 
+    /// <summary>A keyspace can have limits of connections, requests and bytes, and a weight.</summary>
+    public const int KeyspaceLimits = 20;
+
     /// <summary>This build's.</summary>
     public const int Newest = QueueKeyspaces;
 }

@@ -223,6 +223,10 @@ public sealed class KeyspaceList
     /// </summary>
     public ulong LockId { get; private init; }
 
+    /// <summary>The limits that differ from <see cref="KeyspaceLimits.None"/>, by the keyspace's name.</summary>
+    public ImmutableDictionary<string, KeyspaceLimits> Limits { get; private init; } =
+        ImmutableDictionary.Create<string, KeyspaceLimits>(StringComparer.Ordinal);
+
     /// <summary>True if every keyspace is closed to anonymous clients.</summary>
     public bool IsLocked => LockId % 2 == 1;
 
@@ -253,6 +257,17 @@ public sealed class KeyspaceList
     /// <summary>The role of a shard. One that the list lacks, such as the cluster's first, stands alone.</summary>
     public ShardRole RoleOf(ShardId shard) => Find(shard)?.RoleOf(shard) ?? ShardRole.Whole;
 
+    /// <summary>The limits of the keyspace that has a shard, also of the default one. Allocates nothing.</summary>
+    public KeyspaceLimits LimitsOf(ShardId shard) =>
+        Limits.IsEmpty ? KeyspaceLimits.None
+        : shard == ShardId.First ? LimitsOf("default")
+        : _byShard.TryGetValue(shard, out Keyspace? keyspace) ? LimitsOf(keyspace.Name)
+        : KeyspaceLimits.None;
+
+    /// <summary>The limits of the keyspace of a name, also of the default one. Allocates nothing.</summary>
+    public KeyspaceLimits LimitsOf(string name) =>
+        !Limits.IsEmpty && Limits.TryGetValue(name, out KeyspaceLimits? limits) ? limits : KeyspaceLimits.None;
+
     /// <summary>The site that a shard is, or null.</summary>
     public KeyspaceSite? SiteOf(ShardId shard) => Find(shard)?.SiteOf(shard);
 
@@ -270,6 +285,7 @@ public sealed class KeyspaceList
             _changes.With(keyspace.AllShards.Concat(gone)))
         {
             Told = Told,
+            Limits = Limits,
             LockId = LockId,
         };
     }
@@ -283,17 +299,22 @@ public sealed class KeyspaceList
             _changes.With(keyspace.AllShards))
         {
             Told = Told.Remove(keyspace.Name),
+            Limits = Limits.Remove(keyspace.Name),
             LockId = LockId,
         };
     }
 
     /// <summary>The list with others whose changes are told.</summary>
     public KeyspaceList WithTold(ImmutableSortedSet<string> told) =>
-        new(Next, _byName, _byShard, _changes) { Told = told, LockId = LockId };
+        new(Next, _byName, _byShard, _changes) { Told = told, LockId = LockId, Limits = Limits };
+
+    /// <summary>The list with other <see cref="Limits"/>. <see cref="ChangedSince"/> does not report that.</summary>
+    public KeyspaceList WithLimits(ImmutableDictionary<string, KeyspaceLimits> limits) =>
+        new(Next, _byName, _byShard, _changes) { Told = Told, LockId = LockId, Limits = limits };
 
     /// <summary>The list with another <see cref="LockId"/>.</summary>
     public KeyspaceList WithLock(ulong lockId) =>
-        new(Next, _byName, _byShard, _changes) { Told = Told, LockId = lockId };
+        new(Next, _byName, _byShard, _changes) { Told = Told, LockId = lockId, Limits = Limits };
 
     /// <summary>
     /// The shards in which this list differs from one that it was made of, change by change: so who follows it need not walk all of it. Null if that is not known, or not any more.

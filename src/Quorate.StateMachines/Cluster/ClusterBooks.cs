@@ -24,7 +24,7 @@ internal sealed class ClusterBooks(Catalog catalog)
     /// <summary>As <see cref="IClusterMachine.IsAboutCluster"/>.</summary>
     public static bool IsAbout(ReadOnlySpan<byte> command) => KvCommand.KindOf(command)
         is (>= KvCommand.Kind.MemberAdd and < (KvCommand.Kind)100) or KvCommand.Kind.KeyspacesLock
-        or KvCommand.Kind.KeyspaceRestoreBegin or KvCommand.Kind.KeyspaceRestoreEnd
+        or KvCommand.Kind.KeyspaceRestoreBegin or KvCommand.Kind.KeyspaceRestoreEnd or KvCommand.Kind.KeyspaceSetLimits
         or KvCommand.Kind.KeyspaceCreateCoded or KvCommand.Kind.KeyspaceCreateSites or KvCommand.Kind.KeyspaceSites;
 
     /// <summary>As <see cref="IClusterMachine.ChangesMembers"/>.</summary>
@@ -62,6 +62,9 @@ internal sealed class ClusterBooks(Catalog catalog)
                 break;
             case KvCommand.KeyspaceUpdate update:
                 refusal = _keyspaces.Update(update, store, out keyspace);
+                break;
+            case KvCommand.KeyspaceSetLimits limits:
+                refusal = _keyspaces.SetLimits(limits, command.Level, store, out keyspace);
                 break;
             case KvCommand.KeyspaceTell tell:
                 refusal = _keyspaces.Tell(tell, command, store, out keyspace);

@@ -182,6 +182,7 @@ public sealed class ClusterMachine(Catalog? catalog = null) : IStateMachine, ICl
         // A full cluster gets room by new members, and by copies that go there.
         KvCommand.Kind.KeyspaceDelete or KvCommand.Kind.KeyspaceCopies => CommandUrgency.FreesSpace,
         KvCommand.Kind.KeyspaceUpdate or KvCommand.Kind.KeyspacesLock => CommandUrgency.FreesSpace,
+        KvCommand.Kind.KeyspaceSetLimits => CommandUrgency.FreesSpace, // It can slow down what fills the disk.
         KvCommand.Kind.BackupSchedule => CommandUrgency.FreesSpace, // A full disk must not stop the backups.
         KvCommand.Kind.KeyspaceRestoreEnd or KvCommand.Kind.KeyspaceSites => CommandUrgency.FreesSpace,
         >= KvCommand.Kind.MemberAdd and <= KvCommand.Kind.MemberSetMode => CommandUrgency.FreesSpace,

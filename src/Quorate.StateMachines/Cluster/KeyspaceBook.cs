@@ -42,9 +42,14 @@ internal sealed class KeyspaceBook(Catalog catalog)
     public void Open(IStoreReader store) => List = ReadAll(store);
 
     /// <summary>The keyspaces of a store.</summary>
-    public static KeyspaceList ReadAll(IStoreReader store) => store.TryGet(LockKey, out ReadOnlySpan<byte> value)
-        ? ReadKeyspaces(store).WithLock(new ByteReader(value[1..]).U64())
-        : ReadKeyspaces(store);
+    public static KeyspaceList ReadAll(IStoreReader store)
+    {
+        KeyspaceList list = ReadKeyspaces(store);
+        if (LimitRecords.ReadAll(store) is { IsEmpty: false } limits) { list = list.WithLimits(limits); }
+        return store.TryGet(LockKey, out ReadOnlySpan<byte> value)
+            ? list.WithLock(new ByteReader(value[1..]).U64())
+            : list;
+    }
 
     /// <summary>Writes <see cref="KeyspaceList.LockId"/>.</summary>
     public static void WriteLock(IStoreWriter store, ulong lockId)
@@ -158,6 +163,19 @@ internal sealed class KeyspaceBook(Catalog catalog)
         return KvRefusal.None;
     }
 
+    /// <summary>Changes the limits of a keyspace: also of the default one, and of one that a restore fills.</summary>
+    public KvRefusal SetLimits(KvCommand.KeyspaceSetLimits change, int level, IStoreWriter store, out Keyspace? limited)
+    {
+        limited = change.Name == KeyspaceRules.DefaultName ? Catalog.DefaultKeyspace : List.FindAny(change.Name);
+        KeyspaceLimits limits = change.AppliedTo(List.LimitsOf(change.Name));
+        if (level < FeatureLevel.KeyspaceLimits || !limits.IsValid()) { return KvRefusal.Malformed; }
+        if (limited is null) { return KvRefusal.KeyspaceNotFound; }
+        LimitRecords.Write(store, change.Name, limits);
+        List = List.WithLimits(
+            limits == KeyspaceLimits.None ? List.Limits.Remove(change.Name) : List.Limits.SetItem(change.Name, limits));
+        return KvRefusal.None;
+    }
+
     /// <summary>Begins or ends to tell a keyspace's changes. It has a record of its own, since the first shard has no other, and members of older builds read those.</summary>
     public KvRefusal Tell(KvCommand.KeyspaceTell tell, in CommittedCommand command, IStoreWriter store, out Keyspace? told)
     {
@@ -242,11 +260,12 @@ internal sealed class KeyspaceBook(Catalog catalog)
         Write(store, keyspace);
     }
 
-    // A later keyspace of that name begins without a change topic.
+    // A later keyspace of that name begins without a change topic and without limits.
     private void Remove(Keyspace keyspace, IStoreWriter store)
     {
         store.Delete(KeyOf(keyspace.Name));
         if (List.Told.Contains(keyspace.Name)) { store.Delete(ToldKeyOf(keyspace.Name)); }
+        if (List.Limits.ContainsKey(keyspace.Name)) { LimitRecords.Write(store, keyspace.Name, KeyspaceLimits.None); }
         List = List.Without(keyspace);
     }
 

@@ -33,6 +33,10 @@ public sealed record DumpHeader(ulong Cluster, long Since, long Revision, long C
     private const string KeyspaceMark = ", keyspace ";
     private const string ReplicasMark = ", replicas ";
     private const string QuotaMark = ", quota ";
+    private const string ConnectionsMark = ", connections ";
+    private const string RequestsMark = ", requests ";
+    private const string BytesMark = ", bytes ";
+    private const string WeightMark = ", weight ";
     private const string DataMark = ", data fragments ";
     private const string ParityMark = ", parity fragments ";
     private const string SitesMark = ", sites ";
@@ -51,6 +55,14 @@ public sealed record DumpHeader(ulong Cluster, long Since, long Revision, long C
 
     /// <summary>The keyspace's quota; 0 for none, or if an earlier release did not record it.</summary>
     public long QuotaBytes => NumberAfter(QuotaMark);
+
+    /// <summary>The keyspace's limits and weight.</summary>
+    public KeyspaceLimits Limits => new(
+        int.CreateSaturating(NumberAfter(ConnectionsMark)), int.CreateSaturating(NumberAfter(RequestsMark)),
+        Math.Min(KeyspaceLimits.MaxBytesPerSecond, NumberAfter(BytesMark)),
+        NumberAfter(WeightMark) is >= 1 and <= KeyspaceLimits.MaxWeight and long weight
+            ? (int)weight
+            : KeyspaceLimits.DefaultWeight);
 
     /// <summary>The keyspace's erasure code; the default if it has none.</summary>
     public ErasureScheme Erasure =>
@@ -100,6 +112,18 @@ public sealed record DumpHeader(ulong Cluster, long Since, long Revision, long C
         Program = Program + Marked(ReplicasMark, replicas) + Marked(QuotaMark, quotaBytes)
             + Marked(DataMark, erasure.Data) + Marked(ParityMark, erasure.Parity),
     };
+
+    /// <summary>Records <see cref="Limits"/>. Call it before <see cref="Named"/>.</summary>
+    public DumpHeader WithLimits(KeyspaceLimits limits)
+    {
+        ArgumentNullException.ThrowIfNull(limits);
+        return this with
+        {
+            Program = Program + Marked(ConnectionsMark, limits.Connections)
+                + Marked(RequestsMark, limits.RequestsPerSecond) + Marked(BytesMark, limits.BytesPerSecond)
+                + Marked(WeightMark, limits.Weight == KeyspaceLimits.DefaultWeight ? 0 : limits.Weight),
+        };
+    }
 
     /// <summary>Records <see cref="EpochReached"/>. Call it before <see cref="Named"/>.</summary>
     public DumpHeader WithEpoch(long reached) => this with { Program = Program + Marked(EpochMark, reached) };

@@ -66,6 +66,7 @@ public abstract partial record KvCommand
         KeyspaceCreateCoded = 107,
         KeyspaceCreateSites = 108,
         KeyspaceSites = 109,
+        KeyspaceSetLimits = 111,
 
         // 80 to 89: members.
         MemberAdd = 80,
@@ -301,6 +302,10 @@ public abstract partial record KvCommand
                 writer.Text(update.Name);
                 writer.VarInt(update.QuotaBytes);
                 break;
+            case KeyspaceSetLimits limits:
+                writer.U8((byte)Kind.KeyspaceSetLimits);
+                LimitRecords.WriteChange(writer, limits);
+                break;
             case KeyspaceTell tell:
                 writer.U8((byte)Kind.KeyspaceTell);
                 writer.Text(tell.Name);
@@ -432,6 +437,8 @@ public abstract partial record KvCommand
                 return depth == 1 ? new ShardSplit(reader.VarUInt(), reader.Count(SlotRange.Count)) : null;
             case Kind.KeyspaceUpdate:
                 return depth == 1 ? new KeyspaceUpdate(reader.Text(), reader.VarInt()) : null;
+            case Kind.KeyspaceSetLimits:
+                return depth == 1 ? LimitRecords.ReadChange(ref reader) : null;
             case Kind.KeyspaceTell:
                 return depth == 1 ? new KeyspaceTell(reader.Text(), reader.Bool()) : null;
             case Kind.KeyspacesLock:

@@ -204,6 +204,32 @@ public abstract partial record KvCommand
     /// <param name="QuotaBytes">As <see cref="KeyspaceCreate.QuotaBytes"/>.</param>
     public sealed record KeyspaceUpdate(string Name, long QuotaBytes) : KvCommand;
 
+    /// <summary>Changes the <see cref="KeyspaceLimits"/> of a keyspace. A value that is null stays as it is.</summary>
+    /// <param name="Name">The keyspace, which may be the default one.</param>
+    public sealed record KeyspaceSetLimits(string Name) : KvCommand
+    {
+        /// <summary>See <see cref="KeyspaceLimits.Connections"/>.</summary>
+        public int? Connections { get; init; }
+
+        /// <summary>See <see cref="KeyspaceLimits.RequestsPerSecond"/>.</summary>
+        public int? RequestsPerSecond { get; init; }
+
+        /// <summary>See <see cref="KeyspaceLimits.BytesPerSecond"/>.</summary>
+        public long? BytesPerSecond { get; init; }
+
+        /// <summary>See <see cref="KeyspaceLimits.Weight"/>.</summary>
+        public int? Weight { get; init; }
+
+        /// <summary>The limits after this change.</summary>
+        public KeyspaceLimits AppliedTo(KeyspaceLimits limits)
+        {
+            ArgumentNullException.ThrowIfNull(limits);
+            return new(
+                Connections ?? limits.Connections, RequestsPerSecond ?? limits.RequestsPerSecond,
+                BytesPerSecond ?? limits.BytesPerSecond, Weight ?? limits.Weight);
+        }
+    }
+
     /// <summary>Begins to tell a keyspace's changes as a topic of event streams, or ends it. The first shard's too.</summary>
     /// <param name="Name">Which.</param>
     /// <param name="IsTold">Whether they are told.</param>

@@ -67,6 +67,12 @@ public sealed class KvImport : KeyspaceImport
     /// <param name="keyspaces">With shards from 2 on, without a gap.</param>
     public void AddKeyspaces(IReadOnlyCollection<Keyspace> keyspaces) => KeyspaceBook.WriteAll(_store, keyspaces);
 
+    /// <summary>Adds the limits of one of the cluster's keyspaces; only to its first shard.</summary>
+    public void AddLimits(string keyspace, KeyspaceLimits limits)
+    {
+        if (limits != KeyspaceLimits.None) { LimitRecords.Write(_store, keyspace, limits); }
+    }
+
     /// <inheritdoc/>
     public override void AddDump(DumpReader dump, bool withState, Action pause)
     {
