@@ -20,8 +20,11 @@ public sealed record NodeRuntimeOptions
     /// <summary>Where the other nodes listen. The node itself may be among them and is passed over.</summary>
     public ImmutableArray<PeerAddress> Peers { get; init; } = [];
 
-    /// <summary>Threads for long work: flush, compaction, snapshot files. Default: 2; one long compaction must not hold up a flush.</summary>
-    public int JobThreads { get; init; } = 2;
+    /// <summary>
+    /// Threads for flushes, compactions and snapshot files. The system shards have one more. Default: half of the
+    /// processors, from 2 to 8.
+    /// </summary>
+    public int JobThreads { get; init; } = ServerThreads.Jobs;
 
     /// <summary>
     /// How long a sync of the log may take, on average, before merges of files give way to requests. Default: 10 ms, above what disks

@@ -11,13 +11,16 @@ internal static class ServerMemory
 {
     private const long Others = 56L * 1024 * 1024; // Code, stacks, buffers, and what an allocator keeps for later.
 
-    // Read before Prepare lowers it.
-    private static readonly long Available = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
-
     private static long _trimAbove = long.MaxValue;
+
+    /// <summary>The memory that the runtime may use, read before <see cref="Prepare"/> lowers it.</summary>
+    public static long Available { get; } = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
 
     /// <summary>True if the process uses more than three quarters of its container's memory.</summary>
     public static bool IsShort => _trimAbove != long.MaxValue && Environment.WorkingSet > _trimAbove;
+
+    /// <summary>Bytes for the frames of one peer that wait for a loop.</summary>
+    public static int ForFramesOfPeer => (int)Math.Clamp(Available / 32, 64 * 1024 * 1024, 256 * 1024 * 1024);
 
     /// <summary>Bytes for all memtables: an eighth of the memory, and at least what one busy shard needs.</summary>
     public static long ForMemTables(EngineOptions engine) =>

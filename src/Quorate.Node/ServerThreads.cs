@@ -9,14 +9,22 @@ internal static class ServerThreads
     public const int PerCore = 8;
 
     private const int Least = 8; // Besides those below.
+    private const int MinJobs = 2;
+    private const int MaxJobs = 8;
+
+    // A compaction holds about 2 MiB of buffers, and 8 bytes for each key of the file that it writes.
+    private const long MemoryPerJob = 128 * 1024 * 1024;
 
     /// <summary>
     /// Processors that get threads of their own. What all threads bring goes through one loop, and 128 reads at once keep any disk busy: a host with more cores than this has no use for more.
     /// </summary>
     public static int Cores { get; } = Math.Min(Environment.ProcessorCount, 16);
 
+    /// <summary>Threads for flushes and compactions, without the one that is reserved for the system shards.</summary>
+    public static int Jobs { get; } = JobsFor(Cores, ServerMemory.Available);
+
     // Loop, log, jobs, links to four members; the runtime's timers, sockets and signals; and passwords that are compared.
-    private static int Others => 24 + Cores;
+    private static int Others => 24 + Cores + (Jobs - MinJobs);
 
     /// <summary>Most threads that serve sockets.</summary>
     public static int MostAtSockets { get; private set; } = PerCore * Cores;
@@ -72,6 +80,10 @@ internal static class ServerThreads
         started.ForEach(static thread => thread.Join());
         return started.Count;
     }
+
+    /// <summary>Returns half of the processors, from 2 to 8, but fewer if memory is short.</summary>
+    public static int JobsFor(int processors, long memoryBytes) =>
+        (int)Math.Clamp(Math.Min(processors / 2, memoryBytes / MemoryPerJob), MinJobs, MaxJobs);
 
     /// <summary>Divides what is allowed.</summary>
     /// <exception cref="IOException">It is not enough.</exception>

@@ -341,6 +341,15 @@ public abstract class NodeJob
     /// <summary>True if nobody waits for it yet: requests and other jobs may go before it.</summary>
     public virtual bool IsMerge => false;
 
+    /// <summary>The shard that the job works for; 0 for the node as a whole.</summary>
+    public ShardId Shard { get; set; }
+
+    /// <summary>The first shard of that shard's keyspace. Keyspaces take turns at the job threads.</summary>
+    public ShardId Keyspace { get; set; }
+
+    /// <summary>True for the cluster's shard and <c>default</c>, whose jobs go first and have a reserve.</summary>
+    public bool IsSystem { get; set; }
+
     /// <summary>Does the work. Exceptions are given to <see cref="NodeCore.JobDone"/>.</summary>
     public abstract void Run();
 }

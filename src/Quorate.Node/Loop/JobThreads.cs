@@ -2,26 +2,24 @@ using Quorate.Replication;
 
 namespace Quorate.Node.Loop;
 
-// A fixed few threads for long work (flush, compaction, snapshot files). NodeCore bounds how many jobs there are. Merges go at a pace of
-// their own and may take long: everything else goes before them, and if there are several threads one never takes any.
+// The threads for long work: flushes, compactions and snapshot files. NodeCore bounds the number of jobs, JobQueue
+// orders them, and JobPace limits what compactions write. One thread beyond `count` is the system shards' reserve.
 internal sealed class JobThreads
 {
     private readonly object _gate = new();
-    private readonly Queue<NodeJob> _waiting = new();
-    private readonly Queue<NodeJob> _merges = new();
+    private readonly JobQueue _queue;
     private readonly Action<NodeJob, Exception?> _done;
     private readonly Thread[] _threads;
     private readonly JobPace? _pace;
-    private int _running;
-    private int _merging;
     private bool _isStopping;
 
     public JobThreads(int count, Action<NodeJob, Exception?> done, JobPace? pace = null)
     {
         _pace = pace;
         _done = done;
-        _threads = new Thread[count];
-        for (int i = 0; i < count; i++)
+        _queue = new(count);
+        _threads = new Thread[count + 1];
+        for (int i = 0; i < _threads.Length; i++)
         {
             _threads[i] = new Thread(Run) { IsBackground = true, Name = $"quorate-job-{i}" };
         }
@@ -29,7 +27,7 @@ internal sealed class JobThreads
 
     public (int Waiting, int Running) Counts
     {
-        get { lock (_gate) { return (_waiting.Count + _merges.Count, _running); } }
+        get { lock (_gate) { return (_isStopping ? 0 : _queue.Waiting, _queue.Running); } }
     }
 
     public void Start() => Array.ForEach(_threads, static thread => thread.Start());
@@ -38,7 +36,7 @@ internal sealed class JobThreads
     {
         lock (_gate)
         {
-            (job.IsMerge ? _merges : _waiting).Enqueue(job);
+            _queue.Add(job);
             Monitor.Pulse(_gate);
         }
     }
@@ -50,15 +48,11 @@ internal sealed class JobThreads
         lock (_gate)
         {
             _isStopping = true;
-            _waiting.Clear();
-            _merges.Clear();
             Monitor.PulseAll(_gate);
         }
 
         return Array.TrueForAll(_threads, thread => thread.Join((int)Math.Max(1, until - Environment.TickCount64)));
     }
-
-    private bool MayMerge => _merges.Count > 0 && _merging < Math.Max(1, _threads.Length - 1);
 
     private void Run()
     {
@@ -70,12 +64,11 @@ internal sealed class JobThreads
                 if (job.IsMerge && _pace is not null) { _pace.Run(job.Run); }
                 else { job.Run(); }
             }
-            catch (Exception e) { failure = e; } // What it means is NodeCore's to decide.
+            catch (Exception e) { failure = e; } // NodeCore decides what it means.
             lock (_gate)
             {
-                _running--;
-                if (job.IsMerge) { _merging--; }
-                Monitor.Pulse(_gate);
+                _queue.Finish(job);
+                if (_queue.Waiting > 0) { Monitor.Pulse(_gate); }
             }
 
             _done(job, failure);
@@ -86,16 +79,13 @@ internal sealed class JobThreads
     {
         lock (_gate)
         {
-            while (_waiting.Count == 0 && !MayMerge)
+            while (!_isStopping)
             {
-                if (_isStopping) { return null; }
+                if (_queue.Take() is { } job) { return job; }
                 Monitor.Wait(_gate);
             }
 
-            _running++;
-            if (_waiting.TryDequeue(out NodeJob? job)) { return job; }
-            _merging++;
-            return _merges.Dequeue();
+            return null;
         }
     }
 }

@@ -48,11 +48,17 @@ internal static class LinkFrame
         to.Raw(payload);
     }
 
+    // The size of a frame that Append has written, with its header.
+    public static int BytesOf(ReadOnlySpan<byte> frame) =>
+        CheckedOffset + BinaryPrimitives.ReadInt32LittleEndian(frame);
+
     // Fills in the checksums of all frames of a buffer.
-    public static void Seal(ByteWriter frames)
+    public static void Seal(ByteWriter frames) => Seal(frames, 0, frames.Length);
+
+    // The same for the frames between two offsets.
+    public static void Seal(ByteWriter frames, int offset, int end)
     {
-        int offset = 0;
-        while (offset < frames.Length)
+        while (offset < end)
         {
             Span<byte> header = frames.Patch(offset, HeaderBytes);
             int length = BinaryPrimitives.ReadInt32LittleEndian(header);

@@ -75,7 +75,22 @@ internal sealed class PeerConnection : IDisposable
         _deadline.Dispose();
         _socket.ReceiveTimeout = (int)idle.TotalMilliseconds;
         _socket.SendTimeout = (int)idle.TotalMilliseconds;
+        LimitUnsentBytes();
         Heard();
+    }
+
+    // The kernel would otherwise queue megabytes of bulk, which no system frame can overtake. Bytes in flight do not
+    // count, so a long link keeps its throughput.
+    private void LimitUnsentBytes()
+    {
+        const int Tcp = 6; // IPPROTO_TCP.
+        const int Unsent = 25; // TCP_NOTSENT_LOWAT.
+        if (!Platform.HasEpoll) { return; }
+        try { _socket.SetRawSocketOption(Tcp, Unsent, BitConverter.GetBytes(2 * SendQueue.SliceBytes)); }
+        catch (SocketException)
+        {
+            // Some sandboxes lack the option. The link works without it.
+        }
     }
 
     public void Heard() => Volatile.Write(ref _lastHeard, Environment.TickCount64);

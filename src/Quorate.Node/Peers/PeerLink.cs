@@ -11,13 +11,11 @@ internal readonly record struct PeerLinkCounts(
  * The one link to one peer: at most one connection, the queue of frames for it, and the thread that writes them. Whoever
  * established a connection (the dialer's or the acceptor's thread) attaches it and then reads it.
  *
- * Frames go out in order and without gaps while a connection lasts. Without a connection they are dropped: Raft repeats
- * what matters, and a queue of stale frames would only delay it.
+ * The frames of each lane (SendQueue) go out in order and without gaps while a connection lasts. Without a connection
+ * they are dropped: Raft repeats what matters, and a queue of stale frames would only delay it.
  */
 internal sealed class PeerLink
 {
-    private const int KeptBufferBytes = 4 * 1024 * 1024;
-
     // A frame up to this is written by whoever sends it: its checksum and its way into the socket cost less than to wake a thread.
     private const int LittleBytes = 4096;
 
@@ -28,9 +26,7 @@ internal sealed class PeerLink
     private readonly Action<PeerLink, PeerConnection, string?> _changed;
     private readonly Action<NodeId> _endCalls;
     private readonly Thread _writer;
-    private ByteWriter _filling = new(16 * 1024);
-    private ByteWriter _writing = new(16 * 1024);
-    private int _filledAndSent; // Of _filling: what the socket has taken already.
+    private readonly SendQueue _queue;
     private PeerConnection? _connection;
     private bool _writerWaits;
     private bool _toldLoss;
@@ -55,6 +51,7 @@ internal sealed class PeerLink
         _receiver = receiver;
         _changed = changed;
         _endCalls = endCalls;
+        _queue = new(options.SendQueueBytes);
         _writer = new Thread(WriteFrames, maxStackSize: 512 * 1024) { IsBackground = true, Name = $"quorate-send-{Peer.Value:x}" };
         _writer.Start();
     }
@@ -71,7 +68,7 @@ internal sealed class PeerLink
             lock (_gate)
             {
                 return new PeerLinkCounts(
-                    IsConnected: _connection is not null, QueuedBytes: (long)_filling.Length + _writing.Length,
+                    IsConnected: _connection is not null, QueuedBytes: _queue.Bytes,
                     SentBytes: Volatile.Read(ref _sentBytes), SentFrames: _sentFrames,
                     ReceivedBytes: Volatile.Read(ref _receivedBytes), ReceivedFrames: Volatile.Read(ref _receivedFrames),
                     DroppedFrames: _droppedFrames, Connects: _connects);
@@ -85,17 +82,15 @@ internal sealed class PeerLink
         get { lock (_gate) { return _connection?.RoundTrip; } }
     }
 
-    // Takes a copy of the frame, or drops it. Never waits for the network.
-    public void Send(ReadOnlySpan<byte> frame)
+    // Takes a copy of the frame, or drops it. Never waits for the network. Any thread, several at once.
+    public void Send(ReadOnlySpan<byte> frame, bool isSystem)
     {
         Invariant.Holds(frame.Length <= _options.MaxFrameBytes, $"a frame of {frame.Length} bytes for {Peer}");
         lock (_gate)
         {
-            bool fits = (long)_filling.Length + _writing.Length + frame.Length + LinkFrame.HeaderBytes <= _options.SendQueueBytes;
-            if (_connection is not null && !_isClosing && fits)
+            bool isNext = _writerWaits && !_queue.HasFrames;
+            if (_connection is not null && !_isClosing && _queue.TryAdd(LinkFrameKind.Node, frame, isSystem))
             {
-                bool isNext = _writerWaits && _filling.Length == 0;
-                LinkFrame.Append(_filling, LinkFrameKind.Node, frame);
                 _sentFrames++;
                 if (isNext && frame.Length <= LittleBytes && SendAtOnce(_connection)) { return; }
                 if (_writerWaits) { Monitor.PulseAll(_gate); }
@@ -129,7 +124,7 @@ internal sealed class PeerLink
             }
 
             _connection = connection;
-            DropFilling();
+            _queue.Drop();
             _toldLoss = false;
             _connects++;
             Monitor.PulseAll(_gate);
@@ -155,7 +150,7 @@ internal sealed class PeerLink
             if (isCurrent)
             {
                 _connection = null;
-                DropFilling();
+                _queue.Drop();
                 _toldLoss = false;
                 Monitor.PulseAll(_gate);
             }
@@ -257,10 +252,12 @@ internal sealed class PeerLink
     // A peer that sends faster than the loop works is slowed down by TCP, at its own end.
     private void Admit(int bytes)
     {
+        // Little frames, such as heartbeats, votes and acknowledgements, have a reserve that bulk cannot fill.
+        long limit = _options.ReceiveQueueBytes + (bytes <= LittleBytes ? _options.ReceiveQueueBytes / 16L : 0);
         lock (_receiveGate)
         {
             // One frame is always let in, however large.
-            while (!_isAborted && _waitingReceiveBytes > 0 && _waitingReceiveBytes + bytes > _options.ReceiveQueueBytes)
+            while (!_isAborted && _waitingReceiveBytes > 0 && _waitingReceiveBytes + bytes > limit)
             {
                 _readerWaits = true;
                 Monitor.Wait(_receiveGate);
@@ -275,28 +272,20 @@ internal sealed class PeerLink
     // the error if there was one.
     private bool SendAtOnce(PeerConnection connection)
     {
-        LinkFrame.Seal(_filling);
-        _filledAndSent = connection.SendWithoutWaiting(_filling.Written);
-        if (_filledAndSent < _filling.Length) { return false; }
-        Interlocked.Add(ref _sentBytes, _filledAndSent);
-        DropFilling();
+        ReadOnlySpan<byte> frame = _queue.SealOnlyFrame();
+        if (!_queue.NoteSent(connection.SendWithoutWaiting(frame))) { return false; }
+        Interlocked.Add(ref _sentBytes, frame.Length);
         return true;
-    }
-
-    private void DropFilling()
-    {
-        _filling.Clear();
-        _filledAndSent = 0;
     }
 
     private void WriteFrames()
     {
         try
         {
-            while (NextBatch(out PeerConnection? connection, out int sent))
+            while (NextBatch(out PeerConnection? connection, out FrameSlice slice))
             {
                 if (_receiver.IsStalled) { HangUp(connection); }
-                else if (connection is not null) { WriteBatch(connection, sent); }
+                else if (connection is not null) { WriteBatch(connection, slice); }
             }
         }
         catch (Exception e) { _receiver.Failed(e); }
@@ -310,13 +299,13 @@ internal sealed class PeerLink
         _endCalls(Peer);
     }
 
-    private void WriteBatch(PeerConnection connection, int sent)
+    private void WriteBatch(PeerConnection connection, FrameSlice slice)
     {
         try
         {
-            LinkFrame.Seal(_writing);
-            connection.Stream.Write(_writing.Written[sent..]);
-            Interlocked.Add(ref _sentBytes, _writing.Length);
+            slice.Seal();
+            connection.Stream.Write(slice.Unsent);
+            Interlocked.Add(ref _sentBytes, slice.Length);
         }
         catch (Exception e) when (PeerErrors.IsConnectionError(e))
         {
@@ -326,16 +315,14 @@ internal sealed class PeerLink
         }
     }
 
-    // Waits for frames, or for the time of a ping, and moves all of them to _writing. False: the link is closed.
-    private bool NextBatch(out PeerConnection? connection, out int sent)
+    // Waits for frames, or for the time of a ping, and takes the next slice. False: the link is closed.
+    private bool NextBatch(out PeerConnection? connection, out FrameSlice slice)
     {
-        (connection, sent) = (null, 0);
+        (connection, slice) = (null, default);
         lock (_gate)
         {
-            // A burst must not keep its memory for ever.
-            if (_writing.Length > KeptBufferBytes) { _writing = new ByteWriter(16 * 1024); }
-            _writing.Clear();
-            while (_filling.Length == 0)
+            _queue.EndWrite();
+            while (!_queue.HasFrames)
             {
                 if (_isClosing)
                 {
@@ -346,13 +333,12 @@ internal sealed class PeerLink
                 _writerWaits = true;
                 bool wasWoken = Monitor.Wait(_gate, _options.PingInterval);
                 _writerWaits = false;
-                if (wasWoken || _filling.Length > 0) { continue; }
+                if (wasWoken || _queue.HasFrames) { continue; }
                 if (_connection is null) { return true; } // Calls may be open without a link.
-                LinkFrame.Append(_filling, LinkFrameKind.Ping, default);
+                _queue.TryAdd(LinkFrameKind.Ping, default, isSystem: true);
             }
 
-            (_filling, _writing) = (_writing, _filling);
-            (sent, _filledAndSent) = (_filledAndSent, 0);
+            slice = _queue.Take();
             connection = _connection;
             return true;
         }

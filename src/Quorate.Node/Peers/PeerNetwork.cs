@@ -87,11 +87,12 @@ internal sealed partial class PeerNetwork : IDisposable
         link.Abort();
     }
 
-    public void Send(NodeId to, ReadOnlySpan<byte> frame)
+    // Any thread, several at once. A system frame overtakes bulk frames that wait, and is never dropped for them.
+    public void Send(NodeId to, ReadOnlySpan<byte> frame, bool isSystem = false)
     {
         if (_links.TryGetValue(to, out PeerLink? link))
         {
-            link.Send(frame);
+            link.Send(frame, isSystem);
         }
         else if (_limiter.MayWrite($"peer-without-address {to.Value:x}", out long suppressed))
         {

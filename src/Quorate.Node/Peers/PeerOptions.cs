@@ -46,11 +46,17 @@ public sealed record PeerOptions
     /// <summary>Most bytes of one frame. Default: 64 MiB; far above what a node sends, far below what would hurt.</summary>
     public int MaxFrameBytes { get; init; } = 64 * 1024 * 1024;
 
-    /// <summary>Most bytes that wait for one peer's connection; beyond it the newest frames are dropped. Default: 64 MiB.</summary>
+    /// <summary>
+    /// The maximum bytes of bulk frames that wait for one peer's connection; newer ones are dropped. System frames have
+    /// a queue of the same size. Default: 64 MiB.
+    /// </summary>
     public int SendQueueBytes { get; init; } = 64 * 1024 * 1024;
 
-    /// <summary>Most bytes from one peer that wait for the loop; beyond it the peer's connection is not read. Default: 64 MiB.</summary>
-    public int ReceiveQueueBytes { get; init; } = 64 * 1024 * 1024;
+    /// <summary>
+    /// The maximum bytes from one peer that wait for the loop; beyond it the peer's connection is not read. Small
+    /// frames may exceed it by a sixteenth. Default: 1/32 of the memory, from 64 MiB to 256 MiB.
+    /// </summary>
+    public int ReceiveQueueBytes { get; init; } = ServerMemory.ForFramesOfPeer;
 
     /// <summary>From connecting to the end of the handshake. Default: 2 s; two round trips, with room for a lost packet.</summary>
     public TimeSpan HandshakeTimeout { get; init; } = TimeSpan.FromSeconds(2);

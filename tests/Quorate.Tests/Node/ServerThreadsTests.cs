@@ -19,11 +19,20 @@ public sealed class ServerThreadsTests
         Assert.DoesNotContain(started, static thread => thread.IsAlive);
     }
 
+    [Theory]
+    [InlineData(1, 64_000, 2)]
+    [InlineData(8, 64_000, 4)]
+    [InlineData(64, 64_000, 8)]
+    [InlineData(64, 512, 4)]
+    [InlineData(64, 128, 2)]
+    public void Job_threads_follow_the_processors_and_the_memory(int processors, long mebibytes, int threads) =>
+        Assert.Equal(threads, ServerThreads.JobsFor(processors, mebibytes << 20));
+
     // Goal: the pool and the sockets together stay below what is allowed, whatever that is, with room for the threads that have their own work.
     [Fact]
     public void What_is_allowed_is_divided_or_said_to_be_too_little()
     {
-        int others = 24 + ServerThreads.Cores;
+        int others = 22 + ServerThreads.Cores + ServerThreads.Jobs;
         for (int allowed = others + 8; allowed < 1000; allowed++)
         {
             (int atSockets, int inPool) = ServerThreads.Share(allowed);

@@ -74,7 +74,7 @@ internal sealed class EngineStore : IDisposable
             throw;
         }
 
-        _jobs = new JobThreads(count: 2, Finished); // As many as a node has.
+        _jobs = new JobThreads(count: 2, Finished); // As many as a small node has.
         _jobs.Start();
         AsOwner(StartJobs);
     }

@@ -1,0 +1,78 @@
+using Quorate.Core;
+using Quorate.Replication;
+
+namespace Quorate.Node.Loop;
+
+/*
+ * Decides which job runs next, on one thread more than `threads`. Jobs of the system shards go first, and the other
+ * keyspaces take turns. Those leave the extra thread to the system shards, and compactions leave a thread to flushes.
+ * Not thread-safe.
+ */
+internal sealed class JobQueue(int threads)
+{
+    private readonly Lane _systemJobs = new();
+    private readonly Lane _systemMerges = new();
+    private readonly Lane _jobs = new();
+    private readonly Lane _merges = new();
+
+    public int Waiting { get; private set; }
+
+    public int Running { get; private set; }
+
+    public void Add(NodeJob job)
+    {
+        LaneOf(job).Add(job);
+        Waiting++;
+    }
+
+    // Returns the job for a free thread, or null if none may start now.
+    public NodeJob? Take()
+    {
+        bool hasRoom = _jobs.Running + _merges.Running < threads;
+        NodeJob? job = _systemJobs.Take()
+            ?? (_systemMerges.Running == 0 ? _systemMerges.Take() : null)
+            ?? (hasRoom ? _jobs.Take() : null)
+            ?? (hasRoom && _merges.Running < Math.Max(1, threads - 1) ? _merges.Take() : null);
+        if (job is not null) { (Waiting, Running) = (Waiting - 1, Running + 1); }
+        return job;
+    }
+
+    public void Finish(NodeJob job)
+    {
+        LaneOf(job).Running--;
+        Running--;
+    }
+
+    private Lane LaneOf(NodeJob job) =>
+        job.IsSystem ? (job.IsMerge ? _systemMerges : _systemJobs) : (job.IsMerge ? _merges : _jobs);
+
+    // Keyspaces take turns, and each keeps the order of its own jobs.
+    private sealed class Lane
+    {
+        private readonly Dictionary<ShardId, Queue<NodeJob>> _byKeyspace = [];
+        private readonly Queue<Queue<NodeJob>> _turns = new();
+
+        public int Running { get; set; }
+
+        public void Add(NodeJob job)
+        {
+            if (!_byKeyspace.TryGetValue(job.Keyspace, out Queue<NodeJob>? jobs))
+            {
+                _byKeyspace[job.Keyspace] = jobs = new();
+                _turns.Enqueue(jobs);
+            }
+
+            jobs.Enqueue(job);
+        }
+
+        public NodeJob? Take()
+        {
+            if (!_turns.TryDequeue(out Queue<NodeJob>? jobs)) { return null; }
+            NodeJob job = jobs.Dequeue();
+            if (jobs.Count > 0) { _turns.Enqueue(jobs); }
+            else { _byKeyspace.Remove(job.Keyspace); }
+            Running++;
+            return job;
+        }
+    }
+}

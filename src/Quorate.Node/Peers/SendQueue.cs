@@ -1,0 +1,134 @@
+using Quorate.Core;
+
+namespace Quorate.Node.Peers;
+
+// Whole frames for one write to a socket. The socket has taken the first `Sent` bytes already.
+internal readonly record struct FrameSlice(ByteWriter Frames, int Start, int End, int Sent = 0)
+{
+    public int Length => End - Start;
+
+    public ReadOnlySpan<byte> Unsent => Frames.Written[(Start + Sent)..End];
+
+    public void Seal() => LinkFrame.Seal(Frames, Start, End);
+}
+
+/*
+ * The frames that wait for one peer, in two lanes: those of the system shards, and bulk. Each lane keeps its order and
+ * has its own limit. The writer takes them in slices, so that a system frame waits for one slice of bulk at most.
+ * The link's lock guards every call. Only the writer calls Take, and it may read a slice without the lock.
+ */
+internal sealed class SendQueue(long maxLaneBytes)
+{
+    // A slice ends with the frame that reaches this size.
+    public const int SliceBytes = 256 * 1024;
+
+    // After so many system bytes in a row, one slice of bulk follows. A busy `default` must not silence other shards.
+    public const int SystemRunBytes = 4 * SliceBytes;
+
+    private readonly Lane _system = new();
+    private readonly Lane _bulk = new();
+    private Lane? _begun; // The socket has taken a part of this lane's first frame.
+    private int _begunBytes;
+    private long _systemRun;
+
+    // Includes the slice that is being written.
+    public long Bytes => _system.Bytes + _bulk.Bytes;
+
+    public bool HasFrames => _system.HasFrames || _bulk.HasFrames;
+
+    public bool TryAdd(LinkFrameKind kind, ReadOnlySpan<byte> payload, bool isSystem)
+    {
+        Lane lane = isSystem ? _system : _bulk;
+        if (lane.Bytes + payload.Length + LinkFrame.HeaderBytes > maxLaneBytes) { return false; }
+        LinkFrame.Append(lane.Filling, kind, payload);
+        return true;
+    }
+
+    // Seals the one frame that waits, for a sender that writes it itself and then calls NoteSent.
+    public ReadOnlySpan<byte> SealOnlyFrame()
+    {
+        _begun = _system.HasFrames ? _system : _bulk;
+        LinkFrame.Seal(_begun.Filling);
+        return _begun.Filling.Written;
+    }
+
+    // Returns true if the socket took the whole frame. Otherwise the next slice begins with the rest of it.
+    public bool NoteSent(int bytes)
+    {
+        _begunBytes = bytes;
+        if (bytes < _begun!.Filling.Length) { return false; }
+        Drop();
+        return true;
+    }
+
+    // Returns the next frames to write. HasFrames must be true. The slice is valid until EndWrite.
+    public FrameSlice Take()
+    {
+        bool isBulkDue = _bulk.HasFrames && (!_system.HasFrames || _systemRun >= SystemRunBytes);
+        Lane lane = _begun ?? (isBulkDue ? _bulk : _system);
+        FrameSlice slice = lane.Take() with { Sent = _begunBytes };
+        (_begun, _begunBytes) = (null, 0);
+        _systemRun = lane == _system && _bulk.HasFrames ? _systemRun + slice.Length : 0;
+        return slice;
+    }
+
+    // The writer has finished with its slice.
+    public void EndWrite()
+    {
+        _system.EndWrite();
+        _bulk.EndWrite();
+    }
+
+    // Forgets all frames that the writer has not taken.
+    public void Drop()
+    {
+        _system.Drop();
+        _bulk.Drop();
+        (_begun, _begunBytes, _systemRun) = (null, 0, 0);
+    }
+
+    // Senders append to one buffer while the writer works through the other.
+    private sealed class Lane
+    {
+        private const int FirstBufferBytes = 16 * 1024;
+        private const int KeptBufferBytes = 4 * 1024 * 1024;
+
+        private ByteWriter _writing = new(FirstBufferBytes);
+        private int _taken; // Of _writing.
+
+        public ByteWriter Filling { get; private set; } = new(FirstBufferBytes);
+
+        // The limit bounds memory, so a buffer counts until all of it is written.
+        public long Bytes => (long)Filling.Length + _writing.Length;
+
+        public bool HasFrames => Filling.Length > 0 || _taken < _writing.Length;
+
+        public FrameSlice Take()
+        {
+            if (_writing.Length == 0) { (Filling, _writing) = (_writing, Filling); }
+            int start = _taken;
+            while (_taken < _writing.Length && _taken - start < SliceBytes)
+            {
+                _taken += LinkFrame.BytesOf(_writing.Written[_taken..]);
+            }
+
+            return new(_writing, start, _taken);
+        }
+
+        public void EndWrite()
+        {
+            if (_taken < _writing.Length) { return; }
+
+            // A burst must not keep its memory for ever.
+            if (_writing.Length > KeptBufferBytes) { _writing = new(FirstBufferBytes); }
+            _writing.Clear();
+            _taken = 0;
+        }
+
+        public void Drop()
+        {
+            Filling.Clear();
+            _taken = _writing.Length;
+        }
+    }
+}
