@@ -1,6 +1,7 @@
 using Quorate.Core;
 using Quorate.FrontDoors.Audit;
 using Quorate.FrontDoors.Dashboard.Reports;
+using Quorate.FrontDoors.Limits;
 using Quorate.Node;
 using Quorate.Replication;
 
@@ -33,6 +34,9 @@ internal abstract class KeyspaceHandle(INodeClient node, string name, int kind, 
 
     /// <summary>Records logins and changes of users. Default: nothing is recorded.</summary>
     public AuditLog Audit { get; init; } = AuditLog.None;
+
+    /// <summary>Counts what its clients use, and enforces the operator's limits.</summary>
+    public KeyspaceThrottle Throttle => field ??= KeyspaceThrottles.Of(node, Scheduler).Keep(Name);
 
     /// <summary>True if a keyspace has this name, of whatever kind.</summary>
     public bool Exists => node.Keyspaces.Find(Name) is not null;

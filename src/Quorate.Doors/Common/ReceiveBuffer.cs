@@ -2,6 +2,7 @@ using System.Buffers;
 using System.IO.Pipelines;
 using System.Numerics;
 using Quorate.Core;
+using Quorate.FrontDoors.Limits;
 
 namespace Quorate.FrontDoors.Common;
 
@@ -40,12 +41,19 @@ internal sealed class ReceiveBuffer(MemoryClient client) : IDisposable
     /// <summary>True if the next bytes must come from <see cref="TakeAdopted"/> and not from the pipe.</summary>
     public bool HasAdopted => !_adopted.IsEmpty;
 
+    /// <summary>
+    /// While this limits the client, the buffer is large only for a large request. The door can then make the client
+    /// wait between requests without holding memory of the budget.
+    /// </summary>
+    public KeyspaceThrottle? Throttle { get; init; }
+
+    /// <summary>True if the array is taken from the budget.</summary>
+    public bool IsLarge => _bytes.Length > SmallBytes;
+
     private int SmallBytes { get; } = client.SmallBytes;
 
     // Under contention, so little is taken at a time that the bytes behind a large request fit into a small buffer.
     private int StepBytes => SmallBytes / 2;
-
-    private bool IsLarge => _bytes.Length > SmallBytes;
 
     private bool HoldsMemory => _share.Bytes > 0;
 
@@ -151,7 +159,8 @@ internal sealed class ReceiveBuffer(MemoryClient client) : IDisposable
     {
         int length = (int)Math.Min(wanted, MaxTakeBytes);
         if (_start == _end) { (_start, _end) = (0, 0); }
-        if (IsLarge && _share.IsContended)
+        bool isLimited = Throttle is { IsLimited: true };
+        if (IsLarge && (isLimited || _share.IsContended))
         {
             length = Math.Min(length, StepBytes);
             Shrink();
@@ -159,7 +168,7 @@ internal sealed class ReceiveBuffer(MemoryClient client) : IDisposable
 
         if (_bytes.Length - _end < length)
         {
-            MakeRoom(Math.Max(Length + length, expected), isTrusted);
+            MakeRoom(Math.Max(Length + length, expected), isTrusted && !isLimited);
             length = Math.Min(length, _bytes.Length - _end);
         }
 

@@ -14,10 +14,12 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Quorate.FrontDoors.Dashboard.Reports;
+using Quorate.FrontDoors.Limits;
 using Quorate.FrontDoors.Sockets;
 using Quorate.FrontDoors.Transactions;
 using Quorate.Node.Logging;
 using Quorate.Node.Peers;
+using Quorate.StateMachines.Cluster;
 
 namespace Quorate.FrontDoors.Host;
 
@@ -256,13 +258,25 @@ public sealed class DoorHost : IAsyncDisposable
             return;
         }
 
-        try { await next(connection).ConfigureAwait(false); }
-        finally { leave(); }
+        try
+        {
+            using ConnectionKeyspaces? keyspaces = Options.Throttles is { } throttles ? new(throttles) : null;
+            connection.Features.Set(keyspaces);
+
+            // Connections to the default keyspace count from their first data request, so the operator can connect.
+            bool hasRoom = port.Keyspace is null or KeyspaceRules.DefaultName
+                || keyspaces?.TryJoin(Options.Throttles!.Keep(port.Keyspace)) != false;
+            if (hasRoom) { await next(connection).ConfigureAwait(false); }
+            else { await ServeAsync(() => SendRefusalAsync(connection, door, port)).ConfigureAwait(false); }
+        }
+        finally
+        {
+            leave();
+        }
     }
 
     private async Task RefuseAsync(ConnectionContext connection, IFrontDoor door, DoorPort port, long total)
     {
-        port.CountRefusal();
         if (_limiter.MayWrite("connections-full", out long suppressed))
         {
             _log.Write(
@@ -273,6 +287,12 @@ public sealed class DoorHost : IAsyncDisposable
                         + "(ulimit -n), of which they may use half, or the memory limit, of which each needs 32 KiB"));
         }
 
+        await SendRefusalAsync(connection, door, port).ConfigureAwait(false);
+    }
+
+    private static async Task SendRefusalAsync(ConnectionContext connection, IFrontDoor door, DoorPort port)
+    {
+        port.CountRefusal();
         if (port.IsTls) { return; }
         if (door.FullAnswer.IsEmpty) { await HttpRefusal.SendAsync(connection).ConfigureAwait(false); }
         else { await connection.Transport.Output.WriteAsync(door.FullAnswer).ConfigureAwait(false); }

@@ -1,4 +1,5 @@
 using Quorate.FrontDoors.Audit;
+using Quorate.FrontDoors.Limits;
 using Quorate.FrontDoors.Traces;
 using Quorate.Node.Health;
 using Quorate.Node.Tls;
@@ -34,6 +35,9 @@ public sealed record DoorHostOptions
 
     /// <summary>The connections that all ports share.</summary>
     internal long TotalConnections { get; init; } = ConnectionBudget.OfProcess();
+
+    /// <summary>Counts and limits the connections of keyspaces. Default: null, they are not counted.</summary>
+    internal KeyspaceThrottles? Throttles { get; init; }
 
     /// <summary>The audit log of all doors. The host closes it after them.</summary>
     internal AuditLog Audit { get; init; } = AuditLog.None;

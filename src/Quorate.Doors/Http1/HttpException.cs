@@ -18,7 +18,7 @@ internal enum HttpFault
     /// <summary>It has an unknown transfer coding.</summary>
     Unsupported,
 
-    /// <summary>The memory budget has no room for its head.</summary>
+    /// <summary>The memory budget has no room for its head, or its keyspace is over a limit.</summary>
     Busy,
 }
 

@@ -83,6 +83,7 @@ internal sealed class HttpResponse(HttpTransport transport, Action sending)
         if (_request.Method == "HEAD") { bytes = default; }
         while (!HasStarted || !bytes.IsEmpty)
         {
+            if (HasStarted) { await transport.PaceAsync().ConfigureAwait(false); }
             ReadOnlySpan<byte> head = HasStarted ? default : FinishHead();
             int length = Math.Clamp(transport.PieceBytes - head.Length, 0, bytes.Length);
             await transport.SendAsync(head, bytes.Span[..length]).ConfigureAwait(false);

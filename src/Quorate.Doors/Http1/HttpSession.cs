@@ -2,6 +2,7 @@ using System.Net;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
 using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Dashboard;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Sockets;
 
@@ -60,6 +61,18 @@ internal class HttpSession : IDisposable
     public static bool IsDisconnect(Exception failure) => failure
         is OperationCanceledException or ObjectDisposedException
         or (IOException and not (DiskException or CorruptFileException));
+
+    /// <summary>Applies the keyspace's limits to the request whose head was read. The console is exempt.</summary>
+    /// <exception cref="HttpException">Its turn has not come in time.</exception>
+    public async ValueTask ThrottleAsync()
+    {
+        if (Port?.Scheme != HttpDoorClient.Scheme
+            && !await Transport.TryAdmitAsync(_keyspace.Throttle).ConfigureAwait(false))
+        {
+            throw new HttpException(
+                HttpFault.Busy, "The keyspace is over its limit of requests or bytes per second. Reduce the rate.");
+        }
+    }
 
     /// <summary>Serves requests, one after another, until the connection ends or must continue elsewhere.</summary>
     /// <param name="serve">Serves a request, and returns the input that must be discarded, if there is any.</param>

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Connections;
 using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Limits;
 using Quorate.FrontDoors.Metrics;
 using Quorate.FrontDoors.Sockets;
 using Quorate.FrontDoors.Traces;
@@ -46,6 +47,8 @@ internal sealed class HttpTransport : ByteSource, IDisposable
     private bool _isIdle;
     private TimeSpan _receiveTime;
     private TimeSpan _blockedBefore;
+    private KeyspaceThrottle? _throttle; // Set while the current request counts against the limits.
+    private long _uncounted; // Bytes of the current request that were read, and that the throttle does not know yet.
 
     /// <param name="connection">The connection, decrypted if it was TLS.</param>
     /// <param name="memory">Its memory and its clock.</param>
@@ -79,10 +82,32 @@ internal sealed class HttpTransport : ByteSource, IDisposable
     public bool IsStopping => _stops.IsCancellationRequested;
 
     /// <summary>The most bytes of a body that one send should have.</summary>
-    public int PieceBytes => 2 * _memory.SmallBytes;
+    public int PieceBytes => Math.Min(2 * _memory.SmallBytes, PacedBytes);
+
+    /// <summary>True to slow down long bodies in both directions. Otherwise later requests pay for them.</summary>
+    public bool PacesBodies { get; set; }
 
     /// <summary>The waits for the client since <see cref="BeginTiming"/>.</summary>
     public RequestWaits Waits => new(_receiveTime, _memory.BlockedTime - _blockedBefore);
+
+    private int PacedBytes => PacesBodies && _throttle is { } throttle ? throttle.PieceBytes : int.MaxValue;
+
+    /// <summary>
+    /// Waits for the turn of the request whose head was read, and counts its bytes from then on. Returns false if the
+    /// door must refuse it. The bytes of a refused request are free, so that retries add no debt.
+    /// </summary>
+    public async ValueTask<bool> TryAdmitAsync(KeyspaceThrottle throttle)
+    {
+        ThrottleTurn turn = throttle.Admit(bytes: 0);
+        bool isAdmitted =
+            !turn.MustWait || await throttle.TryWaitAsync(turn, KeyspaceThrottle.MaxDelay, Gone).ConfigureAwait(false);
+        _throttle = isAdmitted ? throttle : null;
+        return isAdmitted;
+    }
+
+    /// <summary>Waits until the next piece of a long body may pass.</summary>
+    public ValueTask PaceAsync() =>
+        PacedBytes < int.MaxValue ? _throttle!.WaitAsync(_throttle.Pace(bytesOnly: true), Gone) : default;
 
     /// <summary>Starts to time a request, and returns what <see cref="CallMeter.Begin"/> does.</summary>
     public long BeginTiming()
@@ -94,6 +119,8 @@ internal sealed class HttpTransport : ByteSource, IDisposable
     /// <summary>Waits for the first byte of a request. Returns false if the connection should end.</summary>
     public async ValueTask<bool> WaitForRequestAsync(bool isFirst)
     {
+        Count(sent: 0);
+        _throttle = null;
         _headShare.Shrink(0);
         _socket?.ReceivesBulk = false;
         _socket?.ReadsInline = true;
@@ -122,12 +149,13 @@ internal sealed class HttpTransport : ByteSource, IDisposable
 
     /// <inheritdoc/>
     public override ValueTask<ReadOnlyMemory<byte>> PeekAsync() =>
-        _unread.First is { IsEmpty: false } first ? new(first) : ReceiveAsync();
+        PacedBytes is < int.MaxValue and var piece ? PeekPacedAsync(piece) : PeekAllAsync();
 
     /// <inheritdoc/>
     public override void Consume(int count)
     {
         _unread = _unread.Slice(count);
+        _uncounted += count;
         if (_headBytes >= 0 && (_headBytes += count) > _memory.SmallBytes
             && !_headShare.TryGrow(HeadCopies * HttpParser.MaxHeadBytes))
         {
@@ -141,6 +169,8 @@ internal sealed class HttpTransport : ByteSource, IDisposable
     /// </summary>
     public async ValueTask DiscardAsync(ByteSource source)
     {
+        Count(sent: 0);
+        _throttle = null; // A slow discard would time out, and the client would lose the response.
         _phaseEnd = After(HeadTimeout);
         Interlocked.Exchange(ref _isIdle, true);
         while (!IsStopping && await source.PeekAsync().ConfigureAwait(false) is { IsEmpty: false } bytes)
@@ -157,6 +187,7 @@ internal sealed class HttpTransport : ByteSource, IDisposable
         head.CopyTo(room);
         body.CopyTo(room[head.Length..]);
         output.Advance(head.Length + body.Length);
+        Count(sent: head.Length + body.Length);
         return FlushAsync(output);
     }
 
@@ -171,6 +202,7 @@ internal sealed class HttpTransport : ByteSource, IDisposable
     /// <summary>Cancels <see cref="Gone"/>. Its source is not disposed of, since a timer may still use it.</summary>
     public void Dispose()
     {
+        Count(sent: 0);
         _stopping.Unregister();
         _closing.Unregister();
         _timer.Dispose();
@@ -181,6 +213,27 @@ internal sealed class HttpTransport : ByteSource, IDisposable
 
     private long After(TimeSpan time) =>
         _memory.Scheduler.GetTimestamp() + ((long)time.TotalSeconds * _memory.Scheduler.TimestampFrequency);
+
+    private void Count(int sent)
+    {
+        _throttle?.Count(received: _uncounted, sent: sent);
+        _uncounted = 0;
+    }
+
+    private ValueTask<ReadOnlyMemory<byte>> PeekAllAsync() =>
+        _unread.First is { IsEmpty: false } first ? new(first) : ReceiveAsync();
+
+    private async ValueTask<ReadOnlyMemory<byte>> PeekPacedAsync(int piece)
+    {
+        if (_uncounted >= piece)
+        {
+            Count(sent: 0);
+            await PaceAsync().ConfigureAwait(false);
+        }
+
+        ReadOnlyMemory<byte> bytes = await PeekAllAsync().ConfigureAwait(false);
+        return bytes[..Math.Min(bytes.Length, piece)];
+    }
 
     private void Release()
     {

@@ -8,6 +8,7 @@ using Quorate.FrontDoors.Dashboard.Reports;
 using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Kinds;
+using Quorate.FrontDoors.Limits;
 using Quorate.FrontDoors.Traces;
 using Quorate.FrontDoors.Transactions;
 using Quorate.Host;
@@ -64,7 +65,14 @@ internal static class DoorTable
         var audit = new AuditLog(
             AuditDestination.Open(settings.Door.AuditLog), node.Node.Value, log, TimeProvider.System);
         return DoorHost.StartAsync(
-            new DoorHostOptions { Tls = tls.Client, Traces = traces, Supervisor = node.Supervisor, Audit = audit },
+            new DoorHostOptions
+            {
+                Tls = tls.Client,
+                Traces = traces,
+                Supervisor = node.Supervisor,
+                Audit = audit,
+                Throttles = KeyspaceThrottles.Of(node),
+            },
             host => Doors(new DoorStart(settings, cluster, node, kinds, dashboard, memory, host, log, backups)
             {
                 Certificates = tls.All,
