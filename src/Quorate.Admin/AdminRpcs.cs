@@ -15,6 +15,8 @@ internal static class AdminRpcs
             static (s, r, c) => s.Keyspaces.Create(r, c)),
         Unary("/keyspacepb.Keyspaces/Update", "/v3/keyspace/update", EtcdAccess.Root, KeyspaceUpdateRequest.Parser,
             static (s, r, c) => s.Keyspaces.Update(r, c)),
+        Unary("/keyspacepb.Keyspaces/SetLimits", "/v3/keyspace/limits", EtcdAccess.Root, KeyspaceLimitsRequest.Parser,
+            static (s, r, c) => s.Limits.Set(r, c)),
         Unary("/keyspacepb.Keyspaces/Changes", "/v3/keyspace/changes", EtcdAccess.Root, KeyspaceChangesRequest.Parser,
             static (s, r, c) => s.Keyspaces.SetChanges(r, c)),
         Unary("/keyspacepb.Keyspaces/Command", "/v3/keyspace/command", EtcdAccess.AnyUser, KindCommandRequest.Parser,

@@ -31,8 +31,9 @@ internal sealed class AdminService : IAdminService
         Restores = new RestoreAdmin(served, records, Placement, Sites, spreader);
         Transactions = new TransactionAdmin(served);
         Moments = new MomentAdmin(served, Transactions);
-        Keyspaces = new KeyspaceAdmin(
-            served, records, Placement, Sites, spreader, Restores, new KeyspaceDeletion(served, records, Transactions));
+        Limits = new LimitAdmin(served, records);
+        var deletion = new KeyspaceDeletion(served, records, Transactions);
+        Keyspaces = new KeyspaceAdmin(served, records, Placement, Sites, spreader, Restores, deletion, Limits);
         Listing = new KeyspaceListing(served, records);
         Kind = new KindAdmin(served);
         Exposure = new ExposureAdmin(served, survey);
@@ -59,6 +60,9 @@ internal sealed class AdminService : IAdminService
 
     /// <summary>Creates, changes and deletes keyspaces.</summary>
     public KeyspaceAdmin Keyspaces { get; }
+
+    /// <summary>Sets the limits of keyspaces.</summary>
+    public LimitAdmin Limits { get; }
 
     /// <summary>Changes the sites of available keyspaces.</summary>
     public SiteAdmin Sites { get; }

@@ -1,4 +1,6 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
+using Quorate.Core;
 using Quorate.StateMachines;
 
 namespace Quorate.Backup;
@@ -47,7 +49,12 @@ internal interface IChunkSource : IAsyncDisposable
 /// <param name="QuotaBytes">Its quota; 0 for none.</param>
 /// <param name="Changes">True if its changes are published as a topic.</param>
 internal sealed record KeyspaceSettings(
-    string Name, string Kind, ulong Shard, int Replicas, long QuotaBytes, bool Changes);
+    string Name, string Kind, ulong Shard, int Replicas, long QuotaBytes, bool Changes)
+{
+    /// <summary>Its limits and weight; null if it has none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public KeyspaceLimits? Limits { get; init => field = value == KeyspaceLimits.None ? null : value; }
+}
 
 /// <summary>What a cluster contains, apart from the data of its keyspaces.</summary>
 /// <param name="Cluster">The id of the cluster.</param>

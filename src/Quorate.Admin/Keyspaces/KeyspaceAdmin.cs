@@ -22,9 +22,10 @@ namespace Quorate.FrontDoors.Admin;
 /// <param name="spreader">Copies the cluster's users to a new keyspace.</param>
 /// <param name="restores">Cancels the restore of the default keyspace.</param>
 /// <param name="deletion">Deletes any other keyspace.</param>
+/// <param name="limits">Sets the limits of a new keyspace.</param>
 internal sealed class KeyspaceAdmin(
     ServedKeyspace served, ClusterRecords records, PlacementAdmin placement, SiteAdmin sites, UserSpreader spreader,
-    RestoreAdmin restores, KeyspaceDeletion deletion)
+    RestoreAdmin restores, KeyspaceDeletion deletion, LimitAdmin limits)
 {
     private const string UsualPolicy = "allkeys-lru";
 
@@ -36,7 +37,8 @@ internal sealed class KeyspaceAdmin(
         // Clients of the first release say none.
         MachineKind? kind = request.Kind.Length == 0 ? Catalog.KeyValue : served.Kinds.Find(request.Kind);
         if (kind is null) { return EtcdErrors.UnknownKind(request.Kind, served.Kinds); }
-        bool needsLevel = kind.Level > FeatureLevel.First || request.Groups > 1 || request.Copies > 0;
+        bool needsLevel = kind.Level > FeatureLevel.First || request.Groups > 1 || request.Copies > 0
+            || request.Limits is not null;
         if (needsLevel) { await ClusterSetUp.WaitForLevelAsync(_node, call.Stop).ConfigureAwait(false); }
         if (_node.Level < kind.Level)
         {
@@ -50,6 +52,7 @@ internal sealed class KeyspaceAdmin(
             return EtcdErrors.NoCache(kind, policy);
         }
 
+        if (request.Limits is not null && LimitAdmin.Objection(_node, request.Limits) is { } bad) { return bad; }
         if (request.Groups < 0) { return EtcdErrors.KeyspaceGroups; }
         if (request.Groups > 1)
         {
@@ -87,6 +90,13 @@ internal sealed class KeyspaceAdmin(
         {
             response.Sites =
                 new() { Count = create.Sites.Length, Write = create.Quorums.Write, Read = create.Quorums.Read };
+        }
+
+        if (request.Limits is not null && result.Response is KeyspaceResponse created)
+        {
+            EtcdResult limited = await limits.SetAfterCreation(request, call).ConfigureAwait(false);
+            if (limited.Response is not KeyspaceResponse set) { return limited; }
+            created.Limits = set.Limits;
         }
 
         if (await spreader.SpreadAsync(call.Stop, request.Name).ConfigureAwait(false) is { } late) { return late; }

@@ -54,6 +54,9 @@ internal sealed class KeyspaceListing(ServedKeyspace served, ClusterRecords reco
         {
             KeyspaceInfo info = Describe(keyspace, held);
             info.Changes = list.Told.Contains(keyspace.Name);
+            info.Limits = list.Limits.TryGetValue(keyspace.Name, out KeyspaceLimits? limits)
+                ? LimitAdmin.MessageOf(limits)
+                : null;
             info.Copies = _node.CopiesOf(keyspace.PlacedShards.First());
             info.Parts.AddRange(PartsOf(keyspace, held));
             info.Volumes.AddRange(keyspace.Volumes.Select(volume => WithState(Describe(volume), held)));

@@ -44,6 +44,11 @@ internal sealed class RestoreAdmin(
         EtcdError? error = request.Name == Default
             ? await BeginDefault(request, call).ConfigureAwait(false)
             : await BeginNew(request, kind, slots, call).ConfigureAwait(false);
+        if (error is null && !request.CheckOnly && request.Limits is { } limits)
+        {
+            error = await ChangeMap(LimitAdmin.CommandOf(request.Name, limits), call).ConfigureAwait(false);
+        }
+
         if (error is not null) { return error; }
         IEnumerable<ShardId> placed = request.Copies > 0 && _node.Keyspaces.FindAny(request.Name) is { } keyspace
             ? keyspace.PlacedShards
@@ -169,6 +174,7 @@ internal sealed class RestoreAdmin(
         request.Id == 0 ? RestoreErrors.NoId
         : !KeyspaceRules.IsName(request.Name) ? EtcdErrors.Of(KvRefusal.KeyspaceName)
         : request.QuotaBytes < 0 ? EtcdErrors.KeyspaceQuota
+        : request.Limits is not null && LimitAdmin.Objection(_node, request.Limits) is { } unfit ? unfit
         : request.NotBefore > _node.AgreedTime.ToUnixTimeMilliseconds() ? RestoreErrors.ClockIsBehind(_node.AgreedTime)
         : request.Name == Default && kind.Id != Catalog.KeyValue.Id ? RestoreErrors.DefaultIsEtcd(kind.Name)
         : _node.Level < kind.Level ? EtcdErrors.NotEverywhere($"{kind.Name} keyspaces", kind.Level, _node.MemberLevels)

@@ -148,7 +148,10 @@ internal sealed class StoppedMemberSource : IBackupSource
             int copies = map.Placements?.Find(keyspace.PlacedShards.First())?.Copies ?? 0;
             keyspaces.Add(new(
                 keyspace.Name, _catalog.NameOf(keyspace.Machine), keyspace.Shard.Value, copies, keyspace.QuotaBytes,
-                map.Keyspaces.Told.Contains(keyspace.Name)));
+                map.Keyspaces.Told.Contains(keyspace.Name))
+            {
+                Limits = map.Keyspaces.LimitsOf(keyspace.Name),
+            });
         }
 
         if (keyspaces.Count == 0)
@@ -189,6 +192,7 @@ internal sealed class StoppedMemberSource : IBackupSource
                 Clock = view is null || kind.Id == Catalog.KeyValue.Id ? 0 : ShardClock.Read(view),
                 Group = found.DataRole.IsWhole ? default : new(number, parts.Length, part.Slots),
             }.WithSettings(keyspace.Replicas, keyspace.QuotaBytes, found.Erasure).WithSites(found);
+            header = header.WithLimits(keyspace.Limits ?? KeyspaceLimits.None);
             if (view is not null) { header = header.WithEpoch(ShardClock.EpochReached(view)); }
             if (part.Shard != ShardId.First) { header = header.Named(keyspace.Name); }
             KvRefusal refusal = view is null ? KvRefusal.None : kind.Dumps.Describe(view, ref header);

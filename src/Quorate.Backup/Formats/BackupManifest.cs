@@ -124,6 +124,7 @@ internal sealed record BackupManifest(
             && keyspace.File.Bytes is > SHA256.HashSizeInBytes and <= MaxFileBytes
             && keyspace.Chunks is null or { Bytes: >= 0 and <= MaxChunkBytes, CopiedBytes: >= 0 }
             && keyspace.Settings is { QuotaBytes: >= 0 } settings && KeyspaceRules.IsName(settings.Name)
+            && settings.Limits?.IsValid() != false
             && KeyspaceRules.IsNumberOfCopies(settings.Replicas))
         && Keyspaces.Sum(static keyspace => (decimal)keyspace.Bytes) <= long.MaxValue
         && Keyspaces.DistinctBy(static keyspace => keyspace.Settings.Name).Count() == Keyspaces.Length;

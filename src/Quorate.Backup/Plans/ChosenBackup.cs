@@ -67,6 +67,7 @@ internal sealed class ChosenBackup(IBackupStore store, BackupManifest manifest) 
         {
             Replicas = keyspace.Settings.Replicas,
             QuotaBytes = keyspace.Settings.QuotaBytes,
+            Limits = keyspace.Settings.Limits ?? KeyspaceLimits.None,
             Changes = keyspace.Settings.Changes,
             Started = (long)(manifest.Started - DateTime.UnixEpoch).TotalMilliseconds,
         };

@@ -56,6 +56,7 @@ internal abstract record RestorePlan(long Revision, long Compacted)
             Newest = header,
             Replicas = header.Replicas,
             QuotaBytes = header.QuotaBytes,
+            Limits = header.Limits,
             EpochReached = found.Groups.Append(header).Max(static one => one.EpochReached),
         };
     }
@@ -82,6 +83,9 @@ internal abstract record RestorePlan(long Revision, long Compacted)
 
     /// <summary>The keyspace's quota; 0 for none, or if the source does not record it.</summary>
     public long QuotaBytes { get; init; }
+
+    /// <summary>The keyspace's limits and weight.</summary>
+    public KeyspaceLimits Limits { get; init; } = KeyspaceLimits.None;
 
     /// <summary>The erasure code of the keyspace's volumes.</summary>
     public ErasureScheme Erasure => Newest?.Erasure ?? default;
@@ -167,6 +171,7 @@ internal abstract record RestorePlan(long Revision, long Compacted)
                 Newest = entries[last].Header,
                 Replicas = entries[last].Header.Replicas,
                 QuotaBytes = entries[last].Header.QuotaBytes,
+                Limits = entries[last].Header.Limits,
                 EpochReached = entries.Select(static one => one.Header).Concat(groups).Max(one => one.EpochReached),
                 IsOneOfSeveral = entries.Length < directory.Entries.Length,
                 Superseded = entries.Skip(last + 1).Any(static one => !one.Header.IsIncrement) ? entries[last] : null,

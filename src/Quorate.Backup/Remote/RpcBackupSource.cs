@@ -69,7 +69,10 @@ internal sealed class RpcBackupSource(
                 .. chosen.Where(one => !one.Restoring && !excluded.Contains(one.Name))
                     .Select(static one => new KeyspaceSettings(
                         one.Name, one.Kind.Length > 0 ? one.Kind : Catalog.KeyValue.Name, one.Shard, one.Copies,
-                        one.QuotaBytes, one.Changes)),
+                        one.QuotaBytes, one.Changes)
+                    {
+                        Limits = LimitMessages.Read(one.Limits),
+                    }),
             ])
         {
             Notes =

@@ -6,6 +6,7 @@ using Quorate.Client.Calls;
 using Quorate.Core;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.StateMachines;
+using Quorate.StateMachines.Cluster;
 using StatusCode = Quorate.Client.StatusCode;
 
 namespace Quorate.Backup;
@@ -19,6 +20,9 @@ internal sealed record RestoreTarget(string Name)
 
     /// <summary>Its quota; 0 means none. The default keyspace has none of its own.</summary>
     public long QuotaBytes { get; init; }
+
+    /// <summary>Its limits and weight.</summary>
+    public KeyspaceLimits Limits { get; init; } = KeyspaceLimits.None;
 
     /// <summary>True if it has a change topic.</summary>
     public bool Changes { get; init; }
@@ -93,6 +97,12 @@ internal sealed class LiveRestore
         try
         {
             await restore.BeginAsync(checkOnly: true);
+            if (target.Limits != KeyspaceLimits.None)
+            {
+                // An older member would ignore the limits. It refuses this call, which changes nothing.
+                await restore.CallAsync(Rpcs.KeyspaceSetLimits, new() { Name = KeyspaceRules.DefaultName });
+            }
+
             if (target.RefusesReuse && !plan.ContinuesHistory)
             {
                 IdentifierReuse.RefuseRestore(target.Name, await restore.CallAsync(Rpcs.PlacementStatus, new()));
@@ -168,6 +178,7 @@ internal sealed class LiveRestore
             Id = _id,
             Kind = _plan.Kind.Name,
             QuotaBytes = _target.QuotaBytes,
+            Limits = LimitMessages.Of(_target.Limits),
             Copies = _plan.Sites is ["", ..] ? 1 : _target.Replicas,
             LastSlots = { _plan.Sites.IsEmpty ? _plan.Groups.Select(static shard => shard.Group.Slots.Last) : [] },
             Sites = _plan.Sites.IsEmpty ? null : Sites(_plan.Newest!),

@@ -5,6 +5,7 @@ using Quorate.Core;
 using Quorate.Node.Files;
 using Quorate.Replication;
 using Quorate.StateMachines;
+using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.KeyValue;
 
 namespace Quorate.Backup;
@@ -27,7 +28,10 @@ internal sealed class RestoreRun(string directory, NodeConfig config, long skipp
         var lines = new List<string>();
         ShardSeed initial = new(first, main.Clock, (store, pause) =>
         {
-            long versions = Fill(main.Kind.Dumps.Import(store, main.Revision), main, keyspaces, pause);
+            var import = (KvImport)main.Kind.Dumps.Import(store, main.Revision);
+            import.AddLimits(KeyspaceRules.DefaultName, main.Limits);
+            foreach ((string name, RestorePlan plan) in others) { import.AddLimits(name, plan.Limits); }
+            long versions = Fill(import, main, keyspaces, pause);
             lines.Add(
                 $"Restored {versions} versions as of revision {main.Revision} to {directory}: "
                 + $"member {config.Node.Value:x16} of cluster {config.Cluster.Value:x16}.");

@@ -112,6 +112,10 @@ internal static class Rpcs
     public static Rpc<KeyspaceUpdateRequest, KeyspaceResponse> KeyspaceUpdate { get; } =
         new("keyspacepb.Keyspaces", "Update", KeyspaceResponse.Parser);
 
+    /// <summary>Changes a keyspace's limits and weight.</summary>
+    public static Rpc<KeyspaceLimitsRequest, KeyspaceResponse> KeyspaceSetLimits { get; } =
+        new("keyspacepb.Keyspaces", "SetLimits", KeyspaceResponse.Parser);
+
     /// <summary>Begins to tell a keyspace's changes as a topic of event streams, or ends it.</summary>
     public static Rpc<KeyspaceChangesRequest, KeyspaceResponse> KeyspaceChanges { get; } =
         new("keyspacepb.Keyspaces", "Changes", KeyspaceResponse.Parser);

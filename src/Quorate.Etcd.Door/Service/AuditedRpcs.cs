@@ -45,6 +45,7 @@ internal static class AuditedRpcs
         ["/keyspacepb.Keyspaces/Split"] = "shard-split",
         ["/keyspacepb.Keyspaces/Create"] = "keyspace-create",
         ["/keyspacepb.Keyspaces/Update"] = "keyspace-update",
+        ["/keyspacepb.Keyspaces/SetLimits"] = "keyspace-limits",
         ["/keyspacepb.Keyspaces/Changes"] = "keyspace-changes",
         ["/keyspacepb.Keyspaces/Command"] = "keyspace-command",
         ["/keyspacepb.Keyspaces/Copies"] = "keyspace-replicas",
@@ -118,6 +119,7 @@ internal static class AuditedRpcs
     {
         foreach (FieldDescriptor field in message.Descriptor.Fields.InFieldNumberOrder().Where(IsShown))
         {
+            if (field.HasPresence && !field.Accessor.HasValue(message)) { continue; } // Absent does not mean 0.
             object? value = field.Accessor.GetValue(message);
             foreach (object? one in value as IList ?? new[] { value })
             {

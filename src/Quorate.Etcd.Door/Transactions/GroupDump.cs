@@ -33,6 +33,7 @@ internal static class GroupDump
         Keyspace? own = shard == ShardId.First ? null : node.Keyspaces.Find(shard);
         header = header.WithEpoch(ShardClock.EpochReached(view)).WithSettings(
             node.CopiesOf(own?.PlacedShards.First() ?? shard), own?.QuotaBytes ?? 0, own?.Erasure ?? default);
+        header = header.WithLimits(node.Keyspaces.LimitsOf(shard));
         if (own is not null) { header = header.WithSites(own).Named(own.Name); }
 
         // Keys that went to another group meanwhile would be in neither.

@@ -36,7 +36,10 @@ internal sealed class MemberBackupSource(INodeClient node, DoorKinds kinds, Tran
         IEnumerable<Keyspace> all = list.All.Prepend(Catalog.DefaultKeyspace);
         return new(node.Cluster.Value, [.. all.Select(keyspace => new KeyspaceSettings(
             keyspace.Name, kinds.Catalog.NameOf(keyspace.Machine), keyspace.Shard.Value,
-            node.CopiesOf(keyspace.PlacedShards.First()), keyspace.QuotaBytes, list.Told.Contains(keyspace.Name)))])
+            node.CopiesOf(keyspace.PlacedShards.First()), keyspace.QuotaBytes, list.Told.Contains(keyspace.Name))
+        {
+            Limits = list.LimitsOf(keyspace.Name),
+        })])
         {
             Notes = [.. list.Restoring.Select(static keyspace => ClusterContents.RestoringNote(keyspace.Name))],
         };

@@ -65,6 +65,7 @@ internal static class DashboardSettings
             }),
         .. MaintenanceRoutes.Of(host),
         .. UserRoutes.Of(host),
+        LimitRoute.Of(host),
         SecurityRoute.Of(host),
     ];
 

@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using Quorate.Cli;
 using Quorate.Core;
 using Quorate.Doors;
+using Quorate.Keyspaces;
 
 namespace Quorate.Backup;
 
@@ -168,6 +169,7 @@ internal static class ClusterBackupListing
             ["shards"] = keyspace.Shards,
             ["replicas"] = keyspace.Settings.Replicas,
             ["quotaBytes"] = keyspace.Settings.QuotaBytes,
+            ["limits"] = LimitOptions.Json(keyspace.Settings.Limits ?? KeyspaceLimits.None),
             ["changes"] = keyspace.Settings.Changes,
             ["revision"] = keyspace.Revision,
             ["bytes"] = keyspace.Bytes,

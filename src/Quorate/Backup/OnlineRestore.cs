@@ -103,6 +103,7 @@ internal sealed class OnlineRestore(RpcClient client, TextWriter output, TextWri
     {
         Replicas = Replicas ?? plan.Replicas,
         QuotaBytes = plan.QuotaBytes,
+        Limits = plan.Limits,
         Changes = plan.Changes,
         IgnoresClock = IgnoresClock,
         RefusesReuse = !AllowsReuse,

@@ -30,6 +30,10 @@ internal sealed class KeyRelay : IDisposable
         [
             .. KeyRoutes.All(AskAsync),
             .. UserRoutes.All((path, request) => AskAsUserAsync(path, request, KeyspaceRules.DefaultName)),
+            new(LimitRoute.Path, request => AskAsUserAsync(LimitRoute.Path, request, KeyspaceRules.DefaultName))
+            {
+                IsAction = true,
+            },
             new(SecurityRoute.Path, request => AskAsync(SecurityRoute.Path, request)),
             .. DoorTable.Kinds.All.SelectMany(kind => kind.Routes.Select(route =>
                 new DashboardRoute(route.Path, request => AskAsUserAsync(route.Path, request, kind.Name))

@@ -59,6 +59,7 @@ internal static class KeyspaceCommand
             DefaultValueFactory = static _ => "1",
         };
         Option<string> erasure = ErasureOption.Create();
+        var limits = new LimitOptions();
         var sites = new SiteOptions();
         Option<string> copies = Copies();
         var (endpoints, timeout, format) = (Common.ClusterEndpoints(), Common.Timeout(), Common.Format());
@@ -71,12 +72,14 @@ internal static class KeyspaceCommand
             "quorate keyspace create big --kind redis --shards 16", "quorate keyspace create large --replicas 3")
         {
             name, quota, kind, limit, policy, groups, copies, erasure, sites.Sites, sites.Regions, sites.Write,
-            sites.Read, sites.AcceptLoss, endpoints, timeout, format,
+            sites.Read, sites.AcceptLoss, limits.Connections, limits.Requests, limits.Bytes, limits.Weight,
+            endpoints, timeout, format,
         };
         verb.SetAction(async (parsed, cancellationToken) =>
         {
             string created = parsed.GetValue(name)!;
             (int data, int parity) = ErasureOption.Parse(parsed.GetValue(erasure), parsed.GetValue(kind)!);
+            LimitSettings? limited = limits.Parse(parsed);
             SiteSettings? asked = sites.Parse(parsed, parsed.GetValue(kind)!);
             TimeSpan wait = Common.TimeoutOf(parsed, timeout);
             using RpcClient client = Common.Client(parsed, endpoints);
@@ -98,8 +101,16 @@ internal static class KeyspaceCommand
                     ErasureData = data,
                     ErasureParity = parity,
                     Sites = asked,
+                    Limits = limited,
                 },
                 wait, isWrite: true, cancellationToken);
+            if (limited is not null && response.Limits is null)
+            {
+                throw new CliException(
+                    ExitCode.Precondition,
+                    $"Keyspace {created} was created without limits, because this member runs an older version. "
+                    + "Upgrade all members, then set the limits with 'quorate keyspace update'.");
+            }
 
             foreach (string line in response.Sites is { } made ? SiteOptions.Warning(created, made) : [])
             {
@@ -186,6 +197,7 @@ internal static class KeyspaceCommand
         };
         changes.AcceptOnlyFromAmong("on", "off");
         var sites = new SiteOptions();
+        var limits = new LimitOptions();
         var administrator = new Option<string>("--keyspace-user")
         {
             Description = "Login for --changes on, if the keyspace requires authentication: its root user, or a Redis "
@@ -196,13 +208,14 @@ internal static class KeyspaceCommand
         var (endpoints, timeout, format) = (Common.ClusterEndpoints(), Common.Timeout(), Common.Format());
         var verb = new Verb(
             "update",
-            "Change a keyspace's quota, replication factor, W, R or change data capture. Settings that you omit stay "
-            + "unchanged. Exit code 3 if the keyspace does not exist, 5 if the outcome is unknown.",
+            "Change a keyspace's quota, limits, weight, replication factor, W, R or change data capture. Settings "
+            + "that you omit stay unchanged. Exit code 3 if the keyspace does not exist, 5 if the outcome is unknown.",
             "quorate keyspace update team-a --quota-bytes 2GB", "quorate keyspace update default --replicas 3",
+            "quorate keyspace update team-a --max-requests-per-second 5000 --weight 5",
             "quorate keyspace update default --changes on")
         {
-            name, quota, copies, changes, administrator, sites.Write, sites.Read, sites.AcceptLoss, endpoints, timeout,
-            format,
+            name, quota, copies, changes, administrator, sites.Write, sites.Read, sites.AcceptLoss,
+            limits.Connections, limits.Requests, limits.Bytes, limits.Weight, endpoints, timeout, format,
         };
         verb.SetAction(async (parsed, cancellationToken) =>
         {
@@ -213,12 +226,13 @@ internal static class KeyspaceCommand
             int wanted = CopiesOf(parsed, copies);
             KeyspaceSitesRequest quorums = sites.Change(parsed, updated);
             bool hasQuorums = quorums is not { Write: 0, Read: 0 };
-            if (!hasQuota && !hasQuorums && told is null && number is null)
+            LimitSettings? limited = limits.Parse(parsed);
+            if (!hasQuota && !hasQuorums && limited is null && told is null && number is null)
             {
                 throw new CliException(
                     ExitCode.Usage,
-                    "Give at least one of --quota-bytes, --replicas, --write, --read and --changes. Nothing was "
-                    + "changed.");
+                    "Give at least one setting, such as --quota-bytes, --replicas or --weight; 'quorate keyspace "
+                    + "update --help' lists them. Nothing was changed.");
             }
 
             string? login = parsed.GetValue(administrator);
@@ -232,6 +246,13 @@ internal static class KeyspaceCommand
 
             using RpcClient client = Common.Client(parsed, endpoints);
             KeyspaceResponse? response = null;
+            if (limited is not null)
+            {
+                response = await VerbCalls.CallAsync(
+                    client, Rpcs.KeyspaceSetLimits, new KeyspaceLimitsRequest { Name = updated, Limits = limited },
+                    wait, isWrite: true, cancellationToken);
+            }
+
             if (hasQuota)
             {
                 response = await VerbCalls.CallAsync(

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
+using Quorate.Backup;
 using Quorate.Cli;
 using Quorate.FrontDoors.Etcd.Protos;
 
@@ -26,7 +27,15 @@ internal static class KeyspaceTables
             ]),
         ];
         bool hasVolumes = response.Keyspaces.Any(static k => k.Volumes.Count > 0 || k.ErasureData > 0);
-        Table.Write(output, [.. rows.Select(row => hasVolumes ? row : row[..^2])]);
+        rows = [.. rows.Select(row => hasVolumes ? row : row[..^2])];
+        if (response.Keyspaces.Any(static k => k.Limits is not null))
+        {
+            IEnumerable<string[]> limits =
+                response.Keyspaces.Select(static k => LimitOptions.Cells(LimitMessages.Read(k.Limits)));
+            rows = [.. rows.Zip(limits.Prepend(LimitOptions.Titles), static (row, more) => row.Concat(more).ToArray())];
+        }
+
+        Table.Write(output, rows);
     }
 
     /// <summary>A line for each keyspace and endpoint.</summary>
@@ -56,6 +65,7 @@ internal static class KeyspaceTables
         ["groups"] = Groups(k),
         ["shard"] = k.Shard,
         ["quotaBytes"] = k.QuotaBytes,
+        ["limits"] = LimitOptions.Json(LimitMessages.Read(k.Limits)),
         ["isHere"] = k.IsHere,
         ["leaderId"] = Table.Hex(k.Leader),
         ["raftTerm"] = k.RaftTerm,

@@ -88,6 +88,7 @@ internal static class DataRoutes
         ["Cluster/MemberRemove"] = (Need.ClusterRoot, """{"ID":"1"}"""),
         ["Keyspaces/Create"] = (Need.ClusterRoot, User),
         ["Keyspaces/Update"] = (Need.ClusterRoot, Other),
+        ["Keyspaces/SetLimits"] = (Need.ClusterRoot, """{"name":"team","limits":{"weight":1}}"""),
         ["Keyspaces/Changes"] = (Need.ClusterRoot, """{"name":"default","on":true}"""),
         ["Keyspaces/Command"] = (Need.Administrator, "{}"),
         ["Keyspaces/Copies"] = (Need.ClusterRoot, Other),
@@ -157,6 +158,7 @@ internal static class DataRoutes
         ["queues/purge"] = Need.Rights,
         ["queues/redrive"] = Need.Rights,
         ["security"] = Need.Nothing, // It needs a session of root, and returns no data.
+        ["keyspaces/limits"] = Need.ClusterRoot,
         ["maintenance/move-leader"] = Need.Administrator,
         ["maintenance/compact"] = Need.Administrator,
         ["maintenance/disarm"] = Need.Nothing, // It lists the alarms, and clears each by Maintenance/Alarm.

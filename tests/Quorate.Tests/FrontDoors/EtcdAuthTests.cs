@@ -46,6 +46,7 @@ public class EtcdAuthTests
         ["Cluster/MemberPromote"] = "denied",
         ["Keyspaces/Create"] = "denied",
         ["Keyspaces/Update"] = "denied",
+        ["Keyspaces/SetLimits"] = "denied",
         ["Restores/Begin"] = "denied",
         ["Restores/Write"] = "denied",
         ["Restores/WriteChunk"] = "denied",

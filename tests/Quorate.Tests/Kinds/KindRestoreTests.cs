@@ -51,7 +51,8 @@ public sealed class KindRestoreTests
 
             // No door writes to the copy, because it has no port.
             string copy = $"{kind.Name}-copy";
-            await RestoreAsync(cluster, "b", plan, new(copy) { QuotaBytes = 1 << 30, Source = 5 });
+            var limits = new KeyspaceLimits(1000, 1_000_000, 1L << 36, Weight: 20);
+            await RestoreAsync(cluster, "b", plan, new(copy) { QuotaBytes = 1 << 30, Source = 5, Limits = limits });
             uint copied = await cluster.EqualHashAsync(copy);
             if (address.Length == 0 && kind.KeepsHash) { Assert.Equal(hash, copied); }
             else
@@ -67,6 +68,7 @@ public sealed class KindRestoreTests
 
             KeyspaceInfo listed = (await ListAsync(cluster, copy))!;
             Assert.Equal((1 << 30, 5UL, false), (listed.QuotaBytes, listed.RestoredFrom, listed.Restoring));
+            Assert.Equal(limits, LimitMessages.Read(listed.Limits));
             Assert.Equal(
                 (await ListAsync(cluster, kind.Name))!.Parts.Select(static part => part.LastSlot),
                 listed.Parts.Select(static part => part.LastSlot));

@@ -77,7 +77,8 @@ internal static class UserRoutes
         }
     }
 
-    private static DashboardAnswer Refusal(EtcdError error, string keyspace, DashboardLogin? login, bool isAction)
+    /// <summary>The response to a call of <see cref="AdminClient"/> that has failed.</summary>
+    public static DashboardAnswer Refusal(EtcdError error, string keyspace, DashboardLogin? login, bool isAction)
     {
         if (error == EtcdErrors.AuthFailed || error == EtcdErrors.NoPasswordUser)
         {

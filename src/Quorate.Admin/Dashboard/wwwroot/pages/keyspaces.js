@@ -9,6 +9,7 @@ import { groupsOf, nodesOf } from "../parts/scene.js";
 import { Shards } from "../parts/shards.js";
 import { Table, useFirst } from "../parts/table.js";
 import { Role } from "../parts/tags.js";
+import { Usage } from "../parts/usage.js";
 
 const FewGroups = 8; // So many are all shown in detail: the keyspaces of "quorate dev" and their first volumes.
 const MaxReported = 100; // By one member; see NodeReport.
@@ -33,6 +34,7 @@ export function Keyspaces({ state, route }) {
       ${nodesOf(state).some((node) => Object.keys(node.groups ?? {}).length >= MaxReported) && html`<p class="quiet">
         Each member reports at most ${MaxReported} shards here. To see all, run <code>quorate shard list</code>.</p>`}
     </section>
+    <${Usage} state=${state} find=${find} />
     ${isFew && details}`;
 }
 
