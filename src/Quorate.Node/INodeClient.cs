@@ -100,7 +100,10 @@ public interface INodeClient
 
     /// <summary>Asks to be told when views of the shard may show more than before.</summary>
     /// <param name="shard">The shard; it need not be there yet.</param>
-    /// <param name="published">Called on the node's loop, once for many changes or without any: must only make a note, and not throw.</param>
+    /// <param name="published">
+    /// Called on the shard's loop, once for many changes or without any. It must only make a note, and not throw. Calls
+    /// for different shards may run at the same time.
+    /// </param>
     /// <returns>Ends it. A call may still be under way.</returns>
     IDisposable Subscribe(ShardId shard, Action published);
 

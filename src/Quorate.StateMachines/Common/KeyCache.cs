@@ -103,8 +103,6 @@ internal sealed class KeyCache(KeyCacheMemory memory)
     /// <summary>Forgets all, and gives its memory back.</summary>
     public void Clear()
     {
-        if (_directory.Length == 0) { return; } // A new machine may be opened on another thread: it does not touch what is shared.
-
         memory.Return((long)_segments * SegmentBytes);
         (_directory, _depth, _segments, _hits) = ([], 0, 0, 0);
     }
@@ -132,14 +130,9 @@ internal sealed class KeyCache(KeyCacheMemory memory)
     {
         int quarters = _hits >= HitsOfSegment ? 2 : 3; // At three quarters, one key in twenty has no place.
         if (full.Count < Sets * Ways * quarters / 4) { return false; }
-        if (full.Depth == MostDepth || memory.Left < SegmentBytes) { return false; }
-        if (_segments >= FreeSegments)
-        {
-            if (_hits < HitsOfSegment) { return false; }
-            _hits -= HitsOfSegment;
-        }
-
-        memory.Take(SegmentBytes);
+        int price = _segments >= FreeSegments ? HitsOfSegment : 0;
+        if (full.Depth == MostDepth || _hits < price || !memory.TryTake(SegmentBytes)) { return false; }
+        _hits -= price;
         _segments++;
         if (full.Depth == _depth)
         {

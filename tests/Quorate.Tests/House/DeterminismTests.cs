@@ -27,13 +27,16 @@ public sealed class DeterminismTests
     ];
 
     // Readers of an engine run on other threads than its one writer (Engine/DESIGN.md): publishing a pointer to them and
-    // counting who still reads a file are the only uses, and they do not change what any of them sees.
+    // counting who still reads a file are the only uses, and they do not change what any of them sees. Machines on
+    // different loops share the counter of KeyCacheMemory, which decides only how a key is found.
     private static readonly (string Assembly, string Type)[] Exceptions =
     [
         ("Quorate.Storage", "System.Threading.Volatile"),
         ("Quorate.Storage", "System.Threading.Interlocked"),
         ("Quorate.Storage", "System.Threading.Monitor"),
         ("Quorate.Storage", "System.Threading.Lock"),
+        ("Quorate.StateMachines", "System.Threading.Volatile"),
+        ("Quorate.StateMachines", "System.Threading.Interlocked"),
     ];
 
     public static TheoryData<string> Deterministic =>

@@ -1,5 +1,6 @@
 using Quorate.Core;
 using Quorate.Node;
+using Quorate.Redis.Door;
 using Quorate.Redis.Machine;
 using Quorate.Replication;
 using Quorate.Tests.FrontDoors;
@@ -13,9 +14,13 @@ internal sealed class SpreadNode : INodeClient
 
     private readonly FakeNode[] _groups;
 
-    public SpreadNode(int groups)
+    public SpreadNode(int groups, ShardListeners? listeners = null)
     {
-        _groups = [.. Enumerable.Range(0, groups).Select(i => new FakeNode(RedisKind.Machine, SlotRange.Part(i, groups)))];
+        _groups =
+        [
+            .. Enumerable.Range(0, groups).Select(i => new FakeNode(
+                RedisKind.WithListeners(_ => listeners?.Of(new(First + (ulong)i))), SlotRange.Part(i, groups))),
+        ];
         foreach (FakeNode group in _groups) { group.Started = _groups[0].Started; }
         Keyspaces = new(new(First + (ulong)groups),
         [

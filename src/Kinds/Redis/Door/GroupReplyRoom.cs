@@ -31,7 +31,11 @@ internal sealed class GroupReplyRoom(MemoryShare share, ByteWriter replies) : IR
     public bool TryGrow(long bytes)
     {
         long size = ReplyRoom.SizeFor(bytes);
-        if (!share.TryOverdraw(share.Bytes + size - Bytes)) { return false; }
+        lock (share) // The parts run in parallel, and each adds to the size that it has read.
+        {
+            if (!share.TryOverdraw(share.Bytes + size - Bytes)) { return false; }
+        }
+
         Bytes = size;
         replies.GetMemory((int)size - replies.Length);
         return true;

@@ -10,7 +10,8 @@ using Quorate.Replication;
 namespace Quorate.Redis.Door;
 
 /// <summary>A keyspace as its port's clients share it on this node: who is connected, who waits for a key, who listens to what.</summary>
-internal sealed class RedisKeyspace : KeyspaceHandle, IChangeListener
+/// <remarks>Thread-safe. Its shards report their changes in parallel, through <see cref="ShardListeners"/>.</remarks>
+internal sealed class RedisKeyspace : KeyspaceHandle
 {
     private const int MostRefreshes = 60;
     private const int MaxQueuedMessageBytes = 1024 * 1024; // A larger message is sent at once, which saves a copy.
@@ -32,11 +33,9 @@ internal sealed class RedisKeyspace : KeyspaceHandle, IChangeListener
     private int _isScheduled;
     private volatile EventChoice _events = new(EventKind.None, ByKey: false, ByEvent: false);
     private long _lastSession;
-    private ShardId _applying;
     private HashSet<ShardId> _away = []; // Groups, when it was looked last.
     private volatile Task<PlacementReport?> _placements = Task.FromResult<PlacementReport?>(null);
     private long _placementsAsked = -1000;
-    private ulong _origin; // Of what is applied.
     private volatile bool _hasLooked;
 
     /// <param name="node">The node.</param>
@@ -140,10 +139,10 @@ internal sealed class RedisKeyspace : KeyspaceHandle, IChangeListener
     /// <summary>How long a request waits until this node has heard that a group was split. Default: 2 s, some elections.</summary>
     public TimeSpan SplitPatience { get; init; } = TimeSpan.FromSeconds(2);
 
-    /// <inheritdoc/>
+    /// <inheritdoc cref="IChangeListener.IsListening"/>
     public bool IsListening => Blocked.HasAny || HasSubscribers || Tracking.HasAny || Uses is not null;
 
-    /// <inheritdoc/>
+    /// <inheritdoc cref="IChangeListener.WantsNewKeys"/>
     public bool WantsNewKeys => (_events.Kinds & EventKind.New) != 0 && HasSubscribers;
 
     /// <summary>
@@ -367,8 +366,10 @@ internal sealed class RedisKeyspace : KeyspaceHandle, IChangeListener
         }
     }
 
-    /// <inheritdoc/>
-    public void Changed(int database, ReadOnlySpan<byte> key, EventKind kind, ReadOnlySpan<byte> name)
+    /// <summary>Takes the change of a key, with its shard and its <see cref="CommandBatch.Origin"/>.</summary>
+    public void Changed(
+        int database, ReadOnlySpan<byte> key, EventKind kind, ReadOnlySpan<byte> name, ShardId shard = default,
+        ulong origin = 0)
     {
         if (Blocked.HasAny) { Blocked.Wake(database, key, name); }
         if (kind == EventKind.Expired) { Counters.CountExpired(); }
@@ -376,60 +377,45 @@ internal sealed class RedisKeyspace : KeyspaceHandle, IChangeListener
         else { Uses?.Note(database, key); }
         if (Tracking.HasAny)
         {
-            Tracking.Note(key, _origin);
+            Tracking.Note(key, origin);
             Schedule();
         }
 
         EventChoice events = _events;
         if (!HasSubscribers || (events.Kinds & kind) == 0) { return; }
-        if (events.ByKey) { Post([.. Encoding.ASCII.GetBytes($"__keyspace@{database}__:"), .. key], name.ToArray(), isSharded: false); }
-        if (events.ByEvent) { Post([.. Encoding.ASCII.GetBytes($"__keyevent@{database}__:"), .. name], key.ToArray(), isSharded: false); }
+        if (events.ByKey) { Post(shard, ChannelOf("keyspace", database, key), name.ToArray(), isSharded: false); }
+        if (events.ByEvent) { Post(shard, ChannelOf("keyevent", database, name), key.ToArray(), isSharded: false); }
     }
 
-    /// <inheritdoc/>
+    /// <inheritdoc cref="IChangeListener.Flushed"/>
     public void Flushed(int database)
     {
         if (Blocked.HasAny) { Blocked.WakeDatabase(database); } // A consumer must learn that its stream is gone.
         ForgetAll();
     }
 
-    /// <inheritdoc/>
-    public void Published(ReadOnlySpan<byte> channel, ReadOnlySpan<byte> message, bool isSharded)
+    /// <summary>Takes a message that a shard has published.</summary>
+    public void Published(ReadOnlySpan<byte> channel, ReadOnlySpan<byte> message, bool isSharded, ShardId shard)
     {
         if (!HasSubscribers) { return; }
         if (message.Length <= MaxQueuedMessageBytes)
         {
-            Post(channel.ToArray(), message.ToArray(), isSharded);
+            Post(shard, channel.ToArray(), message.ToArray(), isSharded);
             return;
         }
 
         Deliver(); // Earlier messages come first.
         Channels.Deliver(channel, message, isSharded);
-        Feeds.Publish(_applying, channel, message, isSharded);
+        Feeds.Publish(shard, channel, message, isSharded);
     }
 
-    /// <inheritdoc/>
+    /// <inheritdoc cref="IChangeListener.Renewed"/>
     public void Renewed()
     {
         if (Blocked.HasAny) { Blocked.WakeAll(); }
         ForgetAll();
         Configured();
     }
-
-    /// <inheritdoc/>
-    public bool IsMonitoring => Monitors.HasAny;
-
-    /// <inheritdoc/>
-    public void Runs(int database, Arguments words) => Monitors.Tell($"{database} lua", words);
-
-    /// <inheritdoc/>
-    public void Fills() => Evictor.Begin();
-
-    /// <inheritdoc/>
-    public void Begins(ulong origin) => _origin = origin;
-
-    /// <inheritdoc/>
-    public void ComesFrom(ShardId shard) => _applying = shard;
 
     /// <summary>Queues a message for the subscribers of this member.</summary>
     public void Enqueue(byte[] channel, byte[] text, bool isSharded)
@@ -441,10 +427,7 @@ internal sealed class RedisKeyspace : KeyspaceHandle, IChangeListener
     /// <summary>True if a full disk or the quota has refused writes within the last second, or would now.</summary>
     public bool IsShortOfSpace { get; set; }
 
-    /// <inheritdoc/>
-    public void Denied(string user, IReadOnlyList<AccessDenial> denials) => Access.Log.Hold(user, denials);
-
-    /// <inheritdoc/>
+    /// <inheritdoc cref="IChangeListener.Configured"/>
     public void Configured() =>
         Scheduler.Begin(() => _ = Node.Supervisor.RunAsync("redis-settings", RefreshAsideAsync));
 
@@ -457,10 +440,13 @@ internal sealed class RedisKeyspace : KeyspaceHandle, IChangeListener
         }
     }
 
-    private void Post(byte[] channel, byte[] text, bool isSharded)
+    private static byte[] ChannelOf(string sort, int database, ReadOnlySpan<byte> suffix) =>
+        [.. Encoding.ASCII.GetBytes($"__{sort}@{database}__:"), .. suffix];
+
+    private void Post(ShardId shard, byte[] channel, byte[] text, bool isSharded)
     {
         if (Channels.HasAny) { Enqueue(channel, text, isSharded); }
-        Feeds.Publish(_applying, channel, text, isSharded);
+        Feeds.Publish(shard, channel, text, isSharded);
     }
 
     private void ForgetAll()

@@ -4,23 +4,26 @@ using Quorate.Redis.Machine;
 
 namespace Quorate.Redis.Door;
 
-/// <summary>Brings the machine of a shard and its door together, whichever comes first.</summary>
+/// <summary>Brings the machine of a shard and its door together, whichever comes first. Thread-safe.</summary>
 public sealed class ShardListeners
 {
     private readonly ConcurrentDictionary<ShardId, Relay> _relays = new();
 
     /// <summary>What a shard's machine tells what it applies.</summary>
-    public IChangeListener Of(ShardId shard) => _relays.GetOrAdd(shard, static id => new Relay(id));
+    public IChangeListener Of(ShardId shard) => RelayOf(shard);
 
-    /// <summary>From now on this one hears it, and nobody else.</summary>
-    public void Attach(ShardId shard, IChangeListener listener) =>
-        _relays.GetOrAdd(shard, static id => new Relay(id)).To = listener;
+    /// <summary>Reports the changes of a shard to this keyspace from now on, and to no other.</summary>
+    internal void Attach(ShardId shard, RedisKeyspace keyspace) => RelayOf(shard).To = keyspace;
 
+    private Relay RelayOf(ShardId shard) => _relays.GetOrAdd(shard, static id => new Relay(id));
+
+    // The shards of a keyspace are applied in parallel, so the state of the command in progress is kept here.
     private sealed class Relay(ShardId shard) : IChangeListener
     {
-        private volatile IChangeListener? _to;
+        private volatile RedisKeyspace? _to;
+        private ulong _origin;
 
-        public IChangeListener? To
+        public RedisKeyspace? To
         {
             set => _to = value;
         }
@@ -29,32 +32,26 @@ public sealed class ShardListeners
 
         public bool WantsNewKeys => _to is { WantsNewKeys: true };
 
-        public void Changed(int database, ReadOnlySpan<byte> key, EventKind kind, ReadOnlySpan<byte> name)
-        {
-            _to?.ComesFrom(shard);
-            _to?.Changed(database, key, kind, name);
-        }
+        public bool IsMonitoring => _to is { Monitors.HasAny: true };
+
+        public void Begins(ulong origin) => _origin = origin;
+
+        public void Changed(int database, ReadOnlySpan<byte> key, EventKind kind, ReadOnlySpan<byte> name) =>
+            _to?.Changed(database, key, kind, name, shard, _origin);
 
         public void Flushed(int database) => _to?.Flushed(database);
 
-        public void Published(ReadOnlySpan<byte> channel, ReadOnlySpan<byte> message, bool isSharded)
-        {
-            _to?.ComesFrom(shard);
-            _to?.Published(channel, message, isSharded);
-        }
+        public void Published(ReadOnlySpan<byte> channel, ReadOnlySpan<byte> message, bool isSharded) =>
+            _to?.Published(channel, message, isSharded, shard);
 
-        public bool IsMonitoring => _to is { IsMonitoring: true };
+        public void Runs(int database, Arguments words) => _to?.Monitors.Tell($"{database} lua", words);
 
-        public void Runs(int database, Arguments words) => _to?.Runs(database, words);
-
-        public void Fills() => _to?.Fills();
-
-        public void Begins(ulong origin) => _to?.Begins(origin);
+        public void Fills() => _to?.Evictor.Begin();
 
         public void Renewed() => _to?.Renewed();
 
         public void Configured() => _to?.Configured();
 
-        public void Denied(string user, IReadOnlyList<AccessDenial> denials) => _to?.Denied(user, denials);
+        public void Denied(string user, IReadOnlyList<AccessDenial> denials) => _to?.Access.Log.Hold(user, denials);
     }
 }

@@ -1,9 +1,10 @@
-using Quorate.Core;
-
 namespace Quorate.Redis.Machine;
 
 /// <summary>Hears what a machine applies on this node: for keyspace events, blocked clients, published messages. No state depends on it.</summary>
-/// <remarks>Called by the thread that applies, before the change can be seen: what hears it waits until the node has published. Must be quick and must not throw.</remarks>
+/// <remarks>
+/// The thread that applies the shard calls it before the change is visible. It must be quick and must not throw. Each
+/// machine has its own listener, and the listeners of different shards are called at the same time.
+/// </remarks>
 public interface IChangeListener
 {
     /// <summary>False if nobody wants to know; then nothing is told but of keys that have ended or had to make room, which are counted.</summary>
@@ -14,11 +15,6 @@ public interface IChangeListener
 
     /// <summary>What follows is the work of a client that wants to know his own (<see cref="CommandBatch.Origin"/>); 0: of anybody.</summary>
     void Begins(ulong origin)
-    {
-    }
-
-    /// <summary>The change or message that follows comes from this shard.</summary>
-    void ComesFrom(ShardId shard)
     {
     }
 

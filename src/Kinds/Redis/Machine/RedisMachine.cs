@@ -367,7 +367,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
         });
     }
 
-    // The listener serves other shards of the keyspace meanwhile, whose changes are not those of this client.
+    // A paused command may be abandoned. Later changes must then not count as those of its client.
     private void Pause(ICommandSteps steps)
     {
         if (_deferred.Origin != 0) { listener?.Begins(0); }
