@@ -98,6 +98,12 @@ internal sealed class ReceiveBuffer(MemoryClient client) : IDisposable
     /// <summary>Returns all bytes that are not yet served, for the member that continues the connection.</summary>
     public ReadOnlySpan<byte> HandOver() => HasAdopted ? (byte[])[.. Held.Span, .. _adopted.Span] : Held.Span;
 
+    /// <summary>Makes a large request wait for the keyspace's limits before it takes its first memory.</summary>
+    public ValueTask PaceAsync(CancellationToken stop) =>
+        !IsLarge && Throttle?.Pace(bytesOnly: false) is { MustWait: true } turn
+            ? Throttle.WaitAsync(turn, stop)
+            : default;
+
     /// <summary>Waits until the budget allows a buffer of twice the size, or of the expected size if larger.</summary>
     public async ValueTask GrowAsync(int expected, CancellationToken stop)
     {

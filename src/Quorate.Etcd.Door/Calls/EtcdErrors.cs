@@ -371,6 +371,12 @@ internal static class EtcdErrors
         $"the response does not fit into the memory{(bytes is null ? "" : $" of {bytes} bytes")} that all requests of "
         + "this member share (--request-memory-bytes); request less data at once, or try again later");
 
+    /// <summary>The connection would exceed the limit of a keyspace. The call has not run.</summary>
+    public static EtcdError TooManyConnections(string keyspace) => new(
+        GrpcStatus.ResourceExhausted,
+        $"the keyspace '{keyspace}' has reached its limit of connections on this member; close other connections, "
+        + $"or raise the limit with: quorate keyspace update {keyspace} --max-connections N");
+
     /// <summary>A large request found no room while it arrived. It has not run.</summary>
     /// <param name="bytes">The limit for the requests of one connection.</param>
     public static EtcdError NoRequestMemory(long bytes) => Of(

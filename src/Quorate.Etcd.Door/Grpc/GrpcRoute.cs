@@ -6,6 +6,7 @@ using Quorate.FrontDoors.Dashboard.Reports;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Http2;
+using Quorate.FrontDoors.Limits;
 using Quorate.FrontDoors.Metrics;
 using Quorate.FrontDoors.Routing;
 using Quorate.Node;
@@ -84,12 +85,21 @@ internal abstract class GrpcRoute(EtcdService service, int maxMessageBytes, Door
 internal sealed class UnaryRoute(EtcdService service, EtcdRpc rpc, int maxMessageBytes, DoorMeters meters, RpcMeter meter, CallRouter? router)
     : GrpcRoute(service, maxMessageBytes, meters, meter)
 {
+    private readonly KeyspaceThrottle? _throttle = service.ThrottleOf(rpc.Path);
+
     /// <inheritdoc/>
     public override bool IsStreaming => false;
 
     /// <inheritdoc/>
     public override void Start(Http2Stream stream, in ReadOnlySequence<byte> message, bool isWhole, bool othersWait)
     {
+        if (isWhole && _throttle is not null && !LimitedCalls.IsHealthCheck(rpc, message)
+            && _throttle.Admit(message.Length) is { MustWait: true } turn)
+        {
+            _ = ServeLaterAsync(stream, message.ToArray(), turn);
+            return;
+        }
+
         if (isWhole && rpc.Direct != DirectForm.None && message.Length <= DirectCall.MostBytes)
         {
             var direct = (DirectCall)(stream.Kept ??= new DirectCall(stream));
@@ -136,7 +146,11 @@ internal sealed class UnaryRoute(EtcdService service, EtcdRpc rpc, int maxMessag
     }
 
     /// <summary>A direct call's answer goes.</summary>
-    public void CountSent(int bytes) => Meters.CountSent(Meter, bytes);
+    public void CountSent(long bytes)
+    {
+        Meters.CountSent(Meter, bytes);
+        _throttle?.Count(sent: bytes);
+    }
 
     /// <summary>A call is over. The stream is the next one's from here on.</summary>
     public void End(Http2Stream stream, GrpcStatus status, long start, CallSubject subject)
@@ -171,6 +185,15 @@ internal sealed class UnaryRoute(EtcdService service, EtcdRpc rpc, int maxMessag
         {
             End(stream, status, start, subject);
         }
+    }
+
+    private async Task ServeLaterAsync(Http2Stream stream, byte[] request, ThrottleTurn turn)
+    {
+        EtcdError? refusal = await LimitedCalls.WaitAsync(_throttle!, turn, stream, request.Length)
+            .ConfigureAwait(false);
+        StreamRead read = refusal is null ? GrpcMessages.Parse(new(request), rpc.Parser) : new(null, refusal);
+        if (read.Request is not null) { Meters.CountReceived(Meter, request.Length); }
+        await ServeAsync(stream, read).ConfigureAwait(false);
     }
 
     private Task ServeAsync(Http2Stream stream, StreamRead read)
@@ -248,7 +271,7 @@ internal sealed class UnaryRoute(EtcdService service, EtcdRpc rpc, int maxMessag
             if (!sending.IsCompletedSuccessfully) { await sending.ConfigureAwait(false); }
         }
 
-        Meters.CountSent(Meter, size);
+        CountSent(size);
         return GrpcStatus.OK;
     }
 }
@@ -269,7 +292,10 @@ internal sealed class StreamRoute(EtcdService service, EtcdStreamRpc rpc, int ma
     {
         long start = Meter.Start();
         GrpcStatus status = GrpcStatus.Canceled;
-        var requests = new GrpcStream(stream, rpc.Parser, MaxMessageBytes, Meters, Meter);
+        var requests = new GrpcStream(stream, rpc.Parser, MaxMessageBytes, Meters, Meter)
+        {
+            Throttle = Service.ThrottleOf(rpc.Path),
+        };
         bool goesOn = false;
         try
         {

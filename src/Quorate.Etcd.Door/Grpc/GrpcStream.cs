@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using Google.Protobuf;
 using Quorate.Core;
 using Quorate.FrontDoors.Http2;
+using Quorate.FrontDoors.Limits;
 using Quorate.FrontDoors.Metrics;
 using Quorate.FrontDoors.Routing;
 
@@ -36,6 +37,9 @@ internal sealed class GrpcStream : IEtcdStream
         _meter = meter;
     }
 
+    /// <summary>Paces its requests and responses; null if the RPC is never limited.</summary>
+    public KeyspaceThrottle? Throttle { get; init; }
+
     /// <inheritdoc/>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public async ValueTask<StreamRead> ReadAsync(CancellationToken stop)
@@ -44,10 +48,16 @@ internal sealed class GrpcStream : IEtcdStream
         lock (_gate) { _isReading = true; }
         try
         {
+            if (Throttle?.Pace(bytesOnly: false) is { MustWait: true } turn)
+            {
+                await Throttle.WaitAsync(turn, stop).ConfigureAwait(false);
+            }
+
             StreamRead read = await GrpcMessages.ReadAsync(_stream.Requests!.Reader, _parser, _maxMessageBytes, stop).ConfigureAwait(false);
             if (read.Request is null) { return read; }
             _stream.Carried?.Sent(read.Request);
             _meters.CountReceived(_meter, read.Bytes);
+            Throttle?.Count(requests: 1, read.Bytes);
             _stream.Connection.Consumed(_stream, Http2Connection.GrpcPrefixBytes + read.Bytes);
             return read;
         }
@@ -74,18 +84,22 @@ internal sealed class GrpcStream : IEtcdStream
         Invariant.Holds(size >= 0, $"a response of a stream is beyond 2 GiB");
         GrpcMessages.Write(_responses.Written, response, size);
         _meters.CountSent(_meter, size);
+        Throttle?.Count(sent: size);
         return _responses.Written.WrittenCount >= FlushBytes ? FlushAsync(stop) : default;
     }
 
     /// <inheritdoc/>
-    public ValueTask FlushAsync(CancellationToken stop) => _responses.FlushAsync(stop);
+    public ValueTask FlushAsync(CancellationToken stop) =>
+        Throttle is { IsLimited: true } && _responses.Written.WrittenCount > 0
+            ? FlushAndPaceAsync(Throttle, stop)
+            : _responses.FlushAsync(stop);
 
     /// <summary>Sends what is in the buffer, if anything is: before an error, which is headers only if it is all of the answer.</summary>
     public async ValueTask FlushWrittenAsync()
     {
         if (_responses.Written.WrittenCount == 0) { return; }
         using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(5)); // The caller's own token may be what the error is about.
-        await FlushAsync(patience.Token).ConfigureAwait(false);
+        await _responses.FlushAsync(patience.Token).ConfigureAwait(false);
     }
 
     /// <summary>Another member is to go on with it.</summary>
@@ -113,5 +127,11 @@ internal sealed class GrpcStream : IEtcdStream
             _closing = new(TaskCreationOptions.RunContinuationsAsynchronously);
             return _closing.Task;
         }
+    }
+
+    private async ValueTask FlushAndPaceAsync(KeyspaceThrottle throttle, CancellationToken stop)
+    {
+        await _responses.FlushAsync(stop).ConfigureAwait(false);
+        await throttle.WaitAsync(throttle.Pace(bytesOnly: true), stop).ConfigureAwait(false);
     }
 }

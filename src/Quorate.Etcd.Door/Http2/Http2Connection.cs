@@ -9,6 +9,7 @@ using Microsoft.AspNetCore.Http.Features;
 using Quorate.Core;
 using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Host;
+using Quorate.FrontDoors.Limits;
 using Quorate.FrontDoors.Sockets;
 
 namespace Quorate.FrontDoors.Http2;
@@ -69,6 +70,7 @@ internal sealed partial class Http2Connection
         _output = context.Transport.Output;
         Port = context.Features.Get<DoorPort>();
         User = context.Features.Get<CertificateUser>()?.Name;
+        Keyspaces = context.Features.Get<ConnectionKeyspaces>();
         IsOfMember = context.Features.Get<CallingMember>() is not null;
         _partial = new PartialBodies(context, IsOfMember ? null : limits.Memory);
     }
@@ -81,6 +83,9 @@ internal sealed partial class Http2Connection
 
     /// <summary>The user that the client's certificate names; null if it names nobody.</summary>
     public string? User { get; }
+
+    /// <summary>The keyspaces for which it counts; null for another member's connection.</summary>
+    public ConnectionKeyspaces? Keyspaces { get; }
 
     /// <summary>Nothing comes by it any more.</summary>
     public bool HasEnded => Volatile.Read(ref _isDead);
@@ -154,6 +159,9 @@ internal sealed partial class Http2Connection
             await EndAsync().ConfigureAwait(false);
         }
     }
+
+    /// <summary>Takes a call's request out of the memory budget, because the call counts it elsewhere.</summary>
+    public void ReturnMemory(Http2Stream stream) => _partial.End(stream);
 
     /// <summary>No new calls; the connection ends with the last of those under way.</summary>
     public void Close()

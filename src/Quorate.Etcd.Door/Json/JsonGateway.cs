@@ -10,6 +10,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Dashboard.Reports;
 using Quorate.FrontDoors.Host;
+using Quorate.FrontDoors.Limits;
 using Quorate.FrontDoors.Routing;
 using Quorate.FrontDoors.Traces;
 
@@ -96,13 +97,21 @@ internal sealed class JsonGateway
     {
         long begun = Stopwatch.GetTimestamp();
         var subject = new MessageSubject(null);
+        KeyspaceThrottle? throttle = _service.ThrottleOf(rpc.Path);
         EtcdResult result;
         try
         {
+            if (throttle?.Admit(bytes: 0) is { MustWait: true } turn
+                && !await throttle.TryHoldAsync(turn, bytes: 0, TimeSpan.MaxValue, call.Stop))
+            {
+                Refuse(context, EtcdErrors.TooManyRequests);
+                return;
+            }
+
             using var memory = new MemoryClient(
                 _service.Served.Member.Memory, DoorScheduler.Pool, $"{context.Connection.RemoteIpAddress}",
                 context.Abort);
-            StreamRead read = await ReadMessage(context.Request, rpc, memory.Requests, call.Stop);
+            StreamRead read = await ReadMessage(context.Request, rpc, memory.Requests, throttle, call.Stop);
             memory.Requests.NoteProgress();
             subject = new MessageSubject(read.Request);
             result = read.Request is null ? read.Error! : await _service.Serve(rpc, read.Request, call with { Subject = subject });
@@ -127,6 +136,7 @@ internal sealed class JsonGateway
             context.Response.ContentType = "application/json";
             if (result.Parts is { } parts) { await WriteParts(context, rpc, parts, call); }
             else { JsonMessages.Write(context.Response.BodyWriter, result.Response!); }
+            throttle?.Count(sent: result.Parts?.Size ?? context.Response.BodyWriter.UnflushedBytes);
         }
 
         if (_traces is not null && _traces.Wants(context.Request.Headers.TraceParent, subject.Times, out ActivityContext parent)) { _traces.Add(Trace(context, rpc, begun, parent, result.Error, subject)); }
@@ -171,7 +181,7 @@ internal sealed class JsonGateway
         // A watcher may say nothing for days, and be told nothing.
         if (context.Features.Get<IHttpMinRequestBodyDataRateFeature>() is { } requests) { requests.MinDataRate = null; }
         if (context.Features.Get<IHttpMinResponseDataRateFeature>() is { } responses) { responses.MinDataRate = null; }
-        var stream = new JsonStream(context, rpc, _maxBodyBytes);
+        var stream = new JsonStream(context, rpc, _maxBodyBytes) { Throttle = _service.ThrottleOf(rpc.Path) };
         try
         {
             EtcdError? error = await _service.Serve(rpc, stream, call);
@@ -188,7 +198,7 @@ internal sealed class JsonGateway
     }
 
     private async ValueTask<StreamRead> ReadMessage(
-        HttpRequest request, EtcdRpc rpc, MemoryShare memory, CancellationToken stop)
+        HttpRequest request, EtcdRpc rpc, MemoryShare memory, KeyspaceThrottle? throttle, CancellationToken stop)
     {
         EtcdError tooLarge = EtcdErrors.MessageTooLarge((uint)Math.Min(request.ContentLength ?? 0, uint.MaxValue), _maxBodyBytes);
         if (request.ContentLength > _maxBodyBytes) { return new(null, tooLarge); }
@@ -212,6 +222,7 @@ internal sealed class JsonGateway
 
             if (read.IsCompleted)
             {
+                throttle?.Count(received: read.Buffer.Length);
                 StreamRead message = Parse(read.Buffer, rpc.RequestType);
                 body.AdvanceTo(read.Buffer.End);
                 return message;

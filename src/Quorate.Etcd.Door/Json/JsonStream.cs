@@ -3,6 +3,7 @@ using System.IO.Pipelines;
 using System.Text.Json;
 using Google.Protobuf;
 using Microsoft.AspNetCore.Http;
+using Quorate.FrontDoors.Limits;
 
 namespace Quorate.FrontDoors.Etcd;
 
@@ -37,6 +38,9 @@ internal sealed class JsonStream : IEtcdStream
         _maxBytes = maxBytes;
     }
 
+    /// <summary>Paces its requests and responses; null if the RPC is never limited.</summary>
+    public KeyspaceThrottle? Throttle { get; init; }
+
     /// <inheritdoc/>
     public ValueTask<StreamRead> ReadAsync(CancellationToken stop)
     {
@@ -48,9 +52,11 @@ internal sealed class JsonStream : IEtcdStream
     public ValueTask WriteAsync(IMessage response, CancellationToken stop)
     {
         PipeWriter body = Begin();
+        long before = body.UnflushedBytes;
         body.Write("{\"result\":"u8);
         JsonMessages.Write(body, _rpc.Decoded(response));
         body.Write("}\n"u8);
+        Throttle?.Count(sent: body.UnflushedBytes - before);
         return body.UnflushedBytes >= FlushBytes ? FlushAsync(stop) : default;
     }
 
@@ -77,7 +83,11 @@ internal sealed class JsonStream : IEtcdStream
     }
 
     /// <inheritdoc/>
-    public async ValueTask FlushAsync(CancellationToken stop) => await _response.BodyWriter.FlushAsync(stop);
+    public async ValueTask FlushAsync(CancellationToken stop)
+    {
+        await _response.BodyWriter.FlushAsync(stop);
+        if (Throttle?.Pace(bytesOnly: true) is { MustWait: true } turn) { await Throttle.WaitAsync(turn, stop); }
+    }
 
     /// <inheritdoc/>
     public async ValueTask YieldAsync() => await Task.Yield();
@@ -102,6 +112,7 @@ internal sealed class JsonStream : IEtcdStream
 
     private async Task<StreamRead> ReadObject(CancellationToken stop)
     {
+        if (Throttle?.Pace(bytesOnly: false) is { MustWait: true } turn) { await Throttle.WaitAsync(turn, stop); }
         while (true)
         {
             ReadResult read = await _body.ReadAsync(stop);
@@ -124,6 +135,7 @@ internal sealed class JsonStream : IEtcdStream
             {
                 StreamRead message = JsonGateway.Parse(buffer.Slice(0, length), _rpc.RequestType);
                 _body.AdvanceTo(buffer.GetPosition(length));
+                Throttle?.Count(requests: 1, length);
                 return message;
             }
 

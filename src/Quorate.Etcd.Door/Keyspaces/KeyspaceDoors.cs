@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Http;
 using Quorate.Core;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Http2;
+using Quorate.FrontDoors.Limits;
 using Quorate.FrontDoors.Metrics;
 using Quorate.FrontDoors.Routing;
 using Quorate.FrontDoors.Transactions;
@@ -80,6 +81,12 @@ internal sealed class KeyspaceDoors : IHttp2Server, IAsyncDisposable
             return _default.ServeAsync(context);
         }
 
+        if (error is null && _default.Gateway.RpcOf(context.Request) is var (unary, stream)
+            && (unary?.Path ?? stream?.Path) is { } rpc)
+        {
+            error = Join(context.Features.Get<ConnectionKeyspaces>(), name, rpc);
+        }
+
         KeyspaceDoor? door = error is null ? Find(name, out error) : null;
         if (door is not null) { return door.ServeAsync(context); }
         if (error == EtcdErrors.KeyspaceNotHere && _default.Gateway.RpcOf(context.Request) is not (null, null))
@@ -105,6 +112,7 @@ internal sealed class KeyspaceDoors : IHttp2Server, IAsyncDisposable
             return;
         }
 
+        error ??= Join(stream.Connection.Keyspaces, name, path);
         if (error is null && _router?.SendsOn(ShardOf(name), path) == true)
         {
             _router.Open(stream, name ?? KeyspaceRules.DefaultName);
@@ -140,6 +148,15 @@ internal sealed class KeyspaceDoors : IHttp2Server, IAsyncDisposable
         _checks?.Dispose();
         await _default.DisposeAsync().ConfigureAwait(false);
         foreach (KeyspaceDoor door in _others.Values) { await door.DisposeAsync().ConfigureAwait(false); }
+    }
+
+    // Keyspaces share the client port, so a connection counts for one from its first limited call to it.
+    private static EtcdError? Join(ConnectionKeyspaces? joined, string? name, string path)
+    {
+        name ??= KeyspaceRules.DefaultName;
+        return joined is null || joined.Has(name) || !EtcdRpcs.IsLimited(path) || joined.TryJoin(name)
+            ? null
+            : EtcdErrors.TooManyConnections(name);
     }
 
     // Whom a member that serves no other has to ask: what it sends on was judged by its own rules for HTTP.

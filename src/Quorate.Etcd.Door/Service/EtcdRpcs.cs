@@ -159,6 +159,16 @@ internal static class EtcdRpcs
 
     private static readonly FrozenSet<string> KeyServices = ["etcdserverpb.KV", "etcdserverpb.Watch", "etcdserverpb.Lease", "v3lockpb.Lock", "v3electionpb.Election"];
 
+    private static readonly FrozenSet<string> LimitedPaths =
+    [
+        .. Calls.Select(static rpc => rpc.Path).Concat(Streams.Select(static rpc => rpc.Path))
+            .Where(static path => KeyServices.Contains(path[1..path.LastIndexOf('/')])
+                && path != "/etcdserverpb.Lease/LeaseKeepAlive"),
+    ];
+
+    /// <summary>True if a keyspace's limits apply to an RPC. Keep-alives, health and administration are exempt.</summary>
+    public static bool IsLimited(string path) => LimitedPaths.Contains(path);
+
     /// <summary>True if a call takes a place in a queue, which its lease has once, and waits until that is the first.</summary>
     public static bool Queues(string path) => path is "/v3lockpb.Lock/Lock" or "/v3electionpb.Election/Campaign";
 

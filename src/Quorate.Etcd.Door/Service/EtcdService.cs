@@ -2,6 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using Google.Protobuf;
 using Quorate.Core;
+using Quorate.FrontDoors.Limits;
 using Quorate.Node;
 
 namespace Quorate.FrontDoors.Etcd;
@@ -86,6 +87,9 @@ internal sealed partial class EtcdService
             ? refusal
             : await rpc.Handler(this, request, call).ConfigureAwait(false);
     }
+
+    /// <summary>Returns the throttle that applies to an RPC, or null if the RPC is never limited.</summary>
+    public KeyspaceThrottle? ThrottleOf(string path) => EtcdRpcs.IsLimited(path) ? Served.Throttle : null;
 
     /// <summary>Why an RPC is not served for this keyspace to any caller; null if it is.</summary>
     public EtcdError? ObjectionTo(string path) =>

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using Quorate.Core;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.FrontDoors.Limits;
 using Quorate.FrontDoors.Transactions;
 using Quorate.Node;
 using Quorate.Replication;
@@ -54,6 +55,9 @@ internal sealed class ServedKeyspace
 
     /// <summary>The id of the keyspace's kind.</summary>
     public int Machine { get; }
+
+    /// <summary>Counts what its clients use, and enforces the operator's limits.</summary>
+    public KeyspaceThrottle Throttle => field ??= KeyspaceThrottles.Of(Node, Member.Scheduler).For(Name);
 
     /// <summary>Identifies callers and checks their permissions.</summary>
     public KeyspaceAccess Access { get; }

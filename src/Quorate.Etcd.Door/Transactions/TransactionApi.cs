@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Limits;
 using Quorate.Node;
 using Quorate.StateMachines.Transactions;
 
@@ -24,6 +25,12 @@ internal sealed record TransactionCall(PartCredentials Credentials = default)
 
     /// <inheritdoc cref="TransactionRequest.Memory"/>
     public ResultMemory? Memory { get; init; }
+
+    /// <summary>The keyspaces for which its connection counts. Default: null, it has no connection.</summary>
+    public ConnectionKeyspaces? Connection { get; init; }
+
+    /// <summary>The memory that it holds for its body, if any.</summary>
+    public MemoryShare? BodyMemory { get; init; }
 
     /// <summary>Ends the planning. Once an attempt has begun, it runs to its end.</summary>
     public CancellationToken Stop { get; init; }
@@ -57,6 +64,28 @@ internal sealed class TransactionApi(
             return TransactionAnswer.Of(refusal.Error);
         }
 
+        // A client must not use up the limits of keyspaces that it cannot reach.
+        KeyspaceThrottles all = KeyspaceThrottles.Of(node, scheduler);
+        KeyspaceThrottle[] throttles = Objection(request, call) is null
+            ? [.. request.Parts.Select(part => all.Find(part.Keyspace)).OfType<KeyspaceThrottle>().Distinct()]
+            : [];
+        if (await LimitedTransactions.WaitAsync(throttles, body.Length, call.Connection, call.BodyMemory, call.Stop)
+            .ConfigureAwait(false) is { } overLimit)
+        {
+            return TransactionAnswer.Of(overLimit);
+        }
+
+        TransactionAnswer answer = await RunAsync(request, call).ConfigureAwait(false);
+        foreach (KeyspaceThrottle throttle in throttles)
+        {
+            throttle.Count(received: body.Length / throttles.Length, sent: answer.Body.Length / throttles.Length);
+        }
+
+        return answer;
+    }
+
+    private async ValueTask<TransactionAnswer> RunAsync(RequestedTransaction request, TransactionCall call)
+    {
         ClientId? id = request.Identify();
         (TransactionOutcome outcome, TransactionError? error) =
             await CommitAsync(request, id, call, isLinearizable: false).ConfigureAwait(false);

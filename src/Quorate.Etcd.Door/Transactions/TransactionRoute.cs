@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Http;
 using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Host;
+using Quorate.FrontDoors.Limits;
 using Quorate.FrontDoors.Routing;
 using Quorate.StateMachines.Transactions;
 
@@ -120,6 +121,8 @@ internal sealed class TransactionRoute(ServedKeyspace served)
             OnlyKeyspace = context.Features.Get<SoughtKeyspace>()?.Name,
             AdmitsResults = bytes => bytes <= RequestMemory.SmallBytes
                 || (bytes <= TransactionLimits.MaxResultBytes && memory.Replies.TryOverdraw(ResultCopies * bytes)),
+            Connection = context.Features.Get<ConnectionKeyspaces>(),
+            BodyMemory = memory.Requests,
             Memory = new(memory.Replies, context.RequestAborted),
             Stop = context.RequestAborted,
         });

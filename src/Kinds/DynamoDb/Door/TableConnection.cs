@@ -144,6 +144,8 @@ internal sealed class TableConnection : HttpSession, IInlineCaller
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
     private async ValueTask RunAsync(TableCall call, TableOperation operation, HttpBody body)
     {
+        await ThrottleAsync().ConfigureAwait(false);
+
         // The signature covers the body. A client without a known key must not get the memory for a large one.
         if (call.Head.ContentLength is not { } length || length > Memory.SmallBytes)
         {

@@ -1,8 +1,8 @@
 namespace Quorate.Kafka.Door;
 
 /// <summary>
-/// Limits how long a connection is served after its client has closed it. A wait for memory suspends the limit, so
-/// that the last records of a producer with acks=0 are not dropped. Thread-safe.
+/// Limits how long a connection is served after its client has closed it. A wait for memory or for the keyspace's
+/// limits suspends it, so that the last records of a producer with acks=0 are not dropped. Thread-safe.
 /// </summary>
 /// <param name="gone">Cancelled when the time is up.</param>
 internal sealed class CloseDeadline(CancellationTokenSource gone)
@@ -17,7 +17,7 @@ internal sealed class CloseDeadline(CancellationTokenSource gone)
     /// <summary>The client has closed the connection.</summary>
     public void Start() => Set(ref _isClosed, true);
 
-    /// <summary>The connection waits for memory.</summary>
+    /// <summary>The connection begins such a wait.</summary>
     public void Suspend() => Set(ref _isSuspended, true);
 
     /// <summary>The wait has ended, and the whole time starts again.</summary>

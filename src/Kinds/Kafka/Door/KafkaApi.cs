@@ -19,7 +19,7 @@ internal sealed record KafkaApi(short Key, string Name, short Advertised, short 
     public static readonly ImmutableArray<KafkaApi> All =
     [
         new(ProduceApi.Key, "Produce", 0, 3, 11, 9, ProduceApi.ServeAsync) { MayOverlap = true },
-        new(1, "Fetch", 4, 4, 17, 12, FetchApi.ServeAsync) { Waits = true, Needs = AclOperation.Read },
+        new(FetchApi.Key, "Fetch", 4, 4, 17, 12, FetchApi.ServeAsync) { Waits = true, Needs = AclOperation.Read },
         new(2, "ListOffsets", 1, 1, 10, 6, ListOffsetsApi.ServeAsync),
         new(3, "Metadata", 0, 0, 13, 9, MetadataApi.ServeAsync),
         new(8, "OffsetCommit", 2, 2, 9, 8, OffsetCommitApi.ServeAsync),

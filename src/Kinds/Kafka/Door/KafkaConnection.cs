@@ -4,8 +4,10 @@ using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
 using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Host;
+using Quorate.FrontDoors.Limits;
 using Quorate.FrontDoors.Metrics;
 using Quorate.FrontDoors.Sockets;
+using Quorate.Kafka.Door.Apis;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Node;
@@ -27,6 +29,7 @@ internal sealed class KafkaConnection
     private readonly PipeReader _input;
     private readonly PipeWriter _output;
     private readonly ReceiveBuffer _buffer;
+    private readonly CloseDeadline _deadline;
     private readonly int _mostBytes;
     private readonly Queue<(KafkaCall Call, Task Done, int Bytes)> _begun = [];
     private int _begunBytes;
@@ -36,9 +39,10 @@ internal sealed class KafkaConnection
     private bool _isEnding;
     private bool _wasUnavailable; // The last answer told the client to retry.
 
-    private KafkaConnection(KafkaSession session, IDuplexPipe transport, ReceiveBuffer buffer, int mostBytes) =>
-        (_session, _input, _output, _buffer, _mostBytes) =
-            (session, transport.Input, transport.Output, buffer, mostBytes);
+    private KafkaConnection(
+        KafkaSession session, IDuplexPipe transport, ReceiveBuffer buffer, CloseDeadline deadline, int mostBytes) =>
+        (_session, _input, _output, _buffer, _deadline, _mostBytes) =
+            (session, transport.Input, transport.Output, buffer, deadline, mostBytes);
 
     // False while the next bytes cannot come from the pipe, or would find no room.
     private bool CanReceive => !_buffer.HasAdopted && !_buffer.IsFull;
@@ -47,6 +51,8 @@ internal sealed class KafkaConnection
     private int NextLength => _buffer.Length < 4 ? 0 : BinaryPrimitives.ReadInt32BigEndian(_buffer.Held.Span);
 
     private bool HasFrame => _buffer.Length - 4 >= NextLength;
+
+    private bool IsProduceNext => _buffer.Held.Span is [_, _, _, _, 0, (byte)ProduceApi.Key, ..];
 
     // The room to make for the next request before it has arrived.
     private int ExpectedBytes =>
@@ -87,10 +93,10 @@ internal sealed class KafkaConnection
         {
             using MemoryClient memory = session.Memory;
             memory.SmallBytes = ConnectionAllowance.Of(connection);
-            using var buffer = new ReceiveBuffer(memory);
-            var served = new KafkaConnection(session, connection.Transport, buffer, mostBytes);
+            using var buffer = new ReceiveBuffer(memory) { Throttle = keyspace.Throttle };
+            var served = new KafkaConnection(session, connection.Transport, buffer, deadline, mostBytes);
             if (!known.IsEmpty) { buffer.Adopt(session.GoOn(known)); }
-            return await served.RunAsync(deadline).ConfigureAwait(false);
+            return await served.RunAsync().ConfigureAwait(false);
         }
         catch (MalformedRequestException e)
         {
@@ -103,6 +109,7 @@ internal sealed class KafkaConnection
         finally
         {
             if (keyspace.Scheduler.HasThreads) { await default(PoolThread); }
+            session.Throttle.End();
             Cancel(gone); // What was begun for the client and waits for others ends too.
         }
 
@@ -113,7 +120,7 @@ internal sealed class KafkaConnection
     private static void Cancel(CancellationTokenSource source) => source.Cancel();
 
     // Returns what the next door must know, if there is one.
-    private async Task<ReadOnlyMemory<byte>?> RunAsync(CloseDeadline deadline)
+    private async Task<ReadOnlyMemory<byte>?> RunAsync()
     {
         while (true)
         {
@@ -134,10 +141,11 @@ internal sealed class KafkaConnection
                 if (mustMove) { return await LeaveAsync().ConfigureAwait(false); }
                 if (HasFrame || _buffer.IsFull)
                 {
-                    deadline.Suspend();
+                    _deadline.Suspend();
+                    if (IsProduceNext) { await _buffer.PaceAsync(_session.Gone).ConfigureAwait(false); }
                     if (HasFrame) { await _buffer.KeepAsync(NextLength, _session.Gone).ConfigureAwait(false); }
                     else { await _buffer.GrowAsync(ExpectedBytes, _session.Gone).ConfigureAwait(false); }
-                    deadline.Resume();
+                    _deadline.Resume();
                     if (HasFrame && TryTakeFrame(out ReadOnlyMemory<byte> frame))
                     {
                         await BeginAsync(frame).ConfigureAwait(false);
@@ -242,13 +250,25 @@ internal sealed class KafkaConnection
     private async ValueTask BeginAsync(ReadOnlyMemory<byte> frame)
     {
         KafkaCall call = KafkaCalls.Read(_session, frame);
-        while (_begun.Count > 0 && !(call.Api.MayOverlap && _begun.Peek().Call.Api.MayOverlap))
+        bool produces = call.Api.Key == ProduceApi.Key;
+        ThrottleTurn turn = produces ? _session.Throttle.AdmitProduce(frame.Length, !_buffer.IsLarge) : default;
+        while (_begun.Count > 0 && (turn.MustWait || !(call.Api.MayOverlap && _begun.Peek().Call.Api.MayOverlap)))
         {
             _begun.Peek().Call.Hurry();
             await AnswerFirstAsync().ConfigureAwait(false);
             if (_isEnding) { return; }
         }
 
+        if (turn.MustWait)
+        {
+            // The connection is muted: it has answered all earlier requests, and reads no further one.
+            await FlushAsync().ConfigureAwait(false);
+            _buffer.KeepOnly(frame.Length);
+            _deadline.Suspend();
+        }
+
+        if (produces) { await _session.Throttle.WaitToProduceAsync(call, turn).ConfigureAwait(false); }
+        if (turn.MustWait) { _deadline.Resume(); }
         if (!call.Api.MayOverlap && _session.Keyspace.Scheduler.HasThreads) { await default(PoolThread); } // It may read much.
         Task done = KafkaCalls.ServeAsync(call);
         _begun.Enqueue((call, done, frame.Length));
@@ -289,6 +309,7 @@ internal sealed class KafkaConnection
         (KafkaCall call, Task done, int bytes) = _begun.Dequeue();
         _begunBytes -= bytes;
         await done.ConfigureAwait(false);
+        _session.Throttle.Count(call, bytes);
         if (call.HasAnswer && call.Answer.Bytes.Length > _session.Memory.SmallBytes)
         {
             await SendLargeAsync(call.Answer).ConfigureAwait(false);

@@ -51,6 +51,9 @@ internal sealed class KafkaSession(KafkaKeyspace keyspace, string listener, EndP
     /// <summary>The connection's fetch session.</summary>
     public FetchSession Fetches => _fetches ??= new(keyspace, Gone);
 
+    /// <summary>Applies the keyspace's limits to the connection.</summary>
+    public SessionThrottle Throttle => field ??= new(keyspace.Throttle, keyspace.Scheduler);
+
     /// <summary>Who the client is.</summary>
     public StreamCaller Caller { get; set; } = StreamCaller.Nobody;
 
@@ -166,7 +169,7 @@ internal sealed class KafkaSession(KafkaKeyspace keyspace, string listener, EndP
     public WireWriter TakeWriter()
     {
         WireWriter writer = _writers.TryPop(out WireWriter? kept) ? kept : new WireWriter();
-        writer.Share = Memory.Replies;
+        (writer.Share, writer.ThrottleMilliseconds) = (Memory.Replies, 0);
         return writer;
     }
 

@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
 using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Host;
+using Quorate.FrontDoors.Limits;
 using Quorate.FrontDoors.Sockets;
 using Quorate.Node;
 using ReadResult = System.IO.Pipelines.ReadResult;
@@ -52,6 +53,7 @@ internal static class RedisConnection
         {
             Input = input,
             Counters = keyspace.Counters,
+            Throttle = keyspace.Throttle,
         };
         session = new RedisSession(keyspace, output, address, Text(connection.LocalEndPoint), gone.Token)
         {
@@ -151,12 +153,18 @@ internal static class RedisConnection
     {
         var parser = new RespParser();
         DoorScheduler scheduler = session.Keyspace.Scheduler;
-        using var buffer = new ReceiveBuffer(session.Output.Client);
+        KeyspaceThrottle throttle = session.Keyspace.Throttle;
+        using var buffer = new ReceiveBuffer(session.Output.Client) { Throttle = throttle };
         bool isLast = false;
         buffer.Adopt(come);
         while (!session.IsClosing)
         {
-            if (buffer.IsFull) { await buffer.GrowAsync(expected: 0, stops).ConfigureAwait(false); }
+            if (buffer.IsFull)
+            {
+                await buffer.PaceAsync(stops).ConfigureAwait(false);
+                await buffer.GrowAsync(expected: 0, stops).ConfigureAwait(false);
+            }
+
             buffer.Trim();
             session.IdleSince = scheduler.CoarseMilliseconds;
             if (!buffer.HasAdopted && ahead.HasReadAhead
@@ -179,7 +187,8 @@ internal static class RedisConnection
 
             session.IdleSince = long.MaxValue;
             if (buffer.Length > 0 && session.TryLeave()) { break; }
-            int received = 0;
+            (int received, int commands) = (0, 0);
+            bool isLimited = throttle.IsLimited && !session.IsSentinel;
             while (buffer.Length >= parser.Needed
                 && parser.TryRead(buffer.Held, session.LimitsOf(limits), out int length))
             {
@@ -188,11 +197,17 @@ internal static class RedisConnection
                 int kept = session.Runner.Batch.Length + session.Transaction.Bytes + length;
                 if (!buffer.TryKeep(kept)) { await buffer.KeepAsync(kept, stops).ConfigureAwait(false); }
                 session.RequestBytes = length;
-                if (parser.Words.Count > 0) { await session.TakeAsync(parser.Words).ConfigureAwait(false); }
+                if (parser.Words.Count == 0) { continue; }
+                commands++;
+                ValueTask taking = isLimited
+                    ? LimitedCommands.TakeAsync(session, parser.Words, mayWait: !buffer.IsLarge, stops)
+                    : session.TakeAsync(parser.Words);
+                await taking.ConfigureAwait(false);
                 if (session.IsClosing) { return session.TellNext(buffer.HandOver()); }
             }
 
             session.Keyspace.Counters.CountInput(received);
+            if (!isLimited && !session.IsSentinel) { throttle.Count(commands, received); }
             await session.FinishAsync().ConfigureAwait(false);
             if (parser.Error is { } error)
             {

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.IO.Pipelines;
 using Quorate.Core;
 using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Limits;
 using Quorate.FrontDoors.Sockets;
 
 namespace Quorate.Redis.Door;
@@ -39,6 +40,9 @@ internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTa
 
     /// <summary>Counts the bytes that are sent.</summary>
     public RedisCounters? Counters { get; init; }
+
+    /// <summary>Counts the same bytes against the keyspace's limits.</summary>
+    public KeyspaceThrottle? Throttle { get; init; }
 
     /// <summary>The connection's memory.</summary>
     public MemoryClient Client => client;
@@ -237,7 +241,9 @@ internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTa
             if ((_sentOfFirst += length) == first.Bytes.Length) { Dequeue(); }
         }
 
-        Counters?.CountOutput(RequestMemory.PieceBytes - room + (room == 0 ? 0 : _last.Length));
+        int bytes = RequestMemory.PieceBytes - room + (room == 0 ? 0 : _last.Length);
+        Counters?.CountOutput(bytes);
+        Throttle?.Count(sent: bytes);
         if (room == 0) { return true; }
         int sent = pipe is SocketWriter socket ? socket.SendNow(_last.Written) : 0;
         bool needsFlush = sent == 0 || sent < _last.Length;

@@ -41,6 +41,7 @@ internal static class S3Connection
             if (HealthRoutes.Matches(exchange)) { await HealthRoutes.ServeAsync(exchange).ConfigureAwait(false); }
             else
             {
+                await session.ThrottleAsync().ConfigureAwait(false);
                 exchange.Shard = session.Keyspace.Require();
                 await exchange.RefreshViewAsync().ConfigureAwait(false);
                 if (exchange.Method != "OPTIONS") { await AdmitAsync(exchange).ConfigureAwait(false); }

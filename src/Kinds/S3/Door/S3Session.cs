@@ -17,6 +17,7 @@ internal sealed class S3Session : HttpSession, IInlineCaller
     {
         (Keyspace, Authenticator) = (keyspace, new(keyspace, RemoteAddress));
         TlsVersion = connection.Features.Get<TlsVersion>()?.Number;
+        Transport.PacesBodies = true;
     }
 
     /// <summary>The version of TLS that the client speaks, or null.</summary>

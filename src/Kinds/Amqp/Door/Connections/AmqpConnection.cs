@@ -124,7 +124,7 @@ internal sealed class AmqpConnection
 
         Watch();
         Output.Send();
-        if (Session?.Continue(_isStalled) == true && _isStalled) { _turns.Wake(); }
+        if (Session?.Continue(_isStalled && !_client.RequestPacer.IsWaiting) == true && _isStalled) { _turns.Wake(); }
         if (_phase < Phase.Released) { Trim(); }
         if (_phase > Phase.Serving) { Finish(); }
     }
@@ -272,7 +272,8 @@ internal sealed class AmqpConnection
     private void Trim()
     {
         Output.Trim();
-        _client.Input.Trim(Session?.Trim() ?? 0, isIdle: Session?.Batches.IsIdle ?? true);
+        _client.Input.Trim(
+            Session?.Trim() ?? 0, isIdle: Session?.Batches.IsIdle ?? true, _client.RequestPacer.IsWaiting);
     }
 
     private void Drop(string reason)

@@ -44,6 +44,7 @@ internal sealed class Channels(Session session)
             return true;
         }
 
+        if (!TryAdmit(frame, method)) { return false; }
         try
         {
             bool isServed = true;
@@ -104,6 +105,26 @@ internal sealed class Channels(Session session)
     public void ReturnMemory()
     {
         foreach (Channel channel in _byId.Values) { channel.Unacknowledged.Dispose(); }
+    }
+
+    // The rest of a message never waits, nor does a request that frees something.
+    private static bool IsLimited(Method method) => method
+        is not (Method.None or Method.BasicAck or Method.BasicNack or Method.BasicReject or Method.BasicRecover
+        or Method.BasicRecoverAsync or Method.BasicCancel or Method.BasicCancelOk or Method.ChannelClose
+        or Method.ChannelCloseOk);
+
+    private bool TryAdmit(Frame frame, Method method)
+    {
+        Client client = session.Client;
+        if (IsLimited(method))
+        {
+            if (!client.RequestPacer.MayPass()) { return false; }
+            client.RequestPacer.Pass();
+        }
+        else if (frame.Type == FrameType.Method) { return true; }
+
+        client.Keyspace.Throttle.Count(received: frame.Length);
+        return true;
     }
 
     private void Count(Channel channel)

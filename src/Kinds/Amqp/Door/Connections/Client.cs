@@ -26,9 +26,10 @@ internal sealed class Client : IInlineCaller
         {
             SmallBytes = ConnectionAllowance.Of(connection),
         };
-        Input = new(connection.Transport.Input, Memory, turns.Wake, Gone);
+        Input = new(connection.Transport.Input, Memory, keyspace.Throttle, turns.Wake, Gone);
         Output = new(connection.Transport.Output, Memory, turns.Wake, Gone);
         Mailbox = new(turns);
+        (RequestPacer, DeliveryPacer) = (new(keyspace.Throttle, turns), new(keyspace.Throttle, turns));
     }
 
     /// <summary>Its port's keyspace.</summary>
@@ -51,6 +52,12 @@ internal sealed class Client : IInlineCaller
 
     /// <summary>What the member's lease has found out for this connection.</summary>
     public Mailbox Mailbox { get; }
+
+    /// <summary>Delays the client's requests.</summary>
+    public Pacer RequestPacer { get; }
+
+    /// <summary>Delays the deliveries to its consumers.</summary>
+    public Pacer DeliveryPacer { get; }
 
     /// <summary>Cancelled by <see cref="Release"/>.</summary>
     public CancellationToken Gone { get; }
@@ -97,6 +104,8 @@ internal sealed class Client : IInlineCaller
     public void Release(bool aborts)
     {
         Output.Close();
+        RequestPacer.End();
+        DeliveryPacer.End();
         _gone.Cancel();
         _gone.Dispose();
         Input.Dispose();

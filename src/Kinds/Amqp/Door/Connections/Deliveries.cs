@@ -25,8 +25,10 @@ internal sealed class Deliveries(Session session)
     private bool _isStopped;
 
     /// <summary>True if <see cref="Write"/> has something to do.</summary>
-    public bool HasWork => !_isStopped
-        && (_client.Mailbox.HasNews || (_due.Count > 0 && !_client.Output.IsFull && _client.Turns.IsDue(_resumeAt)));
+    public bool HasWork => !_isStopped && (_client.Mailbox.HasNews || MayWrite);
+
+    private bool MayWrite => _due.Count > 0 && !_client.Output.IsFull && _client.Turns.IsDue(_resumeAt)
+        && (!_client.DeliveryPacer.IsWaiting || _client.DeliveryPacer.MayPass());
 
     /// <summary>Writes nothing from now on.</summary>
     public void Stop() => _isStopped = true;
@@ -157,7 +159,8 @@ internal sealed class Deliveries(Session session)
         }
     }
 
-    // Returns false if the output has no room. Whatever else stops the channel marks it as due again.
+    // Returns false if the output has no room, or the keyspace's limits delay the next delivery. Whatever else stops
+    // the channel marks it as due again.
     private bool TryWrite(IReadView view, Channel channel)
     {
         foreach (Entry entry in QueueQueries.Deliveries(view, session.Id, channel.Id, channel.Written))
@@ -166,7 +169,8 @@ internal sealed class Deliveries(Session session)
             Subscriber consumer = channel.ByNumber[entry.Consumer];
             channel.LacksMemory = !entry.IsAutoAck && !channel.Unacknowledged.TryReserve();
             if (!consumer.HasStarted || channel.LacksMemory) { return true; }
-            if (!_client.Output.TryReserve(entry.Size)) { return false; }
+            if (!_client.DeliveryPacer.MayPass() || !_client.Output.TryReserve(entry.Size)) { return false; }
+            _client.DeliveryPacer.Pass();
             Message message = MessageOf(view, entry);
             _client.Output.Frames.Begin(channel.Number, Method.BasicDeliver).Short(consumer.Tag).U64(++channel.LastTag)
                 .Bit(entry.IsRedelivered).Short(message.Exchange).Short(message.RoutingKey).End();
@@ -196,6 +200,7 @@ internal sealed class Deliveries(Session session)
 
         _client.Output.Frames.Content(channel.Number, properties.Bytes, message.Body);
         _client.Output.NoteMessage();
+        _client.Keyspace.Throttle.Count(sent: properties.Bytes.Length + message.Body.Length);
     }
 
     // The notice follows a consumer's last delivery, because the same view has shown that there is no further one.

@@ -1,16 +1,19 @@
 using System.IO.Pipelines;
 using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Limits;
 
 namespace Quorate.Amqp.Door.Connections;
 
 /// <summary>The bytes that a connection has received, and the memory for its copies of them.</summary>
 /// <param name="pipe">The connection's input.</param>
 /// <param name="memory">The connection's memory.</param>
+/// <param name="throttle">The keyspace's throttle.</param>
 /// <param name="wake">Gives the connection a turn.</param>
 /// <param name="gone">Cancelled when the connection has ended.</param>
-internal sealed class Input(PipeReader pipe, MemoryClient memory, Action wake, CancellationToken gone) : IDisposable
+internal sealed class Input(
+    PipeReader pipe, MemoryClient memory, KeyspaceThrottle throttle, Action wake, CancellationToken gone) : IDisposable
 {
-    private readonly ReceiveBuffer _buffer = new(memory);
+    private readonly ReceiveBuffer _buffer = new(memory) { Throttle = throttle };
     private readonly Pending<ReadResult> _read = new(wake);
     private readonly Pending<bool> _growth = new(wake);
 
@@ -60,11 +63,12 @@ internal sealed class Input(PipeReader pipe, MemoryClient memory, Action wake, C
     /// <summary>Returns the memory that the connection no longer needs.</summary>
     /// <param name="kept">The size of the copies that it still has.</param>
     /// <param name="isIdle">True if it has no request left to work on.</param>
-    public void Trim(int kept, bool isIdle)
+    /// <param name="isThrottled">True if its next request waits for the keyspace's limits.</param>
+    public void Trim(int kept, bool isIdle, bool isThrottled)
     {
         if (_growth.IsActive) { return; }
         _buffer.KeepOnly(kept);
-        if (isIdle && WaitsForClient) { _buffer.Trim(); }
+        if (isIdle && (WaitsForClient || isThrottled)) { _buffer.Trim(); }
     }
 
     /// <inheritdoc/>

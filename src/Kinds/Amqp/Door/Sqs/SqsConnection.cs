@@ -101,6 +101,8 @@ internal sealed class SqsConnection(QueueHttpSession session, string scheme) : I
             call.Action = SqsActions.Find(isOfSqs ? target[TargetPrefix.Length..] : $"'{target}'");
         }
 
+        await session.ThrottleAsync().ConfigureAwait(false);
+
         // The signature covers the body. A client without a known key must not get the memory for a large one.
         if (call.Head.ContentLength is not { } length || length > session.Memory.SmallBytes)
         {

@@ -12,6 +12,9 @@ namespace Quorate.Kafka.Door.Apis;
 /// <summary>Returns batches to a consumer, or waits for them. Any replica can, from the prefix that it has.</summary>
 internal static class FetchApi
 {
+    /// <summary>Its number.</summary>
+    public const short Key = 1;
+
     private const int MaxBytes = 64 * 1024 * 1024; // Whatever the client would take at once.
     private const long PollMilliseconds = 100;
 
@@ -23,7 +26,9 @@ internal static class FetchApi
         (StreamError error, int sessionId, PartitionWaits? own) = call.Session.Fetches.Apply(request, usesIds);
         using PartitionWaits? ofRequest = own;
         PartitionWaits waits = own ?? call.Session.Fetches.Waits;
-        if (error != StreamError.None || waits.Count == 0)
+        SessionThrottle throttle = call.Session.Throttle;
+        if (!await throttle.TryWaitToFetchAsync(call).ConfigureAwait(false)
+            || error != StreamError.None || waits.Count == 0)
         {
             call.Reply(new FetchResponse { Error = error, SessionId = sessionId });
             return;
@@ -35,7 +40,8 @@ internal static class FetchApi
         long began = clock.GetTimestamp();
         var level = ReadLevel.Local;
         bool isCommitted = request.IsolationLevel == 1;
-        var room = new FetchRoom(call, (int)Math.Min(waits.MaxBytes, Math.Clamp(request.MaxBytes, 0, MaxBytes)));
+        long maxBytes = Math.Min(waits.MaxBytes, throttle.MaxFetchBytes);
+        var room = new FetchRoom(call, (int)Math.Min(maxBytes, Math.Clamp(request.MaxBytes, 0, MaxBytes)));
         bool isFilled = false;
         while (true)
         {

@@ -87,11 +87,11 @@ internal readonly struct Fields
         else { _writer?.Error(value); }
     }
 
-    /// <summary>The time for which a quota delayed the request. The door has no such quotas.</summary>
+    /// <summary>The time for which the client should pause, because of the keyspace's limits.</summary>
     public void ThrottleTime()
     {
         _reader?.Int32();
-        _writer?.Int32(0);
+        _writer?.Int32(_writer.ThrottleMilliseconds);
     }
 
     /// <summary>A string.</summary>

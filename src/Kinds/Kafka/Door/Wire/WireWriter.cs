@@ -20,6 +20,9 @@ internal sealed class WireWriter
     /// <summary>Whether lengths are varints, and structures end with tags.</summary>
     public bool IsFlexible { get; set; }
 
+    /// <summary>The value of the response's <c>throttle_time_ms</c>.</summary>
+    public int ThrottleMilliseconds { get; set; }
+
     /// <summary>Receives each error code that is written, other than None.</summary>
     public Action<StreamError>? OnError { get; set; }
 

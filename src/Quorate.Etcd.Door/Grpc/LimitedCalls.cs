@@ -1,0 +1,42 @@
+using System.Buffers;
+using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Http2;
+using Quorate.FrontDoors.Limits;
+
+namespace Quorate.FrontDoors.Etcd;
+
+/// <summary>Delays unary calls to a keyspace that has limits. The other calls of their connection continue.</summary>
+internal static class LimitedCalls
+{
+    // The Range request of 'etcdctl endpoint health'.
+    private static ReadOnlySpan<byte> HealthRequest => "\n\u0006health"u8;
+
+    /// <summary>True if a request only checks that the member serves.</summary>
+    public static bool IsHealthCheck(EtcdRpc rpc, in ReadOnlySequence<byte> message) =>
+        message.Length == HealthRequest.Length && rpc.Direct == DirectForm.Range
+        && message.FirstSpan.SequenceEqual(HealthRequest);
+
+    /// <summary>Waits for a call's turn. Returns its error if it must not run. The task never fails.</summary>
+    /// <param name="throttle">The keyspace's throttle.</param>
+    /// <param name="turn">The call's turn.</param>
+    /// <param name="stream">The call.</param>
+    /// <param name="bytes">The size of its request, of which the caller holds a copy.</param>
+    public static async ValueTask<EtcdError?> WaitAsync(
+        KeyspaceThrottle throttle, ThrottleTurn turn, Http2Stream stream, int bytes)
+    {
+        stream.Connection.ReturnMemory(stream);
+
+        // A call that began just before its deadline would have an unknown outcome. A refusal has none.
+        TimeSpan timeout = GrpcTimeout.Parse(stream.Timeout) is { } deadline ? deadline * 0.8 : TimeSpan.MaxValue;
+        try
+        {
+            bool mayRun = await throttle.TryHoldAsync(turn, bytes, timeout, stream.Stop).ConfigureAwait(false);
+            await default(PoolThread); // Without a pause, this is still the connection's thread.
+            return mayRun ? null : EtcdErrors.TooManyRequests;
+        }
+        catch (OperationCanceledException)
+        {
+            return EtcdErrors.Canceled;
+        }
+    }
+}
