@@ -23,6 +23,8 @@ internal static class AdminRpcs
             static (s, r, c) => s.Kind.Run(r, c)),
         Unary("/keyspacepb.Keyspaces/Copies", "/v3/keyspace/copies", EtcdAccess.Root, KeyspaceCopiesRequest.Parser,
             static (s, r, c) => s.Placement.SetCopies(r, c)),
+        Unary("/keyspacepb.Keyspaces/Label", "/v3/keyspace/label", EtcdAccess.Root, KeyspaceLabelRequest.Parser,
+            static (s, r, c) => s.Placement.SetLabel(r, c)),
         Unary("/keyspacepb.Keyspaces/Sites", "/v3/keyspace/sites", EtcdAccess.Root, KeyspaceSitesRequest.Parser,
             static (s, r, c) => s.Sites.Change(r, c)),
         Unary("/keyspacepb.Keyspaces/Split", "/v3/keyspace/split", EtcdAccess.Root, ShardSplitRequest.Parser,

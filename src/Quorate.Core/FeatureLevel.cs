@@ -155,6 +155,9 @@ public static class FeatureLevel
     /// <summary>A keyspace can have limits of connections, requests and bytes, and a weight.</summary>
     public const int KeyspaceLimits = 20;
 
+    /// <summary>Members can have labels, and a keyspace can be tied to one.</summary>
+    public const int Labels = 20;
+
     /// <summary>This build's.</summary>
     public const int Newest = QueueKeyspaces;
 }

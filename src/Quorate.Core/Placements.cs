@@ -67,6 +67,9 @@ public sealed record MemberTraits(NodeId Node, string Zone, long Weight)
     /// <summary>Most bytes of a zone's name.</summary>
     public const int MostZoneBytes = 128;
 
+    /// <summary>The labels with which it was last started.</summary>
+    public MemberLabels Labels { get; init; }
+
     /// <summary>What an operator has said of it.</summary>
     public MemberMode Mode { get; init; }
 
@@ -90,6 +93,9 @@ public sealed record ShardPlacements(ShardId Shard, ImmutableArray<Placement> Wa
 {
     /// <summary>How many members are to hold it. Default: 0, all.</summary>
     public int Copies { get; init; }
+
+    /// <summary>The label that its members should have; empty if it is not tied to one. It requires a factor.</summary>
+    public string Label { get; init; } = "";
 
     /// <summary>The replica that the node is to have; null if none.</summary>
     public Placement? On(NodeId node) =>
@@ -143,6 +149,13 @@ public sealed class PlacementTable
 
     /// <summary>What is known of a member; what it would be if nobody had told anything.</summary>
     public MemberTraits TraitsOf(NodeId node) => Traits.GetValueOrDefault(node) ?? new(node, "", Weight: 1);
+
+    /// <summary>The label that a keyspace is tied to; empty if there is none.</summary>
+    public string LabelOf(Keyspace keyspace)
+    {
+        ArgumentNullException.ThrowIfNull(keyspace);
+        return keyspace.PlacedShards.Select(Find).FirstOrDefault(static shard => shard is not null)?.Label ?? "";
+    }
 
     /// <summary>The replication factor of a keyspace's replicated volumes.</summary>
     /// <param name="keyspace">The keyspace. If it has no factor, they have 3 replicas, or one on each member.</param>
@@ -206,7 +219,11 @@ public abstract record PlacementChange
     public sealed record Place(ShardId Shard, NodeId Node, ReplicaPart Part) : PlacementChange;
 
     /// <summary>A member tells where it stands, and how much it is to hold.</summary>
-    public sealed record Describe(NodeId Node, string Zone, long Weight) : PlacementChange;
+    public sealed record Describe(NodeId Node, string Zone, long Weight) : PlacementChange
+    {
+        /// <summary>Its labels, which replace those that it had.</summary>
+        public MemberLabels Labels { get; init; }
+    }
 
     /// <summary>
     /// One replica of a shard comes, one goes, or both. Does nothing if something else is wanted of the shard by now than when it was judged: so it does no harm if two plan at once.

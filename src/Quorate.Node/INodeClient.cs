@@ -168,6 +168,9 @@ public interface INodeClient
     /// <summary>How many members are to hold the shard, as far as this node knows; 0: all.</summary>
     int CopiesOf(ShardId shard) => 0;
 
+    /// <summary>The placement map as this node has applied it; null if there is none yet.</summary>
+    PlacementTable? PlacementMap => null;
+
     /// <summary>Where copies are, and what is done about it; null as long as the cluster has no map of it, or this node knows none.</summary>
     ValueTask<PlacementReport?> PlacementsAsync() => default;
 

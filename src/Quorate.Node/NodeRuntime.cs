@@ -322,6 +322,9 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     public int CopiesOf(ShardId shard) => _core.Map.Placements?.Find(shard)?.Copies ?? 0;
 
     /// <inheritdoc/>
+    public PlacementTable? PlacementMap => _core.Map.Placements;
+
+    /// <inheritdoc/>
     public async ValueTask<PlacementReport?> PlacementsAsync()
     {
         try

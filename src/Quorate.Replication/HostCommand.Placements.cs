@@ -51,13 +51,17 @@ internal static partial class HostCommand
         return command.WrittenMemory;
     }
 
-    /// <summary>Body: node u64 | zone text | weight varuint.</summary>
+    /// <summary>
+    /// Body: node u64 | zone text | weight varuint. From <see cref="FeatureLevel.Labels"/> on, the labels may follow as
+    /// one text, separated by commas.
+    /// </summary>
     public static ReadOnlyMemory<byte> Describe(PlacementChange.Describe change)
     {
         ByteWriter command = Begin(DescribeKind);
         command.U64(change.Node.Value);
         command.Text(change.Zone);
         command.VarUInt((ulong)change.Weight);
+        if (!change.Labels.IsEmpty) { command.Text(change.Labels.ToString()); }
         return command.WrittenMemory;
     }
 
@@ -114,7 +118,7 @@ internal static partial class HostCommand
         if (command is [0, BeginPlacementsKind]) { return new PlacementChange.Cluster(cluster, Begins: true); }
         if (command is [0, DescribeKind or MoveKind, ..] && level >= FeatureLevel.Copies)
         {
-            PlacementChange? read = ReadMove(command);
+            PlacementChange? read = ReadMove(command, level);
             return read is PlacementChange.Move move && level >= FeatureLevel.SiteQuorums
                 ? move with { MayLeaveRegion = true }
                 : read;
@@ -161,7 +165,7 @@ internal static partial class HostCommand
         return reader.AtEnd && change.Replicas.All(static replica => replica.Part <= ReplicaPart.Voter) ? change : null;
     }
 
-    private static PlacementChange? ReadMove(ReadOnlySpan<byte> command)
+    private static PlacementChange? ReadMove(ReadOnlySpan<byte> command, int level)
     {
         var reader = new ByteReader(command[2..]);
         if (command[1] == MoveKind)
@@ -171,6 +175,12 @@ internal static partial class HostCommand
         }
 
         var told = new PlacementChange.Describe(new(reader.U64()), reader.Text(), (long)reader.VarUInt());
+        if (level >= FeatureLevel.Labels && reader.Remaining > 0)
+        {
+            told = told with { Labels = MemberLabels.Parse(reader.Text()) };
+            if (!told.Labels.IsValid) { return null; }
+        }
+
         return reader.AtEnd && told.Weight > 0 && System.Text.Encoding.UTF8.GetByteCount(told.Zone) <= MemberTraits.MostZoneBytes ? told : null;
     }
 }

@@ -144,6 +144,9 @@ public sealed record SimOptions
     /// <summary>See <see cref="NodeConfig.ElectsAtOnce"/>. Default: false.</summary>
     public bool ElectsAtOnce { get; init; }
 
+    /// <summary>Whether members have labels: <see cref="LabelsOf"/>. Default: false.</summary>
+    public bool HasLabels { get; init; }
+
     /// <summary>Zones in which the nodes stand, in turn. Default: 3.</summary>
     public int Zones { get; init; } = 3;
 
@@ -233,6 +236,10 @@ public sealed record SimOptions
     /// <summary>Where a node stands, for clusters that place copies.</summary>
     internal string ZoneOf(NodeId node) => $"zone-{node.Value % (ulong)Zones}";
 
+    /// <summary>Two thirds of the members are fast, half are large, and some are both or neither.</summary>
+    internal MemberLabels LabelsOf(NodeId node) => !HasLabels ? default : MemberLabels.Parse(
+        (node.Value % 6) switch { 0 => "", 3 => "large", 2 or 4 => "fast", _ => "fast,large" });
+
     internal NodeConfig ConfigOf(
         NodeId node, Func<ShardId, int, IStateMachine?> machines, IEnumerable<ShardDescriptor> shards, Buggify? buggify) => new()
         {
@@ -246,6 +253,7 @@ public sealed record SimOptions
             Placement = !PlacesCopies ? null : new()
             {
                 Zone = ZoneOf(node),
+                Labels = LabelsOf(node),
                 Weight = AreAlike ? 50 : 50 + (10 * (long)(node.Value % 4)),
                 ReplaceAfter = 2_500,
                 VoteAfter = 1_500,

@@ -30,7 +30,7 @@ tlsSecret: ""
 # to add, replace and remove members. Setting it does not enable authentication.
 rootSecret: ""
 
-# More settings, by their variables, such as QUORATE_QUOTA_BACKEND_BYTES: "8GB".
+# More settings, by their variables, such as QUORATE_QUOTA_BACKEND_BYTES: "8GB" or QUORATE_LABELS: "fast,ssd".
 # The Service gets the ports of QUORATE_KEYSPACE_LISTEN, such as "big=redis://0.0.0.0:6380".
 environment: {}
 

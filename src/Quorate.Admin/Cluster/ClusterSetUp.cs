@@ -31,8 +31,9 @@ internal static class ClusterSetUp
     /// <param name="node">This member.</param>
     /// <param name="copies">The number of replicas that are to be placed.</param>
     /// <param name="stop">Gives up.</param>
+    /// <param name="label">The label that their members must have, if any.</param>
     public static async ValueTask<PlacementReport?> PlacementsAsync(
-        INodeClient node, int copies, CancellationToken stop)
+        INodeClient node, int copies, CancellationToken stop, string label = "")
     {
         long start = Stopwatch.GetTimestamp();
         while (true)
@@ -51,7 +52,7 @@ internal static class ClusterSetUp
 
         bool IsSettled(PlacementReport report) =>
             !report.Nodes.Any(static member => member is { IsHeard: true, Load: null })
-            || report.PlacesFor(node.Keyspaces.Next, copies).Length >= copies;
+            || report.PlacesFor(node.Keyspaces.Next, copies, label).Length >= copies;
     }
 
     /// <summary>The same, once the members that are connected have recorded their zones.</summary>

@@ -84,6 +84,8 @@ internal sealed class KeyspaceAdmin(
             if (error is not null) { return error; }
         }
 
+        (create, error) = await LabelAdmin.TieAsync(_node, create, request.Label, call.Stop).ConfigureAwait(false);
+        if (error is not null) { return error; }
         EtcdResult result = await records.ProposeInDefault(create, call).ConfigureAwait(false);
         if (result.Error is not null) { return result; }
         if (request.Sites is not null && result.Response is KeyspaceResponse response)

@@ -58,6 +58,7 @@ internal sealed class KeyspaceListing(ServedKeyspace served, ClusterRecords reco
                 ? LimitAdmin.MessageOf(limits)
                 : null;
             info.Copies = _node.CopiesOf(keyspace.PlacedShards.First());
+            info.Label = _node.PlacementMap?.LabelOf(keyspace) ?? "";
             info.Parts.AddRange(PartsOf(keyspace, held));
             info.Volumes.AddRange(keyspace.Volumes.Select(volume => WithState(Describe(volume), held)));
             info.DbSize += info.Volumes.Sum(static volume => volume.ContentBytes);

@@ -79,6 +79,12 @@ internal sealed class MemberAdmin(ServedKeyspace served, ClusterRecords records)
     public async ValueTask<EtcdResult> Remove(MemberRemoveRequest request, EtcdCall call)
     {
         if (await AskVolumes(new(request.ID), call).ConfigureAwait(false) is { } objection) { return objection; }
+        if (await _node.PlacementsAsync().ConfigureAwait(false) is { } report
+            && LabelRules.AgainstLeaving(report, new(request.ID), _node.IsConnectedTo(new(request.ID))) is { } reason)
+        {
+            return EtcdErrors.CannotLeave(reason);
+        }
+
         if (await ProposeRemoval(request.ID, call).ConfigureAwait(false) is { } error) { return error; }
         var response = new MemberRemoveResponse { Header = served.ClusterHeader() };
         await AddMembersNow(response.Members, call).ConfigureAwait(false);
@@ -183,6 +189,7 @@ internal sealed class MemberAdmin(ServedKeyspace served, ClusterRecords records)
             var member = new Member { ID = place.Node.Value, Name = known.Name, IsLearner = place.IsLearner };
             member.PeerURLs.AddRange(known.PeerUrls);
             member.ClientURLs.AddRange(ClientUrls(place.Node, known));
+            member.Labels.AddRange(_node.PlacementMap?.TraitsOf(place.Node).Labels.All ?? []);
             members.Add(member);
         }
     }

@@ -60,6 +60,12 @@ internal static class MoveRules
         }
 
         if (AgainstReceiver(report, shard, to, Name(to)) is { } objection) { return objection; }
+        if (!report.Table.TraitsOf(to).Labels.Satisfies(placed.Label))
+        {
+            return $"keyspace {keyspace?.Name ?? KeyspaceRules.DefaultName} is tied to the label {placed.Label}, which "
+                + $"{Name(to)} lacks; choose a member with that label";
+        }
+
         if (!report.Table.SiteFits(report.Keyspaces, shard, to))
         {
             return report.Keyspaces.RoleOf(shard).Region is { Length: > 0 } region
@@ -67,7 +73,7 @@ internal static class MoveRules
                 : $"{Name(to)} holds another site of the same keyspace; choose a member without one";
         }
 
-        return report.IsAsSpread(placed, from, to) ? null
+        return !report.Table.TraitsOf(from).Labels.Satisfies(placed.Label) || report.IsAsSpread(placed, from, to) ? null
             : $"the zone of {Name(to)} would hold too many replicas of shard {shard.Value}, and one would be moved "
                 + $"away again; choose a member in the zone of {Name(from)}, or in a zone without a replica";
 

@@ -5,6 +5,7 @@ using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Node;
 using Quorate.Replication;
+using Quorate.StateMachines;
 using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.KeyValue;
 
@@ -32,16 +33,35 @@ internal sealed class PlacementAdmin(ServedKeyspace served, ClusterRecords recor
 
     public async ValueTask<EtcdResult> SetCopies(KeyspaceCopiesRequest request, EtcdCall call)
     {
-        (_, EtcdError? error) = await PlacesFor(request.Copies, isNew: false, call.Stop).ConfigureAwait(false);
-        if (error is null && _node.Keyspaces.Find(request.Name) is { HasSites: true } keyspace)
+        EtcdError? error = await AgainstCopies(request.Name, request.Copies, call.Stop).ConfigureAwait(false);
+        if (error is null && Find(request.Name) is { } keyspace && _node.PlacementMap is { } map)
         {
-            error = await ClusterSetUp.ZonesAsync(_node, call.Stop).ConfigureAwait(false) is { } report
-                ? SiteAdmin.AgainstReplicas(keyspace, request.Copies, report)
-                : EtcdErrors.ClusterRecordsMove;
+            LabelNeed need = LabelNeed.Of(keyspace, map.LabelOf(keyspace), request.Copies);
+            error = await LabelAdmin.ObjectionAsync(_node, need, isRestore: false, call.Stop).ConfigureAwait(false);
         }
 
         return error is not null ? error : await records.ProposeInDefault(
             new KvCommand.KeyspaceCopies(request.Name, request.Copies), call).ConfigureAwait(false);
+    }
+
+    public async ValueTask<EtcdResult> SetLabel(KeyspaceLabelRequest request, EtcdCall call)
+    {
+        if (!served.IsDefault) { return EtcdErrors.OnlyInDefaultKeyspace; }
+        EtcdError? error = await served.RequireRoot(call, allowedOnLearner: false).ConfigureAwait(false)
+            ?? await LabelAdmin.AgainstLevelAsync(_node, call.Stop).ConfigureAwait(false)
+            ?? await records.CatchUp(call).ConfigureAwait(false);
+        if (error is not null) { return error; }
+        if (Find(request.Name) is not { } keyspace) { return EtcdErrors.KeyspaceNotFound; }
+        if (request.Copies != 0)
+        {
+            error = await AgainstCopies(request.Name, request.Copies, call.Stop).ConfigureAwait(false);
+        }
+
+        int replicas = request.Copies != 0 ? request.Copies : _node.CopiesOf(keyspace.PlacedShards.First());
+        error ??= await LabelAdmin.ObjectionAsync(
+            _node, LabelNeed.Of(keyspace, request.Label, replicas), isRestore: false, call.Stop).ConfigureAwait(false);
+        return error is not null ? error : await records.Propose(
+            new KvCommand.KeyspaceLabel(request.Name, request.Label, request.Copies), call).ConfigureAwait(false);
     }
 
     public async ValueTask<EtcdResult> Status(PlacementStatusRequest request, EtcdCall call)
@@ -79,10 +99,9 @@ internal sealed class PlacementAdmin(ServedKeyspace served, ClusterRecords recor
                 return EtcdErrors.ClusterRecordsMove;
             }
 
-            if (LeaveRules.Objection(report, new(request.Id), NameOf, request.Force, _node.Keyspaces) is { } objection)
-            {
-                return EtcdErrors.CannotLeave(objection);
-            }
+            string? objection = LeaveRules.Objection(report, new(request.Id), NameOf, request.Force, _node.Keyspaces)
+                ?? LabelRules.AgainstLeaving(report, new(request.Id), _node.IsConnectedTo(new(request.Id)));
+            if (objection is not null) { return EtcdErrors.CannotLeave(objection); }
         }
 
         EtcdResult result = await records.Propose(
@@ -168,6 +187,18 @@ internal sealed class PlacementAdmin(ServedKeyspace served, ClusterRecords recor
         ImmutableArray<NodeId> places = report.PlacesFor(_node.Keyspaces.Next, copies);
         return places.Length < copies ? ([], EtcdErrors.TooManyCopies(copies, places.Length)) : (places, null);
     }
+
+    private async ValueTask<EtcdError?> AgainstCopies(string name, int copies, CancellationToken stop)
+    {
+        (_, EtcdError? error) = await PlacesFor(copies, isNew: false, stop).ConfigureAwait(false);
+        if (error is not null || _node.Keyspaces.Find(name) is not { HasSites: true } keyspace) { return error; }
+        return await ClusterSetUp.ZonesAsync(_node, stop).ConfigureAwait(false) is { } report
+            ? SiteAdmin.AgainstReplicas(keyspace, copies, report)
+            : EtcdErrors.ClusterRecordsMove;
+    }
+
+    private Keyspace? Find(string name) =>
+        name == KeyspaceRules.DefaultName ? Catalog.DefaultKeyspace : _node.Keyspaces.Find(name);
 
     private string NameOf(ShardId shard) =>
         shard == ShardId.First ? KeyspaceRules.DefaultName : _node.Keyspaces.Find(shard)?.Name ?? shard.ToString();

@@ -52,7 +52,9 @@ internal static class PlacementAnswer
         response.WithoutMajority = groups.Count(static group => group.IsUnavailable);
         response.Crowded.AddRange(report.Crowded().Take(mostNotable).Select(static keyspace => keyspace.Name));
         response.Moving = groups.Count(static group => group.IsMoving && group.HasMajority);
-        response.Notable.AddRange(groups.Where(static group => group.IsShort || !group.HasMajority || group.IsMoving)
+        response.WithoutLabel = groups.Sum(static group => group.WithoutLabel.Length);
+        response.Notable.AddRange(groups
+            .Where(static group => group.IsShort || !group.HasMajority || group.IsMoving || !group.WithoutLabel.IsEmpty)
             .OrderByDescending(static group => group.IsUnavailable).ThenBy(static group => group.HasMajority)
             .ThenByDescending(static group => group.IsShort).ThenBy(static group => group.Shard.Shard)
             .Take(mostNotable).Select(group => About(group, report, keyspaceName)));
@@ -70,6 +72,7 @@ internal static class PlacementAnswer
         Id = member.Node.Value,
         Name = memberName(member.Node),
         Zone = member.Traits.Zone,
+        Labels = { member.Traits.Labels.All },
         Weight = member.Traits.Weight,
         Mode = member.Mode.ToString().ToLowerInvariant(),
         ModeMilliseconds = member.Mode == MemberMode.Maintenance ? Math.Max(0, member.Traits.Until - report.Clock) : 0,
@@ -89,6 +92,8 @@ internal static class PlacementAnswer
         var about = new GroupPlacement { Keyspace = keyspaceName(shard.Shard), Shard = shard.Shard.Value, Copies = shard.Copies, HasMajority = group.HasMajority, IsShort = group.IsShort };
         ShardRole role = report.Keyspaces.RoleOf(shard.Shard);
         (about.IsSite, about.IsCovered, about.IsFilling) = (role.IsRedundant, group.IsCovered, role.IsFilling);
+        about.Label = shard.Label;
+        about.WithoutLabel.AddRange(group.WithoutLabel.Select(static node => node.Value));
         about.Members.AddRange(group.Voters.Select(static node => node.Value));
         about.Coming.AddRange(group.Coming.Select(static node => node.Value));
         about.Going.AddRange(group.Going.Select(static node => node.Value));

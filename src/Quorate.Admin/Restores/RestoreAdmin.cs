@@ -191,12 +191,23 @@ internal sealed class RestoreAdmin(
     {
         (_, EtcdError? error) =
             await placement.PlacesFor(request.Copies, isNew: false, call.Stop).ConfigureAwait(false);
+
+        // If the backup has no label, the keyspace keeps its own, as it does with its replication factor.
+        string label = request.Label.Length > 0 || request.Copies == 0
+            ? request.Label
+            : _node.PlacementMap?.LabelOf(Catalog.DefaultKeyspace) ?? "";
+        error ??= await LabelAdmin.ObjectionAsync(
+            _node, LabelNeed.Of(Catalog.DefaultKeyspace, label, request.Copies), isRestore: label == request.Label,
+            call.Stop).ConfigureAwait(false);
+        KvCommand place = request.Label.Length > 0
+            ? new KvCommand.KeyspaceLabel(Default, request.Label, request.Copies)
+            : new KvCommand.KeyspaceCopies(Default, request.Copies);
         RestoreAction action = request.CheckOnly ? RestoreAction.Check : RestoreAction.Begin;
         var step = new RestoreStep(action, request.Id) { Source = request.Source };
         error ??= await Step(Default, served.Shard, step, call).ConfigureAwait(false);
         return error is not null || request.CheckOnly || request.Copies == 0
             ? error
-            : await ChangeMap(new KvCommand.KeyspaceCopies(Default, request.Copies), call).ConfigureAwait(false);
+            : await ChangeMap(place, call).ConfigureAwait(false);
     }
 
     private async ValueTask<EtcdError?> BeginNew(
@@ -233,6 +244,11 @@ internal sealed class RestoreAdmin(
             {
                 Sites = [.. create.Sites.Select((site, i) => site with { IsAdded = i >= request.DumpedSites })],
             };
+        }
+
+        if (error is null)
+        {
+            (create, error) = await LabelAdmin.TieAsync(_node, create, request.Label, call.Stop).ConfigureAwait(false);
         }
 
         // Servers create the keyspaces that are named after kinds. Such a one gives way if it has accepted no write.

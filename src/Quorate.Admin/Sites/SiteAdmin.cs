@@ -173,9 +173,16 @@ internal sealed class SiteAdmin(ServedKeyspace served, ClusterRecords records)
         {
             Nodes = [.. report.Nodes.Select(one => one with { Silence = _node.IsConnectedTo(one.Node) ? 0 : 1 })],
         };
+
+        // An additional site needs the keyspace's label. A replacement restores redundancy, and only prefers it.
+        string label = keyspace is null ? "" : report.Table.LabelOf(keyspace);
+        string required = removed == default ? label : "";
         ImmutableArray<SitePlace> places = SitePlaces.Choose(
-            report, regions, replicas, keyspace is null ? [] : report.Table.OtherSites(keyspace, removed), mayShare);
+            report.Having(required), regions, replicas,
+            keyspace is null ? [] : report.Table.OtherSites(keyspace, removed), mayShare, label);
         SitePlace? small = places.FirstOrDefault(place => place.Members.Length < replicas);
-        return (places, small is null ? null : TooFewMembers(small, replicas));
+        return (places, small is null ? null : required.Length == 0 ? TooFewMembers(small, replicas) : Unfit(
+            $"keyspace {keyspace!.Name} is tied to the label {label}, and too few reachable members with it are free "
+            + $"for another site; start more members with --labels {label}"));
     }
 }

@@ -193,6 +193,7 @@ internal sealed class StoppedMemberSource : IBackupSource
                 Group = found.DataRole.IsWhole ? default : new(number, parts.Length, part.Slots),
             }.WithSettings(keyspace.Replicas, keyspace.QuotaBytes, found.Erasure).WithSites(found);
             header = header.WithLimits(keyspace.Limits ?? KeyspaceLimits.None);
+            header = header.WithLabel(_node.Map.Placements?.LabelOf(found));
             if (view is not null) { header = header.WithEpoch(ShardClock.EpochReached(view)); }
             if (part.Shard != ShardId.First) { header = header.Named(keyspace.Name); }
             KvRefusal refusal = view is null ? KvRefusal.None : kind.Dumps.Describe(view, ref header);

@@ -90,6 +90,9 @@ internal abstract record RestorePlan(long Revision, long Compacted)
     /// <summary>The erasure code of the keyspace's volumes.</summary>
     public ErasureScheme Erasure => Newest?.Erasure ?? default;
 
+    /// <inheritdoc cref="DumpHeader.Label"/>
+    public string Label => Newest?.Label ?? "";
+
     /// <inheritdoc cref="DumpHeader.Sites"/>
     public ImmutableArray<string> Sites => Newest?.Sites ?? [];
 

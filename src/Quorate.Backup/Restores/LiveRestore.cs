@@ -18,6 +18,9 @@ internal sealed record RestoreTarget(string Name)
     /// <summary>Its replication factor; 0 means all members.</summary>
     public int Replicas { get; init; }
 
+    /// <summary>The label that it is tied to; empty means none.</summary>
+    public string Label { get; init; } = "";
+
     /// <summary>Its quota; 0 means none. The default keyspace has none of its own.</summary>
     public long QuotaBytes { get; init; }
 
@@ -96,6 +99,16 @@ internal sealed class LiveRestore
         var restore = new LiveRestore(client, plan, target, timeout, report: null, stop);
         try
         {
+            // A member of an older release would ignore the label.
+            if (target.Label.Length > 0
+                && (await restore.CallAsync(Rpcs.PlacementStatus, new())).FeatureLevel < FeatureLevel.Labels)
+            {
+                throw new CliException(
+                    ExitCode.Precondition,
+                    $"Keyspace {target.Name} is tied to the label {target.Label}, which needs feature level "
+                    + $"{FeatureLevel.Labels}. Nothing was changed. Upgrade all members, or add --no-label.");
+            }
+
             await restore.BeginAsync(checkOnly: true);
             if (target.Limits != KeyspaceLimits.None)
             {
@@ -184,6 +197,7 @@ internal sealed class LiveRestore
             Sites = _plan.Sites.IsEmpty ? null : Sites(_plan.Newest!),
             DumpedSites = _plan.Sites.IsEmpty ? 0 : _plan.Groups.Length - 1,
             Source = _target.Source,
+            Label = _target.Label,
             DataFragments = _plan.Erasure.Data,
             ParityFragments = _plan.Erasure.Parity,
             NotBefore = _target.IgnoresClock ? 0 : _plan.NotBefore,

@@ -124,6 +124,10 @@ internal static class Rpcs
     public static Rpc<KeyspaceCopiesRequest, KeyspaceResponse> KeyspaceCopies { get; } =
         new("keyspacepb.Keyspaces", "Copies", KeyspaceResponse.Parser);
 
+    /// <summary>Ties a keyspace to a label, or unties it.</summary>
+    public static Rpc<KeyspaceLabelRequest, KeyspaceResponse> KeyspaceLabel { get; } =
+        new("keyspacepb.Keyspaces", "Label", KeyspaceResponse.Parser);
+
     /// <summary>Changes the sites of an available keyspace.</summary>
     public static Rpc<KeyspaceSitesRequest, KeyspaceResponse> KeyspaceSites { get; } =
         new("keyspacepb.Keyspaces", "Sites", KeyspaceResponse.Parser);

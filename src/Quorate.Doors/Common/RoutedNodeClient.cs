@@ -143,6 +143,9 @@ internal class RoutedNodeClient(INodeClient node, string door) : INodeClient
     public IReadOnlyList<NodeId> HoldersOf(ShardId shard) => node.HoldersOf(shard);
 
     /// <inheritdoc/>
+    public PlacementTable? PlacementMap => node.PlacementMap;
+
+    /// <inheritdoc/>
     public ValueTask<PlacementReport?> PlacementsAsync() => node.PlacementsAsync();
 
     /// <inheritdoc/>

@@ -236,6 +236,11 @@ internal static class EtcdErrors
             + "disable eviction with CONFIG SET maxmemory 0 maxmemory-policy noeviction");
     public static readonly EtcdError KeyspaceCopies =
         Invalid("the replication factor must be 1, 3, 5 or 7, or 0 for a replica on every member");
+    public static readonly EtcdError LabelNeedsReplicas =
+        Of(
+            GrpcStatus.FailedPrecondition,
+            "a keyspace that is tied to a label cannot be on all members; give --replicas 1, 3, 5 or 7, or "
+            + "--no-label");
     public static readonly EtcdError MemberMode =
         Invalid("a member's mode must be full, leaving or maintenance; maintenance lasts from 1 second to 365 days");
     public static readonly EtcdError KeyspaceKind =
@@ -454,6 +459,7 @@ internal static class EtcdErrors
         KvRefusal.HoldsVolumes => HoldsVolumes,
         KvRefusal.HoldsLastFragments => HoldsLastFragments,
         KvRefusal.HoldsSite => HoldsSite,
+        KvRefusal.LabelNeedsReplicas => LabelNeedsReplicas,
         KvRefusal.SitesChanged => SitesChanged,
         KvRefusal.LastFilledSite => LastFilledSite,
         KvRefusal.KeptElsewhere => ClusterRecordsMove,

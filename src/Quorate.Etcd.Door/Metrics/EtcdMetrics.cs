@@ -111,6 +111,10 @@ internal sealed class EtcdMetrics
             "Shards that are unavailable because they have lost quorum.",
             groups.Count(static group => group.IsUnavailable));
         page.One(
+            "quorate_replicas_without_label", "gauge",
+            "Replicas on members that lack the label of their keyspace.",
+            groups.Sum(static group => group.WithoutLabel.Length));
+        page.One(
             "quorate_moves_running", "gauge",
             "Shards with a replica move in progress.", groups.Count(static group => group.IsMoving));
         page.One(

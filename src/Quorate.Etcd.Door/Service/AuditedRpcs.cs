@@ -49,6 +49,7 @@ internal static class AuditedRpcs
         ["/keyspacepb.Keyspaces/Changes"] = "keyspace-changes",
         ["/keyspacepb.Keyspaces/Command"] = "keyspace-command",
         ["/keyspacepb.Keyspaces/Copies"] = "keyspace-replicas",
+        ["/keyspacepb.Keyspaces/Label"] = "keyspace-label",
         ["/keyspacepb.Keyspaces/Sites"] = "keyspace-sites",
         ["/keyspacepb.Keyspaces/Delete"] = "keyspace-delete",
         ["/schedulepb.BackupSchedule/Set"] = "backup-schedule-set",
@@ -70,7 +71,7 @@ internal static class AuditedRpcs
     // A text that is not listed may be a secret. The key and its range end are those of a permission.
     private static readonly FrozenSet<string> ShownTexts =
     [
-        "attempt", "bucket", "command", "decision", "key", "keyspace", "keyspaces", "kind", "location",
+        "attempt", "bucket", "command", "decision", "key", "keyspace", "keyspaces", "kind", "label", "location",
         "max_memory_policy", "mode", "name", "peerURLs", "prefix", "range_end", "region", "regions", "right", "role",
         "user",
     ];

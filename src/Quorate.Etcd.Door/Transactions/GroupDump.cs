@@ -34,6 +34,7 @@ internal static class GroupDump
         header = header.WithEpoch(ShardClock.EpochReached(view)).WithSettings(
             node.CopiesOf(own?.PlacedShards.First() ?? shard), own?.QuotaBytes ?? 0, own?.Erasure ?? default);
         header = header.WithLimits(node.Keyspaces.LimitsOf(shard));
+        header = header.WithLabel(node.PlacementMap?.LabelOf(own ?? Catalog.DefaultKeyspace));
         if (own is not null) { header = header.WithSites(own).Named(own.Name); }
 
         // Keys that went to another group meanwhile would be in neither.

@@ -138,6 +138,9 @@ public sealed record NodeFacts(MemberTraits Traits)
 
     /// <summary>It is there.</summary>
     public bool IsHeard => Silence == 0;
+
+    /// <summary>True if it has the label. Every member has the empty label.</summary>
+    public bool Has(string label) => Traits.Labels.Satisfies(label);
 }
 
 /// <summary>What a plan keeps to. Our own choices.</summary>

@@ -6,6 +6,9 @@ public sealed record PlacementConfig
     /// <summary>Where it stands: see <see cref="Core.MemberTraits.Zone"/>. Default: not said.</summary>
     public string Zone { get; init; } = "";
 
+    /// <summary>Its labels. Default: none.</summary>
+    public Core.MemberLabels Labels { get; init; }
+
     /// <summary>How much it is to hold beside the others. Default: 0, the size of its disk in GiB.</summary>
     public long Weight { get; init; }
 

@@ -35,6 +35,7 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
         Empty(draft);
         DropSurplus(draft);
         ReturnSites(draft);
+        FollowLabels(draft);
         SpreadOverZones(draft);
         RelieveDisks(draft, limits);
         Balance(draft, limits);
@@ -75,7 +76,7 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
                 continue;
             }
 
-            NodeId receiver = draft.Receiver(shard, lost, isRepair: true);
+            NodeId receiver = draft.Receiver(shard, lost, isRepair: true, mayLackLabel: true);
             if (receiver != NodeId.None) { draft.TryAdd(PlacementReason.Repair, shard, receiver, lost); }
         }
     }
@@ -92,7 +93,7 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
                 NodeId[] others = [.. PlanDraft.HoldersOf(shard).Where(holder => holder != leaving.Node)];
                 bool areEnough = others.Length >= (shard.Copies > 0 ? shard.Copies : fewest);
                 bool areMajority = 2 * others.Count(holder => draft.Find(holder) is { IsHeard: true }) > others.Length;
-                NodeId receiver = areEnough ? NodeId.None : draft.Receiver(shard, leaving.Node);
+                NodeId receiver = areEnough ? NodeId.None : Successor(draft, shard, leaving.Node);
                 if (areEnough ? areMajority : receiver != NodeId.None) { draft.TryAdd(PlacementReason.Leave, shard, receiver, leaving.Node); }
             }
         }
@@ -101,7 +102,7 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
     // Of a shard that all members held, perhaps, and a few are to hold now. Who is silent goes first, then who stands where others do, then who has most.
     private static void DropSurplus(PlanDraft draft)
     {
-        SortedDictionary<NodeId, (long Above, long Share)> shares = draft.Shares();
+        Dictionary<string, SortedDictionary<NodeId, (long Above, long Share)>> shares = SharesByLabel(draft);
         foreach (ShardPlacements shard in draft.Shards.Where(shard => shard.Copies > 0 && draft.IsSettled(shard)))
         {
             if (draft.IsFull) { return; }
@@ -113,10 +114,15 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
             NodeId dropped = holders.OrderBy(holder => shard.On(holder)!.Value.Part == ReplicaPart.Voter)
                 .ThenBy(holder => draft.Find(holder) is { IsHeard: true })
                 .ThenByDescending(holder => draft.Sites.IsMisplaced(holder, shard))
-                .ThenBy(holder => draft.Zones.Excess([.. holders.Where(other => other != holder)], shard.Copies))
-                .ThenByDescending(holder => shares.GetValueOrDefault(holder).Above)
+                .ThenBy(holder => draft.HasLabel(holder, shard))
+                .ThenBy(holder => ZonesFor(draft, shard, holder)
+                    .Excess([.. holders.Where(other => other != holder)], shard.Copies))
+                .ThenByDescending(holder => shares[shard.Label].GetValueOrDefault(holder).Above)
                 .ThenBy(holder => PlanDraft.Chance(shard.Shard, holder)).First();
-            if (draft.TryAdd(PlacementReason.Surplus, shard, NodeId.None, dropped)) { shares = draft.Shares(); }
+            if (draft.TryAdd(PlacementReason.Surplus, shard, NodeId.None, dropped))
+            {
+                shares[shard.Label] = draft.Shares(shard.Label);
+            }
         }
     }
 
@@ -126,25 +132,53 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
         foreach (ShardPlacements shard in draft.Shards.Where(draft.Sites.ApplyTo).Where(draft.IsSettled))
         {
             NodeId stray = PlanDraft.HoldersOf(shard).FirstOrDefault(holder => draft.Sites.IsMisplaced(holder, shard));
-            if (stray != NodeId.None && draft.Receiver(shard, stray) is { Value: > 0 } receiver)
+            if (stray != NodeId.None && draft.Receiver(shard, stray, mayLackLabel: true) is { Value: > 0 } receiver)
             {
                 draft.TryAdd(PlacementReason.Zones, shard, receiver, stray);
             }
         }
     }
 
+    // A replica lacks its label after a new tie, after a repair, or when its member starts without the label.
+    private static void FollowLabels(PlanDraft draft)
+    {
+        foreach (ShardPlacements shard in draft.Shards.Where(static one => one.Label.Length > 0).Where(draft.IsSettled))
+        {
+            if (draft.IsFull) { return; }
+            NodeId stray = PlanDraft.HoldersOf(shard).Where(holder => !draft.HasLabel(holder, shard))
+                .OrderBy(holder => draft.Find(holder) is { IsHeard: true }).FirstOrDefault();
+            if (stray != NodeId.None && draft.Receiver(shard, stray) is { Value: > 0 } receiver)
+            {
+                draft.TryAdd(PlacementReason.Label, shard, receiver, stray);
+            }
+        }
+    }
+
+    // A replica that has its label keeps it. One that lacks it may move to another member without it.
+    private static NodeId Successor(PlanDraft draft, ShardPlacements shard, NodeId holder) =>
+        draft.Receiver(shard, holder, mayLackLabel: !draft.HasLabel(holder, shard));
+
+    private static ZoneRules ZonesFor(PlanDraft draft, ShardPlacements shard, NodeId member) =>
+        draft.HasLabel(member, shard) ? draft.ZonesOf(shard.Label) : draft.Zones;
+
+    private static Dictionary<string, SortedDictionary<NodeId, (long Above, long Share)>> SharesByLabel(
+        PlanDraft draft) => draft.Labels.ToDictionary(static label => label, draft.Shares, StringComparer.Ordinal);
+
     private static void SpreadOverZones(PlanDraft draft)
     {
-        SortedDictionary<NodeId, (long Above, long Share)> shares = draft.Shares();
+        Dictionary<string, SortedDictionary<NodeId, (long Above, long Share)>> shares = SharesByLabel(draft);
         foreach (ShardPlacements shard in draft.Shards.Where(shard => shard.Copies > 0 && draft.IsSettled(shard)))
         {
             if (draft.IsFull) { return; }
             NodeId[] holders = PlanDraft.HoldersOf(shard);
-            int excess = draft.Zones.Excess(holders, shard.Copies);
+            ZoneRules zones = draft.ZonesOf(shard.Label);
+            int excess = zones.Excess(holders, shard.Copies);
             if (excess == 0) { continue; }
             (int Excess, NodeId From, NodeId To) best = holders.Select(holder => (Holder: holder, Receiver: draft.Receiver(shard, holder))).Where(static pair => pair.Receiver != NodeId.None)
-                .Select(pair => (draft.Zones.Excess([.. holders.Where(other => other != pair.Holder), pair.Receiver], shard.Copies), pair.Holder, pair.Receiver))
-                .OrderBy(static move => move.Item1).ThenByDescending(move => shares.GetValueOrDefault(move.Holder).Above).ThenBy(static move => move.Holder).FirstOrDefault((excess, NodeId.None, NodeId.None));
+                .Select(pair => (zones.Excess([.. holders.Where(other => other != pair.Holder), pair.Receiver], shard.Copies), pair.Holder, pair.Receiver))
+                .OrderBy(static move => move.Item1)
+                .ThenByDescending(move => shares[shard.Label].GetValueOrDefault(move.Holder).Above)
+                .ThenBy(static move => move.Holder).FirstOrDefault((excess, NodeId.None, NodeId.None));
             if (best.Excess < excess) { draft.TryAdd(PlacementReason.Zones, shard, best.To, best.From); }
         }
     }
@@ -156,7 +190,8 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
             foreach (ShardPlacements shard in draft.Shards.Where(shard => shard.Copies > 0 && shard.On(full.Node) is not null && draft.IsSettled(shard) && draft.SizeOf(shard) > 0)
                 .OrderByDescending(draft.SizeOf).ThenBy(static shard => shard.Shard))
             {
-                if (draft.Receiver(shard, full.Node) is { Value: > 0 } receiver && IsAsSpread(draft, shard, full.Node, receiver))
+                if (Successor(draft, shard, full.Node) is { Value: > 0 } receiver
+                    && IsAsSpread(draft, shard, full.Node, receiver))
                 {
                     draft.TryAdd(PlacementReason.FullDisk, shard, receiver, full.Node);
                     break; // What it frees is known once it has gone.
@@ -175,12 +210,21 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
 
         // A site of one replica needs two members while it moves, and its clients may rely on where it is.
         movable = [.. movable.Where(shard => shard.Copies > 1 || !draft.Sites.ApplyTo(shard))];
-        while (!draft.IsFull && movable.Length > 0 && TryBalance(draft, movable, limits)) { movable = [.. movable.Where(draft.IsSettled)]; }
+
+        // The shards of each label are balanced among the members with that label, independently of other shards.
+        foreach (string label in draft.Labels)
+        {
+            ShardPlacements[] left = [.. movable.Where(shard => shard.Label == label)];
+            while (!draft.IsFull && left.Length > 0 && TryBalance(draft, left, limits))
+            {
+                left = [.. left.Where(draft.IsSettled)];
+            }
+        }
     }
 
     private static bool TryBalance(PlanDraft draft, ShardPlacements[] movable, PlacementLimits limits)
     {
-        SortedDictionary<NodeId, (long Above, long Share)> shares = draft.Shares();
+        SortedDictionary<NodeId, (long Above, long Share)> shares = draft.Shares(movable[0].Label);
         NodeId[] givers = [.. shares.Where(static node => node.Value.Above > 0).OrderByDescending(static node => node.Value.Above).Take(MostPairs).Select(static node => node.Key)];
         NodeId[] takers = [.. shares.Where(static node => node.Value.Above < 0).OrderBy(static node => node.Value.Above).Take(MostPairs).Select(static node => node.Key)];
         foreach (NodeId from in givers)
@@ -205,7 +249,9 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
     internal static bool IsAsSpread(PlanDraft draft, ShardPlacements shard, NodeId from, NodeId to)
     {
         NodeId[] holders = PlanDraft.HoldersOf(shard);
-        return draft.Zones.Excess([.. holders.Where(holder => holder != from), to], shard.Copies) <= draft.Zones.Excess(holders, shard.Copies);
+        ZoneRules zones = ZonesFor(draft, shard, to);
+        return zones.Excess([.. holders.Where(holder => holder != from), to], shard.Copies)
+            <= zones.Excess(holders, shard.Copies);
     }
 
     // Each member is to lead its part, by weight, of the shards that it holds. Of what all members hold an operator may have chosen the leader.

@@ -18,6 +18,9 @@ public sealed record PlacedGroup(ShardPlacements Shard, ImmutableArray<NodeId> V
     /// <summary>True if it is a site, and enough sites of its keyspace serve.</summary>
     public bool IsCovered { get; init; }
 
+    /// <summary>The members that hold a replica although they lack the label of the keyspace.</summary>
+    public ImmutableArray<NodeId> WithoutLabel { get; init; } = [];
+
     /// <summary>True if requests fail because it has no quorum.</summary>
     public bool IsUnavailable => !HasMajority && !IsCovered;
 }
@@ -66,6 +69,9 @@ public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFa
     /// </summary>
     public PlacementReport Current() => this with { Nodes = [.. Nodes.Select(member => member with { Load = CurrentLoadOf(member) })] };
 
+    /// <summary>The report with only the members that have a label.</summary>
+    public PlacementReport Having(string label) => this with { Nodes = [.. Nodes.Where(member => member.Has(label))] };
+
     /// <summary>Every group, in order of its shard.</summary>
     public IEnumerable<PlacedGroup> Groups()
     {
@@ -81,7 +87,11 @@ public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFa
                 shard, [.. voters],
                 [.. shard.Wanted.Where(placement => placement.Part != ReplicaPart.None && !members.Contains(placement)).Select(static placement => placement.Node)],
                 [.. shard.Wanted.Where(static placement => placement.Part == ReplicaPart.None).Select(static placement => placement.Node)],
-                HasMajority: 2 * heard > voters.Length, IsShort: heard < (shard.Copies == 0 ? full : shard.Copies));
+                HasMajority: 2 * heard > voters.Length, IsShort: heard < (shard.Copies == 0 ? full : shard.Copies))
+            {
+                WithoutLabel = shard.Label.Length == 0 ? [] : [.. members.Select(static member => member.Node)
+                    .Where(node => Table.Traits.GetValueOrDefault(node)?.Labels.Satisfies(shard.Label) == false)],
+            };
             yield return Keyspaces.SiteOf(shard.Shard) is { } site ? AsSite(group, site) : group;
         }
     }
@@ -120,10 +130,14 @@ public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFa
     public bool IsAsSpread(ShardPlacements shard, NodeId from, NodeId to) => PlacementPlan.IsAsSpread(new(Table, Nodes, Limits), shard, from, to);
 
     /// <summary>Where a new shard is to begin: the members that can get a copy, by the same rules as all others; fewer if there are not so many.</summary>
-    public ImmutableArray<NodeId> PlacesFor(ShardId shard, int copies)
+    public ImmutableArray<NodeId> PlacesFor(ShardId shard, int copies, string label = "")
     {
         var draft = new PlanDraft(Table, Nodes, Limits with { CopiesAtOnce = int.MaxValue, BytesAtOnce = long.MaxValue }); // It is empty: no copy has to wait for others.
-        var planned = new ShardPlacements(shard, [], LogIndex.Zero, [], LogIndex.Zero) { Copies = copies };
+        var planned = new ShardPlacements(shard, [], LogIndex.Zero, [], LogIndex.Zero)
+        {
+            Copies = copies,
+            Label = label,
+        };
         while (planned.Wanted.Length < copies && draft.Receiver(planned, NodeId.None) is { Value: > 0 } next)
         {
             planned = planned with { Wanted = planned.Wanted.Add(new(new((ulong)planned.Wanted.Length + 1), next, ReplicaPart.Voter)) };

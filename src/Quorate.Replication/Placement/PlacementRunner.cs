@@ -202,11 +202,14 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         NodeId self = node.Config.Node;
         long disk = config.Space?.Invoke().Total ?? 0;
         long weight = config.Weight > 0 ? config.Weight : disk > 0 ? Math.Max(1, disk >> 30) : table.TraitsOf(self).Weight;
+        MemberLabels labels = node.Level >= FeatureLevel.Labels ? config.Labels : default;
         bool isTold = table.Traits.TryGetValue(self, out MemberTraits? known) && known.Zone == config.Zone &&
+            known.Labels == labels &&
             (config.Weight > 0 ? known.Weight == weight : 10 * Math.Abs(known.Weight - weight) <= known.Weight); // What some file systems tell of their size changes a little all the time.
         if (isTold || _isDescribing || node.Map.Members.All(member => member.Node != self) || node.Find(node.Map.Keeper) is not { } keeper) { return; }
         _isDescribing = true;
-        keeper.Propose(new HostRequest(_ => _isDescribing = false) { Shard = keeper.Shard, Command = HostCommand.Describe(new(self, config.Zone, weight)) });
+        var described = new PlacementChange.Describe(self, config.Zone, weight) { Labels = labels };
+        keeper.Propose(new HostRequest(_ => _isDescribing = false) { Shard = keeper.Shard, Command = HostCommand.Describe(described) });
     }
 
     // While an operator wants it off, or away, the others lead.

@@ -14,6 +14,9 @@ public enum PlacementReason
     /// <summary>The shard has more copies than it is to have.</summary>
     Surplus,
 
+    /// <summary>A replica is on a member without the label of its keyspace.</summary>
+    Label,
+
     /// <summary>Too many copies stand in one zone.</summary>
     Zones,
 

@@ -12,6 +12,7 @@ internal sealed class PlanDraft
     private readonly Dictionary<ShardId, long> _paces = [];
     private readonly HashSet<ShardId> _touched = [];
     private readonly HashSet<ShardId> _volumes = [];
+    private readonly Dictionary<string, ZoneRules> _labelZones = new(StringComparer.Ordinal);
     private readonly ImmutableArray<PlacementStep>.Builder _steps = ImmutableArray.CreateBuilder<PlacementStep>();
 
     public PlanDraft(
@@ -34,7 +35,7 @@ internal sealed class PlanDraft
                 if (!_nodes.TryGetValue(placement.Node, out NodeDraft? node)) { continue; }
                 if (placement.Part == ReplicaPart.None) { node.Gives(SizeOf(shard)); }
                 else if (!shard.Members.IsEmpty && !shard.Members.Contains(placement)) { node.Gets(SizeOf(shard)); }
-                if (shard.Copies > 0 && placement.Part != ReplicaPart.None) { node.Units += UnitsOf(shard); }
+                if (shard.Copies > 0 && placement.Part != ReplicaPart.None) { node.Add(shard.Label, UnitsOf(shard)); }
             }
         }
 
@@ -59,6 +60,20 @@ internal sealed class PlanDraft
 
     /// <summary>No more is to be begun at once.</summary>
     public bool IsFull => _steps.Count >= _limits.MostSteps;
+
+    /// <summary>The labels of the shards, in order. The empty label stands for those that are not tied.</summary>
+    public IEnumerable<string> Labels =>
+        Shards.Select(static shard => shard.Label).Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal);
+
+    /// <summary>The zones of the members with a label. A tied shard can be spread only over those.</summary>
+    public ZoneRules ZonesOf(string label) =>
+        label.Length == 0 ? Zones
+        : _labelZones.TryGetValue(label, out ZoneRules? known) ? known
+        : _labelZones[label] = ZoneRules.Of([.. Nodes.Where(node => node.Has(label))]);
+
+    /// <summary>False if the shard is tied to a label that the member lacks.</summary>
+    public bool HasLabel(NodeId node, ShardPlacements shard) =>
+        shard.Label.Length == 0 || Find(node)?.Has(shard.Label) == true;
 
     /// <summary>What is known of a member; null of one that has left the cluster.</summary>
     public NodeFacts? Find(NodeId node) => _nodes.GetValueOrDefault(node)?.Facts;
@@ -103,51 +118,69 @@ internal sealed class PlanDraft
         if (giver is not null)
         {
             giver.Gives(size);
-            giver.Units -= units;
+            giver.Add(shard.Label, -units);
         }
 
         if (_nodes.TryGetValue(to, out NodeDraft? taker))
         {
             taker.Gets(size);
-            taker.Units += units;
+            taker.Add(shard.Label, units);
         }
 
         return true;
     }
 
     /// <summary>The best of those that may get a copy now, or none: first by zones, then by what it holds beside its weight. The rest is chance, the same for everybody.</summary>
-    public NodeId Receiver(ShardPlacements shard, NodeId without, bool isRepair = false)
+    /// <param name="shard">The shard.</param>
+    /// <param name="without">The member that gives up its replica, or none.</param>
+    /// <param name="isRepair">True if the shard lacks a replica.</param>
+    /// <param name="mayLackLabel">
+    /// True to accept a member without the shard's label if none with it can take the replica. A member that is only
+    /// busy with other transfers can take it.
+    /// </param>
+    public NodeId Receiver(ShardPlacements shard, NodeId without, bool isRepair = false, bool mayLackLabel = false)
     {
-        int percent = isRepair ? RepairPercent(shard) : _limits.ReceivePercent;
+        string label = shard.Label;
+        int percent = isRepair ? RepairPercent(shard, label) : _limits.ReceivePercent;
+        if (mayLackLabel && label.Length > 0
+            && !_nodes.Values.Any(node => node.Facts.Has(label) && CanHold(node, shard, percent)))
+        {
+            label = "";
+            percent = isRepair ? RepairPercent(shard, label) : percent;
+        }
+
+        ZoneRules zones = ZonesOf(label);
         NodeId[] neighbors = Sites.Neighbors(shard);
         NodeId[] holders = [.. HoldersOf(shard).Where(holder => holder != without), .. neighbors];
         long units = UnitsOf(shard);
-        return _nodes.Values.Where(node => MayGet(node, shard, percent))
-            .OrderBy(node => Zones.Excess([.. holders, node.Facts.Node], shard.Copies + neighbors.Length))
-            .ThenBy(node => LoadWith(node.Facts.Node, units))
+        return _nodes.Values.Where(node => node.Facts.Has(label) && MayGet(node, shard, percent))
+            .OrderBy(node => zones.Excess([.. holders, node.Facts.Node], shard.Copies + neighbors.Length))
+            .ThenBy(node => LoadWith(node.Facts.Node, units, shard.Label))
             .ThenByDescending(node => Chance(shard.Shard, node.Facts.Node))
             .Select(static node => node.Facts.Node).FirstOrDefault(NodeId.None);
     }
 
-    /// <summary>What a member would hold with further units, in proportion to its weight.</summary>
-    public Int128 LoadWith(NodeId node, long units) =>
-        (Int128)(_nodes[node].Units + units) * 1000 / _nodes[node].Facts.Traits.Weight;
+    /// <summary>What a member would hold of a label's shards with further units, in proportion to its weight.</summary>
+    public Int128 LoadWith(NodeId node, long units, string label) =>
+        (Int128)(_nodes[node].UnitsOf(label) + units) * 1000 / _nodes[node].Facts.Traits.Weight;
 
     /// <summary>True if the node may get a copy of the shard now.</summary>
     public bool MayGet(NodeId node, ShardPlacements shard) =>
         _nodes.TryGetValue(node, out NodeDraft? draft) && MayGet(draft, shard, _limits.ReceivePercent);
 
     /// <summary>How many bytes a node holds beyond its share of all that has a number of copies, once there are as many as wanted; each copy counts some more, and what is written to it.</summary>
-    public SortedDictionary<NodeId, (long Above, long Share)> Shares()
+    /// <param name="label">Only the shards that are tied to this label count, and only its members have shares.</param>
+    public SortedDictionary<NodeId, (long Above, long Share)> Shares(string label)
     {
-        NodeDraft[] full = [.. _nodes.Values.Where(static node => node.Facts is { IsVoter: true, IsLost: false, Mode: not MemberMode.Leaving })];
+        NodeDraft[] full = [.. Staying(label)];
         Int128 weights = full.Aggregate(Int128.Zero, static (sum, node) => sum + node.Facts.Traits.Weight);
-        Int128 units = Shards.Aggregate(Int128.Zero, (sum, shard) => sum + ((Int128)shard.Copies * UnitsOf(shard)));
+        Int128 units = Shards.Where(shard => shard.Label == label)
+            .Aggregate(Int128.Zero, (sum, shard) => sum + ((Int128)shard.Copies * UnitsOf(shard)));
         var shares = new SortedDictionary<NodeId, (long, long)>();
         foreach (NodeDraft node in full)
         {
             long share = (long)(units * node.Facts.Traits.Weight / weights);
-            shares.Add(node.Facts.Node, (node.Units - share, share));
+            shares.Add(node.Facts.Node, (node.UnitsOf(label) - share, share));
         }
 
         return shares;
@@ -171,19 +204,24 @@ internal sealed class PlanDraft
         }
     }
 
+    private IEnumerable<NodeDraft> Staying(string label) => _nodes.Values.Where(
+        node => node.Facts is { IsVoter: true, IsLost: false, Mode: not MemberMode.Leaving } && node.Facts.Has(label));
+
     // Volumes fill disks beyond the limit for moves. A member that replaces such a disk must get all of them back.
-    private int RepairPercent(ShardPlacements shard) =>
-        IsVolume(shard) && !_nodes.Values.Any(node =>
-            node.Facts is { IsVoter: true, IsLost: false, Mode: not MemberMode.Leaving }
-            && shard.Wanted.All(placement => placement.Node != node.Facts.Node)
+    private int RepairPercent(ShardPlacements shard, string label) =>
+        IsVolume(shard) && !Staying(label).Any(node =>
+            shard.Wanted.All(placement => placement.Node != node.Facts.Node)
             && node.PercentWith(SizeOf(shard)) <= _limits.ReceivePercent)
             ? _limits.VolumeRepairPercent
             : _limits.ReceivePercent;
 
     private bool MayGet(NodeDraft node, ShardPlacements shard, int percent) =>
+        IsFree(node.In, node.BytesIn, SizeOf(shard)) && CanHold(node, shard, percent);
+
+    private bool CanHold(NodeDraft node, ShardPlacements shard, int percent) =>
         node.Facts is { IsVoter: true, IsHeard: true, IsLost: false, Mode: MemberMode.Full, Load: { } load } && load.Pressure <= _limits.MostPressure &&
         shard.Wanted.All(placement => placement.Node != node.Facts.Node) && Sites.Allow(node.Facts.Node, shard) &&
-        IsFree(node.In, node.BytesIn, SizeOf(shard)) && node.PercentWith(SizeOf(shard)) <= percent;
+        node.PercentWith(SizeOf(shard)) <= percent;
 
     // That may take long, and must not hold up the repair of another replica.
     private bool HandsOverFiles(ShardPlacements shard, Placement leaving) =>
@@ -198,9 +236,9 @@ internal sealed class PlanDraft
             told.TotalBytes - told.FreeBytes,
             told.Shards.Aggregate(Int128.Zero, static (sum, held) => held.Volume is null ? sum : sum + held.Bytes));
 
-        public NodeFacts Facts => facts;
+        private readonly Dictionary<string, long> _units = new(StringComparer.Ordinal); // By the label of the shards.
 
-        public long Units { get; set; }
+        public NodeFacts Facts => facts;
 
         public int In { get; private set; }
 
@@ -209,6 +247,10 @@ internal sealed class PlanDraft
         public int Out { get; private set; }
 
         public long BytesOut { get; private set; }
+
+        public long UnitsOf(string label) => _units.GetValueOrDefault(label);
+
+        public void Add(string label, long units) => _units[label] = UnitsOf(label) + units;
 
         public void Gets(long bytes) => (In, BytesIn) = (In + 1, BytesIn + bytes);
 

@@ -14,9 +14,10 @@ public static class SitePlaces
     /// <param name="mayShare">
     /// True if a site without a place of its own is to share members with other sites, as evenly as possible.
     /// </param>
+    /// <param name="label">Members with this label come first. To allow no others, leave them out of the report.</param>
     public static ImmutableArray<SitePlace> Choose(
         PlacementReport report, IEnumerable<string> regions, int replicas, IEnumerable<NodeId> taken,
-        bool mayShare = false)
+        bool mayShare = false, string label = "")
     {
         ArgumentNullException.ThrowIfNull(report);
         var draft = new PlanDraft(report.Table, report.Nodes, report.Limits);
@@ -39,12 +40,13 @@ public static class SitePlaces
             .Where(member => mayShare ? report.Table.RegionAdmits(region, member.Node) : member.Traits.IsIn(region))
             .Where(member => !(mayShare || region.Length > 0 ? own : used).Contains(member.Node))
             .OrderBy(member => used.Count(node => node == member.Node))
+            .ThenByDescending(member => member.Has(label))
             .ThenBy(member => draft.PercentOf(member.Node) > report.Limits.ReceivePercent)
             .ThenBy(member => Excess([.. region.Length > 0 ? own : used.Distinct(), member.Node]))
-            .ThenBy(member => draft.LoadWith(member.Node, report.Limits.BytesOfCopy))
+            .ThenBy(member => draft.LoadWith(member.Node, report.Limits.BytesOfCopy, label))
             .ThenByDescending(member => PlanDraft.Chance(report.Keyspaces.Next, member.Node))
             .FirstOrDefault();
 
-        int Excess(NodeId[] neighbors) => draft.Zones.Excess(neighbors, neighbors.Length);
+        int Excess(NodeId[] neighbors) => draft.ZonesOf(label).Excess(neighbors, neighbors.Length);
     }
 }

@@ -16,8 +16,9 @@ internal static class SiteRebuilds
             int replicas = report.Table.Find(site.Shard)?.Copies ?? 0;
             NodeId[] taken = [.. report.Table.OtherSites(keyspace, site.Shard)];
             bool mayShare = census.IsVacant(site) && census.NeedsVacantSites;
-            ImmutableArray<NodeId> members =
-                SitePlaces.Choose(WithRoom(report, keyspace), [site.Region], replicas, taken, mayShare)[0].Members;
+            ImmutableArray<NodeId> members = SitePlaces.Choose(
+                WithRoom(report, keyspace), [site.Region], replicas, taken, mayShare,
+                report.Table.LabelOf(keyspace))[0].Members;
             if (!members.IsEmpty) { return new(site.Shard, IsFilled: false) { Members = members }; }
         }
 

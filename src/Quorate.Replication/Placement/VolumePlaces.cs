@@ -24,8 +24,15 @@ public static class VolumePlaces
         int copies = code.IsNone
             ? Math.Min(staying.Length, report.Table.VolumeReplicas(keyspace, staying.Length))
             : code.Fragments;
+
+        // Members without the keyspace's label get a replica only if too few with it are left.
+        string label = report.Table.LabelOf(keyspace);
+        NodeFacts[] labeled = [.. staying.Where(member => member.Has(label) && !member.IsLost)];
+        bool isTied = label.Length > 0 && Capacity(labeled, code) >= copies;
+        if (isTied) { staying = labeled; }
         int limit = ZoneLimit(staying, code);
         var draft = new PlanDraft(report.Table, report.Nodes, report.Limits);
+        ZoneRules zones = isTied ? draft.ZonesOf(label) : draft.Zones;
         var chosen = new List<NodeFacts>();
         while (chosen.Count < copies && Best() is { } next) { chosen.Add(next); }
         places = [.. chosen.Select(static member => member.Node).Order()];
@@ -38,9 +45,10 @@ public static class VolumePlaces
             .Where(member => chosen.TrueForAll(other => other.Node != member.Node))
             .Where(member => chosen.Count(other => other.Traits.Zone == member.Traits.Zone) < limit)
             .OrderByDescending(static member => (TakesWrites(member), member.IsHeard, member.Mode == MemberMode.Full))
-            .ThenBy(member => draft.Zones.Excess([.. chosen.Select(static other => other.Node), member.Node], copies))
+            .ThenByDescending(member => member.Has(label))
+            .ThenBy(member => zones.Excess([.. chosen.Select(static other => other.Node), member.Node], copies))
             .ThenBy(member => Math.Max(draft.PercentOf(member.Node), report.Limits.ReceivePercent))
-            .ThenBy(member => draft.LoadWith(member.Node, report.Limits.BytesOfCopy))
+            .ThenBy(member => draft.LoadWith(member.Node, report.Limits.BytesOfCopy, label))
             .ThenByDescending(member => PlanDraft.Chance(volume, member.Node))
             .FirstOrDefault();
     }

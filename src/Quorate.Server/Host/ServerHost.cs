@@ -160,6 +160,7 @@ internal static class ServerHost
             Placement = new()
             {
                 Zone = settings.Zone,
+                Labels = settings.Labels,
                 Weight = settings.MemberWeight,
                 ReplaceAfter = (long)settings.ReplaceAfter.TotalMilliseconds,
                 MoveBytesPerSecond = settings.MoveBytesPerSecond,

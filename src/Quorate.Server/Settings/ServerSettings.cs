@@ -86,6 +86,9 @@ internal sealed record ServerSettings
     /// <summary>Where this member stands.</summary>
     public string Zone { get; init; } = "";
 
+    /// <summary>The labels of this member.</summary>
+    public MemberLabels Labels { get; init; }
+
     /// <summary>How much it is to hold; 0: by its disk.</summary>
     public long MemberWeight { get; init; }
 
@@ -257,6 +260,12 @@ internal sealed record ServerSettings
         {
             yield return $"{Written(SettingKeys.Zone)} is '{Zone}', which is not a valid zone. Use a path such as "
                 + $"eu-1/rack-2, with at most {MemberTraits.MostZoneBytes} letters, digits, '.', '-', '_' and '/'.";
+        }
+
+        if (Labels.All.Length > MemberLabels.MaxCount)
+        {
+            yield return $"{Written(SettingKeys.Labels)} has {Labels.All.Length} labels. Give at most "
+                + $"{MemberLabels.MaxCount}.";
         }
 
         if (!BackupLocations.All(static text => S3Folder.TryParse(text, out _)))

@@ -171,6 +171,11 @@ internal static class SettingKeys
         "zone", "region/rack", "none",
         "The failure domain of this member, with any number of levels. Replicas are spread across zones.");
 
+    public static readonly SettingKey Labels = new(
+        "labels", "labels", "none",
+        "Comma-separated labels of this member, such as `fast,ssd`. A keyspace that is tied to a label is placed on "
+        + "the members that have it.");
+
     public static readonly SettingKey MemberWeight = new(
         "member-weight", "number", "0",
         "The share of replicas that this member holds, relative to the other members. 0 means the size of its disk "
@@ -563,7 +568,7 @@ internal static class SettingKeys
             "Cluster",
             ListenPeerUrls, AdvertisePeerUrls, InitialCluster, InitialClusterToken, InitialClusterState, Join,
             StatefulSetReplicas, StatefulSetFormerReplicas, HeartbeatInterval, ElectionTimeout),
-        new("Replica placement", Zone, MemberWeight, ReplaceAfter, MoveBytesPerSecond),
+        new("Replica placement", Zone, Labels, MemberWeight, ReplaceAfter, MoveBytesPerSecond),
         new("Backups", BackupLocations),
         new("Memory", BlockCacheBytes, KeyCacheBytes, RequestMemoryBytes, MemTableBytes),
         new("Storage", SnapshotCount, WalSegmentBytes, MergeSyncTarget, SlowedWriteBytes),

@@ -129,6 +129,9 @@ internal sealed class SettingsBuilder
             ConfirmIdentity = _read.Text(SettingKeys.ConfirmIdentity, ""),
             ForceNewCluster = _read.Switch(SettingKeys.ForceNewCluster, plain.ForceNewCluster),
             Zone = _read.Text(SettingKeys.Zone, ""),
+            Labels = new(_read.CheckedList(
+                SettingKeys.Labels, "",
+                static label => MemberLabels.IsLabel(label) ? null : $"but {MemberLabels.Form}.")),
             MemberWeight = _read.Number(SettingKeys.MemberWeight, plain.MemberWeight),
             ReplaceAfter = _read.Duration(SettingKeys.ReplaceAfter, plain.ReplaceAfter),
             MoveBytesPerSecond = _read.Number(SettingKeys.MoveBytesPerSecond, plain.MoveBytesPerSecond),

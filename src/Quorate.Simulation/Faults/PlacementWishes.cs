@@ -9,10 +9,14 @@ namespace Quorate.Simulation;
 /// <summary>
 /// An operator says how many copies keyspaces are to have, empties members and lets them be switched off. In the end every keyspace must have as many copies as were asked for last,
 /// if there are members for them, and none on a member that leaves.
+/// If members have labels, the operator also ties keyspaces to them, even if too few members have the label. A replica
+/// must then lack its label only if no member with the label is left for it.
 /// </summary>
 public sealed record PlacementWishes : SimFault
 {
     private const int FewestLeft = 4; // Members that may hold copies.
+
+    private static readonly string[] Labels = ["fast", "fast", "large", "large", "missing", ""];
 
     /// <summary>Mean time between two.</summary>
     public TimeSpan Interval { get; init; } = TimeSpan.FromSeconds(1);
@@ -43,6 +47,10 @@ public sealed record PlacementWishes : SimFault
                 _ => new KvCommand.MemberSetMode(some, MemberMode.Full, 0),
             };
             Ask(cluster, random, wish);
+            if (!cluster.Options.HasLabels) { return; }
+            string tied = keyspace == 0 ? KeyspaceRules.DefaultName : $"served-{keyspace}";
+            string label = Labels[random.Below(Labels.Length)];
+            Ask(cluster, random, new KvCommand.KeyspaceLabel(tied, label, Copies: 3 * random.Below(2)));
         });
     }
 
@@ -56,8 +64,18 @@ public sealed record PlacementWishes : SimFault
             int copies = group.Shard.Copies;
             bool areEnough = group.Voters.Length <= copies && group.Voters.Length >= Math.Min(copies, full.Length);
             cluster.Demand(areEnough, SimCheck.Protocol, $"{group.Shard.Shard} has {group.Voters.Length} copies of {copies}, and {full.Length} members could have one: {string.Join(' ', group.Shard.Wanted)}");
-            bool isWell = full.Length < copies || !group.Voters.Any(leaving.Contains);
+            NodeId[] labeled = [.. full.Where(HasLabel)];
+            cluster.Demand(
+                group.Voters.All(HasLabel) || labeled.All(group.Voters.Contains), SimCheck.Protocol,
+                $"{group.Shard.Shard} has a replica without the label {group.Shard.Label}, although a member with it "
+                + $"has none: {string.Join(' ', group.Shard.Wanted)}");
+
+            // A drain waits rather than take the label from a replica.
+            bool isWell = group.Voters.Where(leaving.Contains)
+                .All(holder => (HasLabel(holder) ? labeled : full).Length < copies);
             cluster.Demand(isWell, SimCheck.Protocol, $"{group.Shard.Shard} has a copy on a member that leaves: {string.Join(' ', group.Shard.Wanted)}");
+
+            bool HasLabel(NodeId node) => cluster.Options.LabelsOf(node).Satisfies(group.Shard.Label);
         }
     }
 

@@ -40,6 +40,13 @@ internal static partial class NarrowScenarios
         };
     }
 
+    /// <summary>As <see cref="Planner"/>, and in every second seed keyspaces are tied to labels and untied.</summary>
+    public static SimPlan PlannerWithLabels(ulong seed)
+    {
+        SimPlan plan = Planner(seed);
+        return plan with { Options = plan.Options with { HasLabels = seed % 2 == 0 } };
+    }
+
     /// <summary>
     /// A cluster that places copies by itself, in zones, with fewer copies than nodes: members come, leave, are emptied, get lost and return, and nodes die between any two steps of a move.
     /// </summary>

@@ -78,7 +78,7 @@ public static class Scenarios
             "Replicas leave members and return, while members join, leave and crash.", NarrowScenarios.Placements),
         new("planner",
             "The cluster places replicas itself while members join, leave, are drained, fail and return.",
-            NarrowScenarios.Planner),
+            NarrowScenarios.PlannerWithLabels),
         new("hundred",
             "A cluster grows to 100 members and rebalances, while a zone is lost and members are drained or crash.",
             HundredScenario.Plan),

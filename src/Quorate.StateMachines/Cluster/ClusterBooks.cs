@@ -24,6 +24,7 @@ internal sealed class ClusterBooks(Catalog catalog)
     /// <summary>As <see cref="IClusterMachine.IsAboutCluster"/>.</summary>
     public static bool IsAbout(ReadOnlySpan<byte> command) => KvCommand.KindOf(command)
         is (>= KvCommand.Kind.MemberAdd and < (KvCommand.Kind)100) or KvCommand.Kind.KeyspacesLock
+        or KvCommand.Kind.KeyspaceLabel or KvCommand.Kind.KeyspaceCreateTied
         or KvCommand.Kind.KeyspaceRestoreBegin or KvCommand.Kind.KeyspaceRestoreEnd or KvCommand.Kind.KeyspaceSetLimits
         or KvCommand.Kind.KeyspaceCreateCoded or KvCommand.Kind.KeyspaceCreateSites or KvCommand.Kind.KeyspaceSites;
 
@@ -54,7 +55,7 @@ internal sealed class ClusterBooks(Catalog catalog)
         Keyspace? keyspace;
         switch (decoded)
         {
-            case KvCommand.KeyspaceCreate create when create.Sites.IsEmpty || PlacesSites:
+            case KvCommand.KeyspaceCreate create when create is { Sites.IsEmpty: true, Label: "" } || PlacesSites:
                 refusal = _keyspaces.Create(create, command, store, out keyspace);
                 break;
             case KvCommand.KeyspaceRestoreEnd end:
@@ -84,7 +85,7 @@ internal sealed class ClusterBooks(Catalog catalog)
                 else { KvReply.EncodeRefused(reply, revision, refusal); }
                 return true;
             case KvCommand.KeyspaceCopies or KvCommand.ShardSplit or KvCommand.MemberSetMode
-                or KvCommand.KeyspaceCreate or KvCommand.KeyspaceSites:
+                or KvCommand.KeyspaceCreate or KvCommand.KeyspaceSites or KvCommand.KeyspaceLabel:
                 // There is no map yet; the cluster's own group will have one.
                 KvReply.EncodeRefused(reply, revision, KvRefusal.KeptElsewhere);
                 return true;

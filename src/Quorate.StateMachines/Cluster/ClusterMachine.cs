@@ -23,6 +23,8 @@ public sealed class ClusterMachine(Catalog? catalog = null) : IStateMachine, ICl
 
     private SiteBook Sites => field ??= new(_books, _placements);
 
+    private TieBook Ties => field ??= new(_placements);
+
     /// <inheritdoc/>
     public void ChangePlacements(PlacementChange change, LogIndex at, IStoreWriter store)
     {
@@ -63,13 +65,28 @@ public sealed class ClusterMachine(Catalog? catalog = null) : IStateMachine, ICl
     public void Apply(in CommittedCommand command, IStoreWriter store, ByteWriter reply)
     {
         if (ScheduleBook.TryApply(command, store, reply)) { return; }
-        KeyspaceList before = Keyspaces;
         if (!KvCommand.TryDecode(KvCommand.Unwrap(command.Payload, out _).ToArray(), out KvCommand? decoded))
         {
             KvReply.EncodeRefused(reply, revision: 0, KvRefusal.Malformed);
             return;
         }
 
+        KeyspaceList before = Keyspaces;
+        KvRefusal refusal = Ties.Against(decoded, Keyspaces, command.Level);
+        if (refusal != KvRefusal.None) { KvReply.EncodeRefused(reply, revision: 0, refusal); }
+        else if (decoded is KvCommand.KeyspaceLabel tie) { Ties.Change(tie, Keyspaces, command.Index, store, reply); }
+        else { Apply(decoded, command, store, reply); }
+
+        // The list changes only if this command has created the keyspace.
+        if (decoded is KvCommand.KeyspaceCreate { Label.Length: > 0 } create && !ReferenceEquals(before, Keyspaces))
+        {
+            _placements.Tie(Keyspaces.FindAny(create.Name)!, create.Label, store);
+        }
+    }
+
+    private void Apply(KvCommand decoded, in CommittedCommand command, IStoreWriter store, ByteWriter reply)
+    {
+        KeyspaceList before = Keyspaces;
         if (decoded is KvCommand.KeyspaceSites or KvCommand.KeyspaceCreate { Sites.IsEmpty: false })
         {
             KvRefusal unfit = command.Level < FeatureLevel.AvailableKeyspaces ? KvRefusal.Malformed
@@ -183,6 +200,7 @@ public sealed class ClusterMachine(Catalog? catalog = null) : IStateMachine, ICl
         KvCommand.Kind.KeyspaceDelete or KvCommand.Kind.KeyspaceCopies => CommandUrgency.FreesSpace,
         KvCommand.Kind.KeyspaceUpdate or KvCommand.Kind.KeyspacesLock => CommandUrgency.FreesSpace,
         KvCommand.Kind.KeyspaceSetLimits => CommandUrgency.FreesSpace, // It can slow down what fills the disk.
+        KvCommand.Kind.KeyspaceLabel => CommandUrgency.FreesSpace,
         KvCommand.Kind.BackupSchedule => CommandUrgency.FreesSpace, // A full disk must not stop the backups.
         KvCommand.Kind.KeyspaceRestoreEnd or KvCommand.Kind.KeyspaceSites => CommandUrgency.FreesSpace,
         >= KvCommand.Kind.MemberAdd and <= KvCommand.Kind.MemberSetMode => CommandUrgency.FreesSpace,

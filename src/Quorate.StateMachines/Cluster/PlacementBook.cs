@@ -12,6 +12,7 @@ namespace Quorate.StateMachines.Cluster;
 /// </summary>
 /// <remarks>
 /// Of a shard with 0 copies each member of the cluster has one, unless it was told to give it up: who comes gets it in the same entry. All else is the planner's to decide.
+/// A shard that is tied to a label has format 3, which appends the label as text to format 2.
 /// </remarks>
 internal sealed class PlacementBook
 {
@@ -19,6 +20,7 @@ internal sealed class PlacementBook
     private const byte ShardKind = 0x13;
     private const byte Format = 1;
     private const byte FormatWithCopies = 2;
+    private const byte FormatWithLabel = 3;
 
     // Nodes of simulated clusters have small numbers, and not all that have left are on record.
     private const ulong FirstReplica = 1UL << 32;
@@ -85,7 +87,9 @@ internal sealed class PlacementBook
                 ResizeVolumes(keyspaces.All.Concat(keyspaces.Restoring), store);
                 break;
             case PlacementChange.Describe told when Table is not null && _cluster.Any(member => member.Node == told.Node):
-                Know(Table.TraitsOf(told.Node) with { Zone = told.Zone, Weight = told.Weight }, store);
+                Know(
+                    Table.TraitsOf(told.Node) with { Zone = told.Zone, Weight = told.Weight, Labels = told.Labels },
+                    store);
                 break;
             case PlacementChange.Report report when Table?.Find(report.Shard) is { } shard && report.WantedAt == shard.WantedAt && report.At >= shard.MembersAt:
                 // Whoever leads the group later knows what is wanted, too: it does not take back who is dropped here. Placements.md.
@@ -101,6 +105,16 @@ internal sealed class PlacementBook
                 WriteCluster(store);
                 break;
             default: break;
+        }
+    }
+
+    /// <summary>Ties a keyspace's shards to a label, or unties them. The planner then moves their replicas.</summary>
+    public void Tie(Keyspace keyspace, string label, IStoreWriter store)
+    {
+        foreach (ShardId id in keyspace.ShardsWhere(static role => role.Replicas != ReplicaRule.AllMembers))
+        {
+            ShardPlacements shard = Table!.Find(id)!;
+            if (shard.Label != label) { Write(shard with { Label = label }, store); }
         }
     }
 
@@ -232,7 +246,8 @@ internal sealed class PlacementBook
                     wanted = With(wanted, member.Node, member.Part, store);
                 }
 
-                Write(new(shard, wanted, at, [], LogIndex.Zero) { Copies = own }, store);
+                string label = own == 0 ? "" : Table.LabelOf(keyspace);
+                Write(new(shard, wanted, at, [], LogIndex.Zero) { Copies = own, Label = label }, store);
                 WriteCluster(store);
             }
         }
@@ -324,12 +339,14 @@ internal sealed class PlacementBook
     private void Write(ShardPlacements shard, IStoreWriter store)
     {
         var value = new ByteWriter(128);
-        value.U8(shard.Copies == 0 ? Format : FormatWithCopies);
+        byte format = shard.Label.Length > 0 ? FormatWithLabel : shard.Copies == 0 ? Format : FormatWithCopies;
+        value.U8(format);
         value.VarUInt(shard.WantedAt.Value);
         Placement.WriteAll(value, shard.Wanted);
         value.VarUInt(shard.MembersAt.Value);
         Placement.WriteAll(value, shard.Members);
-        if (shard.Copies > 0) { value.VarUInt((ulong)shard.Copies); }
+        if (format >= FormatWithCopies) { value.VarUInt((ulong)shard.Copies); }
+        if (format == FormatWithLabel) { value.Text(shard.Label); }
         store.Put(KeyOf(shard.Shard), value.Written);
         Table = Table!.With(shard);
     }
@@ -342,9 +359,16 @@ internal sealed class PlacementBook
         ImmutableArray<Placement> wanted = Placement.ReadAll(ref reader);
         var membersAt = new LogIndex(reader.VarUInt());
         ImmutableArray<Placement> members = Placement.ReadAll(ref reader);
-        int copies = format == FormatWithCopies ? reader.Count(int.MaxValue) : 0;
-        Invariant.Holds(reader.AtEnd && format is Format or FormatWithCopies, $"the placements of a shard have {value.Length} bytes, format {format}");
-        return new(new(BinaryPrimitives.ReadUInt64BigEndian(key[1..])), wanted, wantedAt, members, membersAt) { Copies = copies };
+        int copies = format >= FormatWithCopies ? reader.Count(int.MaxValue) : 0;
+        string label = format == FormatWithLabel ? reader.Text() : "";
+        Invariant.Holds(
+            reader.AtEnd && format is >= Format and <= FormatWithLabel,
+            $"the placements of a shard have {value.Length} bytes, format {format}");
+        return new(new(BinaryPrimitives.ReadUInt64BigEndian(key[1..])), wanted, wantedAt, members, membersAt)
+        {
+            Copies = copies,
+            Label = label,
+        };
     }
 
     private static byte[] KeyOf(ShardId shard)

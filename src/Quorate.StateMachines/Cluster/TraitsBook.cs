@@ -5,10 +5,12 @@ using Quorate.Core;
 namespace Quorate.StateMachines.Cluster;
 
 /// <summary>What the map knows of members: kind u8 (0x14) | node u64, big-endian; format u8 (1) | zone text | weight varuint | mode u8 | end of a maintenance varuint.</summary>
+/// <remarks>A member with labels has format 2, which appends them as one text, separated by commas.</remarks>
 internal static class TraitsBook
 {
     private const byte Kind = 0x14;
     private const byte Format = 1;
+    private const byte FormatWithLabels = 2;
 
     /// <summary>Reads all.</summary>
     public static ImmutableSortedDictionary<NodeId, MemberTraits> ReadAll(IStoreReader store)
@@ -20,7 +22,10 @@ internal static class TraitsBook
             var reader = new ByteReader(cursor.Value);
             byte format = reader.U8();
             var traits = new MemberTraits(new(BinaryPrimitives.ReadUInt64BigEndian(cursor.Key[1..])), reader.Text(), (long)reader.VarUInt()) { Mode = (MemberMode)reader.U8(), Until = (long)reader.VarUInt() };
-            Invariant.Holds(reader.AtEnd && format == Format, $"what is known of {traits.Node} has {cursor.Value.Length} bytes, format {format}");
+            if (format == FormatWithLabels) { traits = traits with { Labels = MemberLabels.Parse(reader.Text()) }; }
+            Invariant.Holds(
+                reader.AtEnd && format is Format or FormatWithLabels,
+                $"what is known of {traits.Node} has {cursor.Value.Length} bytes, format {format}");
             all.Add(traits.Node, traits);
         }
 
@@ -31,11 +36,12 @@ internal static class TraitsBook
     public static void Write(MemberTraits traits, IStoreWriter store)
     {
         var value = new ByteWriter(32);
-        value.U8(Format);
+        value.U8(traits.Labels.IsEmpty ? Format : FormatWithLabels);
         value.Text(traits.Zone);
         value.VarUInt((ulong)traits.Weight);
         value.U8((byte)traits.Mode);
         value.VarUInt((ulong)traits.Until);
+        if (!traits.Labels.IsEmpty) { value.Text(traits.Labels.ToString()); }
         store.Put(KeyOf(traits.Node), value.Written);
     }
 

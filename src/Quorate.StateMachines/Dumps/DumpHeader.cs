@@ -43,6 +43,7 @@ public sealed record DumpHeader(ulong Cluster, long Since, long Revision, long C
     private const string RegionsMark = ", regions ";
     private const string WriteMark = ", write ";
     private const string ReadMark = ", read ";
+    private const string LabelMark = ", label ";
     private const string EpochMark = ", epoch ";
 
     /// <summary>The name of the keyspace; null if an earlier release did not record it.</summary>
@@ -63,6 +64,9 @@ public sealed record DumpHeader(ulong Cluster, long Since, long Revision, long C
         NumberAfter(WeightMark) is >= 1 and <= KeyspaceLimits.MaxWeight and long weight
             ? (int)weight
             : KeyspaceLimits.DefaultWeight);
+
+    /// <summary>The label that the keyspace was tied to; empty if there was none.</summary>
+    public string Label => Program.Split(LabelMark) is [_, var rest, ..] ? rest.Split(',')[0].Replace('~', '_') : "";
 
     /// <summary>The keyspace's erasure code; the default if it has none.</summary>
     public ErasureScheme Erasure =>
@@ -124,6 +128,10 @@ public sealed record DumpHeader(ulong Cluster, long Since, long Revision, long C
                 + Marked(WeightMark, limits.Weight == KeyspaceLimits.DefaultWeight ? 0 : limits.Weight),
         };
     }
+
+    /// <summary>Records <see cref="Label"/>, unless it is empty. Call it before <see cref="Named"/>.</summary>
+    public DumpHeader WithLabel(string? label) =>
+        string.IsNullOrEmpty(label) ? this : this with { Program = Program + LabelMark + label.Replace('_', '~') };
 
     /// <summary>Records <see cref="EpochReached"/>. Call it before <see cref="Named"/>.</summary>
     public DumpHeader WithEpoch(long reached) => this with { Program = Program + Marked(EpochMark, reached) };

@@ -66,6 +66,8 @@ public abstract partial record KvCommand
         KeyspaceCreateCoded = 107,
         KeyspaceCreateSites = 108,
         KeyspaceSites = 109,
+        KeyspaceLabel = 112,
+        KeyspaceCreateTied = 113,
         KeyspaceSetLimits = 111,
 
         // 80 to 89: members.
@@ -255,7 +257,13 @@ public abstract partial record KvCommand
                 SiteCodec.WriteChange(writer, sites);
                 break;
             case KeyspaceCreate placed when placed.Copies > 0 || placed.Restore is not null || !placed.Erasure.IsNone
-                || !placed.Sites.IsEmpty:
+                || !placed.Sites.IsEmpty || placed.Label.Length > 0:
+                if (placed.Label.Length > 0)
+                {
+                    writer.U8((byte)Kind.KeyspaceCreateTied);
+                    writer.Text(placed.Label);
+                }
+
                 if (!placed.Sites.IsEmpty)
                 {
                     writer.U8((byte)Kind.KeyspaceCreateSites);
@@ -282,6 +290,12 @@ public abstract partial record KvCommand
                 writer.U8((byte)Kind.KeyspaceCopies);
                 writer.Text(copies.Name);
                 writer.VarUInt((ulong)copies.Copies);
+                break;
+            case KeyspaceLabel tie:
+                writer.U8((byte)Kind.KeyspaceLabel);
+                writer.Text(tie.Name);
+                writer.Text(tie.Label);
+                writer.VarUInt((ulong)tie.Copies);
                 break;
             case ShardSplit split:
                 writer.U8((byte)Kind.ShardSplit);
@@ -433,6 +447,12 @@ public abstract partial record KvCommand
                 return depth == 1 ? RestoreCodec.ReadEnd(ref reader) : null;
             case Kind.KeyspaceCopies:
                 return depth == 1 ? new KeyspaceCopies(reader.Text(), reader.Count(KeyspaceRules.MostCopies)) : null;
+            case Kind.KeyspaceCreateTied:
+                return depth == 1 ? ReadTiedCreation(ref reader) : null;
+            case Kind.KeyspaceLabel:
+                return depth == 1
+                    ? new KeyspaceLabel(reader.Text(), reader.Text(), reader.Count(KeyspaceRules.MostCopies))
+                    : null;
             case Kind.ShardSplit:
                 return depth == 1 ? new ShardSplit(reader.VarUInt(), reader.Count(SlotRange.Count)) : null;
             case Kind.KeyspaceUpdate:
@@ -450,6 +470,20 @@ public abstract partial record KvCommand
             default:
                 return depth == 1 ? ReadAuth(kind, ref reader, payload) : null;
         }
+    }
+
+    private static KeyspaceCreate? ReadTiedCreation(ref ByteReader reader)
+    {
+        string label = reader.Text();
+        KeyspaceCreate? inner = (Kind)reader.U8() switch
+        {
+            Kind.KeyspaceCreateSites => ReadSitesCreation(ref reader),
+            Kind.KeyspaceCreateCoded => ReadCodedCreation(ref reader),
+            Kind.KeyspaceCreatePlaced => ReadPlacedCreation(ref reader),
+            Kind.KeyspaceRestoreBegin => RestoreCodec.ReadBegin(ReadPlacedCreation(ref reader), ref reader),
+            _ => null,
+        };
+        return inner is null || label.Length == 0 ? null : inner with { Label = label };
     }
 
     private static KeyspaceCreate? ReadCodedCreation(ref ByteReader reader)

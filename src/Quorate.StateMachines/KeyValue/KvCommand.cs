@@ -147,6 +147,9 @@ public abstract partial record KvCommand
         /// <summary>If there is such a number, so many members, on which it begins. One with several groups begins on all: each gives up what is more than wanted while it is empty.</summary>
         public ImmutableArray<NodeId> Places { get; init; } = [];
 
+        /// <summary>The label that it is tied to. Default: none.</summary>
+        public string Label { get; init; } = "";
+
         /// <summary>See <see cref="Keyspace.Erasure"/>.</summary>
         public ErasureScheme Erasure { get; init; }
 
@@ -180,6 +183,12 @@ public abstract partial record KvCommand
     /// <param name="Name">Which.</param>
     /// <param name="Copies">As <see cref="KeyspaceCreate.Copies"/>.</param>
     public sealed record KeyspaceCopies(string Name, int Copies) : KvCommand;
+
+    /// <summary>Ties a keyspace to a label, or unties it.</summary>
+    /// <param name="Name">The keyspace, which may be the default one.</param>
+    /// <param name="Label">The label; empty to untie it.</param>
+    /// <param name="Copies">Its new replication factor; 0 leaves it unchanged.</param>
+    public sealed record KeyspaceLabel(string Name, string Label, int Copies) : KvCommand;
 
     /// <summary>Removes a site, adds one, or does both or neither. The reply names the added site.</summary>
     /// <param name="Keyspace">The keyspace's first shard.</param>

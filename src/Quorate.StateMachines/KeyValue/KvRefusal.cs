@@ -197,6 +197,9 @@ public enum KvRefusal : byte
     /// <summary>A restore is filling the keyspace.</summary>
     Restoring = 115,
 
+    /// <summary>A keyspace cannot be both on all members and tied to a label.</summary>
+    LabelNeedsReplicas = 117,
+
     /// <summary>Members and keyspaces are kept by the cluster's own group, or on their way there.</summary>
     KeptElsewhere = 97,
 }

@@ -170,15 +170,18 @@ internal sealed class OfflineRestore
                 + (plan.IsOneOfSeveral ? " Its directory also has backups of other keyspaces or clusters." : "");
         }
 
+        string tie = MemberLabels.IsLabel(plan.Label) ? $" --label {plan.Label}" : "";
         if (!plan.Sites.IsEmpty)
         {
             yield return $"Note: each site of keyspace {name} is now on all members, so none works without a quorum. "
-                + $"After the start, run 'quorate keyspace update {name} --replicas {Math.Max(1, plan.Replicas)}'.";
+                + $"After the start, run 'quorate keyspace update {name} --replicas {Math.Max(1, plan.Replicas)}"
+                + $"{tie}'.";
         }
         else if (plan.Replicas > 0)
         {
             yield return $"Note: keyspace {name} had a replication factor of {plan.Replicas}, but all members now hold "
-                + $"copies of it. After the start, run 'quorate keyspace update {name} --replicas {plan.Replicas}'.";
+                + $"copies of it. After the start, run 'quorate keyspace update {name} --replicas {plan.Replicas}"
+                + $"{tie}'.";
         }
 
         if (!plan.Erasure.IsNone)

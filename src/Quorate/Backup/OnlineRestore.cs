@@ -22,6 +22,9 @@ internal sealed class OnlineRestore(RpcClient client, TextWriter output, TextWri
     /// <summary>The replication factor for all keyspaces, in place of their own. Default: null.</summary>
     public int? Replicas { get; init; }
 
+    /// <summary>True to restore keyspaces without the labels that they were tied to.</summary>
+    public bool DropsLabels { get; init; }
+
     /// <summary>The revisions that etcd keyspaces skip. Their history is compacted if it is above 0.</summary>
     public long BumpRevision { get; init; }
 
@@ -102,6 +105,7 @@ internal sealed class OnlineRestore(RpcClient client, TextWriter output, TextWri
     private RestoreTarget TargetOf(string name, RestorePlan plan) => new(name)
     {
         Replicas = Replicas ?? plan.Replicas,
+        Label = DropsLabels ? "" : plan.Label,
         QuotaBytes = plan.QuotaBytes,
         Limits = plan.Limits,
         Changes = plan.Changes,

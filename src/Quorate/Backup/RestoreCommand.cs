@@ -69,13 +69,18 @@ internal sealed class RestoreCommand
         HelpName = "number",
     };
 
+    private readonly Option<bool> _noLabel = new("--no-label")
+    {
+        Description = "Do not tie the restored keyspaces to the labels that they have in the source.",
+    };
+
     private readonly EndpointsOption _endpoints = Common.ClusterEndpoints();
     private readonly OfflineRestore _offline = new();
     private readonly Catalog _catalog;
 
     private RestoreCommand(Catalog catalog) => _catalog = catalog;
 
-    private Option[] OnlineOptions => [_keyspace, _as, _replicas, _allowReuse];
+    private Option[] OnlineOptions => [_keyspace, _as, _replicas, _noLabel, _allowReuse];
 
     /// <summary>Creates the command.</summary>
     public static Command Create(Catalog catalog) => new RestoreCommand(catalog).Build();
@@ -185,6 +190,7 @@ internal sealed class RestoreCommand
         var restore = new OnlineRestore(client, console.Output, console.Error, progress)
         {
             Replicas = parsed.GetValue(_replicas) is null ? null : KeyspaceCommand.CopiesOf(parsed, _replicas),
+            DropsLabels = parsed.GetValue(_noLabel),
             BumpRevision = request.BumpRevision,
             IgnoresClock = request.IgnoresClock,
             AllowsReuse = parsed.GetValue(_allowReuse),

@@ -15,6 +15,14 @@ internal static class Table
         }
     }
 
+    /// <summary>Appends a column to rows that begin with the titles, unless all its cells are empty.</summary>
+    public static string[][] WithColumn(string[][] rows, string title, IEnumerable<string> cells)
+    {
+        string[] column = [.. cells];
+        if (column.All(static cell => cell.Length == 0)) { return rows; }
+        return [.. rows.Zip(column.Prepend(title), static string[] (row, cell) => [.. row, cell is "" ? "-" : cell])];
+    }
+
     /// <summary>A member's id as etcdctl writes it.</summary>
     public static string Hex(ulong id) => id.ToString("x", CultureInfo.InvariantCulture);
 

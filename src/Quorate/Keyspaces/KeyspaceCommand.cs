@@ -59,6 +59,7 @@ internal static class KeyspaceCommand
             DefaultValueFactory = static _ => "1",
         };
         Option<string> erasure = ErasureOption.Create();
+        var labels = new LabelOptions();
         var limits = new LimitOptions();
         var sites = new SiteOptions();
         Option<string> copies = Copies();
@@ -73,20 +74,22 @@ internal static class KeyspaceCommand
         {
             name, quota, kind, limit, policy, groups, copies, erasure, sites.Sites, sites.Regions, sites.Write,
             sites.Read, sites.AcceptLoss, limits.Connections, limits.Requests, limits.Bytes, limits.Weight,
-            endpoints, timeout, format,
+            labels.Label, endpoints, timeout, format,
         };
         verb.SetAction(async (parsed, cancellationToken) =>
         {
             string created = parsed.GetValue(name)!;
             (int data, int parity) = ErasureOption.Parse(parsed.GetValue(erasure), parsed.GetValue(kind)!);
             LimitSettings? limited = limits.Parse(parsed);
+            string? label = labels.Parse(parsed, isOnAll: parsed.GetValue(copies) == "all");
             SiteSettings? asked = sites.Parse(parsed, parsed.GetValue(kind)!);
             TimeSpan wait = Common.TimeoutOf(parsed, timeout);
             using RpcClient client = Common.Client(parsed, endpoints);
             int? given = GroupCount.Parse(Common.TypedName(parsed, groups), parsed.GetValue(groups)!);
             if (parsed.GetValue(kind) != Catalog.KeyValue.Name || given != 1) { await DemandKindsAsync(client, wait, cancellationToken); }
             int wanted = CopiesOf(parsed, copies);
-            if (wanted > 0) { await DemandPlacesAsync(client, wait, cancellationToken); }
+            if (label is not null && wanted == 0 && asked is null) { wanted = LabelOptions.UsualReplicas; }
+            if (wanted > 0 || label is not null) { await DemandPlacesAsync(client, label, wait, cancellationToken); }
             int count = given ?? await GroupCount.ChooseAsync(client, wait, cancellationToken);
             KeyspaceResponse response = await VerbCalls.CallAsync(
                 client, Rpcs.KeyspaceCreate, new KeyspaceCreateRequest
@@ -101,6 +104,7 @@ internal static class KeyspaceCommand
                     ErasureData = data,
                     ErasureParity = parity,
                     Sites = asked,
+                    Label = label ?? "",
                     Limits = limited,
                 },
                 wait, isWrite: true, cancellationToken);
@@ -162,8 +166,12 @@ internal static class KeyspaceCommand
     };
 
     // A server that does not know the number would pass over it, and give every member a copy.
-    private static async Task DemandPlacesAsync(RpcClient client, TimeSpan wait, CancellationToken cancellationToken) =>
-        await VerbCalls.CallAsync(client, Rpcs.PlacementStatus, new PlacementStatusRequest(), wait, isWrite: false, cancellationToken);
+    private static async Task DemandPlacesAsync(RpcClient client, string? label, TimeSpan wait, CancellationToken stop)
+    {
+        PlacementStatusResponse status =
+            await VerbCalls.CallAsync(client, Rpcs.PlacementStatus, new(), wait, isWrite: false, stop);
+        if (label is not null) { LabelOptions.DemandLevel(status); }
+    }
 
     // Whoever goes on at another member than the one that answered finds the keyspace there, with a leader. A member that is down is not waited for.
     private static async Task WaitFor(string keyspace, EndpointAccess access, Uri endpoint, TimeSpan wait, CancellationToken cancellationToken)
@@ -198,6 +206,7 @@ internal static class KeyspaceCommand
         changes.AcceptOnlyFromAmong("on", "off");
         var sites = new SiteOptions();
         var limits = new LimitOptions();
+        var labels = new LabelOptions();
         var administrator = new Option<string>("--keyspace-user")
         {
             Description = "Login for --changes on, if the keyspace requires authentication: its root user, or a Redis "
@@ -208,14 +217,16 @@ internal static class KeyspaceCommand
         var (endpoints, timeout, format) = (Common.ClusterEndpoints(), Common.Timeout(), Common.Format());
         var verb = new Verb(
             "update",
-            "Change a keyspace's quota, limits, weight, replication factor, W, R or change data capture. Settings "
-            + "that you omit stay unchanged. Exit code 3 if the keyspace does not exist, 5 if the outcome is unknown.",
+            "Change a keyspace's quota, limits, weight, replication factor, label, W, R or change data capture. "
+            + "Settings that you omit stay unchanged. Exit code 3 if the keyspace does not exist, 5 if the outcome is "
+            + "unknown.",
             "quorate keyspace update team-a --quota-bytes 2GB", "quorate keyspace update default --replicas 3",
             "quorate keyspace update team-a --max-requests-per-second 5000 --weight 5",
             "quorate keyspace update default --changes on")
         {
             name, quota, copies, changes, administrator, sites.Write, sites.Read, sites.AcceptLoss,
-            limits.Connections, limits.Requests, limits.Bytes, limits.Weight, endpoints, timeout, format,
+            limits.Connections, limits.Requests, limits.Bytes, limits.Weight, labels.Label, labels.NoLabel,
+            endpoints, timeout, format,
         };
         verb.SetAction(async (parsed, cancellationToken) =>
         {
@@ -227,7 +238,8 @@ internal static class KeyspaceCommand
             KeyspaceSitesRequest quorums = sites.Change(parsed, updated);
             bool hasQuorums = quorums is not { Write: 0, Read: 0 };
             LimitSettings? limited = limits.Parse(parsed);
-            if (!hasQuota && !hasQuorums && limited is null && told is null && number is null)
+            string? label = labels.Parse(parsed, isOnAll: number == "all");
+            if (!hasQuota && !hasQuorums && limited is null && told is null && number is null && label is null)
             {
                 throw new CliException(
                     ExitCode.Usage,
@@ -246,6 +258,14 @@ internal static class KeyspaceCommand
 
             using RpcClient client = Common.Client(parsed, endpoints);
             KeyspaceResponse? response = null;
+            if (label is not null)
+            {
+                await DemandPlacesAsync(client, label, wait, cancellationToken);
+                var tie = new KeyspaceLabelRequest { Name = updated, Label = label, Copies = wanted };
+                response =
+                    await VerbCalls.CallAsync(client, Rpcs.KeyspaceLabel, tie, wait, isWrite: true, cancellationToken);
+            }
+
             if (limited is not null)
             {
                 response = await VerbCalls.CallAsync(
@@ -259,7 +279,7 @@ internal static class KeyspaceCommand
                     client, Rpcs.KeyspaceUpdate, new KeyspaceUpdateRequest { Name = updated, QuotaBytes = parsed.GetValue(quota) }, wait, isWrite: true, cancellationToken);
             }
 
-            if (number is not null)
+            if (number is not null && (label is null || wanted == 0))
             {
                 response = await VerbCalls.CallAsync(
                     client, Rpcs.KeyspaceCopies, new KeyspaceCopiesRequest { Name = updated, Copies = wanted }, wait, isWrite: true, cancellationToken);

@@ -35,7 +35,7 @@ internal static class KeyspaceTables
             rows = [.. rows.Zip(limits.Prepend(LimitOptions.Titles), static (row, more) => row.Concat(more).ToArray())];
         }
 
-        Table.Write(output, rows);
+        Table.Write(output, Table.WithColumn(rows, "LABEL", response.Keyspaces.Select(static k => k.Label)));
     }
 
     /// <summary>A line for each keyspace and endpoint.</summary>
@@ -73,6 +73,7 @@ internal static class KeyspaceTables
         ["revision"] = k.Revision,
         ["dbSize"] = k.DbSize,
         ["copies"] = k.Copies,
+        ["label"] = k.Label.Length == 0 ? null : k.Label,
         ["restoring"] = k.Restoring,
         ["volumes"] = k.Volumes.Count,
         ["sites"] = k.Sites.Count,

@@ -223,8 +223,9 @@ internal static class MemberCommand
         return verb;
     }
 
-    private static void WriteTable(TextWriter output, IEnumerable<FrontDoors.Etcd.Protos.Member> members) => Table.Write(
-        output,
+    private static void WriteTable(TextWriter output, IEnumerable<FrontDoors.Etcd.Protos.Member> members)
+    {
+        string[][] rows =
         [
             ["ID", "STATUS", "NAME", "ROLE", "PEER URLS", "CLIENT URLS"],
             .. members.Select(m => (string[])
@@ -232,7 +233,9 @@ internal static class MemberCommand
                 Table.Hex(m.ID), m.Name.Length == 0 ? "unstarted" : "started", m.Name.Length == 0 ? "-" : m.Name, m.IsLearner ? "learner" : "voter",
                 string.Join(',', m.PeerURLs), m.ClientURLs.Count == 0 ? "-" : string.Join(',', m.ClientURLs),
             ]),
-        ]);
+        ];
+        Table.Write(output, Table.WithColumn(rows, "LABELS", members.Select(static m => string.Join(',', m.Labels))));
+    }
 
     private static void Tell(ParseResult parsed, Option<string> format, IMessage response, string text)
     {

@@ -14,16 +14,17 @@ internal static class PlacementTables
     public static void WriteStatus(TextWriter output, PlacementStatusResponse status)
     {
         if (WriteLacking(output, status)) { return; }
-        Table.Write(
-            output,
+        string[][] members =
+        [
+            ["ID", "NAME", "ZONE", "STATE", "REPLICAS", "LEADS", "DATA", "DISK"],
+            .. status.Members.Select(member => (string[])
             [
-                ["ID", "NAME", "ZONE", "STATE", "REPLICAS", "LEADS", "DATA", "DISK"],
-                .. status.Members.Select(member => (string[])
-                [
-                    Table.Hex(member.Id), Or(member.Name), Or(member.Zone), StateOf(member), Number(member.Copies), Number(member.Leads), Table.Size(member.Bytes),
-                    member.DiskTotal == 0 ? "-" : $"{100 * (decimal)(member.DiskTotal - member.DiskFree) / member.DiskTotal:0} % of {Table.Size(member.DiskTotal)}",
-                ]),
-            ]);
+                Table.Hex(member.Id), Or(member.Name), Or(member.Zone), StateOf(member), Number(member.Copies), Number(member.Leads), Table.Size(member.Bytes),
+                member.DiskTotal == 0 ? "-" : $"{100 * (decimal)(member.DiskTotal - member.DiskFree) / member.DiskTotal:0} % of {Table.Size(member.DiskTotal)}",
+            ]),
+        ];
+        IEnumerable<string> labels = status.Members.Select(static member => string.Join(',', member.Labels));
+        Table.Write(output, Table.WithColumn(members, "LABELS", labels));
         output.WriteLine();
         string[] news =
         [
@@ -53,6 +54,13 @@ internal static class PlacementTables
         }
 
         foreach (string keyspace in status.Crowded) { output.WriteLine($"warning: {SiteAdvice.Crowded(keyspace)}"); }
+        if (status.WithoutLabel > 0)
+        {
+            output.WriteLine(
+                $"warning: {status.WithoutLabel} {(status.WithoutLabel == 1 ? "replica is" : "replicas are")} on "
+                + "members without the label of their keyspace, until members with that label can take over");
+        }
+
         if (status.Voters.Count > 0 && status.Voters.Count < status.Members.Count(static member => !member.IsLearner))
         {
             output.WriteLine(
@@ -113,6 +121,9 @@ internal static class PlacementTables
                 : status.UnderReplicated > 0
                     ? "nothing can be done now, although replicas are missing: restart the unreachable members or "
                         + "add new ones; for details, run: quorate cluster status"
+                : status.WithoutLabel > 0
+                    ? "nothing can be done now, although replicas are on members without the label of their keyspace: "
+                        + "start members with that label; for details, run: quorate cluster status"
                 : "nothing to do: all replicas are in place");
             return;
         }
@@ -164,7 +175,9 @@ internal static class PlacementTables
                 status.Next.Count - leaders, "replica will be moved or removed", "replicas will be moved or removed"),
             .. Count(leaders, "shard will change its leader", "shards will change their leader"),
         ];
-        string now = status.Next.Count > leaders ? "fully replicated" : "fully replicated, all replicas in place";
+        string now = status.Next.Count > leaders || status.WithoutLabel > 0
+            ? "fully replicated"
+            : "fully replicated, all replicas in place";
         return next.Length == 0 ? now : $"{now}; {string.Join(", ", next)}: quorate cluster plan";
     }
 
@@ -190,7 +203,13 @@ internal static class PlacementTables
         string state = !group.HasMajority ? (group.IsSite ? "site down" : "no quorum")
             : group.IsFilling ? "filling"
             : group.IsShort ? "under-replicated"
+            : group.WithoutLabel.Count > 0 && group.Coming.Count + group.Going.Count == 0 ? "misplaced"
             : "moving";
+        if (group.WithoutLabel.Count > 0)
+        {
+            state += $"; no label {group.Label} on {Names(status, group.WithoutLabel)}";
+        }
+
         return string.Join("; ", group.Sent.Select(copy => ProgressOf(status, copy)).Prepend(state));
     }
 
@@ -214,6 +233,7 @@ internal static class PlacementTables
         "repair" => step.From == 0 ? "the shard is under-replicated" : $"{NameOf(status, step.From)} is lost",
         "leave" => $"{NameOf(status, step.From)} is draining",
         "surplus" => "the shard is over-replicated",
+        "label" => $"{NameOf(status, step.From)} lacks the label of the keyspace",
         "zones" => "too many replicas are in one zone",
         "full-disk" => $"the disk of {NameOf(status, step.From)} is nearly full",
         "balance" => $"{NameOf(status, step.From)} holds more than its share",

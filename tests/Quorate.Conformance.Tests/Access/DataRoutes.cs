@@ -92,6 +92,7 @@ internal static class DataRoutes
         ["Keyspaces/Changes"] = (Need.ClusterRoot, """{"name":"default","on":true}"""),
         ["Keyspaces/Command"] = (Need.Administrator, "{}"),
         ["Keyspaces/Copies"] = (Need.ClusterRoot, Other),
+        ["Keyspaces/Label"] = (Need.ClusterRoot, Other),
         ["Keyspaces/Sites"] = (Need.ClusterRoot, Other),
         ["Keyspaces/Split"] = (Need.ClusterRoot, """{"shard":"2","slot":1}"""),
         ["Restores/Begin"] = (Need.ClusterRoot, "{}"),

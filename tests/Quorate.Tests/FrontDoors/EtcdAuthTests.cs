@@ -62,6 +62,7 @@ public class EtcdAuthTests
         ["Keyspaces/Changes"] = "denied",
         ["Keyspaces/Command"] = "denied",
         ["Keyspaces/Copies"] = "denied",
+        ["Keyspaces/Label"] = "denied",
         ["Keyspaces/Sites"] = "denied",
         ["Keyspaces/Delete"] = "denied",
         ["Keyspaces/List"] = "denied",

@@ -54,6 +54,14 @@ internal sealed class PlannedCluster
 
     public void Fill(NodeId node, int percent) => _members[node].Free = DiskBytes * (100 - percent) / 100;
 
+    /// <summary>The member starts again with these labels.</summary>
+    public void Label(NodeId node, string labels) =>
+        _members[node].Traits = _members[node].Traits with { Labels = MemberLabels.Parse(labels) };
+
+    public void Tie(ShardId shard, string label) => Table = Table.With(Table.Find(shard)! with { Label = label });
+
+    public void Return(NodeId node) => _members[node].State = (IsHeard: true, IsLost: false);
+
     public int ZonesOf(ShardPlacements shard) => PlanDraft.HoldersOf(shard).Select(node => _members[node].Traits.Zone).Distinct().Count();
 
     /// <summary>What an operator or the world does to it.</summary>
@@ -78,7 +86,8 @@ internal sealed class PlannedCluster
 
     public PlacementPlan Plan() => PlacementPlan.Make(Table, Facts, new(), ImmutableHashSet<ShardId>.Empty);
 
-    public PlacementReport Report() => new(Table, Facts);
+    public PlacementReport Report() =>
+        new(Table.WithTraits(_members.ToImmutableSortedDictionary(one => one.Key, one => one.Value.Traits)), Facts);
 
     private ImmutableArray<NodeFacts> Facts =>
         [
@@ -114,7 +123,14 @@ internal sealed class PlannedCluster
             bool hasRoom = able.Any(member => !holders.Contains(member.Traits.Node));
             Assert.True(holders.Length == shard.Copies || (holders.Length < shard.Copies && !hasRoom), $"{where}: {shard.Shard} has {holders.Length} copies of {shard.Copies}");
             Assert.True(!hasRoom || holders.All(holder => _members[holder] is { State.IsLost: false } or { Mode: MemberMode.Maintenance }), $"{where}: {shard.Shard} is on a member that is lost");
-            Assert.True(!hasRoom || holders.All(holder => _members[holder] is { Mode: not MemberMode.Leaving }), $"{where}: {shard.Shard} is on a member that leaves");
+            bool hasLabeledRoom = able.Select(static member => member.Traits.Node).Except(holders).Any(HasLabel);
+            Assert.True(
+                holders.Where(holder => _members[holder].Mode == MemberMode.Leaving)
+                    .All(holder => !(HasLabel(holder) ? hasLabeledRoom : hasRoom)),
+                $"{where}: {shard.Shard} is on a member that leaves");
+            Assert.True(!hasLabeledRoom || holders.All(HasLabel), $"{where}: {shard.Shard} lacks its label");
+
+            bool HasLabel(NodeId node) => _members[node].Traits.Labels.Satisfies(shard.Label);
         }
     }
 
@@ -149,7 +165,7 @@ internal sealed class PlannedCluster
 
     private sealed class Member(MemberTraits traits)
     {
-        public MemberTraits Traits => traits;
+        public MemberTraits Traits { get; set; } = traits;
 
         public MemberMode Mode { get; set; }
 

@@ -119,6 +119,11 @@ public sealed class NodeReport(INodeClient node, Func<NodeCounters> counters, Ev
                 .Select(static same => KeyValuePair.Create(same.Key, (JsonNode?)same.First().Reason)));
         }
 
+        if (node.PlacementMap?.TraitsOf(node.Node).Labels is { IsEmpty: false } labels)
+        {
+            self["labels"] = Texts(labels.All);
+        }
+
         if (calls.Syncs(_recent) is { } syncs) { self["sync"] = syncs; }
         if (names.Records.GetValueOrDefault(node.Node) is { } record)
         {

@@ -17,6 +17,9 @@ export function Nodes({ state, route }) {
     <section class="card"><${Table} label="Members" rows=${nodes} keyOf=${(node) => node.name} tone=${(node) => (node.up ? "" : "down")} columns=${[
       { title: "Member", cell: (node) => html`<a href=${link("nodes", node.name === chosen ? [] : [node.name])} aria-expanded=${String(node.name === chosen)}>${node.name}</a>` },
       { title: "Status", cell: (node) => (node.up ? "Up" : html`<b class="bad">Unreachable since ${clock(node.since)}</b>`) },
+      ...(nodes.some((node) => node.labels)
+        ? [{ title: "Labels", cell: (node) => node.labels?.join(", ") ?? "–" }]
+        : []),
       { title: "Leader of", cell: (node) => (node.up && leads[node.name] ? `${leads[node.name]} of ${groups.length} shards` : "–") },
       { title: "fsync p99", cell: (node) => node.up && span(node.sync?.p99), isNumber: true, help: "Over the last 10 seconds" },
       { title: "Free disk", cell: (node) => node.disk && html`<span class=${node.disk.nearlyFull ? "bad" : ""}>${size(node.disk.free)}${node.disk.nearlyFull && ", nearly full"}</span>`, isNumber: true },
