@@ -147,6 +147,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     private NodeConfig WithSpace(NodeConfig node) => node with
     {
         DefersQuarantine = !Platform.RenamesOpenDirectories,
+        HasSpaceForDefault = () => _space.HasSpaceForDefault,
         VolumeFiles = files => new GuardedFileSystem(files, bytes => _space.Admits(bytes), () => _space.AdmitsFile()),
         Placement = node.Placement is { Space: null } placement
             ? placement with { Space = () => (_space.TotalBytes, _space.UsableBytes) }

@@ -26,8 +26,11 @@ internal static class ServerThreads
     // Loop, log, jobs, links to four members; the runtime's timers, sockets and signals; and passwords that are compared.
     private static int Others => 24 + Cores + (Jobs - MinJobs);
 
-    /// <summary>Most threads that serve sockets.</summary>
+    /// <summary>The maximum number of threads in one group that serves sockets.</summary>
     public static int MostAtSockets { get; private set; } = PerCore * Cores;
+
+    /// <summary>True if the system allows a second such group, so that <c>default</c> can have its own.</summary>
+    public static bool AllowsTwoSocketGroups { get; private set; } = true;
 
     // More than are of use, so that a disk that hangs does not soon have all of them.
     private static int MostInPool => Math.Max(64, 2 * PerCore * Cores);
@@ -37,9 +40,10 @@ internal static class ServerThreads
     /// <exception cref="IOException">There are not enough to serve at all.</exception>
     public static void Prepare(INodeLog log)
     {
-        int wanted = Others + MostAtSockets + MostInPool;
+        int wanted = Others + (2 * MostAtSockets) + MostInPool;
         int allowed = CountAllowed(wanted, static thread => thread.UnsafeStart());
         (MostAtSockets, int inPool) = Share(allowed);
+        AllowsTwoSocketGroups = allowed == wanted;
         if (allowed < wanted)
         {
             log.Write(

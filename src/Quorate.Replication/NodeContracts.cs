@@ -159,6 +159,11 @@ public sealed record NodeConfig
         foreach (Action work in works) { work(); }
     };
 
+    /// <summary>
+    /// Returns true if a nearly full disk still has room for the writes of <c>default</c>. Any thread. Default: false.
+    /// </summary>
+    public Func<bool> HasSpaceForDefault { get; init; } = static () => false;
+
     /// <summary>Wraps the data directory for <see cref="INodeVolumes.Files"/>. Default: it is used as it is.</summary>
     public Func<IFileSystem, IFileSystem> VolumeFiles { get; init; } = static files => files;
 

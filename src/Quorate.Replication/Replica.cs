@@ -74,7 +74,10 @@ internal sealed partial class Replica
         if (descriptor.Slots != default) { _machine.Hold(descriptor.Slots); }
         _keys = new(
             FilterPrefixLength, CreateFilter, _machine.SortsNewestFirst, _machine.SortsNewestFirst ? WrittenAt : null,
-            IsBulk);
+            IsBulk)
+        {
+            HasCacheReserve = descriptor.Shard == ShardId.First || descriptor.Shard == ShardId.Cluster,
+        };
         _cluster = _machine as IClusterMachine;
         Volume = _machine is IVolumeMachine volume ? new(node, this, volume) : null;
         Volume?.CreateDirectory();

@@ -20,6 +20,7 @@ public sealed class RequestMemory
     private long _taken;
     private long _registered;
     private long _unread;
+    private long _ofDefault;
 
     /// <summary>Creates a budget of this size. Default: 256 MiB.</summary>
     public RequestMemory(long bytes = 256 * 1024 * 1024)
@@ -82,6 +83,12 @@ public sealed class RequestMemory
 
         return false;
     }
+
+    /// <summary>
+    /// Counts what replies of the keyspace <c>default</c> hold, or with a negative number release. Returns true if they
+    /// hold at most their reserve, an eighth of the budget, which they get even if others hold the whole budget.
+    /// </summary>
+    internal bool CountForDefault(long amount) => Interlocked.Add(ref _ofDefault, amount) <= Bytes / 8;
 
     /// <summary>Gives back what was taken.</summary>
     public void Give(long amount) => Interlocked.Add(ref _taken, -amount);

@@ -25,7 +25,7 @@ internal sealed class ConnectionBudget
         _free = total - _operator.Limit;
         var pooled = new Dictionary<string, Account>(StringComparer.Ordinal);
         foreach (IGrouping<(bool IsPages, bool IsDefault), DoorPort> alike in
-            ports.GroupBy(static port => (port.Role == PortRole.Pages, IsDefault(port))))
+            ports.GroupBy(static port => (port.Role == PortRole.Pages, port.IsDefault)))
         {
             long reserve = Math.Max(1, total / (alike.Key.IsPages ? 8 : 32) / alike.Count());
             foreach (DoorPort port in alike)
@@ -62,7 +62,7 @@ internal sealed class ConnectionBudget
             bool hasRoom = port.Connections < _maxPerPort;
             Account? account = hasRoom && reserve.Held < reserve.Limit ? reserve
                 : hasRoom && pooled.Held < PoolFactor * _free ? pooled
-                : isLocal && IsDefault(port) && _operator.Held < _operator.Limit ? _operator
+                : isLocal && port.IsDefault && _operator.Held < _operator.Limit ? _operator
                 : null;
             if (account is null) { return null; }
             Count(account, 1);
@@ -79,9 +79,6 @@ internal sealed class ConnectionBudget
             if (account == pooled) { _free -= change; }
         }
     }
-
-    private static bool IsDefault(DoorPort port) =>
-        port.Role != PortRole.Pages && port.Keyspace is null or KeyspaceRules.DefaultName;
 
     private sealed class Account
     {

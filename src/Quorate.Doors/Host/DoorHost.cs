@@ -17,6 +17,7 @@ using Quorate.FrontDoors.Dashboard.Reports;
 using Quorate.FrontDoors.Limits;
 using Quorate.FrontDoors.Sockets;
 using Quorate.FrontDoors.Transactions;
+using Quorate.Node;
 using Quorate.Node.Logging;
 using Quorate.Node.Peers;
 using Quorate.StateMachines.Cluster;
@@ -32,6 +33,7 @@ public sealed class DoorHost : IAsyncDisposable
     private readonly Http1Transport _http1 = new();
     private readonly VirtualEndPoint _members = new("members");
     private SocketThreads? _threads;
+    private SocketThreads? _bulkThreads; // For other keyspaces' ports and members. Null: _threads serves all.
     private WebApplication? _app;
     private int _transfers; // The connections of doors that have transfers. Idle ones end when the host stops.
 
@@ -118,6 +120,7 @@ public sealed class DoorHost : IAsyncDisposable
         foreach (IFrontDoor door in _doors) { await door.DisposeAsync().ConfigureAwait(false); }
         if (_app is not null) { await _app.DisposeAsync().ConfigureAwait(false); }
         _threads?.Dispose();
+        _bulkThreads?.Dispose();
         await Options.Audit.DisposeAsync().ConfigureAwait(false);
     }
 
@@ -168,7 +171,7 @@ public sealed class DoorHost : IAsyncDisposable
         try
         {
             if (_threads is null || !connection.IsPlain) { return new StreamConnection(connection.Stream, connection.Socket); }
-            var opened = new SocketConnection(connection.Socket, _threads, MemoryPool<byte>.Shared);
+            var opened = new SocketConnection(connection.Socket, _bulkThreads ?? _threads, MemoryPool<byte>.Shared);
             opened.Start();
             return opened;
         }
@@ -195,7 +198,7 @@ public sealed class DoorHost : IAsyncDisposable
         builder.WebHost.UseKestrelCore();
         if (Platform.HasEpoll)
         {
-            SocketThreads threads = _threads = new SocketThreads(Options.Supervisor);
+            Func<EndPoint, SocketThreads> threads = StartSocketThreads();
             builder.Services.AddSingleton<IConnectionListenerFactory>(
                 services => new SocketTransport(threads, services.GetRequiredService<IMemoryPoolFactory<byte>>().Create(new MemoryPoolOptions { Owner = "quorate" })));
         }
@@ -215,6 +218,24 @@ public sealed class DoorHost : IAsyncDisposable
         await _app.StartAsync(cancellationToken).ConfigureAwait(false);
         Addresses = BoundAddresses(_app);
         foreach (IFrontDoor door in _doors) { door.Start(); }
+    }
+
+    // A thread serves all its ready sockets before it looks again, and may apply their commands. The ports of `default`
+    // and of the operator therefore have their own threads.
+    private Func<EndPoint, SocketThreads> StartSocketThreads()
+    {
+        IPEndPoint[] bulk =
+        [
+            .. _doors.SelectMany(static door => door.Ports)
+                .Where(static port => port.Role != PortRole.Pages && !port.IsDefault)
+                .Select(static port => port.Address),
+        ];
+        SocketThreads own = _threads = new(Options.Supervisor);
+        if (bulk.Length == 0 || !ServerThreads.AllowsTwoSocketGroups) { return _ => own; }
+        SocketThreads others = _bulkThreads = new(Options.Supervisor, "quorate-door-2");
+
+        // Addresses with port 0 are equal, but each is a port of its own.
+        return address => bulk.Any(one => ReferenceEquals(one, address)) ? others : own;
     }
 
     private void Listen(KestrelServerOptions kestrel)

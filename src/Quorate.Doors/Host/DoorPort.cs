@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using Quorate.Replication;
+using Quorate.StateMachines.Cluster;
 
 namespace Quorate.FrontDoors.Host;
 
@@ -48,6 +49,9 @@ public sealed class DoorPort(string scheme, IPEndPoint address)
 
     /// <summary>Its name at another member, by which a client came in who was sent on; null: it is a port of this node.</summary>
     internal string? NameElsewhere { get; init; }
+
+    /// <summary>True if clients reach the keyspace <c>default</c> and the administration calls here.</summary>
+    internal bool IsDefault => Role != PortRole.Pages && Keyspace is null or KeyspaceRules.DefaultName;
 
     /// <summary>Connections that are open.</summary>
     public int Connections => Volatile.Read(ref _connections);

@@ -48,6 +48,7 @@ internal sealed class SocketThreads : IDisposable
     private readonly SemaphoreSlim _places = new(Places);
     private readonly List<Thread> _threads = []; // Its own lock.
     private readonly IDisposable _stallChecks;
+    private readonly string _name;
     private int _spare = -Places; // Threads that look for a place, less free places.
     private long _lastId;
     private int _idle; // Threads that wait for sockets.
@@ -59,9 +60,11 @@ internal sealed class SocketThreads : IDisposable
 
     /// <summary>Starts the threads.</summary>
     /// <param name="supervisor">Takes their failures.</param>
+    /// <param name="name">The name of each thread.</param>
     /// <exception cref="IOException">The system has no more files.</exception>
-    public SocketThreads(Supervisor supervisor)
+    public SocketThreads(Supervisor supervisor, string name = "quorate-door")
     {
+        _name = name;
         Supervisor = supervisor;
         for (int place = 0; place < Places; place++) { StartOne(); }
         _stallChecks = supervisor.Every(TaskName, StallPeriod, AddPlaceIfBlocked);
@@ -202,7 +205,7 @@ internal sealed class SocketThreads : IDisposable
         lock (_threads)
         {
             if (_threads.Count >= ServerThreads.MostAtSockets || _isEnding) { return; }
-            var thread = new Thread(Run) { IsBackground = true, Name = "quorate-door" };
+            var thread = new Thread(Run) { IsBackground = true, Name = _name };
             try
             {
                 thread.UnsafeStart(); // Nothing of the connection that needs it flows along.

@@ -6,9 +6,10 @@ using Microsoft.AspNetCore.Connections;
 namespace Quorate.FrontDoors.Sockets;
 
 /// <summary>Where Kestrel gets its connections from on Linux; elsewhere from its own transport.</summary>
-/// <param name="threads">They serve the connections.</param>
+/// <param name="threadsOf">Returns the threads that serve the connections of an address.</param>
 /// <param name="memory">Of the connections' pipes, and of Kestrel's parsers on them.</param>
-internal sealed class SocketTransport(SocketThreads threads, MemoryPool<byte> memory) : IConnectionListenerFactory, IConnectionListenerFactorySelector
+internal sealed class SocketTransport(Func<EndPoint, SocketThreads> threadsOf, MemoryPool<byte> memory)
+    : IConnectionListenerFactory, IConnectionListenerFactorySelector
 {
     private const int Backlog = 512; // As Kestrel's.
 
@@ -30,7 +31,7 @@ internal sealed class SocketTransport(SocketThreads threads, MemoryPool<byte> me
             throw new AddressInUseException(e.Message, e);
         }
 
-        return new(new Listener(socket, threads, memory));
+        return new(new Listener(socket, threadsOf(endpoint), memory));
     }
 
     private sealed class Listener(Socket socket, SocketThreads threads, MemoryPool<byte> memory) : IConnectionListener

@@ -11,6 +11,9 @@ internal sealed class BytesUnderWay(long most, BytesUnderWay? all = null, Common
     /// <summary>Whether something may be added.</summary>
     public bool HasRoom => Volatile.Read(ref _bytes) < most && all is not { HasRoom: false };
 
+    /// <summary>True if a keyspace other than <c>default</c> may begin a call. The last quarter is reserved.</summary>
+    public bool HasSharedRoom => Volatile.Read(ref _bytes) < most / 4 * 3 && all is not { HasSharedRoom: false };
+
     /// <summary>So many are held now.</summary>
     public long Count => Volatile.Read(ref _bytes);
 

@@ -58,9 +58,6 @@ internal sealed class Http2Caller : IAsyncDisposable
     /// <summary>Whether calls can be begun.</summary>
     public bool IsOpen => !_isClosing && !_isDead;
 
-    /// <summary>False while so much is under way that nothing may be added.</summary>
-    public bool HasRoom => _underWay.HasRoom;
-
     internal Lock Gate { get; } = new();
 
     // In milliseconds.
@@ -95,6 +92,10 @@ internal sealed class Http2Caller : IAsyncDisposable
         caller._reading = caller.ReadAsync();
         return caller;
     }
+
+    /// <summary>Returns false while so much is in flight that a keyspace may begin no call.</summary>
+    /// <param name="isDefault">True for the keyspace <c>default</c>, which has a reserve.</param>
+    public bool HasRoom(bool isDefault) => isDefault ? _underWay.HasRoom : _underWay.HasSharedRoom;
 
     /// <summary>Begins a call.</summary>
     /// <param name="headers">Encoded without a table.</param>

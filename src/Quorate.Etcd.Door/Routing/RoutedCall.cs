@@ -3,6 +3,7 @@ using System.Globalization;
 using System.IO.Pipelines;
 using Quorate.Core;
 using Quorate.FrontDoors.Http2;
+using Quorate.StateMachines.Cluster;
 
 namespace Quorate.FrontDoors.Routing;
 
@@ -46,7 +47,7 @@ internal abstract class RoutedCall(MemberCallers callers, string keyspace, bool 
     public async ValueTask<SentCallEnd> TryAsync(NodeId member)
     {
         if (await callers.ToAsync(member).ConfigureAwait(false) is not { } caller) { return SentCallEnd.Declined; }
-        if (!caller.HasRoom) { return SentCallEnd.Crowded; }
+        if (!caller.HasRoom(Keyspace == KeyspaceRules.DefaultName)) { return SentCallEnd.Crowded; }
         var headers = new HeaderBlock();
         WriteHeaders(headers);
         if (_until is { } until) { headers.Add("grpc-timeout"u8, TextOf(until - Environment.TickCount64)); }

@@ -33,7 +33,7 @@ internal sealed partial class EtcdService
     /// <summary>Makes an answer with a share of the memory, which is given back when the answer has been sent.</summary>
     private async ValueTask<EtcdResult> Shared(Func<RequestShare, ValueTask<EtcdResult>> answer)
     {
-        var share = new RequestShare(_options.Memory);
+        RequestShare share = NewShare();
         bool isSending = false;
         try
         {
@@ -50,6 +50,8 @@ internal sealed partial class EtcdService
             if (!isSending) { share.Dispose(); }
         }
     }
+
+    private RequestShare NewShare() => new(_options.Memory, _options.Shard == ShardId.First);
 
     private EtcdError ErrorOf(KvRefusal refusal) =>
         refusal == KvRefusal.TooLargeToSort ? EtcdErrors.NoMemory(_options.Memory.Bytes) : EtcdErrors.Of(refusal);

@@ -26,7 +26,7 @@ internal sealed partial class EtcdService
         ReadLevel level = Served.LevelOf(call, request.Serializable);
         KvNeeds needs = KvNeeds.Range(query.Key, query.RangeEnd);
         long sent = 0;
-        using var share = new RequestShare(_options.Memory);
+        using RequestShare share = NewShare();
         while (true)
         {
             (IReadView? view, EtcdError? error) =

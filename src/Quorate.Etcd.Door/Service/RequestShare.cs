@@ -4,7 +4,9 @@ using Quorate.StateMachines.KeyValue;
 namespace Quorate.FrontDoors.Etcd;
 
 /// <summary>What one request has taken of the <see cref="RequestMemory"/>. One thread at a time, but for the end.</summary>
-internal sealed class RequestShare(RequestMemory memory) : IReadMemory, IDisposable
+/// <param name="memory">The budget of all doors.</param>
+/// <param name="isDefault">True in the keyspace <c>default</c>, which has a reserve.</param>
+internal sealed class RequestShare(RequestMemory memory, bool isDefault = false) : IReadMemory, IDisposable
 {
     // Taken in advance, so that not every record is a matter of all. Nobody is asked for the first page.
     private const long StepBytes = EtcdService.PageBytes;
@@ -22,9 +24,13 @@ internal sealed class RequestShare(RequestMemory memory) : IReadMemory, IDisposa
         if (Used + bytes > _mayUse)
         {
             long more = Math.Max(Used + bytes - _mayUse, StepBytes);
-            bool hasMuch = _taken + more > memory.Bytes / 64;
-            if (hasMuch && memory.Taken + more > memory.Bytes / 4 * 3) { return false; }
-            if (!memory.TryTake(more)) { return false; }
+            if (isDefault && memory.CountForDefault(more)) { memory.Add(more); }
+            else if (!TryTakeShared(more))
+            {
+                if (isDefault) { memory.CountForDefault(-more); }
+                return false;
+            }
+
             _taken += more;
             _mayUse += more;
         }
@@ -34,5 +40,16 @@ internal sealed class RequestShare(RequestMemory memory) : IReadMemory, IDisposa
     }
 
     /// <summary>Gives all back; a second time, nothing.</summary>
-    public void Dispose() => memory.Give(Interlocked.Exchange(ref _taken, 0));
+    public void Dispose()
+    {
+        long taken = Interlocked.Exchange(ref _taken, 0);
+        if (isDefault) { memory.CountForDefault(-taken); }
+        memory.Give(taken);
+    }
+
+    private bool TryTakeShared(long more)
+    {
+        bool hasMuch = _taken + more > memory.Bytes / 64;
+        return !(hasMuch && memory.Taken + more > memory.Bytes / 4 * 3) && memory.TryTake(more);
+    }
 }

@@ -21,7 +21,8 @@ internal sealed class NodeHealth(NodeCore core, NodeLoop loop, SpaceWatch space,
         if (space.IsNearlyFull)
         {
             string lack = space.LacksInodes ? "has nearly no free inodes" : "is nearly full";
-            problems.Add(new(HealthProblem.DiskSpace, $"the disk {lack}, so writes are refused")
+            string except = space.HasSpaceForDefault ? ", except in the keyspace default" : "";
+            problems.Add(new(HealthProblem.DiskSpace, $"the disk {lack}, so writes are refused{except}")
             {
                 IsLatent = !core.HasRefusedForSpace,
             });

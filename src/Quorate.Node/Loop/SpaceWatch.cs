@@ -10,10 +10,12 @@ namespace Quorate.Node.Loop;
  * Looks how many bytes and inodes the disk has left, once a second and as the log grows.
  * Below the reserve commands are refused, so that the log can still end
  * segments and flushes can still finish; a quarter more than the reserve is needed to go back, so that it does not flap.
+ * The keyspace `default` may use half of the reserve, so it outlasts a keyspace that fills the disk.
  */
 internal sealed class SpaceWatch : IDisposable
 {
     private const long MinBytesPerLook = 512 * 1024;
+    private const string Refusal = "writes are refused (to default, below half of the reserve), reads continue";
 
     private readonly long _reserve;
     private readonly Func<DiskSpace> _measure;
@@ -31,6 +33,7 @@ internal sealed class SpaceWatch : IDisposable
     private long _admittedBytes; // The same for the files of volumes.
     private volatile bool _isDisposed;
     private volatile bool _isNearlyFull;
+    private volatile bool _isFullForDefault;
     private volatile bool _lacksInodes;
     private SpaceLevel _level;
 
@@ -43,6 +46,8 @@ internal sealed class SpaceWatch : IDisposable
     }
 
     public bool IsNearlyFull => _isNearlyFull;
+
+    public bool HasSpaceForDefault => !_isFullForDefault;
 
     public bool LacksInodes => _lacksInodes;
 
@@ -120,8 +125,10 @@ internal sealed class SpaceWatch : IDisposable
                 LevelChanged?.Invoke(level);
             }
 
-            _lacksInodes = space.FreeInodes < Threshold(inodes);
-            bool isNearlyFull = space.FreeBytes < Threshold(reserve) || _lacksInodes;
+            _isFullForDefault = space.FreeBytes < Threshold(reserve / 2, _isFullForDefault)
+                || space.FreeInodes < Threshold(inodes / 2, _isFullForDefault);
+            _lacksInodes = space.FreeInodes < Threshold(inodes, _isNearlyFull);
+            bool isNearlyFull = space.FreeBytes < Threshold(reserve, _isNearlyFull) || _lacksInodes;
             if (isNearlyFull == _isNearlyFull) { return; }
 
             _isNearlyFull = isNearlyFull;
@@ -129,7 +136,7 @@ internal sealed class SpaceWatch : IDisposable
             _log.Write(
                 isNearlyFull ? LogSeverity.Error : LogSeverity.Info, isNearlyFull ? "disk-nearly-full" : "disk-has-room",
                 new LogField("free-bytes", space.FreeBytes), new LogField("reserve-bytes", reserve),
-                new LogField("effect", isNearlyFull ? "writes are refused, reads continue" : "writes are accepted"),
+                new LogField("effect", isNearlyFull ? Refusal : "writes are accepted"),
                 new LogField("free-inodes", FreeInodes), new LogField("reserve-inodes", inodes));
         }
         catch (DiskException e)
@@ -154,5 +161,5 @@ internal sealed class SpaceWatch : IDisposable
         if (_gate.TryEnter(TimeSpan.FromSeconds(1))) { _gate.Exit(); } // Waits for a look, unless the disk hangs.
     }
 
-    private long Threshold(long reserve) => _isNearlyFull ? reserve + (reserve / 4) : reserve;
+    private static long Threshold(long reserve, bool isBelow) => isBelow ? reserve + (reserve / 4) : reserve;
 }

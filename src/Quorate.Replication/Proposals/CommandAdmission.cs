@@ -41,9 +41,12 @@ internal sealed class CommandAdmission
 
     private NodeConfig Config => _node.Config;
 
+    private bool LacksSpace =>
+        _node.DiskNearlyFull && !(_replica.Shard == ShardId.First && Config.HasSpaceForDefault());
+
     // On a full disk the engine may stay behind until a deletion makes room. Only the memory limits deletions then.
-    private bool MustDelete => _node.DiskNearlyFull
-        && _replica.Engine.UnflushedBytes < (Config.Engine.MaxWaitingMemTables + 2L) * Config.Engine.MemTableBytes;
+    private bool MayDelete =>
+        _replica.Engine.UnflushedBytes < (Config.Engine.MaxWaitingMemTables + 2L) * Config.Engine.MemTableBytes;
 
     /// <summary>Admits, holds or refuses a client's command. It is completed by its deadline at the latest.</summary>
     public void Propose(ProposeRequest request)
@@ -112,14 +115,16 @@ internal sealed class CommandAdmission
     private RequestOutcome? Refusal(ReadOnlyMemory<byte> command, long waiting, long large, int more)
     {
         bool isBusy = IsTooMuch(waiting, large, more, command.Length) || _replica.Pressure >= 1000;
-        if (!isBusy && !_node.DiskNearlyFull) { return null; }
+        bool lacksSpace = LacksSpace;
+        if (!isBusy && !lacksSpace) { return null; }
 
         // Host commands move replicas off full disks, and let groups forget what they gave away.
         CommandUrgency urgency = RestoreStep.IsWrite(command.Span) ? CommandUrgency.Ordinary
             : HostCommand.Is(command.Span) ? CommandUrgency.FreesSpace
             : _machine.Transactions?.UrgencyOf(command.Span) ?? _machine.UrgencyOf(command.Span);
-        if (_node.DiskNearlyFull && urgency == CommandUrgency.Ordinary) { return RequestOutcome.NoSpace; }
-        bool isTaken = urgency == CommandUrgency.MovesDeadline || MustDelete ? !HasNoRoom : !isBusy;
+        if (lacksSpace && urgency == CommandUrgency.Ordinary) { return RequestOutcome.NoSpace; }
+        bool isUrgent = urgency == CommandUrgency.MovesDeadline || (lacksSpace && MayDelete);
+        bool isTaken = isUrgent ? !HasNoRoom : !isBusy;
         return isTaken ? null : RequestOutcome.TooBusy;
     }
 

@@ -7,6 +7,7 @@ namespace Quorate.Storage.Engine;
 /// Verified blocks in native memory, up to a budget of bytes; shared by all engines of a node and by all threads. A clock's hand
 /// goes round them and evicts who has no chance left: each use gives one, up to three, each passing of the hand takes one.
 /// What a scan reads comes in without a chance and what a point read asks for with one, so that a scan drives out other scans first.
+/// Blocks of engines with <see cref="EngineKeys.HasCacheReserve"/> are not evicted while they fill an eighth or less.
 /// </summary>
 /// <remarks>
 /// Generalized CLOCK (Smith, "Sequentiality and prefetching in database systems", 1978): nearly LRU, but a hit changes one number.
@@ -16,6 +17,8 @@ public sealed class BlockCache
 {
     private const int ShardCount = 16; // So that readers seldom wait for each other.
     private const int MostLentPart = 4;
+    private const int ReservedPart = 8;
+    private const ulong ReservedFile = 1UL << 63;
     private const int MostChances = 3;
     private const int ThirstPerMiss = 16; // As much as that many hits still it: from one miss in 17 on it grows.
     private const int Thirsty = 8 * ThirstPerMiss;
@@ -86,9 +89,9 @@ public sealed class BlockCache
     }
 
     // A number for one opened file; file numbers alone are not unique among engines.
-    internal ulong NewFile()
+    internal ulong NewFile(bool hasReserve)
     {
-        using (Exclusive.Enter(_gate)) { return ++_files; }
+        using (Exclusive.Enter(_gate)) { return ++_files | (hasReserve ? ReservedFile : 0); }
     }
 
     // A block with a reference for the caller, or null. What is only passed by counts neither as found nor as missed, nor as used.
@@ -124,6 +127,8 @@ public sealed class BlockCache
 
     private readonly record struct BlockKey(ulong File, long Offset)
     {
+        public bool HasReserve => File >= ReservedFile;
+
         public ulong Mixed => unchecked(((File * 0x9E3779B97F4A7C15) ^ (ulong)Offset) * 0xD1B54A32D192ED03);
     }
 
@@ -141,6 +146,7 @@ public sealed class BlockCache
         private readonly Stack<int> _empty = [];
         private readonly object _gate = new();
         private int _hand;
+        private long _reservedBytes;
 
         // Too many blocks go when the next one comes.
         public long Budget { get; set; } = budget;
@@ -189,6 +195,7 @@ public sealed class BlockCache
                 if (_slotOf.ContainsKey(key)) { return; } // Two readers missed it at once.
                 while (Bytes + block.Capacity > budget) { EvictOne(); }
                 Bytes += block.Capacity;
+                if (key.HasReserve) { _reservedBytes += block.Capacity; }
                 block.Acquire();
                 var slot = new Slot { Key = key, Block = block, Chances = chances };
                 if (_empty.TryPop(out int at)) { _slots[at] = slot; }
@@ -205,6 +212,7 @@ public sealed class BlockCache
         private void EvictOne()
         {
             Span<Slot> slots = CollectionsMarshal.AsSpan(_slots);
+            bool sparesReserve = _reservedBytes <= Budget / ReservedPart && _reservedBytes < Bytes;
             while (true)
             {
                 _hand = _hand + 1 < slots.Length ? _hand + 1 : 0;
@@ -214,6 +222,12 @@ public sealed class BlockCache
                 {
                     slot.Chances--;
                     continue;
+                }
+
+                if (slot.Key.HasReserve)
+                {
+                    if (sparesReserve) { continue; }
+                    _reservedBytes -= slot.Block.Capacity;
                 }
 
                 Bytes -= slot.Block.Capacity;

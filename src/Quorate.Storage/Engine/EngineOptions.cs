@@ -86,7 +86,11 @@ public sealed record EngineOptions
 /// <param name="IsBulk">See <see cref="IStateMachine.IsBulk"/>; null: no key is. Called in jobs.</param>
 public sealed record EngineKeys(
     FilterPrefixLength FilterPrefixLength, Func<IStoreReader, ICompactionFilter?> CreateFilter, bool SortsNewestFirst = false, KeyTime? WrittenAt = null,
-    KeyTest? IsBulk = null);
+    KeyTest? IsBulk = null)
+{
+    /// <summary>True if the engine uses the reserve of the <see cref="BlockCache"/>. Default: false.</summary>
+    public bool HasCacheReserve { get; init; }
+}
 
 /// <summary>Cuts the part of a key that goes into filters.</summary>
 public delegate int FilterPrefixLength(ReadOnlySpan<byte> key);

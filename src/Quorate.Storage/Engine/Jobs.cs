@@ -6,7 +6,8 @@ namespace Quorate.Storage.Engine;
 /// <summary>What all parts of one engine are given.</summary>
 internal sealed record EngineContext(IFileSystem Files, string Directory, EngineOptions Options, EngineKeys Keys, BlockCache Cache)
 {
-    public TableFile OpenTable(TableInfo info, ValueFiles values) => TableFile.Open(Files, Directory, info, Cache, values);
+    public TableFile OpenTable(TableInfo info, ValueFiles values) =>
+        TableFile.Open(Files, Directory, info, Cache, values, Keys.HasCacheReserve);
 
     // True if a value is to be kept out of merges.
     public bool IsBulk(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => value.Length >= Options.BulkBytes && Keys.IsBulk?.Invoke(key) == true;

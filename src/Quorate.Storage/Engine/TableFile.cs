@@ -30,11 +30,13 @@ internal sealed class TableFile : EngineFile
     private Block? _filter;
     private Block? _root;
 
-    private TableFile(IFileSystem files, IFile file, TableInfo info, TableFooter footer, BlockCache cache, ValueFiles values)
+    private TableFile(
+        IFileSystem files, IFile file, TableInfo info, TableFooter footer, BlockCache cache, ValueFiles values,
+        bool hasReserve)
         : base(files, file)
     {
         _cache = cache;
-        _cacheFile = cache.NewFile();
+        _cacheFile = cache.NewFile(hasReserve);
         Info = info;
         Footer = footer;
         Properties = ReadProperties();
@@ -81,7 +83,9 @@ internal sealed class TableFile : EngineFile
     // The top block of the index; like the filter it stays in memory while the file is open, beside the cache.
     public Block Root => _root ?? ReadAgain(ref _root, Footer.Index, "the index");
 
-    public static TableFile Open(IFileSystem files, string directory, TableInfo info, BlockCache cache, ValueFiles values)
+    public static TableFile Open(
+        IFileSystem files, string directory, TableInfo info, BlockCache cache, ValueFiles values,
+        bool hasReserve = false)
     {
         string path = EngineFiles.PathOf(directory, info.Name);
         IFile file = EngineFiles.OpenExisting(files, path, OpenMode.Read);
@@ -93,7 +97,7 @@ internal sealed class TableFile : EngineFile
                 throw new CorruptFileException(path, length, $"it has {length} bytes, the manifest says {info.Length}");
             }
 
-            return new TableFile(files, file, info, ReadFooter(file, info), cache, values);
+            return new TableFile(files, file, info, ReadFooter(file, info), cache, values, hasReserve);
         }
         catch
         {

@@ -42,6 +42,36 @@ public sealed class DoorHostTests : IDisposable
         Assert.Equal((1, 1), (door.Ports[0].Connections, door.Ports[1].Connections));
     }
 
+    [Fact]
+    public async Task The_ports_of_default_have_their_own_socket_threads()
+    {
+        Assert.SkipUnless(Platform.HasEpoll, "other systems use Kestrel's transport");
+        var door = new TestDoor([Port("http"), Port("redis", "cache"), Port("http", "default")], NameThreadsAsync);
+        await using DoorHost host = await Start(door);
+        string[] expected = ["quorate-door\n", "quorate-door-2\n", "quorate-door\n"];
+        foreach ((IPEndPoint address, string thread) in host.Addresses.Zip(expected))
+        {
+            // A line that arrives before the door waits for it is read by the thread pool.
+            using TcpClient client = await Connect(address);
+            string name = "";
+            await Eventually.TrueAsync(async () =>
+                (name = await Ask(client.GetStream(), "\n")).StartsWith("quorate-door", StringComparison.Ordinal));
+            Assert.Equal(thread, name);
+        }
+
+        static async Task NameThreadsAsync(ConnectionContext connection, DoorPort port)
+        {
+            connection.Features.Get<IInlineSocket>()!.ReadsInline = true;
+            PipeReader input = connection.Transport.Input;
+            while (await input.ReadAsync().ConfigureAwait(false) is { IsCompleted: false } read)
+            {
+                input.AdvanceTo(read.Buffer.End);
+                byte[] name = Encoding.ASCII.GetBytes($"{Thread.CurrentThread.Name}\n");
+                await connection.Transport.Output.WriteAsync(name).ConfigureAwait(false);
+            }
+        }
+    }
+
     // Goal: who speaks no TLS to a port with TLS is not answered in HTTP by a protocol that has nothing to do with it.
     [Fact]
     public async Task Plaintext_on_a_tls_port_is_closed_without_an_answer()

@@ -50,6 +50,24 @@ public sealed class RequestMemoryTests
         Assert.Equal(0, memory.Taken);
     }
 
+    [Fact]
+    public async Task Default_answers_from_its_reserve_while_others_hold_the_whole_budget()
+    {
+        var memory = new RequestMemory(8 * Megabyte);
+        await using EtcdDoor door = await EtcdDoor.Open(options => options with { Memory = memory });
+        for (int i = 0; i < 4; i++) { await door.Put($"k{i}", new string('v', 50_000)); }
+        memory.Add(memory.Bytes);
+        var all = new TxnRequest { Success = { new RequestOp { RequestRange = Everything } } };
+        Assert.Equal(4, (await door.Call(Rpcs.Txn, all)).Responses[0].ResponseRange.Kvs.Count);
+        await Eventually.TrueAsync(() => memory.Taken == memory.Bytes);
+
+        using var other = new RequestShare(memory);
+        Assert.False(other.TryTake(Megabyte));
+        using var own = new RequestShare(memory, isDefault: true);
+        Assert.False(own.TryTake(2 * Megabyte));
+        Assert.True(own.TryTake(Megabyte));
+    }
+
     // Goal: what needs much memory is refused with words that help, while whatever needs little is served: also a range of any size in order of key.
     [Fact]
     public async Task What_does_not_fit_is_refused_and_names_the_limit()

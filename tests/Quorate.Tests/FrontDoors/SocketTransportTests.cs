@@ -272,7 +272,7 @@ public sealed class SocketTransportTests : IAsyncDisposable
     public async Task An_address_in_use_is_told_as_such()
     {
         await Connect();
-        var transport = new SocketTransport(_threads, MemoryPool<byte>.Shared);
+        var transport = new SocketTransport(_ => _threads, MemoryPool<byte>.Shared);
         await Assert.ThrowsAsync<AddressInUseException>(async () => await transport.BindAsync(_listener!.EndPoint));
     }
 
@@ -304,7 +304,8 @@ public sealed class SocketTransportTests : IAsyncDisposable
 
     private async Task<(Socket Client, ConnectionContext Server)> Connect()
     {
-        _listener ??= await new SocketTransport(_threads, MemoryPool<byte>.Shared).BindAsync(new IPEndPoint(IPAddress.Loopback, 0));
+        _listener ??= await new SocketTransport(_ => _threads, MemoryPool<byte>.Shared)
+            .BindAsync(new IPEndPoint(IPAddress.Loopback, 0));
         var client = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         await client.ConnectAsync(_listener.EndPoint);
         ConnectionContext? server = await _listener.AcceptAsync().AsTask().WaitAsync(Longest);

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Quorate.Node.Loop;
 using Quorate.Replication;
 using Xunit;
@@ -65,6 +66,24 @@ public sealed class JobPaceTests
         release.Set();
         Assert.True(merged.Wait(TimeSpan.FromSeconds(60)), "merges were left over");
         Assert.True(jobs.Stop(TimeSpan.FromSeconds(60)));
+    }
+
+    // The rate is at most 48 MiB a second while every period has a slow fsync. A slow machine only takes longer.
+    [Fact]
+    public void Parallel_compactions_share_one_rate()
+    {
+        var syncs = new LatencyCounter();
+        syncs.Add(Target * 2, 4096);
+        using var pace = new JobPace(Target, syncs, () =>
+        {
+            syncs.Add(Target * 2, 4096);
+            return 0;
+        });
+        long begun = Stopwatch.GetTimestamp();
+        Thread[] merges = [.. Enumerable.Range(0, 7).Select(_ => new Thread(() => pace.Take(1024 * 1024)))];
+        Array.ForEach(merges, static merge => merge.Start());
+        Assert.All(merges, static merge => Assert.True(merge.Join(Eventually.Deadline)));
+        Assert.True(Stopwatch.GetElapsedTime(begun) >= TimeSpan.FromSeconds(6.0 / 49));
     }
 
     // Goal: the last merge of a node that stops is not held up.

@@ -261,6 +261,27 @@ public sealed class NodeRuntimeTests
         Assert.Equal(1, nodes.Log.Count("disk-has-room"));
     }
 
+    [Fact]
+    public void Default_outlasts_other_keyspaces_on_a_nearly_full_disk()
+    {
+        using var nodes = new Nodes(1);
+        long free = 6000;
+        var other = new ShardId(2);
+        NodeRuntime node = nodes.Start(
+            1,
+            o => o with
+            {
+                ReserveBytes = 10_000,
+                Node = o.Node with { Bootstrap = [o.Node.Bootstrap[0], o.Node.Bootstrap[0] with { Shard = other }] },
+            },
+            new NodeSurroundings { Space = () => new DiskSpace(1_000_000, Volatile.Read(ref free)) });
+        nodes.Set(1, "a", "1");
+        Assert.Equal(RequestOutcome.NoSpace, Nodes.Result(node.ProposeAsync(other, "a 1"u8.ToArray())).Outcome);
+
+        Volatile.Write(ref free, 4000);
+        Eventually.True(() => Nodes.Propose(node, "a 2").Outcome == RequestOutcome.NoSpace, "default to be refused");
+    }
+
     // Goal: one nearly full disk of three does not stop writes through the other two, though its node led.
     [Fact]
     public void A_leader_whose_disk_is_nearly_full_hands_over()

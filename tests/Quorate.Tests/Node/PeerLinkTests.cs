@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using System.Text;
 using Quorate.Core;
 using Quorate.Node.Peers;
 using Xunit;
@@ -129,6 +130,40 @@ public sealed class PeerLinkTests
         Assert.Equal(Enumerable.Range(0, 2000).Select(static i => $"from two {i}"), one.Frames);
         PeerLinkCounts counts = one.Network.Links[two.Node].Counts;
         Assert.Equal((2000, 2000, 0, 1), (counts.SentFrames, counts.ReceivedFrames, counts.DroppedFrames, counts.Connects));
+    }
+
+    [Fact]
+    public void Several_threads_send_at_once_and_each_keeps_its_order()
+    {
+        using var one = new PeerEnd(1);
+        using var two = new PeerEnd(2);
+        Connect(one, two);
+        static IEnumerable<string> FramesOf(int sender) =>
+            Enumerable.Range(0, 300).Select(i => $"{sender} {i} {new string('x', i % 3 * 3000)}");
+
+        Parallel.For(0, 4, sender =>
+        {
+            foreach (string frame in FramesOf(sender))
+            {
+                one.Network.Send(two.Node, Encoding.UTF8.GetBytes(frame), isSystem: sender == 0);
+            }
+        });
+
+        Eventually.True(() => two.Frames.Count == 1200, "all frames");
+        Assert.All(
+            Enumerable.Range(0, 4),
+            sender => Assert.Equal(FramesOf(sender), two.Frames.Where(frame => frame[0] == '0' + sender)));
+    }
+
+    [Fact]
+    public void A_little_frame_is_read_while_bulk_fills_the_receive_queue()
+    {
+        using var one = new PeerEnd(1);
+        using var two = new PeerEnd(2, static o => o with { ReceiveQueueBytes = 64 * 1024 }, release: false);
+        Connect(one, two);
+        one.Send(2, new string('x', 64 * 1024));
+        one.Send(2, "heartbeat");
+        Eventually.True(() => two.Frames.Count == 2, "the heartbeat");
     }
 
     [Theory]

@@ -272,6 +272,20 @@ public sealed class RoutedCallTests
         Assert.Equal([false, true, true, true, true], each.Select(static one => one.HasRoom));
     }
 
+    [Fact]
+    public void The_last_quarter_of_both_limits_is_reserved_for_default()
+    {
+        var all = new BytesUnderWay(64);
+        var one = new BytesUnderWay(16, all);
+        one.Add(11);
+        Assert.True(one.HasSharedRoom);
+        one.Add(1);
+        Assert.Equal((false, true), (one.HasSharedRoom, one.HasRoom));
+        one.Add(-12);
+        all.Add(48);
+        Assert.Equal((false, true), (one.HasSharedRoom, one.HasRoom));
+    }
+
     // Goal: where members speak TLS with each other, calls go by it too, of any size and in both directions at once.
     [Fact]
     public async Task Calls_are_encrypted_where_links_are()

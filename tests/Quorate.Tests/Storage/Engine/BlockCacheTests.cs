@@ -58,6 +58,34 @@ public sealed class BlockCacheTests
         Assert.InRange(cache.Misses - before, 0, 4); // Of 31; the parts of the cache are not all equally full.
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Reads_of_another_engine_evict_everything_but_the_reserve(bool hasReserve)
+    {
+        var cache = new BlockCache(512 * 1024);
+        using StorageEngine quiet = Filled(cache, hasReserve);
+        using StorageEngine busy = Filled(cache);
+        Assert.True(quiet.TryGet(Key(0), out _));
+        for (int round = 0; round < 4; round++) { ReadEverything(busy); }
+        long before = cache.Misses;
+        Assert.True(quiet.TryGet(Key(1), out _));
+        Assert.Equal(hasReserve, cache.Misses == before);
+    }
+
+    [Fact]
+    public void Blocks_beyond_the_reserve_are_evicted()
+    {
+        var cache = new BlockCache(512 * 1024);
+        using StorageEngine system = Filled(cache, hasReserve: true);
+        using StorageEngine other = Filled(cache);
+        ReadEverything(system);
+        for (int round = 0; round < 4; round++) { ReadUsed(other); }
+        long before = cache.Misses;
+        ReadUsed(other);
+        Assert.Equal(before, cache.Misses);
+    }
+
     // Goal: neither a hit nor a miss leaves work for the collector.
     [Theory]
     [InlineData(0)]
@@ -92,10 +120,11 @@ public sealed class BlockCacheTests
     }
 
     // One table of 4,000 values of 120 bytes in blocks of a KiB.
-    private static StorageEngine Filled(BlockCache cache)
+    private static StorageEngine Filled(BlockCache cache, bool hasReserve = false)
     {
+        EngineKeys keys = EngineWorld.Keys with { HasCacheReserve = hasReserve };
         var engine = StorageEngine.Open(
-            new SimDisk(), "s", new EngineOptions { BlockBytes = 1024, MemTableBytes = 16 << 20 }, EngineWorld.Keys, cache);
+            new SimDisk(), "s", new EngineOptions { BlockBytes = 1024, MemTableBytes = 16 << 20 }, keys, cache);
         for (int i = 0; i < Keys; i++) { engine.Put(Key(i), Value(i)); }
         engine.Publish(new(new(1), new(1)));
         engine.RequestFlush();
