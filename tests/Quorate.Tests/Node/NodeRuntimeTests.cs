@@ -276,7 +276,9 @@ public sealed class NodeRuntimeTests
             },
             new NodeSurroundings { Space = () => new DiskSpace(1_000_000, Volatile.Read(ref free)) });
         nodes.Set(1, "a", "1");
-        Assert.Equal(RequestOutcome.NoSpace, Nodes.Result(node.ProposeAsync(other, "a 1"u8.ToArray())).Outcome);
+        CancellationToken stop = TestContext.Current.CancellationToken;
+        Task<ProposeResult> refused = node.ProposeAsync(other, "a 1"u8.ToArray(), stop).AsTask();
+        Assert.Equal(RequestOutcome.NoSpace, Nodes.Result(refused).Outcome);
 
         Volatile.Write(ref free, 4000);
         Eventually.True(() => Nodes.Propose(node, "a 2").Outcome == RequestOutcome.NoSpace, "default to be refused");
