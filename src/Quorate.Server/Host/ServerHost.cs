@@ -174,8 +174,12 @@ internal static class ServerHost
         Peers = start.Peers,
     };
 
-    private static Func<ShardId, int, IStateMachine?> MachinesWith(Catalog catalog, MachineResources shared) =>
-        (shard, id) => catalog.Create(id, shard, shared);
+    // A key cache keeps its memory, so other keyspaces leave a sixteenth of it to `default`.
+    private static Func<ShardId, int, IStateMachine?> MachinesWith(Catalog catalog, MachineResources shared)
+    {
+        MachineResources others = shared with { KeyCache = shared.KeyCache.Leaving(shared.KeyCache.Left / 16) };
+        return (shard, id) => catalog.Create(id, shard, shard == ShardId.First ? shared : others);
+    }
 
     private static long Ticks(ServerSettings settings, TimeSpan time) => (long)(time.TotalMilliseconds / settings.TickMilliseconds);
 

@@ -9,23 +9,31 @@ namespace Quorate.StateMachines.Common;
 public sealed class KeyCacheMemory(long bytes, UInt128 secret)
 {
     private long _left = bytes;
+    private KeyCacheMemory? _whole;
+    private long _reserve;
 
     /// <summary>Bytes that may still be taken; less than 0 if many machines have taken their first.</summary>
-    public long Left => Volatile.Read(ref _left);
+    public long Left => Volatile.Read(ref Counter) - _reserve;
 
     internal UInt128 Secret => secret;
 
-    internal void Take(int count) => Interlocked.Add(ref _left, -count);
+    private ref long Counter => ref (_whole ?? this)._left;
+
+    /// <summary>Returns the same memory for machines that must leave so many bytes of it to the others.</summary>
+    public KeyCacheMemory Leaving(long reserve) => new(0, secret) { _whole = _whole ?? this, _reserve = reserve };
+
+    internal void Take(int count) => Interlocked.Add(ref Counter, -count);
 
     internal bool TryTake(int count)
     {
         for (long left = Left; left >= count; left = Left)
         {
-            if (Interlocked.CompareExchange(ref _left, left - count, left) == left) { return true; }
+            long seen = left + _reserve;
+            if (Interlocked.CompareExchange(ref Counter, seen - count, seen) == seen) { return true; }
         }
 
         return false;
     }
 
-    internal void Return(long count) => Interlocked.Add(ref _left, count);
+    internal void Return(long count) => Interlocked.Add(ref Counter, count);
 }

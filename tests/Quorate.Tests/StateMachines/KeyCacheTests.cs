@@ -60,6 +60,21 @@ public sealed class KeyCacheTests
         }
     }
 
+    [Fact]
+    public void Other_keyspaces_leave_the_reserve()
+    {
+        const int SegmentBytes = 32 * 1024;
+        var memory = new KeyCacheMemory(8 * SegmentBytes, secret: 7);
+        var other = new KeyCache(memory.Leaving(3 * SegmentBytes));
+        var own = new KeyCache(memory);
+        for (int key = 0; key < 30_000; key++) { other.Set(KeyOf(key), 1, version: 1, lease: 0); }
+        Assert.Equal(3 * SegmentBytes, memory.Left);
+        for (int key = 0; key < 30_000; key++) { own.Set(KeyOf(key), 1, version: 1, lease: 0); }
+        Assert.Equal(0, memory.Left);
+        other.Clear();
+        Assert.Equal(5 * SegmentBytes, memory.Left);
+    }
+
     // Goal: each miss costs a lookup in the files, so nearly all keys that are written repeatedly must be found.
     [Fact]
     public void It_finds_nearly_all_keys_of_a_hot_set()

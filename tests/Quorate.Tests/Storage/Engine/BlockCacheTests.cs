@@ -67,6 +67,7 @@ public sealed class BlockCacheTests
         using StorageEngine quiet = Filled(cache, hasReserve);
         using StorageEngine busy = Filled(cache);
         Assert.True(quiet.TryGet(Key(0), out _));
+        quiet.Publish(quiet.Applied); // Until then, the engine's reader holds the block.
         for (int round = 0; round < 4; round++) { ReadEverything(busy); }
         long before = cache.Misses;
         Assert.True(quiet.TryGet(Key(1), out _));
