@@ -1,0 +1,152 @@
+using System.Diagnostics;
+using System.Net;
+using Google.Protobuf;
+using Quorate.Client.Calls;
+using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.FrontDoors.Limits;
+using Quorate.Tests.Amqp;
+using Quorate.Tests.S3;
+using Xunit;
+
+namespace Quorate.Tests.Kinds;
+
+/// <summary>Every kind obeys the limits of its keyspace, and loses nothing. Times have only lower bounds.</summary>
+public sealed class KindThrottleTests
+{
+    private const long EndlessDebt = 1_000_000_000;
+
+    private static readonly TimeSpan Time = Eventually.Deadline;
+
+    [Fact]
+    public async Task Every_kind_obeys_the_limits_and_loses_nothing()
+    {
+        await using var cluster = new KindCluster(KindSample.All, "a") { IsSteady = true };
+        await cluster.CreateAsync();
+        await Task.WhenAll(KindSample.All.Select(async kind =>
+        {
+            KeyspaceThrottle throttle = KeyspaceThrottles.Of(cluster.NodeOf("a")).For(kind.Name);
+            KeyspaceUsage usage = throttle.Usage;
+            var ledger = new Ledger(kind);
+            using (KindConnection client = cluster.Connect(kind, "a"))
+            {
+                await ledger.BeginAsync(client);
+
+                // Eight requests are the burst, and the others take a second.
+                await LimitAsync(cluster, kind.Name, requests: 8);
+                await WriteSlowlyAsync(ledger, client, count: 16, size: 10);
+                await ledger.CheckAsync(client);
+
+                // These do not fit into a small buffer. The burst and the last value take no time.
+                await LimitAsync(cluster, kind.Name, bytes: 160_000);
+                await WriteSlowlyAsync(ledger, client, count: 5, size: 80_000);
+                await ledger.CheckAsync(client);
+                await Eventually.TrueAsync(
+                    () => Math.Min(usage.ReceivedBytes, usage.SentBytes) >= 400_000, $"the bytes of {kind.Name}");
+
+                Answer[] answers = await WhileInDebtAsync(cluster, throttle, () => ledger.AppendAsync(client, 10));
+                Assert.DoesNotContain(Answer.Unknown, answers);
+                await WhileInDebtAsync(cluster, throttle, () => kind.ReadAsync(client));
+                await ledger.CheckAsync(client);
+            }
+
+            await LimitAsync(cluster, kind.Name, connections: 1);
+            await Eventually.TrueAsync(() => usage.Connections == 0, $"no {kind.Name} connection");
+            using (KindConnection first = cluster.Connect(kind, "a"))
+            using (KindConnection second = cluster.Connect(kind, "a"))
+            {
+                await first.SendAsync([]);
+                await Eventually.TrueAsync(() => usage.Connections == 1, $"one {kind.Name} connection");
+                await second.SendLastAsync([]);
+                await Eventually.TrueAsync(() => usage.Throttled(ThrottleReason.Connections) == 1, "a refusal");
+            }
+        }));
+
+        KindSample queues = KindSample.All.OfType<AmqpSample>().Single();
+        using KindConnection sqs = cluster.Connect(queues, "a");
+        await LimitAsync(cluster, queues.Name);
+        RawS3Response listed = await WhileInDebtAsync(
+            cluster, KeyspaceThrottles.Of(cluster.NodeOf("a")).For(queues.Name),
+            () => sqs.InsistAsync("POST /", [.. "{}"u8], AmqpSample.Target("ListQueues")));
+        Assert.Equal(200, listed.Status);
+    }
+
+    [Fact]
+    public async Task The_client_port_limits_data_requests_and_never_the_operator_or_keep_alives()
+    {
+        await using var cluster = new KindCluster([], "a") { IsSteady = true };
+        await cluster.CreateAsync();
+        KeyspaceThrottle throttle = KeyspaceThrottles.Of(cluster.NodeOf("a")).For("default");
+        var url = new Uri(cluster.ClientUrl("a"));
+        using var client = new RpcClient([url], Time, RetryRules.Never);
+        using var late = new RpcClient([url], Time, RetryRules.Never);
+        using var http = new HttpClient { BaseAddress = url, Timeout = Time };
+        var put = new PutRequest { Key = ByteString.CopyFromUtf8("k") };
+        long lease = (await client.CallAsync(Rpcs.LeaseGrant, new LeaseGrantRequest { TTL = 600 }, Time)).ID;
+
+        await LimitAsync(cluster, "default", connections: 1, bytes: 1);
+        throttle.Count(sent: EndlessDebt);
+        RpcFailure refusal = await Assert.ThrowsAsync<RpcFailure>(() => late.CallAsync(Rpcs.Put, put, Time));
+        Assert.Contains("limit of connections", refusal.Message, StringComparison.Ordinal);
+        Assert.Equal(HttpStatusCode.TooManyRequests, await PostAsync("/v3/kv/put", """{"key":"aw=="}"""));
+        await late.CallAsync(Rpcs.Status, new StatusRequest(), Time);
+        await client.CallAsync(Rpcs.Range, new RangeRequest { Key = ByteString.CopyFromUtf8("health") }, Time);
+        await using (RpcStream<LeaseKeepAliveRequest, LeaseKeepAliveResponse> renewals =
+            late.OpenStream(Rpcs.LeaseKeepAlive, 0))
+        {
+            await renewals.WriteAsync(new LeaseKeepAliveRequest { ID = lease });
+            Assert.Equal(600, (await renewals.ReadAsync().WaitAsync(Time))!.TTL);
+        }
+
+        await WhileInDebtAsync(cluster, throttle, () => late.CallAsync(Rpcs.Put, put, Time));
+        Assert.Equal(
+            HttpStatusCode.OK,
+            await WhileInDebtAsync(cluster, throttle, () => PostAsync("/v3/kv/put", """{"key":"aw=="}""")));
+        const string Transaction = """{"parts": [{"keyspace": "default", "then": [["put", "k", "v"]]}]}""";
+        Assert.Contains(
+            await WhileInDebtAsync(cluster, throttle, () => PostAsync("/v1/transactions", Transaction)),
+            new[] { HttpStatusCode.OK, HttpStatusCode.TooManyRequests });
+
+        async Task<HttpStatusCode> PostAsync(string path, string json)
+        {
+            using var body = new StringContent(json);
+            using HttpResponseMessage response = await http.PostAsync(new Uri(path, UriKind.Relative), body);
+            return response.StatusCode;
+        }
+    }
+
+    private static async Task LimitAsync(
+        KindCluster cluster, string keyspace, int connections = 0, int requests = 0, long bytes = 0)
+    {
+        using RpcClient admin = cluster.Admin("a");
+        var request = new KeyspaceLimitsRequest
+        {
+            Name = keyspace,
+            Limits = new() { Connections = connections, RequestsPerSecond = requests, BytesPerSecond = bytes },
+        };
+        await Eventually.HoldsAsync(() => admin.CallAsync(Rpcs.KeyspaceSetLimits, request, Time));
+        await Eventually.TrueAsync(() => cluster.NodeOf("a").Keyspaces.LimitsOf(keyspace) is var set
+            && (set.Connections, set.RequestsPerSecond, set.BytesPerSecond) == (connections, requests, bytes));
+    }
+
+    private static async Task WriteSlowlyAsync(Ledger ledger, KindConnection client, int count, int size)
+    {
+        long begun = Stopwatch.GetTimestamp();
+        for (int i = 0; i < count; i++) { await ledger.WriteAsync(client, size); }
+        TimeSpan took = Stopwatch.GetElapsedTime(begun);
+        Assert.True(took.TotalSeconds > 0.95, $"{count} {ledger.Name} writes of {size} bytes took only {took}.");
+    }
+
+    // The request can end only if it notices that the operator has lifted the limit.
+    private static async Task<T> WhileInDebtAsync<T>(
+        KindCluster cluster, KeyspaceThrottle throttle, Func<Task<T>> request)
+    {
+        await LimitAsync(cluster, throttle.Name, bytes: 1);
+        throttle.Count(sent: EndlessDebt);
+        long waits = throttle.Usage.Throttled(ThrottleReason.Bytes);
+        Task<T> waiting = request();
+        await Eventually.TrueAsync(
+            () => throttle.Usage.Throttled(ThrottleReason.Bytes) > waits, $"a delayed request to {throttle.Name}");
+        await LimitAsync(cluster, throttle.Name);
+        return await waiting.WaitAsync(Time);
+    }
+}
