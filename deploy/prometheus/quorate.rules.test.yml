@@ -333,3 +333,18 @@ tests:
             exp_annotations:
               summary: a transaction on a had other results than its client received
               description: This is a bug. Report it with the log line transaction-results-differ.
+  - interval: 1m
+    input_series:
+      - series: 'quorate_keyspace_throttled_total{job="quorate", instance="a", keyspace="carts", resource="bytes"}'
+        values: '0+60x20'
+      - series: 'quorate_keyspace_throttled_total{job="quorate", instance="a", keyspace="burst", resource="bytes"}'
+        values: '0 60+0x19'
+    alert_rule_test:
+      - {eval_time: 10m, alertname: QuorateKeyspaceThrottled}
+      - eval_time: 18m
+        alertname: QuorateKeyspaceThrottled
+        exp_alerts:
+          - exp_labels: {severity: warning, job: quorate, keyspace: carts, resource: bytes}
+            exp_annotations:
+              summary: the keyspace carts stays at its limit of bytes
+              description: Reduce the load of its clients, or raise the limit with quorate keyspace update.

@@ -67,6 +67,13 @@ groups:
         annotations:
           summary: "the keyspace {{ $labels.keyspace }} refuses writes ({{ $labels.check }})"
           description: Delete data or raise the quota. For an etcd keyspace, disarm the alarm afterwards.
+      - alert: QuorateKeyspaceThrottled
+        expr: sum by (job, keyspace, resource) (rate(quorate_keyspace_throttled_total[5m])) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "the keyspace {{ $labels.keyspace }} stays at its limit of {{ $labels.resource }}"
+          description: Reduce the load of its clients, or raise the limit with quorate keyspace update.
       - alert: QuorateDiskFillsUp
         expr: predict_linear(quorate_disk_free_bytes[6h], 24 * 3600) < 0 or predict_linear(quorate_disk_free_inodes[6h], 24 * 3600) < 0
         for: 1h

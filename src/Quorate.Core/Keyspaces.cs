@@ -224,8 +224,8 @@ public sealed class KeyspaceList
     public ulong LockId { get; private init; }
 
     /// <summary>The limits that differ from <see cref="KeyspaceLimits.None"/>, by the keyspace's name.</summary>
-    public ImmutableDictionary<string, KeyspaceLimits> Limits { get; private init; } =
-        ImmutableDictionary.Create<string, KeyspaceLimits>(StringComparer.Ordinal);
+    public ImmutableSortedDictionary<string, KeyspaceLimits> Limits { get; private init; } =
+        ImmutableSortedDictionary.Create<string, KeyspaceLimits>(StringComparer.Ordinal);
 
     /// <summary>True if every keyspace is closed to anonymous clients.</summary>
     public bool IsLocked => LockId % 2 == 1;
@@ -309,7 +309,7 @@ public sealed class KeyspaceList
         new(Next, _byName, _byShard, _changes) { Told = told, LockId = LockId, Limits = Limits };
 
     /// <summary>The list with other <see cref="Limits"/>. <see cref="ChangedSince"/> does not report that.</summary>
-    public KeyspaceList WithLimits(ImmutableDictionary<string, KeyspaceLimits> limits) =>
+    public KeyspaceList WithLimits(ImmutableSortedDictionary<string, KeyspaceLimits> limits) =>
         new(Next, _byName, _byShard, _changes) { Told = Told, LockId = LockId, Limits = limits };
 
     /// <summary>The list with another <see cref="LockId"/>.</summary>

@@ -45,6 +45,7 @@ internal sealed class EtcdMetrics
         if (counters is not null) { WriteNode(page, counters); }
         WriteCalls(page);
         DoorMetrics.Write(page, _options.Doors, _options.Keyspace == KeyspaceRules.DefaultName ? null : _options.Keyspace);
+        KeyspaceMetrics.Write(page, _options.Node, _options.Keyspace);
         SecurityMetrics.Write(page, _options);
         ProcessMetrics.Write(page);
         return page.ToString();

@@ -17,9 +17,9 @@ internal static class LimitRecords
     private static ReadOnlySpan<byte> Prefix => [0x0F, 0xFF, 0x01];
 
     /// <summary>The limits in a store, by the name of their keyspace.</summary>
-    public static ImmutableDictionary<string, KeyspaceLimits> ReadAll(IStoreReader store)
+    public static ImmutableSortedDictionary<string, KeyspaceLimits> ReadAll(IStoreReader store)
     {
-        ImmutableDictionary<string, KeyspaceLimits> all = KeyspaceList.Empty.Limits;
+        ImmutableSortedDictionary<string, KeyspaceLimits> all = KeyspaceList.Empty.Limits;
         using ICursor cursor = store.OpenCursor(Prefix, [0x0F, 0xFF, 0x02]);
         for (bool isValid = cursor.SeekFirst(); isValid; isValid = cursor.Next())
         {

@@ -74,6 +74,22 @@ public sealed class AuditTests(ProtectedServer server) : IClassFixture<Protected
             "dashboard-action dashboard default root failed action=maintenance/move-leader to=nobody");
     }
 
+    [Fact]
+    public async Task Only_root_changes_limits_and_the_lines_have_only_the_given_values()
+    {
+        string[] update = ["keyspace", "update", "team", "--weight"];
+        server.Run("app:pw", [.. update, "9"]);
+        server.Run(ClusterRoot, [.. update, "11"]).Succeeded();
+        const string Change = """{"keyspace":"default","name":"team","connections":0,"weight":10}""";
+        Assert.Equal(403, (int)(await server.DashboardAsync("app:pw", "keyspaces/limits", Change)).Status);
+        Assert.Equal(200, (int)(await server.DashboardAsync(ClusterRoot, "keyspaces/limits", Change)).Status);
+        await ExpectAsync(
+            "keyspace-limits etcd default app denied keyspace=team weight=9",
+            "keyspace-limits etcd default root ok keyspace=team weight=11",
+            "keyspace-limits etcd default root ok keyspace=team connections=0 weight=10",
+            "dashboard-action dashboard default app denied action=keyspaces/limits");
+    }
+
     // Each text is the beginning of a line's summary. No line has a secret, or an address that a client made up.
     private async Task ExpectAsync(params string[] expected)
     {

@@ -124,6 +124,16 @@ internal static class ClusterWords
             }
         }
 
+        foreach (IGrouping<string, string> throttling in
+            from node in nodes
+            from keyspace in node.Now["node"].Object("keyspaces")
+            where keyspace.Value.Texts("throttled").Length > 0
+            group node.Name by keyspace.Key)
+        {
+            string text = $"{throttling.Key} has reached a limit on {string.Join(", ", throttling)}";
+            Add($"throttled-{throttling.Key}", "warn", $"{text}, so its clients are throttled", "keyspaces");
+        }
+
         return items;
 
         void Add(string id, string level, string text, string page) =>

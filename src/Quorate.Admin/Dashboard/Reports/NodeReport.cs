@@ -34,6 +34,7 @@ public sealed class NodeReport(INodeClient node, Func<NodeCounters> counters, Ev
     private readonly ulong _run = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8)) | 1;
     private readonly long _started = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
     private readonly RecentCounts _recent = new();
+    private readonly KeyspaceReport _keyspaces = new(node);
 
     /// <summary>What clients connect to, as soon as there is something.</summary>
     public DoorHost? Host { get; set; }
@@ -124,6 +125,7 @@ public sealed class NodeReport(INodeClient node, Func<NodeCounters> counters, Ev
             self["labels"] = Texts(labels.All);
         }
 
+        if (node.Level >= FeatureLevel.KeyspaceLimits) { self["keyspaces"] = _keyspaces.Make(Environment.TickCount64); }
         if (calls.Syncs(_recent) is { } syncs) { self["sync"] = syncs; }
         if (names.Records.GetValueOrDefault(node.Node) is { } record)
         {

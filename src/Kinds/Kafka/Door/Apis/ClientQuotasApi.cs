@@ -8,8 +8,8 @@ namespace Quorate.Kafka.Door.Apis;
 /// <summary>Serves the requests about client quotas. There are none, and none can be set.</summary>
 internal static class ClientQuotasApi
 {
-    private const string Unsupported = "Quorate does not enforce client quotas. To limit the size of a keyspace, use "
-        + "'quorate keyspace update NAME --quota-bytes BYTES'.";
+    private const string Unsupported = "Quorate does not enforce client quotas. To limit a keyspace, use "
+        + "'quorate keyspace update NAME' with --max-bytes-per-second, --max-requests-per-second or --quota-bytes.";
 
     /// <summary>Serves DescribeClientQuotas.</summary>
     public static async ValueTask DescribeAsync(KafkaCall call)
