@@ -57,6 +57,10 @@ public sealed class ClusterViewTests
         ["merges fall behind"] = (
             Told.Cluster(3, static nodes => nodes[1]["node"]!["queues"]!["pressure"] = 700), Healthy,
             ["warn: n2's disk is overloaded, so writes are throttled"]),
+        ["a keyspace is throttled"] = (
+            Told.Cluster(3, static nodes => nodes[1]["node"]!["keyspaces"] =
+                JsonNode.Parse("""{"idle":{},"team":{"throttled":["bytes"]}}""")),
+            Healthy, ["warn: team has reached a limit on n2, so its clients are throttled"]),
         ["a cut link"] = (
             Told.Cluster(3, static nodes => nodes[1]["peers"]!["n3"]!["up"] = false), Healthy,
             ["warn: n2 cannot reach n3"]),
