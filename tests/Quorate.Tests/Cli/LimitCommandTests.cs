@@ -108,7 +108,7 @@ public sealed class LimitCommandTests : IAsyncDisposable
         using var output = new StringWriter { NewLine = "\n" };
         using var error = new StringWriter();
         string target = member is null ? "" : $" --endpoints {_servers.Port(member)}";
-        if (member is not null && line.Split(' ')[0] is not ("backup" or "snapshot")) { target += " --timeout 2m"; }
+        if (member is not null && line.Split(' ')[0] is "keyspace" or "kv") { target += " --timeout 2m"; }
         int code = await CommandLine.RunAsync((line + target).Split(' '), output, error);
         Assert.True(code == (int)expected, $"'{line}' returned {code}: {error}");
         return (expected == ExitCode.Ok ? output : error).ToString();
