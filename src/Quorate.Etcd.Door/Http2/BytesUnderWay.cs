@@ -14,6 +14,9 @@ internal sealed class BytesUnderWay(long most, BytesUnderWay? all = null, Common
     /// <summary>True if a keyspace other than <c>default</c> may begin a call. The last quarter is reserved.</summary>
     public bool HasSharedRoom => Volatile.Read(ref _bytes) < most / 4 * 3 && all is not { HasSharedRoom: false };
 
+    /// <summary>True if a call may begin that can wait for its keyspace's limits. It leaves half to others.</summary>
+    public bool HasRoomToWait => Volatile.Read(ref _bytes) < most / 2 && all is not { HasRoomToWait: false };
+
     /// <summary>So many are held now.</summary>
     public long Count => Volatile.Read(ref _bytes);
 

@@ -97,6 +97,9 @@ internal sealed class Http2Caller : IAsyncDisposable
     /// <param name="isDefault">True for the keyspace <c>default</c>, which has a reserve.</param>
     public bool HasRoom(bool isDefault) => isDefault ? _underWay.HasRoom : _underWay.HasSharedRoom;
 
+    /// <inheritdoc cref="BytesUnderWay.HasRoomToWait"/>
+    public bool HasRoomToWait => _underWay.HasRoomToWait;
+
     /// <summary>Begins a call.</summary>
     /// <param name="headers">Encoded without a table.</param>
     /// <param name="body">The request, or its beginning. Unchanged until the call has ended.</param>

@@ -140,6 +140,8 @@ internal sealed class GrpcRouting(CallRouter router, IHttp2Server doors, bool is
     private sealed class Call(CallRouter router, Http2Stream stream, byte[] request, bool isStreaming, TimeSpan? time, CancellationToken stop)
         : RoutedCall(router.Callers, stream.Keyspace!, router.Rpcs.IsRepeatable(stream.Path!) || stream.OwnLease is not null, time, stop)
     {
+        protected override bool MayBeDelayed => !isStreaming && EtcdRpcs.IsLimited(stream.Path!);
+
         protected override ReadOnlyMemory<byte> Request => request;
 
         protected override PipeReader? Requests => isStreaming ? stream.Requests!.Reader : null;

@@ -20,6 +20,9 @@ internal sealed class MemberCallers(ICallConnections connections, DoorHost host,
     private readonly ConcurrentDictionary<NodeId, Place> _places = new();
     private volatile bool _isEnding;
 
+    /// <summary>True if the member that serves a keyspace may delay its requests.</summary>
+    public bool IsLimited(string keyspace) => host.Options.Throttles?.Find(keyspace) is { IsLimited: true };
+
     /// <summary>The connection to a member; null if it cannot be had now.</summary>
     public ValueTask<Http2Caller?> ToAsync(NodeId member)
     {

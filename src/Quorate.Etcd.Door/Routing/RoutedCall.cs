@@ -15,6 +15,9 @@ namespace Quorate.FrontDoors.Routing;
 /// <param name="stop">The client waits no longer, or this node does not serve any more.</param>
 internal abstract class RoutedCall(MemberCallers callers, string keyspace, bool isRepeatable, TimeSpan? timeLeft, CancellationToken stop) : IRoutedCall
 {
+    // A limited keyspace may not read for long. What it has yet to get then stays in the client's socket.
+    private const int LimitedStepBytes = 8 * 1024;
+
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
     private readonly long? _until = timeLeft is { } left ? Environment.TickCount64 + (long)Math.Ceiling(left.TotalMilliseconds) : null;
@@ -41,6 +44,9 @@ internal abstract class RoutedCall(MemberCallers callers, string keyspace, bool 
     /// <summary>What follows of the request; null: nothing.</summary>
     protected virtual PipeReader? Requests => null;
 
+    /// <summary>True if the whole request is held while the other member delays it for a keyspace's limits.</summary>
+    protected virtual bool MayBeDelayed => false;
+
     protected CancellationToken Stop { get; } = stop;
 
     /// <inheritdoc/>
@@ -48,6 +54,7 @@ internal abstract class RoutedCall(MemberCallers callers, string keyspace, bool 
     {
         if (await callers.ToAsync(member).ConfigureAwait(false) is not { } caller) { return SentCallEnd.Declined; }
         if (!caller.HasRoom(Keyspace == KeyspaceRules.DefaultName)) { return SentCallEnd.Crowded; }
+        if (!caller.HasRoomToWait && MayBeDelayed && callers.IsLimited(Keyspace)) { return SentCallEnd.Crowded; }
         var headers = new HeaderBlock();
         WriteHeaders(headers);
         if (_until is { } until) { headers.Add("grpc-timeout"u8, TextOf(until - Environment.TickCount64)); }
@@ -114,6 +121,7 @@ internal abstract class RoutedCall(MemberCallers callers, string keyspace, bool 
     protected virtual async Task SendRestAsync(PipeReader requests, SentCall call)
     {
         long sent = 0;
+        bool isCaughtUp = false; // The pipe has no bytes that an earlier read has looked at.
         try
         {
             if (!Request.IsEmpty) { await call.SendAsync(Request, isLast: false).ConfigureAwait(false); }
@@ -135,6 +143,11 @@ internal abstract class RoutedCall(MemberCallers callers, string keyspace, bool 
                     return;
                 }
 
+                if (isCaughtUp && read.Buffer.Length > LimitedStepBytes && callers.IsLimited(Keyspace))
+                {
+                    read = new(read.Buffer.Slice(0, LimitedStepBytes), read.IsCanceled, isCompleted: false);
+                }
+
                 byte[] more = read.Buffer.Slice(sent).ToArray();
                 if (more.Length > 0) { BeforeSending(); }
                 if (more.Length > 0 || read.IsCompleted) { await call.SendAsync(more, isLast: read.IsCompleted).ConfigureAwait(false); }
@@ -144,7 +157,7 @@ internal abstract class RoutedCall(MemberCallers callers, string keyspace, bool 
                     requests.AdvanceTo(read.Buffer.End);
                     Forget((int)sent);
                     call.Forget((int)sent);
-                    sent = 0;
+                    (sent, isCaughtUp) = (0, true);
                 }
                 else
                 {

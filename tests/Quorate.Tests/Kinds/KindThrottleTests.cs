@@ -70,6 +70,37 @@ public sealed class KindThrottleTests
         Assert.Equal(200, listed.Status);
     }
 
+    // The large values cross the link in the small steps of a limited keyspace.
+    [Fact]
+    [Trait("Category", "Long")]
+    public async Task A_forwarded_request_to_a_limited_keyspace_counts_once()
+    {
+        const int Bytes = 400_000;
+        string[] members = ["a", "b"];
+        await using var cluster = new KindCluster(KindSample.All, members);
+        await cluster.CreateAsync(replicas: 1);
+        await Task.WhenAll(KindSample.All.Select(async kind =>
+        {
+            string holder = await cluster.OnlyHolderAsync(kind);
+            using KindConnection client = cluster.Connect(kind, members.Single(member => member != holder));
+            var ledger = new Ledger(kind);
+            await ledger.BeginAsync(client);
+            await LimitAsync(cluster, kind.Name, bytes: Bytes);
+
+            // A move or an election makes the client repeat a write, and each attempt counts.
+            await Eventually.HoldsAsync(async () =>
+            {
+                long before = Received();
+                Assert.Equal([Answer.Done], await ledger.AppendAsync(client, Bytes));
+                Assert.InRange(Received() - before, Bytes, Bytes * 3 / 2);
+            });
+            await ledger.CheckAsync(client);
+
+            long Received() =>
+                members.Sum(member => KeyspaceThrottles.Of(cluster.NodeOf(member)).For(kind.Name).Usage.ReceivedBytes);
+        }));
+    }
+
     [Fact]
     public async Task The_client_port_limits_data_requests_and_never_the_operator_or_keep_alives()
     {
