@@ -97,7 +97,7 @@ internal sealed class KeyspaceThrottle(string name, Func<KeyspaceList> keyspaces
     /// <param name="bytesOnly">True to ignore the limit on requests, for the rest of a request that has begun.</param>
     public ThrottleTurn Pace(bool bytesOnly) => IsLimited ? Queue(requests: 0, bytes: 0, !bytesOnly) : default;
 
-    /// <summary>Returns how long to pause before asking again. Zero means that the turn has come, and ends it.</summary>
+    /// <summary>Returns how long to pause before asking again. Zero ends the turn, because it has come.</summary>
     public TimeSpan PauseFor(ref ThrottleTurn turn)
     {
         if (!turn.MustWait) { return TimeSpan.Zero; }

@@ -30,7 +30,7 @@ internal sealed class KeyspaceThrottles
     public static KeyspaceThrottles Of(INodeClient node, TimeProvider? clock = null) =>
         OfNodes.GetValue(node, member => new(member, clock ?? TimeProvider.System));
 
-    /// <summary>Returns the throttle of a keyspace that a client has named, or null if there is no such keyspace.</summary>
+    /// <summary>Returns the throttle of a keyspace that a client has named, or null if it does not exist.</summary>
     public KeyspaceThrottle? Find(string name) =>
         !Exists(name) ? null : _byName.TryGetValue(name, out KeyspaceThrottle? known) ? known : For(name);
 

@@ -12,7 +12,7 @@ internal sealed class TokenBucket
     /// <summary>The tokens per second; 0 for no limit.</summary>
     public long Rate { get; private set; }
 
-    /// <summary>Sets the rate. A new limit starts with a full bucket, and the end of a limit forgives the debt.</summary>
+    /// <summary>Sets the rate. A new limit starts with a full bucket, and lifting one clears the debt.</summary>
     public void SetRate(long rate)
     {
         _earned = Rate == 0 || rate == 0 ? _taken + rate : Math.Min(_earned, _taken + rate);

@@ -166,7 +166,7 @@ internal static class EtcdRpcs
                 && path != "/etcdserverpb.Lease/LeaseKeepAlive"),
     ];
 
-    /// <summary>True if a keyspace's limits apply to an RPC. Keep-alives, health and administration are exempt.</summary>
+    /// <summary>True if limits apply to an RPC. Keep-alives, health and administration are exempt.</summary>
     public static bool IsLimited(string path) => LimitedPaths.Contains(path);
 
     /// <summary>True if a call takes a place in a queue, which its lease has once, and waits until that is the first.</summary>

@@ -40,7 +40,7 @@ public sealed class KeyspaceThrottleTests
         ThrottleTurn[] turns = [.. Enumerable.Range(0, 11).Select(_ => _throttle.Admit(0))];
         Assert.Equal([0, 0, 0, 0, 0, 0, 0, 0, 125, 125, 125], turns.Select(MillisecondsOf));
         Assert.Equal(3, _throttle.Usage.Throttled(ThrottleReason.Requests));
-        Assert.Equal(TimeSpan.FromMilliseconds(125 + 250 + 375), _throttle.Usage.ThrottledTime(ThrottleReason.Requests));
+        Assert.Equal(125 + 250 + 375, _throttle.Usage.ThrottledTime(ThrottleReason.Requests).TotalMilliseconds);
     }
 
     [Fact]

@@ -133,9 +133,9 @@ public sealed class KindThrottleTests
             HttpStatusCode.OK,
             await WhileInDebtAsync(cluster, throttle, () => PostAsync("/v3/kv/put", """{"key":"aw=="}""")));
         const string Transaction = """{"parts": [{"keyspace": "default", "then": [["put", "k", "v"]]}]}""";
-        Assert.Contains(
-            await WhileInDebtAsync(cluster, throttle, () => PostAsync("/v1/transactions", Transaction)),
-            new[] { HttpStatusCode.OK, HttpStatusCode.TooManyRequests });
+        HttpStatusCode status =
+            await WhileInDebtAsync(cluster, throttle, () => PostAsync("/v1/transactions", Transaction));
+        Assert.True(status is HttpStatusCode.OK or HttpStatusCode.TooManyRequests, $"The status is {status}.");
 
         async Task<HttpStatusCode> PostAsync(string path, string json)
         {

@@ -66,7 +66,7 @@ internal sealed class SessionThrottle(KeyspaceThrottle throttle, TimeProvider cl
         return true;
     }
 
-    /// <summary>Counts the bytes of a request that has its response. An empty response to a throttled fetch is free.</summary>
+    /// <summary>Counts the bytes of a served request. The empty response to a throttled fetch is free.</summary>
     public void Count(KafkaCall call, int requestBytes)
     {
         int sent = call.HasAnswer ? call.Answer.Bytes.Length : 0;

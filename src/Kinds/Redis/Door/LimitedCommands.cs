@@ -4,7 +4,7 @@ using Quorate.Redis.Machine;
 
 namespace Quorate.Redis.Door;
 
-/// <summary>Delays the commands of a keyspace that has limits. Redis has no error that its clients would retry.</summary>
+/// <summary>Delays the commands of a limited keyspace. Redis has no error that its clients would retry.</summary>
 internal static class LimitedCommands
 {
     // The size of replies is known only afterwards, so a long batch of reads could run up any debt.
