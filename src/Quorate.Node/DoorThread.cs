@@ -27,6 +27,9 @@ public static class DoorThread
     [ThreadStatic]
     private static long _owedBytes;
 
+    [ThreadStatic]
+    private static bool _runsLoop;
+
     private const int MaxInlineBytes = 16 * 1024;
     private const int MostTurns = 16; // That one call of DoOwed runs: clients who ask again and again do not hold the thread for ever.
 
@@ -64,6 +67,16 @@ public static class DoorThread
     /// <summary>True if this thread owes the node something: <see cref="DoOwed"/> is to be called soon.</summary>
     public static bool IsOwing => _owed is not null || _owedTurn is not null;
 
+    /// <summary>True while this thread is within a turn of a loop, where doors' callbacks run too.</summary>
+    internal static bool RunsLoop
+    {
+        get => _runsLoop;
+        set => _runsLoop = value;
+    }
+
+    /// <summary>False while this thread runs a loop or owes it a turn, since a second loop would hold up both.</summary>
+    internal static bool MayHelp => !_runsLoop && _owedTurn is null;
+
     /// <summary>Does what this thread owes the node; may take as long as the disk. Throws nothing.</summary>
     public static void DoOwed()
     {
@@ -92,9 +105,9 @@ public static class DoorThread
     }
 
     // Much work from several clients goes to the loop's own thread, so that parsing, syncing and applying overlap.
-    internal static void NoteProposal(int bytes)
+    internal static void NoteProposal(NodeLoop loop, int bytes)
     {
-        if (_owedTurn is not { } loop) { return; }
+        if (_owedTurn != loop) { return; }
         (_owedCommands, _owedBytes) = (_owedCommands + 1, _owedBytes + bytes);
         if (_owedCommands == 1 || _owedBytes <= MaxInlineBytes) { return; }
         _owedTurn = null;

@@ -2,7 +2,7 @@ namespace Quorate.Node;
 
 /// <summary>
 /// A claim to run a command that holds much memory. A small heap has room for only one such command, be it a write on
-/// the node's loop or a read in a door, so they take turns in order of arrival. One caller at a time.
+/// a loop or a read in a door, so they take turns in order of arrival. One caller at a time.
 /// </summary>
 /// <remarks>The holder must not wait for a write, because that write may need the turn.</remarks>
 /// <param name="gate">Admits one holder; null admits all.</param>
@@ -21,6 +21,9 @@ internal sealed class LargeCommandTurn(SemaphoreSlim? gate)
         : this(HeapGate)
     {
     }
+
+    /// <summary>The gate for the loops of one node. Even on a large heap, only one of them runs a large command.</summary>
+    public static SemaphoreSlim NewGateForLoops() => HeapGate ?? new(1, 1);
 
     /// <summary>Takes the turn if it is free. Otherwise the caller does not join the queue.</summary>
     public bool TryTake()

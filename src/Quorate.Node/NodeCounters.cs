@@ -21,6 +21,12 @@ public sealed record PeerCounters(
     public LatencySummary? RoundTrips { get; init; }
 }
 
+/// <summary>Counts of one loop since the node started.</summary>
+/// <param name="Replicas">The replicas that it serves now.</param>
+/// <param name="Turns">Its turns.</param>
+/// <param name="CpuTime">Their CPU time, estimated from a sample.</param>
+public sealed record LoopCounters(int Replicas, long Turns, TimeSpan CpuTime);
+
 /// <summary>What a node can be measured by; a copy, as of now.</summary>
 /// <param name="Syncs">Each write and sync of the log.</param>
 /// <param name="SyncQueueBatches">Batches that wait for the sync thread.</param>
@@ -41,8 +47,17 @@ public sealed record NodeCounters(
     int JobsRunning, long LoopTurns, long SkippedTicks, long FreeBytes, bool DiskNearlyFull, long MergeRate, TimeSpan MergesWaited,
     IReadOnlyList<PeerCounters> Peers)
 {
-    /// <summary>The CPU time of the loop's turns, estimated from a sample.</summary>
+    /// <summary>The CPU time of all loops' turns, estimated from a sample.</summary>
     public TimeSpan LoopCpuTime { get; init; }
+
+    /// <summary>The counts of each loop. The system loop comes first.</summary>
+    public IReadOnlyList<LoopCounters> Loops { get; init; } = [];
+
+    /// <summary>How often the data loops have paused for the controllers.</summary>
+    public long ControlTurns { get; init; }
+
+    /// <summary>The time that the work of those pauses has taken.</summary>
+    public TimeSpan ControlTime { get; init; }
 
     /// <summary>The free inodes of the disk; negative if they are unlimited or unknown.</summary>
     public long FreeInodes { get; init; } = -1;

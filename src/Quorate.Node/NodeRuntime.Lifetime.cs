@@ -1,6 +1,7 @@
 using Quorate.Core;
 using Quorate.Node.Files;
 using Quorate.Node.Logging;
+using Quorate.Node.Loop;
 using Quorate.Node.Peers;
 using Quorate.Replication;
 
@@ -56,7 +57,7 @@ public sealed partial class NodeRuntime
             new("peer-address", string.Join(',', _network.Locals)), new("data-directory", _options.DataDirectory));
         _sync.Start();
         _jobs.Start();
-        _loop.Start(_core, _network, _sync, _jobs);
+        _loops.Start(_core, _network, _sync, _jobs);
         _network.Start();
         _loopChecks = Supervisor.Every("loop-watch", TimeSpan.FromSeconds(1), _health.CheckLoop);
         _directoryChecks = Supervisor.Every("directory-watch", TimeSpan.FromSeconds(1), _directory.Look);
@@ -65,12 +66,11 @@ public sealed partial class NodeRuntime
     // Final. Any thread. From the first line on nothing is acknowledged and nothing is sent.
     private void Fail(Exception cause)
     {
-        _guard.HasFailed = true;
+        _loops.Halt();
         if (Interlocked.Exchange(ref _isFailing, 1) != 0) { return; }
         var error = new FatalError(cause);
         try
         {
-            _inbox.Close();
             bool isDisk = cause is DiskException or CorruptFileException;
             _log.Write(
                 LogSeverity.Error, "fatal", new("exit-code", error.ExitCode), new("kind", cause.GetType().Name),
@@ -113,27 +113,26 @@ public sealed partial class NodeRuntime
         _directoryChecks?.Dispose();
         _directory.Dispose();
         Supervisor.Dispose();
-        if (isGraceful) { Post(core => _loop.StopBy(core, until)); }
+        if (isGraceful) { _loops.System.Post(() => _loops.System.StopBy(until)); }
         else { Abandon(); }
 
         // A loop that hangs is given two seconds more than the time it was told.
-        bool loopEnded = _loop.Join(Left(until) + TimeSpan.FromSeconds(2));
-        bool wasGraceful = loopEnded && !_guard.HasFailed;
+        bool loopEnded = _loops.Join(Left(until) + TimeSpan.FromSeconds(2));
+        bool wasGraceful = loopEnded && !_loops.HasFailed;
         if (wasGraceful) { _network.Close(TimeSpan.FromSeconds(1)); }
         else { _network.Dispose(); }
 
         bool isQuiet = _jobs.Stop(Left(until) + TimeSpan.FromSeconds(1)) & _sync.Stop(Left(until) + TimeSpan.FromSeconds(1)) & loopEnded;
-        wasGraceful &= isQuiet && !_guard.HasFailed; // The last sync of all may have failed after the loop had ended.
+        wasGraceful &= isQuiet && !_loops.HasFailed; // The last sync of all may have failed after the loop had ended.
         if (wasGraceful)
         {
             // Only now: closing the log marks everything in it as synced, which after a failure would be a lie.
             _core.Dispose();
             _wal.Dispose();
         }
-        else if (loopEnded)
-        {
-            _guard.Pending.AbandonAll(RequestOutcome.Unknown);
-        }
+
+        // After a graceful stop, only a read that was on its way between two loops is left.
+        foreach (NodeLoop loop in loopEnded ? _loops.All : []) { loop.Guard.Pending.AbandonAll(RequestOutcome.Unknown); }
 
         _log.Write(
             isQuiet ? LogSeverity.Info : LogSeverity.Warning, "node-stopped", new("node", Node.ToString()),
@@ -145,9 +144,8 @@ public sealed partial class NodeRuntime
 
     private void Abandon()
     {
-        _guard.HasFailed = true;
         Interlocked.Exchange(ref _isFailing, 1);
-        _inbox.Close();
+        _loops.Halt();
     }
 
     private static TimeSpan Left(long until) => TimeSpan.FromMilliseconds(Math.Max(0, until - Environment.TickCount64));

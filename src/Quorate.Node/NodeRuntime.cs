@@ -37,14 +37,12 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     private readonly NodeRuntimeOptions _options;
     private readonly INodeLog _log;
     private readonly NodeSurroundings _surroundings;
-    private readonly LoopGuard _guard = new();
-    private readonly Inbox _inbox;
     private readonly LatencyCounter _syncLatency = new();
     private readonly RoundTrips _roundTrips = new();
     private readonly TaskCompletionSource<FatalError> _fatal = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Lock _stopGate = new();
     private readonly DataDirectoryLock _lock;
-    private readonly NodeLoop _loop;
+    private readonly NodeLoops _loops;
     private readonly PeerNetwork _network;
     private readonly NodeCore _core;
     private readonly WriteAheadLog _wal;
@@ -67,23 +65,21 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
         _log = log;
         _surroundings = surroundings;
         Supervisor = new(log, TimeProvider.System);
-        _inbox = new Inbox(options.MaxInboxRequests, options.MaxInboxBytes);
 
         var disk = new RealFileSystem(options.DataDirectory);
         _lock = held ?? DataDirectoryLock.Take(disk.Root);
         try
         {
-            var clock = new TickClock(options.Node.TickMilliseconds);
-            _loop = new NodeLoop(_inbox, log, surroundings.Clock, clock, _guard, Fail);
+            _loops = new NodeLoops(options, log, surroundings.Clock, Fail);
             var self = PeerIdentity.New(options.Node.Cluster, options.Node.Node);
-            _network = new PeerNetwork(self, options.Peer, _loop, log);
+            _network = new PeerNetwork(self, options.Peer, _loops, log);
             try
             {
                 // The session names this run in the deduplication of commands; the incarnation is as unique, but may be seen by anyone.
                 _core = NodeCore.Open(
                     surroundings.Files?.Invoke(disk.Root) ?? disk,
-                    WithSpace(options.Node) with { Together = DoTogether, Wal = FitLog(options.Node.Wal, disk) }, _loop,
-                    PeerHandshake.NewNonce(), new Prng(PeerHandshake.NewNonce()), out _wal);
+                    WithSpace(options.Node) with { Together = DoTogether, Wal = FitLog(options.Node.Wal, disk) },
+                    index => _loops.All[index], PeerHandshake.NewNonce(), new Prng(PeerHandshake.NewNonce()), out _wal);
             }
             catch
             {
@@ -97,16 +93,16 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
             throw;
         }
 
-        _sync = new SyncThread(_wal, _syncLatency, Persisted, Fail);
-        _pace = new JobPace(options.SyncTarget, _syncLatency, () => _loop.MostPressure);
-        _jobs = new JobThreads(options.JobThreads, (job, failure) => _inbox.Post(new InboxItem(InboxKind.JobDone, job, failure)), _pace);
+        _sync = new SyncThread(_wal, new(options.Node), _syncLatency, Persisted, Fail);
+        _pace = new JobPace(options.SyncTarget, _syncLatency, () => _loops.MostPressure);
+        _jobs = new JobThreads(options.JobThreads, _loops.JobDone, _pace);
         Func<DiskSpace> measure = surroundings.Space ?? (() => disk.Reserve.Refill(disk.Space(), options.ReserveBytes));
         _space = new SpaceWatch(
             options.ReserveBytes, measure, log, isNearlyFull => Post(core => core.DiskNearlyFull = isNearlyFull))
         {
             LevelChanged = level => Post(core => core.Space = level),
         };
-        _health = new NodeHealth(_core, _loop, _space, Supervisor, log);
+        _health = new NodeHealth(_core, _loops, _space, Supervisor, log);
         _directory = new DirectoryWatch(disk.Root, _core, _wal, Fail);
         disk.Reserve.Refused = _space.LookSoon;
         disk.WaitForDescriptor = WaitForDescriptor;
@@ -140,7 +136,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
 
         DoorThread.WillWait();
         Thread.Sleep(10);
-        return !_isStopping && !_guard.HasFailed;
+        return !_isStopping && !_loops.HasFailed;
     }
 
     // Asked once the node runs, so there is a watch.
@@ -215,10 +211,10 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     public Task<FatalError> Fatal => _fatal.Task;
 
     /// <summary>Completes if a peer ignores this node because it knows the node by another data directory.</summary>
-    public Task Disowned => _loop.Disowned;
+    public Task Disowned => _loops.Disowned;
 
     /// <summary>Completes if a recovery has given this member up. The process must exit then.</summary>
-    public Task GivenUp => _loop.GivenUp;
+    public Task GivenUp => _loops.GivenUp;
 
     /// <inheritdoc cref="NodeCore.GivenUpMembers"/>
     public ImmutableSortedSet<NodeId> GivenUpMembers => _core.GivenUpMembers;
@@ -237,7 +233,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
 
     /// <inheritdoc cref="NodeCore.LearnGivenUp"/>
     /// <exception cref="OperationCanceledException">The node stopped first.</exception>
-    public Task LearnGivenUpAsync(NodeId by, ImmutableArray<NodeId> members) => CallAsync(core =>
+    public Task LearnGivenUpAsync(NodeId by, ImmutableArray<NodeId> members) => CallSystemLoopAsync(core =>
     {
         core.LearnGivenUp(by, members);
         return true;
@@ -265,7 +261,10 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     /// <inheritdoc/>
     public Func<OrphanedProposal, CancellationToken, ValueTask<ProposeResult>>? Elsewhere
     {
-        set => _guard.Elsewhere = value;
+        set
+        {
+            foreach (NodeLoop loop in _loops.All) { loop.Guard.Elsewhere = value; }
+        }
     }
 
     /// <inheritdoc/>
@@ -280,11 +279,12 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
             if (near.Outcome != RequestOutcome.NoShard || level.Kind == ReadKind.Local) { return new(near); }
         }
 
-        PendingRead request = _guard.Reads.Take() ?? new PendingRead(_guard);
+        NodeLoop loop = _loops.Of(shard) ?? _loops.System;
+        PendingRead request = loop.Guard.Reads.Take() ?? new PendingRead(loop.Guard);
         request.Begin(shard, level, cancellationToken);
-        RequestOutcome? refusal = _inbox.PostRequest(new InboxItem(InboxKind.Read, request), commandBytes: 0, out bool helps);
+        RequestOutcome? refusal = loop.Inbox.PostRequest(new(InboxKind.Read, request), shard, 0, out bool helps);
         if (refusal is { } outcome) { request.Refuse(outcome); }
-        if (helps && !DoorThread.TryOwe(_loop)) { _loop.Help(); }
+        if (helps) { loop.HelpSoon(); }
         return request.Task;
     }
 
@@ -301,7 +301,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     public void Damaged(ShardId shard, CorruptFileException damage) => Post(core => core.Damaged(shard, damage));
 
     /// <inheritdoc/>
-    public ShardStatus? StatusOf(ShardId shard) => _loop.StatusOf(shard);
+    public ShardStatus? StatusOf(ShardId shard) => _loops.Statuses.GetValueOrDefault(shard);
 
     /// <inheritdoc/>
     public bool IsConnectedTo(NodeId member) =>
@@ -330,7 +330,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     {
         try
         {
-            return (await CallAsync(static core => core.Placements()).ConfigureAwait(false))?.Current();
+            return (await CallSystemLoopAsync(static core => core.Placements()).ConfigureAwait(false))?.Current();
         }
         catch (OperationCanceledException)
         {
@@ -358,7 +358,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
         var done = new TaskCompletionSource<RequestOutcome>(TaskCreationOptions.RunContinuationsAsynchronously);
         try
         {
-            await CallAsync(core =>
+            await CallSystemLoopAsync(core =>
             {
                 change(core, outcome => done.TrySetResult(outcome));
                 return true;
@@ -379,7 +379,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     public ICallConnections? BulkCalls => _network.Bulk;
 
     /// <inheritdoc/>
-    public IDisposable Subscribe(ShardId shard, Action published) => _loop.Listeners.Add(shard, published);
+    public IDisposable Subscribe(ShardId shard, Action published) => _loops.Listeners.Add(shard, published);
 
     /// <inheritdoc/>
     public KeyspaceList Keyspaces => _core.Keyspaces;
@@ -413,7 +413,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
         [.. _network.Links.Values.Where(static link => link.Counts.IsConnected).Select(static link => link.Peer)];
 
     /// <summary>State of all shards, at most ten ticks old.</summary>
-    public IReadOnlyCollection<ShardStatus> Statuses => [.. _loop.Statuses];
+    public IReadOnlyCollection<ShardStatus> Statuses => [.. _loops.Statuses.Select(static pair => pair.Value)];
 
     /// <summary>What only some want to know of shards; null for one that is not here.</summary>
     /// <param name="shards">Which.</param>
@@ -425,15 +425,26 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     /// <summary>Whether each request is told where its time went, and not the slow and failed alone: for those who trace. Default: false.</summary>
     public bool TimesAll
     {
-        get => _guard.Times.TellsAll;
-        set => _guard.Times.TellsAll = value;
+        get => _loops.System.Guard.Times.TellsAll;
+        set
+        {
+            foreach (NodeLoop loop in _loops.All) { loop.Guard.Times.TellsAll = value; }
+        }
     }
 
     /// <summary>When entries of logs passed the stages on this node.</summary>
     /// <param name="entries">Which; of a busy group the last half second is known, from the first question on.</param>
     /// <exception cref="OperationCanceledException">The node stopped first.</exception>
-    public Task<ImmutableArray<EntryMoments>> MomentsAsync(ImmutableArray<(ShardId Shard, LogIndex Entry)> entries) =>
-        CallAsync(_ => ImmutableArray.CreateRange(entries, one => _guard.Times.Look(one.Shard, one.Entry)));
+    public async Task<ImmutableArray<EntryMoments>> MomentsAsync(ImmutableArray<(ShardId Shard, LogIndex Entry)> entries)
+    {
+        return [.. await Task.WhenAll(entries.Select(one => Look(one.Shard, one.Entry))).ConfigureAwait(false)];
+
+        Task<EntryMoments> Look(ShardId shard, LogIndex entry)
+        {
+            NodeLoop loop = _loops.Of(shard) ?? _loops.System;
+            return loop.CallAsync(() => loop.Guard.Times.Look(shard, entry));
+        }
+    }
 
     /// <summary>Adds a peer, or changes where it is looked for; a connection that stands is kept.</summary>
     public void SetPeer(PeerAddress address) => _network.SetPeer(address);
@@ -463,7 +474,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     /// <summary>True while files of replicas that have left this node are yet to be deleted. Any thread.</summary>
     public bool GivesBack => _core.GivesBack;
 
-    /// <summary>Hash of a shard's state; see <see cref="NodeCore.HashOf"/>. Holds the loop while it is computed.</summary>
+    /// <summary>Hash of a shard's state; see <see cref="NodeCore.HashOf"/>. All loops wait for it.</summary>
     /// <exception cref="OperationCanceledException">The node stopped first.</exception>
     public Task<(LogIndex Applied, ulong Hash)> HashAsync(ShardId shard) => CallAsync(core => core.HashOf(shard));
 
@@ -477,14 +488,21 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     public NodeCounters Counters()
     {
         (int syncBatches, long syncBytes) = _sync.Waiting;
-        (int requests, long requestBytes) = _inbox.Waiting;
+        (int Requests, long Bytes)[] inboxes = [.. _loops.All.Select(static loop => loop.Inbox.Waiting)];
         (int waiting, int running) = _jobs.Counts;
+        LoopCounters[] loops =
+            [.. _loops.All.Select(loop => new LoopCounters(_core.Loops[loop.Index].ReplicaCount, loop.Turns, loop.CpuTime))];
         return new NodeCounters(
-            _syncLatency.Read(), syncBatches, syncBytes, requests, requestBytes, waiting, running, _loop.Turns,
-            _loop.SkippedTicks, _space.FreeBytes, _space.IsNearlyFull, _pace.Rate, _pace.Waited,
+            _syncLatency.Read(), syncBatches, syncBytes, inboxes.Sum(static inbox => inbox.Requests),
+            inboxes.Sum(static inbox => inbox.Bytes), waiting, running, loops.Sum(static loop => loop.Turns),
+            _loops.All.Max(static loop => loop.SkippedTicks), _space.FreeBytes, _space.IsNearlyFull, _pace.Rate,
+            _pace.Waited,
             [.. _network.Links.Values.Select(link => Counters(link.Peer, link.Counts) with { RoundTrips = _roundTrips.Look(link.Peer, link.RoundTrip) })])
         {
-            LoopCpuTime = _loop.CpuTime,
+            LoopCpuTime = new(loops.Sum(static loop => loop.CpuTime.Ticks)),
+            Loops = loops,
+            ControlTurns = _core.ControlCost.Count,
+            ControlTime = TimeSpan.FromMicroseconds(_core.ControlCost.Microseconds),
             FreeInodes = _space.FreeInodes,
         };
     }
@@ -493,28 +511,33 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
         ShardId shard, ReadOnlyMemory<byte> command, ProposalBuffers? buffers, CancellationToken cancellationToken, CommandIdentity? identity = null)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(command.Length, _options.MaxCommandBytes, nameof(command));
-        PendingProposal request = _guard.Proposals.Take() ?? new PendingProposal(_guard);
+        NodeLoop? owner = _loops.Of(shard);
+        NodeLoop loop = owner ?? _loops.System;
+        PendingProposal request = loop.Guard.Proposals.Take() ?? new PendingProposal(loop.Guard);
         request.Begin(shard, command, buffers, cancellationToken);
         request.Identity = identity;
-        RequestOutcome? refusal = _inbox.PostRequest(new InboxItem(InboxKind.Proposal, request), command.Length, out bool helps);
+
+        // A shard without a loop is refused here. In an inbox, the command could be overtaken by the next one of its
+        // order, which goes to the loop that the shard gets meanwhile.
+        bool helps = false;
+        RequestOutcome? refusal = owner is null ? (_isStopping ? RequestOutcome.Stopping : RequestOutcome.NoShard)
+            : loop.Inbox.PostRequest(new(InboxKind.Proposal, request), shard, command.Length, out helps);
         if (refusal is { } outcome) { request.Refuse(outcome); }
-        if (helps && !DoorThread.TryOwe(_loop)) { _loop.Help(); }
-        DoorThread.NoteProposal(command.Length);
+        if (helps) { loop.HelpSoon(); }
+        DoorThread.NoteProposal(loop, command.Length);
         return request.Task;
     }
 
-    private void Persisted(List<WalBatch> batches)
+    private void Persisted(List<LogBatch> batches)
     {
-        foreach (WalBatch batch in batches) { _space.NoteWritten(batch.Bytes); }
-
-        // A door's thread runs the turn once the log is free again: what its clients read from the disk must not hold up the next write.
-        if (_inbox.PostPersisted(batches) && !DoorThread.TryOwe(_loop)) { _loop.Help(); }
+        foreach (LogBatch batch in batches) { _space.NoteWritten(batch.Records.Bytes); }
+        _loops.Persisted(batches);
     }
 
     // Without a view: this node has no such shard, or none that is fresh enough, as far as it can tell by itself.
     private ReadResult ReadNear(ShardId shard, in ReadLevel level)
     {
-        while (!_isStopping && !_guard.HasFailed)
+        while (!_isStopping && !_loops.HasFailed)
         {
             try
             {
@@ -534,47 +557,18 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
 
     private void Renew(ShardId shard) => Post(core => core.Renew(shard));
 
-    private bool Post(Action<NodeCore> action) => _inbox.Post(new InboxItem(InboxKind.Call, new LoopAction(action)));
+    // Runs an action on the system loop. Returns false if that has ended.
+    private bool Post(Action<NodeCore> action) =>
+        _loops.System.Inbox.Post(new(InboxKind.Action, new Action(() => action(_core))));
 
-    /// <summary>Calls the core between two turns of the loop.</summary>
+    /// <summary>Calls the core in a control turn, so that the function may use every replica.</summary>
     /// <exception cref="OperationCanceledException">The node stopped first.</exception>
-    internal Task<T> CallAsync<T>(Func<NodeCore, T> function)
-    {
-        var call = new LoopFunction<T>(function);
-        if (!_inbox.Post(new InboxItem(InboxKind.Call, call))) { call.Abandon(); }
-        return call.Task;
-    }
+    internal Task<T> CallAsync<T>(Func<NodeCore, T> function) =>
+        _loops.System.CallAsync(() => function(_core), needsControl: true);
+
+    private Task<T> CallSystemLoopAsync<T>(Func<NodeCore, T> function) => _loops.System.CallAsync(() => function(_core));
 
     private static PeerCounters Counters(NodeId peer, PeerLinkCounts counts) => new(
         peer, counts.IsConnected, counts.QueuedBytes, counts.SentBytes, counts.SentFrames, counts.ReceivedBytes,
         counts.ReceivedFrames, counts.DroppedFrames, counts.Connects);
-
-    private sealed class LoopAction(Action<NodeCore> action) : ILoopCall
-    {
-        public void Run(NodeCore core) => action(core);
-
-        public void Abandon()
-        {
-        }
-    }
-
-    private sealed class LoopFunction<T>(Func<NodeCore, T> function) : ILoopCall
-    {
-        private readonly TaskCompletionSource<T> _result = new(TaskCreationOptions.RunContinuationsAsynchronously);
-
-        public Task<T> Task => _result.Task;
-
-        // An exception is NodeCore's and ends the loop, as everywhere.
-        public void Run(NodeCore core)
-        {
-            try { _result.SetResult(function(core)); }
-            catch
-            {
-                Abandon();
-                throw;
-            }
-        }
-
-        public void Abandon() => _result.TrySetCanceled();
-    }
 }

@@ -32,7 +32,7 @@ public sealed record NodeRuntimeOptions
     /// </summary>
     public TimeSpan SyncTarget { get; init; } = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>Most requests that wait for the loop; beyond it they are refused as TooBusy. Default: 100,000.</summary>
+    /// <summary>Most requests that wait for a loop; beyond it they are refused as TooBusy. Default: 100,000.</summary>
     public int MaxInboxRequests { get; init; } = 100_000;
 
     /// <summary>Most bytes of requests that wait for the loop; beyond it they are refused as TooBusy. Default: 64 MiB.</summary>
@@ -47,6 +47,12 @@ public sealed record NodeRuntimeOptions
     /// </summary>
     public long ReserveBytes { get; init; } = 256L * 1024 * 1024;
 
+    /// <summary>
+    /// For benchmarks: each loop sleeps so many times as long as its turns have computed. A small machine then shows
+    /// how the loops scale. Default: 0.
+    /// </summary>
+    internal int LoopSlowdown { get; init; }
+
     /// <summary>Longest graceful stop: handing leaderships over, finishing jobs, closing. Default: 10 s.</summary>
     public TimeSpan StopTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
@@ -59,6 +65,11 @@ public sealed record NodeRuntimeOptions
         if (Node.TickMilliseconds is < 1 or > 1000)
         {
             yield return $"node.tickMilliseconds is {Node.TickMilliseconds}; it must be from 1 to 1000.";
+        }
+
+        if (Node.Loops is < 1 or > NodeConfig.MaxLoops)
+        {
+            yield return $"node.loops is {Node.Loops}; it must be from 1 to {NodeConfig.MaxLoops}.";
         }
 
         if (JobThreads is < 1 or > 64) { yield return $"jobThreads is {JobThreads}; it must be from 1 to 64."; }

@@ -24,7 +24,7 @@ internal static class ServerThreads
     public static int Jobs { get; } = JobsFor(Cores, ServerMemory.Available);
 
     // Loop, log, jobs, links to four members; the runtime's timers, sockets and signals; and passwords that are compared.
-    private static int Others => 24 + Cores + (Jobs - MinJobs);
+    private static int Others => 24 + Cores + (Jobs - MinJobs) + LoopsFor(Cores) - 1;
 
     /// <summary>The maximum number of threads in one group that serves sockets.</summary>
     public static int MostAtSockets { get; private set; } = PerCore * Cores;
@@ -84,6 +84,9 @@ internal static class ServerThreads
         started.ForEach(static thread => thread.Join());
         return started.Count;
     }
+
+    /// <summary>Returns the default number of loops: the system loop, and up to eight data loops.</summary>
+    public static int LoopsFor(int processors) => processors < 4 ? 1 : 1 + Math.Min(8, processors / 2);
 
     /// <summary>Returns half of the processors, from 2 to 8, but fewer if memory is short.</summary>
     public static int JobsFor(int processors, long memoryBytes) =>

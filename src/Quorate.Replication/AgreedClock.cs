@@ -53,6 +53,9 @@ public sealed class AgreedClock
     /// <summary>True while the first answers may still come. A leader appends nothing meanwhile.</summary>
     internal bool IsStarting => !IsConfirmed && (_startTicks > 0 || ExpectsAnswer);
 
+    /// <summary>What the loops need to stamp entries.</summary>
+    internal ClockState State => new(_ticks == 0 ? null : _base, IsConfirmed, IsStarting);
+
     private bool ExpectsAnswer =>
         _answerTicks > 0 && _voters.Any(voter => _node.Hears(voter) && ReadingOf(voter) is null);
 

@@ -3,8 +3,8 @@ using Quorate.Storage.Engine;
 
 namespace Quorate.Replication;
 
-/// <summary>Runs the rest of a long command on a fiber, one step in each turn of the node.</summary>
-internal sealed class CommandSteps(NodeCore node, Replica replica) : ICommandSteps
+/// <summary>Runs the rest of a long command on a fiber, one step in each turn of the loop.</summary>
+internal sealed class CommandSteps(ShardLoop loop, Replica replica) : ICommandSteps
 {
     /// <summary>The work of an ordinary step: some milliseconds.</summary>
     public const int DefaultWork = 2048;
@@ -31,19 +31,19 @@ internal sealed class CommandSteps(NodeCore node, Replica replica) : ICommandSte
     /// True if the next step must wait for a flush or for memory. A tick or a job's end comes back to it.
     /// </summary>
     public bool IsWaiting => IsEngineBehind(replica.Engine) || WaitsForMemory ||
-        (StepWork < DefaultWork && _lastStepTick == node.Now && replica.Buggify("slow-steps"));
+        (StepWork < DefaultWork && _lastStepTick == loop.Now && replica.Buggify("slow-steps"));
 
     // A step may wait long for a merge. If it waits even longer, the disk is full or hangs.
-    private long MaxStallTicks => 10L * node.Config.RequestTicks;
+    private long MaxStallTicks => 10L * loop.Config.RequestTicks;
 
     private bool WaitsForMemory =>
-        _needsMemory && node.LargeCommand is { } holder && (holder != this || !node.ClaimLargeMemory());
+        _needsMemory && loop.LargeCommand is { } holder && (holder != this || !loop.Host.ClaimLargeMemory());
 
     /// <inheritdoc/>
     public void Defer(Action rest)
     {
         Invariant.Holds(_fiber is null, $"a command of {replica.Shard} was deferred twice");
-        (_fiber, _lastStepTick) = (node.NewFiber(rest), node.Now);
+        (_fiber, _lastStepTick) = (loop.Host.NewFiber(rest), loop.Now);
     }
 
     /// <inheritdoc/>
@@ -58,9 +58,9 @@ internal sealed class CommandSteps(NodeCore node, Replica replica) : ICommandSte
     public bool TryFinish()
     {
         if (IsWaiting) { return false; }
-        if (_needsMemory) { node.LargeCommand = this; }
+        if (_needsMemory) { loop.LargeCommand = this; }
         if (WaitsForMemory) { return false; }
-        _lastStepTick = node.Now;
+        _lastStepTick = loop.Now;
         if (_fiber!.Run())
         {
             End();
@@ -74,7 +74,7 @@ internal sealed class CommandSteps(NodeCore node, Replica replica) : ICommandSte
     /// <summary>Counts a tick.</summary>
     public void Tick()
     {
-        if (IsActive && (WaitsForMemory || node.Now - _lastStepTick < MaxStallTicks)) { BusyTicks++; }
+        if (IsActive && (WaitsForMemory || loop.Now - _lastStepTick < MaxStallTicks)) { BusyTicks++; }
     }
 
     /// <summary>Ends the command. If it is unfinished, the engine must not be published afterwards.</summary>
@@ -82,10 +82,12 @@ internal sealed class CommandSteps(NodeCore node, Replica replica) : ICommandSte
     {
         _fiber?.Dispose();
         (_fiber, _needsMemory) = (null, false);
-        if (node.LargeCommand == this) { node.EndLargeCommand(); }
+        if (loop.LargeCommand != this) { return; }
+        loop.LargeCommand = null;
+        loop.Host.ReturnLargeMemory();
     }
 
     // Views keep older memtables alive meanwhile, so only one may wait for its flush.
     private bool IsEngineBehind(StorageEngine engine) => engine.IsSpilling &&
-        (engine.UnflushedBytes >= 2L * node.Config.Engine.MemTableBytes || engine.Pressure >= MaxPressure);
+        (engine.UnflushedBytes >= 2L * loop.Config.Engine.MemTableBytes || engine.Pressure >= MaxPressure);
 }

@@ -1,5 +1,4 @@
 using Quorate.Core;
-using Quorate.Storage.Engine;
 
 namespace Quorate.Replication;
 
@@ -7,18 +6,6 @@ namespace Quorate.Replication;
 internal abstract class CoreJob : NodeJob
 {
     public abstract void Finished(Exception? failure);
-}
-
-/// <summary>A flush, compaction or manifest write of a shard's engine, which a snapshot may have replaced when the job ends.</summary>
-internal sealed class EngineNodeJob(Replica replica, StorageEngine engine, EngineJob job) : CoreJob
-{
-    public override string Name => $"{replica.Shard} {job.Name}";
-
-    public override bool IsMerge => job.IsMerge;
-
-    public override void Run() => job.Run();
-
-    public override void Finished(Exception? failure) => replica.EngineJobFinished(engine, job, failure);
 }
 
 /// <summary>Work on files given as two functions: one for any thread, one for the loop.</summary>

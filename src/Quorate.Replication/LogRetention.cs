@@ -6,20 +6,20 @@ namespace Quorate.Replication;
 /// <summary>
 /// Drops entries from the log in memory once the files hold them, except for a tail for slow followers.
 /// </summary>
-internal sealed class LogRetention(NodeCore node, RaftCore raft)
+internal sealed class LogRetention(ShardLoop loop, RaftCore raft)
 {
     private const int EntryOverhead = 64;
     private const long MinFlushBytes = 1024 * 1024;
 
     private readonly Queue<(LogIndex Index, long Bytes)> _marks = [];
-    private readonly int _stepBytes = StepBytes(node.Config);
-    private readonly long _flushBytes = Math.Max(MinFlushBytes, node.Config.Engine.MemTableBytes / 2L * 3);
+    private readonly int _stepBytes = StepBytes(loop.Config);
+    private readonly long _flushBytes = Math.Max(MinFlushBytes, loop.Config.Engine.MemTableBytes / 2L * 3);
     private long _markBytes;
     private long _markedBytes; // Of all marks.
     private LogIndex _lastHuge; // An entry that is flushed before the next large one, since it had many copies.
 
     /// <summary>The memory of the payloads of the entries that this replica proposes.</summary>
-    public PayloadRoom Payloads { get; } = new(node.SparePieces, StepBytes(node.Config));
+    public PayloadRoom Payloads { get; } = new(loop.SparePieces, StepBytes(loop.Config));
 
     /// <summary>Counts an entry that is applied.</summary>
     public void Applied(in LogEntry entry)

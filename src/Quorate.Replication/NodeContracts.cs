@@ -25,6 +25,9 @@ public sealed record DirectoryOwner(ClusterId Cluster, NodeId Node, bool HasData
 /// <summary>What a node is and how it behaves. Read once, when it starts.</summary>
 public sealed record NodeConfig
 {
+    /// <summary>The maximum of <see cref="Loops"/>.</summary>
+    public const int MaxLoops = 32;
+
     /// <summary>The cluster it belongs to.</summary>
     public required ClusterId Cluster { get; init; }
 
@@ -42,6 +45,15 @@ public sealed record NodeConfig
     /// keeps them.
     /// </summary>
     public int ClusterMachine { get; init; }
+
+    /// <summary>The number of loops, including the system loop. It may change at any start. Default: 1.</summary>
+    public int Loops { get; init; } = 1;
+
+    /// <summary>The time for which a turn applies entries before it serves other shards. Default: 1,000.</summary>
+    public long TurnMicroseconds { get; init; } = 1000;
+
+    /// <summary>The bytes of other batches that one fsync takes beside the system shards'. Default: 2 MiB.</summary>
+    public long SyncBytes { get; init; } = 2 * 1024 * 1024;
 
     /// <summary>Raft's timers, in ticks of <see cref="TickMilliseconds"/>, and limits. Default: 100 ms and 1 s, as in etcd.</summary>
     public RaftOptions Raft { get; init; } = new() { HeartbeatTicks = 10, ElectionTicks = 100 };
@@ -337,7 +349,7 @@ public abstract class HandOverRequest
     internal long DeadlineTick { get; set; }
 }
 
-/// <summary>Long work of the node: immutable input, touches nothing but files. Run on any thread, then given back by <see cref="NodeCore.JobDone"/>.</summary>
+/// <summary>Long work of the node: immutable input, touches nothing but files. Run on any thread, then given back by <see cref="ShardLoop.JobDone"/>.</summary>
 public abstract class NodeJob
 {
     /// <summary>For people.</summary>
@@ -345,6 +357,9 @@ public abstract class NodeJob
 
     /// <summary>True if nobody waits for it yet: requests and other jobs may go before it.</summary>
     public virtual bool IsMerge => false;
+
+    /// <summary>The index of the loop to which the job returns.</summary>
+    public int Loop { get; internal set; }
 
     /// <summary>The shard that the job works for; 0 for the node as a whole.</summary>
     public ShardId Shard { get; set; }
@@ -355,7 +370,7 @@ public abstract class NodeJob
     /// <summary>True for the cluster's shard and <c>default</c>, whose jobs go first and have a reserve.</summary>
     public bool IsSystem { get; set; }
 
-    /// <summary>Does the work. Exceptions are given to <see cref="NodeCore.JobDone"/>.</summary>
+    /// <summary>Does the work. Exceptions are given to <see cref="ShardLoop.JobDone"/>.</summary>
     public abstract void Run();
 }
 
@@ -373,52 +388,6 @@ public sealed record NodeEvent(ShardId Shard, string Name, string Detail)
 
     /// <summary>True if an operator should look at once: data differs, or was lost by a disk.</summary>
     public bool IsAlarming { get; init; }
-}
-
-/// <summary>What the node's surroundings do for it. All calls come from within NodeCore's methods, on the loop; none may block or call back.</summary>
-public interface INodeHost
-{
-    /// <summary>Sends one frame to a peer: reliable and in order while a connection lasts, or not at all. The frame is copied before this returns.</summary>
-    void Send(NodeId to, ReadOnlyMemory<byte> frame);
-
-    /// <summary>Writes and syncs the batch, in order with all others, then calls <see cref="NodeCore.Persisted"/>. A failure stops the node.</summary>
-    void Persist(WalBatch batch);
-
-    /// <summary>Runs the job elsewhere, then calls <see cref="NodeCore.JobDone"/>.</summary>
-    void Run(NodeJob job);
-
-    /// <summary>Creates the fiber on which a long command is applied in steps.</summary>
-    IFiber NewFiber(Action work);
-
-    /// <summary>
-    /// Asks for the memory of a large command, which a large read may hold. False: ask again at the next tick.
-    /// </summary>
-    bool ClaimLargeMemory() => true;
-
-    /// <summary>Ends the claim, whether or not it was granted.</summary>
-    void ReturnLargeMemory()
-    {
-    }
-
-    /// <summary>Logs a change of state.</summary>
-    void Report(NodeEvent change);
-
-    /// <summary>From now on views of the shard may show more than before. Often: must cost next to nothing.</summary>
-    void Published(ShardId shard);
-
-    /// <summary>The shard's log on this node has got on. Often, too; for those who measure how long that takes.</summary>
-    /// <param name="shard">The shard.</param>
-    /// <param name="last">Its last entry.</param>
-    /// <param name="durable">Up to here it is on this node's disk.</param>
-    /// <param name="commit">Up to here a majority has it, as far as this node knows.</param>
-    void Progressed(ShardId shard, LogIndex last, LogIndex durable, LogIndex commit)
-    {
-    }
-
-    /// <summary>The shard's machine has applied its log up to here on this node. For the same, and as often.</summary>
-    void Applied(ShardId shard, LogIndex index)
-    {
-    }
 }
 
 /// <summary>Comparisons of a shard's replicas since the node started, as this member has applied them.</summary>

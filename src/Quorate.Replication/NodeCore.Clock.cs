@@ -2,35 +2,31 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>Connects the <see cref="AgreedClock"/> to the other members.</summary>
+/// <summary>Connects the <see cref="AgreedClock"/> to the other members and to the loops.</summary>
 public sealed partial class NodeCore : IClockSurroundings
 {
+    private long _lastStampAtOpening; // Of the data loops' replicas, which the clock cannot read later.
+
     /// <summary>The date on which the cluster's voters agree.</summary>
     public AgreedClock Clock { get; }
 
-    /// <summary>The agreed time as of the last tick.</summary>
-    internal long UnixMilliseconds => Clock.Now;
-
-    /// <summary>True while a leader must not stamp an entry, because this member still asks for the time.</summary>
-    internal bool AwaitsTime => Level >= FeatureLevel.AgreedTime && Clock.IsStarting;
-
     NodeId IClockSurroundings.Self => Config.Node;
 
-    IEnumerable<NodeId> IClockSurroundings.Voters => FindReplica(Map.Keeper)?.NodesOfVoters ?? [];
+    IEnumerable<NodeId> IClockSurroundings.Voters => Find(Map.Keeper)?.NodesOfVoters ?? [];
 
-    // A member that starts alone stamps the shards that need no other vote by its own clock, so those prove nothing.
-    long IClockSurroundings.LastStamp => _replicas.Values
-        .Where(replica => replica.NodesOfVoters.Any(voter => voter != Config.Node))
-        .Select(static replica => replica.LastStamp.UnixMilliseconds).DefaultIfEmpty().Max();
+    long IClockSurroundings.LastStamp => Math.Max(_lastStampAtOpening, LastStampOf(SystemLoop.Replicas));
 
     bool IClockSurroundings.Hears(NodeId voter) => Hears(voter);
 
     void IClockSurroundings.Ask(NodeId voter, long steady) => PeerFrame.AddClockQuestion(FrameTo(voter), steady);
 
-    private bool ReceiveClockQuestion(NodeId from, ReadOnlySpan<byte> body)
+    internal void PublishClock()
     {
-        if (!PeerFrame.TryReadClockQuestion(body, out long asked)) { return false; }
-        if (Clock.AnswerTo(asked) is { } answer) { PeerFrame.AddClockAnswer(FrameTo(from), answer); }
-        return true;
+        if (Clock.State is var state && state != View.Clock) { Publish(View with { Clock = state }); }
     }
+
+    // A member that starts alone stamps the shards that need no other vote by its own clock, so those prove nothing.
+    private long LastStampOf(IEnumerable<Replica> replicas) => replicas
+        .Where(replica => replica.NodesOfVoters.Any(voter => voter != Config.Node))
+        .Select(static replica => replica.LastStamp.UnixMilliseconds).DefaultIfEmpty().Max();
 }

@@ -20,7 +20,7 @@ public sealed partial class NodeCore
 
     /// <summary>False if the node has given the file up, and may have deleted it. Any thread.</summary>
     public bool Requires(RequiredFile file) =>
-        file.Owner is not { } owner || (FindReplica(owner.Shard) == owner && FilesOf(owner).Contains(file));
+        file.Owner is not { } owner || (Observe(owner.Shard) == owner && FilesOf(owner).Contains(file));
 
     private static RequiredFile[] FilesOf(Replica replica)
     {

@@ -8,7 +8,7 @@ public interface IReaderThread
     /// <summary>Opens a view of what the node has applied; null: it has nothing to show.</summary>
     IReadView? Open(ShardId shard);
 
-    /// <summary>Looks at the clock that <see cref="NodeCore.Tick"/> is told.</summary>
+    /// <summary>Looks at the clock that <see cref="ShardLoop.Tick"/> is told.</summary>
     long Milliseconds { get; }
 }
 
@@ -24,8 +24,19 @@ public sealed partial class NodeCore
     // Entries are counted from a round that was asked for within so many milliseconds.
     private const long OldestCount = 1000;
 
-    /// <summary>Milliseconds of the node's steady clock, as of the last tick.</summary>
-    internal long Milliseconds { get; private set; }
+    /// <summary>Opens a view of what this node has applied; null if it has nothing to show. Any thread.</summary>
+    /// <exception cref="ObjectDisposedException">The state was just replaced by a snapshot: call again.</exception>
+    public IReadView? OpenLocalView(ShardId shard) =>
+        Peek(shard) is { IsBlank: false, IsHalted: false, IsBehindRestore: false } replica
+        && !(replica.IsTombstoned && Map.Places(shard)) && !replica.AwaitsLock(Keyspaces)
+            ? replica.Engine.OpenReadView()
+            : null;
+
+    /// <summary>True if this node can serve the shard, which a replica without a state cannot. Any thread.</summary>
+    public bool Shows(ShardId shard) => WithState(shard)?.AwaitsLock(Keyspaces) == false;
+
+    /// <summary>The copy of the cluster's users in this node's replica; null without one. Any thread.</summary>
+    public AccessMark? AccessOf(ShardId shard) => WithState(shard)?.Access;
 
     /// <summary>Opens a view that is as fresh as the level demands, if that can be told without waiting. Any thread.</summary>
     /// <param name="shard">The shard.</param>
@@ -53,11 +64,15 @@ public sealed partial class NodeCore
         }
     }
 
-    /// <summary>Asks for a round of ReadIndex that nobody waits for, so that those who read after it need not either.</summary>
-    public void Renew(ShardId shard)
-    {
-        if (!_isStopping) { FindReplica(shard)?.Renew(); }
-    }
+    private Replica? WithState(ShardId shard) =>
+        Peek(shard) is { IsBlank: false, IsHalted: false, IsTombstoned: false, IsBehindRestore: false } replica
+        && !replica.Membership.Voters.IsEmpty && !IsLeaving(replica) ? replica : null;
+
+    // Doors forward new requests for such a replica, and it answers the earlier ones before its shard removes it.
+    private bool IsLeaving(Replica replica) =>
+        !replica.IsVoter && Map is { Placements: { } table } map
+        && table.Find(replica.Shard)?.PartOf(replica.Id) == ReplicaPart.None
+        && map.Members.Any(member => member.Node == Config.Node);
 
     // How old the view is at most, or how many entries it lacks at most; more than anybody allows if nothing proves it.
     private NearRead Judge(IReadView view, ShardId shard, in ReadLevel level, long now)
@@ -85,23 +100,5 @@ public sealed partial class NodeCore
         }
 
         return new(view, new(level.Kind, behind), isAging);
-    }
-
-    // A session comes from a node that knows of a shard which this one has not heard of: what it asks for may be elsewhere by now, or gone.
-    private void ReadMapFirst(ReadRequest request)
-    {
-        request.Level = ReadLevel.Linearizable;
-        Read(new MapReading(this, request) { Shard = Map.Keeper });
-    }
-
-    private sealed class MapReading(NodeCore node, ReadRequest request) : ReadRequest
-    {
-        public override void Complete(RequestOutcome outcome, IReadView? view)
-        {
-            view?.Dispose();
-            if (outcome != RequestOutcome.Done) { request.Complete(outcome, null); }
-            else if (node.Keyspaces.IsDeleted(request.Shard)) { request.Complete(RequestOutcome.NoShard, null); }
-            else { node.Read(request); }
-        }
     }
 }

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.Storage.Wal;
 
@@ -6,10 +7,99 @@ namespace Quorate.Replication;
 /// <summary>From a data directory to replicas: those that were there, many at once, and those that a new node begins with.</summary>
 public sealed partial class NodeCore
 {
+    /// <summary>The directory of the log, within the data directory.</summary>
+    public const string WalDirectory = "wal";
+
+    private readonly List<(ShardId Shard, string Damage)> _damageAtOpening = []; // The host may not be called yet.
+
+    /// <summary>Opens the data directory (created if empty): checks its identity, opens log and engines, replays.</summary>
+    /// <param name="files">The data directory.</param>
+    /// <param name="config">What the node is.</param>
+    /// <param name="hosts">Gives the host of each loop. The node calls none of them before this returns.</param>
+    /// <param name="session">Identifies this run of the node in the deduplication of retried commands; never used before by any node.</param>
+    /// <param name="random">Election timeouts.</param>
+    /// <param name="log">The opened log: the host writes the batches to it.</param>
+    /// <exception cref="WrongDataDirectoryException">It belongs to another cluster or node, or to a format this build does not know. Nothing was changed.</exception>
+    /// <exception cref="CorruptFileException">Something durable does not read back as written. Nothing was dropped.</exception>
+    /// <exception cref="DiskException">The disk refused.</exception>
+    public static NodeCore Open(
+        IFileSystem files, NodeConfig config, Func<int, INodeHost> hosts, ulong session, Prng random,
+        out WriteAheadLog log)
+    {
+        ulong directory = NodeIdentity.CheckOrCreate(files, config.Cluster, config.Node, random.Next());
+        if (GivenUpBy(files) is { } survivor)
+        {
+            throw new WrongDataDirectoryException(
+                $"{survivor} gave this member up when it recovered the cluster; add a new member with an empty data "
+                + "directory in its place");
+        }
+
+        ReplicaStore.CheckHasLog(files, WalDirectory);
+        files.CreateDirectory(WalDirectory);
+        files.CreateDirectory(ReplicaStore.Root);
+        files.SyncDirectory("");
+        WalOptions options = config.Wal with { LogId = random.Next() };
+        var node = new NodeCore(files, directory, config, hosts, session, random);
+        WriteAheadLog? opened = null;
+        try
+        {
+            // The shards that are there first: opening the log begins a segment, and a node that is damaged and started again and
+            // again must not fill its disk with them. New shards after it: see CheckHasLog.
+            node.StartWait.Begin();
+            opened = WriteAheadLog.Open(files, WalDirectory, options, node.OpenReplicas);
+            node.StartWait.Opened();
+            node.CreateReplicas();
+            node._lastStampAtOpening = node.LastStampOf(node.Replicas.Where(static one => !one.Loop.IsSystem));
+            node.ControlTurns.IsAtRest = false;
+        }
+        catch
+        {
+            node.Dispose();
+            opened?.Dispose();
+            throw;
+        }
+
+        log = opened;
+        return node;
+    }
+
+    /// <summary>Looks whose data a directory holds, without opening it; null if it is new.</summary>
+    /// <exception cref="WrongDataDirectoryException">It is of a format that this build does not know.</exception>
+    /// <exception cref="CorruptFileException">It does not read back as written.</exception>
+    public static DirectoryOwner? OwnerOf(IFileSystem files)
+    {
+        ArgumentNullException.ThrowIfNull(files);
+        return NodeIdentity.Read(files) is (var cluster, var node) ? new(cluster, node, ReplicaStore.List(files).Any()) : null;
+    }
+
+    /// <summary>The member that reported that this directory's member was given up; null if none did.</summary>
+    /// <exception cref="CorruptFileException">The record does not read back as written.</exception>
+    public static NodeId? GivenUpBy(IFileSystem files)
+    {
+        ArgumentNullException.ThrowIfNull(files);
+        return GivenUpFile.Read(files).By is { Value: > 0 } by ? by : null;
+    }
+
+    /// <summary>The <see cref="GivenUpMembers"/> of a data directory that is not open.</summary>
+    /// <exception cref="CorruptFileException">The record does not read back as written.</exception>
+    public static ImmutableSortedSet<NodeId> MembersGivenUp(IFileSystem files)
+    {
+        ArgumentNullException.ThrowIfNull(files);
+        return GivenUpFile.Read(files).Members;
+    }
+
+    /// <summary>Records durably that the member of a data directory that is not open was given up.</summary>
+    /// <exception cref="DiskException">The disk refused.</exception>
+    public static void RecordGivenUp(IFileSystem files, NodeId by)
+    {
+        ArgumentNullException.ThrowIfNull(files);
+        (GivenUpFile.Read(files) with { By = by }).Write(files);
+    }
+
     /// <summary>Opens the replicas of a <see cref="StoppedNode"/>, which has no log to write to.</summary>
     internal static NodeCore OpenStopped(IFileSystem files, NodeConfig config, INodeHost host, WalRecovery recovery)
     {
-        var node = new NodeCore(files, directory: 0, config, host, session: 1, new Prng(1));
+        var node = new NodeCore(files, directory: 0, config with { Loops = 1 }, _ => host, session: 1, new Prng(1));
         try
         {
             node.OpenReplicas(recovery);
@@ -42,7 +132,7 @@ public sealed partial class NodeCore
 
         // A replica of which the log knows nothing has left, and the log was told to forget it; or it has promised nothing yet.
         if (!Map.IsDoneWith(Config.Node, shard, self, hasLeft: recovered is null || recovered.Tombstones.Contains(self))) { return new(this, descriptor, self, recovered); }
-        _keeper.FoundGone(shard);
+        Reconciler.FoundGone(shard);
         return null;
     }
 
@@ -64,11 +154,21 @@ public sealed partial class NodeCore
             {
                 MarkDamaged(ReplicaStore.DirectoryOf(opening.Shard), opening.Recovered, damage);
                 opening.RunAgain();
-                _found.Add((opening.Shard, damage.Message));
+                _damageAtOpening.Add((opening.Shard, damage.Message));
             }
 
             if (opening.Replica is { } replica) { AddReplica(replica); }
         }
+    }
+
+    // A replica that cannot be opened cannot wait for the others. Its promises are in the log, or in an earlier mark.
+    private void MarkDamaged(string directory, RecoveredShard? recovered, CorruptFileException damage)
+    {
+        LogPosition promised = recovered is { Entries: [.., var last] } ? last.Position
+            : recovered?.Released ?? LogPosition.Zero;
+        LogPosition before = RepairMark.Read(Files, directory)?.Promised ?? LogPosition.Zero;
+        if ((before.Term, before.Index).CompareTo((promised.Term, promised.Index)) > 0) { promised = before; }
+        new RepairMark(ReplicaStore.LastGeneration(Files, directory), promised).Write(Files, directory, damage.Message);
     }
 
     private void CreateReplicas()
@@ -83,9 +183,9 @@ public sealed partial class NodeCore
                 if (voter.Node != Config.Node) { continue; }
                 ReplicaStore.Create(Files, descriptor, voter.Replica);
                 Prng random = _random.Split(descriptor.Shard.Value);
-                var replica = new Replica(this, descriptor, voter.Replica, recovered: null, life: 0, random);
+                var replica = new Replica(Assign(descriptor.Shard), descriptor, voter.Replica, null, life: 0, random);
                 AddReplica(replica);
-                if (Config.ElectsAtOnce) { FirstElections.Add(replica, descriptor.Voters); }
+                if (Config.ElectsAtOnce) { replica.Loop.FirstElections.Add(replica, descriptor.Voters); }
             }
         }
     }
@@ -93,8 +193,9 @@ public sealed partial class NodeCore
     /// <summary>A replica on its way back. It touches nothing of the node, so any thread may run it: what it needs of the node's numbers is drawn before, shard by shard.</summary>
     private sealed class Opening(NodeCore node, ShardDescriptor descriptor, ReplicaId self, RecoveredShard? recovered)
     {
+        private readonly ShardLoop _loop = node.Assign(descriptor.Shard);
         private readonly Prng _random = node._random.Split(descriptor.Shard.Value);
-        private readonly ulong _life = node.NextStream();
+        private readonly ulong _life = node.SystemLoop.NextStream();
 
         public ShardId Shard => descriptor.Shard;
 
@@ -114,9 +215,9 @@ public sealed partial class NodeCore
         {
             try
             {
-                Replica = new(node, descriptor, self, recovered, _life, _random);
+                Replica = new(_loop, descriptor, self, recovered, _life, _random);
             }
-            catch (CorruptFileException damage) when (node._peers.KnowsAny)
+            catch (CorruptFileException damage) when (node.View.HasPeers)
             {
                 Damage = damage;
             }
@@ -127,6 +228,7 @@ public sealed partial class NodeCore
         }
 
         /// <summary>Its damaged files are set aside.</summary>
-        public void RunAgain() => Replica = new(node, descriptor, self, recovered, node.NextStream(), node._random.Split(Shard.Value));
+        public void RunAgain() =>
+            Replica = new(_loop, descriptor, self, recovered, _loop.NextStream(), node._random.Split(Shard.Value));
     }
 }

@@ -28,12 +28,12 @@ internal sealed class NodeVolumes(NodeCore node, PlacementRunner? placement) : I
         node.OverQuota is { IsEmpty: false } names && node.Keyspaces.Find(shard) is { } keyspace
         && names.Contains(keyspace.Name);
 
-    public VolumeReplica? ReplicaOf(ShardId volume) => node.Find(volume)?.Volume?.Identity;
+    public VolumeReplica? ReplicaOf(ShardId volume) => VolumeOf(volume)?.Identity;
 
     public ShardPlacements? PlacementsOf(ShardId volume) => node.Map.Placements?.Find(volume);
 
     public VolumeSize SizeOf(ShardId volume) =>
-        node.Find(volume)?.Volume?.Size ?? _reported.GetValueOrDefault(volume, VolumeSize.Empty);
+        VolumeOf(volume)?.Size ?? _reported.GetValueOrDefault(volume, VolumeSize.Empty);
 
     public MemberDisk DiskOf(NodeId member) => _disks.GetValueOrDefault(member);
 
@@ -96,6 +96,8 @@ internal sealed class NodeVolumes(NodeCore node, PlacementRunner? placement) : I
         void Answered(RequestOutcome outcome) =>
             completed(Settled(seen) ?? (outcome == RequestOutcome.Done ? RequestOutcome.TooBusy : outcome));
     }
+
+    private ReplicaVolume? VolumeOf(ShardId shard) => node.Peek(shard) is { IsTombstoned: false } one ? one.Volume : null;
 
     private RequestOutcome? Settled(Keyspace seen) =>
         node.Keyspaces.Find(seen.Shard) is not { } now ? RequestOutcome.NoShard

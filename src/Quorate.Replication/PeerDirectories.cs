@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Globalization;
 using Quorate.Core;
 
@@ -14,7 +15,6 @@ internal sealed class PeerDirectories
     private const string FileName = "peers";
     private const string Format = "quorate-peers 1";
     private readonly IFileSystem _files;
-    private readonly SortedDictionary<NodeId, ulong> _known = [];
 
     /// <summary>Reads the file, if there is one.</summary>
     /// <exception cref="CorruptFileException">It is not as it was written.</exception>
@@ -27,27 +27,27 @@ internal sealed class PeerDirectories
         foreach (string line in lines[1..])
         {
             string[] words = line.Split(' ');
-            bool isGood = words.Length == 4 && words[0] == "node" && words[2] == "directory" &
-                TryHex(words[1], out ulong node) & TryHex(words[3], out ulong directory) && _known.TryAdd(new(node), directory);
+            (ulong node, ulong directory) = (0, 0);
+            bool isGood = words is ["node", _, "directory", _] && TryHex(words[1], out node)
+                && TryHex(words[3], out directory) && !Known.ContainsKey(new(node));
             if (!isGood) { throw new CorruptFileException(FileName, 0, $"'{line}' does not name a member and its directory"); }
+            Known = Known.Add(new(node), directory);
         }
     }
 
-    /// <summary>True if this node has ever heard of another one.</summary>
-    public bool KnowsAny => _known.Count > 0;
-
-    /// <summary>True if this node has heard of that one before.</summary>
-    public bool Knows(NodeId node) => _known.ContainsKey(node);
+    /// <summary>The directory of each node that this one has met.</summary>
+    public ImmutableSortedDictionary<NodeId, ulong> Known { get; private set; } =
+        ImmutableSortedDictionary<NodeId, ulong>.Empty;
 
     /// <summary>True if the node is who it was; a node that was not known is so from now on, durably.</summary>
     /// <exception cref="DiskException">The disk refused; the node is not known yet.</exception>
     public bool IsSame(NodeId node, ulong directory)
     {
-        if (_known.TryGetValue(node, out ulong known)) { return known == directory; }
-        IEnumerable<KeyValuePair<NodeId, ulong>> all = _known.Append(new(node, directory));
+        if (Known.TryGetValue(node, out ulong known)) { return known == directory; }
+        IEnumerable<KeyValuePair<NodeId, ulong>> all = Known.Append(new(node, directory));
         CheckedText.Write(_files, FileName, [Format, .. all.Select(peer => string.Create(
             CultureInfo.InvariantCulture, $"node {peer.Key.Value:x16} directory {peer.Value:x16}"))]);
-        _known.Add(node, directory);
+        Known = Known.Add(node, directory);
         return true;
     }
 

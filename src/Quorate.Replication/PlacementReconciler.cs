@@ -32,27 +32,15 @@ internal sealed class PlacementReconciler(NodeCore node)
         if (meta.HearsLeader || _heardTick == 0) { (_heardTick, _patience) = (node.Now, 5L * node.Config.Raft.ElectionTicks); }
         bool isCutOff = node.Now - _heardTick > _patience;
         if (isCutOff) { (_heardTick, _patience) = (node.Now, 4 * _patience); }
-        if (meta.IsTombstoned || isCutOff)
-        {
-            foreach (Replica replica in Led())
-            {
-                // A site must go on serving its side of a partition.
-                if (!meta.IsTombstoned && node.Keyspaces.RoleOf(replica.Shard).IsRedundant) { continue; }
-                if (meta.IsTombstoned) { Leave(replica); }
-                else { replica.TransferToBest(); } // Perhaps we were removed; another one may hear of it, and follow.
-            }
-        }
-        else if (!_isAsking && !_mayAct)
-        {
-            _asked = [.. Differing().Where(HasToDo).Take(MostAtOnce).Select(static replica => (replica, replica.Term))];
-            if (_asked.Count > 0) { Ask(meta); }
-        }
+        if (meta.IsTombstoned) { node.Control(LeaveAll); }
+        else if (isCutOff) { node.Control(HandAllOver); }
+        else if (!_isAsking && (_noted.Count > 0 || !ReferenceEquals(node.Map, _seen))) { node.Control(Compare); }
     }
 
     /// <summary>The group's members may have changed, or this node leads it now.</summary>
     public void Note(ShardId shard) => _noted.Add(shard);
 
-    /// <summary>Acts, if it has heard that this node's view of the map is no older than the question. At the start of a flush.</summary>
+    /// <summary>Acts, if it has heard that this node's view of the map is no older than the question. In a control turn.</summary>
     public void Look()
     {
         Replica? meta = node.Find(node.Map.Keeper); // None if we were removed meanwhile.
@@ -73,6 +61,27 @@ internal sealed class PlacementReconciler(NodeCore node)
             if (NextOf(replica) is { } change) { Follow(replica, change); }
             else if (MayTell(replica)) { Confirm(replica); }
         }
+    }
+
+    private void LeaveAll()
+    {
+        foreach (Replica replica in Led()) { Leave(replica); }
+    }
+
+    // This member may have been removed, and another leader may know that. A site must keep serving its partition.
+    private void HandAllOver()
+    {
+        foreach (Replica replica in Led())
+        {
+            if (!node.Keyspaces.RoleOf(replica.Shard).IsRedundant) { replica.TransferToBest(); }
+        }
+    }
+
+    private void Compare()
+    {
+        if (_isAsking || _mayAct || node.Find(node.Map.Keeper) is not { } meta) { return; }
+        _asked = [.. Differing().Where(HasToDo).Take(MostAtOnce).Select(static replica => (replica, replica.Term))];
+        if (_asked.Count > 0) { Ask(meta); }
     }
 
     // Those that this node leads and that are not as the map wants, or knows, them: mostly none, of thousands.
@@ -116,7 +125,8 @@ internal sealed class PlacementReconciler(NodeCore node)
         node.Map.WantedOf(replica.Shard) is { IsDefault: false } wanted && !replica.IsGivingAway
         && GroupChange.Next(
             replica.Membership, wanted, replica.IsCaughtUp, id => IsLost(id, replica.PlaceOf(id), wanted),
-            replica.IsMembershipSettled, replica.Volume is { } volume ? volume.CanSpare : null) is { } change
+            replica.IsMembershipSettled,
+            replica.Volume is { } volume ? id => volume.CanSpare(id, node.VolumeHost.IsAlive) : null) is { } change
         && replica.HearsMajorityAfter(change.Steps) ? change : null;
 
     private bool IsLost(ReplicaId replica, NodeId place, ImmutableArray<Placement> wanted) =>
@@ -129,7 +139,7 @@ internal sealed class PlacementReconciler(NodeCore node)
     private bool MayTell(Replica replica) =>
         !_reporting.Contains(replica.Shard) && replica.CanChangeMembers && !IsTold(replica) && node.Map.Placements?.Find(replica.Shard) is { } known
         && (ListsGone(known, replica) || GroupChange.IsDone(replica.Placements, known.Wanted)
-            || HasNewVotersAndWaits(known, replica) || replica.Volume?.NeedsPlanner(known) == true);
+            || HasNewVotersAndWaits(known, replica) || replica.Volume?.NeedsPlanner(known, node.VolumeHost.IsAlive) == true);
 
     // It may wait for ever, for a newcomer that is lost: that one is replaced only if the map knows that the others have arrived.
     private static bool HasNewVotersAndWaits(ShardPlacements known, Replica replica) =>
@@ -148,10 +158,12 @@ internal sealed class PlacementReconciler(NodeCore node)
         _reporting.Add(replica.Shard);
         replica.Read(new Question(Answered) { Shard = replica.Shard });
 
+        // This runs on the replica's loop.
         void Answered(bool isDone)
         {
-            if (isDone && replica.CanChangeMembers && replica.Placements == members) { _reports.Add(new(replica.Shard, known.WantedAt, members, replica.Applied)); }
-            else { Told(replica.Shard); }
+            var report = new PlacementChange.Report(replica.Shard, known.WantedAt, members, replica.Applied);
+            bool isConfirmed = isDone && replica.CanChangeMembers && replica.Placements == members;
+            replica.Loop.Note(isConfirmed ? () => _reports.Add(report) : () => Told(replica.Shard));
         }
     }
 

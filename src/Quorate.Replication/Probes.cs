@@ -39,6 +39,8 @@ internal static class Probes
     public static readonly CodeProbe Guest = new("replication: a command comes that another member had taken");
     public static readonly CodeProbe Held = new("replication: an ordered command waits for admission");
     public static readonly CodeProbe Deferred = new("replication: a command is suspended between two steps");
+    public static readonly CodeProbe PausedInEntry = new("replication: a turn's time runs out within an entry");
+    public static readonly CodeProbe ControlPostponed = new("replication: a control turn gives way to a slow loop");
     public static readonly CodeProbe Split = new("replication: a group gives a part of its slots to a new one");
     public static readonly CodeProbe HalfDamaged = new("replication: a new group's replica cannot be made of damaged files");
     public static readonly CodeProbe JoinedByVote = new("replication: a replica is created by a request for its vote");

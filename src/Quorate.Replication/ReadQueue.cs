@@ -8,7 +8,7 @@ namespace Quorate.Replication;
 /// (Raft thesis, 6.4). A session that has seen more than the replica has applied first waits a moment for that state,
 /// which is usually on its way.
 /// </summary>
-internal sealed class ReadQueue(NodeCore node, Replica replica, RaftCore raft, ReplicaClock clock)
+internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, ReplicaClock clock)
 {
     private const int PatienceMilliseconds = 50;
 
@@ -28,7 +28,7 @@ internal sealed class ReadQueue(NodeCore node, Replica replica, RaftCore raft, R
     /// The context of the last round. It begins at random in each run of the node, so that a late answer to an earlier
     /// run is not mistaken for one of this run.
     /// </summary>
-    public ulong LastContext { get; private set; } = node.Session;
+    public ulong LastContext { get; private set; } = loop.Session;
 
     /// <summary>True if no read waits.</summary>
     public bool IsIdle => NewReads.Count + _rounds.Count + _patientReads.Count == 0;
@@ -41,13 +41,13 @@ internal sealed class ReadQueue(NodeCore node, Replica replica, RaftCore raft, R
     /// <summary>Takes a read; it is completed in any case, by its deadline at the latest.</summary>
     public void Read(ReadRequest request)
     {
-        if (_waitingReads >= node.Config.MaxWaitingReads)
+        if (_waitingReads >= loop.Config.MaxWaitingReads)
         {
             request.Complete(RequestOutcome.TooBusy, null);
             return;
         }
 
-        request.DeadlineTick = replica.RequestTick + node.Config.RequestTicks;
+        request.DeadlineTick = replica.RequestTick + loop.Config.RequestTicks;
         request.Served = default;
         if (TryWaitForState(request)) { return; }
         NewReads.Add(request);
@@ -64,7 +64,7 @@ internal sealed class ReadQueue(NodeCore node, Replica replica, RaftCore raft, R
         if (NewReads.Count == 0 || (raft.Leader.IsNone && raft.Role != Role.Leader)) { return; }
         LastContext = unchecked(LastContext + 1);
         (_nextRound.Context, _nextRound.AskedTick, _nextRound.AskedAt, _nextRound.Index) =
-            (LastContext, node.Now, node.Milliseconds, null);
+            (LastContext, loop.Now, loop.Milliseconds, null);
         _rounds.Add(_nextRound);
         _nextRound = _spareRound ?? new();
         _spareRound = null;
@@ -86,7 +86,7 @@ internal sealed class ReadQueue(NodeCore node, Replica replica, RaftCore raft, R
             // Not at once: there is no leader, or it cannot answer yet.
             if (FindRound(context) is { Index: null } round)
             {
-                round.AskedTick = node.Now - ReadRetryTicks + node.Config.Raft.HeartbeatTicks;
+                round.AskedTick = loop.Now - ReadRetryTicks + loop.Config.Raft.HeartbeatTicks;
             }
         }
 
@@ -137,7 +137,7 @@ internal sealed class ReadQueue(NodeCore node, Replica replica, RaftCore raft, R
     }
 
     // Half an election timeout, as etcd's 500 ms: a lost message must not cost a read its deadline.
-    private int ReadRetryTicks => Math.Max(1, node.Config.Raft.ElectionTicks / 2);
+    private int ReadRetryTicks => Math.Max(1, loop.Config.Raft.ElectionTicks / 2);
 
     /// <summary>Repeats the rounds that are unanswered, and fails the reads that are late.</summary>
     public void Tick()
@@ -145,7 +145,7 @@ internal sealed class ReadQueue(NodeCore node, Replica replica, RaftCore raft, R
         bool isLate = false;
         foreach (ReadRound round in _rounds)
         {
-            isLate |= round.Index is null && node.Now - round.AskedTick >= ReadRetryTicks;
+            isLate |= round.Index is null && loop.Now - round.AskedTick >= ReadRetryTicks;
         }
 
         if (isLate || replica.Buggify("ask-again")) { Retry(); }
@@ -198,8 +198,8 @@ internal sealed class ReadQueue(NodeCore node, Replica replica, RaftCore raft, R
     {
         if (request.Level.Kind != ReadKind.Session || replica.IsHalted || replica.IsBlank) { return false; }
         if (replica.IsBehindRestore) { return false; }
-        if (!request.Level.Seen!.Tells(replica.Shard, node.Keyspaces, out _)) { return false; }
-        request.PatientTick = node.Now + Math.Max(1, PatienceMilliseconds / node.Config.TickMilliseconds);
+        if (!request.Level.Seen!.Tells(replica.Shard, loop.Keyspaces, out _)) { return false; }
+        request.PatientTick = loop.Now + Math.Max(1, PatienceMilliseconds / loop.Config.TickMilliseconds);
         _patientReads.Add(request);
         _waitingReads++;
         ServePatientReads();
@@ -225,7 +225,7 @@ internal sealed class ReadQueue(NodeCore node, Replica replica, RaftCore raft, R
     {
         try
         {
-            return request.Level.IsIn(view, replica.Shard, node.Keyspaces);
+            return request.Level.IsIn(view, replica.Shard, loop.Keyspaces);
         }
         catch (Exception refusal) when (refusal is DiskException or CorruptFileException)
         {
@@ -237,7 +237,7 @@ internal sealed class ReadQueue(NodeCore node, Replica replica, RaftCore raft, R
     private void TickPatientReads()
     {
         int late = 0;
-        while (late < _patientReads.Count && _patientReads[late].PatientTick <= node.Now) { late++; }
+        while (late < _patientReads.Count && _patientReads[late].PatientTick <= loop.Now) { late++; }
         if (late == 0) { return; }
         NewReads.AddRange(_patientReads[..late]);
         _patientReads.RemoveRange(0, late);

@@ -16,7 +16,8 @@ internal sealed partial class Replica
     private int _level; // The highest of all entries applied.
     private LogIndex _steppedAt; // The entry whose command was not done after a step.
     private (int Number, bool IsAwaited) _deferred; // The command that runs in steps, counted from 1 in its entry.
-    private LogPosition _unpublished; // The last entry before that command's entry, unless it is published.
+    private int _pausedAfter; // The commands of the current entry that were applied when the turn's time ran out.
+    private LogPosition _unpublished; // The last entry before an unfinished one, unless it is published.
     private long _entryReplyBytes;
 
     /// <summary>Lets the disk begin with what the entries that are on their way to the log will look up.</summary>
@@ -33,13 +34,13 @@ internal sealed partial class Replica
         _foreseen.Clear();
     }
 
-    /// <summary>Applies committed entries until the budget of bytes is used up or none is left.</summary>
-    public void ApplySlice(long budget)
+    /// <summary>Applies committed entries until the bytes or the time are used up, or none is left.</summary>
+    public void ApplySlice(long budget, TurnBudget? time)
     {
         if (_steps.IsActive && !_steps.TryFinish())
         {
             Probes.Deferred.Hit();
-            StartEngineJobs();
+            _jobs.Start();
             if (!_steps.IsWaiting) { MarkDirty(); }
             return;
         }
@@ -52,12 +53,14 @@ internal sealed partial class Replica
 
         LogPosition position = _unpublished;
         _unpublished = default;
-        if (Buggify("apply-one-entry")) { budget = 1; }
+
+        // If every slice ended within an entry, nothing would ever be published.
+        if (Buggify("apply-one-entry") || _pausedAfter > 0) { budget = 1; }
 
         // What steps write must not pile up in memory; the end of a flush, or a tick, comes back to it.
         if (_machine.IsUnfinished && _engine.UnflushedBytes > Config.Engine.MaxWaitingMemTables * (long)Config.Engine.MemTableBytes)
         {
-            StartEngineJobs();
+            _jobs.Start();
             return;
         }
 
@@ -74,10 +77,10 @@ internal sealed partial class Replica
                     AskForEpoch();
                     break;
                 case EntryKind.Command:
-                    if (ApplyCommands(entry)) { break; }
-                    if (_steps.IsActive) { _unpublished = position; }
+                    if (ApplyCommands(entry, MayPause ? time : null)) { break; }
+                    if (_steps.IsActive || _pausedAfter > 0) { _unpublished = position; }
                     else { Publish(position == default ? _engine.Applied : position); }
-                    StartEngineJobs();
+                    _jobs.Start();
                     MarkDirty();
                     return;
                 case EntryKind.Membership:
@@ -93,7 +96,7 @@ internal sealed partial class Replica
             AppliedBytes += entry.Payload.Length;
             if (_engine.IsMemTableFull) { budget = 0; } // A short command may write much, and only a publish gives the memory to a flush.
             if (_engine.IsSpilling || _replies.IsLarge) { budget = 0; }
-            if (_restore.AwaitsFlush) { budget = 0; }
+            if (_restore.AwaitsFlush || (_committed.Count > 0 && time?.IsSpentAfterStep() == true)) { budget = 0; }
             if (_check.BeginsAt(entry.Index))
             {
                 // A view shows what is published: all replicas must hash the state at this very entry.
@@ -108,15 +111,27 @@ internal sealed partial class Replica
         FlushForLog();
         _isFlushWanted = false;
         if (Buggify("compact-all")) { _engine.RequestCompaction(); }
-        StartEngineJobs();
+        _jobs.Start();
         MarkDirty();
     }
 
     /// <summary>Bytes of entries that it has applied since it was opened.</summary>
     public long AppliedBytes { get; private set; }
 
-    /// <summary>True while its machine has done a part of a command.</summary>
-    public bool IsUnfinished => _machine.IsUnfinished || _steps.IsActive;
+    /// <summary>True while it has applied a part of an entry.</summary>
+    public bool IsUnfinished => _machine.IsUnfinished || _steps.IsActive || _pausedAfter > 0;
+
+    /// <summary>True while it is in its loop's <see cref="ApplyQueue"/>.</summary>
+    public bool WaitsToApply { get; set; }
+
+    /// <summary>The <see cref="IStateMachine.Revision"/> of the published state.</summary>
+    public long Revision { get; private set; }
+
+    /// <summary>The transactions in the published state.</summary>
+    public TransactionCounts Transactions { get; private set; }
+
+    // A leader judges changes of members by its store, so the shard that keeps them never shows half an entry there.
+    private bool MayPause => !IsSystem || _records.State == ClusterRecordsState.Given;
 
     /// <summary>Asks for a flush of all that is applied. At most one at a time.</summary>
     public void RequestFlush()
@@ -124,7 +139,7 @@ internal sealed partial class Replica
         if (_flushAskedFor > _engine.Flushed.Index) { return; }
         _flushAskedFor = _engine.Applied.Index;
         _engine.RequestFlush();
-        StartEngineJobs();
+        _jobs.Start();
     }
 
     // Commands that write little, such as messages, never fill a memtable. Only a flush lets the log drop them.
@@ -139,21 +154,35 @@ internal sealed partial class Replica
         _engine.Publish(position);
         _restore.Published();
         _raft.Applied(position.Index);
-        _node.WriteMemory.Note(this);
+        _loop.WriteMemory.Note(this);
         PublishMap();
         ReclaimIfWorthIt();
 
         // Only now: a client that gets a reply must find its write in the next view.
         _replies.Send();
-        _node.Applied(Shard, position.Index);
+        _loop.Host.Applied(Shard, position.Index);
         _reads.Serve();
-        _node.Published(Shard);
+        _loop.Host.Published(Shard);
     }
 
     /// <summary>The <see cref="IStateMachine.Access"/> of the published state. Any thread.</summary>
     public AccessMark Access { get; private set; } = AccessMark.None;
 
-    /// <summary>Its <see cref="QuotaWatch.ContentOf"/> at the node's last report of its load.</summary>
+    /// <summary>The last result of <see cref="MeasureSize"/>. A gauge.</summary>
+    public long LastSize { get; private set; }
+
+    /// <summary>The size of its tables and memtables.</summary>
+    public long MeasureSize() => LastSize = _engine.DiskBytes + _engine.UnflushedBytes;
+
+    /// <summary>
+    /// True if the cluster is locked and this new, restored or recovered replica has not applied the lock yet. No
+    /// client may reach it then. Any thread.
+    /// </summary>
+    public bool AwaitsLock(KeyspaceList list) => list.IsLocked && (Shard == ShardId.First
+        ? !Access.RequiresLogin
+        : !Access.IsLocked && list.Find(Shard) is { } keyspace && list.Find(keyspace.Name)?.Shard == Shard);
+
+    /// <summary>Its <see cref="QuotaGate.ContentOf"/> at the node's last report of its load.</summary>
     public long ReportedContent { get; set; }
 
     /// <inheritdoc cref="IStateMachine.ChangesAccess"/>
@@ -166,31 +195,46 @@ internal sealed partial class Replica
 
     private void PublishMap()
     {
-        Access = _machine.Access;
+        (Access, Revision, Transactions) = (_machine.Access, _machine.Revision, _machine.Transactions?.Counts ?? default);
         Volume?.Published();
-        bool isKeeper = Shard == _node.Map.Keeper ? _records.State is ClusterRecordsState.Kept or ClusterRecordsState.Frozen
+        bool isKeeper = Shard == _loop.Map.Keeper ? _records.State is ClusterRecordsState.Kept or ClusterRecordsState.Frozen
             : Shard == ShardId.Cluster && _records.State == ClusterRecordsState.Kept;
-        if (isKeeper) { _node.MapPublished(Shard, _cluster?.Keyspaces ?? KeyspaceList.Empty, KeepsMap ? _cluster?.Placements : null, Placements, _engine.Applied.Index); }
+        if (!isKeeper) { return; }
+        (ShardMap known, KeyspaceList keyspaces) = (_loop.Map, _cluster?.Keyspaces ?? KeyspaceList.Empty);
+        PlacementTable? table = KeepsMap ? _cluster?.Placements : null;
+        bool isSame = Shard == known.Keeper && ReferenceEquals(keyspaces, known.Keyspaces)
+            && ReferenceEquals(table, known.Placements) && Placements == known.Members;
+        if (!isSame) { _loop.MapPublished(new(Shard, keyspaces, table, Placements, _engine.Applied.Index)); }
     }
 
-    // Returns false if a command is not complete: the entry comes again.
-    private bool ApplyCommands(in LogEntry entry)
+    // Returns false if a command is not complete or the time has run out. The entry then comes again.
+    private bool ApplyCommands(in LogEntry entry, TurnBudget? time)
     {
         var reader = new EntryPayload.Reader(entry.Payload.Span);
         if (_steppedAt != entry.Index) { _clock.Set(_clock.Applied + reader.Elapsed); }
-        if (_deferred.Number == 0) { BeginEntry(entry.Term, reader.Stamp, reader.Level); }
+        int done = _pausedAfter;
+        _pausedAfter = 0;
+        if (_deferred.Number + done == 0) { BeginEntry(entry.Term, reader.Stamp, reader.Level); }
         int mostAtOnce = reader.Remaining > 1 ? int.MaxValue : Buggify("small-steps") ? 2 : StepKeys;
         _steps.StepWork = mostAtOnce < StepKeys ? 2 : CommandSteps.DefaultWork;
         int number = 0;
         while (reader.TryNext(out ulong session, out ulong sequence, out LogIndex firstIndex, out ReadOnlySpan<byte> command))
         {
-            if (++number <= _deferred.Number)
+            if (++number <= done) { continue; }
+            if (number <= _deferred.Number)
             {
                 if (number < _deferred.Number) { continue; }
                 _entryReplyBytes += _machine.ReplyBytes;
                 EndCommand(entry.Index, session, sequence, _deferred.IsAwaited);
                 _deferred = default;
                 continue;
+            }
+
+            if (number > done + 1 && time?.IsSpentAfterStep() == true)
+            {
+                Probes.PausedInEntry.Hit();
+                (_steppedAt, _pausedAfter) = (entry.Index, number - 1);
+                return false;
             }
 
             _queue.Applying(session, sequence);
@@ -261,7 +305,7 @@ internal sealed partial class Replica
         RaiseLevel();
     }
 
-    private void RaiseLevel() => _node.Level = Math.Max(_node.Level, _level);
+    private void RaiseLevel() => _loop.RaiseLevel(_level);
 
     private bool ApplyCommand(
         in LogEntry entry, HybridTime stamp, ReadOnlySpan<byte> command, int level, int mostAtOnce, bool isAwaited)
@@ -309,7 +353,7 @@ internal sealed partial class Replica
     private void AbandonCommand()
     {
         _steps.End();
-        (_deferred, _unpublished) = (default, default);
+        (_deferred, _unpublished, _pausedAfter) = (default, default, 0);
         _replies.FailUnpublished();
     }
 
@@ -366,8 +410,8 @@ internal sealed partial class Replica
         PublishMap();
         _proposals.CompleteFromSnapshot();
         _reads.Serve();
-        _node.Published(Shard);
+        _loop.Host.Published(Shard);
         OfferHalf();
-        _node.Report(Shard, "snapshot-installed", $"index={snapshot.Position.Index} term={snapshot.Position.Term}");
+        _loop.Report(Shard, "snapshot-installed", $"index={snapshot.Position.Index} term={snapshot.Position.Term}");
     }
 }

@@ -56,14 +56,14 @@ internal sealed partial class Replica
             _isFlushWanted = true;
         }
 
-        _node.Report(Shard, "cluster-records", $"state={after.State.ToString().ToLowerInvariant()}");
+        _loop.Report(Shard, "cluster-records", $"state={after.State.ToString().ToLowerInvariant()}");
     }
 
     // The cluster's own group has the records, so it also has the map.
     private bool KeepsMap => Shard == ShardId.Cluster && _records.State == ClusterRecordsState.Kept;
 
     // The first shard's replica here, if this group keeps the records, so that the other follows it.
-    private Replica? Follower => KeepsMap ? _node.Find(ShardId.First) : null;
+    private Replica? Follower => KeepsMap ? _loop.Find(ShardId.First) : null;
 
     // Who is removed may be switched off as soon as that is answered: by then the first shard must not need its vote any more.
     private bool NeedsRemoved => Follower is { } first && (first.Membership.IsJoint || first.Membership.Voters.Any(replica => ReplicaOn(first.PlaceOf(replica)).IsNone));
@@ -81,7 +81,7 @@ internal sealed partial class Replica
 
     // Not all members have a copy of the first shard, if it is wanted on some alone.
     private bool HoldsFirst(ReplicaId member) =>
-        _node.Map.WantedOf(ShardId.First) is not { IsDefault: false } wanted || wanted.Any(placement => placement.Node == PlaceOf(member) && placement.Part != ReplicaPart.None);
+        _loop.Map.WantedOf(ShardId.First) is not { IsDefault: false } wanted || wanted.Any(placement => placement.Node == PlaceOf(member) && placement.Part != ReplicaPart.None);
 
     private void NotePromoted(Membership before)
     {
@@ -93,7 +93,7 @@ internal sealed partial class Replica
     {
         if (Follower is not { } first || first.Role == Role.Leader) { return false; }
         ReplicaId judge = first.Leader.IsNone ? ReplicaId.None : ReplicaOn(first.PlaceOf(first.Leader));
-        if (_standbys.Contains(judge)) { _node.ShareVotes(this, with: PlaceOf(judge)); }
+        if (_standbys.Contains(judge)) { _loop.ShareVotes(this, with: PlaceOf(judge)); }
         else if (_raft.Membership.IsVoter(judge) && _raft.Status.Transferee.IsNone) { TransferLeadership(judge); }
         return true;
     }

@@ -30,8 +30,8 @@ internal sealed partial class Replica
     // own group or of a volume.
     private void AddEpochTo(ByteWriter forcedContext)
     {
-        if (_node.Level < FeatureLevel.HistoryEpochs || Shard == ShardId.Cluster || Volume is not null) { return; }
-        long now = Math.Max(_node.UnixMilliseconds, _clock.LastStamp.UnixMilliseconds);
+        if (_loop.Level < FeatureLevel.HistoryEpochs || Shard == ShardId.Cluster || Volume is not null) { return; }
+        long now = Math.Max(_loop.UnixMilliseconds, _clock.LastStamp.UnixMilliseconds);
         EntryPayload.Add(forcedContext, new QueuedCommand(0, 0, LogIndex.Zero, HostCommand.BeginEpoch(now)));
     }
 }

@@ -77,7 +77,7 @@ internal sealed partial class Replica
             bool isJudged = !isOver && _records.State == ClusterRecordsState.Kept && !HostCommand.Is(queued.Command.Span);
             if (isJudged && _cluster!.ChangesMembers(queued.Command.Span) && LeavesJudgementToFirstShard()) { return; }
             MemberVerdict? verdict = !isJudged ? null
-                : _cluster!.JudgeMembers(queued.Command.Span, MemberFacts(), _node.FreshNode(), _engine);
+                : _cluster!.JudgeMembers(queued.Command.Span, MemberFacts(), _loop.FreshNode(), _engine);
             if (verdict is not { Steps.IsEmpty: false })
             {
                 _queue.RefuseMemberCommand(verdict is null ? queued : queued with { Command = verdict.Command });
@@ -233,7 +233,7 @@ internal sealed partial class Replica
 
         _engine.Publish(entry.Position);
         MembersChanged();
-        _node.Report(Shard, "membership-changed", $"index={entry.Index} voters={string.Join(',', membership.Voters)} others={string.Join(',', membership.All.Except(membership.Voters))}");
+        _loop.Report(Shard, "membership-changed", $"index={entry.Index} voters={string.Join(',', membership.Voters)} others={string.Join(',', membership.All.Except(membership.Voters))}");
 
         // A forced change may take a replica back whose removal is in the log.
         _isRemoved |= wasMember && !membership.Contains(Id) &&
@@ -261,7 +261,7 @@ internal sealed partial class Replica
             Memberships = [.. memberships],
             Places = [.. known.Select(replica => new ReplicaPlace(replica, places.GetValueOrDefault(replica)))],
             LastStamp = _clock.LastStamp,
-            Revision = IsBlank || IsTombstoned ? 0 : _machine.Revision,
+            Revision = IsBlank || IsTombstoned ? 0 : Revision,
             States = Flag(IsTombstoned, ReplicaStates.Removed) | Flag(IsHalted, ReplicaStates.Halted) |
                 Flag(IsBlank, ReplicaStates.Wiped) | Flag(CanChangeMembers, ReplicaStates.Leading) |
                 Flag(_raft.AwaitsPromises, ReplicaStates.AwaitingPromises) |

@@ -33,7 +33,7 @@ internal sealed partial class Replica
         if (_hasReportedRecall || _raft.Recalled is not { } recalled) { return; }
         _hasReportedRecall = true;
         string detail = $"replica={Id} term={recalled.Term} log={recalled.Last} others={recalled.Floor}";
-        _node.Report(Shard, recalled.Missing == 0 ? "promises-recalled" : "promises-not-recalled", recalled.Missing == 0
+        _loop.Report(Shard, recalled.Missing == 0 ? "promises-recalled" : "promises-not-recalled", recalled.Missing == 0
             ? detail
             : $"{detail} missing={recalled.Missing} reason=\"some members could not confirm this member's votes and "
                 + "log; if its data directory is an outdated copy, acknowledged writes may be lost\"");

@@ -30,6 +30,12 @@ internal sealed partial class Replica
     public bool CanBeReplaced => _raft.Role != Role.Leader && !HasMarkJob
         && (_raft.CanBeSpared || (IsHalted && _raft.LogBytes > Config.MaxWaitingBytes));
 
+    /// <summary>True if it is damaged, and <see cref="CanBeReplaced"/>.</summary>
+    public bool IsDueForReplacement => !IsTombstoned && Damage is not null && CanBeReplaced;
+
+    /// <summary>True while it waits for the control turn that replaces it.</summary>
+    public bool AwaitsReplacement { get; set; }
+
     /// <summary>True while it has no state to be read: what was there is damaged, and the snapshot is not here yet.</summary>
     public bool IsBlank { get; private set; }
 
@@ -52,10 +58,10 @@ internal sealed partial class Replica
     public bool Uses(string path) =>
         path.StartsWith(ReplicaStore.Generation(Directory, _generation) + "/", StringComparison.Ordinal);
 
-    /// <summary>Its files are damaged; see <see cref="NodeCore.FoundDamage"/>.</summary>
+    /// <summary>Its files are damaged; see <see cref="ShardLoop.FoundDamage"/>.</summary>
     public void NoteDamage(CorruptFileException damage, bool canGoOn)
     {
-        if (Damage is null) { _raft.AskToBeSpared(_node.NextStream()); }
+        if (Damage is null) { _raft.AskToBeSpared(_loop.NextStream()); }
         Damage ??= damage;
         MarkDirty();
         if (canGoOn || IsHalted) { return; }
@@ -97,7 +103,7 @@ internal sealed partial class Replica
 
         if (_mark is null || _isUnmarking || IsBlank || Damage is not null || !_raft.HoldsWhatItPromised) { return; }
         _isUnmarking = true;
-        _node.Run(new FileJob(
+        Run(new FileJob(
             $"{Shard} delete damaged files",
             () =>
             {
@@ -111,14 +117,14 @@ internal sealed partial class Replica
                 if (failure is not null) { return; }
                 _mark = null;
                 Probes.Refilled.Hit();
-                _node.Report(Shard, "replica-healed", $"replica={Id} index={_engine.Applied.Index}");
+                _loop.Report(Shard, "replica-healed", $"replica={Id} index={_engine.Applied.Index}");
             }));
     }
 
     private void Quarantine(int through)
     {
         _isQuarantining = true;
-        _node.Run(new FileJob(
+        Run(new FileJob(
             $"{Shard} set damaged files aside",
             () => ReplicaStore.Quarantine(Files, Directory, through),
             failure =>

@@ -23,7 +23,7 @@ internal sealed partial class Replica
     public bool IsToFlush { get; set; }
 
     /// <summary>True while it sleeps and is being flushed.</summary>
-    public bool IsBeingFlushed => IsAsleep && !_isDiscarded && _retryJobsTick == 0 && _flushAskedFor > _engine.Flushed.Index;
+    public bool IsBeingFlushed => IsAsleep && !_isDiscarded && !_jobs.IsPostponed && _flushAskedFor > _engine.Flushed.Index;
 
     /// <summary>True while it hears no leader.</summary>
     public bool HasNoLeader => !IsTombstoned && !HearsLeader;
@@ -41,15 +41,15 @@ internal sealed partial class Replica
     {
         if (!IsAsleep) { return; }
         IsAsleep = false;
-        _node.KeepAwake(this);
+        _loop.Sleep.KeepAwake(this);
         if (IsTombstoned) { return; }
         _clock.Slept(Now - _asleepSince);
         foreach ((ReplicaId replica, NodeId place) in _places)
         {
-            if (_node.Hears(place)) { _heardTick[replica] = Now; }
+            if (_loop.Hearing.Hears(place)) { _heardTick[replica] = Now; }
         }
 
-        _raft.WakeUp(_node.Hears(PlaceOf(_raft.Leader)), tellsLeader);
+        _raft.WakeUp(_loop.Hearing.Hears(PlaceOf(_raft.Leader)), tellsLeader);
         MarkDirty();
     }
 
@@ -62,17 +62,17 @@ internal sealed partial class Replica
         if (!IsAsleep) { return; }
         RestIfDue();
         if (IsTombstoned) { return; }
-        if (_upkeep.Tick()) { StartEngineJobs(); }
+        if (_upkeep.Tick()) { _jobs.Start(); }
         if (_reports.LastStatus is { HeldBytes: > 0 })
         {
             // Readers let go of files without a word.
-            StartEngineJobs();
-            _node.NoteStatus(this);
+            _jobs.Start();
+            _loop.NoteStatus(this);
         }
 
         bool isDue = _raft.Role == Role.Leader
             ? IsMemberBack() || _check.IsDue || !HearsMajority()
-            : !_node.Hears(PlaceOf(_raft.Leader));
+            : !_loop.Hearing.Hears(PlaceOf(_raft.Leader));
         _lookedTick = Now;
         if (!isDue) { return; }
         if (_raft.Role != Role.Leader) { Probes.WokenBySilence.Hit(); }
@@ -112,7 +112,7 @@ internal sealed partial class Replica
     {
         foreach (NodeId member in Members)
         {
-            if (_node.IsBackSince(member, _lookedTick)) { return true; }
+            if (_loop.Hearing.IsBackSince(member, _lookedTick)) { return true; }
         }
 
         return false;
@@ -125,11 +125,11 @@ internal sealed partial class Replica
         return 2 * heard > _raft.Membership.Voters.Length;
     }
 
-    private bool HearsNodeOf(ReplicaId replica) => _node.Hears(PlaceOf(replica));
+    private bool HearsNodeOf(ReplicaId replica) => _loop.Hearing.Hears(PlaceOf(replica));
 
     private void SleepIfIdle()
     {
-        if (_retryJobsTick != 0) { return; }
+        if (_jobs.IsPostponed) { return; }
         if (!IsTombstoned && !(_raft.IsSleepDue && IsIdle && _raft.TryFallAsleep(HearsNodeOf))) { return; }
         Sleep();
     }
@@ -139,25 +139,25 @@ internal sealed partial class Replica
         IsAsleep = true;
         _asleepSince = _lookedTick = Now;
         _nextRest = Now + Config.RestTicks;
-        _node.Accompany(this);
+        _loop.Sleep.Accompany(this);
         Probes.FellAsleep.Hit();
     }
 
     // Nobody has asked for a while. What it keeps in memory for the next request it can read again; what only memory and the log have goes to files, some time later.
     private void RestIfDue()
     {
-        RetryJobs();
+        _jobs.Retry();
         long slept = Now - _asleepSince;
         if (slept < Config.RestTicks || (Now < _nextRest && _engine.IsResting)) { return; }
         bool isFlushed = _engine.Flushed.Index == _engine.Applied.Index;
         _nextRest = isFlushed && TryForgetLog() ? long.MaxValue : Now + Config.RestTicks;
-        if (!isFlushed && slept >= Config.FlushAsleepTicks && !IsTombstoned) { _node.FlushInTurn(this); }
+        if (!isFlushed && slept >= Config.FlushAsleepTicks && !IsTombstoned) { _loop.Sleep.FlushInTurn(this); }
         _queue.Rest(KeptBytes);
         _applied.Rest(KeptBytes);
         _replies.Rest(KeptBytes);
         _reply.Clear(KeptBytes);
         _machine.Rest();
-        if (_engine.Rest()) { _node.Rested++; }
+        if (_engine.Rest()) { _loop.Sleep.Rested++; }
     }
 
     // All members have what is in it. Unless one is away, or was a moment ago: what that lacks should not cost it a snapshot.
@@ -166,14 +166,14 @@ internal sealed partial class Replica
         if (IsTombstoned || _raft.LastIndex != _engine.Flushed.Index || IsMemberBack()) { return false; }
         foreach (NodeId member in _raft.Role == Role.Leader ? Members : NodesOfVoters) // Who learns speaks to its leader alone.
         {
-            if (!_node.Hears(member)) { return false; }
+            if (!_loop.Hearing.Hears(member)) { return false; }
         }
 
         long before = LogBytes;
         _log.DropAll();
         if (LogBytes == before) { return true; }
         Probes.SleptWithoutLog.Hit();
-        _node.NoteStatus(this);
+        _loop.NoteStatus(this);
         return true;
     }
 
@@ -182,5 +182,5 @@ internal sealed partial class Replica
         _admission.IsIdle && _proposals.IsIdle && _queue.IsIdle && _reads.IsIdle && _snapshots.IsIdle &&
         _committed.Count + _handOvers.Count == 0 && !_replies.HasHeld && _machine.NextDeadline is null &&
         !_clock.WantsEntry && !_throttle.IsSlowed && _check.IsIdle && Damage is null && _mark is null &&
-        _retryJobsTick == 0;
+        !_jobs.IsPostponed;
 }

@@ -24,7 +24,7 @@ internal sealed partial class Replica
     /// True while its members must stay, since the new group has none yet that are known to have what was given away: most of them could leave with it. A lost one may be replaced a moment
     /// later.
     /// </summary>
-    public bool IsGivingAway => _split is { IsOpen: true } split && _node.Keyspaces.Find(Shard)?.SplitInto(split.Child) is { Stage: SplitStage.Begun };
+    public bool IsGivingAway => _split is { IsOpen: true } split && _loop.Keyspaces.Find(Shard)?.SplitInto(split.Child) is { Stage: SplitStage.Begun };
 
     /// <summary>True if it leads, and each other voter has confirmed a part of its log: so each has a state to which that belongs.</summary>
     public bool IsHeldByAll => CanChangeMembers && _raft.Status is { } status && status.Followers.All(follower => !status.Membership.IsVoter(follower.Id) || follower.Match > LogIndex.Zero);
@@ -48,7 +48,7 @@ internal sealed partial class Replica
         }
 
         // A recovery has kept a log that ends before the split. The map counts on it, so it is made again.
-        bool isLost = wanted.Stage != SplitStage.Begun && CanChangeMembers && !_node.GivenUpMembers.IsEmpty;
+        bool isLost = wanted.Stage != SplitStage.Begun && CanChangeMembers && !_loop.View.GivenUp.Members.IsEmpty;
         bool isMapOld = _split?.Child.Value > child.Value;
         if ((wanted.Stage != SplitStage.Begun && !isLost) || isMapOld) { return null; }
         if (!machine.IsPreparing(slot)) { AskFor(SplitStepKind.Prepare); }
@@ -84,7 +84,7 @@ internal sealed partial class Replica
                 _engine.DeleteRange(HostRecords.SplitKey, HostRecords.SplitUpper);
                 _engine.DeleteRange(machine.RowsOf(open.Slot).Span, machine.RowsOf(SlotRange.Count).Span);
                 Decide(open with { State = SplitState.Trimmed });
-                _node.Find(step.Child)?.Reclaim(); // Its files have the old group's half too, and go whole to whoever gets a copy.
+                _loop.Reclaim(step.Child); // Its files have the old group's half too, and go whole to whoever gets a copy.
                 break;
             default: break; // It was done before.
         }
@@ -112,14 +112,14 @@ internal sealed partial class Replica
     {
         _split = split;
         split.Write(_engine);
-        _node.Report(Shard, "shard-split", $"child={split.Child.Value} slot={split.Slot} index={split.At.Index} state={split.State.ToString().ToLowerInvariant()}");
+        _loop.Report(Shard, "shard-split", $"child={split.Child.Value} slot={split.Slot} index={split.At.Index} state={split.State.ToString().ToLowerInvariant()}");
     }
 
     // The new group's replica on this node can begin once what it needs is in files.
     private void OfferHalf()
     {
         if (_split is not { IsOpen: true } split) { return; }
-        if (HasHalfOf(split.Child)) { _node.HasHalf(split.Child); }
+        if (HasHalfOf(split.Child)) { _loop.Reconsider(split.Child); }
         else if (_engine.Flushed.Index < split.At.Index) { RequestFlush(); }
     }
 }

@@ -49,6 +49,6 @@ internal sealed partial class Replica
         ReplicaId replica = ReplicaOn(leaving);
         if (_standbys.IsEmpty || !_raft.Membership.Voters.Contains(replica)) { return false; }
         ReplicaId[] others = [.. _raft.Membership.Voters.Where(voter => voter != replica)];
-        return _node.ShareVotes(this, without: leaving) || 2 * others.Count(voter => voter == Id || IsHeard(voter)) <= others.Length;
+        return _loop.ShareVotes(this, without: leaving) || 2 * others.Count(voter => voter == Id || IsHeard(voter)) <= others.Length;
     }
 }

@@ -17,7 +17,7 @@ internal sealed partial class Replica
     private const int AdaptTicks = 10;
     private const int MostLacking = 256; // Entries; under load some are always on their way.
 
-    private readonly NodeCore _node;
+    private readonly ShardLoop _loop;
     private readonly EngineKeys _keys;
     private readonly IStateMachine _machine;
     private readonly IClusterMachine? _cluster; // The same, if it is one.
@@ -41,10 +41,10 @@ internal sealed partial class Replica
     private readonly ShardRestore _restore;
     private readonly StoreUpkeep _upkeep;
     private readonly CommandSteps _steps;
+    private readonly EngineJobs _jobs;
     private StorageEngine _engine;
     private int _generation;
     private LogPosition? _resetLogAt;
-    private long _retryJobsTick;
     private LogIndex _flushAskedFor;
     private ImmutableArray<ReplicaPlace> _voters;
     private ImmutableArray<Placement> _placements;
@@ -55,20 +55,23 @@ internal sealed partial class Replica
     private long _forgottenBefore;
 
     /// <summary>Opens its files, and touches nothing of the node: on any thread. <see cref="AfterOpen"/> is the rest.</summary>
-    /// <param name="node">Its node.</param>
+    /// <param name="loop">Its loop.</param>
     /// <param name="descriptor">What the shard was created as.</param>
     /// <param name="self">Its id.</param>
     /// <param name="recovered">What the node's log holds of it.</param>
     /// <param name="life">A number that no other life of it has; 0: it is new, and has promised nothing.</param>
     /// <param name="random">For election timeouts.</param>
     /// <param name="used">By replicas of the shard that were here before in this run.</param>
-    public Replica(NodeCore node, ShardDescriptor descriptor, ReplicaId self, RecoveredShard? recovered, ulong life, Prng random, UsedNumbers used = default)
+    public Replica(
+        ShardLoop loop, ShardDescriptor descriptor, ReplicaId self, RecoveredShard? recovered, ulong life, Prng random,
+        UsedNumbers used = default)
     {
-        _node = node;
+        _loop = loop;
         Shard = descriptor.Shard;
         Id = self;
+        (IsSystem, Log) = (ShardLoop.IsSystemShard(Shard), loop.LogOf(Shard));
         Directory = ReplicaStore.DirectoryOf(Shard);
-        _machine = node.Config.Machines(descriptor.Shard, descriptor.Machine) ??
+        _machine = loop.Config.Machines(descriptor.Shard, descriptor.Machine) ??
             throw new WrongDataDirectoryException(
                 $"{Shard} holds a state machine of kind {descriptor.Machine}, which this build does not know; use a newer build");
         if (descriptor.Slots != default) { _machine.Hold(descriptor.Slots); }
@@ -79,20 +82,20 @@ internal sealed partial class Replica
             HasCacheReserve = descriptor.Shard == ShardId.First || descriptor.Shard == ShardId.Cluster,
         };
         _cluster = _machine as IClusterMachine;
-        Volume = _machine is IVolumeMachine volume ? new(node, this, volume) : null;
+        Volume = _machine is IVolumeMachine volume ? new(loop, this, volume) : null;
         Volume?.CreateDirectory();
         _mark = RepairMark.Read(Files, Directory);
         _owesQuarantine = _mark is not null && Config.DefersQuarantine;
         if (_mark is not null && !_owesQuarantine) { ReplicaStore.Quarantine(Files, Directory, _mark.Through); }
         LogIndex released = _mark is null && recovered is not null ? recovered.Released.Index : LogIndex.Zero;
         (_engine, _generation) = ReplicaStore.OpenEngine(
-            Files, Directory, Config.Engine, _keys, node.Cache, released,
+            Files, Directory, Config.Engine, _keys, loop.Cache, released,
             first: Math.Max(_mark?.Through ?? 0, used.Generation) + 1, damaged: _owesQuarantine ? _mark!.Through : 0);
         IsBlank = _mark is not null && _engine.Flushed.Index == LogIndex.Zero;
         _applied = new(Config.DedupeEntries);
         _clock = new(this, _machine);
-        _check = new(node, this, _machine);
-        _restore = new(node, this, _machine, _clock);
+        _check = new(loop, this, _machine);
+        _restore = new(loop, this, _machine, _clock);
         Membership membership;
         try
         {
@@ -115,26 +118,36 @@ internal sealed partial class Replica
             throw;
         }
 
-        _steps = new(node, this);
-        _log = new(node, _raft);
-        _reports = new(node, this, _raft, _machine, _check);
+        _steps = new(loop, this);
+        _jobs = new(loop, this);
+        _log = new(loop, _raft);
+        _reports = new(loop, this, _raft, _machine, _check);
         _throttle = new(this);
-        _upkeep = new(node, this, _machine);
-        _proposals = new(node, this, _raft, _applied);
-        _queue = new(node, this, _raft, _machine, _proposals, new(_applied), _throttle, _clock, _log.Payloads);
-        _admission = new(node, this, _machine, _proposals, _queue, _throttle);
+        _upkeep = new(loop, this, _machine);
+        _proposals = new(loop, this, _raft, _applied);
+        _queue = new(loop, this, _raft, _machine, _proposals, new(_applied), _throttle, _clock, _log.Payloads);
+        _admission = new(loop, this, _machine, _proposals, _queue, _throttle);
         _replies = new(this);
-        _reads = new(node, this, _raft, _clock);
-        _snapshots = new(node, this, _raft, descriptor.Machine, _keys);
+        _reads = new(loop, this, _raft, _clock);
+        _snapshots = new(loop, this, _raft, descriptor.Machine, _keys);
         if (used.Requests is not null) { ContinueAfter(used); }
         IsTombstoned = recovered?.Tombstones.Contains(Id) ?? false;
-        _raft.IsHeldBack = node.IsHeldBack;
+        _raft.IsHeldBack = loop.View.IsHeldBack;
         CampaignIfAlone();
     }
 
     public ShardId Shard { get; }
 
     public ReplicaId Id { get; }
+
+    /// <summary>The loop that owns it. Only that loop and control turns may use it.</summary>
+    public ShardLoop Loop => _loop;
+
+    /// <inheritdoc cref="ShardLoop.IsSystemShard"/>
+    public bool IsSystem { get; }
+
+    /// <summary>The lane that takes its log records.</summary>
+    public LogLane Log { get; }
 
     /// <summary>Directory of the shard; the engine is in a generation below it.</summary>
     public string Directory { get; }
@@ -148,14 +161,14 @@ internal sealed partial class Replica
     /// <summary>True if it is among those whose status is to be told.</summary>
     public bool IsNoted { get; set; }
 
-    public NodeConfig Config => _node.Config;
+    public NodeConfig Config => _loop.Config;
 
-    public IFileSystem Files => _node.Files;
+    public IFileSystem Files => _loop.Files;
 
-    public long Now => _node.Now;
+    public long Now => _loop.Now;
 
     /// <summary>The clock of the deadlines of requests. It stands still while a long command is applied.</summary>
-    public long RequestTick => _node.Now - _steps.BusyTicks;
+    public long RequestTick => _loop.Now - _steps.BusyTicks;
 
     public StorageEngine Engine => _engine;
 
@@ -207,7 +220,7 @@ internal sealed partial class Replica
     public bool HoldsWriteMemory { get; set; }
 
     /// <inheritdoc cref="WriteMemory.PressureOn"/>
-    public int Pressure => _node.WriteMemory.PressureOn(this);
+    public int Pressure => _loop.WriteMemory.PressureOn(this);
 
     /// <inheritdoc cref="LogRetention.IsBacklogged"/>
     public bool IsLogBacklogged => _log.IsBacklogged(_engine.Flushed.Index);
@@ -243,15 +256,19 @@ internal sealed partial class Replica
     private void MembersChanged()
     {
         _members = default;
-        _node.MembersChanged(this);
+        _loop.MembersChanged(this);
     }
 
-    public ByteWriter FrameTo(NodeId node) => _node.FrameTo(node);
+    public ByteWriter FrameTo(NodeId node) => _loop.FrameTo(node, isUrgent: IsSystem);
 
-    public void Run(CoreJob job) => _node.Run(job);
+    public void Run(CoreJob job)
+    {
+        (job.Shard, job.Keyspace, job.IsSystem) = (Shard, _loop.Keyspaces.Find(Shard)?.Shard ?? Shard, IsSystem);
+        _loop.Run(job);
+    }
 
     /// <summary>See <see cref="FileCleanup"/>.</summary>
-    public void CleanUp(string name, Action delete) => _node.Cleanup.Run(name, delete);
+    public void CleanUp(string name, Action delete) => _loop.Cleanup.Run(name, delete);
 
     /// <summary>The running jobs that store a received snapshot. They may create this replica's directory.</summary>
     public int ReceivingJobs { get; set; }
@@ -334,11 +351,11 @@ internal sealed partial class Replica
             TickHandOvers();
             _replies.Tick();
             _check.Tick();
-            if (_upkeep.Tick()) { StartEngineJobs(); }
+            if (_upkeep.Tick()) { _jobs.Start(); }
             if (Now % AdaptTicks == 0) { _engine.Adapt(least: Config.Buggify is null ? 0 : 16 * 1024); }
         }
 
-        RetryJobs();
+        _jobs.Retry();
         MarkDirty();
         SleepIfIdle();
     }
@@ -355,10 +372,11 @@ internal sealed partial class Replica
         MarkDirty();
     }
 
-    /// <summary>Puts what the Raft core wants done into the node's batch, frames and queues.</summary>
-    public void CollectReady(WalBatch batch, NodeCore.AfterPersist after)
+    /// <summary>Puts what the Raft core wants done into the loop's batch, frames and queues.</summary>
+    public void CollectReady()
     {
         if (IsTombstoned) { return; }
+        WalBatch batch = Log.Open.Records;
         FeedCommands();
         _reads.BeginRound();
         while (_raft.HasReady)
@@ -374,7 +392,7 @@ internal sealed partial class Replica
             }
 
             foreach (RaftMessage message in ready.Messages) { Send(message); }
-            if (ready.PersistToken != 0) { after.Add(this, ready.PersistToken, ready.MessagesAfterPersist); }
+            if (ready.PersistToken != 0) { Log.Open.Then(this, ready.PersistToken, ready.MessagesAfterPersist); }
             foreach (LogEntry entry in ready.Committed) { _committed.Enqueue(entry); }
             _reads.TakeReadStates(ready);
         }
@@ -419,7 +437,7 @@ internal sealed partial class Replica
     public void MarkDirty()
     {
         WakeUp();
-        _node.MarkDirty(this);
+        _loop.MarkDirty(this);
     }
 
     public void TransferLeadership(ReplicaId to)
@@ -459,53 +477,20 @@ internal sealed partial class Replica
     public ShardStatus Status() => _reports.Status(_places.Count, _standbys);
 
     /// <inheritdoc cref="ReplicaReports.Detail"/>
-    public ShardDetail Detail(int entries) => _reports.Detail(entries);
+    public ShardDetail Detail(int entries, PeerHearing hearing) => _reports.Detail(entries, hearing);
 
     public (LogIndex Applied, ulong Hash) Hash() => (_engine.Applied.Index, StateHash.Of(_machine, _engine));
 
-    public void EngineJobFinished(StorageEngine engine, EngineJob job, Exception? failure)
-    {
-        _node.NoteStatus(this);
-        if (engine != _engine || _isDiscarded)
-        {
-            Probes.JobOfOldEngine.Hit();
-
-            // A snapshot has replaced that engine, and its files may be gone under the job: it only lets go of what it holds.
-            if (failure is not (null or DiskException or CorruptFileException)) { throw failure; }
-            engine.Complete(job, failed: failure is not null);
-            return;
-        }
-
-        if (failure is CorruptFileException damage)
-        {
-            engine.Complete(job, failed: true);
-            _retryJobsTick = Now + Config.Raft.ElectionTicks;
-            _node.FoundDamage(this, damage, canGoOn: true);
-            return;
-        }
-
-        if (failure is not null && !FileJob.IsSurvivable(failure)) { throw failure; }
-        LogPosition before = _engine.Flushed;
-        _engine.Complete(job, failed: failure is not null);
-        if (failure is not null)
-        {
-            Probes.JobFailed.Hit();
-            _node.Report(Shard, "storage-job-refused", $"job=\"{job.Name}\" reason=\"{failure.Message}\"");
-            _retryJobsTick = Now + Config.Raft.ElectionTicks;
-            return;
-        }
-
-        if (_engine.Flushed.Index > before.Index) { Flushed(); }
-        StartEngineJobs();
-    }
+    /// <summary>False if a snapshot has replaced the engine, or the replica was discarded.</summary>
+    public bool Uses(StorageEngine engine) => engine == _engine && !_isDiscarded;
 
     /// <summary>A part of a scrub has ended.</summary>
     /// <returns>True if what it says is about files that are in use.</returns>
     public bool Scrubbed(StorageEngine engine, long bytes, bool isGood)
     {
         ScrubbedBytes += bytes;
-        _node.NoteStatus(this);
-        if (engine != _engine || _isDiscarded || IsTombstoned) { return false; }
+        _loop.NoteStatus(this);
+        if (!Uses(engine) || IsTombstoned) { return false; }
         if (!isGood) { ScrubDamage++; }
         return true;
     }
@@ -535,8 +520,8 @@ internal sealed partial class Replica
     {
         IsTombstoned = true;
         EndWork();
-        _node.Report(Shard, "replica-removed", $"replica={Id}");
-        _node.HasLeft(this);
+        _loop.Report(Shard, "replica-removed", $"replica={Id}");
+        _loop.HasLeft(this);
         Entomb();
     }
 
@@ -546,7 +531,7 @@ internal sealed partial class Replica
         AbandonCommand();
         _replies.Close();
         _admission.AdmitAllHeld();
-        bool goesOn = IsTombstoned && !_node.IsStopping && _node.GoesOnElsewhere(Shard);
+        bool goesOn = IsTombstoned && !_loop.View.IsStopping && _loop.GoesOnElsewhere(Shard);
         _proposals.Close(goesOn);
         foreach (HandOverRequest request in _handOvers) { request.Complete(isDone: false); }
         _handOvers.Clear();
@@ -558,7 +543,7 @@ internal sealed partial class Replica
 
     private void Entomb()
     {
-        if (_engine.Flushed.Index == _engine.Applied.Index) { _node.Batch.AddTombstone(Shard, Id); }
+        if (_engine.Flushed.Index == _engine.Applied.Index) { Log.Open.Records.AddTombstone(Shard, Id); }
         else { RequestFlush(); }
     }
 
@@ -604,12 +589,12 @@ internal sealed partial class Replica
         return state;
     }
 
-    /// <summary>Tells the log what opening found out, that it has to start anew behind a snapshot; and the node of the map.</summary>
-    public void AfterOpen(WalBatch batch)
+    /// <summary>Publishes what opening has read, and restarts the log if a snapshot is ahead of it.</summary>
+    public void AfterOpen()
     {
         RaiseLevel();
         PublishMap();
-        if (_resetLogAt is { } position) { batch.AddReset(Shard, position); }
+        if (_resetLogAt is { } position) { Log.Open.Records.AddReset(Shard, position); }
         _resetLogAt = null;
     }
 
@@ -619,7 +604,11 @@ internal sealed partial class Replica
     private void Send(RaftMessage message)
     {
         Invariant.Holds(message is not InstallSnapshot, $"a snapshot to {message.To} goes as files");
-        if (PlaceOf(message.To) is { Value: not 0 } node) { PeerFrame.AddRaft(FrameTo(node), message); }
+        if (PlaceOf(message.To) is not { Value: not 0 } node) { return; }
+
+        // Heartbeats and votes never wait behind entries. Raft does not rely on the order of messages.
+        bool isUrgent = IsSystem || message is Heartbeat or HeartbeatReply or RequestVote or RequestVoteReply;
+        PeerFrame.AddRaft(_loop.FrameTo(node, isUrgent), message);
     }
 
     /// <summary>Where a replica lives, or lived; none if that is not known.</summary>
@@ -642,7 +631,7 @@ internal sealed partial class Replica
     {
         _forgottenBefore = _machine.Forgotten;
         _engine.RequestReclaim();
-        if (_retryJobsTick == 0) { _retryJobsTick = Now; } // The next tick begins with it, though nothing may be written for long.
+        _jobs.StartAtNextTick();
         MarkDirty();
     }
 
@@ -653,34 +642,8 @@ internal sealed partial class Replica
         if (forgotten > 0 && forgotten * ReclaimAtPart >= _engine.Records) { Reclaim(); }
     }
 
-    private void RetryJobs()
-    {
-        if (_retryJobsTick == 0 || Now < _retryJobsTick) { return; }
-        _retryJobsTick = 0;
-        StartEngineJobs();
-    }
-
-    private void StartEngineJobs()
-    {
-        if (_retryJobsTick != 0 || IsHalted) { return; }
-        try
-        {
-            while (_engine.NextJob() is { } job) { _node.Run(new EngineNodeJob(this, _engine, job)); }
-        }
-        catch (CorruptFileException damage)
-        {
-            // To choose a merge, the engine reads what its filter must know. Most callers are told of jobs, and would let the node stop.
-            _retryJobsTick = Now + Config.Raft.ElectionTicks;
-            _node.FoundDamage(this, damage, canGoOn: true);
-        }
-        catch (DiskException refusal) when (FileJob.IsSurvivable(refusal))
-        {
-            _retryJobsTick = Now + Config.Raft.ElectionTicks; // Files that rested are opened for it, and there may be too many.
-        }
-    }
-
-    // The files hold more: the log may forget as much, except for a little that serves followers that lag.
-    private void Flushed()
+    /// <summary>The files hold more entries, so the log may drop them.</summary>
+    public void Flushed()
     {
         if (IsTombstoned)
         {
@@ -688,7 +651,7 @@ internal sealed partial class Replica
             return;
         }
 
-        _node.Batch.AddRelease(Shard, _engine.Flushed);
+        Log.Open.Records.AddRelease(Shard, _engine.Flushed);
         ForgetLog();
         FlushForLog();
         OfferHalf();
@@ -698,7 +661,7 @@ internal sealed partial class Replica
     /// <summary>Drops the flushed entries of the log, except for a tail for slow followers.</summary>
     public void ForgetLog()
     {
-        long retained = _places.Count > 1 ? _node.WriteMemory.RetainBytes : 0;
+        long retained = _places.Count > 1 ? _loop.WriteMemory.RetainBytes : 0;
         if (Buggify("forget-log")) { retained = int.MinValue; }
         _log.Trim(LogIndex.Min(_engine.Flushed.Index, _snapshots.LastToForget), retained);
     }

@@ -8,7 +8,7 @@ namespace Quorate.Replication;
 /// slices by jobs, and reports the hash by another command, so all replicas gather the same reports. A replica that
 /// differs from a majority sets itself aside.
 /// </summary>
-internal sealed class ReplicaCheck(NodeCore node, Replica replica, IStateMachine machine)
+internal sealed class ReplicaCheck(ShardLoop loop, Replica replica, IStateMachine machine)
 {
     private StateCheck? _check; // The last one by the host's commands.
     private Hashing? _hashing;
@@ -32,13 +32,13 @@ internal sealed class ReplicaCheck(NodeCore node, Replica replica, IStateMachine
     /// applied, so a change of leader changes nothing.
     /// </summary>
     public bool IsDue => replica.Role == Role.Leader && _hashing is null &&
-        (HasPassed(node.Config.CheckTicks) ||
-        (HasPassed(node.Config.ForgottenCheckTicks) && machine.Forgotten > _forgottenAtCheck));
+        (HasPassed(loop.Config.CheckTicks) ||
+        (HasPassed(loop.Config.ForgottenCheckTicks) && machine.Forgotten > _forgottenAtCheck));
 
     // Members that are older than the host's commands leave theirs to the machine.
     private StateCheck? LastCheck => machine.OldChecks?.Last is { } old && !(_check?.At >= old.At) ? old : _check;
 
-    private bool HostChecks => node.Level >= FeatureLevel.HostChecks && !replica.Buggify("first-level");
+    private bool HostChecks => loop.Level >= FeatureLevel.HostChecks && !replica.Buggify("first-level");
 
     /// <summary>Reads the last check from the store.</summary>
     public void Load() => _check =
@@ -100,7 +100,7 @@ internal sealed class ReplicaCheck(NodeCore node, Replica replica, IStateMachine
         if (before.Agreed is null && now.Agreed is { } agreed)
         {
             Probes.CheckAgreed.Hit();
-            node.Report(
+            loop.Report(
                 replica.Shard, "state-agreed", $"entry={now.At} hash={agreed:x16} replicas={Names(now, agreed)}");
         }
 
@@ -108,7 +108,7 @@ internal sealed class ReplicaCheck(NodeCore node, Replica replica, IStateMachine
         {
             Probes.CheckDiffers.Hit();
             Counts = Counts with { Mismatches = Counts.Mismatches + 1 };
-            node.ReportAlarming(
+            loop.ReportAlarming(
                 replica.Shard, "state-differs",
                 $"entry={now.At} replica={wrong.Replica} node={replica.PlaceOf(wrong.Replica)} " +
                 $"hash={wrong.Hash:x16} agreed={now.Agreed:x16} by={Names(now, now.Agreed!.Value)} " +
@@ -119,7 +119,7 @@ internal sealed class ReplicaCheck(NodeCore node, Replica replica, IStateMachine
         {
             Counts = Counts with { Undecided = Counts.Undecided + 1 };
             string hashes = string.Join(',', now.Reports.Select(report => $"{report.Replica}:{report.Hash:x16}"));
-            node.ReportAlarming(
+            loop.ReportAlarming(
                 replica.Shard, "state-undecided",
                 $"entry={now.At} hashes={hashes} next=\"no majority agrees, so the correct state is unknown; " +
                 "the CORRUPT alarm is raised; compare the members manually, restore from a backup " +
@@ -136,9 +136,9 @@ internal sealed class ReplicaCheck(NodeCore node, Replica replica, IStateMachine
         Load();
         _reported = LastCheck;
         if (isRepaired) { Counts = new(Rounds: 0, Mismatches: 0, Undecided: 0, Repairs: 1); }
-        _checkTick = node.Now;
+        _checkTick = loop.Now;
         _forgottenAtCheck = machine.Forgotten;
-        _wantsFirstCheck = node.Config.ChecksAtStart && !replica.IsBlank;
+        _wantsFirstCheck = loop.Config.ChecksAtStart && !replica.IsBlank;
     }
 
     /// <summary>True if this entry has begun a check.</summary>
@@ -150,7 +150,7 @@ internal sealed class ReplicaCheck(NodeCore node, Replica replica, IStateMachine
         if (_hashing is not null) { Probes.CheckSuperseded.Hit(); }
         EndHash();
         Counts = Counts with { Rounds = Counts.Rounds + 1 };
-        _checkTick = node.Now;
+        _checkTick = loop.Now;
         _forgottenAtCheck = machine.Forgotten;
         _wantsFirstCheck = false;
         (StateCheck check, IStateHasher hasher) = (LastCheck!, machine.NewHasher());
@@ -163,7 +163,7 @@ internal sealed class ReplicaCheck(NodeCore node, Replica replica, IStateMachine
     {
         if (replica.IsBlank || replica.IsHalted) { return; }
         if (_hashing is { IsOut: false }) { HashNextSlice(_hashing); }
-        if (node.Now % node.Config.Raft.HeartbeatTicks != 0 || replica.Leader.IsNone) { return; }
+        if (loop.Now % loop.Config.Raft.HeartbeatTicks != 0 || replica.Leader.IsNone) { return; }
         SendReport();
         if (_wantsFirstCheck || IsDue) { AskForCheck(); }
     }
@@ -171,17 +171,17 @@ internal sealed class ReplicaCheck(NodeCore node, Replica replica, IStateMachine
     private void HashNextSlice(Hashing hashing)
     {
         hashing.IsOut = true;
-        node.Run(new FileJob(
+        replica.Run(new FileJob(
             $"{replica.Shard} check",
-            () => hashing.Step(node.Config.CheckSliceBytes),
+            () => hashing.Step(loop.Config.CheckSliceBytes),
             failure => Hashed(hashing, failure)));
     }
 
-    private bool HasPassed(long ticks) => ticks > 0 && node.Now - _checkTick >= ticks;
+    private bool HasPassed(long ticks) => ticks > 0 && loop.Now - _checkTick >= ticks;
 
     private void AskForCheck()
     {
-        if (_isCheckAsked || node.IsStopping) { return; }
+        if (_isCheckAsked || loop.View.IsStopping) { return; }
         ReadOnlyMemory<byte> command = HostChecks
             ? HostCommand.BeginCheck(machine.NewHasher().Format)
             : machine.OldChecks?.Begin() ?? default;
@@ -202,8 +202,8 @@ internal sealed class ReplicaCheck(NodeCore node, Replica replica, IStateMachine
         if (failure is CorruptFileException or DiskException)
         {
             EndHash();
-            node.ReportAlarming(replica.Shard, "state-unreadable", $"entry={hashing.At} reason=\"{failure.Message}\"");
-            if (failure is CorruptFileException damage) { node.Damaged(replica.Shard, damage); }
+            loop.ReportAlarming(replica.Shard, "state-unreadable", $"entry={hashing.At} reason=\"{failure.Message}\"");
+            if (failure is CorruptFileException damage) { loop.Damaged(replica.Shard, damage); }
             return;
         }
 
@@ -216,7 +216,7 @@ internal sealed class ReplicaCheck(NodeCore node, Replica replica, IStateMachine
     // Until it is in the log, or another comparison was begun.
     private void SendReport()
     {
-        if (_report is not { } report || _isReportSent || node.IsStopping) { return; }
+        if (_report is not { } report || _isReportSent || loop.View.IsStopping) { return; }
         if (LastCheck is not { } check || check.At != report.At || check.Has(replica.Id))
         {
             _report = null;

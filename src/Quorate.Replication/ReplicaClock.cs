@@ -63,9 +63,8 @@ internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
     }
 
     /// <summary>The stamp of the next entry. It goes back only if the agreed time proves the last one wrong.</summary>
-    public HybridTime NextStamp(AgreedClock time) =>
-        (time.IsConfirmed && LastStamp.UnixMilliseconds - time.Now > MaxStampLead ? default : LastStamp)
-        .Advance(time.Now);
+    public HybridTime NextStamp(long now, bool isConfirmed) =>
+        (isConfirmed && LastStamp.UnixMilliseconds - now > MaxStampLead ? default : LastStamp).Advance(now);
 
     /// <summary>Takes the stamp of this entry.</summary>
     public void NoteStamp(in LogEntry entry)

@@ -14,7 +14,6 @@ internal sealed class ReplicaReconciler(NodeCore node)
 
     private readonly SortedDictionary<ShardId, ReplicaId> _wanted = [];
     private readonly SortedDictionary<ShardId, (ShardId Keeper, LogIndex At)> _gone = []; // Whose log says so, and by which entry.
-    private readonly SortedDictionary<ShardId, UsedNumbers> _used = []; // By replicas of this run that have left.
     private readonly SortedSet<ShardId> _noted = [];
     private readonly SortedSet<ShardId> _working = []; // A job is about to change their files, or does.
     private readonly List<Replica> _receiving = []; // Discarded, but a job would create the directory again.
@@ -28,10 +27,7 @@ internal sealed class ReplicaReconciler(NodeCore node)
     /// <summary>True while files are being created, or are yet to be deleted.</summary>
     public bool IsBusy => _noted.Count + _gone.Count + _working.Count > 0;
 
-    /// <summary>What the last replica of a shard has used that has left this node; nothing, if there was none in this run.</summary>
-    public UsedNumbers UsedOf(ShardId shard) => _used.GetValueOrDefault(shard);
-
-    /// <summary>Acts on what the map says. At the start of a flush: nothing is said in the name of what is gone.</summary>
+    /// <summary>Acts on what the map says. In a control turn.</summary>
     public void Look()
     {
         if (!HasNews) { return; }
@@ -47,9 +43,6 @@ internal sealed class ReplicaReconciler(NodeCore node)
     /// <summary>Opening found the directory of a replica, and the map that is on disk is done with it: it is not opened, and its files go.</summary>
     public void FoundGone(ShardId shard) => _gone[shard] = (node.Map.Keeper, LogIndex.Zero);
 
-    /// <summary>A replica of this node was removed from its group.</summary>
-    public void Left(ShardId shard) => Note(shard);
-
     /// <summary>A shard is to be looked at again, though the map says the same of it.</summary>
     public void Note(ShardId shard) => _noted.Add(shard);
 
@@ -57,8 +50,7 @@ internal sealed class ReplicaReconciler(NodeCore node)
     public void Inherit(ImmutableArray<ReplicaPlace> voters, ReplicaId self)
     {
         _cluster ??= new("", ShardId.Cluster, node.Config.ClusterMachine, voters, QuotaBytes: 0);
-        Want(ShardId.Cluster, self);
-        WorkNext();
+        Begin(ShardId.Cluster, self);
     }
 
     /// <summary>
@@ -75,15 +67,20 @@ internal sealed class ReplicaReconciler(NodeCore node)
         }
 
         if (node.Map.Places(shard) || Find(shard) is not { } keyspace || keyspace.Voters.Any(voter => voter.Node == node.Config.Node)) { return; }
-        Want(shard, self);
-        WorkNext();
+        Begin(shard, self);
     }
 
     /// <summary>A tick has passed.</summary>
     public void Tick()
     {
-        if (node.Now % node.Config.Raft.HeartbeatTicks == 0) { WorkNext(); }
+        if (node.Now % node.Config.Raft.HeartbeatTicks == 0 && _wanted.Count + _gone.Count > 0) { node.Control(WorkNext); }
     }
+
+    private void Begin(ShardId shard, ReplicaId self) => node.Control(() =>
+    {
+        Want(shard, self);
+        WorkNext();
+    });
 
     // Who knows no members yet has joined later.
     private bool MayInherit(Replica? first) =>
@@ -166,7 +163,8 @@ internal sealed class ReplicaReconciler(NodeCore node)
             return;
         }
 
-        UsedNumbers used = _used.GetValueOrDefault(descriptor.Shard);
+        ShardLoop loop = node.Assign(shard);
+        UsedNumbers used = loop.UsedOf(shard);
         Replica? created = null;
         Work(
             descriptor.Shard,
@@ -175,7 +173,7 @@ internal sealed class ReplicaReconciler(NodeCore node)
             {
                 if (keyspace.SplitInto(shard) is not null) { ReplicaStore.DeleteShard(node.Files, shard); } // An attempt to begin with a half may have left a part of one.
                 ReplicaStore.Create(node.Files, descriptor, self);
-                created = new Replica(node, descriptor, self, recovered: null, life: 0, random, used);
+                created = new Replica(loop, descriptor, self, recovered: null, life: 0, random, used);
             },
             isDone =>
             {
@@ -185,9 +183,9 @@ internal sealed class ReplicaReconciler(NodeCore node)
                     return;
                 }
 
-                if (used.Requests is not null) { created!.ContinueAfter(used); } // Some may have been given out meanwhile: NodeCore.TryGoOn.
+                if (used.Requests is not null) { created!.ContinueAfter(used); } // Some may have been given out meanwhile: ShardLoop.TryGoOn.
                 node.AddReplica(created!);
-                if (isFirst) { node.FirstElections.Add(created!, voters); }
+                if (isFirst) { loop.FirstElections.Add(created!, voters); }
                 if (used.Generation > 0) { Probes.CameBack.Hit(); }
                 node.Report(descriptor.Shard, "replica-created", $"replica={self} keyspace={keyspace.Name}");
             });
@@ -197,6 +195,7 @@ internal sealed class ReplicaReconciler(NodeCore node)
     private void CreateHalf(GroupSplit split, ShardDescriptor descriptor, ReplicaId self, Prng random)
     {
         if (node.Find(split.Parent)?.OpenHalf(descriptor.Shard) is not { } half) { return; } // It is noted when it is there.
+        ShardLoop loop = node.Assign(descriptor.Shard);
         Replica? created = null;
         Exception? refusal = null;
         Work(
@@ -207,7 +206,7 @@ internal sealed class ReplicaReconciler(NodeCore node)
                 try
                 {
                     half.Write(node.Files, node.Config, descriptor);
-                    created = new Replica(node, descriptor, self, recovered: null, life: 0, random);
+                    created = new Replica(loop, descriptor, self, recovered: null, life: 0, random);
                     ReplicaStore.Create(node.Files, descriptor, self);
                 }
                 catch (Exception found) when (found is CorruptFileException or DiskException { Fault: DiskFault.NotFound })
@@ -224,7 +223,7 @@ internal sealed class ReplicaReconciler(NodeCore node)
                     if (isDone) { _retryTick = node.Now + node.Config.Raft.ElectionTicks; }
                     if (refusal is not CorruptFileException) { return; }
                     Probes.HalfDamaged.Hit();
-                    node.ScrubNow(split.Parent); // It finds what is damaged there, and the peers fill that one anew.
+                    node.Find(split.Parent)?.Loop.Scrubber.ScrubNow(split.Parent); // It finds the damage.
                     return;
                 }
 
@@ -239,10 +238,10 @@ internal sealed class ReplicaReconciler(NodeCore node)
     {
         ShardId shard = replica.Shard;
         bool isDeleted = node.Keyspaces.IsDeleted(shard);
-        node.RemoveReplica(shard);
+        node.RemoveReplica(replica);
         if (replica.ReceivingJobs > 0) { _receiving.Add(replica); }
         _gone[shard] = (node.Map.Keeper, node.Map.AsOf);
-        if (!isDeleted) { _used[shard] = replica.Used; }
+        if (!isDeleted) { replica.Loop.KeepNumbers(replica); }
         if (Find(shard)?.Splitting is { } split && split.Parent == shard) { Note(split.Child.Shard); } // It has nothing more to wait for.
         node.Report(
             shard, isDeleted ? "keyspace-deleted" : "replica-left",
@@ -259,12 +258,17 @@ internal sealed class ReplicaReconciler(NodeCore node)
         {
             _gone.Remove(shard);
             _working.Add(shard);
-            node.Batch.AddForget(shard);
-            node.AfterBatch(() => Work(
+
+            // The record takes the shard's own lane, so it follows all records of the replica that has left.
+            ShardLoop loop = node.LoopOf(shard) ?? node.SystemLoop;
+            LogBatch batch = loop.LogOf(shard).Open;
+            batch.Records.AddForget(shard);
+            batch.Then(() => loop.Note(() => Work(
                 shard, "delete", () => ReplicaStore.DeleteShard(node.Files, shard), isDone =>
                 {
                     if (!isDone) { _gone[shard] = goneAt; }
-                }));
+                    else if (node.Keyspaces.IsDeleted(shard)) { node.Unassign(shard); }
+                })));
         }
 
         foreach ((_, (ShardId Keeper, LogIndex) goneAt) in _gone)
@@ -279,7 +283,7 @@ internal sealed class ReplicaReconciler(NodeCore node)
     {
         _working.Add(shard);
         string name = $"{shard} {what}";
-        node.Run(new FileJob(name, run, failure =>
+        node.SystemLoop.Run(new FileJob(name, run, failure => node.Control(() =>
         {
             _working.Remove(shard);
             if (failure is not null && !FileJob.IsSurvivable(failure)) { throw failure; }
@@ -293,6 +297,6 @@ internal sealed class ReplicaReconciler(NodeCore node)
             done(failure is null);
             Compare(shard); // The map may say something else by now.
             WorkNext();
-        }));
+        })));
     }
 }

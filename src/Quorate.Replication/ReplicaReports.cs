@@ -6,7 +6,7 @@ namespace Quorate.Replication;
 
 /// <summary>What a replica reports to its host: its status, the progress of its log, and changes of its role.</summary>
 internal sealed class ReplicaReports(
-    NodeCore node, Replica replica, RaftCore raft, IStateMachine machine, ReplicaCheck check)
+    ShardLoop loop, Replica replica, RaftCore raft, IStateMachine machine, ReplicaCheck check)
 {
     private (Term Term, ReplicaId Leader, Role Role) _reported;
     private (LogIndex Last, LogIndex Durable, LogIndex Commit) _progress;
@@ -32,8 +32,8 @@ internal sealed class ReplicaReports(
     }
 
     /// <summary>See <see cref="NodeCore.DetailOf"/>.</summary>
-    public ShardDetail Detail(int entries) => new(
-        raft.Role != Role.Leader ? [] : [.. raft.Status.Followers.Select(DetailOf)],
+    public ShardDetail Detail(int entries, PeerHearing hearing) => new(
+        raft.Role != Role.Leader ? [] : [.. raft.Status.Followers.Select(follower => DetailOf(follower, hearing))],
         [.. raft.Tail(entries).Select(static entry => new EntryDetail(entry.Index, entry.Term, entry.Payload.Length))]);
 
     /// <summary>Reports how far the log has come, if that has changed.</summary>
@@ -41,7 +41,7 @@ internal sealed class ReplicaReports(
     {
         if (_progress == (raft.LastIndex, raft.DurableIndex, raft.Commit)) { return; }
         _progress = (raft.LastIndex, raft.DurableIndex, raft.Commit);
-        node.Progressed(replica.Shard, _progress.Last, _progress.Durable, _progress.Commit);
+        loop.Host.Progressed(replica.Shard, _progress.Last, _progress.Durable, _progress.Commit);
     }
 
     /// <summary>Logs a change of the term, the leader or the role. Returns false if there was none.</summary>
@@ -54,17 +54,18 @@ internal sealed class ReplicaReports(
         if (hasNewLeader) { _leaderChanges++; }
         _reported = (raft.Term, raft.Leader, raft.Role);
         (ShardId shard, string detail) = (replica.Shard, $"term={raft.Term} replica={replica.Id}");
-        if (roleChanged && raft.Role == Role.Leader) { node.Report(shard, "became-leader", detail); }
-        else if (hasNewLeader) { node.Report(shard, "follows-leader", $"{detail} leader={raft.Leader}"); }
-        else if (roleChanged && raft.Role == Role.Candidate) { node.Report(shard, "campaigns", detail); }
-        else if (leaderChanged && raft.Role == Role.Follower) { node.Report(shard, "lost-leader", detail); }
+        if (roleChanged && raft.Role == Role.Leader) { loop.Report(shard, "became-leader", detail); }
+        else if (hasNewLeader) { loop.Report(shard, "follows-leader", $"{detail} leader={raft.Leader}"); }
+        else if (roleChanged && raft.Role == Role.Candidate) { loop.Report(shard, "campaigns", detail); }
+        else if (leaderChanged && raft.Role == Role.Follower) { loop.Report(shard, "lost-leader", detail); }
         return true;
     }
 
-    private FollowerDetail DetailOf(FollowerProgress follower)
+    private FollowerDetail DetailOf(FollowerProgress follower, PeerHearing hearing)
     {
         NodeId place = replica.PlaceOf(follower.Id);
-        return new(place, follower.Match, follower.Next, follower.State, follower.InflightBytes, node.SilenceOf(place));
+        long? silence = hearing.SilenceOf(place);
+        return new(place, follower.Match, follower.Next, follower.State, follower.InflightBytes, silence);
     }
 
     private ShardStatus MakeStatus(StorageEngine engine, IEnumerable<ReplicaId> standbys)
@@ -83,8 +84,8 @@ internal sealed class ReplicaReports(
             ScrubbedBytes = replica.ScrubbedBytes,
             ScrubDamage = replica.ScrubDamage,
             Operations = machine.Operations,
-            Transactions = machine.Transactions?.Counts ?? default,
-            Revision = replica.IsBlank ? 0 : machine.Revision,
+            Transactions = replica.Transactions,
+            Revision = replica.IsBlank ? 0 : replica.Revision,
             WritePressure = replica.Pressure,
             DebtBytes = engine.DebtBytes,
             FlushedBytes = engine.FlushedBytes,

@@ -3,7 +3,7 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>What a replica of a volume has beyond any other replica. See Volumes.md.</summary>
-internal sealed class ReplicaVolume(NodeCore node, Replica replica, IVolumeMachine machine)
+internal sealed class ReplicaVolume(ShardLoop loop, Replica replica, IVolumeMachine machine)
 {
     /// <summary>Its id and the directory of its files.</summary>
     public VolumeReplica Identity { get; } = new(replica.Id, ChunkDirectory.Of(replica.Shard));
@@ -17,9 +17,9 @@ internal sealed class ReplicaVolume(NodeCore node, Replica replica, IVolumeMachi
     /// <summary>Creates the directory of its files durably, unless it exists.</summary>
     public void CreateDirectory()
     {
-        if (node.Files.Exists(Identity.Directory)) { return; }
-        node.Files.CreateDirectory(Identity.Directory);
-        node.Files.SyncDirectory(replica.Directory);
+        if (loop.Files.Exists(Identity.Directory)) { return; }
+        loop.Files.CreateDirectory(Identity.Directory);
+        loop.Files.SyncDirectory(replica.Directory);
     }
 
     /// <summary>Readers now see all that was applied.</summary>
@@ -30,25 +30,23 @@ internal sealed class ReplicaVolume(NodeCore node, Replica replica, IVolumeMachi
     }
 
     /// <summary>True if this replica, as the leader, may remove a learner, whose node then deletes its files.</summary>
-    public bool CanSpare(ReplicaId learner)
+    public bool CanSpare(ReplicaId learner, Func<NodeId, bool> isAlive)
     {
         // No member can fetch files from a node that has left the cluster.
         NodeId place = replica.PlaceOf(learner);
-        if (node.Map.Members.All(member => member.Node != place)) { return true; }
+        if (loop.Map.Members.All(member => member.Node != place)) { return true; }
 
         // The membership is that of the last applied entry, so the state includes the demotion.
         return replica is { CanChangeMembers: true, IsHalted: false, IsUnfinished: false }
-            && machine.CanSpare(learner, replica.Membership.Voters, IsAlive);
+            && machine.CanSpare(learner, replica.Membership.Voters, other => isAlive(replica.PlaceOf(other)));
     }
 
     /// <summary>
     /// True if the map should learn the members while a learner still hands over its files. The planner leaves a shard
     /// alone during a move, but the volume lacks another voter, and the move may not end without it.
     /// </summary>
-    public bool NeedsPlanner(ShardPlacements known) =>
+    public bool NeedsPlanner(ShardPlacements known, Func<NodeId, bool> isAlive) =>
         !replica.Placements.SequenceEqual(known.Members)
         && known.Wanted.All(wanted => wanted.Part == ReplicaPart.None || replica.Placements.Contains(wanted))
-        && replica.Membership.Voters.Count(IsAlive) < known.Copies;
-
-    private bool IsAlive(ReplicaId other) => node.VolumeHost.IsAlive(replica.PlaceOf(other));
+        && replica.Membership.Voters.Select(replica.PlaceOf).Count(isAlive) < known.Copies;
 }

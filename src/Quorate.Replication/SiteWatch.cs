@@ -18,11 +18,14 @@ internal sealed class SiteWatch(NodeCore node, PlacementRunner? placement)
     private readonly SortedSet<ShardId> _asking = [];
     private KeyspaceList _list = KeyspaceList.Empty;
     private Keyspace[] _available = [];
+    private long _replicaChanges;
 
     /// <summary>A tick has passed.</summary>
     public void Tick()
     {
         if (node.Now % node.Config.Raft.HeartbeatTicks != 0 || node.IsStopping) { return; }
+        bool hasChanged = _list != node.Keyspaces || _replicaChanges != node.ReplicaChanges;
+        _replicaChanges = node.ReplicaChanges;
         if (_list != node.Keyspaces)
         {
             _list = node.Keyspaces;
@@ -30,7 +33,15 @@ internal sealed class SiteWatch(NodeCore node, PlacementRunner? placement)
             foreach (ShardId gone in _replaceAt.Keys.Where(_list.IsDeleted).ToArray()) { _replaceAt.Remove(gone); }
         }
 
-        if (_available.Length > 0) { node.Find(node.Map.Keeper)?.SaveCommits(); }
+        // A control turn pauses the data loops, so a steady member asks for one only once in an election timeout.
+        bool isDue = hasChanged || node.ControlTurns.IsAtRest
+            || node.Now % node.Config.Raft.ElectionTicks < node.Config.Raft.HeartbeatTicks;
+        if (_available.Length > 0 && isDue) { node.Control(CheckAll); }
+    }
+
+    private void CheckAll()
+    {
+        node.Find(node.Map.Keeper)?.SaveCommits();
         foreach (Keyspace keyspace in _available)
         {
             node.Find(keyspace.Shard)?.SaveCommits();

@@ -26,6 +26,12 @@ internal sealed class SplitReconciler(NodeCore node)
             _splits = [.. node.Keyspaces.All.Select(static keyspace => keyspace.Splitting).OfType<GroupSplit>()];
         }
 
+        if (_splits.IsEmpty) { _waited = 0; }
+        else { node.Control(Advance); }
+    }
+
+    private void Advance()
+    {
         // Clients wait for the new group, and its other members may have had no replica yet when one campaigned. Ever more time between two attempts: links may be slow.
         bool isDue = BitOperations.IsPow2(_waited + 1);
         bool isWaiting = false;

@@ -10,32 +10,40 @@ namespace Quorate.Replication;
 /// <param name="placement">Exchanges loads with the other members; null if the node does not.</param>
 internal sealed class StallWatch(NodeCore node, PlacementRunner? placement)
 {
-    private int _awaited; // Batches that were in flight at the tick _since, and still are.
+    private readonly LogLane[] _lanes = [.. node.Loops.SelectMany(static loop => new[] { loop.SystemLog, loop.DataLog })];
+    private readonly long[] _awaited = new long[2 * node.Loops.Length]; // What each lane had submitted at _since.
     private long _since;
     private long _nextHandOver;
 
     /// <summary>True from a batch that exceeds the limit until one meets it or none is left. Any thread.</summary>
     public bool IsStalled { get; private set; }
 
-    /// <summary>Notes that the oldest batch in flight is durable.</summary>
-    public void Persisted() => _awaited = Math.Max(0, _awaited - 1);
-
     /// <summary>A tick has passed.</summary>
-    /// <param name="inFlight">The number of batches that are not durable yet.</param>
-    public void Tick(int inFlight)
+    public void Tick()
     {
         bool isLate = node.Now - _since >= node.Config.StallTicks;
-        if (_awaited == 0)
+        if (AreAwaitedDurable())
         {
-            if (IsStalled && (inFlight == 0 || !isLate)) { Change(isStalled: false); }
-            (_awaited, _since) = (inFlight, node.Now);
+            for (int i = 0; i < _lanes.Length; i++) { _awaited[i] = _lanes[i].Submitted; }
+            _since = node.Now;
+            if (IsStalled && (AreAwaitedDurable() || !isLate)) { Change(isStalled: false); }
         }
         else if (isLate && !IsStalled)
         {
             Change(isStalled: true);
         }
 
-        if (IsStalled && node.Now >= _nextHandOver) { HandOver(); }
+        if (IsStalled && node.Now >= _nextHandOver) { node.Control(HandOver); }
+    }
+
+    private bool AreAwaitedDurable()
+    {
+        for (int i = 0; i < _lanes.Length; i++)
+        {
+            if (_lanes[i].Durable < _awaited[i]) { return false; }
+        }
+
+        return true;
     }
 
     private void Change(bool isStalled)

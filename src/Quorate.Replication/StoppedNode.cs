@@ -91,7 +91,7 @@ public sealed class StoppedNode : IDisposable
     {
         // A job holds its files open until it is completed. After this failure, a replica starts no other job.
         var failure = new DiskException(DiskFault.InUse, "run", "a job", "the member is closing");
-        foreach (NodeJob job in _host.Jobs.ToArray()) { _node.JobDone(job, failure); }
+        foreach (NodeJob job in _host.Jobs.ToArray()) { _node.SystemLoop.JobDone(job, failure); }
         _host.Jobs.Clear();
         _node.Dispose();
     }
@@ -105,11 +105,11 @@ public sealed class StoppedNode : IDisposable
     private void Replay(Replica replica, LogIndex knownCommit, bool hasAddedEntry, Action<ShardId> applying)
     {
         LogIndex confirmed = LogIndex.Max(knownCommit, replica.Applied);
-        for (_node.CollectNow(replica); replica.HasCommitted; _node.CollectNow(replica))
+        for (replica.CollectReady(); replica.HasCommitted; replica.CollectReady())
         {
             applying(replica.Shard);
             LogIndex before = replica.Applied;
-            _node.ApplySlice(replica);
+            replica.Loop.ApplySlice(replica, time: null);
             RunJobs(withMerges: replica.Applied == before);
         }
 
@@ -127,7 +127,7 @@ public sealed class StoppedNode : IDisposable
         {
             job.Run();
             _host.Jobs.Remove(job);
-            _node.JobDone(job, failure: null);
+            _node.SystemLoop.JobDone(job, failure: null);
         }
     }
 
@@ -139,11 +139,11 @@ public sealed class StoppedNode : IDisposable
 
         public IFiber NewFiber(Action work) => newFiber(work);
 
-        public void Send(NodeId to, ReadOnlyMemory<byte> frame)
+        public void Send(NodeId to, ReadOnlyMemory<byte> frame, bool isUrgent)
         {
         }
 
-        public void Persist(WalBatch batch)
+        public void Persist(LogBatch batch)
         {
         }
 

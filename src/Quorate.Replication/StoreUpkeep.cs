@@ -7,7 +7,7 @@ namespace Quorate.Replication;
 /// Gives a replica's engine its turns for work that no write causes: it learns the dead runs that readers have found,
 /// and returns the space of deleted rows. It wakes no replica.
 /// </summary>
-internal sealed class StoreUpkeep(NodeCore node, Replica replica, IStateMachine machine)
+internal sealed class StoreUpkeep(ShardLoop loop, Replica replica, IStateMachine machine)
 {
     private const int ShortagePart = 5;
 
@@ -21,11 +21,11 @@ internal sealed class StoreUpkeep(NodeCore node, Replica replica, IStateMachine 
         if (replica.IsBlank || replica.IsHalted) { return false; }
         StorageEngine engine = replica.Engine;
         engine.LearnDeadRuns();
-        bool isShortOfSpace = node.DiskNearlyFull || node.Space == SpaceLevel.Scarce;
-        long period = node.Config.GarbageTicks / (isShortOfSpace ? ShortagePart : 1);
-        if (node.Now - _lookedTick < period) { return false; }
+        bool isShortOfSpace = loop.View.DiskNearlyFull || loop.View.Space == SpaceLevel.Scarce;
+        long period = loop.Config.GarbageTicks / (isShortOfSpace ? ShortagePart : 1);
+        if (loop.Now - _lookedTick < period) { return false; }
         engine.LookForGarbage(hasForgotten: machine.Forgotten != _forgotten, isShortOfSpace);
-        (_lookedTick, _forgotten) = (node.Now, machine.Forgotten);
+        (_lookedTick, _forgotten) = (loop.Now, machine.Forgotten);
         return true; // This also deletes the files that readers have released meanwhile.
     }
 }

@@ -1,33 +1,31 @@
+using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.Replication;
-using Quorate.Storage.Wal;
 
 namespace Quorate.Simulation;
 
-/// <summary>What the threads of the real host do: the loop with its ticks, the one that syncs, the jobs, the watch of free space.</summary>
+/// <summary>Simulates the threads beside the loops: the one that syncs, the jobs, and the watch of free space.</summary>
 public sealed partial class SimNode
 {
-    // As TickClock: after a pause so many ticks are made up for; with leases, all in which one could run out.
-    private const int MostTicksAtOnce = 10;
     private const long IdleMicros = 20_000;
 
     // A large job on a slow disk must end within the time that a healed cluster has.
     private const long LongestJobMicros = 60_000_000;
 
-    // A slice applies one entry at least; no log is as long as that.
-    private const int MostFlushes = 200_000;
-
     private readonly List<Action> _readers = []; // Stand still with the node.
-    private List<WalBatch> _waiting = [];
+    private readonly Dictionary<int, long> _heardAt = [];
+    private LogQueue _waiting = null!; // Each life has a new one.
     private bool _isSyncing;
     private long _syncs;
     private long _tickMicros;
-    private long _nextTick;
-    private long _busyUntil;
-    private long _workNanos; // Of the turn that runs, and of what waits for the next one.
-    private bool _willWake;
     private long _stalledUntil;
     private bool _hasSlowJobs = true;
+
+    /// <summary>The loops of its current life, or of the last one.</summary>
+    internal ImmutableArray<SimLoop> Loops { get; private set; } = [];
+
+    /// <summary>The loop whose command may hold much memory.</summary>
+    internal SimLoop? LargeCommandLoop { get; set; }
 
     /// <summary>Microseconds that a job of this name takes; null for what the options say.</summary>
     public Func<string, long?>? HoldJob { get; set; }
@@ -61,6 +59,7 @@ public sealed partial class SimNode
         _stalledUntil = 0;
         DiskSlowness = 1;
         ExtraSyncMicros = 0;
+        foreach (SimLoop loop in _core is null ? [] : Loops) { loop.Heal(); }
     }
 
     /// <summary>Stops the world for this node, as a long collection or SIGSTOP would.</summary>
@@ -77,38 +76,34 @@ public sealed partial class SimNode
     {
         if (!IsPaused) { return; }
         IsPaused = false;
-        if (timeStood) { _nextTick = _cluster.Now + TickMicros; }
+        foreach (SimLoop loop in timeStood ? Loops : []) { loop.SkipTicks(); }
         Action[] readers = [.. _readers];
         _readers.Clear();
         foreach (Action action in readers) { Guarded(action); }
-        Wake();
+        foreach (SimLoop loop in Loops) { loop.Wake(); }
         Action[] threads = [.. _threads];
         _threads.Clear();
         foreach (Action action in threads) { action(); }
     }
 
-    /// <summary>Runs a call on the node, if it is up, and then what the call has queued.</summary>
-    public void Do(Action<NodeCore> call)
-    {
-        if (_core is null) { return; }
-        if (IsPaused || _cluster.Now < _busyUntil)
-        {
-            _held.Add(call);
-            WakeLater();
-            return;
-        }
+    /// <summary>
+    /// Runs a call in a turn of the system loop, if the node is up. The call may use any replica, since no other loop
+    /// is within a turn.
+    /// </summary>
+    public void Do(Action<NodeCore> call) => DoWork(0, call);
 
-        Turn(call);
-    }
-
-    /// <summary>As <see cref="Do"/>, with what the call costs the loop: what comes next has to wait for so long.</summary>
+    /// <summary>As <see cref="Do"/>, with what the call costs the loop. The next turn waits for so long.</summary>
     internal void DoWork(long nanos, Action<NodeCore> call)
     {
-        Do(core =>
-        {
-            _workNanos += nanos;
-            call(core);
-        });
+        if (_core is not { } core) { return; }
+        Loops[0].Do(
+            _ =>
+            {
+                core.ControlTurns.IsAtRest = true;
+                call(core);
+                core.ControlTurns.IsAtRest = false;
+            },
+            nanos);
     }
 
     /// <summary>Runs a piece of a reader's own thread, which waits for no turn of the loop: after a pause it goes on before the node has looked at anything.</summary>
@@ -127,34 +122,42 @@ public sealed partial class SimNode
         return near;
     }
 
-    internal void Receive(int from, ReadOnlyMemory<byte> frame) => DoWork(_cluster.Options.Costs?.OfFrame(frame.Length) ?? 0, core =>
+    internal void Receive(int from, ReadOnlyMemory<byte> frame)
     {
-        _cluster.Trace(Index, "receive", ((ulong)from << 32) | Crc32C.Compute(frame.Span), $"from n{from + 1}: {FrameText.Of(frame)}");
-        Invariant.Holds(core.Receive(IdOf(from), frame), $"frame of {frame.Length} bytes from {from} is malformed");
-    });
+        if (_core is null) { return; }
+        long heardAt = _heardAt.GetValueOrDefault(from, -1);
+        uint loops = _core.LoopsFor(IdOf(from), frame, ref heardAt);
+        _heardAt[from] = heardAt;
+        long nanos = _cluster.Options.Costs?.OfFrame(frame.Length) ?? 0;
+        foreach ((int index, SimLoop loop) in Loops.Index())
+        {
+            if ((loops & (1u << index)) != 0) { loop.Do(Take, nanos); }
+        }
 
-    /// <inheritdoc/>
-    public void Send(NodeId to, ReadOnlyMemory<byte> frame)
+        void Take(ShardLoop loop)
+        {
+            ulong hash = ((ulong)from << 32) | Crc32C.Compute(frame.Span);
+            _cluster.Trace(Index, "receive", hash, $"loop {loop.Index} from n{from + 1}: {FrameText.Of(frame)}");
+            Invariant.Holds(loop.Receive(IdOf(from), frame), $"frame of {frame.Length} bytes from {from} is malformed");
+        }
+    }
+
+    internal void Send(NodeId to, ReadOnlyMemory<byte> frame)
     {
         if (!_cluster.Options.DisksForget && !IsGivenUp) { _cluster.Wire.Sent(Index, frame); }
         _cluster.Network.Send(Index, (int)to.Value - 1, frame.ToArray());
     }
 
-    /// <inheritdoc/>
-    public void Persist(WalBatch batch)
+    internal void Persist(LogBatch batch)
     {
         _waiting.Add(batch);
-        LoggedBytes += batch.Bytes;
+        LoggedBytes += batch.Records.Bytes;
         if (_isSyncing) { return; }
         _isSyncing = true;
         Later(_random.Between(1, 50), () => OnThread(BeginSync));
     }
 
-    /// <inheritdoc/>
-    public IFiber NewFiber(Action work) => new Node.ThreadFiber(work);
-
-    /// <inheritdoc/>
-    public void Run(NodeJob job) => Later(JobMicros(job), () => WhenDiskAnswers(() => Do(core =>
+    internal void Run(NodeJob job) => Later(JobMicros(job), () => WhenDiskAnswers(() => Loops[job.Loop].Do(loop =>
     {
         _cluster.Trace(Index, job.Name, 0);
         Exception? failure = null;
@@ -174,46 +177,50 @@ public sealed partial class SimNode
 
         bool isCompaction = failure is null && job.Name.Contains(" compact ", StringComparison.Ordinal);
         if (isCompaction && _cluster.IsAnyFaultInForce) { _cluster.Network.Note("O7", "compaction-under-faults", Index); }
-        if (JobResultMicros == 0) { core.JobDone(job, failure); }
-        else { Later(JobResultMicros, () => Do(later => later.JobDone(job, failure))); }
+        if (JobResultMicros == 0) { loop.JobDone(job, failure); }
+        else { Later(JobResultMicros, () => Loops[job.Loop].Do(later => later.JobDone(job, failure))); }
     })));
 
     /// <summary>Runs a job of a door's own disk threads after the time that an fsync takes.</summary>
     internal void RunOnDisk(Prng random, Action job) => Later(
         random.Between(50, _cluster.Options.MaxSyncMicros) * DiskSlowness, () => WhenDiskAnswers(() => Do(_ => job())));
 
-    /// <inheritdoc/>
-    public void Published(ShardId shard)
+    internal void Published(ShardId shard)
     {
         foreach (Action<ShardId> listener in _publishListeners) { listener(shard); }
     }
 
-    /// <inheritdoc/>
-    public void Applied(ShardId shard, LogIndex index) => _cluster.NoteApplied(shard, index);
-
-    /// <inheritdoc/>
-    public void Progressed(ShardId shard, LogIndex last, LogIndex durable, LogIndex commit) =>
-        _cluster.Recovery?.Progressed(Index, shard, durable, commit);
-
     /// <summary>Calls the action whenever a view of a shard of this node may show more, in this life or a later one.</summary>
     internal void OnPublished(Action<ShardId> listener) => _publishListeners.Add(listener);
-
-    /// <inheritdoc/>
-    public void Report(NodeEvent change)
-    {
-        _cluster.Trace(Index, change.Name, change.Shard.Value, $"{change.Shard} {change.Detail}");
-        _cluster.Log(Index, change);
-    }
 
     /// <summary>Simulated microseconds from tick to tick in this life, as its clock goes now.</summary>
     internal long TickMicros => Clock.ToSimulated(_tickMicros);
 
+    /// <summary>Draws the time of a turn under <see cref="TurnMicros"/>.</summary>
+    internal long NextTurnMicros() => _random.Between(TurnMicros / 2, TurnMicros);
+
+    // The loops have a random stream of their own, so a run with one loop draws the same numbers with or without them.
+    private NodeConfig WithLoops(NodeConfig config)
+    {
+        SimOptions options = _cluster.Options;
+        Prng? random = options.MaxLoops > 1 ? _cluster.StreamFor($"loops of {Index} in life {_life}") : null;
+        if (random is not null)
+        {
+            int count = options.MinLoops + random.Below(options.MaxLoops - options.MinLoops + 1);
+            config = config with { Loops = count, SyncBytes = random.Chance(1, 2) ? 1 : config.SyncBytes };
+        }
+
+        Loops = [.. Enumerable.Range(0, config.Loops).Select(index => new SimLoop(_cluster, this, index, random))];
+        _waiting = new(config);
+        return config;
+    }
+
     private void BeginLife(NodeCore core)
     {
-        _nextTick = _cluster.Now + _random.Between(0, 10_000);
+        long firstTick = _cluster.Now + _random.Between(0, 10_000);
+        foreach (ShardLoop loop in core.Loops) { Loops[loop.Index].Prepare(loop, firstTick); }
         LookAtSpace();
-        Flush(core);
-        Later(_nextTick - _cluster.Now, Tick);
+        foreach (SimLoop loop in Loops) { loop.Start(); }
         Later(_random.Between(0, 1_000), () => OnThread(Prepare));
         _cluster.Network.Started(Index);
     }
@@ -222,100 +229,27 @@ public sealed partial class SimNode
     {
         IsPaused = false;
         IsStopping = false;
-        _held.Clear();
+        _heardAt.Clear();
         _threads.Clear();
         _readers.Clear();
-        _waiting = [];
         _isSyncing = false;
-        (_busyUntil, _workNanos) = (0, 0);
-        _willWake = false;
-    }
-
-    // A turn of the loop: time first, since what waited through a pause must not be answered as if no time had passed.
-    private void Turn(Action<NodeCore>? call) => Guarded(() =>
-    {
-        int life = _life;
-        NodeCore core = _core!;
-        TakeTicks(core);
-        if (_held.Count > 0)
-        {
-            Action<NodeCore>[] held = [.. _held];
-            _held.Clear();
-            foreach (Action<NodeCore> waiting in held)
-            {
-                if (_life == life) { waiting(core); }
-            }
-        }
-
-        if (_life == life) { call?.Invoke(core); }
-        if (_life == life) { Flush(core); }
-        if (TurnMicros > 0) { _busyUntil = _cluster.Now + _random.Between(TurnMicros / 2, TurnMicros); }
-        if (_workNanos < 1_000) { return; }
-        _busyUntil = Math.Max(_busyUntil, _cluster.Now) + (_workNanos / 1_000);
-        _workNanos %= 1_000;
-    });
-
-    private void Flush(NodeCore core)
-    {
-        if (_cluster.Options.OneSliceInTurn)
-        {
-            if (core.Flush()) { Later(1, Wake); }
-            return;
-        }
-
-        int rounds = 0;
-        while (core.Flush())
-        {
-            _cluster.Demand(++rounds < MostFlushes, SimCheck.Liveness, $"member {Index + 1} has something to flush for ever");
-        }
-    }
-
-    private void TakeTicks(NodeCore core)
-    {
-        long late = _cluster.Now - _nextTick;
-        if (late < 0) { return; }
-        long due = (late / TickMicros) + 1;
-        _nextTick += due * TickMicros;
-        for (long left = Math.Min(due, MostTicksAtOnce); left > 0; left--) { core.Tick(Clock.WallMillis, Clock.SteadyMillis); }
-    }
-
-    private void Tick()
-    {
-        if (_cluster.Now >= _nextTick) { Wake(); }
-        Later(_nextTick > _cluster.Now ? _nextTick - _cluster.Now : TickMicros, Tick);
-    }
-
-    private void Wake()
-    {
-        if (_core is null) { return; }
-        if (_cluster.Now < _busyUntil) { WakeLater(); }
-        else if (!IsPaused) { Turn(null); }
-    }
-
-    private void WakeLater()
-    {
-        if (_willWake || IsPaused) { return; } // Resume wakes it.
-        _willWake = true;
-        Later(_busyUntil - _cluster.Now, () =>
-        {
-            _willWake = false;
-            Wake();
-        });
+        LargeCommandLoop = null;
     }
 
     // What waits is written at once and synced together; what comes meanwhile is the next to be written.
     private void BeginSync()
     {
-        List<WalBatch> taken = _waiting;
-        _waiting = [];
-        foreach (WalBatch batch in taken) { _log!.Write(batch); }
+        var taken = new List<LogBatch>();
+        _waiting.Take(taken);
+        foreach (LogBatch batch in taken) { _log!.Write(batch.Records); }
         Later((_random.Between(50, _cluster.Options.MaxSyncMicros) * DiskSlowness) + ExtraSyncMicros, () => WhenDiskAnswers(() => OnThread(() => EndSync(taken))));
     }
 
-    private void EndSync(List<WalBatch> synced)
+    private void EndSync(List<LogBatch> synced)
     {
         _log!.Sync();
-        _cluster.Trace(Index, "sync", (ulong)synced.Sum(batch => batch.Bytes), $"{synced.Sum(batch => batch.Bytes)} bytes of {synced.Count} batches");
+        int bytes = synced.Sum(static batch => batch.Records.Bytes);
+        _cluster.Trace(Index, "sync", (ulong)bytes, $"{bytes} bytes of {synced.Count} batches");
         long number = ++_syncs;
         _isSyncing = _waiting.Count > 0;
         if (_isSyncing) { Later(_random.Between(1, 50), () => OnThread(BeginSync)); }
@@ -327,10 +261,14 @@ public sealed partial class SimNode
             });
         }
 
-        Do(core =>
+        ImmutableArray<SimLoop> loops = Loops;
+        foreach (IGrouping<int, LogBatch> batches in synced.GroupBy(static batch => batch.Loop).ToArray())
         {
-            foreach (WalBatch batch in synced) { core.Persisted(batch); }
-        });
+            loops[batches.Key].Do(loop =>
+            {
+                foreach (LogBatch batch in batches) { loop.Persisted(batch); }
+            });
+        }
     }
 
     private void Prepare()

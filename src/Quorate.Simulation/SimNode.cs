@@ -10,13 +10,12 @@ namespace Quorate.Simulation;
 /// restart. What an earlier life has asked for (a sync, a job, a tick) never reaches the next.
 /// </summary>
 /// <remarks>This part is its life and death; SimNode.Host.cs is what the real host does with threads.</remarks>
-public sealed partial class SimNode : INodeHost
+public sealed partial class SimNode
 {
     private const long StopMicros = 5_000_000;
 
     private readonly SimCluster _cluster;
     private readonly Prng _random;
-    private readonly List<Action<NodeCore>> _held = [];
     private readonly List<Action> _threads = [];
     private readonly List<Action<ShardId>> _publishListeners = [];
     private readonly SortedDictionary<long, Action> _onCrash = [];
@@ -133,9 +132,10 @@ public sealed partial class SimNode : INodeHost
         Tell("start");
         Guarded(() =>
         {
-            NodeConfig config = _cluster.ConfigOf(Id, _random.Split(~(ulong)_life));
+            NodeConfig config = WithLoops(_cluster.ConfigOf(Id, _random.Split(~(ulong)_life)));
             _tickMicros = config.TickMilliseconds * 1000L;
-            NodeCore core = NodeCore.Open(Disk, config, this, _random.Next(), _random.Split((ulong)_life), out WriteAheadLog log);
+            NodeCore core = NodeCore.Open(
+                Disk, config, index => Loops[index], _random.Next(), _random.Split((ulong)_life), out WriteAheadLog log);
             core.Level = Math.Max(core.Level, _cluster.Options.Level); // Told at once; entries of the first level come by chance (Buggify).
             _core = core;
             _log = log;
@@ -222,7 +222,8 @@ public sealed partial class SimNode : INodeHost
 
     private void EndStop(long until, Action stopped)
     {
-        if (IsPaused || (_core is { ReadyToStop: false } && _cluster.Now < until) || _isSyncing)
+        bool isReady = _core!.Loops.All(static loop => loop.IsReadyToStop);
+        if (IsPaused || (!isReady && _cluster.Now < until) || _isSyncing)
         {
             Later(1_000, () => EndStop(until, stopped));
             return;
@@ -293,8 +294,8 @@ public sealed partial class SimNode : INodeHost
         });
     }
 
-    // The disk may cut the power, or refuse, in the middle of anything.
-    private void Guarded(Action action)
+    /// <summary>Runs an action during which the disk may fail or cut the power.</summary>
+    internal void Guarded(Action action)
     {
         int life = _life;
         try

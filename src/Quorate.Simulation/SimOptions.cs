@@ -165,6 +165,12 @@ public sealed record SimOptions
     /// <summary>What nodes are told that all of them can do, when they start. Default: this build's.</summary>
     public int Level { get; init; } = FeatureLevel.Newest;
 
+    /// <summary>The fewest loops of a node. The seed chooses the number at each start. Default: 1.</summary>
+    public int MinLoops { get; init; } = 1;
+
+    /// <summary>The most loops of a node. Above 1, turns also run out of time at random. Default: 1.</summary>
+    public int MaxLoops { get; init; } = 1;
+
     /// <summary>Whether the product's buggify sites may fire. Default: false.</summary>
     public bool Buggify { get; init; }
 

@@ -191,7 +191,7 @@ public sealed class KeyspaceTests
             {
                 if (!known.TryGetValue((node, node.Lives), out Dictionary<ShardId, ShardStatus>? states)) { known[(node, node.Lives)] = states = []; }
                 var changed = new List<(ShardId Shard, ShardStatus? Status)>();
-                node.Core!.TakeStatuses(changed);
+                node.Core!.SystemLoop.TakeStatuses(changed);
                 foreach ((ShardId shard, ShardStatus? status) in changed)
                 {
                     if (status is null) { states.Remove(shard); }

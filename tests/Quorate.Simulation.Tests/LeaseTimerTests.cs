@@ -33,7 +33,7 @@ public sealed class LeaseTimerTests
             {
                 core.Propose(Of(new KvCommand.Put("in the way"u8.ToArray(), default), static _ => { }));
                 core.Propose(Of(new KvCommand.LeaseRenew(lease), reply => renewed = ((KvReply.LeaseRenew)reply).Seconds));
-                core.Tick(0, 0);
+                core.SystemLoop.Tick(0, 0);
             });
             cluster.RunUntil(_ => renewed >= 0, TimeSpan.FromSeconds(10));
             Assert.Equal(wasThere ? 1 : 0, renewed);

@@ -151,7 +151,7 @@ public sealed class PlacementTests
         NodeId giver = Placed().Wanted.First(placement => placement.Node != leader.Config.Node).Node;
         until = cluster.Now + 1_500_000;
         cluster.RunUntil(c => c.Now >= until, TimeSpan.FromSeconds(2));
-        foreach (SimNode node in cluster.Nodes) { Assert.True(node.Core!.MaySend(Shard, (int)(4 * limit))); }
+        foreach (SimNode node in cluster.Nodes) { Assert.True(node.Core!.SystemLoop.MaySend(Shard, (int)(4 * limit))); }
         long asked = cluster.Now;
         receiver.Do(core => core.Move(new(Shard, Placed().WantedAt, receiver.Id, giver), static outcome => Assert.Equal(RequestOutcome.Done, outcome)));
         cluster.RunUntil(_ => ValueOf(receiver) == "v", TimeSpan.FromSeconds(30));
@@ -162,7 +162,7 @@ public sealed class PlacementTests
         long TakeAll(NodeCore core)
         {
             long bytes = 0;
-            while (bytes < 2 * limit && core.MaySend(Shard, Piece)) { bytes += Piece; }
+            while (bytes < 2 * limit && core.SystemLoop.MaySend(Shard, Piece)) { bytes += Piece; }
             return bytes;
         }
     }

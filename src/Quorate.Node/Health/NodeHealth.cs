@@ -6,9 +6,9 @@ using Quorate.Replication;
 namespace Quorate.Node.Health;
 
 /// <summary>Collects the problems of a node. It reads only memory, so it answers while the disk hangs.</summary>
-internal sealed class NodeHealth(NodeCore core, NodeLoop loop, SpaceWatch space, Supervisor tasks, INodeLog log)
+internal sealed class NodeHealth(NodeCore core, NodeLoops loops, SpaceWatch space, Supervisor tasks, INodeLog log)
 {
-    private long _turns;
+    private readonly (long Turns, int Seconds)[] _progress = new (long, int)[loops.All.Length];
     private volatile int _secondsWithoutTurn; // Counted, not measured: a paused process has no stalled loop.
 
     /// <summary>The checks that doors have added.</summary>
@@ -46,15 +46,19 @@ internal sealed class NodeHealth(NodeCore core, NodeLoop loop, SpaceWatch space,
         return problems;
     }
 
-    /// <summary>Checks that the loop runs, which a read from a stalled disk prevents. Called once a second.</summary>
+    /// <summary>Checks that each loop runs, which a read from a stalled disk prevents. Called once a second.</summary>
     public void CheckLoop()
     {
-        long turns = loop.Turns;
-        _secondsWithoutTurn = turns == _turns ? _secondsWithoutTurn + 1 : 0;
-        _turns = turns;
-        if (_secondsWithoutTurn == NodeLoop.StallSeconds)
+        foreach (NodeLoop loop in loops.All)
         {
-            log.Write(LogSeverity.Error, "loop-stalled", new LogField("seconds", NodeLoop.StallSeconds));
+            (long before, int seconds) = _progress[loop.Index];
+            long turns = loop.Turns;
+            _progress[loop.Index] = (turns, seconds = turns == before ? seconds + 1 : 0);
+            if (seconds != NodeLoop.StallSeconds) { continue; }
+            log.Write(
+                LogSeverity.Error, "loop-stalled", new LogField("seconds", seconds), new LogField("loop", loop.Index));
         }
+
+        _secondsWithoutTurn = _progress.Max(static loop => loop.Seconds);
     }
 }

@@ -1,6 +1,5 @@
 using Quorate.Core;
 using Quorate.Replication;
-using Quorate.Storage.Wal;
 
 namespace Quorate.Node.Loop;
 
@@ -9,66 +8,87 @@ internal enum InboxKind : byte
     Proposal,
     Read,
     Frame,
-    Disconnected,
     Persisted,
     JobDone,
+    Action,
     Call,
 }
 
-// One thing for the loop to do. Which fields are used depends on the kind; a struct, so that posting allocates nothing.
+/// <summary>One thing for a loop to do. It is a struct, so that posting allocates nothing.</summary>
+/// <param name="Kind">Decides which of the other fields are used.</param>
+/// <param name="Subject">The request, link, batch, job, action or call.</param>
+/// <param name="Detail">The connection of a frame, or the failure of a job.</param>
+/// <param name="Frame">A peer's frame.</param>
+/// <param name="Share">The bytes of that frame that this loop releases at the link.</param>
 internal readonly record struct InboxItem(
-    InboxKind Kind, object? Subject = null, object? Detail = null, NodeId Peer = default, ReadOnlyMemory<byte> Bytes = default);
+    InboxKind Kind, object? Subject = null, object? Detail = null, ReadOnlyMemory<byte> Frame = default, int Share = 0);
 
-/*
- * What waits for the loop: any thread posts, the loop takes all at once. Requests are bounded here by count and bytes and
- * refused beyond that; frames are bounded by their links; everything else is bounded by what the loop itself has started.
- */
+/// <summary>
+/// What waits for a loop. Any thread posts, and a turn takes all at once. The inbox also decides who runs the loop:
+/// its own thread, a thread that brings work, or nobody during a control turn.
+/// </summary>
+/// <remarks>
+/// Requests are limited here, and frames by their links. All other items are limited by what the loop has started.
+/// </remarks>
 internal sealed class Inbox(int maxRequests, long maxRequestBytes)
 {
-    // What a request costs beside its command: the object, its place here and in NodeCore.
-    private const int RequestBytes = 256;
     private const int LittleBytes = 4096;
 
     private readonly object _gate = new();
+    private readonly InboxLimits _limits = new(maxRequests, maxRequestBytes);
     private InboxItem[] _filling = new InboxItem[256];
     private InboxItem[] _taken = new InboxItem[256];
     private int _count;
     private int _takenCount;
-    private int _requests;
-    private long _requestBytes;
     private bool _loopSleeps;
+    private bool _loopRuns;
     private bool _isHelped;
     private bool _loopIsAskedFor;
-    private bool _isClosed;
+    private bool _mustPause;
+    private bool _owesPauseNotice;
+    private volatile bool _isClosed;
+
+    /// <summary>Gives the first shard of a shard's keyspace.</summary>
+    public Func<ShardId, ShardId> KeyspaceOf { get; init; } = static shard => shard;
+
+    /// <summary>Is called when the turn ends for which <see cref="TryPause"/> has failed.</summary>
+    public Action? Paused { get; init; }
+
+    /// <summary>False if only the loop's own thread may run it.</summary>
+    public bool AcceptsHelp { get; init; } = true;
+
+    public bool IsClosed => _isClosed;
 
     public (int Requests, long Bytes) Waiting
     {
-        get { lock (_gate) { return (_requests, _requestBytes); } }
+        get { lock (_gate) { return _limits.Waiting; } }
     }
 
-    // Null if it was taken; else why not. If helps, the caller must run a turn in the sleeping loop's place, then EndHelp.
-    public RequestOutcome? PostRequest(in InboxItem item, int commandBytes, out bool helps)
+    /// <summary>True if a helping thread does what waits sooner than the loop's thread would wake up.</summary>
+    public bool HasLittle
+    {
+        get { lock (_gate) { return !_mustPause && (_count is 1 or 2 || (_count > 0 && DoorThread.IsLent)); } }
+    }
+
+    /// <summary>Posts a request. Returns null, or the reason why it is refused.</summary>
+    /// <param name="item">The request.</param>
+    /// <param name="shard">Its shard.</param>
+    /// <param name="commandBytes">The size of its command.</param>
+    /// <param name="helps">True if the caller must run a turn, and then call <see cref="EndHelp"/>.</param>
+    public RequestOutcome? PostRequest(in InboxItem item, ShardId shard, int commandBytes, out bool helps)
     {
         helps = false;
         lock (_gate)
         {
             if (_isClosed) { return RequestOutcome.Stopping; }
-            long bytes = RequestBytes + (long)commandBytes;
-            // A large command is let in when nothing else waits, so that no limit makes it impossible for ever.
-            if (_requests >= maxRequests || (_requests > 0 && _requestBytes + bytes > maxRequestBytes))
-            {
-                return RequestOutcome.TooBusy;
-            }
-
-            _requests++;
-            _requestBytes += bytes;
+            if (!_limits.TryAdd(shard, commandBytes, KeyspaceOf)) { return RequestOutcome.TooBusy; }
             helps = !DoorThread.HasMore && TryBeginHelp();
             Add(item);
             return null;
         }
     }
 
-    // For everything that must not be refused. False if the loop has ended: it goes nowhere then.
+    /// <summary>Posts an item that must not be refused. Returns false if the loop has ended.</summary>
     public bool Post(in InboxItem item)
     {
         lock (_gate)
@@ -78,60 +98,63 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
         }
     }
 
-    // Durable batches come back together: one lock, one wake-up. True: the caller must help, as for PostRequest. The sync thread
-    // helps only with little: what many clients wait for is better applied while it syncs what comes next. A door's thread has nothing else to do.
-    public bool PostPersisted(List<WalBatch> batches)
+    /// <summary>
+    /// Posts this loop's durable batches, and returns true if the caller must help. The sync thread helps only with a
+    /// small batch, because it should sync the next ones while a large one is applied.
+    /// </summary>
+    public bool PostPersisted(List<LogBatch> batches, int loop, bool mayHelp)
     {
-        bool isLittle = DoorThread.IsLent || (batches.Count == 1 && batches[0].Bytes <= LittleBytes);
+        bool isLittle = DoorThread.IsLent || (batches.Count == 1 && batches[0].Records.Bytes <= LittleBytes);
         lock (_gate)
         {
             if (_isClosed) { return false; }
-            bool helps = isLittle && TryBeginHelp();
-            foreach (WalBatch batch in batches) { Add(new InboxItem(InboxKind.Persisted, batch)); }
+            bool helps = mayHelp && isLittle && TryBeginHelp();
+            foreach (LogBatch batch in batches)
+            {
+                if (batch.Loop == loop) { Add(new InboxItem(InboxKind.Persisted, batch)); }
+            }
+
             return helps;
         }
     }
 
-    // True: the reader of the peer's connection must help. It does so with little and when nothing more has come, like the sync thread.
-    public bool PostFrame(in InboxItem item, bool hasMore)
+    /// <summary>Posts a frame, and returns true if the caller must help, which it does only with a small one.</summary>
+    public bool PostFrame(in InboxItem item, bool mayHelp)
     {
         lock (_gate)
         {
             if (_isClosed) { return false; }
-            bool helps = !hasMore && item.Bytes.Length <= LittleBytes && TryBeginHelp();
+            bool helps = mayHelp && item.Frame.Length <= LittleBytes && TryBeginHelp();
             Add(item);
             return helps;
         }
     }
 
-    // True: what waits is done sooner by the thread that helps than the loop is awake. More than that is for the loop, unless it is a door's thread, which answers many.
-    public bool HasLittle
-    {
-        get { lock (_gate) { return _count is 1 or 2 || (_count > 0 && DoorThread.IsLent); } }
-    }
-
-    // What waits, for a thread that helps.
+    /// <summary>Takes all that waits, for a thread that helps.</summary>
     public ReadOnlySpan<InboxItem> TakeToHelp()
     {
         lock (_gate) { return TakeAll(); }
     }
 
-    // The help is over; the loop goes on if there is anything left for it.
+    /// <summary>Ends the help. The loop's thread continues if anything is left.</summary>
     public void EndHelp(bool hasMore)
     {
         lock (_gate)
         {
             _isHelped = false;
             _loopIsAskedFor = hasMore || _isClosed;
+            NoticePause();
             if (_count > 0 || _loopIsAskedFor || !_loopSleeps) { Monitor.PulseAll(_gate); }
         }
     }
 
-    // All that waits, in order; waits up to the timeout if there is nothing. Valid until the next call.
+    /// <summary>Takes all that waits, in order, or waits up to the timeout. Valid until the next call.</summary>
     public ReadOnlySpan<InboxItem> Take(int timeoutMilliseconds)
     {
         lock (_gate)
         {
+            _loopRuns = false;
+            NoticePause();
             if (_count == 0 && timeoutMilliseconds > 0 && !_isClosed)
             {
                 do
@@ -140,35 +163,43 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
                     Monitor.Wait(_gate, timeoutMilliseconds);
                     _loopSleeps = false;
                 }
-                while (_isHelped && !_isClosed); // Who helps makes the ticks that are due, too.
+                while (_isHelped && !_isClosed); // A helping thread runs the due ticks too.
             }
 
-            while (_isHelped) { Monitor.Wait(_gate); }
-            _loopIsAskedFor = false;
+            while (_isHelped || _mustPause) { Monitor.Wait(_gate); }
+            (_loopIsAskedFor, _loopRuns) = (false, true);
             return TakeAll();
         }
     }
 
-    private ReadOnlySpan<InboxItem> TakeAll()
+    /// <summary>Marks the loop's thread as running before its first <see cref="Take"/>.</summary>
+    public void Begin()
     {
-        Array.Clear(_taken, 0, _takenCount); // Nothing taken is kept alive by the array.
-        (_filling, _taken) = (_taken, _filling);
-        _takenCount = _count;
-        _count = 0;
-        _requests = 0;
-        _requestBytes = 0;
-        return _taken.AsSpan(0, _takenCount);
+        lock (_gate) { _loopRuns = true; }
     }
 
-    // Only in place of a loop that sleeps with nothing to do: then one wake-up of a thread is saved, and nothing is overtaken.
-    private bool TryBeginHelp()
+    /// <inheritdoc cref="INodeHost.TryPause"/>
+    public bool TryPause()
     {
-        if (!_loopSleeps || _isHelped || _loopIsAskedFor || _count > 0 || _isClosed) { return false; }
-        _isHelped = true;
-        return true;
+        lock (_gate)
+        {
+            _mustPause = true;
+            _owesPauseNotice = _loopRuns || _isHelped;
+            return !_owesPauseNotice;
+        }
     }
 
-    // Nothing is taken in any more; wakes the loop.
+    /// <summary>Ends a pause, and lets the loop's thread run a turn.</summary>
+    public void Resume()
+    {
+        lock (_gate)
+        {
+            (_mustPause, _owesPauseNotice, _loopIsAskedFor) = (false, false, true);
+            Monitor.PulseAll(_gate);
+        }
+    }
+
+    /// <summary>Refuses all further items, and wakes the loop.</summary>
     public void Close()
     {
         lock (_gate)
@@ -176,6 +207,31 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
             _isClosed = true;
             Monitor.PulseAll(_gate);
         }
+    }
+
+    // Only data loops pause, so the lock of a data loop's inbox always precedes that of the system loop's.
+    private void NoticePause()
+    {
+        if (!_owesPauseNotice) { return; }
+        _owesPauseNotice = false;
+        Paused?.Invoke();
+    }
+
+    private ReadOnlySpan<InboxItem> TakeAll()
+    {
+        Array.Clear(_taken, 0, _takenCount); // The array must not keep old items alive.
+        (_filling, _taken) = (_taken, _filling);
+        (_takenCount, _count) = (_count, 0);
+        _limits.Clear();
+        return _taken.AsSpan(0, _takenCount);
+    }
+
+    // A thread helps only a loop that sleeps with nothing to do, so that it saves a wake-up and overtakes nothing.
+    private bool TryBeginHelp()
+    {
+        if (!_loopSleeps || _isHelped || _loopIsAskedFor || _count > 0 || _isClosed || _mustPause) { return false; }
+        _isHelped = AcceptsHelp && DoorThread.MayHelp;
+        return _isHelped;
     }
 
     private void Add(in InboxItem item)

@@ -1,127 +1,157 @@
-using System.Collections.Concurrent;
+using System.Diagnostics;
 using Quorate.Core;
 using Quorate.Node.Files;
-using Quorate.Node.Logging;
 using Quorate.Node.Peers;
 using Quorate.Replication;
-using Quorate.Storage.Wal;
 
 namespace Quorate.Node.Loop;
 
-// Something to be done with NodeCore on the loop.
-internal interface ILoopCall
-{
-    void Run(NodeCore core);
-
-    // The loop ended first.
-    void Abandon();
-}
-
-/*
- * NodeCore is called by one thread at a time: this loop's, or, while that sleeps, the thread that brings it work (Help). A turn: take all that waits, hand it to NodeCore, make the ticks that are due, flush.
- * What NodeCore wants done goes out through INodeHost, to threads that never wait for this one.
- */
-internal sealed class NodeLoop : INodeHost, IPeerReceiver
+/// <summary>
+/// Runs one <see cref="ShardLoop"/>. A turn takes all that waits in the inbox, runs the due ticks, passes the items on
+/// and flushes. The loop's own thread runs it or, while that sleeps, the thread that brings it work.
+/// </summary>
+internal sealed class NodeLoop : INodeHost
 {
     public const int StallSeconds = 5; // Without a turn. An idle loop turns ten times a second.
 
     private const int MostTurnsAtDoor = 8;
     private const int TurnsPerSample = 13; // A prime, because turns repeat in short cycles.
-    private const int StatusesPerTick = 8; // More are published less often. A new leader is always published at once.
     private const int TicksAfterJob = 10; // A job's successor often starts at the next tick.
 
-    private readonly LargeCommandTurn _largeTurn = new();
-    private readonly Inbox _inbox;
-    private readonly INodeLog _log;
-    private readonly TimeProvider _wallClock;
-    private readonly Action<Exception> _failed;
-    private readonly LoopGuard _guard;
+    private readonly NodeLoops _loops;
+    private readonly LargeCommandTurn _largeTurn;
     private readonly TickClock _clock;
+    private readonly LoopStatuses _statuses;
+    private readonly HashSet<ILoopCall> _awaitingControl = [];
     private readonly Thread _thread;
-    private NodeCore? _core;
-    private PeerNetwork? _network;
-    private SyncThread? _sync;
-    private JobThreads? _jobs;
-    private readonly ConcurrentDictionary<ShardId, ShardStatus> _statuses = new();
-    private readonly List<(ShardId Shard, ShardStatus? Status)> _news = [];
-    private readonly Dictionary<ShardId, int> _pressures = []; // Of shards whose flushes or merges are behind.
-    private readonly TaskCompletionSource _disowned = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly TaskCompletionSource _givenUp = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private volatile int _mostPressure;
-    private bool _statusChanged;
-    private bool _statusUrgent;
+    private readonly int _slowdown;
+    private ShardLoop _loop = null!; // It is set before the thread starts.
     private long _stopUntil = long.MaxValue;
+    private volatile bool _isReadyToStop;
     private long _turns;
     private long _stallsAt = long.MaxValue; // In Environment.TickCount64.
     private long _cpuTicks;
-    private int _statusWait; // In ticks.
+    private TimeSpan _owedSleep;
     private int _jobTicks; // Left of TicksAfterJob.
 
-    public NodeLoop(
-        Inbox inbox, INodeLog log, TimeProvider wallClock, TickClock clock, LoopGuard guard, Action<Exception> failed)
+    public NodeLoop(NodeLoops loops, int index, NodeRuntimeOptions options, LargeCommandTurn largeTurn)
     {
-        _inbox = inbox;
-        _log = log;
-        _wallClock = wallClock;
-        _guard = guard;
-        _failed = failed;
-        _clock = clock;
-        _thread = new Thread(Run) { IsBackground = true, Name = "quorate-loop" };
+        (_loops, Index, _largeTurn, _slowdown) = (loops, index, largeTurn, options.LoopSlowdown);
+        Inbox = new(options.MaxInboxRequests, options.MaxInboxBytes)
+        {
+            KeyspaceOf = shard => loops.Core.Keyspaces.Find(shard)?.Shard ?? shard,
+            Paused = () => loops.System.Post(static () => { }),
+            AcceptsHelp = _slowdown == 0,
+        };
+        _clock = new(options.Node.TickMilliseconds);
+        _statuses = new(loops.Statuses, Guard.Times);
+        _thread = new(Run) { IsBackground = true, Name = index == 0 ? "quorate-loop" : $"quorate-loop-{index}" };
     }
 
-    public PublishListeners Listeners { get; } = new();
+    public int Index { get; }
 
-    public Task Disowned => _disowned.Task;
+    public Inbox Inbox { get; }
 
-    public Task GivenUp => _givenUp.Task;
+    public LoopGuard Guard { get; } = new();
 
     public long Turns => Volatile.Read(ref _turns);
 
-    // An estimate from a sample of the turns, whichever thread has run them.
+    /// <summary>An estimate from a sample of the turns, whichever thread has run them.</summary>
     public TimeSpan CpuTime => new(Volatile.Read(ref _cpuTicks));
 
     public long SkippedTicks => _clock.Skipped;
 
-    public ShardStatus? StatusOf(ShardId shard) => _statuses.GetValueOrDefault(shard);
+    public int MostPressure => _statuses.MostPressure;
 
-    public IEnumerable<ShardStatus> Statuses => _statuses.Select(static pair => pair.Value);
+    public bool IsStalled => Environment.TickCount64 >= Volatile.Read(ref _stallsAt);
 
-    // The highest ShardStatus.WritePressure of all.
-    public int MostPressure => _mostPressure;
+    long INodeHost.Microseconds => Stopwatch.GetElapsedTime(0).Ticks / TimeSpan.TicksPerMicrosecond;
 
-    private bool MayPostpone => _jobTicks == 0 && _core!.IsDormant;
+    private bool MayPostpone => _jobTicks == 0 && _loop.IsDormant;
 
-    private int PostponableTicks => MayPostpone ? _core!.TicksBeforeHeartbeat : 0;
-
-    public void Start(NodeCore core, PeerNetwork network, SyncThread sync, JobThreads jobs)
+    public void Prepare(ShardLoop loop)
     {
-        _core = core;
-        _network = network;
-        _sync = sync;
-        _jobs = jobs;
-        PublishStatus(core);
-        _thread.Start();
+        _loop = loop;
+        _statuses.Publish(loop);
+        Inbox.Begin();
     }
 
-    public bool Join(TimeSpan timeout) => _thread.Join(timeout);
+    public void Start() => _thread.Start();
 
-    // On the loop: from now on the loop ends as soon as NodeCore is ready to stop, or at the time given (Environment.TickCount64).
-    public void StopBy(NodeCore core, long until)
+    public bool Join(int milliseconds) => _thread.Join(milliseconds);
+
+    /// <summary>On the system loop: all loops end once they are ready to stop, or at that TickCount64.</summary>
+    public void StopBy(long until)
     {
-        core.BeginStop();
+        _loops.Core.BeginStop();
         _stopUntil = until;
     }
 
-    void INodeHost.Send(NodeId to, ReadOnlyMemory<byte> frame)
+    public void Post(Action action) => Inbox.Post(new(InboxKind.Action, action));
+
+    /// <summary>Calls a function in a turn of this loop, or in a control turn.</summary>
+    /// <exception cref="OperationCanceledException">The loop has ended first.</exception>
+    public Task<T> CallAsync<T>(Func<T> function, bool needsControl = false)
     {
-        if (!_guard.HasFailed) { _network!.Send(to, frame.Span); }
+        var call = new LoopCall<T>(function, needsControl);
+        if (!Inbox.Post(new(InboxKind.Call, call))) { call.Abandon(); }
+        return call.Task;
     }
 
-    void INodeHost.Persist(WalBatch batch) => _sync!.Post(batch);
+    /// <summary>Runs the turn that the inbox has granted. A door's thread first brings its other requests.</summary>
+    public void HelpSoon()
+    {
+        if (!DoorThread.TryOwe(this)) { Help(); }
+    }
 
-    void INodeHost.Run(NodeJob job) => _jobs!.Post(job);
+    /// <summary>
+    /// Runs a few turns in place of the sleeping thread, which saves a lone client two wake-ups. Long work is left to
+    /// that thread, because the caller has other clients.
+    /// </summary>
+    public void Help()
+    {
+        bool hasMore = true;
+        BriefAnswers.BeginHelp();
+        DoorThread.RunsLoop = true;
+        try
+        {
+            int most = DoorThread.IsLent ? MostTurnsAtDoor : 3;
+            for (int turn = 0; turn < most && (hasMore || Inbox.HasLittle) && !Guard.HasFailed; turn++)
+            {
+                hasMore = RunTurn(Inbox.TakeToHelp());
+                if (_loop.IsBusy) { break; }
+            }
+        }
+        catch (Exception e)
+        {
+            _loops.Failed(e);
+        }
+        finally
+        {
+            bool sleepsTooLong = _clock.IsPostponed && !MayPostpone;
+            DoorThread.RunsLoop = false;
+            Inbox.EndHelp(hasMore || sleepsTooLong || _stopUntil != long.MaxValue || Guard.HasFailed);
+            BriefAnswers.EndHelp();
+        }
+    }
 
-    IFiber INodeHost.NewFiber(Action work) => new ThreadFiber(work);
+    /// <summary>Leaves a granted turn to the loop's own thread.</summary>
+    public void LeaveHelp() => Inbox.EndHelp(hasMore: true);
+
+    void INodeHost.Send(NodeId to, ReadOnlyMemory<byte> frame, bool isUrgent)
+    {
+        if (!Guard.HasFailed) { _loops.Network.Send(to, frame.Span, isUrgent); }
+    }
+
+    void INodeHost.Persist(LogBatch batch) => _loops.Sync.Post(batch);
+
+    void INodeHost.Run(NodeJob job) => _loops.Jobs.Post(job);
+
+    IFiber INodeHost.NewFiber(Action work) => new ThreadFiber(() =>
+    {
+        DoorThread.RunsLoop = true;
+        work();
+    });
 
     bool INodeHost.ClaimLargeMemory() => _largeTurn.Claim().IsCompleted;
 
@@ -129,188 +159,158 @@ internal sealed class NodeLoop : INodeHost, IPeerReceiver
 
     void INodeHost.Report(NodeEvent change)
     {
-        // Who leads, and in which term, must not be a tick late in what doors are told.
-        _statusUrgent = true;
-        _log.Write(
-            change.IsAlarming ? LogSeverity.Error : LogSeverity.Info, change.Name, new LogField("shard", (long)change.Shard.Value), new LogField("detail", change.Detail));
-        if (change.Name == NodeEvent.Disowned) { _disowned.TrySetResult(); }
-        if (change.Name == NodeEvent.GivenUp) { _givenUp.TrySetResult(); }
+        _statuses.IsUrgent = true;
+        _loops.Report(change);
     }
 
     void INodeHost.Published(ShardId shard)
     {
-        _guard.Times.Published();
-        Listeners.Tell(shard);
+        Guard.Times.Published();
+        _loops.Listeners.Tell(shard);
     }
 
-    void INodeHost.Progressed(ShardId shard, LogIndex last, LogIndex durable, LogIndex commit) => _guard.Times.Progressed(shard, last, durable, commit);
+    void INodeHost.Progressed(ShardId shard, LogIndex last, LogIndex durable, LogIndex commit) =>
+        Guard.Times.Progressed(shard, last, durable, commit);
 
-    void INodeHost.Applied(ShardId shard, LogIndex index) => _guard.Times.Applied(shard, index);
+    void INodeHost.Applied(ShardId shard, LogIndex index) => Guard.Times.Applied(shard, index);
 
-    bool IPeerReceiver.IsStalled => Environment.TickCount64 >= Volatile.Read(ref _stallsAt);
+    bool INodeHost.TryPause() => Inbox.TryPause();
 
-    void IPeerReceiver.Received(PeerLink link, PeerConnection connection, ReadOnlyMemory<byte> frame)
+    void INodeHost.Resume()
     {
-        if (_inbox.PostFrame(new InboxItem(InboxKind.Frame, link, connection, link.Peer, frame), connection.Reader.HasMore)) { Help(); }
+        // The control turn may have added or removed a replica, and doors expect its status at once.
+        _statuses.Publish(_loop);
+        Inbox.Resume();
     }
-
-    void IPeerReceiver.Disconnected(NodeId peer) => _inbox.Post(new InboxItem(InboxKind.Disconnected, Peer: peer));
-
-    void IPeerReceiver.Failed(Exception bug) => _failed(bug);
 
     private void Run()
     {
+        DoorThread.RunsLoop = true;
         try
         {
-            RunTurns(_core!);
+            bool hasMore = true; // Opening may have left something to do.
+            while (!Guard.HasFailed && !Inbox.IsClosed && !HasStopped())
+            {
+                int postponable = MayPostpone ? _loop.TicksBeforeHeartbeat : 0;
+                ReadOnlySpan<InboxItem> items = Inbox.Take(hasMore ? 0 : _clock.MillisecondsLeft(postponable));
+                hasMore = _slowdown == 0 ? RunTurn(items) : RunSlowTurn(items);
+            }
         }
         catch (Exception e)
         {
-            // A bug or damage: the state in memory cannot be trusted, so nothing more may be said in its name.
-            _failed(e);
+            _loops.Failed(e); // After a bug or damage, the state in memory cannot be trusted.
         }
 
         EndWaiting();
     }
 
-    private void RunTurns(NodeCore core)
-    {
-        bool hasMore = true; // Opening may have left something to do.
-        while (!_guard.HasFailed)
-        {
-            hasMore = RunTurn(core, _inbox.Take(hasMore ? 0 : _clock.MillisecondsLeft(PostponableTicks)));
-            if (_stopUntil != long.MaxValue && (core.ReadyToStop || Environment.TickCount64 >= _stopUntil)) { return; }
-        }
-    }
+    private bool HasStopped() => _stopUntil != long.MaxValue
+        && (_loops.All.All(static loop => loop._isReadyToStop) || Environment.TickCount64 >= _stopUntil);
 
-    // In place of the sleeping loop, on the thread that brought it work: two wake-ups of threads less for a lone client. A few
-    // turns at most, for what little came meanwhile too; what is left is the loop's.
-    public void Help()
+    // Returns true if there is more to do. The inbox lets one thread in at a time.
+    private bool RunTurn(ReadOnlySpan<InboxItem> items)
     {
-        bool hasMore = true;
-        BriefAnswers.BeginHelp();
-        try
-        {
-            int most = DoorThread.IsLent ? MostTurnsAtDoor : 3;
-            for (int turn = 0; turn < most && (hasMore || _inbox.HasLittle) && !_guard.HasFailed; turn++)
-            {
-                hasMore = RunTurn(_core!, _inbox.TakeToHelp());
-            }
-        }
-        catch (Exception e)
-        {
-            _failed(e);
-        }
-        finally
-        {
-            bool sleepsTooLong = _clock.IsPostponed && !MayPostpone;
-            _inbox.EndHelp(hasMore || sleepsTooLong || _stopUntil != long.MaxValue || _guard.HasFailed);
-            BriefAnswers.EndHelp();
-        }
-    }
-
-    // Who was to help does not: what waits is the loop's.
-    public void LeaveHelp() => _inbox.EndHelp(hasMore: true);
-
-    // One turn; true if there is more to do. Called by one thread at a time, which the inbox sees to.
-    private bool RunTurn(NodeCore core, ReadOnlySpan<InboxItem> items)
-    {
-        _guard.Times.BeginTurn();
+        Guard.Times.BeginTurn();
         Volatile.Write(ref _stallsAt, Environment.TickCount64 + (StallSeconds * 1000));
         TimeSpan? began = _turns % TurnsPerSample == 0 ? Libc.ThreadTime() : null;
+        _loop.BeginTurn();
 
-        // Time first: what waited through a pause must not be answered as if no time had passed.
+        // The ticks come first, so that a request that has waited through a pause sees the right time.
         int ticks = _clock.TakeDue();
         _jobTicks = Math.Max(0, _jobTicks - ticks);
-        for (int i = 0; i < ticks; i++) { core.Tick(_wallClock.GetUtcNow().ToUnixTimeMilliseconds(), Libc.MillisecondsSinceStart()); }
-        foreach (ref readonly InboxItem item in items)
+        for (int i = 0; i < ticks; i++)
         {
-            _statusChanged = true;
-            Handle(core, item);
+            _loop.Tick(_loops.WallClock.GetUtcNow().ToUnixTimeMilliseconds(), Libc.MillisecondsSinceStart());
         }
 
+        foreach (ref readonly InboxItem item in items) { Handle(item); }
         bool hasMore;
         BriefAnswers.BeginTurn();
-        try { hasMore = core.Flush(); }
+        try { hasMore = _loop.Flush(); }
         finally { BriefAnswers.EndTurn(); }
         _turns++;
-        _statusWait = Math.Max(0, _statusWait - ticks);
-        if (_statusUrgent || (_statusChanged && ticks > 0 && _statusWait == 0)) { PublishStatus(core); }
+        _statuses.MayHaveChanged |= !items.IsEmpty || hasMore;
+        _statuses.EndTurn(_loop, ticks);
+        _isReadyToStop = _loop.IsReadyToStop;
         if (began is { } since) { _cpuTicks += (Libc.ThreadTime() - since).Ticks * TurnsPerSample; }
         return hasMore;
     }
 
-    private void Handle(NodeCore core, in InboxItem item)
+    // See NodeRuntimeOptions.LoopSlowdown.
+    private bool RunSlowTurn(ReadOnlySpan<InboxItem> items)
+    {
+        TimeSpan began = Libc.ThreadTime();
+        bool hasMore = RunTurn(items);
+        _owedSleep += (Libc.ThreadTime() - began) * _slowdown;
+        if (_owedSleep < TimeSpan.FromMilliseconds(1)) { return hasMore; }
+        long asleep = Stopwatch.GetTimestamp();
+        Thread.Sleep(_owedSleep);
+        _owedSleep -= Stopwatch.GetElapsedTime(asleep);
+        return hasMore;
+    }
+
+    private void Handle(in InboxItem item)
     {
         switch (item.Kind)
         {
             case InboxKind.Proposal:
                 var proposal = (PendingProposal)item.Subject!;
-                _guard.Pending.Add(proposal);
-                proposal.Taken = _guard.Times.Turn;
-                core.Propose(proposal);
+                Guard.Pending.Add(proposal);
+                proposal.Taken = Guard.Times.Turn;
+                _loop.Propose(proposal);
                 break;
             case InboxKind.Read:
                 var read = (PendingRead)item.Subject!;
-                _guard.Pending.Add(read);
-                read.Taken = _guard.Times.Turn;
-                core.Read(read);
+                Guard.Pending.Add(read);
+                read.Taken = Guard.Times.Turn;
+                _loop.Read(read);
                 break;
-            case InboxKind.Frame:
-                HandleFrame(core, (PeerLink)item.Subject!, (PeerConnection)item.Detail!, item.Bytes);
-                break;
-            case InboxKind.Disconnected: core.Disconnected(item.Peer); break;
-            case InboxKind.Persisted: core.Persisted((WalBatch)item.Subject!); break;
+            case InboxKind.Frame: Receive((PeerLink)item.Subject!, (PeerConnection)item.Detail!, item); break;
+            case InboxKind.Persisted: _loop.Persisted((LogBatch)item.Subject!); break;
             case InboxKind.JobDone:
                 _jobTicks = TicksAfterJob;
-                core.JobDone((NodeJob)item.Subject!, (Exception?)item.Detail);
+                _loop.JobDone((NodeJob)item.Subject!, (Exception?)item.Detail);
                 break;
-            case InboxKind.Call: ((ILoopCall)item.Subject!).Run(core); break;
+            case InboxKind.Action: ((Action)item.Subject!)(); break;
+            case InboxKind.Call: Call((ILoopCall)item.Subject!); break;
             default: throw Invariant.Unreachable(item.Kind);
         }
     }
 
-    private static void HandleFrame(NodeCore core, PeerLink link, PeerConnection connection, ReadOnlyMemory<byte> frame)
+    private void Receive(PeerLink link, PeerConnection connection, in InboxItem item)
     {
-        if (!connection.IsPoisoned && !core.Receive(link.Peer, frame))
+        if (!connection.IsPoisoned && !_loop.Receive(link.Peer, item.Frame))
         {
             connection.IsPoisoned = true;
             link.Detach(connection, "sent a malformed frame");
         }
 
-        link.Release(frame.Length);
+        link.Release(item.Share);
     }
 
-    private void PublishStatus(NodeCore core)
+    private void Call(ILoopCall call)
     {
-        _statusChanged = false;
-        _statusUrgent = false;
-        core.TakeStatuses(_news);
-        foreach ((ShardId shard, ShardStatus? status) in _news)
+        if (!call.NeedsControl)
         {
-            if (status is null)
-            {
-                _statuses.TryRemove(shard, out _);
-                _guard.Times.Forget(shard);
-            }
-            else if (!ReferenceEquals(status, _statuses.GetValueOrDefault(shard))) { _statuses[shard] = status; }
-
-            if (status is { WritePressure: > 0 and var pressure }) { _pressures[shard] = pressure; }
-            else { _pressures.Remove(shard); }
+            call.Run();
+            return;
         }
 
-        _statusWait = Math.Min(_news.Count / StatusesPerTick, TickClock.MostAtOnce);
-        _news.Clear();
-        _mostPressure = _pressures.Count == 0 ? 0 : _pressures.Values.Max();
+        _awaitingControl.Add(call);
+        _loops.Core.Control(() =>
+        {
+            _awaitingControl.Remove(call);
+            call.Run();
+        });
     }
 
-    // The loop has ended. Nobody may be left waiting for it.
+    // The loop has ended, and no caller may be left waiting for it.
     private void EndWaiting()
     {
-        _inbox.Close();
-        foreach (ref readonly InboxItem item in _inbox.Take(0))
+        Inbox.Close();
+        foreach (ref readonly InboxItem item in Inbox.Take(0))
         {
-            // NodeCore never saw these, so nothing happened.
+            // The loop never saw these, so nothing happened.
             switch (item.Subject)
             {
                 case PendingProposal proposal: proposal.Refuse(RequestOutcome.Stopping); break;
@@ -320,7 +320,15 @@ internal sealed class NodeLoop : INodeHost, IPeerReceiver
             }
         }
 
-        // What NodeCore has may have happened, or may happen yet. After a graceful end its Dispose says so itself.
-        if (_guard.HasFailed) { _guard.Pending.AbandonAll(RequestOutcome.Unknown); }
+        foreach (ILoopCall call in _awaitingControl) { call.Abandon(); }
+
+        // The others may have happened, or may happen yet. After a graceful end, closing the replicas answers them.
+        if (Guard.HasFailed) { Guard.Pending.AbandonAll(RequestOutcome.Unknown); }
+        if (Index > 0) { return; }
+        foreach (NodeLoop other in _loops.All.Skip(1))
+        {
+            other.Inbox.Close();
+            other.Inbox.Resume();
+        }
     }
 }

@@ -1,11 +1,12 @@
 using System.Diagnostics;
 using Quorate.Core;
+using Quorate.Replication;
 using Quorate.Storage.Wal;
 
 namespace Quorate.Node.Loop;
 
 /*
- * Writes and syncs the log, on a thread of its own: takes every batch that waits, writes them all, syncs once. While it syncs,
+ * Writes and syncs the log, on a thread of its own: takes the next batches of the LogQueue, writes them, syncs once. While it syncs,
  * the loop builds the next batch, so that batching follows from load and needs no timer. While this thread sleeps, a door's thread
  * that brings a write does all that in its place (DoorThread); one of the two at a time, which the lock sees to.
  *
@@ -25,13 +26,12 @@ internal sealed class SyncThread
 
     private readonly object _gate = new();
     private readonly WriteAheadLog _log;
-    private readonly Action<List<WalBatch>> _persisted;
+    private readonly Action<List<LogBatch>> _persisted;
     private readonly Action<Exception> _failed;
     private readonly LatencyCounter _latency;
     private readonly Thread _thread;
-    private List<WalBatch> _waiting = new(8);
-    private List<WalBatch> _taken = new(8);
-    private long _waitingBytes;
+    private readonly LogQueue _waiting;
+    private readonly List<LogBatch> _taken = new(8);
     private bool _sleeps;
     private bool _isDoneElsewhere; // By a door's thread.
     private bool _sleepsForLong; // For seconds, unless it is woken.
@@ -44,8 +44,10 @@ internal sealed class SyncThread
     private volatile bool _hasFailed;
 
     public SyncThread(
-        WriteAheadLog log, LatencyCounter latency, Action<List<WalBatch>> persisted, Action<Exception> failed)
+        WriteAheadLog log, LogQueue queue, LatencyCounter latency, Action<List<LogBatch>> persisted,
+        Action<Exception> failed)
     {
+        _waiting = queue;
         _log = log;
         _latency = latency;
         _persisted = persisted;
@@ -55,19 +57,18 @@ internal sealed class SyncThread
 
     public (int Batches, long Bytes) Waiting
     {
-        get { lock (_gate) { return (_waiting.Count, _waitingBytes); } }
+        get { lock (_gate) { return (_waiting.Count, _waiting.Bytes); } }
     }
 
     private bool IsPeriodOver => Stopwatch.GetElapsedTime(_periodBegan) >= ShrinkPeriod;
 
     public void Start() => _thread.Start();
 
-    public void Post(WalBatch batch)
+    public void Post(LogBatch batch)
     {
         lock (_gate)
         {
             _waiting.Add(batch);
-            _waitingBytes += batch.Bytes;
             if (!_sleeps || _isDoneElsewhere) { return; }
             if (_waiting.Count == 1 && !_isStopping && !_hasFailed && DoorThread.TryOwe(this))
             {
@@ -108,7 +109,7 @@ internal sealed class SyncThread
         if (_lastSync > QuickSync) { DoorThread.WillWait(); } // Else the clients that come meanwhile are served sooner, and together, by this thread.
         for (int turn = 1; ; turn++)
         {
-            lock (_gate) { TakeAll(); }
+            lock (_gate) { TakeNext(); }
             WriteTaken();
             lock (_gate)
             {
@@ -134,10 +135,10 @@ internal sealed class SyncThread
         {
             long start = Stopwatch.GetTimestamp();
             long bytes = 0;
-            foreach (WalBatch batch in _taken)
+            foreach (LogBatch batch in _taken)
             {
-                bytes += batch.Bytes;
-                _log.Write(batch);
+                bytes += batch.Records.Bytes;
+                _log.Write(batch.Records);
             }
 
             _log.Sync();
@@ -209,16 +210,15 @@ internal sealed class SyncThread
             }
 
             if (_hasFailed) { return false; }
-            TakeAll();
+            TakeNext();
             return true;
         }
     }
 
-    private void TakeAll()
+    private void TakeNext()
     {
         _isPrepared = false;
         _lastTaken = Environment.TickCount64;
-        (_waiting, _taken) = (_taken, _waiting);
-        _waitingBytes = 0;
+        _waiting.Take(_taken);
     }
 }

@@ -35,6 +35,9 @@ internal sealed class PeerConnection : IDisposable
     // Set once the loop found a malformed frame: whatever else waits from this connection is not looked at.
     public bool IsPoisoned { get; set; }
 
+    // For NodeCore.LoopsFor, on the thread of the reader.
+    public long HeardAt { get; set; } = -1;
+
     public long MillisecondsSilent => Environment.TickCount64 - Volatile.Read(ref _lastHeard);
 
     // As the kernel measures it for what it sends; null where it does not tell.

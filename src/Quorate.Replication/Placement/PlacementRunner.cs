@@ -18,7 +18,6 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
     private (PlacementTable Table, ulong State) _quiet = (PlacementTable.Empty, 0); // There was nothing to do.
     private long _toldTick;
     private long _leadingSince;
-    private long _budget; // Bytes of copies that may be sent now.
     private int _underWay;
     private bool _isDescribing;
     private bool _isOutage;
@@ -38,10 +37,10 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
     /// <summary>A tick has passed.</summary>
     public void Tick()
     {
-        _budget = Math.Min(_budget + (config.MoveBytesPerSecond / SecondTicks), config.MoveBytesPerSecond);
+        node.Moves.Tick(config.MoveBytesPerSecond, SecondTicks);
         if (node.Level < FeatureLevel.Copies || node.IsStopping || node.Map.Placements is not { } table) { return; }
         if (node.Now % node.Config.Raft.HeartbeatTicks == 0) { NoteHeard(); }
-        if (_toldTick == 0 || node.Now - _toldTick >= config.LoadTicks) { TellLoad(); }
+        if (_toldTick == 0 || node.Now - _toldTick >= config.LoadTicks) { node.Control(TellLoad); }
         if (node.Now % config.PlanTicks != 0) { return; }
         Replica? keeper = node.Find(node.Map.Keeper);
         bool isLeading = keeper is { Role: Role.Leader };
@@ -115,20 +114,12 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
     /// <summary>Reports this member's load with the next frames, unless the next tick is to do so.</summary>
     public void ReportLoadNow()
     {
-        if (_toldTick != 0 && !node.IsStopping) { TellLoad(); }
+        if (_toldTick != 0 && !node.IsStopping) { node.Control(TellLoad); }
     }
 
     /// <summary>True if a member has last reported that it takes no writes.</summary>
     public bool RefusesWrites(NodeId member) =>
         _loads.GetValueOrDefault(member) is { Pressure: >= PlacementPlan.Refuses };
-
-    /// <summary>True if a piece of a copy may be sent now; then it counts.</summary>
-    public bool TryTake(int bytes)
-    {
-        if (_budget <= 0) { return false; }
-        _budget -= bytes; // A piece that is larger than the budget goes, and the next one waits.
-        return true;
-    }
 
     /// <summary>All members as this node knows them. Who leads the cluster's group hears all; the others hear of each other only by what they tell.</summary>
     public ImmutableArray<NodeFacts> Facts(PlacementTable table)
@@ -170,7 +161,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         _toldTick = node.Now;
         Replica[] held = [.. node.Shards.Where(shard => shard != node.Map.Keeper).Select(node.Find).OfType<Replica>()];
         ShardStatus[] statuses = [.. held.Select(static replica => replica.Status())];
-        foreach (Replica replica in held) { replica.ReportedContent = QuotaWatch.ContentOf(replica); }
+        foreach (Replica replica in held) { replica.ReportedContent = QuotaGate.ContentOf(replica); }
         _paces.Keep(held.Select(static replica => replica.Shard).ToHashSet());
         _toldPaces.Forget(node.Milliseconds);
         bool tellsAll = node.Level >= FeatureLevel.ManyKeyspaces; // Members of an older release hang up on the rest.
@@ -219,10 +210,13 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         ImmutableArray<NodeFacts> facts = Facts(table);
         if (facts.All(member => member.Node != node.Config.Node || member.Mode == MemberMode.Full)) { return; }
         HashSet<NodeId> able = [.. facts.Where(static member => member is { IsHeard: true, Mode: MemberMode.Full }).Select(static member => member.Node)];
-        foreach (Replica replica in node.Shards.Select(node.Find).OfType<Replica>().Where(static replica => replica.HoldsLeadership))
+        node.Control(() =>
         {
-            if (replica.Membership.Voters.Any(voter => able.Contains(replica.PlaceOf(voter)))) { replica.TransferToBest(voter => able.Contains(replica.PlaceOf(voter))); }
-        }
+            foreach (Replica replica in node.Replicas)
+            {
+                replica.TransferToBest(voter => able.Contains(replica.PlaceOf(voter)));
+            }
+        });
     }
 
     private void Plan(PlacementTable table, Replica keeper)
@@ -253,10 +247,8 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
     }
 
     /// <summary>Whoever plans wants another member to lead.</summary>
-    public void LeadElsewhere(ShardId shard, NodeId to)
-    {
-        if (node.Find(shard) is { HoldsLeadership: true } replica) { replica.TransferToBest(voter => replica.PlaceOf(voter) == to && replica.IsCaughtUp(voter)); }
-    }
+    public void LeadElsewhere(ShardId shard, NodeId to) => node.SendTo(
+        shard, replica => replica.TransferToBest(voter => replica.PlaceOf(voter) == to && replica.IsCaughtUp(voter)));
 
     // Members tell only every few seconds what they lead. Until then it counts as done, or each plan would move some more.
     private void Suppose(LeaderStep step)

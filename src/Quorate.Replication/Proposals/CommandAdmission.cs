@@ -11,7 +11,7 @@ internal sealed class CommandAdmission
     /// <summary>Larger commands are admitted one at a time, because a leader holds many copies of each.</summary>
     public const int HugeBytes = 16 * 1024 * 1024;
 
-    private readonly NodeCore _node;
+    private readonly ShardLoop _loop;
     private readonly Replica _replica;
     private readonly IStateMachine _machine;
     private readonly ProposalQueue _proposals;
@@ -20,10 +20,10 @@ internal sealed class CommandAdmission
     private readonly HeldRequests _held;
 
     public CommandAdmission(
-        NodeCore node, Replica replica, IStateMachine machine, ProposalQueue proposals, LeaderQueue queue,
+        ShardLoop loop, Replica replica, IStateMachine machine, ProposalQueue proposals, LeaderQueue queue,
         WriteThrottle throttle)
     {
-        (_node, _replica, _machine) = (node, replica, machine);
+        (_loop, _replica, _machine) = (loop, replica, machine);
         (_proposals, _queue, _throttle) = (proposals, queue, throttle);
         _held = new(Refusal, proposals.Add);
     }
@@ -39,10 +39,10 @@ internal sealed class CommandAdmission
         _proposals.Bytes - _proposals.LargeBytes > Config.MaxWaitingBytes ||
         _queue.Bytes - _queue.LargeBytes > Config.MaxWaitingBytes;
 
-    private NodeConfig Config => _node.Config;
+    private NodeConfig Config => _loop.Config;
 
     private bool LacksSpace =>
-        _node.DiskNearlyFull && !(_replica.Shard == ShardId.First && Config.HasSpaceForDefault());
+        _loop.View.DiskNearlyFull && !(_replica.Shard == ShardId.First && Config.HasSpaceForDefault());
 
     // On a full disk the engine may stay behind until a deletion makes room. Only the memory limits deletions then.
     private bool MayDelete =>
@@ -53,7 +53,7 @@ internal sealed class CommandAdmission
     {
         bool isBehindOthers = request.Order is { IsBroken: true } or { Held.Count: > 0 };
         RequestOutcome? refusal = isBehindOthers ? RequestOutcome.TooBusy : Refusal(request);
-        if (_node.Quotas.Refuses(_replica, request, _proposals.Bytes + _held.Bytes))
+        if (_loop.Quota.Refuses(_replica, request, _proposals.Bytes + _held.Bytes))
         {
             refusal = RequestOutcome.OverQuota;
         }
@@ -74,7 +74,7 @@ internal sealed class CommandAdmission
         else
         {
             if (outcome == RequestOutcome.TooBusy) { Probes.TooBusy.Hit(); }
-            if (outcome == RequestOutcome.NoSpace) { _node.HasRefusedForSpace = true; }
+            if (outcome == RequestOutcome.NoSpace) { _loop.RefusedForSpace(); }
             request.Reject(outcome);
         }
     }

@@ -13,7 +13,7 @@ namespace Quorate.Replication;
 /// connection's commands in order across the two queues then cover the pause too.
 /// </remarks>
 internal sealed class LeaderQueue(
-    NodeCore node, Replica replica, RaftCore raft, IStateMachine machine, ProposalQueue proposals, OrderGate order,
+    ShardLoop loop, Replica replica, RaftCore raft, IStateMachine machine, ProposalQueue proposals, OrderGate order,
     WriteThrottle throttle, ReplicaClock clock, PayloadRoom payloads)
 {
     /// <summary>A command of more bytes is large.</summary>
@@ -58,7 +58,7 @@ internal sealed class LeaderQueue(
     /// <summary>Queues the commands of this node's own requests.</summary>
     public void AddUnsent()
     {
-        DropGivenUp(node.Session, proposals.GivenUp);
+        DropGivenUp(loop.Session, proposals.GivenUp);
         while (proposals.TryTakeUnsent(out ProposeRequest? request))
         {
             QueuedCommand command = proposals.NamedCommand(request);
@@ -126,7 +126,7 @@ internal sealed class LeaderQueue(
     /// <summary>Appends as many entries to the log as Raft and the throttle allow.</summary>
     public void Propose()
     {
-        if (node.AwaitsTime) { return; }
+        if (loop.AwaitsTime) { return; }
         if (ProposeFrom(_small) && _large.Count > 0 && !IsPaused) { ProposeFrom(_large); }
     }
 
@@ -159,7 +159,7 @@ internal sealed class LeaderQueue(
             NodeId origin = _refused[i].Origin;
             var sequences = new List<ulong>();
             for (; i < _refused.Count && _refused[i].Origin == origin; i++) { sequences.Add(_refused[i].Sequence); }
-            PeerFrame.AddForwardRefused(node.FrameTo(origin), replica.Shard, CollectionsMarshal.AsSpan(sequences));
+            PeerFrame.AddForwardRefused(replica.FrameTo(origin), replica.Shard, CollectionsMarshal.AsSpan(sequences));
         }
 
         _refused.Clear();
@@ -188,7 +188,7 @@ internal sealed class LeaderQueue(
         {
             int count = CountForEntry(queue, isLarge);
             if (isLarge && count == 0) { return true; } // Its predecessor is throttled.
-            HybridTime stamp = clock.NextStamp(node.Clock);
+            HybridTime stamp = clock.NextStamp(loop.UnixMilliseconds, loop.View.Clock.IsConfirmed);
 
             // The commands that wait here came before the timer, so the timer must not overtake them into an earlier
             // entry. No large command moves a deadline.
@@ -231,7 +231,7 @@ internal sealed class LeaderQueue(
     {
         int count = 0;
         long bytes = 0;
-        long limit = replica.Buggify("one-command-per-entry") ? 0 : node.Config.MaxEntryBytes;
+        long limit = replica.Buggify("one-command-per-entry") ? 0 : loop.Config.MaxEntryBytes;
         foreach ((QueuedCommand command, _) in queue)
         {
             if (isLarge && order.Follows(command, CommandPlace.SmallQueue)) { break; }
@@ -250,7 +250,7 @@ internal sealed class LeaderQueue(
     {
         _entry.Clear(MaxKeptBytes);
         (long elapsed, long due) = clock.TimeForEntry(withTimer);
-        int level = replica.Buggify("first-level") ? FeatureLevel.First : node.Level;
+        int level = replica.Buggify("first-level") ? FeatureLevel.First : loop.Level;
         EntryPayload.Begin(_entry, stamp, elapsed, due, level, count);
         foreach ((QueuedCommand command, _) in queue)
         {

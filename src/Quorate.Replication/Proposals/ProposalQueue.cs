@@ -15,7 +15,7 @@ namespace Quorate.Replication;
 /// </remarks>
 internal sealed class ProposalQueue
 {
-    private readonly NodeCore _node;
+    private readonly ShardLoop _loop;
     private readonly Replica _replica;
     private readonly RaftCore _raft;
     private readonly AppliedCommands _applied;
@@ -24,9 +24,9 @@ internal sealed class ProposalQueue
     private readonly Dictionary<(ulong Session, ulong Sequence), ProposeRequest> _guests = [];
     private readonly List<QueuedCommand> _chunk = [];
 
-    public ProposalQueue(NodeCore node, Replica replica, RaftCore raft, AppliedCommands applied)
+    public ProposalQueue(ShardLoop loop, Replica replica, RaftCore raft, AppliedCommands applied)
     {
-        (_node, _replica, _raft, _applied) = (node, replica, raft, applied);
+        (_loop, _replica, _raft, _applied) = (loop, replica, raft, applied);
         _unsent = new(_pending);
     }
 
@@ -45,7 +45,7 @@ internal sealed class ProposalQueue
     /// <summary>True if no request waits.</summary>
     public bool IsIdle => _pending.Oldest is null && _unsent.Count == 0;
 
-    private NodeConfig Config => _node.Config;
+    private NodeConfig Config => _loop.Config;
 
     private int ResendTicks => 2 * Config.Raft.ElectionTicks;
 
@@ -69,7 +69,7 @@ internal sealed class ProposalQueue
 
     /// <summary>The waiting request of a command as the log names it, or null.</summary>
     public ProposeRequest? Find(ulong session, ulong sequence) =>
-        (session == _node.Session ? _pending.Find(sequence) : null) ??
+        (session == _loop.Session ? _pending.Find(sequence) : null) ??
         (_guests.Count == 0 ? null : _guests.GetValueOrDefault((session, sequence)));
 
     /// <summary>Takes the next request that is to be sent, for the queue of this replica as the leader.</summary>
@@ -79,7 +79,7 @@ internal sealed class ProposalQueue
     /// <summary>The request's command with the identity that it has in the log.</summary>
     public QueuedCommand NamedCommand(ProposeRequest request) => request.Identity is { } known
         ? new(known.Session, known.Sequence, known.First, request.Command)
-        : new(_node.Session, request.Sequence, request.FirstIndex, request.Command)
+        : new(_loop.Session, request.Sequence, request.FirstIndex, request.Command)
         {
             After = request.Order is null ? null : request.After,
         };
@@ -91,13 +91,13 @@ internal sealed class ProposalQueue
         if (_unsent.Count == 0 || leader == NodeId.None || leader == Config.Node) { return; }
         _chunk.Clear();
         long bytes = 0;
-        bool leaderKeepsOrder = _node.Level >= FeatureLevel.OrderedForwarding;
+        bool leaderKeepsOrder = _loop.Level >= FeatureLevel.OrderedForwarding;
         bool hasOrder = false;
         while (bytes < Config.MaxEntryBytes && _unsent.TryTake(leaderKeepsOrder, out ProposeRequest? request))
         {
             bytes += request.Command.Length;
             hasOrder |= request.Order is not null;
-            request.SentTick = _node.Now;
+            request.SentTick = _loop.Now;
             _chunk.Add(NamedCommand(request));
         }
 
@@ -105,12 +105,12 @@ internal sealed class ProposalQueue
         ReadOnlySpan<QueuedCommand> chunk = CollectionsMarshal.AsSpan(_chunk);
         if (hasOrder && leaderKeepsOrder)
         {
-            var header = new ForwardHeader(_replica.Shard, _raft.Term, _node.Session, _pending.GivenUp);
-            PeerFrame.AddOrderedForward(_node.FrameTo(leader), header, chunk);
+            var header = new ForwardHeader(_replica.Shard, _raft.Term, _loop.Session, _pending.GivenUp);
+            PeerFrame.AddOrderedForward(_replica.FrameTo(leader), header, chunk);
         }
         else if (_chunk.Count > 0)
         {
-            PeerFrame.AddForward(_node.FrameTo(leader), _replica.Shard, chunk);
+            PeerFrame.AddForward(_replica.FrameTo(leader), _replica.Shard, chunk);
         }
     }
 
@@ -129,7 +129,7 @@ internal sealed class ProposalQueue
 
     /// <summary>Sends the request again after a heartbeat, or after two if its command is huge.</summary>
     public void SendAgainSoon(ProposeRequest request) =>
-        request.SentTick = _node.Now - ResendTicks
+        request.SentTick = _loop.Now - ResendTicks
             + (Config.Raft.HeartbeatTicks * (1 + (request.Command.Length / CommandAdmission.HugeBytes)));
 
     /// <summary>Sends a command again that every replica has skipped, if its request waits here.</summary>
@@ -154,10 +154,10 @@ internal sealed class ProposalQueue
             oldest.Complete(oldest.WasSent ? RequestOutcome.Unknown : RequestOutcome.NoLeader, default);
         }
 
-        if (_pending.Oldest is null || _node.Now % Config.Raft.HeartbeatTicks != 0) { return; }
+        if (_pending.Oldest is null || _loop.Now % Config.Raft.HeartbeatTicks != 0) { return; }
         _pending.ForEach(request =>
         {
-            if (request.WasSent && (_node.Now - request.SentTick >= ResendTicks || _replica.Buggify("send-again")))
+            if (request.WasSent && (_loop.Now - request.SentTick >= ResendTicks || _replica.Buggify("send-again")))
             {
                 _unsent.Add(request);
             }

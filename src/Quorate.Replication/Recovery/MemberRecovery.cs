@@ -10,15 +10,14 @@ namespace Quorate.Replication;
 internal sealed class MemberRecovery(NodeCore node)
 {
     private readonly SortedDictionary<NodeId, long> _notifiedTick = [];
-    private GivenUpFile _file = GivenUpFile.Read(node.Files);
 
-    /// <summary>The members that this one has given up. Any thread.</summary>
-    public ImmutableSortedSet<NodeId> GivenUp => _file.Members;
+    private ImmutableSortedSet<NodeId> GivenUp => Record.Members;
 
-    private bool IsGivenUp => _file.By != NodeId.None;
-
-    /// <summary>True if no frame may pass between this node and the peer.</summary>
-    public bool Fences(NodeId peer) => IsGivenUp || GivenUp.Contains(peer);
+    private GivenUpFile Record
+    {
+        get => node.View.GivenUp;
+        set => node.Publish(node.View with { GivenUp = value });
+    }
 
     /// <summary>Tells a peer that it was given up, if it was, at most once in a heartbeat interval.</summary>
     public void Notify(NodeId peer)
@@ -27,7 +26,7 @@ internal sealed class MemberRecovery(NodeCore node)
             node.Now - tick < node.Config.Raft.HeartbeatTicks;
         if (isRecent || !GivenUp.Contains(peer)) { return; }
         _notifiedTick[peer] = node.Now;
-        node.SendGivenUp(peer, [.. GivenUp]);
+        node.Peers.SendGivenUp(peer, [.. GivenUp]);
     }
 
     /// <summary>
@@ -38,20 +37,20 @@ internal sealed class MemberRecovery(NodeCore node)
     /// <param name="members">The given-up members.</param>
     public void LearnGivenUp(NodeId by, ImmutableArray<NodeId> members)
     {
-        if (Fences(by) || by == NodeId.None) { return; }
+        if (node.View.Fences(by) || by == NodeId.None) { return; }
         if (!members.Contains(node.Config.Node))
         {
             _ = GiveUp(members); // Without room on the disk, it learns again after its next start.
             return;
         }
 
-        _file = _file with { By = by };
-        _ = TryWrite(_file);
+        Record = Record with { By = by };
+        _ = TryWrite(Record);
 
         // The survivors may not reach the other given-up members.
         foreach (NodeId other in members.Where(other => other != node.Config.Node && other != by))
         {
-            node.SendGivenUp(other, members);
+            node.Peers.SendGivenUp(other, members);
         }
 
         node.BeginStop();
@@ -91,9 +90,9 @@ internal sealed class MemberRecovery(NodeCore node)
     {
         NodeId[] added = [.. members.Except(GivenUp)];
         if (added.Length == 0) { return null; }
-        GivenUpFile next = _file with { Members = GivenUp.Union(added) };
+        GivenUpFile next = Record with { Members = GivenUp.Union(added) };
         if (TryWrite(next) is { } failure) { return $"{node.Config.Node} cannot write to its disk: {failure}"; }
-        _file = next;
+        Record = next;
         string names = string.Join(',', added.Select(static member => $"{member.Value:x}"));
         node.Report(default, "members-given-up", $"members={names}");
         foreach (NodeId member in added) { node.Disconnected(member); }

@@ -10,8 +10,11 @@ internal sealed class StartWait(NodeCore node)
 {
     private readonly SortedSet<NodeId> _unheard = [];
 
-    /// <summary>True while no replica of this member may campaign. Any thread.</summary>
-    public bool IsWaiting { get; private set; }
+    private bool IsWaiting
+    {
+        get => node.IsHeldBack;
+        set => node.Publish(node.View with { IsHeldBack = value });
+    }
 
     /// <summary>Begins to wait, before the replicas open: a sole voter would campaign then.</summary>
     public void Begin() => IsWaiting = node.Config.StartWaitTicks > 0;
@@ -52,6 +55,5 @@ internal sealed class StartWait(NodeCore node)
         bool hasLeader = node.Find(node.Map.Keeper) is { Leader.IsNone: false };
         if (node.IsStopping || (_unheard.Count > 0 && !hasLeader && node.Now < node.Config.StartWaitTicks)) { return; }
         IsWaiting = false;
-        foreach (ShardId shard in node.Shards) { node.FindAny(shard)!.AllowCampaigns(); }
     }
 }

@@ -5,7 +5,7 @@ using Quorate.Storage.Engine;
 namespace Quorate.Replication;
 
 /// <summary>Applies the steps that fill a replica from a dump, and hides it meanwhile. See Restores.md.</summary>
-internal sealed class ShardRestore(NodeCore node, Replica replica, IStateMachine machine, ReplicaClock clock)
+internal sealed class ShardRestore(ShardLoop loop, Replica replica, IStateMachine machine, ReplicaClock clock)
 {
     private RestoreState? _state;
     private bool _mayLag = true; // False once it is known that the replica waits for no restore.
@@ -89,7 +89,7 @@ internal sealed class ShardRestore(NodeCore node, Replica replica, IStateMachine
         {
             Save(state with { Stage = RestoreStage.Failed });
             OpenMachine();
-            node.Report(replica.Shard, "shard-restore", "state=failed reason=\"the dump has invalid records\"");
+            loop.Report(replica.Shard, "shard-restore", "state=failed reason=\"the dump has invalid records\"");
             return RestoreReply.Invalid;
         }
     }
@@ -104,7 +104,7 @@ internal sealed class ShardRestore(NodeCore node, Replica replica, IStateMachine
     private bool LagsBehindMap()
     {
         ShardId shard = replica.Shard;
-        Keyspace? keyspace = node.Keyspaces.Find(shard);
+        Keyspace? keyspace = loop.Keyspaces.Find(shard);
         if (keyspace is not null && RestoreState.Fills(keyspace, shard)) { return !keyspace.IsRestoring; }
         if (keyspace is not null || shard == ShardId.First || shard == ShardId.Cluster) { _mayLag = false; }
         return false;
@@ -126,7 +126,7 @@ internal sealed class ShardRestore(NodeCore node, Replica replica, IStateMachine
         Rules.Begin(Store);
         Save(new(RestoreStage.Loading, step.Id, step.Source));
         OpenMachine();
-        node.Report(replica.Shard, "shard-restore", "state=begun");
+        loop.Report(replica.Shard, "shard-restore", "state=begun");
         return RestoreReply.Done;
     }
 
@@ -140,7 +140,7 @@ internal sealed class ShardRestore(NodeCore node, Replica replica, IStateMachine
 
         Discard();
         OpenMachine();
-        node.Report(replica.Shard, "shard-restore", "state=canceled");
+        loop.Report(replica.Shard, "shard-restore", "state=canceled");
         return RestoreReply.Done;
     }
 
@@ -238,7 +238,7 @@ internal sealed class ShardRestore(NodeCore node, Replica replica, IStateMachine
                 replica.BeginEpoch(replica.EntryMilliseconds, after: (long)step.Source);
             }
 
-            node.Report(replica.Shard, "shard-restore", "state=done");
+            loop.Report(replica.Shard, "shard-restore", "state=done");
         }
 
         return state.KeptUsers ? RestoreReply.KeptUsers : RestoreReply.Done;

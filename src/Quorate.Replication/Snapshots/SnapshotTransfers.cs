@@ -9,7 +9,7 @@ namespace Quorate.Replication;
 /// are gone. A follower offers the complete files to its Raft core; the replica installs them if the core wants them.
 /// </summary>
 internal sealed class SnapshotTransfers(
-    NodeCore node, Replica replica, RaftCore raft, int machineId, EngineKeys keys)
+    ShardLoop loop, Replica replica, RaftCore raft, int machineId, EngineKeys keys)
 {
     private readonly List<SnapshotSender> _senders = [];
     private SnapshotReceiver? _receiver;
@@ -26,12 +26,12 @@ internal sealed class SnapshotTransfers(
     public bool IsIdle => _senders.Count == 0 && _catchUpUntil == 0 && _receiver is null && _received is null;
 
     /// <summary>
-    /// See <see cref="NodeCore.MaySend"/>. No piece is delayed when the log behind the snapshot can hardly be kept any
+    /// See <see cref="ShardLoop.MaySend"/>. No piece is delayed when the log behind the snapshot can hardly be kept any
     /// longer, because the transfer would have to start again.
     /// </summary>
     public bool MaySend(int bytes) =>
-        (replica.LogBytes > 4 * node.Config.LogRetainBytes && node.LogBytes > node.Config.CatchUpLogBytes / 2) ||
-        node.MaySend(replica.Shard, bytes);
+        (replica.LogBytes > 4 * loop.Config.LogRetainBytes && loop.LogBytes > loop.Config.CatchUpLogBytes / 2) ||
+        loop.MaySend(replica.Shard, bytes);
 
     /// <summary>Copies that it sends to members that have none.</summary>
     public IEnumerable<SentCopy> Sent =>
@@ -40,7 +40,7 @@ internal sealed class SnapshotTransfers(
     /// <summary>A piece of a snapshot went out.</summary>
     public void CountSent(ReplicaId to, int bytes)
     {
-        if (IsNew(to)) { node.CountMoved(bytes); }
+        if (IsNew(to)) { loop.MovedBytes += bytes; }
     }
 
     // Who has a vote had a copy, and has fallen behind.
@@ -52,7 +52,7 @@ internal sealed class SnapshotTransfers(
         if (raft.Role != Role.Leader || replica.IsHalted)
         {
             // The next tick forgets what was kept for them.
-            if (_senders.Count > 0) { _catchUpUntil = Math.Max(_catchUpUntil, node.Now); }
+            if (_senders.Count > 0) { _catchUpUntil = Math.Max(_catchUpUntil, loop.Now); }
             CloseSenders();
             return;
         }
@@ -71,11 +71,11 @@ internal sealed class SnapshotTransfers(
 
             EngineCheckpoint checkpoint = replica.Engine.OpenCheckpoint();
             var offer = new SnapshotOffer(
-                replica.Shard, machineId, replica.Id, to, raft.Term, node.NextStream(), checkpoint.Position,
+                replica.Shard, machineId, replica.Id, to, raft.Term, loop.NextStream(), checkpoint.Position,
                 checkpoint.Files, checkpoint.Manifest);
             raft.SnapshotStarted(to, checkpoint.Position);
             _senders.Add(new(replica, this, checkpoint, offer, place, DirectoryOf(replica.Generation)));
-            node.Report(
+            loop.Report(
                 replica.Shard, "snapshot-started",
                 $"to={to} index={offer.Position.Index} bytes={offer.Files.Sum(file => file.Length)}");
         }
@@ -89,9 +89,9 @@ internal sealed class SnapshotTransfers(
     {
         get
         {
-            LogIndex last = node.Now < _catchUpUntil ? _catchUpFrom : new LogIndex(ulong.MaxValue);
+            LogIndex last = loop.Now < _catchUpUntil ? _catchUpFrom : new LogIndex(ulong.MaxValue);
             foreach (SnapshotSender sender in _senders) { last = LogIndex.Min(last, sender.Position.Index); }
-            return replica.LogBytes > 8 * node.Config.LogRetainBytes && node.LogBytes > node.Config.CatchUpLogBytes
+            return replica.LogBytes > 8 * loop.Config.LogRetainBytes && loop.LogBytes > loop.Config.CatchUpLogBytes
                 ? new LogIndex(ulong.MaxValue)
                 : last;
         }
@@ -101,7 +101,7 @@ internal sealed class SnapshotTransfers(
     /// <returns>True if the log may forget more now.</returns>
     public bool TryEndCatchUp()
     {
-        if (_catchUpUntil == 0 || node.Now < _catchUpUntil || _senders.Count > 0 || replica.IsHalted) { return false; }
+        if (_catchUpUntil == 0 || loop.Now < _catchUpUntil || _senders.Count > 0 || replica.IsHalted) { return false; }
         _catchUpUntil = 0;
         return true;
     }
@@ -112,7 +112,7 @@ internal sealed class SnapshotTransfers(
         for (int i = _senders.Count - 1; i >= 0; i--)
         {
             if (_senders[i].Tick()) { continue; }
-            if (_senders[i].IsUnreadable) { node.ScrubNow(replica.Shard); } // Finds what is damaged.
+            if (_senders[i].IsUnreadable) { loop.Scrubber.ScrubNow(replica.Shard); } // Finds what is damaged.
             EndSender(_senders[i], succeeded: false);
         }
     }
@@ -125,7 +125,7 @@ internal sealed class SnapshotTransfers(
             sender.Progressed(progress) is { } succeeded)
         {
             // What it refuses may have been damaged here, where nobody has read it.
-            if (!succeeded) { node.ScrubNow(replica.Shard); }
+            if (!succeeded) { loop.Scrubber.ScrubNow(replica.Shard); }
             EndSender(sender, succeeded);
         }
     }
@@ -137,20 +137,20 @@ internal sealed class SnapshotTransfers(
         if (succeeded)
         {
             LogIndex sent = sender.Position.Index;
-            _catchUpFrom = node.Now < _catchUpUntil ? LogIndex.Min(_catchUpFrom, sent) : sent;
+            _catchUpFrom = loop.Now < _catchUpUntil ? LogIndex.Min(_catchUpFrom, sent) : sent;
 
             // The longer the log is, the longer the follower takes.
-            long keptBytes = Math.Min(replica.LogBytes, node.Config.CatchUpLogBytes);
-            long kept = keptBytes / Math.Max(1, node.Config.LogRetainBytes);
-            _catchUpUntil = node.Now + (Math.Max(10, kept) * node.Config.Raft.ElectionTicks);
+            long keptBytes = Math.Min(replica.LogBytes, loop.Config.CatchUpLogBytes);
+            long kept = keptBytes / Math.Max(1, loop.Config.LogRetainBytes);
+            _catchUpUntil = loop.Now + (Math.Max(10, kept) * loop.Config.Raft.ElectionTicks);
         }
         else
         {
-            _catchUpUntil = Math.Max(_catchUpUntil, node.Now);
+            _catchUpUntil = Math.Max(_catchUpUntil, loop.Now);
         }
 
         raft.ReportSnapshot(sender.To, succeeded);
-        node.Report(
+        loop.Report(
             replica.Shard, succeeded ? "snapshot-sent" : "snapshot-gave-up",
             $"to={sender.To} index={sender.Position.Index}");
         replica.MarkDirty();
@@ -187,10 +187,10 @@ internal sealed class SnapshotTransfers(
     private bool HasRoomFor(SnapshotOffer offer)
     {
         long bytes = offer.Files.Sum(static file => file.Length);
-        if (node.Config.Placement?.Space?.Invoke() is not (_, >= 0 and var free) || bytes <= free) { return true; }
+        if (loop.Config.Placement?.Space?.Invoke() is not (_, >= 0 and var free) || bytes <= free) { return true; }
         if (_tooLarge != offer.Stream)
         {
-            node.Report(
+            loop.Report(
                 replica.Shard, "snapshot-refused",
                 $"reason=\"{bytes} bytes do not fit on the disk, which has {free} left\"");
         }
@@ -215,7 +215,7 @@ internal sealed class SnapshotTransfers(
         if (offer.Position.Index > raft.Commit && offer.Position.Index > replica.Applied)
         {
             StorageEngine engine =
-                StorageEngine.Open(node.Files, DirectoryOf(generation), node.Config.Engine, keys, node.Cache);
+                StorageEngine.Open(loop.Files, DirectoryOf(generation), loop.Config.Engine, keys, loop.Cache);
             Membership membership = MembershipIn(engine);
             Invariant.Holds(
                 engine.Flushed == offer.Position, $"files stand at {engine.Flushed}, offered {offer.Position}");
@@ -223,7 +223,7 @@ internal sealed class SnapshotTransfers(
             var header = new MessageHeader(replica.Shard, offer.From, replica.Id, offer.Term);
             raft.Step(new InstallSnapshot(header, new(offer.Position, membership)));
             replica.MarkDirty();
-            node.CollectNow(replica);
+            replica.CollectReady();
         }
 
         // The Raft core did not want it (we have caught up, or a newer leader rules): then it is of no use.
@@ -236,15 +236,15 @@ internal sealed class SnapshotTransfers(
 
         if (replica.Generation != generation) { DeleteGeneration(generation); }
         PeerFrame.AddProgress(
-            node.FrameTo(_receiverFrom), new(replica.Shard, offer.Stream, SnapshotState.Installed, 0));
+            replica.FrameTo(_receiverFrom), new(replica.Shard, offer.Stream, SnapshotState.Installed, 0));
     }
 
     /// <summary>The disk is full, or what came is damaged: the leader tries again later.</summary>
     public void Failed(SnapshotReceiver receiver, Exception failure)
     {
-        node.Report(replica.Shard, "snapshot-refused", $"reason=\"{failure.Message}\"");
+        loop.Report(replica.Shard, "snapshot-refused", $"reason=\"{failure.Message}\"");
         PeerFrame.AddProgress(
-            node.FrameTo(_receiverFrom), new(replica.Shard, receiver.Offer.Stream, SnapshotState.Failed, 0));
+            replica.FrameTo(_receiverFrom), new(replica.Shard, receiver.Offer.Stream, SnapshotState.Failed, 0));
         _receiver = null;
         receiver.Abandon();
     }
@@ -267,9 +267,9 @@ internal sealed class SnapshotTransfers(
     }
 
     /// <summary>Deletes the files of a generation that is not in use, in a job.</summary>
-    public void DeleteGeneration(int generation) => node.Cleanup.Run(
+    public void DeleteGeneration(int generation) => loop.Cleanup.Run(
         $"{replica.Shard} delete old files",
-        () => ReplicaStore.DeleteGeneration(node.Files, replica.Directory, generation));
+        () => ReplicaStore.DeleteGeneration(loop.Files, replica.Directory, generation));
 
     /// <summary>Gives up the snapshot that is being received, if there is one.</summary>
     public void AbandonReceiver()

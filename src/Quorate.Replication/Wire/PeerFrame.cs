@@ -101,6 +101,16 @@ internal static class PeerFrame
     /// <summary>The number of the sender's data directory.</summary>
     public static ulong DirectoryOf(ReadOnlySpan<byte> frame) => BinaryPrimitives.ReadUInt64LittleEndian(frame);
 
+    /// <summary>The shard whose replica an item is for; null if the item is for the member.</summary>
+    public static ShardId? ShardOf(PeerItem item, ReadOnlySpan<byte> body)
+    {
+        bool isForReplica = item is (>= PeerItem.Raft and <= PeerItem.SnapshotProgress) or PeerItem.OrderedForward;
+        if (!isForReplica) { return null; }
+        var reader = new ByteReader(body);
+        if (item == PeerItem.Raft) { reader.U8(); } // The kind of message comes first.
+        return new ShardId(reader.VarUInt());
+    }
+
     public static void AddGreeting(ByteWriter frame, bool wantsAnswer)
     {
         int start = Begin(frame, PeerItem.Greeting);

@@ -137,6 +137,7 @@ internal static class ServerHost
                 KeyCache = new(settings.KeyCacheBytes, secret: BitConverter.ToUInt128(RandomNumberGenerator.GetBytes(16))),
             }),
             ClusterMachine = Catalog.Cluster.Id,
+            Loops = settings.Loops > 0 ? settings.Loops : ServerThreads.LoopsFor(Environment.ProcessorCount),
             Raft = settings.Raft,
             Wal = settings.Wal,
             Engine = settings.Engine,
@@ -170,6 +171,9 @@ internal static class ServerHost
             },
         },
         SyncTarget = settings.MergeSyncTarget,
+        LoopSlowdown = int.TryParse(Environment.GetEnvironmentVariable("QUORATE_BENCH_SLOW_LOOPS"), out int times)
+            ? Math.Clamp(times, 0, 100)
+            : 0,
         Peer = peer,
         Peers = start.Peers,
     };

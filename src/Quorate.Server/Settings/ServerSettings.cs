@@ -143,6 +143,9 @@ internal sealed record ServerSettings
     /// <summary>Bytes of tables a second that are read in the background; 0: none.</summary>
     public long ScrubBytesPerSecond { get; init; } = 4 * 1024 * 1024; // A few percent of a slow disk; 100 GB in seven hours.
 
+    /// <summary>The number of loops; 0 lets it follow the processors.</summary>
+    public int Loops { get; init; }
+
     /// <summary>Bytes a second that are written when flushes or merges fall behind.</summary>
     public long SlowedWriteBytes { get; init; } = 16L * 1024 * 1024;
 

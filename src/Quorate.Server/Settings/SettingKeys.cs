@@ -270,6 +270,15 @@ internal static class SettingKeys
         FormerFlag = "slowed-write-bytes",
     };
 
+    public static readonly SettingKey Loops = new(
+        "loops", "number", "0",
+        "The number of threads that replicate and apply writes. The first serves the cluster and the keyspace default, "
+        + "and the others share all other shards. With 0, a member has one loop below four processors, and otherwise "
+        + "one more for every two processors, up to nine in all.")
+    {
+        Range = ("0", "32"),
+    };
+
     public static readonly SettingKey ScrubBytesPerSecond = new(
         "scrub-bytes-per-second", "size", "4MiB",
         "The rate per second at which tables are read and verified in the background. A table is verified again an "
@@ -570,6 +579,7 @@ internal static class SettingKeys
             StatefulSetReplicas, StatefulSetFormerReplicas, HeartbeatInterval, ElectionTimeout),
         new("Replica placement", Zone, Labels, MemberWeight, ReplaceAfter, MoveBytesPerSecond),
         new("Backups", BackupLocations),
+        new("Processors", Loops),
         new("Memory", BlockCacheBytes, KeyCacheBytes, RequestMemoryBytes, MemTableBytes),
         new("Storage", SnapshotCount, WalSegmentBytes, MergeSyncTarget, SlowedWriteBytes),
         new(

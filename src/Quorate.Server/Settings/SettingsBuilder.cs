@@ -152,6 +152,7 @@ internal sealed class SettingsBuilder
             BlockCacheBytes = _read.Number(SettingKeys.BlockCacheBytes, plain.BlockCacheBytes),
             KeyCacheBytes = _read.Number(SettingKeys.KeyCacheBytes, plain.KeyCacheBytes),
             RequestMemoryBytes = _read.Number(SettingKeys.RequestMemoryBytes, plain.RequestMemoryBytes),
+            Loops = _read.Number(SettingKeys.Loops, plain.Loops),
             ScrubBytesPerSecond = _read.Number(SettingKeys.ScrubBytesPerSecond, plain.ScrubBytesPerSecond),
             SlowedWriteBytes = _read.Number(SettingKeys.SlowedWriteBytes, plain.SlowedWriteBytes),
             MergeSyncTarget = _read.Duration(SettingKeys.MergeSyncTarget, plain.MergeSyncTarget),

@@ -26,7 +26,9 @@ public static class SimRun
 
         // The recorded seeds and those of planted bugs are smaller, and keep their runs.
         bool isWindows = plan.Options.WindowsFiles || (plan.Seed >= 1_000_000 && plan.Seed % 8 == 7);
-        using var cluster = SimCluster.Start(plan.Seed, plan.Options with { WindowsFiles = isWindows }, tracer);
+        int maxLoops = Math.Max(plan.Options.MaxLoops, plan.Seed >= 1_000_000 ? LoopScenario.MaxLoops : 1);
+        SimOptions options = plan.Options with { WindowsFiles = isWindows, MaxLoops = maxLoops };
+        using var cluster = SimCluster.Start(plan.Seed, options, tracer);
         SimulationException? failure = null;
         int acknowledged = 0;
         try

@@ -7,7 +7,7 @@ internal static partial class PlantedBugs
     private static ImmutableArray<PlantedBug> InRecovery =>
     [
         new("given-up-members-begin-a-second-history", 0, "MemberRecovery.Notify",
-            "node.SendGivenUp(peer, [.. GivenUp]);", "") { Scenario = "quorum-loss" },
+            "node.Peers.SendGivenUp(peer, [.. GivenUp]);", "") { Scenario = "quorum-loss" },
         new("recovery-drops-the-end-of-the-log", 0, "RaftCore.Force",
             "Reset(term);", "Truncate(_commit); Reset(term);") { Scenario = "quorum-loss" },
         new("recovery-keeps-the-worst-replica", 0, "SurvivingShard.SurvivingShard",

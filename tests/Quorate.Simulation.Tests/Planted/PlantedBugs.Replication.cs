@@ -19,7 +19,7 @@ internal static partial class PlantedBugs
             "if (_applied.IsTooOld(firstIndex, entry.Index))", "if (session == 0)") { Scenario = "snapshots" },
         new("session-is-used-again-after-restart", 0, "NodeCore.NodeCore", "Session = session;", "Session = config.Node.Value;") { Scenario = "recovery" },
         new("answers-a-command-of-another-node", 0, "ProposalQueue.Find",
-            "(session == _node.Session ? _pending.Find(sequence) : null) ??", "_pending.Find(sequence) ??") { Scenario = "isolation" },
+            "(session == _loop.Session ? _pending.Find(sequence) : null) ??", "_pending.Find(sequence) ??") { Scenario = "isolation" },
         new("reply-before-the-view", 0, "Replica.Publish",
             "_machine.Finish(_engine);\n_engine.Publish(position);",
             "_replies.Send();\n_machine.Finish(_engine);\n_engine.Publish(position);") { Scenario = "isolation" },
@@ -28,8 +28,8 @@ internal static partial class PlantedBugs
     private static ImmutableArray<PlantedBug> InReplicaReads =>
     [
         new("linearizable-read-from-the-local-store", 5, "ReadQueue.Read",
-            "request.DeadlineTick = replica.RequestTick + node.Config.RequestTicks;",
-            "request.Complete(RequestOutcome.Done, replica.Engine.OpenReadView());\nif (node.Now >= 0) { return; }")
+            "request.DeadlineTick = replica.RequestTick + loop.Config.RequestTicks;",
+            "request.Complete(RequestOutcome.Done, replica.Engine.OpenReadView());\nif (loop.Now >= 0) { return; }")
         { Scenario = "isolation" },
         new("read-before-it-is-applied", 5, "ReadQueue.Serve",
             "if (round.Index is not { } index || index > applied)", "if (round.Index is null)") { Scenario = "isolation" },
@@ -41,7 +41,7 @@ internal static partial class PlantedBugs
     [
         new("payload-overwritten-while-the-log-has-it", 0, "LogRetention.Trim",
             "Payloads.Forget(compactTo);", "Payloads.Forget(raft.LastIndex);") { Scenario = "recovery" },
-        new("log-released-up-to-applied", 0, "Replica.Flushed", "_node.Batch.AddRelease(Shard, _engine.Flushed);", "_node.Batch.AddRelease(Shard, _engine.Applied);") { Scenario = "recovery" },
+        new("log-released-up-to-applied", 0, "Replica.Flushed", "Log.Open.Records.AddRelease(Shard, _engine.Flushed);", "Log.Open.Records.AddRelease(Shard, _engine.Applied);") { Scenario = "recovery" },
         new("log-not-reset-at-snapshot", 12, "Replica.UseSnapshot", "batch.AddReset(Shard, snapshot.Position);", "") { Scenario = "snapshots" },
         new("snapshot-told-before-it-is-whole", 0, "SnapshotReceiver.WorkNext",
             "else if (_written == _total && !IsFinishing)", "else if (_written >= _total / 2 && !IsFinishing)") { Scenario = "snapshots" },
@@ -53,7 +53,7 @@ internal static partial class PlantedBugs
         new("refilled-replica-reuses-sequences", 11, "Replica.Replace",
             "_proposals.ContinueAfter(damaged._proposals.Numbers);", "") { Scenario = "damage" },
         new("follower-sleeps-though-its-leader-is-gone", 0, "Replica.WakeIfDue",
-            ": !_node.Hears(PlaceOf(_raft.Leader));", ": false;")
+            ": !_loop.Hearing.Hears(PlaceOf(_raft.Leader));", ": false;")
         {
             Test = new(
                 "Quorate.Simulation.Tests", "Quorate.Simulation.Tests.SleepTests.A_dead_node_wakes_only_the_groups_that_it_led",

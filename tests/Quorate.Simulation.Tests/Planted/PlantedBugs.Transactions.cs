@@ -26,7 +26,7 @@ internal static partial class PlantedBugs
         new("2pc-an-etcd-read-ignores-a-lock", 0, "ServedKeyspace.IsLocked",
             "KvLocks.BlocksRead(view, needs)", "false"),
         new("2pc-a-lease-expires-despite-a-lock", 0, "LeaseBook.EndDue", "KvLocks.HoldsLease(store, id)", "id == 0"),
-        new("2pc-the-quota-refuses-a-settle", 0, "QuotaWatch.Refuses",
+        new("2pc-the-quota-refuses-a-settle", 0, "QuotaGate.Refuses",
             "urgency == CommandUrgency.Ordinary && replica.Machine.Transactions.NeedsQuota(request.Command.Span)",
             "urgency != CommandUrgency.FreesSpace"),
         new("2pc-a-split-leaves-a-prepared-part-behind", 0, "Replica.ApplySplit",

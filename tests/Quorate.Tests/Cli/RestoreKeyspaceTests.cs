@@ -208,7 +208,8 @@ public sealed class RestoreKeyspaceTests : IDisposable
         var files = new RealFileSystem(data);
         DirectoryOwner owner = NodeCore.OwnerOf(files)!;
         var config = new NodeConfig { Cluster = owner.Cluster, Node = owner.Node, Bootstrap = [], Machines = static (shard, id) => TestKinds.Catalog.Create(id, shard) };
-        NodeCore node = NodeCore.Open(files, config, new NoSurroundings(), session: 5, new Prng(1), out WriteAheadLog log);
+        NodeCore node = NodeCore.Open(
+            files, config, _ => new NoSurroundings(), 5, new Prng(1), out WriteAheadLog log);
         log.Dispose();
         return node;
     }
@@ -251,11 +252,11 @@ public sealed class RestoreKeyspaceTests : IDisposable
 
     private sealed class NoSurroundings : INodeHost
     {
-        public void Send(NodeId to, ReadOnlyMemory<byte> frame)
+        public void Send(NodeId to, ReadOnlyMemory<byte> frame, bool isUrgent)
         {
         }
 
-        public void Persist(WalBatch batch)
+        public void Persist(LogBatch batch)
         {
         }
 

@@ -14,12 +14,12 @@ public sealed class InboxTests
     public void Requests_beyond_the_count_are_refused_until_the_loop_has_taken_some_and_the_rest_never_is()
     {
         var inbox = new Inbox(maxRequests: 2, maxRequestBytes: 1_000_000);
-        Assert.Null(inbox.PostRequest(Request, 10, out _));
-        Assert.Null(inbox.PostRequest(Request, 10, out _));
-        Assert.Equal(RequestOutcome.TooBusy, inbox.PostRequest(Request, 10, out _));
+        Assert.Null(inbox.PostRequest(Request, ShardId.First, 10, out _));
+        Assert.Null(inbox.PostRequest(Request, ShardId.First, 10, out _));
+        Assert.Equal(RequestOutcome.TooBusy, inbox.PostRequest(Request, ShardId.First, 10, out _));
         for (int i = 0; i < 1000; i++) { Assert.True(inbox.Post(Other)); }
         Assert.Equal(1002, inbox.Take(0).Length);
-        Assert.Null(inbox.PostRequest(Request, 10, out _));
+        Assert.Null(inbox.PostRequest(Request, ShardId.First, 10, out _));
         Assert.Equal(1, inbox.Take(0).Length);
         Assert.Equal(0, inbox.Take(0).Length);
     }
@@ -28,13 +28,13 @@ public sealed class InboxTests
     public void Requests_beyond_the_bytes_are_refused_but_a_large_one_alone_is_not()
     {
         var inbox = new Inbox(maxRequests: 100, maxRequestBytes: 2000);
-        Assert.Null(inbox.PostRequest(Request, 50_000, out _));
-        Assert.Equal(RequestOutcome.TooBusy, inbox.PostRequest(Request, 1, out _));
+        Assert.Null(inbox.PostRequest(Request, ShardId.First, 50_000, out _));
+        Assert.Equal(RequestOutcome.TooBusy, inbox.PostRequest(Request, ShardId.First, 1, out _));
         Assert.Equal((1, 50_256L), inbox.Waiting);
         inbox.Take(0);
-        Assert.Null(inbox.PostRequest(Request, 1000, out _));
-        Assert.Null(inbox.PostRequest(Request, 100, out _));
-        Assert.Equal(RequestOutcome.TooBusy, inbox.PostRequest(Request, 1000, out _));
+        Assert.Null(inbox.PostRequest(Request, ShardId.First, 1000, out _));
+        Assert.Null(inbox.PostRequest(Request, ShardId.First, 100, out _));
+        Assert.Equal(RequestOutcome.TooBusy, inbox.PostRequest(Request, ShardId.First, 1000, out _));
     }
 
     [Fact]
@@ -43,7 +43,7 @@ public sealed class InboxTests
         var inbox = new Inbox(10, 10_000);
         Assert.True(inbox.Post(Other));
         inbox.Close();
-        Assert.Equal(RequestOutcome.Stopping, inbox.PostRequest(Request, 1, out _));
+        Assert.Equal(RequestOutcome.Stopping, inbox.PostRequest(Request, ShardId.First, 1, out _));
         Assert.False(inbox.Post(Other));
         Assert.Equal(1, inbox.Take(timeoutMilliseconds: 60_000).Length);
         Assert.Equal(0, inbox.Take(timeoutMilliseconds: 60_000).Length);
@@ -120,17 +120,17 @@ public sealed class InboxTests
         var inbox = new Inbox(100, 100_000);
         int taken = -1;
         Thread loop = SleepingLoop(inbox, count => taken = count);
-        Assert.Null(inbox.PostRequest(Request, 1, out bool helps));
+        Assert.Null(inbox.PostRequest(Request, ShardId.First, 1, out bool helps));
         Assert.True(helps);
-        Assert.Null(inbox.PostRequest(Request, 1, out bool second));
+        Assert.Null(inbox.PostRequest(Request, ShardId.First, 1, out bool second));
         Assert.False(second);
         Assert.Equal(2, inbox.TakeToHelp().Length);
         inbox.EndHelp(hasMore: false);
         Assert.Equal(-1, taken);
 
-        Assert.Null(inbox.PostRequest(Request, 1, out bool third));
+        Assert.Null(inbox.PostRequest(Request, ShardId.First, 1, out bool third));
         Assert.True(third);
-        Assert.Null(inbox.PostRequest(Request, 1, out _));
+        Assert.Null(inbox.PostRequest(Request, ShardId.First, 1, out _));
         inbox.EndHelp(hasMore: false); // Without having taken what waits: that is the loop's now.
         Assert.True(loop.Join(TimeSpan.FromSeconds(30)));
         Assert.Equal(2, taken);
@@ -146,7 +146,7 @@ public sealed class InboxTests
     {
         var inbox = new Inbox(100, 100_000);
         Thread loop = SleepingLoop(inbox, static _ => { });
-        Assert.Null(inbox.PostRequest(Request, 1, out bool helps));
+        Assert.Null(inbox.PostRequest(Request, ShardId.First, 1, out bool helps));
         Assert.True(helps);
         inbox.TakeToHelp();
         for (int i = 0; i < came; i++) { inbox.Post(Other); }

@@ -28,7 +28,7 @@ public sealed class AdmissionTests
         int refused = 0;
         for (int tick = 0; tick < 400; tick++)
         {
-            core.Tick(unixMilliseconds: 0, milliseconds: 0);
+            core.SystemLoop.Tick(unixMilliseconds: 0, milliseconds: 0);
             LogIndex before = core.StatusOf(Shard)!.Applied;
             for (int i = 0; i < 10; i++) { core.Propose(new Write(tick, i, outcome => refused += outcome == RequestOutcome.TooBusy ? 1 : 0)); }
             Settle(core, host);
@@ -46,7 +46,7 @@ public sealed class AdmissionTests
         while (host.Jobs.TryDequeue(out NodeJob? job)) { Finish(core, job); }
         Settle(core, host);
         Assert.True(core.StatusOf(Shard)!.WritePressure < 500);
-        core.Tick(unixMilliseconds: 0, milliseconds: 0);
+        core.SystemLoop.Tick(unixMilliseconds: 0, milliseconds: 0);
         RequestOutcome? last = null;
         core.Propose(new Write(500, 0, outcome => last = outcome));
         Settle(core, host);
@@ -67,7 +67,7 @@ public sealed class AdmissionTests
         long peak = 0;
         for (int tick = 0; tick < 100; tick++)
         {
-            core.Tick(unixMilliseconds: 0, milliseconds: 0);
+            core.SystemLoop.Tick(unixMilliseconds: 0, milliseconds: 0);
             foreach (ShardId shard in core.Shards.Skip(1))
             {
                 core.Propose(new Write(tick, 0, outcome => outcomes.Add(outcome)) { Shard = shard });
@@ -102,7 +102,7 @@ public sealed class AdmissionTests
             for (int tick = 0; tick < 8; tick++)
             {
                 Settle(core, host);
-                core.Tick(unixMilliseconds: 0, milliseconds: 0);
+                core.SystemLoop.Tick(unixMilliseconds: 0, milliseconds: 0);
             }
         }
 
@@ -151,7 +151,7 @@ public sealed class AdmissionTests
         int large = 0;
         for (int tick = 0; tick < 300; tick++)
         {
-            core.Tick(unixMilliseconds: 0, milliseconds: 0);
+            core.SystemLoop.Tick(unixMilliseconds: 0, milliseconds: 0);
             for (int i = 0; i < 8; i++) { core.Propose(new Write(tick, i, outcome => large += outcome == RequestOutcome.Done ? 1 : 0, valueBytes: 70_000)); }
             small.Add(null);
             core.Propose(new Write(tick, 8, outcome => small[^1] = outcome, valueBytes: 100));
@@ -177,7 +177,7 @@ public sealed class AdmissionTests
         var ended = new List<(int, RequestOutcome)>();
         for (int tick = 0; tick < 600; tick++)
         {
-            core.Tick(unixMilliseconds: 0, milliseconds: 0);
+            core.SystemLoop.Tick(unixMilliseconds: 0, milliseconds: 0);
             host.RunsJobs = tick >= 300;
             foreach (int i in Enumerable.Range(4 * tick, tick < 40 ? 4 : 0))
             {
@@ -252,7 +252,8 @@ public sealed class AdmissionTests
             MaxEntryBytes = 1,
             DedupeEntries = disk is null ? 10_000 : 20,
         };
-        NodeCore core = NodeCore.Open(disk ?? new SimDisk(), config, host, session, new Prng(1), out WriteAheadLog log);
+        NodeCore core = NodeCore.Open(
+            disk ?? new SimDisk(), config, _ => host, session, new Prng(1), out WriteAheadLog log);
         if (disk is null) { log.Dispose(); } // What is durable is said by the test.
         else { host.Log = log; }
         return core;
@@ -262,13 +263,13 @@ public sealed class AdmissionTests
     {
         for (int i = 0; i < 1000; i++)
         {
-            bool more = core.Flush();
+            bool more = core.SystemLoop.Flush();
             more |= host.Batches.Count > 0;
-            while (host.Batches.TryDequeue(out WalBatch? batch))
+            while (host.Batches.TryDequeue(out LogBatch? batch))
             {
-                host.Log?.Write(batch);
+                host.Log?.Write(batch.Records);
                 host.Log?.Sync();
-                core.Persisted(batch);
+                core.SystemLoop.Persisted(batch);
             }
 
             while (host.RunsJobs && host.Jobs.TryDequeue(out NodeJob? job))
@@ -286,7 +287,7 @@ public sealed class AdmissionTests
     private static void Finish(NodeCore core, NodeJob job)
     {
         job.Run();
-        core.JobDone(job, failure: null);
+        core.SystemLoop.JobDone(job, failure: null);
     }
 
     private sealed class Write : ProposeRequest
@@ -308,7 +309,7 @@ public sealed class AdmissionTests
 
     private sealed class Host : INodeHost
     {
-        public Queue<WalBatch> Batches { get; } = [];
+        public Queue<LogBatch> Batches { get; } = [];
 
         public Queue<NodeJob> Jobs { get; } = [];
 
@@ -316,11 +317,11 @@ public sealed class AdmissionTests
 
         public WriteAheadLog? Log { get; set; }
 
-        public void Send(NodeId to, ReadOnlyMemory<byte> frame)
+        public void Send(NodeId to, ReadOnlyMemory<byte> frame, bool isUrgent)
         {
         }
 
-        public void Persist(WalBatch batch) => Batches.Enqueue(batch);
+        public void Persist(LogBatch batch) => Batches.Enqueue(batch);
 
         public IFiber NewFiber(Action work) => new Quorate.Node.ThreadFiber(work);
 

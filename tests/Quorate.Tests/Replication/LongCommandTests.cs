@@ -40,7 +40,7 @@ public sealed class LongCommandTests
             Request small = node.Propose(Other, put.ToArray());
             node.RunUntil(() => small.Outcome is not null);
             Assert.Equal(RequestOutcome.Done, small.Outcome);
-            for (int i = 0; i < 10; i++) { node.Core.Tick(unixMilliseconds: 0, milliseconds: 0); }
+            for (int i = 0; i < 10; i++) { node.Core.SystemLoop.Tick(unixMilliseconds: 0, milliseconds: 0); }
         }
 
         Assert.True(steps * 10 > TestNode.RequestTicks, $"the command took only {steps} rounds");
@@ -71,7 +71,7 @@ public sealed class LongCommandTests
         first.Return();
         Eventually.True(() => node.LargeTurn.Claim().IsCompleted);
         Assert.False(queued.IsCompleted);
-        node.Core.Tick(unixMilliseconds: 0, milliseconds: 0);
+        node.Core.SystemLoop.Tick(unixMilliseconds: 0, milliseconds: 0);
         node.RunUntil(() => large.Outcome is not null);
         Assert.Equal((RequestOutcome.Done, $":{Members}\r\n"), (large.Outcome, large.Reply));
         Eventually.True(() => queued.IsCompleted);
@@ -142,7 +142,7 @@ public sealed class LongCommandTests
     {
         public const int RequestTicks = 30;
 
-        private readonly Queue<WalBatch> _batches = [];
+        private readonly Queue<LogBatch> _batches = [];
         private readonly Queue<NodeJob> _jobs = [];
         private readonly WriteAheadLog _log;
 
@@ -162,7 +162,7 @@ public sealed class LongCommandTests
                 Engine = new() { MemTableBytes = MemTableBytes },
                 RequestTicks = RequestTicks,
             };
-            Core = NodeCore.Open(disk, config, this, session, new Prng(1), out _log);
+            Core = NodeCore.Open(disk, config, _ => this, session, new Prng(1), out _log);
             Core.Level = FeatureLevel.Newest;
         }
 
@@ -218,25 +218,25 @@ public sealed class LongCommandTests
 
         public void Turn()
         {
-            if (!Core.Flush() && _batches.Count + _jobs.Count == 0) { Core.Tick(0, 0); }
-            while (_batches.TryDequeue(out WalBatch? batch))
+            if (!Core.SystemLoop.Flush() && _batches.Count + _jobs.Count == 0) { Core.SystemLoop.Tick(0, 0); }
+            while (_batches.TryDequeue(out LogBatch? batch))
             {
-                _log.Write(batch);
+                _log.Write(batch.Records);
                 _log.Sync();
-                Core.Persisted(batch);
+                Core.SystemLoop.Persisted(batch);
             }
 
             for (int left = _jobs.Count; left > 0; left--)
             {
                 NodeJob job = _jobs.Dequeue();
                 job.Run();
-                Core.JobDone(job, failure: null);
+                Core.SystemLoop.JobDone(job, failure: null);
             }
         }
 
-        public void Send(NodeId to, ReadOnlyMemory<byte> frame) => Assert.Fail("the node has no peer");
+        public void Send(NodeId to, ReadOnlyMemory<byte> frame, bool isUrgent) => Assert.Fail("the node has no peer");
 
-        public void Persist(WalBatch batch) => _batches.Enqueue(batch);
+        public void Persist(LogBatch batch) => _batches.Enqueue(batch);
 
         public void Run(NodeJob job) => _jobs.Enqueue(job);
 

@@ -27,8 +27,8 @@ public sealed class MemberCommandTests
         Forward(core, 1, new KvCommand.MemberSeed([new MemberRecord(1, "n1", ["http://h1:1"], [])]));
         Forward(core, 2, add);
         Assert.Equal(2, host.Batches.Count);
-        core.Persisted(host.Batches.Dequeue());
-        core.Flush();
+        core.SystemLoop.Persisted(host.Batches.Dequeue());
+        core.SystemLoop.Flush();
         Forward(core, 2, add);
         Settle(core, host);
         Assert.Equal([Self], MembersOf(core));
@@ -56,7 +56,8 @@ public sealed class MemberCommandTests
             Bootstrap = [new(Shard, Catalog.KeyValue.Id, [new(new(1), Self)])],
             Machines = static (shard, id) => TestKinds.Catalog.Create(id, shard),
         };
-        NodeCore core = NodeCore.Open(new SimDisk(), config, host, session: 5, new Prng(1), out WriteAheadLog log);
+        NodeCore core = NodeCore.Open(
+            new SimDisk(), config, _ => host, session: 5, new Prng(1), out WriteAheadLog log);
         log.Dispose(); // What is durable is said by the test.
         return core;
     }
@@ -69,17 +70,17 @@ public sealed class MemberCommandTests
         var frame = new ByteWriter();
         frame.U64(77);
         PeerFrame.AddForward(frame, Shard, [new QueuedCommand(8, sequence, LogIndex.Zero, bytes.ToArray())]);
-        Assert.True(core.Receive(new NodeId(2), frame.ToArray()));
-        core.Flush();
+        Assert.True(core.SystemLoop.Receive(new NodeId(2), frame.ToArray()));
+        core.SystemLoop.Flush();
     }
 
     private static void Settle(NodeCore core, Host host)
     {
         for (int i = 0; i < 100; i++)
         {
-            bool more = core.Flush();
+            bool more = core.SystemLoop.Flush();
             more |= host.Batches.Count > 0;
-            while (host.Batches.TryDequeue(out WalBatch? batch)) { core.Persisted(batch); }
+            while (host.Batches.TryDequeue(out LogBatch? batch)) { core.SystemLoop.Persisted(batch); }
             if (!more) { return; }
         }
 
@@ -88,13 +89,13 @@ public sealed class MemberCommandTests
 
     private sealed class Host : INodeHost
     {
-        public Queue<WalBatch> Batches { get; } = [];
+        public Queue<LogBatch> Batches { get; } = [];
 
-        public void Send(NodeId to, ReadOnlyMemory<byte> frame)
+        public void Send(NodeId to, ReadOnlyMemory<byte> frame, bool isUrgent)
         {
         }
 
-        public void Persist(WalBatch batch) => Batches.Enqueue(batch);
+        public void Persist(LogBatch batch) => Batches.Enqueue(batch);
 
         public IFiber NewFiber(Action work) => new Quorate.Node.ThreadFiber(work);
 

@@ -1,17 +1,22 @@
+using System.Collections.Immutable;
+
 namespace Quorate.Replication;
 
 /// <summary>
 /// Keeps the memtables and retained logs of all replicas of a node within <see cref="NodeConfig.WriteMemoryBytes"/>.
-/// Each replica also has limits of its own, but a node may have thousands of replicas.
+/// Each replica also has limits of its own, but a node may have thousands of replicas. Each loop has one of these
+/// objects, which adds the gauges of the others to its own count.
 /// </summary>
 internal sealed class WriteMemory(NodeConfig config)
 {
     private const int TicksPerCount = 4;
+    private const int SystemPart = 8; // Each system shard may always use this part of the budget.
 
     private readonly List<Replica> _holders = []; // Also sleeping ones, which flush only after some seconds.
     private long _ticks;
     private long _share = long.MaxValue; // Of half the budget, for each replica that uses a notable part of it.
     private int _pressure;
+    private (int Holders, long Unflushed, int Writers, int Logs) _use; // Gauges.
 
     /// <summary>The bytes of flushed entries that each replica may keep for slow followers.</summary>
     public long RetainBytes { get; private set; } = config.LogRetainBytes;
@@ -20,7 +25,7 @@ internal sealed class WriteMemory(NodeConfig config)
     /// How far a replica's flushes and merges are behind, in thousandths of what refuses writes. When the node is short
     /// of memory, that counts only against the replicas that hold more than their share.
     /// </summary>
-    public int PressureOn(Replica replica) => _pressure > 0 && replica.Engine.UnflushedBytes > _share
+    public int PressureOn(Replica replica) => _pressure > 0 && replica.Engine.UnflushedBytes > ShareOf(replica)
         ? Math.Max(_pressure, replica.Engine.Pressure)
         : replica.Engine.Pressure;
 
@@ -33,7 +38,7 @@ internal sealed class WriteMemory(NodeConfig config)
     }
 
     /// <summary>Counts the memory, and asks the replicas that hold more than their share to release it.</summary>
-    public void Tick()
+    public void Tick(ImmutableArray<ShardLoop> loops)
     {
         long budget = config.WriteMemoryBytes;
         if (budget == 0 || ++_ticks % TicksPerCount != 0) { return; }
@@ -44,7 +49,8 @@ internal sealed class WriteMemory(NodeConfig config)
         });
 
         long half = budget / 2;
-        long notable = half / 2 / Math.Max(1, _holders.Count); // All smaller holders have a quarter at most.
+        _use.Holders = _holders.Count;
+        long notable = half / 2 / Math.Max(1, Total(loops).Holders); // All smaller holders have a quarter at most.
         (long unflushed, int writers, int logs) = (0, 0, 0);
         foreach (Replica replica in _holders)
         {
@@ -54,6 +60,8 @@ internal sealed class WriteMemory(NodeConfig config)
             logs += replica.LogBytes > notable ? 1 : 0;
         }
 
+        _use = (_holders.Count, unflushed, writers, logs);
+        (_, unflushed, writers, logs) = Total(loops);
         _share = half / Math.Max(1, writers);
         long logShare = half / Math.Max(1, logs);
         RetainBytes = Math.Min(config.LogRetainBytes, logShare);
@@ -64,9 +72,24 @@ internal sealed class WriteMemory(NodeConfig config)
         foreach (Replica replica in _holders)
         {
             if (replica.LogBytes > RetainBytes) { replica.ForgetLog(); }
-            bool isOverShare = (unflushed > half && replica.Engine.UnflushedBytes > _share)
+            bool isOverShare = (unflushed > half && replica.Engine.UnflushedBytes > ShareOf(replica))
                 || (replica.LogBytes > 2 * logShare && replica.FlushShortensLog);
             if (isOverShare && !replica.Engine.HasWaitingMemTables) { replica.ReleaseMemory(); }
         }
     }
+
+    private static (int Holders, long Unflushed, int Writers, int Logs) Total(ImmutableArray<ShardLoop> loops)
+    {
+        (int Holders, long Unflushed, int Writers, int Logs) sum = default;
+        foreach (ShardLoop loop in loops)
+        {
+            (int holders, long unflushed, int writers, int logs) = loop.WriteMemory._use;
+            sum = (sum.Holders + holders, sum.Unflushed + unflushed, sum.Writers + writers, sum.Logs + logs);
+        }
+
+        return sum;
+    }
+
+    private long ShareOf(Replica replica) =>
+        replica.IsSystem ? Math.Max(_share, config.WriteMemoryBytes / SystemPart) : _share;
 }

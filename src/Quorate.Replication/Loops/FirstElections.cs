@@ -8,7 +8,7 @@ namespace Quorate.Replication;
 /// Starts the first election of a new group without waiting for an election timeout. One of its first voters asks for
 /// pre-votes until a quorum has the group and answers. If that voter is missing, the others time out as usual.
 /// </summary>
-internal sealed class FirstElections(NodeCore node)
+internal sealed class FirstElections(ShardLoop loop)
 {
     private readonly List<(Replica Replica, long CreatedTick)> _waiting = [];
 
@@ -16,8 +16,8 @@ internal sealed class FirstElections(NodeCore node)
     public void Add(Replica replica, ImmutableArray<ReplicaPlace> voters)
     {
         // The choice depends on the shard, so that the leaders are spread over the nodes.
-        if (voters[(int)(replica.Shard.Value % (ulong)voters.Length)].Node != node.Config.Node) { return; }
-        if (node.Config.ElectsAtOnce) { _waiting.Add((replica, node.Now)); }
+        if (voters[(int)(replica.Shard.Value % (ulong)voters.Length)].Node != loop.Config.Node) { return; }
+        if (loop.Config.ElectsAtOnce) { _waiting.Add((replica, loop.Now)); }
         else { replica.GoFirst(); }
     }
 
@@ -27,11 +27,11 @@ internal sealed class FirstElections(NodeCore node)
         for (int i = _waiting.Count - 1; i >= 0; i--)
         {
             (Replica replica, long created) = _waiting[i];
-            long age = node.Now - created;
+            long age = loop.Now - created;
 
             // A pre-vote leaves the term unchanged, so a term shows that a real election has begun.
-            if (replica.Term != Term.Zero || node.Find(replica.Shard) != replica) { _waiting.RemoveAt(i); }
-            else if (BitOperations.IsPow2(age) || age % node.Config.Raft.HeartbeatTicks == 0) { replica.Campaign(); }
+            if (replica.Term != Term.Zero || loop.Find(replica.Shard) != replica) { _waiting.RemoveAt(i); }
+            else if (BitOperations.IsPow2(age) || age % loop.Config.Raft.HeartbeatTicks == 0) { replica.Campaign(); }
         }
     }
 }

@@ -1,0 +1,55 @@
+using Quorate.Core;
+using Quorate.Replication;
+
+namespace Quorate.Node.Loop;
+
+/// <summary>
+/// Limits the requests that wait in an inbox. The system shards have an allowance of their own. Of the last quarter of
+/// the other allowance, each keyspace gets only a small part, so one keyspace cannot shut out the rest.
+/// </summary>
+internal sealed class InboxLimits(int maxRequests, long maxBytes)
+{
+    private const int RequestBytes = 256; // What a request costs beside its command.
+    private const int ReserveParts = 16;
+
+    private readonly Dictionary<ShardId, Use> _inReserve = [];
+    private Use _system;
+    private Use _data;
+
+    public (int Requests, long Bytes) Waiting => (_system.Requests + _data.Requests, _system.Bytes + _data.Bytes);
+
+    /// <summary>Counts a request, unless there is no room for it.</summary>
+    public bool TryAdd(ShardId shard, int commandBytes, Func<ShardId, ShardId> keyspaceOf)
+    {
+        long bytes = RequestBytes + (long)commandBytes;
+        bool isSystem = ShardLoop.IsSystemShard(shard);
+        ref Use use = ref isSystem ? ref _system : ref _data;
+        if (!use.Fits(bytes, maxRequests, maxBytes)) { return false; }
+        if (!isSystem && !use.Fits(bytes, maxRequests - (maxRequests / 4), maxBytes - (maxBytes / 4)))
+        {
+            ShardId keyspace = keyspaceOf(shard);
+            Use own = _inReserve.GetValueOrDefault(keyspace);
+            if (!own.Fits(bytes, maxRequests / ReserveParts, maxBytes / ReserveParts)) { return false; }
+            _inReserve[keyspace] = own.With(bytes);
+        }
+
+        use = use.With(bytes);
+        return true;
+    }
+
+    /// <summary>The loop has taken all requests.</summary>
+    public void Clear()
+    {
+        (_system, _data) = (default, default);
+        _inReserve.Clear();
+    }
+
+    private readonly record struct Use(int Requests, long Bytes)
+    {
+        // The first request always fits, so that no limit makes a large command impossible.
+        public bool Fits(long bytes, int maxRequests, long maxBytes) =>
+            Requests == 0 || (Requests < maxRequests && Bytes + bytes <= maxBytes);
+
+        public Use With(long bytes) => new(Requests + 1, Bytes + bytes);
+    }
+}

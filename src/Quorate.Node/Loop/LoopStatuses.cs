@@ -1,0 +1,53 @@
+using System.Collections.Concurrent;
+using Quorate.Core;
+using Quorate.Replication;
+
+namespace Quorate.Node.Loop;
+
+/// <summary>Copies the statuses of a loop's shards into the table that doors read, at a limited rate.</summary>
+internal sealed class LoopStatuses(ConcurrentDictionary<ShardId, ShardStatus> published, TurnTimes times)
+{
+    private const int StatusesPerTick = 8; // More are published less often.
+
+    private readonly List<(ShardId Shard, ShardStatus? Status)> _news = [];
+    private readonly Dictionary<ShardId, int> _pressures = []; // Of shards whose flushes or compactions are behind.
+    private volatile int _mostPressure;
+    private int _waitTicks;
+
+    /// <summary>True if a status may have changed.</summary>
+    public bool MayHaveChanged { get; set; }
+
+    /// <summary>True if the change must not wait for a tick, as that of a leader must not.</summary>
+    public bool IsUrgent { get; set; }
+
+    /// <summary>The highest <see cref="ShardStatus.WritePressure"/> of the loop's shards. Any thread.</summary>
+    public int MostPressure => _mostPressure;
+
+    public void EndTurn(ShardLoop loop, int ticks)
+    {
+        _waitTicks = Math.Max(0, _waitTicks - ticks);
+        if (IsUrgent || (MayHaveChanged && ticks > 0 && _waitTicks == 0)) { Publish(loop); }
+    }
+
+    public void Publish(ShardLoop loop)
+    {
+        (MayHaveChanged, IsUrgent) = (false, false);
+        loop.TakeStatuses(_news);
+        foreach ((ShardId shard, ShardStatus? status) in _news)
+        {
+            if (status is null)
+            {
+                published.TryRemove(shard, out _);
+                times.Forget(shard);
+            }
+            else if (!ReferenceEquals(status, published.GetValueOrDefault(shard))) { published[shard] = status; }
+
+            if (status is { WritePressure: > 0 and var pressure }) { _pressures[shard] = pressure; }
+            else { _pressures.Remove(shard); }
+        }
+
+        _waitTicks = Math.Min(_news.Count / StatusesPerTick, TickClock.MostAtOnce);
+        _news.Clear();
+        _mostPressure = _pressures.Count == 0 ? 0 : _pressures.Values.Max();
+    }
+}

@@ -1,0 +1,137 @@
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
+using System.Numerics;
+using Quorate.Core;
+using Quorate.Node.Logging;
+using Quorate.Node.Peers;
+using Quorate.Replication;
+
+namespace Quorate.Node.Loop;
+
+/// <summary>
+/// The threads of a node's loops, and what they share. It gives each frame, durable batch and finished job to its loop.
+/// Any thread may call it.
+/// </summary>
+internal sealed class NodeLoops : IPeerReceiver
+{
+    private readonly INodeLog _log;
+    private readonly Action<Exception> _failed;
+    private readonly TaskCompletionSource _disowned = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _givenUp = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    public NodeLoops(NodeRuntimeOptions options, INodeLog log, TimeProvider wallClock, Action<Exception> failed)
+    {
+        (_log, _failed, WallClock) = (log, failed, wallClock);
+        SemaphoreSlim largeCommands = LargeCommandTurn.NewGateForLoops();
+        All = [.. Enumerable.Range(0, options.Node.Loops).Select(i => new NodeLoop(this, i, options, new(largeCommands)))];
+    }
+
+    public ImmutableArray<NodeLoop> All { get; }
+
+    public NodeLoop System => All[0];
+
+    public TimeProvider WallClock { get; }
+
+    public NodeCore Core { get; private set; } = null!; // These four are set before any thread starts.
+
+    public PeerNetwork Network { get; private set; } = null!;
+
+    public SyncThread Sync { get; private set; } = null!;
+
+    public JobThreads Jobs { get; private set; } = null!;
+
+    public PublishListeners Listeners { get; } = new();
+
+    public ConcurrentDictionary<ShardId, ShardStatus> Statuses { get; } = new();
+
+    public Task Disowned => _disowned.Task;
+
+    public Task GivenUp => _givenUp.Task;
+
+    public bool HasFailed => System.Guard.HasFailed;
+
+    /// <summary>The highest <see cref="ShardStatus.WritePressure"/> of all shards.</summary>
+    public int MostPressure => All.Max(static loop => loop.MostPressure);
+
+    bool IPeerReceiver.IsStalled => All.Any(static loop => loop.IsStalled);
+
+    public void Start(NodeCore core, PeerNetwork network, SyncThread sync, JobThreads jobs)
+    {
+        (Core, Network, Sync, Jobs) = (core, network, sync, jobs);
+        foreach (NodeLoop loop in All) { loop.Prepare(core.Loops[loop.Index]); }
+        foreach (NodeLoop loop in All) { loop.Start(); }
+    }
+
+    /// <summary>The loop of a shard; null if the shard has had no replica here, and several loops could get it.</summary>
+    public NodeLoop? Of(ShardId shard) => Core.LoopOf(shard) is { } loop ? All[loop.Index] : null;
+
+    /// <summary>Waits until all threads have ended. Returns false if one still runs when the time is up.</summary>
+    public bool Join(TimeSpan timeout)
+    {
+        long until = Environment.TickCount64 + (long)timeout.TotalMilliseconds;
+        return All.All(loop => loop.Join((int)Math.Max(1, until - Environment.TickCount64)));
+    }
+
+    /// <summary>From now on no loop acknowledges, sends or takes anything.</summary>
+    public void Halt()
+    {
+        foreach (NodeLoop loop in All) { loop.Guard.HasFailed = true; }
+        foreach (NodeLoop loop in All) { loop.Inbox.Close(); }
+    }
+
+    /// <summary>A failure on any loop is fatal for all.</summary>
+    public void Failed(Exception bug) => _failed(bug);
+
+    public void Report(NodeEvent change)
+    {
+        _log.Write(
+            change.IsAlarming ? LogSeverity.Error : LogSeverity.Info, change.Name,
+            new LogField("shard", (long)change.Shard.Value), new LogField("detail", change.Detail));
+        if (change.Name == NodeEvent.Disowned) { _disowned.TrySetResult(); }
+        if (change.Name == NodeEvent.GivenUp) { _givenUp.TrySetResult(); }
+    }
+
+    public void JobDone(NodeJob job, Exception? failure) => All[job.Loop].Inbox.Post(new(InboxKind.JobDone, job, failure));
+
+    /// <summary>Returns durable batches to their loops. The system loop comes last, as the caller may run it.</summary>
+    public void Persisted(List<LogBatch> batches)
+    {
+        uint loops = 0;
+        foreach (LogBatch batch in batches) { loops |= 1u << batch.Loop; }
+        while (loops != 0)
+        {
+            NodeLoop loop = TakeLast(ref loops);
+
+            // The sync thread never runs a data loop, because a slow command would delay every other loop's fsync.
+            if (loop.Inbox.PostPersisted(batches, loop.Index, mayHelp: loop == System || DoorThread.IsLent))
+            {
+                loop.HelpSoon();
+            }
+        }
+    }
+
+    // A reader never runs a data loop either. Each loop releases a share of the frame's bytes.
+    void IPeerReceiver.Received(PeerLink link, PeerConnection connection, ReadOnlyMemory<byte> frame)
+    {
+        long heardAt = connection.HeardAt;
+        uint loops = Core.LoopsFor(link.Peer, frame, ref heardAt);
+        connection.HeardAt = heardAt;
+        for (int left = frame.Length; loops != 0;)
+        {
+            int share = left / BitOperations.PopCount(loops);
+            left -= share;
+            NodeLoop loop = TakeLast(ref loops);
+            var item = new InboxItem(InboxKind.Frame, link, connection, frame, share);
+            if (loop.Inbox.PostFrame(item, mayHelp: loop == System && !connection.Reader.HasMore)) { loop.Help(); }
+        }
+    }
+
+    void IPeerReceiver.Disconnected(NodeId peer) => System.Post(() => Core.Disconnected(peer));
+
+    private NodeLoop TakeLast(ref uint loops)
+    {
+        int index = BitOperations.Log2(loops);
+        loops &= ~(1u << index);
+        return All[index];
+    }
+}

@@ -1,0 +1,94 @@
+using Quorate.Core;
+using Quorate.Storage.Engine;
+
+namespace Quorate.Replication;
+
+/// <summary>Starts the flushes and compactions of a replica's engine, and repeats those that the disk refuses.</summary>
+internal sealed class EngineJobs(ShardLoop loop, Replica replica)
+{
+    private long _retryTick;
+
+    /// <summary>True while jobs wait for a later tick.</summary>
+    public bool IsPostponed => _retryTick != 0;
+
+    /// <summary>Starts the jobs that the engine wants.</summary>
+    public void Start()
+    {
+        if (IsPostponed || replica.IsHalted) { return; }
+        StorageEngine engine = replica.Engine;
+        try
+        {
+            while (engine.NextJob() is { } job) { replica.Run(new Job(this, replica.Shard, engine, job)); }
+        }
+        catch (CorruptFileException damage)
+        {
+            // To choose a compaction, the engine reads what its filter needs. Most callers would let the node stop.
+            Postpone();
+            loop.FoundDamage(replica, damage, canGoOn: true);
+        }
+        catch (DiskException refusal) when (FileJob.IsSurvivable(refusal))
+        {
+            Postpone(); // Closed files are opened for that choice, and there may be too many.
+        }
+    }
+
+    /// <summary>Lets the next tick start jobs, even if nothing is written for a long time.</summary>
+    public void StartAtNextTick()
+    {
+        if (!IsPostponed) { _retryTick = loop.Now; }
+    }
+
+    /// <summary>Starts the postponed jobs if that is due.</summary>
+    public void Retry()
+    {
+        if (!IsPostponed || loop.Now < _retryTick) { return; }
+        _retryTick = 0;
+        Start();
+    }
+
+    private void Postpone() => _retryTick = loop.Now + loop.Config.Raft.ElectionTicks;
+
+    private void Finished(StorageEngine engine, EngineJob job, Exception? failure)
+    {
+        loop.NoteStatus(replica);
+        if (!replica.Uses(engine))
+        {
+            // A snapshot has replaced that engine, and may have deleted the job's files.
+            Probes.JobOfOldEngine.Hit();
+            if (failure is not (null or DiskException or CorruptFileException)) { throw failure; }
+            engine.Complete(job, failed: failure is not null);
+            return;
+        }
+
+        if (failure is not (null or CorruptFileException) && !FileJob.IsSurvivable(failure)) { throw failure; }
+        LogPosition before = engine.Flushed;
+        engine.Complete(job, failed: failure is not null);
+        if (failure is null)
+        {
+            if (engine.Flushed.Index > before.Index) { replica.Flushed(); }
+            Start();
+            return;
+        }
+
+        Postpone();
+        if (failure is CorruptFileException damage)
+        {
+            loop.FoundDamage(replica, damage, canGoOn: true);
+            return;
+        }
+
+        Probes.JobFailed.Hit();
+        loop.Report(replica.Shard, "storage-job-refused", $"job=\"{job.Name}\" reason=\"{failure.Message}\"");
+    }
+
+    private sealed class Job(EngineJobs owner, ShardId shard, StorageEngine engine, EngineJob job) : CoreJob
+    {
+        public override string Name => $"{shard} {job.Name}";
+
+        public override bool IsMerge => job.IsMerge;
+
+        public override void Run() => job.Run();
+
+        public override void Finished(Exception? failure) => owner.Finished(engine, job, failure);
+    }
+}

@@ -1,0 +1,71 @@
+using Quorate.Core;
+
+namespace Quorate.Replication;
+
+/// <summary>
+/// The replicas that wait to apply entries. It serves the keyspace that has used the least time for its weight, however
+/// many shards that has (start-time fair queueing; Goyal, Vin and Cheng, 1996).
+/// </summary>
+internal sealed class ApplyQueue
+{
+    private readonly Dictionary<ShardId, Account> _accounts = [];
+    private readonly PriorityQueue<Account, (long Used, long Order)> _waiting = new();
+    private Account? _serving;
+    private long _virtualTime;
+    private long _order;
+
+    /// <summary>True if no replica waits.</summary>
+    public bool IsEmpty => _waiting.Count == 0;
+
+    /// <summary>Adds a replica, unless it waits already.</summary>
+    public void Add(Replica replica, KeyspaceList keyspaces)
+    {
+        if (replica.WaitsToApply) { return; }
+        replica.WaitsToApply = true;
+        ShardId keyspace = keyspaces.Find(replica.Shard)?.Shard ?? replica.Shard;
+        if (!_accounts.TryGetValue(keyspace, out Account? account)) { _accounts.Add(keyspace, account = new()); }
+        account.Replicas.Enqueue(replica);
+        if (account.Replicas.Count > 1) { return; }
+
+        // A keyspace saves up no time while it is idle.
+        account.Used = Math.Max(account.Used, _virtualTime);
+        account.Weight = keyspaces.LimitsOf(keyspace).Weight;
+        _waiting.Enqueue(account, (account.Used, _order++));
+    }
+
+    /// <summary>Takes the next replica. <see cref="Charge"/> must follow before any other call.</summary>
+    public Replica Take()
+    {
+        _serving = _waiting.Dequeue();
+        _virtualTime = _serving.Used;
+        Replica replica = _serving.Replicas.Dequeue();
+        replica.WaitsToApply = false;
+        return replica;
+    }
+
+    /// <summary>Charges the time that the replica has used to its keyspace.</summary>
+    public void Charge(long microseconds)
+    {
+        Account account = _serving!;
+        account.Used += microseconds * KeyspaceLimits.DefaultWeight / account.Weight;
+        if (account.Replicas.Count > 0) { _waiting.Enqueue(account, (account.Used, _order++)); }
+    }
+
+    /// <summary>Forgets the keyspaces that do not wait.</summary>
+    public void Trim()
+    {
+        foreach ((ShardId keyspace, Account account) in _accounts)
+        {
+            if (account.Replicas.Count == 0) { _accounts.Remove(keyspace); }
+        }
+    }
+
+    private sealed class Account
+    {
+        public Queue<Replica> Replicas { get; } = [];
+
+        public long Used { get; set; }
+
+        public int Weight { get; set; }
+    }
+}

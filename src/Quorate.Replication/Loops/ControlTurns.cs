@@ -1,0 +1,99 @@
+using System.Collections.Immutable;
+
+namespace Quorate.Replication;
+
+/// <summary>
+/// Runs work that needs replicas of the data loops, on the system loop, while all data loops pause. The system loop
+/// keeps serving while it waits for them. With one loop, the work runs at once.
+/// </summary>
+internal sealed class ControlTurns(NodeCore node)
+{
+    private const int FirstPatienceTicks = 2; // The first of them may be almost over.
+
+    private readonly ImmutableArray<ShardLoop> _dataLoops = node.Loops[1..];
+    private readonly List<Action> _work = [];
+    private readonly List<ShardLoop> _late = [];
+    private bool _isAtRest = true; // The node opens at rest.
+    private long? _deadline;
+    private int _patience = FirstPatienceTicks;
+
+    /// <summary>True while no data loop can run, so that the system loop may use any replica.</summary>
+    public bool IsAtRest
+    {
+        get => _isAtRest || _dataLoops.IsEmpty;
+        set => _isAtRest = value;
+    }
+
+    /// <summary>True while work waits for a control turn.</summary>
+    public bool HasWork => _work.Count > 0;
+
+    /// <summary>True while a data loop has yet to pause. It gives the system loop a turn when it does.</summary>
+    public bool AwaitsLoop => _deadline is not null || _late.Count > 0;
+
+    /// <summary>The number of control turns so far. A gauge.</summary>
+    public long Count { get; private set; }
+
+    /// <summary>The time that their work has taken. A gauge.</summary>
+    public long Microseconds { get; private set; }
+
+    /// <summary>Runs the work now or in the next control turn. Equal delegates that wait run once.</summary>
+    public void Request(Action work)
+    {
+        if (IsAtRest) { Run(work); }
+        else if (!_work.Contains(work)) { _work.Add(work); }
+    }
+
+    /// <summary>Pauses the data loops, and runs the waiting work once all have paused.</summary>
+    public void Advance()
+    {
+        if (!HasWork || !AreLateLoopsReady()) { return; }
+        _deadline ??= node.Now + _patience;
+        bool areAllPaused = true;
+        foreach (ShardLoop loop in _dataLoops) { areAllPaused &= loop.Host.TryPause(); }
+        if (areAllPaused) { RunAll(); }
+        else if (node.Now >= _deadline) { GiveUp(); }
+    }
+
+    // A loop that is ready does not wait for one that may be stalled.
+    private bool AreLateLoopsReady()
+    {
+        if (_late.Count == 0) { return true; }
+        ShardLoop[] ready = [.. _late.Where(static loop => loop.Host.TryPause())];
+        _late.RemoveAll(ready.Contains);
+        if (_late.Count == 0) { return true; }
+        foreach (ShardLoop loop in ready) { loop.Host.Resume(); }
+        return false;
+    }
+
+    // The patience grows, because two loops with long turns might otherwise never pause at the same time.
+    private void GiveUp()
+    {
+        Probes.ControlPostponed.Hit();
+        foreach (ShardLoop loop in _dataLoops)
+        {
+            if (loop.Host.TryPause()) { loop.Host.Resume(); }
+            else { _late.Add(loop); }
+        }
+
+        _deadline = null;
+        _patience = Math.Min(2 * _patience, Math.Max(FirstPatienceTicks, node.Config.Raft.ElectionTicks / 4));
+    }
+
+    private void RunAll()
+    {
+        long began = node.SystemLoop.Host.Microseconds;
+        Action[] all = [.. _work];
+        _work.Clear();
+        (_deadline, _patience, _isAtRest) = (null, FirstPatienceTicks, true);
+        foreach (Action work in all) { Run(work); }
+        _isAtRest = false;
+        (Count, Microseconds) = (Count + 1, Microseconds + node.SystemLoop.Host.Microseconds - began);
+        foreach (ShardLoop loop in _dataLoops) { loop.Host.Resume(); }
+    }
+
+    private void Run(Action work)
+    {
+        foreach (ShardLoop loop in _dataLoops) { loop.Adopt(node.View); }
+        work();
+    }
+}

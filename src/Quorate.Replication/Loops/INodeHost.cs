@@ -1,0 +1,78 @@
+using Quorate.Core;
+
+namespace Quorate.Replication;
+
+/// <summary>
+/// What the environment does for one <see cref="ShardLoop"/>. Unless a member says otherwise, calls come from a turn of
+/// that loop or from a control turn. No call may block or call back.
+/// </summary>
+public interface INodeHost
+{
+    /// <summary>
+    /// A clock that says how long a turn has run. It decides only when work is done, and never a result.
+    /// </summary>
+    long Microseconds => 0;
+
+    /// <summary>Sends a frame to a peer: in order while a connection lasts, or not at all.</summary>
+    /// <param name="to">The peer.</param>
+    /// <param name="frame">It is copied before this returns.</param>
+    /// <param name="isUrgent">True if it may overtake the frames that are not urgent.</param>
+    void Send(NodeId to, ReadOnlyMemory<byte> frame, bool isUrgent);
+
+    /// <summary>
+    /// Writes and syncs the batch in the order of a <see cref="LogQueue"/>, and then calls
+    /// <see cref="ShardLoop.Persisted"/>. A failure stops the node.
+    /// </summary>
+    void Persist(LogBatch batch);
+
+    /// <summary>Runs the job elsewhere, and then calls <see cref="ShardLoop.JobDone"/>.</summary>
+    void Run(NodeJob job);
+
+    /// <summary>Creates the fiber on which a long command is applied in steps.</summary>
+    IFiber NewFiber(Action work);
+
+    /// <summary>
+    /// Asks for the memory of a large command, which another loop or a large read may hold. False: ask again at the
+    /// next tick.
+    /// </summary>
+    bool ClaimLargeMemory() => true;
+
+    /// <summary>Ends the claim, whether or not it was granted.</summary>
+    void ReturnLargeMemory()
+    {
+    }
+
+    /// <summary>Logs a change of state.</summary>
+    void Report(NodeEvent change);
+
+    /// <summary>From now on, views of the shard may show more than before. It is called often.</summary>
+    void Published(ShardId shard);
+
+    /// <summary>Reports the progress of a shard's log on this node. It is called often.</summary>
+    /// <param name="shard">The shard.</param>
+    /// <param name="last">Its last entry.</param>
+    /// <param name="durable">Up to here it is on this node's disk.</param>
+    /// <param name="commit">Up to here a quorum has it, as far as this node knows.</param>
+    void Progressed(ShardId shard, LogIndex last, LogIndex durable, LogIndex commit)
+    {
+    }
+
+    /// <summary>Reports how far the shard's machine has applied its log. It is called often.</summary>
+    void Applied(ShardId shard, LogIndex index)
+    {
+    }
+
+    /// <summary>
+    /// Runs the action in a later turn of this loop, in order. Other loops call it, so a node with one loop never does.
+    /// </summary>
+    void Post(Action action) => throw new NotSupportedException("this host has one loop");
+
+    /// <summary>
+    /// Lets this data loop begin no turn until <see cref="Resume"/>. The system loop calls it, possibly many times.
+    /// </summary>
+    /// <returns>False if a turn still runs. The system loop then gets a turn when that one has ended.</returns>
+    bool TryPause() => throw new NotSupportedException("this host has one loop");
+
+    /// <summary>Ends a pause. The loop gets a turn if it has work.</summary>
+    void Resume() => throw new NotSupportedException("this host has one loop");
+}

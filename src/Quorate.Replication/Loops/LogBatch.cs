@@ -1,0 +1,52 @@
+using System.Collections.Immutable;
+using Quorate.Raft;
+using Quorate.Storage.Wal;
+
+namespace Quorate.Replication;
+
+/// <summary>Records for the log, and the messages that must wait until these are durable.</summary>
+public sealed class LogBatch
+{
+    private readonly List<(Replica Replica, ulong Token, ImmutableArray<RaftMessage> Messages)> _promises = [];
+    private readonly List<Action> _actions = [];
+
+    internal LogBatch(int loop, bool isSystem) => (Loop, IsSystem) = (loop, isSystem);
+
+    /// <summary>What the host writes.</summary>
+    public WalBatch Records { get; } = new();
+
+    /// <summary>The index of the loop to which the batch returns.</summary>
+    public int Loop { get; }
+
+    /// <summary>True if it holds records of the system shards.</summary>
+    public bool IsSystem { get; }
+
+    internal bool HasFollowUps => _promises.Count + _actions.Count > 0;
+
+    /// <summary>Lets a replica send its messages once the batch is durable.</summary>
+    internal void Then(Replica replica, ulong token, ImmutableArray<RaftMessage> messages) =>
+        _promises.Add((replica, token, messages));
+
+    /// <summary>Runs the action once the batch is durable.</summary>
+    internal void Then(Action action) => _actions.Add(action);
+
+    internal void TakeFollowUps(LogBatch other)
+    {
+        _promises.AddRange(other._promises);
+        other._promises.Clear();
+        _actions.AddRange(other._actions);
+        other._actions.Clear();
+    }
+
+    internal void RunFollowUps()
+    {
+        foreach ((Replica replica, ulong token, ImmutableArray<RaftMessage> messages) in _promises)
+        {
+            replica.Persisted(token, messages);
+        }
+
+        _promises.Clear();
+        foreach (Action action in _actions) { action(); }
+        _actions.Clear();
+    }
+}

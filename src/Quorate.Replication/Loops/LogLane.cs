@@ -1,0 +1,79 @@
+using Quorate.Core;
+
+namespace Quorate.Replication;
+
+/// <summary>
+/// A sequence of batches that become durable in order. All records of a shard use one lane while the node runs, so none
+/// overtakes another. Batches of different lanes may.
+/// </summary>
+internal sealed class LogLane(INodeHost host, int loop, bool isSystem)
+{
+    private const int FullBytes = 1024 * 1024;
+    private const long MaxSpareBytes = 10 * 1024 * 1024;
+
+    private readonly Queue<LogBatch> _inFlight = [];
+    private readonly Stack<LogBatch> _spare = [];
+    private LogBatch? _newest;
+    private long _spareBytes;
+
+    /// <summary>The batch that takes new records.</summary>
+    public LogBatch Open { get; private set; } = new(loop, isSystem);
+
+    /// <summary>The number of batches that the host has got. A gauge.</summary>
+    public long Submitted { get; private set; }
+
+    /// <summary>The number of those that have come back. A gauge.</summary>
+    public long Durable { get; private set; }
+
+    /// <summary>True if no batch is in flight.</summary>
+    public bool IsIdle => _inFlight.Count == 0;
+
+    /// <summary>True if <see cref="Submit"/> has something to do.</summary>
+    public bool HasWork => !Open.Records.IsEmpty || Open.HasFollowUps;
+
+    /// <summary>Ends a large batch, so that an fsync can take a part of what waits.</summary>
+    public void SubmitIfFull()
+    {
+        if (Open.Records.Bytes >= FullBytes) { Submit(); }
+    }
+
+    /// <summary>Hands the open batch to the host.</summary>
+    public void Submit()
+    {
+        LogBatch batch = Open;
+        if (batch.Records.IsEmpty)
+        {
+            // A message without records of its own may still depend on an earlier batch.
+            if (!batch.HasFollowUps) { return; }
+            if (IsIdle) { batch.RunFollowUps(); }
+            else { _newest!.TakeFollowUps(batch); }
+            return;
+        }
+
+        _inFlight.Enqueue(batch);
+        _newest = batch;
+        Submitted++;
+        host.Persist(batch);
+        Open = _spare.TryPop(out LogBatch? spare) ? spare : new(loop, isSystem);
+        _spareBytes = _spare.Count == 0 ? 0 : _spareBytes - Open.Records.Capacity;
+    }
+
+    /// <summary>Takes a durable batch back.</summary>
+    public void Persisted(LogBatch batch)
+    {
+        Invariant.Holds(_inFlight.Dequeue() == batch, $"a batch of {batch.Records.Bytes} bytes came back out of order");
+        Durable++;
+        batch.RunFollowUps();
+        batch.Records.Clear();
+        if (_spareBytes + batch.Records.Capacity > MaxSpareBytes) { return; } // A burst leaves many large batches.
+        _spareBytes += batch.Records.Capacity;
+        _spare.Push(batch);
+    }
+
+    /// <summary>Frees the spare batches.</summary>
+    public void Rest()
+    {
+        _spare.Clear();
+        _spareBytes = 0;
+    }
+}

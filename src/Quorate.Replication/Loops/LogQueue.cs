@@ -1,0 +1,43 @@
+namespace Quorate.Replication;
+
+/// <summary>
+/// The batches that wait for an fsync. Each fsync takes all batches of the system shards and a limited amount of the
+/// others, so a small write never waits for a backlog of bulk data. The host lets one thread call it at a time.
+/// </summary>
+/// <param name="config">Gives the number of loops and <see cref="NodeConfig.SyncBytes"/>.</param>
+public sealed class LogQueue(NodeConfig config)
+{
+    private readonly Queue<LogBatch> _system = [];
+    private readonly Queue<LogBatch>[] _data = [.. Enumerable.Range(0, config.Loops).Select(_ => new Queue<LogBatch>())];
+    private int _next;
+
+    /// <summary>The number of waiting batches.</summary>
+    public int Count { get; private set; }
+
+    /// <summary>Their size.</summary>
+    public long Bytes { get; private set; }
+
+    /// <summary>Adds a batch.</summary>
+    public void Add(LogBatch batch)
+    {
+        (batch.IsSystem ? _system : _data[batch.Loop]).Enqueue(batch);
+        (Count, Bytes) = (Count + 1, Bytes + batch.Records.Bytes);
+    }
+
+    /// <summary>Moves the batches for the next fsync into a list. The loops take turns.</summary>
+    public void Take(List<LogBatch> taken)
+    {
+        while (_system.Count > 0) { Move(_system, taken); }
+        for (long least = Bytes - config.SyncBytes; Count > 0 && Bytes > least; _next = (_next + 1) % _data.Length)
+        {
+            if (_data[_next].Count > 0) { Move(_data[_next], taken); }
+        }
+    }
+
+    private void Move(Queue<LogBatch> from, List<LogBatch> taken)
+    {
+        LogBatch batch = from.Dequeue();
+        (Count, Bytes) = (Count - 1, Bytes - batch.Records.Bytes);
+        taken.Add(batch);
+    }
+}

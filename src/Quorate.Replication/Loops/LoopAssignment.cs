@@ -1,0 +1,41 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+
+namespace Quorate.Replication;
+
+/// <summary>
+/// Decides which loop serves a shard. The choice holds until the shard is deleted or the node stops, even if the
+/// replica leaves and returns. A shard's requests and log records therefore never pass through two loops.
+/// </summary>
+internal sealed class LoopAssignment(ImmutableArray<ShardLoop> loops)
+{
+    private ImmutableSortedDictionary<ShardId, ShardLoop> _loops = ImmutableSortedDictionary<ShardId, ShardLoop>.Empty;
+
+    /// <summary>The shard's loop; null if it has had no replica here, and several loops could get it. Any thread.</summary>
+    public ShardLoop? Of(ShardId shard) =>
+        loops.Length == 1 || ShardLoop.IsSystemShard(shard) ? loops[0] : _loops.GetValueOrDefault(shard);
+
+    /// <summary>Chooses the data loop with the fewest shards of the keyspace, and then with the fewest in all.</summary>
+    public ShardLoop Assign(ShardId shard, KeyspaceList keyspaces)
+    {
+        if (Of(shard) is { } known) { return known; }
+        int[] siblings = new int[loops.Length];
+        foreach (ShardId sibling in keyspaces.Find(shard)?.AllShards ?? [])
+        {
+            if (Of(sibling) is { } taken) { siblings[taken.Index]++; }
+        }
+
+        ShardLoop loop = loops.Skip(1).MinBy(one => (siblings[one.Index], one.AssignedShards))!;
+        loop.AssignedShards++;
+        _loops = _loops.Add(shard, loop);
+        return loop;
+    }
+
+    /// <summary>Forgets a shard that was deleted, and whose records the log has forgotten.</summary>
+    public void Forget(ShardId shard)
+    {
+        if (!_loops.TryGetValue(shard, out ShardLoop? loop)) { return; }
+        loop.AssignedShards--;
+        _loops = _loops.Remove(shard);
+    }
+}

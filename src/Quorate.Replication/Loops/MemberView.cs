@@ -1,0 +1,58 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+
+namespace Quorate.Replication;
+
+/// <summary>
+/// What replicas must know about their member. The system loop publishes a new view for each change, and a data loop
+/// keeps one view for a whole turn.
+/// </summary>
+/// <param name="GivenUp">The members that a recovery has given up.</param>
+/// <param name="Directories">The data directory by which this member knows each peer.</param>
+internal sealed record MemberView(GivenUpFile GivenUp, ImmutableSortedDictionary<NodeId, ulong> Directories)
+{
+    /// <inheritdoc cref="NodeCore.Map"/>
+    public ShardMap Map { get; init; } = ShardMap.Empty;
+
+    /// <inheritdoc cref="NodeCore.Level"/>
+    public int Level { get; init; }
+
+    /// <summary>True from the beginning of a graceful stop.</summary>
+    public bool IsStopping { get; init; }
+
+    /// <inheritdoc cref="NodeCore.IsHeldBack"/>
+    public bool IsHeldBack { get; init; }
+
+    /// <inheritdoc cref="NodeCore.DiskNearlyFull"/>
+    public bool DiskNearlyFull { get; init; }
+
+    /// <inheritdoc cref="NodeCore.Space"/>
+    public SpaceLevel Space { get; init; }
+
+    /// <summary>The state of the agreed clock.</summary>
+    public ClockState Clock { get; init; } = new(Base: null, IsConfirmed: false, IsStarting: true);
+
+    /// <inheritdoc cref="PeerHearing.Heard"/>
+    public ImmutableSortedDictionary<NodeId, long> Heard { get; init; } =
+        ImmutableSortedDictionary<NodeId, long>.Empty;
+
+    /// <summary>The sizes that other members have reported for shards.</summary>
+    public ImmutableSortedDictionary<ShardId, long> ReportedSizes { get; init; } =
+        ImmutableSortedDictionary<ShardId, long>.Empty;
+
+    /// <summary>True if another member has been seen, so that it may hold what this one loses.</summary>
+    public bool HasPeers => !Directories.IsEmpty;
+
+    /// <summary>True if no frame may pass between this member and the peer.</summary>
+    public bool Fences(NodeId peer) => GivenUp.By != NodeId.None || GivenUp.Members.Contains(peer);
+
+    /// <summary>True if the peer is not fenced, and is known by this data directory.</summary>
+    public bool Admits(NodeId peer, ulong directory) =>
+        !Fences(peer) && Directories.TryGetValue(peer, out ulong known) && known == directory;
+}
+
+/// <summary>What a leader needs from the <see cref="AgreedClock"/> to stamp an entry.</summary>
+/// <param name="Base">The agreed Unix time less the monotonic time; null before the first tick.</param>
+/// <param name="IsConfirmed">See <see cref="AgreedClock.IsConfirmed"/>.</param>
+/// <param name="IsStarting">See <see cref="AgreedClock.IsStarting"/>.</param>
+internal readonly record struct ClockState(long? Base, bool IsConfirmed, bool IsStarting);

@@ -1,0 +1,46 @@
+using Quorate.Core;
+
+namespace Quorate.Replication;
+
+/// <summary>The frames of one priority that a loop builds for its peers.</summary>
+internal sealed class Outbox(ShardLoop loop, ulong directory, bool isUrgent)
+{
+    // An urgent frame overtakes other frames only between two of them. One large item may exceed this size.
+    private const int FullBytes = 256 * 1024;
+    private const int MaxKeptBytes = 8 * 1024 * 1024;
+
+    private readonly SortedList<NodeId, ByteWriter> _frames = [];
+
+    /// <summary>True if a frame may wait to be sent.</summary>
+    public bool HasWork { get; private set; }
+
+    /// <summary>Returns the frame that takes the next item for a peer.</summary>
+    public ByteWriter FrameTo(NodeId peer)
+    {
+        if (!_frames.TryGetValue(peer, out ByteWriter? frame)) { _frames.Add(peer, frame = new(1024)); }
+        if (frame.Length >= FullBytes) { Send(peer, frame); }
+        if (frame.Length == 0) { frame.U64(directory); }
+        HasWork = true;
+        return frame;
+    }
+
+    /// <summary>Sends all frames.</summary>
+    public void Send()
+    {
+        if (!HasWork) { return; }
+        HasWork = false;
+        for (int i = 0; i < _frames.Count; i++)
+        {
+            ByteWriter frame = _frames.GetValueAtIndex(i);
+            if (frame.Length == 0) { continue; }
+            if (loop.Config.Buggify?.Fires("hold-frame") ?? false) { HasWork = true; }
+            else { Send(_frames.GetKeyAtIndex(i), frame); }
+        }
+    }
+
+    private void Send(NodeId peer, ByteWriter frame)
+    {
+        if (!loop.View.Fences(peer)) { loop.Host.Send(peer, frame.WrittenMemory, isUrgent); }
+        frame.Clear(MaxKeptBytes);
+    }
+}

@@ -1,0 +1,71 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+
+namespace Quorate.Replication;
+
+/// <summary>
+/// Which peers a loop considers alive. The system loop learns it from frames, and a data loop copies that from the
+/// <see cref="MemberView"/>. Ticks are those of the loop.
+/// </summary>
+internal sealed class PeerHearing(ShardLoop loop)
+{
+    // For each peer: since when it has not been silent, and when it last sent a frame.
+    private readonly SortedDictionary<NodeId, (long Since, long Last)> _peers = [];
+    private long _periods;
+
+    /// <summary>The peers that are heard. Each has a number that changes when it returns after a silence.</summary>
+    public ImmutableSortedDictionary<NodeId, long> Heard { get; private set; } =
+        ImmutableSortedDictionary<NodeId, long>.Empty;
+
+    /// <summary>The peers that have sent a frame since their connection last broke.</summary>
+    public IEnumerable<NodeId> Known => _peers.Keys;
+
+    /// <summary>True if the member has sent a frame within an election timeout, and is still connected.</summary>
+    public bool Hears(NodeId member) => member == loop.Config.Node || Heard.ContainsKey(member);
+
+    /// <summary>True if a peer is heard that was not heard all the time since that tick.</summary>
+    public bool IsBackSince(NodeId peer, long tick) =>
+        _peers.TryGetValue(peer, out (long Since, long Last) known) && known.Since >= tick && Hears(peer);
+
+    /// <summary>The milliseconds since the peer's last frame; null unless it is <see cref="Known"/>.</summary>
+    public long? SilenceOf(NodeId peer) => _peers.TryGetValue(peer, out (long Since, long Last) known)
+        ? (loop.Now - known.Last) * loop.Config.TickMilliseconds
+        : null;
+
+    /// <summary>On the system loop: a peer has sent a frame.</summary>
+    public void Note(NodeId peer)
+    {
+        bool isNew = !Heard.ContainsKey(peer);
+        _peers[peer] = (isNew ? loop.Now : _peers[peer].Since, loop.Now);
+        if (isNew) { Heard = Heard.Add(peer, ++_periods); }
+    }
+
+    /// <summary>On the system loop: the connection to a peer broke.</summary>
+    public void Forget(NodeId peer)
+    {
+        _peers.Remove(peer);
+        Heard = Heard.Remove(peer);
+    }
+
+    /// <summary>On the system loop: a tick has passed.</summary>
+    public void Expire()
+    {
+        foreach ((NodeId peer, (_, long last)) in _peers)
+        {
+            if (loop.Now - last > loop.Config.Raft.ElectionTicks) { Heard = Heard.Remove(peer); }
+        }
+    }
+
+    /// <summary>On a data loop: takes over what the system loop hears.</summary>
+    public void Follow(ImmutableSortedDictionary<NodeId, long> heard)
+    {
+        if (heard == Heard) { return; }
+        foreach (NodeId gone in Heard.Keys.Except(heard.Keys)) { _peers.Remove(gone); }
+        foreach ((NodeId peer, long period) in heard)
+        {
+            if (Heard.GetValueOrDefault(peer) != period) { _peers[peer] = (loop.Now, loop.Now); }
+        }
+
+        Heard = heard;
+    }
+}

@@ -1,0 +1,73 @@
+using Quorate.Core;
+using Quorate.Raft;
+
+namespace Quorate.Replication;
+
+/// <summary>
+/// Refuses commands for keyspaces that have reached their quota, for every kind that has no alarm of its own. It
+/// compares the quota with the size of one replica of each shard: this member's, or else the leader's. A volume counts
+/// with its content. See Keyspaces.md.
+/// </summary>
+internal sealed class QuotaGate(ShardLoop loop)
+{
+    private const int ReportsPerQuota = 10;
+    private const int MinReportedGrowth = 64 * 1024; // Bounds the rate of reports under a tiny quota.
+
+    private readonly Dictionary<ShardId, long> _totals = []; // Of sharded keyspaces, for one tick at most.
+
+    /// <summary>What a replica adds to the size of its keyspace.</summary>
+    public static long ContentOf(Replica replica) => replica.Volume?.Size?.ContentBytes ?? replica.MeasureSize();
+
+    /// <summary>True if a command must be refused because of its keyspace's quota.</summary>
+    /// <param name="replica">The replica that is to admit it.</param>
+    /// <param name="request">The command. One that another member has admitted is never refused.</param>
+    /// <param name="waiting">The size of the commands that the replica has admitted and not applied yet.</param>
+    public bool Refuses(Replica replica, ProposeRequest request, long waiting) =>
+        loop.Keyspaces.Find(replica.Shard) is { QuotaBytes: > 0, IsRestoring: false } keyspace && IsEnforced(replica)
+        && UsedAt(replica, keyspace) + waiting >= keyspace.QuotaBytes
+        && request.Identity is null && !HostCommand.Is(request.Command.Span)
+        && (replica.Machine.Transactions?.UrgencyOf(request.Command.Span) is { } urgency
+            ? urgency == CommandUrgency.Ordinary && replica.Machine.Transactions.NeedsQuota(request.Command.Span)
+            : replica.Machine.NeedsQuota(request.Command.Span));
+
+    /// <summary>Reports the growth of a replica at once if other members would otherwise admit too much.</summary>
+    public void Applied(Replica replica)
+    {
+        if (loop.Keyspaces.Find(replica.Shard) is not { QuotaBytes: > 0 } keyspace) { return; }
+        _totals.Remove(keyspace.Shard);
+        long content = ContentOf(replica); // This also updates the size that other loops read.
+        long growth = content - replica.ReportedContent;
+        if (keyspace.HasOneShard || replica.Role != Role.Leader || growth < MinReportedGrowth) { return; }
+        int shards = keyspace.ShardsWhere(static role => role.HasSlots || role.KeepsFiles).Count();
+        if (shards == 0 || growth < keyspace.QuotaBytes / ReportsPerQuota / shards) { return; }
+        replica.ReportedContent = content;
+        loop.ReportLoadNow();
+    }
+
+    /// <summary>Forgets the totals, because sizes may have changed.</summary>
+    public void Forget() => _totals.Clear();
+
+    /// <summary>True if this gate enforces the quota of the replica's kind.</summary>
+    public bool IsEnforced(Replica replica) => !replica.Machine.HasQuotaAlarm && loop.Level >= FeatureLevel.HostQuotas;
+
+    /// <summary>The size of a keyspace.</summary>
+    public long TotalOf(Keyspace keyspace)
+    {
+        if (_totals.TryGetValue(keyspace.Shard, out long known)) { return known; }
+        (long sum, long largest) = (0, 0);
+        foreach (ShardId shard in keyspace.AllShards)
+        {
+            ShardRole role = keyspace.RoleOf(shard);
+            if (role.IsRedundant) { largest = Math.Max(largest, loop.SizeOf(shard)); }
+            else if (role.KeepsFiles) { sum += loop.Volumes.SizeOf(shard).ContentBytes; }
+            else if (!role.IsPlanned) { sum += loop.SizeOf(shard); }
+        }
+
+        return _totals[keyspace.Shard] = sum + largest;
+    }
+
+    // Each redundant shard has the quota for itself and for the first shard, which holds the streams.
+    private long UsedAt(Replica replica, Keyspace keyspace) =>
+        !keyspace.HasOneShard && !keyspace.DataRole.IsRedundant ? TotalOf(keyspace)
+        : replica.MeasureSize() + (replica.Shard == keyspace.Shard ? 0 : loop.SizeOf(keyspace.Shard));
+}

@@ -1,0 +1,119 @@
+using Quorate.Core;
+
+namespace Quorate.Replication;
+
+/// <summary>Gives replicas their time to apply entries, and handles the damage that they find. See Damage.md.</summary>
+public sealed partial class ShardLoop
+{
+    /// <summary>A reader has found damage. A member without peers continues with what it can read.</summary>
+    internal void Damaged(ShardId shard, CorruptFileException damage)
+    {
+        if (Find(shard) is { IsBlank: false } replica && replica.Uses(damage.FilePath) && View.HasPeers)
+        {
+            FoundDamage(replica, damage, canGoOn: true);
+        }
+    }
+
+    /// <summary>Marks a replica as damaged. It is replaced as soon as the others hold all that it holds.</summary>
+    /// <param name="replica">The replica.</param>
+    /// <param name="damage">What is wrong.</param>
+    /// <param name="canGoOn">False if its state is wrong, or cannot be continued.</param>
+    /// <exception cref="CorruptFileException">No other member could have what it lost.</exception>
+    internal void FoundDamage(Replica replica, CorruptFileException damage, bool canGoOn)
+    {
+        if (!View.HasPeers) { throw damage; }
+        if (replica.Damage is null) { ReportDamage(replica.Shard, damage.Message); }
+        replica.NoteDamage(damage, canGoOn);
+    }
+
+    internal void ReportDamage(ShardId shard, string damage)
+    {
+        Probes.FoundDamage.Hit();
+        ReportAlarming(
+            shard, "replica-damaged",
+            $"reason=\"{damage}\" next=\"once the other replicas hold all its entries, its files are set aside and "
+            + "replaced by a snapshot\"");
+    }
+
+    /// <summary>
+    /// Applies a slice of a replica's entries. The records of a backup may contradict each other, so a failure of a
+    /// restored shard's machine halts that replica and not the node. No node can serve without the default keyspace.
+    /// </summary>
+    internal void ApplySlice(Replica replica, TurnBudget? time)
+    {
+        try
+        {
+            replica.ApplySlice(Config.SliceBytes, time);
+        }
+        catch (Exception defect)
+            when (replica.IsRestored && replica.Shard != ShardId.First && MalformedRecord.MayCause(defect))
+        {
+            string reason = $"{defect.GetType().Name}: {defect.Message}".Replace('"', '\'').ReplaceLineEndings(" ");
+            ReportAlarming(
+                replica.Shard, "replica-damaged",
+                $"reason=\"a command failed in a restored keyspace, whose backup may have had invalid records "
+                + $"({reason})\" next=\"if the keyspace stays unavailable, delete it and restore another backup\"");
+            replica.NoteDamage(new(replica.Directory, 0, reason), canGoOn: false);
+        }
+    }
+
+    // Each system shard has a budget of its own, and all other shards share one.
+    private void Apply(List<Replica> dirty)
+    {
+        IsBusy = false;
+        foreach (Replica replica in dirty)
+        {
+            if (!replica.IsSystem) { continue; }
+            if (replica.HasCommitted) { _budget.Begin(); }
+            Visit(replica);
+        }
+
+        foreach (Replica replica in dirty)
+        {
+            if (replica.IsSystem) { continue; }
+            if (replica.HasCommitted) { _applies.Add(replica, Keyspaces); }
+            else { Visit(replica); }
+        }
+
+        if (_applies.IsEmpty) { return; }
+        long began = _budget.Begin();
+        do
+        {
+            Visit(_applies.Take());
+            long ended = _budget.ReadClock();
+            _applies.Charge(ended - began);
+            began = ended;
+        }
+        while (!_applies.IsEmpty && !_budget.IsSpent);
+        IsBusy |= _budget.IsSpent;
+    }
+
+    private void Visit(Replica replica)
+    {
+        try
+        {
+            replica.PrefetchFor();
+            if (replica.HasCommitted)
+            {
+                ApplySlice(replica, _budget);
+                IsBusy |= _budget.IsSpent;
+            }
+
+            Quota.Applied(replica);
+            if (replica.JudgeByCheck() is { } difference) { FoundDamage(replica, difference, canGoOn: false); }
+        }
+        catch (CorruptFileException damage)
+        {
+            FoundDamage(replica, damage, canGoOn: false);
+        }
+
+        if (replica.IsDueForReplacement && !replica.AwaitsReplacement) { AskForReplacement(replica); }
+    }
+
+    private void AskForReplacement(Replica replica)
+    {
+        replica.AwaitsReplacement = true;
+        if (IsSystem) { _member.Replace(replica); }
+        else { Note(() => _member.Control(() => _member.Replace(replica))); }
+    }
+}

@@ -1,0 +1,107 @@
+using Quorate.Core;
+using Quorate.Raft;
+
+namespace Quorate.Replication;
+
+/// <summary>Passes the items of peers' frames to this loop's replicas, and builds its own frames.</summary>
+public sealed partial class ShardLoop
+{
+    private readonly Outbox _urgent;
+    private readonly Outbox _bulk;
+    private readonly List<QueuedCommand> _received = [];
+    private readonly List<ulong> _receivedSequences = [];
+
+    /// <summary>
+    /// Takes a frame from a peer whose identity the host has checked. Several loops may get the same frame
+    /// (<see cref="NodeCore.LoopsFor"/>), and each reads only its own items.
+    /// </summary>
+    /// <returns>False if the frame is malformed, so that the host must close the connection.</returns>
+    /// <exception cref="DiskException">The peer is new, and the disk failed to record it. This is fatal.</exception>
+    public bool Receive(NodeId from, ReadOnlyMemory<byte> frame)
+    {
+        if (frame.Length < PeerFrame.HeaderBytes) { return false; }
+        ulong directory = PeerFrame.DirectoryOf(frame.Span);
+        if (!(IsSystem ? _member.Peers.Admit(from, directory) : View.Admits(from, directory))) { return true; }
+        frame = frame[PeerFrame.HeaderBytes..];
+        while (!frame.IsEmpty)
+        {
+            if (!PeerFrame.TryNext(ref frame, out PeerItem item, out ReadOnlyMemory<byte> body)) { return false; }
+            bool isWellFormed = PeerFrame.ShardOf(item, body.Span) is { } shard
+                ? ReceiveForShard(from, shard, item, body)
+                : !IsSystem || _member.Peers.Receive(from, item, body.Span);
+            if (!isWellFormed) { return false; }
+        }
+
+        return true;
+    }
+
+    /// <summary>Returns the frame that takes the next item for a peer.</summary>
+    internal ByteWriter FrameTo(NodeId peer, bool isUrgent)
+    {
+        CheckOwner();
+        return (isUrgent ? _urgent : _bulk).FrameTo(peer);
+    }
+
+    /// <summary>The connection to a peer broke. Sleeping replicas find that out at their next check.</summary>
+    internal void Disconnected(NodeId peer)
+    {
+        foreach (Replica replica in Sleep.Awake) { replica.Disconnected(peer); }
+    }
+
+    private void SendFrames()
+    {
+        _urgent.Send();
+        _bulk.Send();
+    }
+
+    private bool ReceiveForShard(NodeId from, ShardId shard, PeerItem item, ReadOnlyMemory<byte> body)
+    {
+        // The system loop also takes the items for shards that have no replica here.
+        if (!_replicas.TryGetValue(shard, out Replica? known) && (!IsSystem || _member.Has(shard))) { return true; }
+        Replica? replica = known is { IsTombstoned: false } ? known : null;
+        switch (item)
+        {
+            case PeerItem.Raft:
+                var reader = new ByteReader(body.Span);
+                if (!RaftMessageCodec.TryDecode(ref reader, out RaftMessage? message) || !reader.AtEnd) { return false; }
+                (known ?? _member.JoinFor(message))?.Step(message, from);
+                return true;
+
+            case PeerItem.Forward:
+                _received.Clear();
+                if (!PeerFrame.TryReadForward(body, out _, _received)) { return false; }
+                replica?.Forwarded(from, _received);
+                return true;
+
+            case PeerItem.OrderedForward:
+                _received.Clear();
+                if (!PeerFrame.TryReadOrderedForward(body, out ForwardHeader header, _received)) { return false; }
+                replica?.Forwarded(from, header, _received);
+                return true;
+
+            case PeerItem.ForwardRefused:
+                _receivedSequences.Clear();
+                if (!PeerFrame.TryReadForwardRefused(body.Span, out _, _receivedSequences)) { return false; }
+                replica?.ForwardRefused(_receivedSequences);
+                return true;
+
+            case PeerItem.SnapshotOffer:
+                if (!PeerFrame.TryReadOffer(body.Span, out SnapshotOffer? offer) || offer is null) { return false; }
+                (replica ?? (IsSystem ? _member.Join(shard, offer.To, offer.Machine) : null))?.SnapshotOffered(from, offer);
+                return true;
+
+            case PeerItem.SnapshotChunk:
+                if (!PeerFrame.TryReadChunk(body, out SnapshotChunk chunk)) { return false; }
+                replica?.SnapshotChunkReceived(chunk);
+                return true;
+
+            case PeerItem.SnapshotProgress:
+                if (!PeerFrame.TryReadProgress(body.Span, out SnapshotProgress progress)) { return false; }
+                replica?.SnapshotProgressed(progress);
+                return true;
+
+            default:
+                throw Invariant.Unreachable(item);
+        }
+    }
+}

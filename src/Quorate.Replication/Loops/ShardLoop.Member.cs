@@ -1,0 +1,147 @@
+using Quorate.Core;
+using Quorate.Storage.Engine;
+
+namespace Quorate.Replication;
+
+/// <summary>
+/// All that a loop's replicas know about their member, and all that they say to it. They read a view and a few gauges,
+/// and they send notes.
+/// </summary>
+public sealed partial class ShardLoop
+{
+    private int _appliedLevel; // It counts until the view shows it.
+
+    internal MemberView View { get; private set; }
+
+    internal ShardMap Map => View.Map;
+
+    internal KeyspaceList Keyspaces => View.Map.Keyspaces;
+
+    /// <inheritdoc cref="NodeCore.Level"/>
+    internal int Level => Math.Max(View.Level, _appliedLevel);
+
+    internal IFileSystem Files => _member.Files;
+
+    internal BlockCache Cache => _member.Cache;
+
+    internal ulong Session => _member.Session;
+
+    internal INodeVolumes Volumes => _member.Volumes;
+
+    /// <summary>The agreed time as of the last tick; 0 before the first.</summary>
+    internal long UnixMilliseconds => Now > 0 && View.Clock.Base is { } known ? Milliseconds + known : 0;
+
+    /// <summary>True while a leader must not stamp an entry, because this member still asks for the time.</summary>
+    internal bool AwaitsTime => Level >= FeatureLevel.AgreedTime && (View.Clock.IsStarting || Now == 0);
+
+    /// <summary>The size of the logs in memory, on all loops.</summary>
+    internal long LogBytes => _member.Replicas.Sum(static replica => replica.LogBytes);
+
+    /// <summary>The bytes of replicas that this loop has sent to members that had none. A gauge.</summary>
+    internal long MovedBytes { get; set; }
+
+    /// <summary>Takes a newer view, and acts on what has changed.</summary>
+    internal void Adopt(MemberView view)
+    {
+        MemberView old = View;
+        if (ReferenceEquals(old, view)) { return; }
+        View = view;
+        if (!IsSystem) { Hearing.Follow(view.Heard); }
+        if (old.ReportedSizes != view.ReportedSizes) { Quota.Forget(); }
+        if (old.IsHeldBack && !view.IsHeldBack)
+        {
+            foreach (Replica replica in Replicas) { replica.AllowCampaigns(); }
+        }
+
+        // A full disk hands leaderships over only once. If the others are full too, leadership must not go round.
+        if ((view.IsStopping && !old.IsStopping) || (view.DiskNearlyFull && !old.DiskNearlyFull)) { HandAllOver(); }
+    }
+
+    /// <summary>Called on the system loop: runs an action on this loop, after those that were sent before.</summary>
+    internal void Send(Action action)
+    {
+        if (IsSystem) { action(); }
+        else { Host.Post(action); }
+    }
+
+    /// <summary>Runs an action on the system loop, which may be later.</summary>
+    internal void Note(Action note)
+    {
+        if (IsSystem || _member.ControlTurns.IsAtRest) { note(); }
+        else { _member.SystemLoop.Host.Post(note); }
+    }
+
+    /// <summary>A replica has applied an entry of this feature level.</summary>
+    internal void RaiseLevel(int level)
+    {
+        if (level <= Level) { return; }
+        if (!IsSystem) { _appliedLevel = level; }
+        Note(() => _member.Level = Math.Max(_member.Level, level));
+    }
+
+    /// <summary>The replica leads now, or knows other members than before.</summary>
+    internal void MembersChanged(Replica replica) => Note(() => _member.MembersChanged(replica.Shard));
+
+    /// <summary>The replica was removed from its shard, and knows it.</summary>
+    internal void HasLeft(Replica replica)
+    {
+        Reconsider(replica.Shard);
+        Host.Published(replica.Shard); // Watchers find out that there will be no more changes.
+    }
+
+    /// <summary>Asks the node to compare a shard with the map again, because a replica here has changed.</summary>
+    internal void Reconsider(ShardId shard) => Note(() => _member.Reconciler.Note(shard));
+
+    /// <summary>Asks for <see cref="NodeCore.Reclaim"/> of a shard that may be on another loop.</summary>
+    internal void Reclaim(ShardId shard) => Note(() => _member.Reclaim(shard));
+
+    /// <inheritdoc cref="PlacementRunner.ReportLoadNow"/>
+    internal void ReportLoadNow() => Note(() => _member.Runner?.ReportLoadNow());
+
+    /// <summary>Notes that a command was refused because the disk is nearly full.</summary>
+    internal void RefusedForSpace() => _member.HasRefusedForSpace = true;
+
+    /// <summary>For the system shard that keeps the map: its state has changed.</summary>
+    internal void MapPublished(ShardMap map) => _member.MapPublished(map);
+
+    /// <summary>For the cluster's own shard: see <see cref="PlacementRunner.ShareVotes"/>.</summary>
+    internal bool ShareVotes(Replica keeper, NodeId with = default, NodeId without = default) =>
+        _member.Runner is { } runner && Map.Placements is { } table && runner.ShareVotes(keeper, table, with, without);
+
+    /// <summary>True if a piece of a snapshot may be sent now. Shards that all members hold are not held up.</summary>
+    internal bool MaySend(ShardId shard, int bytes) =>
+        Config.Placement is null || Map.Placements?.Find(shard) is not { Copies: > 0 }
+        || _member.Moves.TryTake(Index, bytes);
+
+    /// <summary>
+    /// True if other members continue the commands of a replica that has left. Those for the cluster's own shard end
+    /// here, because doors complete their replies from this node's map, which a removed member no longer gets.
+    /// </summary>
+    internal bool GoesOnElsewhere(ShardId shard) => shard != ShardId.Cluster && !Keyspaces.IsDeleted(shard);
+
+    /// <summary>The size of a shard's replica on this member, or else the size that another one has reported.</summary>
+    internal long SizeOf(ShardId shard) => _member.Peek(shard) is { IsBlank: false } replica
+        ? (replica.Loop == this ? replica.MeasureSize() : replica.LastSize)
+        : View.ReportedSizes.GetValueOrDefault(shard);
+
+    // The session knows a shard that this node does not know, so the requested one may have moved or been deleted.
+    private void ReadMapFirst(ReadRequest request)
+    {
+        request.Level = ReadLevel.Linearizable;
+        Note(() => _member.SystemLoop.Read(new MapRead(this, request) { Shard = _member.Map.Keeper }));
+    }
+
+    private sealed class MapRead(ShardLoop loop, ReadRequest request) : ReadRequest
+    {
+        public override void Complete(RequestOutcome outcome, IReadView? view)
+        {
+            view?.Dispose();
+            loop.Send(() =>
+            {
+                if (outcome != RequestOutcome.Done) { request.Complete(outcome, null); }
+                else if (loop.Keyspaces.IsDeleted(request.Shard)) { request.Complete(RequestOutcome.NoShard, null); }
+                else { loop.Read(request); }
+            });
+        }
+    }
+}

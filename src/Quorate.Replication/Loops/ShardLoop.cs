@@ -1,0 +1,340 @@
+using Quorate.Core;
+
+namespace Quorate.Replication;
+
+/// <summary>
+/// The request path of some of a node's replicas, as a deterministic state machine. Requests, frames, ticks and results
+/// go in. Frames, log batches, jobs and completions come out, through its <see cref="INodeHost"/>. One thread calls it
+/// at a time, in turns: <see cref="BeginTurn"/>, any other calls, and <see cref="Flush"/>. See Loops.md.
+/// </summary>
+public sealed partial class ShardLoop
+{
+    private readonly NodeCore _member;
+    private readonly Prng _random;
+    private readonly Dictionary<ShardId, Replica> _replicas = [];
+    private readonly Dictionary<ShardId, UsedNumbers> _departed = [];
+    private readonly List<Replica> _noted = [];
+    private readonly ApplyQueue _applies = new();
+    private readonly TurnBudget _budget;
+    private List<Replica> _dirty = [];
+    private List<Replica> _dirtySpare = [];
+    private ulong _streams;
+    private bool _isInTurn;
+    private bool _isClosed;
+
+    internal ShardLoop(NodeCore member, int index, INodeHost host, Prng random)
+    {
+        (_member, Index, Host, _random) = (member, index, host, random);
+        (Config, View) = (member.Config, member.View);
+        _budget = new(host, Config.TurnMicroseconds);
+        SystemLog = new(host, index, isSystem: true);
+        DataLog = new(host, index, isSystem: false);
+        _urgent = new(this, member.DirectoryId, isUrgent: true);
+        _bulk = new(this, member.DirectoryId, isUrgent: false);
+        (Hearing, Sleep, Scrubber, Quota) = (new(this), new(this), new(this), new(this));
+        (Cleanup, FirstElections, WriteMemory) = (new(this), new(this), new(Config));
+    }
+
+    /// <summary>Its position in <see cref="NodeCore.Loops"/>.</summary>
+    public int Index { get; }
+
+    /// <summary>True for the loop that holds the system shards and runs the controllers.</summary>
+    public bool IsSystem => Index == 0;
+
+    /// <summary>The number of its replicas. Any thread.</summary>
+    public int ReplicaCount { get; private set; }
+
+    /// <summary>True while all replicas sleep. The host may then run <see cref="TicksBeforeHeartbeat"/> late.</summary>
+    public bool IsDormant =>
+        Sleep.IsIdle && IsLogIdle && !View.IsStopping && !(IsSystem && _member.ControlTurns.HasWork);
+
+    /// <summary>The number of ticks before the one that sends the next heartbeat.</summary>
+    public int TicksBeforeHeartbeat => (int)(Config.Raft.HeartbeatTicks - 1 - (Now % Config.Raft.HeartbeatTicks));
+
+    /// <summary>True if the node is stopping, and the loop has nothing left to hand over or to persist.</summary>
+    public bool IsReadyToStop => View.IsStopping && IsLogIdle && !Replicas.Any(static one => one.HoldsLeadership);
+
+    /// <summary>True if the last flush has used up its time, so that a borrowed thread should not go on.</summary>
+    public bool IsBusy { get; private set; }
+
+    /// <summary>True if a control turn has left work for the next flush.</summary>
+    internal bool HasWork => _dirty.Count > 0 || SystemLog.HasWork || DataLog.HasWork;
+
+    internal INodeHost Host { get; }
+
+    internal NodeConfig Config { get; }
+
+    /// <summary>The ticks that this loop has run. Each loop counts its own.</summary>
+    internal long Now { get; private set; }
+
+    /// <summary>The node's monotonic clock as of the last tick.</summary>
+    internal long Milliseconds { get; private set; }
+
+    /// <summary>Its replicas, including tombstones, ordered by shard.</summary>
+    internal IEnumerable<Replica> Replicas => _member.Replicas.Where(replica => replica.Loop == this);
+
+    internal int AssignedShards { get; set; }
+
+    internal LogLane SystemLog { get; }
+
+    internal LogLane DataLog { get; }
+
+    internal PeerHearing Hearing { get; }
+
+    internal SleepWatch Sleep { get; }
+
+    internal Scrubber Scrubber { get; }
+
+    internal QuotaGate Quota { get; }
+
+    internal FileCleanup Cleanup { get; }
+
+    internal FirstElections FirstElections { get; }
+
+    internal WriteMemory WriteMemory { get; }
+
+    internal SparePieces SparePieces { get; } = new();
+
+    /// <summary>The one long command of this loop that may hold much memory; null if there is none.</summary>
+    internal CommandSteps? LargeCommand { get; set; }
+
+    private bool IsLogIdle => SystemLog.IsIdle && DataLog.IsIdle;
+
+    /// <summary>True for the cluster's own shard and that of <c>default</c>, which go before all others.</summary>
+    public static bool IsSystemShard(ShardId shard) => shard == ShardId.First || shard == ShardId.Cluster;
+
+    /// <summary>
+    /// Begins a turn. The host must have taken the turn's requests before, so that each of them sees all that was
+    /// acknowledged before it was sent.
+    /// </summary>
+    public void BeginTurn()
+    {
+        _isInTurn = true;
+        Adopt(_member.View);
+    }
+
+    /// <summary>A tick has passed.</summary>
+    /// <param name="unixMilliseconds">This member's wall clock, which is one vote of the agreed clock.</param>
+    /// <param name="milliseconds">
+    /// A monotonic clock that counts all time, including pauses whose ticks were skipped. Reads learn their age from it.
+    /// </param>
+    public void Tick(long unixMilliseconds, long milliseconds)
+    {
+        Now++;
+        Milliseconds = milliseconds;
+        if (IsSystem) { _member.BeginTick(unixMilliseconds); }
+        Quota.Forget();
+        FirstElections.Tick();
+        Sleep.Tick();
+        WriteMemory.Tick(_member.Loops);
+        Cleanup.Tick();
+        if (IsSystem) { _member.EndTick(); }
+        if (View.IsStopping && Now % Config.Raft.HeartbeatTicks == 0) { HandAllOver(); } // A successor may have died.
+        Scrubber.Tick(ScrubSharers());
+        if (Now % (60L * Config.Raft.ElectionTicks) != 0) { return; }
+        SparePieces.Trim();
+        _applies.Trim();
+    }
+
+    /// <summary>Takes a command. Followers forward it, and it takes effect at most once.</summary>
+    public void Propose(ProposeRequest request)
+    {
+        Invariant.Holds(
+            !HostCommand.Is(request.Command.Span) || RestoreStep.Is(request.Command.Span),
+            $"a command for {request.Shard} is one of the host's");
+        Replica? replica = _replicas.GetValueOrDefault(request.Shard);
+        if (View.IsStopping) { request.Complete(RequestOutcome.Stopping, default); }
+        else if (replica?.AwaitsLock(Keyspaces) == true && !replica.ChangesAccess(request.Command.Span))
+        {
+            request.Reject(RequestOutcome.NoShard);
+        }
+        else if (replica is { IsTombstoned: false }) { replica.Propose(request); }
+        else if (request.Identity is not null || !TryGoOn(request, replica)) { request.Reject(RequestOutcome.NoShard); }
+    }
+
+    /// <summary>Takes a read that <see cref="NodeCore.ReadNear"/> could not answer.</summary>
+    public void Read(ReadRequest request)
+    {
+        bool isDeleted = request.Level.Kind == ReadKind.Session && Keyspaces.IsDeleted(request.Shard);
+        if (View.IsStopping) { request.Complete(RequestOutcome.Stopping, null); }
+        else if (request.Level.Seen is { } seen && seen.IsAheadOf(Keyspaces)) { ReadMapFirst(request); }
+        else if (!isDeleted && Find(request.Shard) is { } one && !one.AwaitsLock(Keyspaces)) { one.Read(request); }
+        else { request.Complete(RequestOutcome.NoShard, null); }
+    }
+
+    /// <summary>A batch that was given to <see cref="INodeHost.Persist"/> is durable.</summary>
+    public void Persisted(LogBatch batch) => (batch.IsSystem ? SystemLog : DataLog).Persisted(batch);
+
+    /// <summary>A job has run.</summary>
+    /// <param name="job">The job.</param>
+    /// <param name="failure">What it threw, or null. A failure that the node cannot survive is thrown again.</param>
+    public void JobDone(NodeJob job, Exception? failure)
+    {
+        if (!_isClosed) { ((CoreJob)job).Finished(failure); }
+    }
+
+    /// <summary>Ends a turn: appends, sends, applies for a limited time, and replies.</summary>
+    /// <returns>True if there is more to do, so that another turn must follow soon.</returns>
+    public bool Flush()
+    {
+        if (IsSystem) { _member.RunControllers(); }
+        List<Replica> dirty = TakeDirty();
+        Collect(dirty, SystemLog);
+        Collect(dirty, DataLog);
+        SendFrames();
+        Apply(dirty);
+        SendFrames();
+        _isInTurn = false;
+        return _dirty.Count > 0 || !_applies.IsEmpty || (IsSystem && _member.HasNews);
+    }
+
+    /// <summary>Adds the statuses that may have changed since the last call; null for a shard that has left.</summary>
+    public void TakeStatuses(ICollection<(ShardId Shard, ShardStatus? Status)> changed)
+    {
+        foreach (Replica replica in _noted)
+        {
+            replica.IsNoted = false;
+            changed.Add((replica.Shard, Find(replica.Shard)?.Status()));
+        }
+
+        _noted.Clear();
+    }
+
+    /// <summary>Finds one of this loop's replicas, unless it is a tombstone.</summary>
+    internal Replica? Find(ShardId shard) =>
+        _replicas.TryGetValue(shard, out Replica? replica) && !replica.IsTombstoned ? replica : null;
+
+    internal LogLane LogOf(ShardId shard) => IsSystemShard(shard) ? SystemLog : DataLog;
+
+    /// <summary>Takes a replica that has been opened.</summary>
+    internal void Add(Replica replica)
+    {
+        _replicas.Add(replica.Shard, replica);
+        ReplicaCount++;
+        replica.AfterOpen();
+        MembersChanged(replica);
+        NoteStatus(replica);
+        Sleep.KeepAwake(replica);
+        MarkDirty(replica);
+        if (!View.IsHeldBack) { replica.AllowCampaigns(); } // The wait can end while a job creates the replica.
+    }
+
+    /// <summary>Discards a replica.</summary>
+    internal void Remove(Replica replica)
+    {
+        _replicas.Remove(replica.Shard);
+        ReplicaCount--;
+        Sleep.Awake.Remove(replica);
+        NoteStatus(replica);
+        replica.Discard();
+        if (Keyspaces.IsDeleted(replica.Shard)) { return; }
+        Host.Published(replica.Shard); // Watchers find out that there will be no more changes.
+    }
+
+    /// <summary>Remembers the numbers that a replica has used, because its shard may return to this node.</summary>
+    internal void KeepNumbers(Replica departed) => _departed[departed.Shard] = departed.Used;
+
+    /// <summary>What the shard's last replica here has used; nothing if none has left in this run.</summary>
+    internal UsedNumbers UsedOf(ShardId shard) => _departed.GetValueOrDefault(shard);
+
+    /// <summary>Lets the next flush look at a replica.</summary>
+    internal void MarkDirty(Replica replica)
+    {
+        if (replica.IsDirty) { return; }
+        CheckOwner();
+        replica.IsDirty = true;
+        _dirty.Add(replica);
+    }
+
+    /// <summary>Notes that a replica's status may have changed.</summary>
+    internal void NoteStatus(Replica replica)
+    {
+        if (replica.IsNoted) { return; }
+        replica.IsNoted = true;
+        _noted.Add(replica);
+    }
+
+    internal void Run(NodeJob job)
+    {
+        job.Loop = Index;
+        Host.Run(job);
+    }
+
+    internal void Report(ShardId shard, string name, string detail) => Host.Report(new(shard, name, detail));
+
+    internal void ReportAlarming(ShardId shard, string name, string detail) =>
+        Host.Report(new(shard, name, detail) { IsAlarming = true });
+
+    /// <summary>An id that no other stream or life of a replica has, on any loop, in this run or another.</summary>
+    internal ulong NextStream() =>
+        unchecked(Session + (((++_streams * (ulong)Config.Loops) + (ulong)Index) * 0x9E3779B97F4A7C15));
+
+    /// <summary>An id for a new member. It is random, so that none is ever used again.</summary>
+    internal NodeId FreshNode() => Config.FreshNode?.Invoke() ?? new(Math.Max(1, _random.Next()));
+
+    /// <summary>Frees what the loop keeps for the next request.</summary>
+    internal void Rest()
+    {
+        SparePieces.Trim(); // The first call frees what was not needed lately, and the second all the rest.
+        SparePieces.Trim();
+        SystemLog.Rest();
+        DataLog.Rest();
+    }
+
+    /// <summary>Stops for good, before the node closes the replicas.</summary>
+    internal void Close()
+    {
+        (View, _isClosed) = (View with { IsStopping = true }, true);
+        _replicas.Clear();
+    }
+
+    private void CheckOwner() => Invariant.Holds(
+        IsSystem || _isInTurn || _member.ControlTurns.IsAtRest, $"a replica of loop {Index} is used outside its turn");
+
+    private void HandAllOver()
+    {
+        foreach (Replica replica in Replicas) { replica.TransferToBest(); }
+    }
+
+    private int ScrubSharers()
+    {
+        int sharers = 1;
+        foreach (ShardLoop other in _member.Loops) { sharers += other != this && other.Scrubber.IsInPass ? 1 : 0; }
+        return sharers;
+    }
+
+    private List<Replica> TakeDirty()
+    {
+        (_dirty, _dirtySpare) = (_dirtySpare, _dirty);
+        _dirty.Clear();
+        foreach (Replica replica in _dirtySpare)
+        {
+            replica.IsDirty = false;
+            NoteStatus(replica);
+        }
+
+        return _dirtySpare;
+    }
+
+    private static void Collect(List<Replica> dirty, LogLane lane)
+    {
+        foreach (Replica replica in dirty)
+        {
+            if (replica.Log != lane) { continue; }
+            replica.CollectReady();
+            lane.SubmitIfFull();
+        }
+
+        lane.Submit();
+    }
+
+    // The client may not know yet that the shard has left this node a moment ago.
+    private bool TryGoOn(ProposeRequest request, Replica? tombstone)
+    {
+        UsedNumbers used = tombstone?.Used ?? UsedOf(request.Shard);
+        if (used.Requests is not { } numbers || !GoesOnElsewhere(request.Shard)) { return false; }
+        ulong sequence = numbers.Skip();
+        request.Order?.Last = sequence; // If the replica returns meanwhile, it must not let a later command overtake.
+        return request.TryGoOn(new(Session, sequence, used.Applied), wasSent: false);
+    }
+}

@@ -1,0 +1,115 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+
+namespace Quorate.Replication;
+
+/// <summary>
+/// Ticks a loop's replicas that are awake. For the sleeping ones it replaces their heartbeats: it names the peers that
+/// need a sign of life, and checks now and then whether a replica must wake. See Sleep.md.
+/// </summary>
+internal sealed class SleepWatch(ShardLoop loop)
+{
+    private readonly List<Replica> _awake = [];
+    private readonly SortedSet<NodeId> _companions = [];
+    private readonly Queue<Replica> _toFlush = [];
+    private Replica? _flushing;
+    private long _nextFlushTick;
+    private Replica[] _toCheck = [];
+    private int _nextCheck;
+    private ulong _hearing; // A hash of the peers that were heard at the last tick.
+    private bool _isCheckDue;
+
+    /// <summary>The replicas that are ticked.</summary>
+    public List<Replica> Awake => _awake;
+
+    /// <summary>True if all replicas sleep, and none waits for a flush.</summary>
+    public bool IsIdle => _awake.Count + _toFlush.Count == 0;
+
+    /// <summary>The peers that need a sign of life for this loop's replicas. A gauge.</summary>
+    public ImmutableArray<NodeId> Companions { get; private set; } = [];
+
+    /// <summary>How often a sleeping replica has closed its files. A gauge.</summary>
+    public long Rested { get; set; }
+
+    /// <summary>Ticks a replica from now on.</summary>
+    public void KeepAwake(Replica replica)
+    {
+        if (replica.IsTicked) { return; }
+        replica.IsTicked = true;
+        _awake.Add(replica);
+    }
+
+    /// <summary>The replica sends nothing, so the member sends signs of life to its peers.</summary>
+    public void Accompany(Replica replica)
+    {
+        foreach (NodeId member in replica.Companions) { _companions.Add(member); }
+    }
+
+    /// <summary>Queues a sleeping replica for a flush. They are flushed one at a time, as there may be many.</summary>
+    public void FlushInTurn(Replica replica)
+    {
+        if (replica.IsToFlush) { return; }
+        replica.IsToFlush = true;
+        _toFlush.Enqueue(replica);
+    }
+
+    /// <summary>A tick has passed.</summary>
+    public void Tick()
+    {
+        for (int i = 0; i < _awake.Count; i++)
+        {
+            if (!_awake[i].IsAsleep) { _awake[i].Tick(); } // A follower that has fallen asleep is still in the list.
+        }
+
+        _awake.RemoveAll(static replica =>
+        {
+            if (replica.IsAsleep) { replica.IsTicked = false; }
+            return replica.IsAsleep;
+        });
+        CheckSleepers();
+        FlushNext();
+        if (loop.Now % loop.Config.Raft.HeartbeatTicks == 0) { PublishCompanions(); }
+    }
+
+    private void PublishCompanions()
+    {
+        foreach (Replica replica in _awake)
+        {
+            // A learner cannot campaign. If its shard sleeps, the leader wakes when it hears this member again.
+            if (!replica.HasNoLeader) { continue; }
+            Accompany(replica);
+            if (replica.KnowsNoMembers) { _companions.UnionWith(loop.Hearing.Known); }
+        }
+
+        _companions.Remove(loop.Config.Node);
+        if (!_companions.SequenceEqual(Companions)) { Companions = [.. _companions]; }
+    }
+
+    private void FlushNext()
+    {
+        if (loop.View.DiskNearlyFull || (_flushing is { IsBeingFlushed: true } && loop.Now < _nextFlushTick)) { return; }
+        while (_toFlush.TryDequeue(out _flushing) && !_flushing.FlushAsleep()) { }
+        _nextFlushTick = loop.Now + loop.Config.Raft.ElectionTicks; // One slow flush must not hold up all others.
+    }
+
+    // A check is due whenever the set of heard peers changes, and once in an election timeout. It is spread over a
+    // heartbeat interval, so that the shards of a dead leader do not all wake at once.
+    private void CheckSleepers()
+    {
+        ulong hearing = 0;
+        foreach ((NodeId peer, _) in loop.Hearing.Heard) { hearing = unchecked((hearing * 31) + peer.Value); }
+        _isCheckDue |= hearing != _hearing || loop.Now % loop.Config.Raft.ElectionTicks == 0;
+        _hearing = hearing;
+        if (_nextCheck >= _toCheck.Length)
+        {
+            if (!_isCheckDue) { return; }
+            (_isCheckDue, _nextCheck) = (false, 0);
+            _toCheck = [.. loop.Replicas.Where(static replica => replica.IsAsleep)];
+            _companions.Clear();
+            foreach (Replica replica in _toCheck) { Accompany(replica); }
+        }
+
+        int end = Math.Min(_toCheck.Length, _nextCheck + (_toCheck.Length / loop.Config.Raft.HeartbeatTicks) + 1);
+        while (_nextCheck < end) { _toCheck[_nextCheck++].WakeIfDue(); }
+    }
+}

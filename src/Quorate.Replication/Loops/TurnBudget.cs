@@ -1,0 +1,38 @@
+namespace Quorate.Replication;
+
+/// <summary>
+/// Limits how long a turn applies entries. The size of a command says little about its cost, since a short script can
+/// do hundreds of writes and a cold read waits for the disk. The budget therefore asks the host's clock.
+/// </summary>
+internal sealed class TurnBudget(INodeHost host, long microseconds)
+{
+    private const int MaxStride = 4;
+
+    private long _endsAt;
+    private long _lastReading;
+    private int _stride;
+    private int _untilReading;
+
+    /// <summary>True if the budget was used up at the last reading of the clock.</summary>
+    public bool IsSpent => _lastReading >= _endsAt;
+
+    /// <summary>Starts a new budget, and returns the time.</summary>
+    public long Begin()
+    {
+        _endsAt = ReadClock() + microseconds;
+        (_stride, _untilReading) = (1, 1);
+        return _lastReading;
+    }
+
+    /// <summary>Returns the time.</summary>
+    public long ReadClock() => _lastReading = host.Microseconds;
+
+    /// <summary>Returns true if the budget is used up. After quick steps it reads the clock less often.</summary>
+    public bool IsSpentAfterStep()
+    {
+        if (--_untilReading > 0) { return IsSpent; }
+        _untilReading = _stride = Math.Min(MaxStride, 2 * _stride);
+        ReadClock();
+        return IsSpent;
+    }
+}

@@ -1,0 +1,109 @@
+using Quorate.Core;
+using Quorate.Raft;
+using Quorate.Storage.Wal;
+
+namespace Quorate.Replication;
+
+/// <summary>The table of replicas. Only the system loop changes it, and needs a control turn for a data loop's.</summary>
+public sealed partial class NodeCore
+{
+    internal bool Has(ShardId shard) => _replicas.ContainsKey(shard);
+
+    /// <summary>Finds a replica or tombstone, of which the caller reads only what any thread may read.</summary>
+    internal Replica? Peek(ShardId shard) => _replicas.GetValueOrDefault(shard);
+
+    /// <summary>Finds a replica or tombstone for a controller.</summary>
+    internal Replica? FindAny(ShardId shard)
+    {
+        Replica? replica = Peek(shard);
+        Invariant.Holds(
+            replica is null or { Loop.IsSystem: true } || ControlTurns.IsAtRest,
+            $"a controller uses {shard} outside a control turn");
+        return replica;
+    }
+
+    /// <summary>Finds a replica for a controller.</summary>
+    internal Replica? Find(ShardId shard) => FindAny(shard) is { IsTombstoned: false } replica ? replica : null;
+
+    /// <summary>Returns the loop for a replica that is about to be opened.</summary>
+    internal ShardLoop Assign(ShardId shard)
+    {
+        ShardLoop loop = _assignment.Assign(shard, Keyspaces);
+        loop.Adopt(View);
+        return loop;
+    }
+
+    /// <inheritdoc cref="LoopAssignment.Forget"/>
+    internal void Unassign(ShardId shard) => _assignment.Forget(shard);
+
+    internal Prng SplitRandom(ulong use) => _random.Split(use);
+
+    internal void AddReplica(Replica replica)
+    {
+        _replicas = _replicas.Add(replica.Shard, replica);
+        ReplicaChanges++;
+        replica.Loop.Add(replica);
+    }
+
+    internal void RemoveReplica(Replica replica)
+    {
+        _replicas = _replicas.Remove(replica.Shard);
+        ReplicaChanges++;
+        replica.Loop.Remove(replica);
+    }
+
+    /// <summary>Sets the files of a damaged replica aside, and puts a blank one in its place. See Damage.md.</summary>
+    internal void Replace(Replica replica)
+    {
+        replica.AwaitsReplacement = false;
+        if (!replica.IsDueForReplacement) { return; }
+        Probes.SetAside.Hit();
+        (ShardId shard, ShardLoop loop) = (replica.Shard, replica.Loop);
+        new RepairMark(replica.LastGeneration, replica.Promises).Write(Files, replica.Directory, replica.Damage!.Message);
+        (ShardDescriptor descriptor, ReplicaId self) = ReplicaStore.ReadDescriptor(Files, shard);
+        var kept = new RecoveredShard(shard, replica.KeptState, LogPosition.Zero, [], []);
+        RemoveReplica(replica);
+        var successor = new Replica(loop, descriptor, self, kept, loop.NextStream(), _random.Split(shard.Value));
+        successor.Replace(replica);
+        AddReplica(successor);
+        successor.Log.Open.Records.AddHardState(shard, kept.HardState);
+        Report(shard, "replica-set-aside", $"replica={self} promised={replica.Promises}");
+    }
+
+    /// <summary>
+    /// Creates the replica to which a leader or a candidate speaks. A candidate may need its vote, because the leader
+    /// that added it may never have reached this node.
+    /// </summary>
+    internal Replica? JoinFor(RaftMessage message)
+    {
+        if (message is RequestVote) { Probes.JoinedByVote.Hit(); }
+        int machine = Config.Bootstrap.FirstOrDefault(known => known.Shard == message.Shard)?.Machine ?? 0;
+        return message.IsFromLeader || message is RequestVote ? Join(message.Shard, message.To, machine) : null;
+    }
+
+    /// <summary>Creates an empty replica that was added to its shard. If that takes time, the peer asks again.</summary>
+    internal Replica? Join(ShardId shard, ReplicaId self, int machine)
+    {
+        if (shard != ShardId.First && Config.Bootstrap.All(known => known.Shard != shard))
+        {
+            Reconciler.Asked(shard, self);
+            return null;
+        }
+
+        // A map that is being rebuilt does not say yet what has left.
+        if (Map.Places(shard) || Peek(ShardId.Cluster) is { IsMended: false }) { return null; }
+        if (Has(shard) || IsStopping || Config.Machines(shard, machine) is null) { return null; }
+        if (shard != ShardId.First && !ControlTurns.IsAtRest)
+        {
+            Control(() => Join(shard, self, machine));
+            return null;
+        }
+
+        var descriptor = new ShardDescriptor(shard, machine, []);
+        ReplicaStore.Create(Files, descriptor, self);
+        var replica = new Replica(Assign(shard), descriptor, self, null, life: 0, _random.Split(shard.Value));
+        AddReplica(replica);
+        Report(shard, "replica-created", $"replica={self}");
+        return replica;
+    }
+}

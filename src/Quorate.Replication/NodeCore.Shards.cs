@@ -1,0 +1,104 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+using Quorate.Raft;
+
+namespace Quorate.Replication;
+
+/// <summary>
+/// Calls for one shard. Those without a result are passed to the shard's loop. Those with a result need a control turn.
+/// </summary>
+public sealed partial class NodeCore
+{
+    /// <summary>Passes a command to its shard's loop. A host with threads gives it to that loop directly.</summary>
+    public void Propose(ProposeRequest request)
+    {
+        ShardLoop loop = LoopOf(request.Shard) ?? SystemLoop;
+        loop.Send(() => loop.Propose(request));
+    }
+
+    /// <summary>Passes a read to its shard's loop. A host with threads gives it to that loop directly.</summary>
+    public void Read(ReadRequest request)
+    {
+        ShardLoop loop = LoopOf(request.Shard) ?? SystemLoop;
+        loop.Send(() => loop.Read(request));
+    }
+
+    /// <summary>Starts a ReadIndex round that no read waits for, so that later reads need not wait either.</summary>
+    public void Renew(ShardId shard)
+    {
+        if (!IsStopping) { SendTo(shard, static replica => replica.Renew()); }
+    }
+
+    /// <summary>Hands the leadership of a shard to another replica, if this node leads it.</summary>
+    public void TransferLeadership(ShardId shard, ReplicaId to) =>
+        SendTo(shard, replica => replica.TransferLeadership(to));
+
+    /// <summary>As <see cref="TransferLeadership"/>, with an answer.</summary>
+    public void HandOver(HandOverRequest request)
+    {
+        ShardLoop loop = LoopOf(request.Shard) ?? SystemLoop;
+        loop.Send(() =>
+        {
+            if (loop.Find(request.Shard) is { } replica && !loop.View.IsStopping) { replica.HandOver(request); }
+            else { request.Complete(false); }
+        });
+    }
+
+    /// <summary>Starts to free the disk space of what a shard's machine has forgotten, on this node.</summary>
+    public void Reclaim(ShardId shard) => SendTo(shard, static replica => replica.Reclaim());
+
+    /// <summary>Campaigns for a shard soon, unless it has a leader by then.</summary>
+    public void GoFirst(ShardId shard) => SendTo(shard, static replica => replica.GoFirst());
+
+    /// <summary>A reader of a view has found damage, so the replica's peers must fill it again.</summary>
+    /// <param name="shard">The shard. One that this node does not have is ignored.</param>
+    /// <param name="damage">What was found. Damage of files that are no longer in use is ignored.</param>
+    public void Damaged(ShardId shard, CorruptFileException damage) =>
+        SendTo(shard, replica => replica.Loop.Damaged(shard, damage));
+
+    /// <summary>Proposes a change of a shard's membership, if this node leads it.</summary>
+    /// <param name="shard">The shard.</param>
+    /// <param name="change">The change; its context is filled in here.</param>
+    /// <param name="places">The members of the replicas that the change adds.</param>
+    public ProposeOutcome ChangeMembership(
+        ShardId shard, MembershipChange change, ImmutableArray<ReplicaPlace> places) =>
+        Find(shard)?.ChangeMembership(change, places) ?? ProposeOutcome.NotLeader;
+
+    /// <summary>Advances a shard's clock if this node leads it, so that users' tests can let leases expire.</summary>
+    /// <param name="shard">The shard.</param>
+    /// <param name="until">The least value of <see cref="CommittedCommand.Clock"/>, in milliseconds.</param>
+    /// <param name="date">The Unix time in milliseconds that the shard's stamps must have reached too.</param>
+    /// <returns>True once both are reached and all that was due has been done. Otherwise call it again.</returns>
+    public bool PassTime(ShardId shard, long until, long date) => Find(shard)?.PassTime(until, date) ?? false;
+
+    /// <summary>The time on a shard's clock; null unless this node leads it.</summary>
+    public long? ClockOf(ShardId shard) => Observe(shard)?.LeaderClock;
+
+    /// <summary>The state of a shard; null if this node has no such shard.</summary>
+    public ShardStatus? StatusOf(ShardId shard) => Observe(shard)?.Status();
+
+    /// <summary>The followers and the last entries of a shard; null if this node has no such shard.</summary>
+    public ShardDetail? DetailOf(ShardId shard, int entries) => Observe(shard)?.Detail(entries, SystemLoop.Hearing);
+
+    /// <summary>True if there is a replica of the shard, and it sleeps.</summary>
+    public bool IsAsleep(ShardId shard) => Observe(shard) is { IsAsleep: true };
+
+    /// <summary>The hash of a shard's logical state, and the index that it has applied. It reads all data.</summary>
+    public (LogIndex Applied, ulong Hash) HashOf(ShardId shard) => _replicas[shard].Hash();
+
+    /// <summary>True while a replica has applied a part of an entry, so that its state is that of no entry.</summary>
+    public bool IsUnfinished(ShardId shard) => _replicas[shard].IsUnfinished;
+
+    /// <summary>Runs an action on the shard's loop, if the shard has a replica then.</summary>
+    internal void SendTo(ShardId shard, Action<Replica> action)
+    {
+        ShardLoop? loop = LoopOf(shard);
+        loop?.Send(() =>
+        {
+            if (loop.Find(shard) is { } replica) { action(replica); }
+        });
+    }
+
+    // The simulator observes replicas between any two turns, so this does not insist on a control turn.
+    private Replica? Observe(ShardId shard) => Peek(shard) is { IsTombstoned: false } replica ? replica : null;
+}

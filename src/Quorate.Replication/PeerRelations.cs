@@ -1,0 +1,179 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+
+namespace Quorate.Replication;
+
+/// <summary>
+/// What the member itself has to do with its peers: it decides whose frames count, sends signs of life, and handles the
+/// items that belong to no replica. It runs on the system loop.
+/// </summary>
+internal sealed class PeerRelations(NodeCore node, PeerDirectories directories)
+{
+    private long _reportedTick;
+    private bool _mayHaveStrangers;
+
+    private PeerHearing Hearing => node.SystemLoop.Hearing;
+
+    /// <summary>Decides whether a peer's frame counts, and notes that the peer is alive.</summary>
+    /// <exception cref="DiskException">The peer is new, and the disk failed to record it.</exception>
+    public bool Admit(NodeId from, ulong directory)
+    {
+        if (node.View.Fences(from))
+        {
+            node.Recovery.Notify(from);
+            return false;
+        }
+
+        try
+        {
+            if (!directories.IsSame(from, directory))
+            {
+                Disown(from, directory);
+                return false;
+            }
+        }
+        catch (DiskException e) when (e.Fault is DiskFault.Full or DiskFault.TooManyFiles)
+        {
+            return false; // A peer that cannot be recorded is not heard until there is room again.
+        }
+
+        Hearing.Note(from);
+        Publish();
+        node.StartWait.Heard(from);
+        return true;
+    }
+
+    /// <summary>The connection to a peer broke.</summary>
+    public void Disconnected(NodeId peer)
+    {
+        Hearing.Forget(peer);
+        Publish();
+    }
+
+    /// <summary>Notes that a replica may have members that this one has never met.</summary>
+    public void MembersChanged() => _mayHaveStrangers = true;
+
+    /// <summary>Forgets the peers that have been silent for too long.</summary>
+    public void Expire()
+    {
+        Hearing.Expire();
+        Publish();
+    }
+
+    /// <summary>Sends a frame to each peer that needs one. Its header alone says that this member is alive.</summary>
+    public void SendSignsOfLife()
+    {
+        foreach (ShardLoop loop in node.Loops)
+        {
+            foreach (NodeId peer in loop.Sleep.Companions) { node.FrameTo(peer); }
+        }
+
+        // The leaders that are to reach a joining member may sleep until they hear it.
+        if (node.Replicas.Any()) { return; }
+        foreach (NodeId peer in Hearing.Known) { node.FrameTo(peer); }
+    }
+
+    /// <summary>
+    /// Greets the voters that this member has never met. Followers do not talk to each other until an election, and
+    /// then it would be too late to find out that one has lost its disk.
+    /// </summary>
+    public void GreetStrangers()
+    {
+        if (_mayHaveStrangers) { node.Control(Greet); }
+    }
+
+    /// <summary>Sends the only frame that passes the fence.</summary>
+    public void SendGivenUp(NodeId to, ImmutableArray<NodeId> members)
+    {
+        var frame = new ByteWriter();
+        frame.U64(node.DirectoryId);
+        PeerFrame.AddGivenUp(frame, members);
+        node.SystemLoop.Host.Send(to, frame.WrittenMemory, isUrgent: true);
+    }
+
+    /// <summary>Takes an item that is for the member. Returns false if it is malformed.</summary>
+    public bool Receive(NodeId from, PeerItem item, ReadOnlySpan<byte> body)
+    {
+        switch (item)
+        {
+            case PeerItem.Greeting:
+                if (body is not [0 or 1]) { return false; }
+                if (body[0] == 1) { PeerFrame.AddGreeting(node.FrameTo(from), wantsAnswer: false); }
+                return true;
+
+            case PeerItem.Load:
+                if (NodeLoad.Read(body) is not { } load) { return false; }
+                node.Runner?.Heard(from, load);
+                return true;
+
+            case PeerItem.LeadElsewhere:
+                if (!PeerFrame.TryReadLeadElsewhere(body, out ShardId shard, out NodeId leader)) { return false; }
+                node.Runner?.LeadElsewhere(shard, leader);
+                return true;
+
+            case PeerItem.Disowned:
+                if (!PeerFrame.TryReadDisowned(body, out ulong disowned)) { return false; }
+                if (disowned != node.DirectoryId || !IsReportDue()) { return true; }
+                node.Report(default, NodeEvent.Disowned, $"by={from} directory={disowned:x16} reason=\"the peer knows "
+                    + "this member by a different data directory, so its votes and log are lost\"");
+                return true;
+
+            case PeerItem.GivenUp:
+                if (!PeerFrame.TryReadGivenUp(body, out ImmutableArray<NodeId> givenUp)) { return false; }
+                node.LearnGivenUp(from, givenUp);
+                return true;
+
+            case PeerItem.ClockQuestion:
+                if (!PeerFrame.TryReadClockQuestion(body, out long asked)) { return false; }
+                if (node.Clock.AnswerTo(asked) is { } own) { PeerFrame.AddClockAnswer(node.FrameTo(from), own); }
+                return true;
+
+            case PeerItem.ClockAnswer:
+                if (!PeerFrame.TryReadClockAnswer(body, out ClockAnswer answer)) { return false; }
+                node.Clock.Heard(from, answer);
+                node.PublishClock();
+                return true;
+
+            default:
+                return false;
+        }
+    }
+
+    private void Publish()
+    {
+        if (node.View.Heard == Hearing.Heard && node.View.Directories == directories.Known) { return; }
+        node.Publish(node.View with { Heard = Hearing.Heard, Directories = directories.Known });
+        node.PublishClock(); // The clock waits for the answers of the voters that are heard.
+    }
+
+    private void Greet()
+    {
+        var strangers = new SortedSet<NodeId>();
+        foreach (Replica replica in node.Replicas.Where(static replica => replica.IsVoter))
+        {
+            strangers.UnionWith(replica.NodesOfVoters.Where(voter => !directories.Known.ContainsKey(voter)));
+        }
+
+        strangers.Remove(node.Config.Node);
+        _mayHaveStrangers = strangers.Count > 0;
+        foreach (NodeId stranger in strangers) { PeerFrame.AddGreeting(node.FrameTo(stranger), wantsAnswer: true); }
+    }
+
+    // The peer no longer knows what it had promised, so it must not vote or acknowledge. Its operator must learn that.
+    private void Disown(NodeId from, ulong directory)
+    {
+        Probes.Disowned.Hit();
+        if (!IsReportDue()) { return; }
+        PeerFrame.AddDisowned(node.FrameTo(from), directory);
+        node.Report(
+            default, "peer-disowned",
+            $"node={from} directory={directory:x16} reason=\"the peer restarted without its data directory\"");
+    }
+
+    private bool IsReportDue()
+    {
+        if (_reportedTick != 0 && node.Now - _reportedTick < 10L * node.Config.Raft.ElectionTicks) { return false; }
+        _reportedTick = node.Now;
+        return true;
+    }
+}
