@@ -234,7 +234,7 @@ internal sealed class EtcdMetrics
             "quorate_log_sync_queue_bytes", "gauge",
             "Bytes queued for the thread that fsyncs the log.", counters.SyncQueueBytes);
         page.One(
-            "quorate_inbox_requests", "gauge", "Requests queued for the member's main loop.", counters.InboxRequests);
+            "quorate_inbox_requests", "gauge", "Requests queued for the member's loops.", counters.InboxRequests);
         page.One("quorate_jobs_waiting", "gauge", "Flushes, compactions and snapshots that wait for a thread.", counters.JobsWaiting);
         page.One(
             "quorate_jobs_running", "gauge", "Flushes, compactions and snapshots in progress.", counters.JobsRunning);

@@ -35,7 +35,7 @@ internal sealed class NodeHealth(NodeCore core, NodeLoops loops, SpaceWatch spac
 
         if (_secondsWithoutTurn >= NodeLoop.StallSeconds)
         {
-            problems.Add(new(HealthProblem.BackgroundTasks, "the main loop is stalled"));
+            problems.Add(new(HealthProblem.BackgroundTasks, "a loop is stalled"));
         }
 
         problems.AddRange(tasks.Failures.Where(static task => task.IsFailing).Select(static task => new HealthProblem(

@@ -295,7 +295,7 @@ internal sealed class PeerLink
     // thread does it, because a disk that holds up the loop may hold up the whole thread pool too.
     private void HangUp(PeerConnection? connection)
     {
-        if (connection is not null) { Detach(connection, "the main loop of this member is stalled"); }
+        if (connection is not null) { Detach(connection, "a loop of this member is stalled"); }
         _endCalls(Peer);
     }
 

@@ -1,3 +1,4 @@
+using Quorate.Core;
 using Quorate.Node.Files;
 using Quorate.Node.Loop;
 using Quorate.Replication;
@@ -8,12 +9,12 @@ namespace Quorate.Tests.Node;
 public sealed class InboxTests
 {
     private static readonly InboxItem Request = new(InboxKind.Proposal, "request");
-    private static readonly InboxItem Other = new(InboxKind.Disconnected);
+    private static readonly InboxItem Other = new(InboxKind.Action);
 
     [Fact]
     public void Requests_beyond_the_count_are_refused_until_the_loop_has_taken_some_and_the_rest_never_is()
     {
-        var inbox = new Inbox(maxRequests: 2, maxRequestBytes: 1_000_000);
+        var inbox = new Inbox(maxRequests: 2, maxRequestFrame: 1_000_000);
         Assert.Null(inbox.PostRequest(Request, ShardId.First, 10, out _));
         Assert.Null(inbox.PostRequest(Request, ShardId.First, 10, out _));
         Assert.Equal(RequestOutcome.TooBusy, inbox.PostRequest(Request, ShardId.First, 10, out _));
@@ -27,7 +28,7 @@ public sealed class InboxTests
     [Fact]
     public void Requests_beyond_the_bytes_are_refused_but_a_large_one_alone_is_not()
     {
-        var inbox = new Inbox(maxRequests: 100, maxRequestBytes: 2000);
+        var inbox = new Inbox(maxRequests: 100, maxRequestFrame: 2000);
         Assert.Null(inbox.PostRequest(Request, ShardId.First, 50_000, out _));
         Assert.Equal(RequestOutcome.TooBusy, inbox.PostRequest(Request, ShardId.First, 1, out _));
         Assert.Equal((1, 50_256L), inbox.Waiting);
@@ -56,7 +57,7 @@ public sealed class InboxTests
         const int Each = 20_000;
         Thread[] threads = [.. Enumerable.Range(0, 3).Select(t => new Thread(() =>
         {
-            for (int i = 0; i < Each; i++) { inbox.Post(new InboxItem(InboxKind.Disconnected, Peer: new((ulong)t), Bytes: new byte[i % 7], Subject: i)); }
+            for (int i = 0; i < Each; i++) { inbox.Post(new InboxItem(XX((ulong)t), Frame: new byte[i % 7], Subject: i); }
         }))];
         Array.ForEach(threads, static thread => thread.Start());
 
@@ -65,7 +66,7 @@ public sealed class InboxTests
         {
             foreach (ref readonly InboxItem item in inbox.Take(1000))
             {
-                Assert.Equal(next[item.Peer.Value]++, item.Subject);
+                Assert.Equal(next[item.Share]++, item.Subject);
             }
         }
 
@@ -164,7 +165,7 @@ public sealed class InboxTests
     {
         var inbox = new Inbox(100, 100_000);
         Thread loop = SleepingLoop(inbox, static _ => { });
-        Assert.Equal(expected, inbox.PostFrame(new InboxItem(InboxKind.Frame, Bytes: new byte[bytes]), hasMore));
+        Assert.Equal(expected, inbox.PostFrame(new InboxItem(InboxKind.Frame, Frame: new byte[bytes]), !hasMore));
         if (expected) { inbox.EndHelp(hasMore: true); }
         Assert.True(loop.Join(TimeSpan.FromSeconds(30)));
     }

@@ -124,7 +124,7 @@ public sealed class LongCommandTests
         {
             Request message = node.Propose($"PUBLISH news {new string('m', 100_000)}");
             node.RunUntil(() => message.Outcome is not null);
-            Assert.InRange(node.Core.LogBytes, 0, 2_000_000);
+            Assert.InRange(node.Core.SystemLoop.LogBytes, 0, 2_000_000);
         }
     }
 

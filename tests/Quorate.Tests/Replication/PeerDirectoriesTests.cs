@@ -15,7 +15,7 @@ public sealed class PeerDirectoriesTests
         var peers = new PeerDirectories(disk);
         for (ulong node = 1; node <= 1_500; node++) { Assert.True(peers.IsSame(new NodeId(node), directory: node)); }
         peers = new PeerDirectories(disk);
-        Assert.True(peers.Knows(new NodeId(1_500)));
+        Assert.True(peers.Known.ContainsKey(new NodeId(1_500)));
         Assert.False(peers.IsSame(new NodeId(1), directory: 2));
     }
 }
