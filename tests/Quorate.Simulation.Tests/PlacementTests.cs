@@ -145,7 +145,7 @@ public sealed class PlacementTests
         long until = cluster.Now + 2_000_000;
         cluster.RunUntil(c => (taken += TakeAll(leader)) >= 0 && c.Now >= until, TimeSpan.FromSeconds(3));
         Assert.InRange(taken, 1.9 * limit, 2.1 * limit);
-        Assert.True(leader.MaySend(ShardId.First, Piece), "what all members hold is held up");
+        Assert.True(leader.SystemLoop.MaySend(ShardId.First, Piece), "what all members hold is held up");
 
         SimNode receiver = cluster.Nodes.Single(node => Placed().On(node.Id) is null);
         NodeId giver = Placed().Wanted.First(placement => placement.Node != leader.Config.Node).Node;

@@ -57,7 +57,7 @@ public sealed class InboxTests
         const int Each = 20_000;
         Thread[] threads = [.. Enumerable.Range(0, 3).Select(t => new Thread(() =>
         {
-            for (int i = 0; i < Each; i++) { inbox.Post(new InboxItem(XX((ulong)t), Frame: new byte[i % 7], Subject: i); }
+            for (int i = 0; i < Each; i++) { inbox.Post(new InboxItem(InboxKind.Action, Subject: i, Share: t)); }
         }))];
         Array.ForEach(threads, static thread => thread.Start());
 
