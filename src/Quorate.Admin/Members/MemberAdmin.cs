@@ -78,13 +78,14 @@ internal sealed class MemberAdmin(ServedKeyspace served, ClusterRecords records)
 
     public async ValueTask<EtcdResult> Remove(MemberRemoveRequest request, EtcdCall call)
     {
-        if (await AskVolumes(new(request.ID), call).ConfigureAwait(false) is { } objection) { return objection; }
+        if (!served.IsDefault) { return EtcdErrors.OnlyInDefaultKeyspace; }
         if (await _node.PlacementsAsync().ConfigureAwait(false) is { } report
             && LabelRules.AgainstLeaving(report, new(request.ID), _node.IsConnectedTo(new(request.ID))) is { } reason)
         {
             return EtcdErrors.CannotLeave(reason);
         }
 
+        if (await AskVolumes(new(request.ID), call).ConfigureAwait(false) is { } objection) { return objection; }
         if (await ProposeRemoval(request.ID, call).ConfigureAwait(false) is { } error) { return error; }
         var response = new MemberRemoveResponse { Header = served.ClusterHeader() };
         await AddMembersNow(response.Members, call).ConfigureAwait(false);
@@ -113,7 +114,6 @@ internal sealed class MemberAdmin(ServedKeyspace served, ClusterRecords records)
     // The cluster's records show where volumes are, but only a volume knows which replicas have its files.
     private async ValueTask<EtcdError?> AskVolumes(NodeId member, EtcdCall call)
     {
-        if (!served.IsDefault) { return EtcdErrors.OnlyInDefaultKeyspace; }
         try
         {
             foreach (IChunkDoor door in _member.Kinds.All.Select(static kind => kind.Chunks).OfType<IChunkDoor>())

@@ -14,7 +14,7 @@ public static class SitePlaces
     /// <param name="mayShare">
     /// True if a site without a place of its own is to share members with other sites, as evenly as possible.
     /// </param>
-    /// <param name="label">Members with this label come first. To allow no others, leave them out of the report.</param>
+    /// <param name="label">Members with this label come first. To allow no others, filter the report.</param>
     public static ImmutableArray<SitePlace> Choose(
         PlacementReport report, IEnumerable<string> regions, int replicas, IEnumerable<NodeId> taken,
         bool mayShare = false, string label = "")

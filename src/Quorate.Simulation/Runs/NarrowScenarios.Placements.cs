@@ -40,11 +40,11 @@ internal static partial class NarrowScenarios
         };
     }
 
-    /// <summary>As <see cref="Planner"/>, and in every second seed keyspaces are tied to labels and untied.</summary>
+    /// <summary>As <see cref="Planner"/>, and in half of the seeds keyspaces are tied to labels and untied.</summary>
     public static SimPlan PlannerWithLabels(ulong seed)
     {
         SimPlan plan = Planner(seed);
-        return plan with { Options = plan.Options with { HasLabels = seed % 2 == 0 } };
+        return plan with { Options = plan.Options with { HasLabels = seed % 4 >= 2 } };
     }
 
     /// <summary>
