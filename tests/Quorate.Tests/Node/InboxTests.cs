@@ -14,7 +14,7 @@ public sealed class InboxTests
     [Fact]
     public void Requests_beyond_the_count_are_refused_until_the_loop_has_taken_some_and_the_rest_never_is()
     {
-        var inbox = new Inbox(maxRequests: 2, maxRequestFrame: 1_000_000);
+        var inbox = new Inbox(maxRequests: 2, maxRequestBytes: 1_000_000);
         Assert.Null(inbox.PostRequest(Request, ShardId.First, 10, out _));
         Assert.Null(inbox.PostRequest(Request, ShardId.First, 10, out _));
         Assert.Equal(RequestOutcome.TooBusy, inbox.PostRequest(Request, ShardId.First, 10, out _));
@@ -28,7 +28,7 @@ public sealed class InboxTests
     [Fact]
     public void Requests_beyond_the_bytes_are_refused_but_a_large_one_alone_is_not()
     {
-        var inbox = new Inbox(maxRequests: 100, maxRequestFrame: 2000);
+        var inbox = new Inbox(maxRequests: 100, maxRequestBytes: 2000);
         Assert.Null(inbox.PostRequest(Request, ShardId.First, 50_000, out _));
         Assert.Equal(RequestOutcome.TooBusy, inbox.PostRequest(Request, ShardId.First, 1, out _));
         Assert.Equal((1, 50_256L), inbox.Waiting);
