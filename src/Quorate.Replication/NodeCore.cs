@@ -200,10 +200,9 @@ public sealed partial class NodeCore : IDisposable
     /// <inheritdoc cref="ControlTurns.Request"/>
     public void Control(Action work) => ControlTurns.Request(work);
 
-    /// <summary>The connection to a peer broke, so what was sent last may be lost.</summary>
+    /// <summary>Calls <see cref="ShardLoop.Disconnected"/> on every loop.</summary>
     public void Disconnected(NodeId peer)
     {
-        Peers.Disconnected(peer);
         foreach (ShardLoop loop in Loops) { loop.Send(() => loop.Disconnected(peer)); }
     }
 

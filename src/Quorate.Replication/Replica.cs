@@ -52,6 +52,7 @@ internal sealed partial class Replica
     private long _changedTick;
     private ImmutableArray<NodeId> _members;
     private bool _isDiscarded;
+    private bool _isHeartbeatDue; // Its next heartbeats are urgent.
     private long _forgottenBefore;
 
     /// <summary>Opens its files, and touches nothing of the node: on any thread. <see cref="AfterOpen"/> is the rest.</summary>
@@ -340,6 +341,7 @@ internal sealed partial class Replica
         if (!IsTombstoned)
         {
             _raft.Tick();
+            _isHeartbeatDue |= Now % Config.Raft.HeartbeatTicks == 0;
             _steps.Tick();
             _proposals.Tick();
             _reads.Tick();
@@ -392,6 +394,7 @@ internal sealed partial class Replica
             }
 
             foreach (RaftMessage message in ready.Messages) { Send(message); }
+            _isHeartbeatDue = _isHeartbeatDue && !ready.Messages.Any(static message => message is Heartbeat);
             if (ready.PersistToken != 0) { Log.Open.Then(this, ready.PersistToken, ready.MessagesAfterPersist); }
             foreach (LogEntry entry in ready.Committed) { _committed.Enqueue(entry); }
             _reads.TakeReadStates(ready);
@@ -479,7 +482,12 @@ internal sealed partial class Replica
     /// <inheritdoc cref="ReplicaReports.Detail"/>
     public ShardDetail Detail(int entries, PeerHearing hearing) => _reports.Detail(entries, hearing);
 
-    public (LogIndex Applied, ulong Hash) Hash() => (_engine.Applied.Index, StateHash.Of(_machine, _engine));
+    /// <summary>The hash of its state. The part of an entry that is not published yet does not count.</summary>
+    public (LogIndex Applied, ulong Hash) Hash()
+    {
+        using IReadView? view = IsUnfinished ? _engine.OpenReadView() : null;
+        return (_engine.Applied.Index, StateHash.Of(_machine, (IStoreReader?)view ?? _engine));
+    }
 
     /// <summary>False if a snapshot has replaced the engine, or the replica was discarded.</summary>
     public bool Uses(StorageEngine engine) => engine == _engine && !_isDiscarded;
@@ -504,6 +512,7 @@ internal sealed partial class Replica
         IsTombstoned = true;
         _isDiscarded = true;
         _committed.Clear();
+        _foreseen.Clear(); // It may still wait in the apply queue, and its engine is freed now.
         _snapshots.AbandonReceiver();
         Close();
     }
@@ -606,10 +615,14 @@ internal sealed partial class Replica
         Invariant.Holds(message is not InstallSnapshot, $"a snapshot to {message.To} goes as files");
         if (PlaceOf(message.To) is not { Value: not 0 } node) { return; }
 
-        // Heartbeats and votes never wait behind entries. Raft does not rely on the order of messages.
-        bool isUrgent = IsSystem || message is Heartbeat or HeartbeatReply or RequestVote or RequestVoteReply;
-        PeerFrame.AddRaft(_loop.FrameTo(node, isUrgent), message);
+        PeerFrame.AddRaft(_loop.FrameTo(node, IsSystem || IsUrgent(message)), message);
     }
+
+    // Heartbeats and votes never wait behind entries. The extra heartbeats of reads do, because the leader repeats a
+    // probe for each reply, and would fill the link with copies of a probe that is still queued.
+    private bool IsUrgent(RaftMessage message) => message is Heartbeat heartbeat
+        ? _isHeartbeatDue || heartbeat.ReadRound is 0 or Heartbeat.GoodNight
+        : message is HeartbeatReply or RequestVote or RequestVoteReply;
 
     /// <summary>Where a replica lives, or lived; none if that is not known.</summary>
     public NodeId PlaceOf(ReplicaId replica) => _places.GetValueOrDefault(replica);

@@ -248,6 +248,7 @@ public sealed partial class SimNode
     private void EndSync(List<LogBatch> synced)
     {
         _log!.Sync();
+        foreach (LogBatch batch in synced) { batch.NoteSynced(); }
         int bytes = synced.Sum(static batch => batch.Records.Bytes);
         _cluster.Trace(Index, "sync", (ulong)bytes, $"{bytes} bytes of {synced.Count} batches");
         long number = ++_syncs;

@@ -45,6 +45,7 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
     private bool _isHelped;
     private bool _loopIsAskedFor;
     private bool _mustPause;
+    private bool _isTurnOwed; // A series of control turns must not starve the loop.
     private bool _owesPauseNotice;
     private volatile bool _isClosed;
 
@@ -166,8 +167,8 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
                 while (_isHelped && !_isClosed); // A helping thread runs the due ticks too.
             }
 
-            while (_isHelped || _mustPause) { Monitor.Wait(_gate); }
-            (_loopIsAskedFor, _loopRuns) = (false, true);
+            while (_isHelped || (_mustPause && !_isTurnOwed)) { Monitor.Wait(_gate); }
+            (_loopIsAskedFor, _isTurnOwed, _loopRuns) = (false, false, true);
             return TakeAll();
         }
     }
@@ -184,7 +185,7 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
         lock (_gate)
         {
             _mustPause = true;
-            _owesPauseNotice = _loopRuns || _isHelped;
+            _owesPauseNotice = _loopRuns || _isHelped || _isTurnOwed;
             return !_owesPauseNotice;
         }
     }
@@ -194,7 +195,7 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
     {
         lock (_gate)
         {
-            (_mustPause, _owesPauseNotice, _loopIsAskedFor) = (false, false, true);
+            (_mustPause, _owesPauseNotice, _loopIsAskedFor, _isTurnOwed) = (false, false, true, true);
             Monitor.PulseAll(_gate);
         }
     }

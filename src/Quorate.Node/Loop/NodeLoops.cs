@@ -126,7 +126,10 @@ internal sealed class NodeLoops : IPeerReceiver
         }
     }
 
-    void IPeerReceiver.Disconnected(NodeId peer) => System.Post(() => Core.Disconnected(peer));
+    void IPeerReceiver.Disconnected(NodeId peer)
+    {
+        foreach (NodeLoop loop in All) { loop.Post(() => Core.Loops[loop.Index].Disconnected(peer)); }
+    }
 
     private NodeLoop TakeLast(ref uint loops)
     {

@@ -113,7 +113,9 @@ internal sealed class SyncThread
             WriteTaken();
             lock (_gate)
             {
-                if (_waiting.Count > 0 && turn < MostTurnsElsewhere && !_isStopping && !_hasFailed) { continue; }
+                // A loop to which this thread now owes a turn must not wait for the fsyncs of the other loops.
+                bool mayGoOn = turn < MostTurnsElsewhere && !DoorThread.IsOwing && !_isStopping && !_hasFailed;
+                if (_waiting.Count > 0 && mayGoOn) { continue; }
                 _isDoneElsewhere = false;
                 if (_waiting.Count == 0 && !_isStopping && !_hasFailed && !_sleepsForLong) { return; }
                 _sleepsForLong = false;
@@ -144,6 +146,7 @@ internal sealed class SyncThread
             _log.Sync();
             _lastSync = Stopwatch.GetElapsedTime(start);
             _latency.Add(_lastSync, bytes);
+            foreach (LogBatch batch in _taken) { batch.NoteSynced(); }
             _persisted(_taken);
             _taken.Clear();
         }

@@ -73,6 +73,6 @@ public interface INodeHost
     /// <returns>False if a turn still runs. The system loop then gets a turn when that one has ended.</returns>
     bool TryPause() => throw new NotSupportedException("this host has one loop");
 
-    /// <summary>Ends a pause. The loop gets a turn if it has work.</summary>
+    /// <summary>Ends a pause, and gives the loop a turn.</summary>
     void Resume() => throw new NotSupportedException("this host has one loop");
 }

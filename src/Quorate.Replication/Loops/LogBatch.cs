@@ -9,8 +9,9 @@ public sealed class LogBatch
 {
     private readonly List<(Replica Replica, ulong Token, ImmutableArray<RaftMessage> Messages)> _promises = [];
     private readonly List<Action> _actions = [];
+    private readonly LogLane _lane;
 
-    internal LogBatch(int loop, bool isSystem) => (Loop, IsSystem) = (loop, isSystem);
+    internal LogBatch(LogLane lane, int loop, bool isSystem) => (_lane, Loop, IsSystem) = (lane, loop, isSystem);
 
     /// <summary>What the host writes.</summary>
     public WalBatch Records { get; } = new();
@@ -22,6 +23,9 @@ public sealed class LogBatch
     public bool IsSystem { get; }
 
     internal bool HasFollowUps => _promises.Count + _actions.Count > 0;
+
+    /// <summary>Notes on the syncing thread that it is durable, so that a slow loop is not taken for a slow disk.</summary>
+    public void NoteSynced() => _lane.Synced++;
 
     /// <summary>Lets a replica send its messages once the batch is durable.</summary>
     internal void Then(Replica replica, ulong token, ImmutableArray<RaftMessage> messages) =>

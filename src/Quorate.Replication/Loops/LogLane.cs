@@ -13,17 +13,22 @@ internal sealed class LogLane(INodeHost host, int loop, bool isSystem)
 
     private readonly Queue<LogBatch> _inFlight = [];
     private readonly Stack<LogBatch> _spare = [];
+    private LogBatch? _open;
     private LogBatch? _newest;
+    private long _returned;
     private long _spareBytes;
 
     /// <summary>The batch that takes new records.</summary>
-    public LogBatch Open { get; private set; } = new(loop, isSystem);
+    public LogBatch Open => _open ??= new(this, loop, isSystem);
 
     /// <summary>The number of batches that the host has got. A gauge.</summary>
     public long Submitted { get; private set; }
 
-    /// <summary>The number of those that have come back. A gauge.</summary>
-    public long Durable { get; private set; }
+    /// <summary>The number of those that the host has reported with <see cref="LogBatch.NoteSynced"/>.</summary>
+    public long Synced { get; set; }
+
+    /// <summary>The number of those that are durable. A gauge.</summary>
+    public long Durable => Math.Max(Synced, _returned);
 
     /// <summary>True if no batch is in flight.</summary>
     public bool IsIdle => _inFlight.Count == 0;
@@ -54,15 +59,14 @@ internal sealed class LogLane(INodeHost host, int loop, bool isSystem)
         _newest = batch;
         Submitted++;
         host.Persist(batch);
-        Open = _spare.TryPop(out LogBatch? spare) ? spare : new(loop, isSystem);
-        _spareBytes = _spare.Count == 0 ? 0 : _spareBytes - Open.Records.Capacity;
+        if (_spare.TryPop(out _open)) { _spareBytes -= _open.Records.Capacity; }
     }
 
     /// <summary>Takes a durable batch back.</summary>
     public void Persisted(LogBatch batch)
     {
         Invariant.Holds(_inFlight.Dequeue() == batch, $"a batch of {batch.Records.Bytes} bytes came back out of order");
-        Durable++;
+        _returned++;
         batch.RunFollowUps();
         batch.Records.Clear();
         if (_spareBytes + batch.Records.Capacity > MaxSpareBytes) { return; } // A burst leaves many large batches.

@@ -35,17 +35,18 @@ public sealed partial class ShardLoop
         return true;
     }
 
+    /// <summary>The connection to a peer broke. Sleeping replicas find that out at their next check.</summary>
+    public void Disconnected(NodeId peer)
+    {
+        if (IsSystem) { _member.Peers.Disconnected(peer); }
+        foreach (Replica replica in Sleep.Awake) { replica.Disconnected(peer); }
+    }
+
     /// <summary>Returns the frame that takes the next item for a peer.</summary>
     internal ByteWriter FrameTo(NodeId peer, bool isUrgent)
     {
         CheckOwner();
         return (isUrgent ? _urgent : _bulk).FrameTo(peer);
-    }
-
-    /// <summary>The connection to a peer broke. Sleeping replicas find that out at their next check.</summary>
-    internal void Disconnected(NodeId peer)
-    {
-        foreach (Replica replica in Sleep.Awake) { replica.Disconnected(peer); }
     }
 
     private void SendFrames()

@@ -17,6 +17,9 @@ public sealed partial class ShardLoop
 
     internal KeyspaceList Keyspaces => View.Map.Keyspaces;
 
+    /// <summary>The keyspaces that doors see now, which may be newer than the view's. Any thread.</summary>
+    internal KeyspaceList LatestKeyspaces => _member.Keyspaces;
+
     /// <inheritdoc cref="NodeCore.Level"/>
     internal int Level => Math.Max(View.Level, _appliedLevel);
 

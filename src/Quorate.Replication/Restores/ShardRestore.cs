@@ -104,7 +104,7 @@ internal sealed class ShardRestore(ShardLoop loop, Replica replica, IStateMachin
     private bool LagsBehindMap()
     {
         ShardId shard = replica.Shard;
-        Keyspace? keyspace = loop.Keyspaces.Find(shard);
+        Keyspace? keyspace = loop.LatestKeyspaces.Find(shard);
         if (keyspace is not null && RestoreState.Fills(keyspace, shard)) { return !keyspace.IsRestoring; }
         if (keyspace is not null || shard == ShardId.First || shard == ShardId.Cluster) { _mayLag = false; }
         return false;
