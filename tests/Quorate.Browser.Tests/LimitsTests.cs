@@ -25,7 +25,8 @@ public sealed class LimitsTests(Site site, OneMember member) : IClassFixture<One
         await Eventually.HoldsAsync(async () =>
         {
             await Task.WhenAll(Enumerable.Range(0, 3).Select(_ => member.CallAsync("ListTables", "", "\"Limit\":1")));
-            Assert.Matches("^requests on ", (await row.Locator("[data-title='Throttled']").AllInnerTextsAsync())[0]);
+            IReadOnlyList<string> throttled = await row.Locator("[data-title='Throttled']").AllInnerTextsAsync();
+            Assert.Matches("^requests on ", string.Concat(throttled));
             Assert.NotEqual("0", await row.Locator("[data-title='Requests/s']").InnerTextAsync());
         });
 

@@ -46,7 +46,7 @@ internal static class LimitRoute
             await client.CallAsync(
                 "/keyspacepb.Keyspaces/SetLimits", new KeyspaceLimitsRequest { Name = name, Limits = limits },
                 KeyspaceResponse.Parser).ConfigureAwait(false);
-            return DashboardAnswer.Done($"changed the limits of {name}");
+            return DashboardAnswer.Done($"Changed the limits of {name}.");
         }
         catch (Exception e) when (e is RefusedException or HttpRequestException)
         {

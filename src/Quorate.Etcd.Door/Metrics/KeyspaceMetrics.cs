@@ -18,7 +18,7 @@ internal static class KeyspaceMetrics
         _ => "bytes",
     };
 
-    /// <summary>Adds them to a page. There can be thousands of keyspaces, so most series of zeros are omitted.</summary>
+    /// <summary>Adds them to a page. There can be thousands of keyspaces, so unused ones are omitted.</summary>
     /// <param name="page">The page.</param>
     /// <param name="node">The member.</param>
     /// <param name="keyspace">The keyspace whose page it is. That of the default keyspace covers all.</param>

@@ -25,6 +25,7 @@ public sealed class RecoverTests : IAsyncDisposable
     {
         await StartAsync(Names);
         await RunAsync("a", "kv put key kept");
+        await Eventually.HoldsAsync(() => RunAsync("a", "keyspace update default --weight 42"));
         await RunAsync("a", "user add root:pw");
         await RunAsync("a", "user grant-role root root");
         await RunAsync("a", "auth enable");
@@ -53,6 +54,7 @@ public sealed class RecoverTests : IAsyncDisposable
         await RunAsync("a", $"recover --confirm {code} --user root:pw --timeout 0.000001", ExitCode.OutcomeUnknown);
         await RunAsync("a", $"recover --confirm {code} --user root:pw");
         Assert.Equal("key\nkept\n", await RunAsync("a", "kv get key --user root:pw"));
+        Assert.EndsWith(" 42\n", await RunAsync("a", "keyspace list --user root:pw"), StringComparison.Ordinal);
 
         // b hears it at its start. c runs first, and hears it when a is back.
         await Start("b").RefusedAsync("was given up");
