@@ -393,8 +393,14 @@ internal sealed partial class Replica
                 if (_engine.ReadsDisk && entry.Kind == EntryKind.Command) { _foreseen.Add(entry); }
             }
 
-            foreach (RaftMessage message in ready.Messages) { Send(message); }
-            _isHeartbeatDue = _isHeartbeatDue && !ready.Messages.Any(static message => message is Heartbeat);
+            bool hasSentHeartbeat = false;
+            foreach (RaftMessage message in ready.Messages)
+            {
+                Send(message);
+                hasSentHeartbeat |= message is Heartbeat;
+            }
+
+            _isHeartbeatDue &= !hasSentHeartbeat;
             if (ready.PersistToken != 0) { Log.Open.Then(this, ready.PersistToken, ready.MessagesAfterPersist); }
             foreach (LogEntry entry in ready.Committed) { _committed.Enqueue(entry); }
             _reads.TakeReadStates(ready);
