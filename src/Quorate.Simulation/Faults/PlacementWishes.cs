@@ -47,10 +47,7 @@ public sealed record PlacementWishes : SimFault
                 _ => new KvCommand.MemberSetMode(some, MemberMode.Full, 0),
             };
             Ask(cluster, random, wish);
-            if (!cluster.Options.HasLabels) { return; }
-            string tied = keyspace == 0 ? KeyspaceRules.DefaultName : $"served-{keyspace}";
-            string label = Labels[random.Below(Labels.Length)];
-            Ask(cluster, random, new KvCommand.KeyspaceLabel(tied, label, Copies: 3 * random.Below(2)));
+            if (cluster.Options.HasLabels) { Tie(cluster, random); }
         });
     }
 
@@ -76,6 +73,17 @@ public sealed record PlacementWishes : SimFault
             cluster.Demand(isWell, SimCheck.Protocol, $"{group.Shard.Shard} has a copy on a member that leaves: {string.Join(' ', group.Shard.Wanted)}");
 
             bool HasLabel(NodeId node) => cluster.Options.LabelsOf(node).Satisfies(group.Shard.Label);
+        }
+    }
+
+    private static void Tie(SimCluster cluster, Prng random)
+    {
+        for (int i = 0; i <= cluster.Options.Keyspaces; i++)
+        {
+            if (!random.Chance(1, 2)) { continue; }
+            string name = i == 0 ? KeyspaceRules.DefaultName : $"served-{i}";
+            string label = Labels[random.Below(Labels.Length)];
+            Ask(cluster, random, new KvCommand.KeyspaceLabel(name, label, Copies: random.Chance(1, 4) ? 3 : 0));
         }
     }
 
