@@ -12,11 +12,12 @@ public sealed class KillTests(ITestOutputHelper output)
 {
     [Fact]
     [Trait("Category", "Long")]
-    public Task Acknowledged_writes_survive_kill_9() => KillAsync(rounds: 2);
+    public Task Acknowledged_writes_survive_kill_9() => KillAsync(rounds: 2, "etcd");
 
     [Fact]
     [Trait("Category", "Long")]
-    public Task Acknowledged_writes_survive_kill_9_of_the_leader_and_of_all() => KillAsync(rounds: 10);
+    public Task Acknowledged_writes_survive_kill_9_of_the_leader_and_of_all() =>
+        KillAsync(rounds: 10, "start", loops: 3);
 
     // Goal: SIGTERM hands leadership over and ends with exit code 0; a client that retries sees no failed write. Method: the leader says that it has seen the next one's
     // term before it ends. A transfer may take an election timeout, so a long one outlasts a stall of the machine.
@@ -39,9 +40,11 @@ public sealed class KillTests(ITestOutputHelper output)
 
     // Goal: kill -9 of the leader in each round, and of all nodes at once in some, loses no acknowledged write, and the others take over each time. Method: a client writes
     // through every node all the time and notes what was acknowledged; in the end every noted key is read through every node.
-    private async Task KillAsync(int rounds)
+    private async Task KillAsync(int rounds, string verb, int? loops = null)
     {
-        using ClusterProcesses cluster = ClusterProcesses.StartReady(3);
+        string directory = Directory.CreateTempSubdirectory("quorate-conformance-").FullName;
+        using var cluster = new ClusterProcesses(3, verb, directory) { Loops = loops };
+        cluster.StartAll();
         await cluster.FindLeaderAsync();
         using var stop = new CancellationTokenSource();
         var acknowledged = new ConcurrentDictionary<string, string>();

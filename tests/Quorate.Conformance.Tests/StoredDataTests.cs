@@ -34,6 +34,7 @@ public sealed class StoredDataTests
         foreach (string directory in new[] { "one", "one-killed", "three" })
         {
             ServerProcess[] servers = MembersOf(stored, directory);
+            SetLoops(servers, 3, 3, 1);
             foreach (ServerProcess server in servers) { server.Start(); }
             foreach (ServerProcess server in servers)
             {
@@ -42,6 +43,7 @@ public sealed class StoredDataTests
             }
 
             foreach (ServerProcess server in servers) { server.Kill(); }
+            SetLoops(servers, directory == "one" ? 4 : 1, 4, 3);
             foreach (ServerProcess server in servers) { server.Start(); }
             foreach (ServerProcess server in servers) { server.WaitUntilReady(); }
             await stored.DemandAnswersAsync(Store, servers[^1]);
@@ -79,7 +81,7 @@ public sealed class StoredDataTests
     }
 
     // Goal: the Redis, sharded Redis and Kafka keyspaces of three killed members open whole. They stay whole after this
-    // build has written to them at its own feature level and was killed too.
+    // build has written to them at its own feature level and was killed too. Every member changes its number of loops.
     [Theory]
     [MemberData(nameof(ReleasesWithKinds))]
     public async Task Redis_and_Kafka_keyspaces_open_whole_take_writes_and_open_again(string release)
@@ -87,6 +89,7 @@ public sealed class StoredDataTests
         using var stored = new StoredData(release);
         KindPorts[] ports = [new(), new(), new()];
         ServerProcess[] servers = [.. stored.Members("kinds", i => ports[i].Flags, "m0", "m1", "m2")];
+        SetLoops(servers, 1, 3, 3);
         ServerProcess.StartAll(servers);
         foreach (KindPorts member in ports) { await stored.DemandClientOutputAsync(member); }
 
@@ -95,8 +98,10 @@ public sealed class StoredDataTests
         foreach (ServerProcess server in servers) { server.WaitForLog($"feature-level level={FeatureLevel.Newest}"); }
         await DemandWritesAsync(ports[0]);
         foreach (ServerProcess server in servers) { server.Kill(); }
+        SetLoops(servers, 3, 1, 4);
         ServerProcess.StartAll(servers);
         await stored.DemandClientOutputAsync(ports[^1]);
+        foreach (KindPorts member in ports) { await DemandWrittenAsync(member); }
     }
 
     // Goal: the backups of a Redis, a sharded Redis and a Kafka keyspace are restored whole, and take writes.
@@ -153,6 +158,7 @@ public sealed class StoredDataTests
         foreach (ServerProcess server in servers) { server.WaitForLog($"feature-level level={FeatureLevel.Newest}"); }
         await DemandWritesOfShapesAsync(ports[1]);
         foreach (ServerProcess server in servers) { server.Kill(); }
+        SetLoops(servers, 4, 3, 1);
         ServerProcess.StartAll(servers);
         await stored.DemandClientOutputAsync(ports[^1]);
     }
@@ -212,11 +218,17 @@ public sealed class StoredDataTests
     private static ServerProcess[] MembersOf(StoredData stored, string directory) =>
         [.. stored.Members(directory, [.. Directory.EnumerateDirectories(stored[directory]).Select(static path => Path.GetFileName(path)).Order(StringComparer.Ordinal)])];
 
+    private static void SetLoops(ServerProcess[] servers, params int[] loops)
+    {
+        foreach ((ServerProcess server, int count) in servers.Zip(loops)) { server.Loops = count; }
+    }
+
     private static (KindPorts[] Ports, ServerProcess[] Servers) StartInRegions(StoredData stored, string directory)
     {
         KindPorts[] ports = [KindPorts.OfShapes(), KindPorts.OfShapes(), KindPorts.OfShapes()];
         ServerProcess[] servers =
             [.. stored.Members(directory, i => [$"--zone=r{i}", .. ports[i].Flags], "m0", "m1", "m2")];
+        SetLoops(servers, 3, 1, 3);
         ServerProcess.StartAll(servers);
         return (ports, servers);
     }
@@ -240,6 +252,16 @@ public sealed class StoredDataTests
         }
 
         Tool.Run(Tool.Find("kcat"), ["-b", member.Address("kafka"), "-P", "-t", "new"], "value\n").Succeeded();
+    }
+
+    // Reads what DemandWritesAsync wrote to the Redis keyspaces.
+    private static async Task DemandWrittenAsync(KindPorts member)
+    {
+        foreach (string keyspace in new[] { "redis", "sharded" })
+        {
+            using var client = new RedisClient(member[keyspace]);
+            await Eventually.TrueAsync(() => client.Do("SELECT 5") == "OK" && client.Do("GET new") == "value");
+        }
     }
 
     // Members ask each other what they can do at the addresses that the cluster has on record, and those are of the day on which the data was stored.

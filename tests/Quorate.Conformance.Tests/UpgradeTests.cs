@@ -40,6 +40,7 @@ public sealed class UpgradeTests
         foreach (ServerProcess server in cluster.Servers) { server.Build = released; }
         cluster.StartAll();
         (ServerProcess a, ServerProcess b, ServerProcess c) = (cluster.Servers[0], cluster.Servers[1], cluster.Servers[2]);
+        (a.Loops, b.Loops, c.Loops) = (3, 1, 3);
 
         using var journal = new Journal(cluster.DataDirectory, []);
         using QuorateClient client = cluster.Client();
@@ -125,7 +126,8 @@ public sealed class UpgradeTests
     // protocols make progress in every mix and lose no acknowledged write. The records of an idempotent producer stay
     // in order. No member uses this build's feature level before the last one has it.
     // Method: a member that stops gives up every group that it leads. So the release leads this build after the first
-    // restart, and this build leads the release after the third.
+    // restart, and this build leads the release after the third. The release serves beside members with three loops,
+    // and opens the data of one of them. In the end the members have four loops, three and one.
     [Theory]
     [InlineData(Release.Second)]
     [InlineData(Release.Third)]
@@ -148,6 +150,7 @@ public sealed class UpgradeTests
         cluster.StartAll();
         (ServerProcess a, ServerProcess b, ServerProcess c) =
             (cluster.Servers[0], cluster.Servers[1], cluster.Servers[2]);
+        (a.Loops, b.Loops, c.Loops) = (3, 3, 1);
 
         await CreateAsync("sharded", "--kind", "redis", "--groups", "2");
         if (!isSecond) { await CreateAsync("sites", "--kind", "dynamodb", "--sites", "3"); }
@@ -179,6 +182,7 @@ public sealed class UpgradeTests
             await RestartAsync(b, current);
             await RestartAsync(c, released);
             await RestartAsync(a, released);
+            a.Loops = 4;
             await RestartAsync(a, current);
             Assert.All(cluster.Servers, one => Assert.DoesNotContain(newestLevel, one.Log, StringComparison.Ordinal));
             if (isSecond) { await DemandRefusalsAsync(); }

@@ -51,6 +51,15 @@ public sealed class ClusterProcesses : IDisposable
 
     public ImmutableArray<ServerProcess> Servers { get; }
 
+    /// <summary>Sets <see cref="ServerProcess.Loops"/> of every server. Null changes nothing.</summary>
+    public int? Loops
+    {
+        init
+        {
+            foreach (ServerProcess server in Servers) { server.Loops = value ?? server.Loops; }
+        }
+    }
+
     /// <summary>All client URLs, as etcdctl's --endpoints takes them.</summary>
     public string Endpoints => string.Join(',', Servers.Select(server => $"127.0.0.1:{server.ClientPort}"));
 

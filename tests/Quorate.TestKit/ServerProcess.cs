@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
@@ -43,7 +44,15 @@ public sealed class ServerProcess : IDisposable
     public static string Binary { get; } =
         Environment.GetEnvironmentVariable("TESTED_BINARY") is { Length: > 0 } named ? named : Path.Combine(AppContext.BaseDirectory, "quorate");
 
+    /// <summary>The loops of each member whose test chooses none, from TESTED_LOOPS; null if that is not set.</summary>
+    public static int? TestedLoops { get; } = Environment.GetEnvironmentVariable("TESTED_LOOPS") is { Length: > 0 } text
+        ? int.Parse(text, CultureInfo.InvariantCulture)
+        : null;
+
     public string Name { get; }
+
+    /// <summary>Its loops from the next start on; null for the default. Releases and the verb etcd ignore it.</summary>
+    public int? Loops { get; set; } = TestedLoops;
 
     /// <summary>What runs; another release than the one under test, if a test says so before a start.</summary>
     public string Build { get; set; } = Binary;
@@ -128,6 +137,7 @@ public sealed class ServerProcess : IDisposable
         foreach (string argument in _arguments) { start.ArgumentList.Add(argument); }
         Tool.RemoveOurVariables(start);
         start.Environment["ETCD_LOG_FORMAT"] = "text"; // Tests read the lines of either verb.
+        if (Loops is not null && Build == Binary) { start.Environment["QUORATE_LOOPS"] = $"{Loops}"; }
         _isReady = false;
         _process?.Dispose();
         _process = Launch(start);
@@ -172,7 +182,7 @@ public sealed class ServerProcess : IDisposable
         get
         {
             string line = File.ReadLines($"/proc/{ProcessId}/status").First(l => l.StartsWith("VmRSS:", StringComparison.Ordinal));
-            return 1024 * long.Parse(line.Split(' ', StringSplitOptions.RemoveEmptyEntries)[1], System.Globalization.CultureInfo.InvariantCulture);
+            return 1024 * long.Parse(line.Split(' ', StringSplitOptions.RemoveEmptyEntries)[1], CultureInfo.InvariantCulture);
         }
     }
 
@@ -198,7 +208,7 @@ public sealed class ServerProcess : IDisposable
 
     /// <summary>A signal by name, as kill(1) sends it.</summary>
     public void Signal(string name) =>
-        Tool.Run("/bin/kill", [$"-{name}", ProcessId.ToString(System.Globalization.CultureInfo.InvariantCulture)]).Succeeded();
+        Tool.Run("/bin/kill", [$"-{name}", ProcessId.ToString(CultureInfo.InvariantCulture)]).Succeeded();
 
     /// <summary>Waits for its end and gives its exit code.</summary>
     public int WaitForExit()

@@ -34,6 +34,7 @@ public sealed class AmqpClientTests
         int[] ports = ServerProcess.FreePorts(3);
         string directory = Directory.CreateTempSubdirectory("quorate-amqp-").FullName;
         using var cluster = new ClusterProcesses(3, "start", directory, i => ["--amqp-listen", Url(ports[i])]);
+        cluster.Servers[0].Loops = cluster.Servers[1].Loops = 3; // The third keeps the default.
         cluster.StartAll();
         ServerProcess leader = await cluster.LeaderOfAsync("amqp");
         int index = cluster.Servers.IndexOf(leader);

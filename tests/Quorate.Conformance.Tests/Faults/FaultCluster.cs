@@ -13,8 +13,10 @@ namespace Quorate.Conformance.Tests.Faults;
 /// </summary>
 internal sealed class FaultCluster : IDisposable
 {
+    private const int AdminPort = 2378;
     private const int ClientPort = 2379;
     private const int PeerPort = 2380;
+    private const string Keyspace = "data";
     private const int DiskMegabytes = 96;
     private const int Killed = 128 + 9; // The exit code of whom SIGKILL has ended.
 
@@ -36,7 +38,8 @@ internal sealed class FaultCluster : IDisposable
     /// <param name="directory">Holds their data.</param>
     /// <param name="needs">What the faults to come need.</param>
     /// <param name="settings">Flags for each of them.</param>
-    public FaultCluster(NetworkLab lab, string directory, FaultNeeds needs, params IEnumerable<string> settings)
+    /// <param name="usesDataLoop">True for three loops; <see cref="CreateKeyspaceAsync"/> must follow.</param>
+    public FaultCluster(NetworkLab lab, string directory, FaultNeeds needs, string[] settings, bool usesDataLoop)
     {
         Lab = lab;
         _directory = directory;
@@ -45,7 +48,7 @@ internal sealed class FaultCluster : IDisposable
         _loopDisks = needs.HasFlag(FaultNeeds.LoopDisk) ? [.. nodes.Select(node => new LoopDisk(DataDirectoryOf(node), DiskMegabytes))] : [];
         _shims = needs.HasFlag(FaultNeeds.Shim) ? [.. nodes.Select(node => new Shim(DataDirectoryOf(node)))] : [];
         string cluster = string.Join(',', Enumerable.Range(0, lab.Nodes).Select(i => $"n{i}=http://{lab.AddressOf(i)}:{PeerPort}"));
-        Servers = [.. Enumerable.Range(0, lab.Nodes).Select(i => NewServer(i, cluster, [.. settings]))];
+        Servers = [.. Enumerable.Range(0, lab.Nodes).Select(i => NewServer(i, cluster, settings, usesDataLoop))];
         _locks = [.. Servers.Select(_ => new Lock())];
         _lives = [.. Servers.Select(_ => new Life())];
         _keptDown = new int[Servers.Length];
@@ -73,6 +76,18 @@ internal sealed class FaultCluster : IDisposable
 
     /// <summary>Ends of servers that were neither wanted nor the right answer to a fault of the disk, and the like.</summary>
     public ConcurrentQueue<string> Complaints { get; } = new();
+
+    /// <summary>Creates the keyspace that a data loop holds, and waits until every server serves it.</summary>
+    public Task CreateKeyspaceAsync() => Eventually.HoldsAsync(async () =>
+    {
+        // The cluster refuses it until every member has reported its feature level.
+        Tool.Quorate("keyspace", "create", Keyspace, "--endpoints", $"{Servers[0].Host}:{AdminPort}");
+        foreach (Uri endpoint in Endpoints)
+        {
+            using var client = new RpcClient([endpoint]);
+            await client.CallAsync(Rpcs.Range, KeyValues.One("none"), Eventually.Deadline);
+        }
+    });
 
     /// <summary>Where a server keeps its data.</summary>
     public string DataDirectoryOf(int node) => Path.Combine(_directory, "n" + node.ToString(CultureInfo.InvariantCulture));
@@ -227,19 +242,22 @@ internal sealed class FaultCluster : IDisposable
         _stop.Dispose();
     }
 
-    private ServerProcess NewServer(int node, string cluster, string[] settings)
+    private ServerProcess NewServer(int node, string cluster, string[] settings, bool usesDataLoop)
     {
         string address = Lab.AddressOf(node);
+        string clientUrl = $"http://{address}:{(usesDataLoop ? AdminPort : ClientPort)}";
+        string[] keyspace = usesDataLoop ? ["--keyspace-listen", $"{Keyspace}=http://{address}:{ClientPort}"] : [];
         return new ServerProcess(
             $"n{node}", ClientPort, PeerPort,
             [
                 "start", "--name", $"n{node}", "--data-dir", DataDirectoryOf(node), "--allow-plaintext",
-                "--listen-client-urls", $"http://{address}:{ClientPort}", "--advertise-client-urls", $"http://{address}:{ClientPort}",
+                "--listen-client-urls", clientUrl, "--advertise-client-urls", clientUrl, .. keyspace,
                 "--listen-peer-urls", $"http://{address}:{PeerPort}", "--initial-advertise-peer-urls", $"http://{address}:{PeerPort}",
                 "--initial-cluster", cluster, "--initial-cluster-token", "faults", .. settings,
             ])
         {
             Host = address,
+            Loops = usesDataLoop ? 3 : ServerProcess.TestedLoops,
             Launch = start =>
             {
                 if (_shims.Length > 0) { _shims[node].AddTo(start); }

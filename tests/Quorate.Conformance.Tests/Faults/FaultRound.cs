@@ -22,6 +22,9 @@ internal sealed record FaultRoundOptions
 
     public int Nodes { get; init; } = 3;
 
+    /// <summary>True for three loops, and a keyspace other than <c>default</c>, which the system loop holds.</summary>
+    public bool UsesDataLoop { get; init; }
+
     /// <summary>etcdctl and python3-etcd3 take part, where they are installed.</summary>
     public bool WithOtherClients { get; init; } = true;
 }
@@ -119,7 +122,7 @@ internal sealed class FaultRound : IDisposable
     {
         FaultNeeds needs = _options.Faults.Aggregate(FaultNeeds.None, (all, one) => all | one.Needs);
         using var lab = new NetworkLab(_options.Nodes, _options.Seed);
-        using var cluster = new FaultCluster(lab, _directory, needs, Settings(_options.Seed));
+        using var cluster = new FaultCluster(lab, _directory, needs, Settings(_options.Seed), _options.UsesDataLoop);
         string? problem = null;
         try
         {
@@ -141,6 +144,7 @@ internal sealed class FaultRound : IDisposable
 
     private async Task<string?> RunAsync(FaultCluster cluster)
     {
+        if (_options.UsesDataLoop) { await cluster.CreateKeyspaceAsync(); }
         var random = new Random(_options.Seed);
         using var stopClients = new CancellationTokenSource();
         using var stopFaults = new CancellationTokenSource();

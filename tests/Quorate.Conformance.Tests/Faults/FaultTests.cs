@@ -25,14 +25,12 @@ public sealed class FaultTests(ITestOutputHelper output)
     // is what takes long. A fault that has no effect fails the test.
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Promises_hold_under_faults_of(string kind)
-    {
-        ILookup<bool, RealFault> possible = RealFaults.All.Where(fault => fault.Kind == kind)
-            .ToLookup(static fault => fault.Unavailable is null);
-        await DemandAsync(new FaultRoundOptions { Seed = 1, Faults = [.. possible[true]] });
-        string[] untried = [.. possible[false].Select(static fault => $"{fault}: {fault.Unavailable}")];
-        Assert.SkipWhen(untried.Length > 0, $"This machine cannot inject {string.Join("; ", untried)}");
-    }
+    public Task Promises_hold_under_faults_of(string kind) => DemandInTurnAsync(fault => fault.Kind == kind);
+
+    // Goal: the same for a keyspace on a data loop, which shares the log with the member's other loops.
+    [Fact]
+    public Task Promises_hold_under_faults_of_processes_and_power_on_a_data_loop() =>
+        DemandInTurnAsync(static fault => fault.Row is "P1" or "P4" or "D1", usesDataLoop: true);
 
     // Goal: the same under several at once, for which nobody has thought of a test.
     [Fact]
@@ -96,6 +94,15 @@ public sealed class FaultTests(ITestOutputHelper output)
         Assert.True(problems.Count == 0, string.Join("\n\n", problems));
     }
 
+    private async Task DemandInTurnAsync(Func<RealFault, bool> isChosen, bool usesDataLoop = false)
+    {
+        ILookup<bool, RealFault> possible =
+            RealFaults.All.Where(isChosen).ToLookup(static fault => fault.Unavailable is null);
+        await DemandAsync(new() { Seed = 1, Faults = [.. possible[true]], UsesDataLoop = usesDataLoop });
+        string[] untried = [.. possible[false].Select(static fault => $"{fault}: {fault.Unavailable}")];
+        Assert.SkipWhen(untried.Length > 0, $"This machine cannot inject {string.Join("; ", untried)}");
+    }
+
     private static FaultRoundOptions Draw(int seed)
     {
         var random = new Random(seed);
@@ -111,6 +118,7 @@ public sealed class FaultTests(ITestOutputHelper output)
             Faults = [.. possible.Take(random.Next(1, 4))],
             Traffic = TimeSpan.FromSeconds(random.Next(40, 70)),
             Nodes = random.Next(5) == 0 ? 5 : 3,
+            UsesDataLoop = random.Next(2) == 0,
         };
     }
 

@@ -17,6 +17,7 @@ public abstract class SignedCluster : IDisposable
         (_kind, _directory) = (kind, Directory.CreateTempSubdirectory($"quorate-{kind}-").FullName);
         Cluster = new(
             Ports.Count, "start", _directory, i => [$"--{kind}-listen", $"127.0.0.1:{Ports[i]}", "--bcrypt-cost", "4"]);
+        Cluster.Servers[0].Loops = Cluster.Servers[1].Loops = 3; // The third keeps the default.
         try
         {
             Cluster.StartAll();

@@ -12,7 +12,7 @@ public sealed class KafkaKillTests(ITestOutputHelper output)
     public async Task Acknowledged_records_are_there_once_and_in_order()
     {
         const int Kills = 6;
-        using var kafka = new KafkaCluster(3);
+        using var kafka = new KafkaCluster(3, "--loops=3");
         using var producers = new NumberProducers(kafka.Brokers, 3);
         for (int round = 1; round <= Kills; round++)
         {

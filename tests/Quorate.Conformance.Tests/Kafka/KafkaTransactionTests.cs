@@ -38,7 +38,7 @@ public sealed class KafkaTransactionTests(ITestOutputHelper output)
     public async Task Sharded_transactions_are_whole_while_leaders_are_killed_and_a_member_is_drained()
     {
         (string python, string newerPython) = (KafkaCluster.FindPython(), KafkaCluster.FindNewerPython());
-        using var kafka = new KafkaCluster(5, shards: 8, replicas: 3);
+        using var kafka = new KafkaCluster(5, shards: 8, replicas: 3, "--loops=3");
         string[] topics = ["librdkafka", "kafka-python"];
         foreach (string topic in topics)
         {

@@ -12,7 +12,8 @@ internal sealed class RedisCluster : IDisposable
 
     /// <param name="count">How many servers.</param>
     /// <param name="groups">Among which the keys are spread.</param>
-    public RedisCluster(int count, int groups = 1)
+    /// <param name="loops">The loops of each server; null for the default.</param>
+    public RedisCluster(int count, int groups = 1, int? loops = null)
     {
         string keyspace = groups == 1 ? "redis" : "big";
         int[] ports = ServerProcess.FreePorts(3 * count);
@@ -24,7 +25,10 @@ internal sealed class RedisCluster : IDisposable
                     : ["--keyspace-listen", string.Create(CultureInfo.InvariantCulture, $"{keyspace}=redis://127.0.0.1:{_ports[i]}")],
                 "--keyspace-listen", string.Create(CultureInfo.InvariantCulture, $"{keyspace}=redis+cluster://127.0.0.1:{_clusterPorts[i]}"),
                 "--keyspace-listen", $"{keyspace}=redis+sentinel://127.0.0.1:{_sentinelPorts[i]}",
-            ]);
+            ])
+        {
+            Loops = loops,
+        };
         try
         {
             _cluster.StartAll();

@@ -15,7 +15,7 @@ public sealed class RedisKillTests(ITestOutputHelper output)
     {
         const int Kills = 10;
         const int Writes = 100_000;
-        using var redis = new RedisCluster(3);
+        using var redis = new RedisCluster(3, loops: 3);
         var acknowledged = new ConcurrentDictionary<string, string>();
         using var stop = new CancellationTokenSource();
         Task[] writers = [.. Enumerable.Range(0, 6).Select(i => Task.Run(() => Write(redis, i, acknowledged, stop.Token)))];

@@ -15,7 +15,7 @@ public sealed class SpreadKeyspaceTests
     {
         const string Library = "/usr/lib/python3/dist-packages/redis";
         Assert.SkipUnless(Path.Exists(Library), $"there is no {Library}; .ci/run installs it");
-        using var redis = new RedisCluster(3, groups: 16);
+        using var redis = new RedisCluster(3, groups: 16, loops: 3);
         WaitForMap(redis);
         using var writers = new RunningTool(
             "/usr/bin/env", ["-C", Path.Combine(AppContext.BaseDirectory, "programs"), $"NODES={Ports(redis.PortOf)}", $"CLUSTER={Ports(redis.ClusterPortOf)}", "/usr/bin/python3", "redis_cluster.py"]);

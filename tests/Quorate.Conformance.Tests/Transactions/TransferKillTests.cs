@@ -24,7 +24,7 @@ public sealed class TransferKillTests(ITestOutputHelper output)
     {
         double minutes = double.Parse(
             Environment.GetEnvironmentVariable("QUORATE_FAULT_MINUTES") ?? "0.5", CultureInfo.InvariantCulture);
-        using var kafka = new KafkaCluster(5);
+        using var kafka = new KafkaCluster(5, "--loops=3");
         ClusterProcesses cluster = kafka.Cluster;
         cluster.Run("keyspace create ledger --replicas 3");
         cluster.Run("keyspace create wallets --kind redis --shards 4 --replicas 3");

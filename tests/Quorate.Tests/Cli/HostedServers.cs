@@ -50,6 +50,11 @@ internal sealed class HostedServers : IAsyncDisposable
             (SettingKeys.ListenClientUrls, ClientUrl(place)), (SettingKeys.ListenPeerUrls, PeerUrl(place)),
             (SettingKeys.WalSegmentBytes, "1048576"), .. more,
         ];
+        if (ServerProcess.TestedLoops is { } loops && !more.Any(static one => one.Key == SettingKeys.Loops))
+        {
+            flags = [.. flags, (SettingKeys.Loops, $"{loops}")];
+        }
+
         var problems = new List<string>();
         ServerSettings settings = MemberSettings.Build(
             SettingsDefaults.Start, problems, [flags.Select(static f => new RawSetting(f.Key, f.Value, f.Key.Flag))]);

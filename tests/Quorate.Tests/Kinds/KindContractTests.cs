@@ -5,6 +5,7 @@ using Quorate.Doors;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Transactions;
 using Quorate.Replication;
+using Quorate.Settings;
 using Quorate.Simulation;
 using Quorate.Tests.House;
 using Quorate.Tests.StateMachines;
@@ -17,6 +18,7 @@ public sealed class KindContractTests
 {
     private static readonly string[] Names = [.. DoorTable.Kinds.Catalog.All.Select(static kind => kind.Name)];
     private static readonly string[] Three = ["a", "b", "c"];
+    private static readonly (SettingKey, string)[] ThreeLoops = [(SettingKeys.Loops, "3")];
 
     public static TheoryData<string> Kinds => [.. Names];
 
@@ -183,7 +185,7 @@ public sealed class KindContractTests
     public async Task A_data_directory_that_is_restored_from_dumps_has_their_state()
     {
         KindSample[] kinds = [.. Names.Select(Sample)];
-        await using var cluster = new KindCluster(kinds, "a");
+        await using var cluster = new KindCluster(kinds, "a") { Settings = ThreeLoops };
         await cluster.CreateAsync();
         Ledger[] ledgers = await Task.WhenAll(kinds.Select(kind => WriteSmallAndLargeAsync(cluster, kind)));
 
@@ -207,7 +209,7 @@ public sealed class KindContractTests
     public async Task A_member_serves_a_keyspace_without_a_replica_and_after_it_has_lost_one()
     {
         KindSample[] kinds = [.. Names.Select(Sample)];
-        await using var cluster = new KindCluster(kinds, Three);
+        await using var cluster = new KindCluster(kinds, Three) { Settings = ThreeLoops };
         await cluster.CreateAsync(replicas: 1);
         await Task.WhenAll(kinds.Select(async kind =>
         {
@@ -441,7 +443,7 @@ public sealed class KindContractTests
     private static async Task OnOneServerAsync(
         IReadOnlyList<KindSample> kinds, Func<KindCluster, KindSample, Task> check)
     {
-        await using var cluster = new KindCluster(kinds, "a");
+        await using var cluster = new KindCluster(kinds, "a") { Settings = ThreeLoops };
         await cluster.CreateAsync();
         foreach (KindSample kind in kinds)
         {

@@ -12,7 +12,7 @@ namespace Quorate.Tests.Kinds;
 
 /// <summary>
 /// Whole servers in this process, with a keyspace for each shape of each kind. The members a, b and c are in the region
-/// east, and d and e in west. Any other member has no zone.
+/// east, and d and e in west. Any other member has no zone. The members a and d have three loops.
 /// </summary>
 internal sealed class ShapeCluster(params string[] founders) : IAsyncDisposable
 {
@@ -168,9 +168,11 @@ internal sealed class ShapeCluster(params string[] founders) : IAsyncDisposable
             "d" or "e" => [(SettingKeys.Zone, $"west/{member}")],
             _ => [],
         };
+        (SettingKey, string)[] loops = member is "a" or "d" ? [(SettingKeys.Loops, "3")] : [];
         _servers.Machine = member == "d" ? new() { Clock = Clock } : null;
         _running[member] = _servers.Start(
-            member, [entry, (SettingKeys.KeyspaceListen, ports), (SettingKeys.ElectionTimeout, "2000"), .. zone]);
+            member,
+            [entry, (SettingKeys.KeyspaceListen, ports), (SettingKeys.ElectionTimeout, "2000"), .. zone, .. loops]);
         return _running[member].ReadyAsync();
     }
 
