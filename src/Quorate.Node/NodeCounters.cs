@@ -53,6 +53,9 @@ public sealed record NodeCounters(
     /// <summary>The counts of each loop. The system loop comes first.</summary>
     public IReadOnlyList<LoopCounters> Loops { get; init; } = [];
 
+    /// <summary>The CPU time of the log's writes and fsyncs, estimated from a sample.</summary>
+    public TimeSpan SyncCpuTime { get; init; }
+
     /// <summary>How often the data loops have paused for the controllers.</summary>
     public long ControlTurns { get; init; }
 

@@ -501,6 +501,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
         {
             LoopCpuTime = new(loops.Sum(static loop => loop.CpuTime.Ticks)),
             Loops = loops,
+            SyncCpuTime = _sync.CpuTime,
             ControlTurns = _core.ControlCost.Count,
             ControlTime = TimeSpan.FromMicroseconds(_core.ControlCost.Microseconds),
             FreeInodes = _space.FreeInodes,

@@ -251,10 +251,7 @@ internal sealed class EtcdMetrics
         page.One(
             "quorate_merge_wait_seconds_total", "counter",
             "Time that LSM compactions have paused in favor of requests.", counters.MergesWaited.TotalSeconds);
-        page.One(
-            "quorate_loop_cpu_seconds_total", "counter",
-            "CPU time of the loop that runs Raft and applies writes. At a rate near 1, more cores do not help.",
-            counters.LoopCpuTime.TotalSeconds);
+        LoopMetrics.Write(page, counters);
         if (counters.FreeBytes >= 0)
         {
             page.One(

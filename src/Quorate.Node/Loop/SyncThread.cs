@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Quorate.Core;
+using Quorate.Node.Files;
 using Quorate.Replication;
 using Quorate.Storage.Wal;
 
@@ -24,6 +25,8 @@ internal sealed class SyncThread
 
     private const int MostTurnsElsewhere = 16; // Then a door's thread is the clients' again.
 
+    private const int SyncsPerSample = 7;
+
     private readonly object _gate = new();
     private readonly WriteAheadLog _log;
     private readonly Action<List<LogBatch>> _persisted;
@@ -39,6 +42,8 @@ internal sealed class SyncThread
     private bool _isPrepared;
     private bool _isShrinking;
     private long _lastTaken;
+    private long _syncs;
+    private long _cpuTicks;
     private long _periodBegan = Stopwatch.GetTimestamp();
     private TimeSpan _lastSync;
     private volatile bool _hasFailed;
@@ -59,6 +64,9 @@ internal sealed class SyncThread
     {
         get { lock (_gate) { return (_waiting.Count, _waiting.Bytes); } }
     }
+
+    /// <summary>An estimate from a sample of the writes and fsyncs, whichever thread has run them.</summary>
+    public TimeSpan CpuTime => new(Volatile.Read(ref _cpuTicks));
 
     private bool IsPeriodOver => Stopwatch.GetElapsedTime(_periodBegan) >= ShrinkPeriod;
 
@@ -135,6 +143,7 @@ internal sealed class SyncThread
     {
         try
         {
+            TimeSpan? began = ++_syncs % SyncsPerSample == 0 ? Libc.ThreadTime() : null;
             long start = Stopwatch.GetTimestamp();
             long bytes = 0;
             foreach (LogBatch batch in _taken)
@@ -147,6 +156,7 @@ internal sealed class SyncThread
             _lastSync = Stopwatch.GetElapsedTime(start);
             _latency.Add(_lastSync, bytes);
             foreach (LogBatch batch in _taken) { batch.NoteSynced(); }
+            if (began is { } since) { _cpuTicks += (Libc.ThreadTime() - since).Ticks * SyncsPerSample; }
             _persisted(_taken);
             _taken.Clear();
         }

@@ -32,7 +32,7 @@ internal sealed class SettingsBuilder
     [
         "QUORATE_ENDPOINTS", "QUORATE_CONFIG", "QUORATE_CACERT", "QUORATE_CERT", "QUORATE_KEY",
         "QUORATE_INSECURE_SKIP_TLS_VERIFY", "QUORATE_LOCK_KEY", "QUORATE_LOCK_REV", "QUORATE_KEYSPACE", "QUORATE_USER",
-        "QUORATE_PASSWORD", "QUORATE_KAFKA_ENDPOINTS", Platform.PortableVariable,
+        "QUORATE_PASSWORD", "QUORATE_KAFKA_ENDPOINTS", "QUORATE_BENCH_SLOW_LOOPS", Platform.PortableVariable,
     ];
 
     private readonly SettingReader _read;
