@@ -12,7 +12,7 @@ page redis 60000 5
 CLIENTS="1 64" page etcd 1 3 "1 3"
 page kafka 1 3 "rabbitmq streams nats"
 page queues 2 3
-page cpu 3
+page cpu 2 3
 page nodes 2 3 "3 7"
 page dynamodb 1.5 3
 page s3 1.5 3

@@ -1,68 +1,306 @@
 #!/usr/bin/env bash
-# Measures the CPU time of an idle member, and the share of each protocol's requests that runs on the member's loop.
-# It prints the tables of docs/benchmarks/cpu.md, and needs redis-benchmark, curl, python3 and the .NET SDK.
-#   [SETTLE=15] eng/bench-cpu.sh [seconds a load: 5]
+# Measures how a member uses processors, and prints the tables of docs/benchmarks/cpu.md. It needs redis-benchmark,
+# redis-cli, python3, a C compiler and the .NET SDK. Let nothing else run meanwhile.
+#   eng/bench-cpu.sh [seconds a round: 2] [rounds: 3] [parts: idle shares slow isolation cost]
+# OLD_BINARY names a build without --loops, which the parts isolation and cost then measure too. MEMBERS ("1 3") has
+# the cluster sizes of the part shares, and SETTLE (15) the seconds before an idle member is measured. CLIENTS
+# and COLD_KEYS make the parts slow and isolation smaller.
 set -euo pipefail
+shopt -s inherit_errexit
 cd "$(dirname "$0")/.."
-seconds=${1:-5}
+seconds=${1:-2} rounds=${2:-3} parts=${*:3}
+all_parts="idle shares slow isolation cost"
+for part in ${parts:=$all_parts}; do
+  [[ " $all_parts " == *" $part "* ]] || { echo "unknown part '$part'; the parts are: $all_parts" >&2; exit 2; }
+done
 . eng/bench-lib.sh
 build_stream_load
 export AWS_ACCESS_KEY_ID=bench AWS_SECRET_ACCESS_KEY=bench AWS_EC2_METADATA_DISABLED=true
-server_command=start
-declare -A ports=([redis]=$((port + 20)) [kafka]=$((port + 21)) [s3]=$((port + 22)) [dynamodb]=$((port + 23)))
+server_command=start common_flags=${BENCH_QUORATE_FLAGS:-}
 
-# idle NAME prints a row with the mean of the running members.
-idle() {
+# Up to three servers run at a time. Server N listens on the first port of each protocol plus N. The eight keyspaces of
+# S3 and of AMQP have one port each.
+peer=$((port + 3)) redis=$((port + 6)) kafka=$((port + 9)) dynamodb=$((port + 12)) s3=$((port + 16))
+amqp=$((port + 24)) cold=$s3
+declare -A names=(
+  [put]="etcd put, one keyspace" [puts]="etcd put, 16 keyspaces" [many_puts]="etcd put, 16 keyspaces"
+  [set]="Redis SET" [pipelined]="Redis SET, 16 pipelined" [deep]="Redis SET, 256 pipelined"
+  [get]="Redis GET, 16 pipelined" [lua]="Lua script with 200 calls" [records]="Kafka produce, single records"
+  [batches]="Kafka produce, batches" [items]="DynamoDB PutItem" [objects]="S3 PUT, 4 KiB, 8 keyspaces"
+  [messages]="AMQP publish, 8 keyspaces" [one_put]="etcd put, one client" [one_set]="Redis SET, one client"
+  [none]="none" [cold]="slow reads, on a port of their own" [cold_shared]="slow reads, on the client port")
+
+figures() { python3 eng/load/cpu.py "$@"; }
+header() { printf '\n|'; printf ' %s |' "$@"; printf '\n|'; printf ' --- |%.0s' "$@"; echo; }
+calculate() { awk "BEGIN { print ($1) }"; }
+
+# addresses PREFIX FIRST_PORT SERVER...
+addresses() { local i; for i in "${@:3}"; do echo "$1$(($2 + i))"; done | paste -sd,; }
+
+# start SERVER CLUSTER FLAG...: with an empty CLUSTER, the server is a cluster of its own.
+start() {
+  local flags="$common_flags ${*:3} --keyspace-listen cache=redis+cluster://127.0.0.1:$((redis + $1))"
+  flags+=" --keyspace-listen stream=kafka://127.0.0.1:$((kafka + $1))"
+  flags+=" --keyspace-listen tables=dynamodb://127.0.0.1:$((dynamodb + $1))"
+  BENCH_QUORATE_FLAGS=$flags start_node quorate "server-$1" $((port + $1)) $((peer + $1)) "$1" \
+    "${2:-n$1=http://127.0.0.1:$((peer + $1))}"
+}
+
+start_old() { local quorate=("$OLD_BINARY"); start "$@"; }
+stop() { stop_servers KILL; rm -rf "$work"/server-*; }
+
+# create SERVER NAME OPTION...: an attempt that timed out may have created the keyspace, which gives exit code 3.
+create() { retry try_create "$@"; }
+try_create() { quorate keyspace create "${@:2}" --endpoints "127.0.0.1:$((port + $1))" || [ $? = 3 ]; }
+
+# create_all SERVER SHARDS: the keyspaces of Redis, Kafka and DynamoDB, and as many etcd keyspaces as they have shards.
+create_all() {
+  local i
+  create "$1" cache --kind redis --shards "$2"
+  create "$1" stream --kind kafka --shards "$2"
+  create "$1" tables --kind dynamodb --shards "$2"
+  for ((i = 1; i <= $2; i++)); do create "$1" "bench-$i"; done
+}
+
+# field NAME prints a number of a benchmark's JSON result. It fails if any request has failed.
+field() {
+  local result
+  result=$(cat)
+  if [[ $result == *'"errors":{"'* ]]; then echo "requests have failed: $result" >&2; return 1; fi
+  grep -oP "\"$1\":\K[0-9.]+" <<<"$result"
+}
+
+# redis_load SECONDS SERVERS OPTION...: redis-benchmark has no time limit, so the rate is from its last progress line.
+redis_load() {
+  local cluster=""
+  [[ $2 != *" "* ]] || cluster=--cluster
+  { timeout "$1" "${REDIS_BENCHMARK:-redis-benchmark}" -q -p $((redis + ${2%% *})) $cluster -n 2000000000 -d 64 \
+    -r 100000 "${@:3}" || [ $? = 124 ]; } | tr '\r' '\n' |
+    awk -F 'overall: ' '/rps=/ { rate = $2 + 0 } END { print rate + 0 }'
+}
+
+put_load() {
+  quorate bench put --duration "$1" --warm-up 0 --endpoints "$(addresses 127.0.0.1: "$port" $2)" "${@:3}" -f json |
+    field requestsPerSecond
+}
+
+s3_load() {
+  local i clients=()
+  for i in {0..7}; do
+    quorate s3 bench put --size 4KiB --clients 4 --duration "$1" --endpoints "127.0.0.1:$((s3 + i))" -f json \
+      >"$work/s3-$i" &
+    clients+=($!)
+  done
+  for i in "${clients[@]}"; do wait "$i"; done
+  cat "$work"/s3-* | field per_second | awk '{ sum += $1 } END { print sum }'
+}
+
+# load NAME SECONDS SERVERS runs a load and prints its requests per second.
+load() {
+  case $1 in
+    put) put_load "$2" "$3" --clients 64 ;;
+    puts) put_load "$2" "$3" --clients 64 --keyspaces 16 ;;
+    many_puts) put_load "$2" "$3" --clients "${CLIENTS:-2048}" --keyspaces 16 --keys 1000 ;;
+    one_put) put_load "$2" "$3" --clients 1 ;;
+    cold_shared) put_load "$2" "$3" --clients 4 --keyspace cold --keys "$cold_keys" ;;
+    cold) port=$cold put_load "$2" "$3" --clients 4 --keys "$cold_keys" ;;
+    set) redis_load "$2" "$3" -c 50 -t set ;;
+    one_set) redis_load "$2" "$3" -c 1 -t set ;;
+    pipelined) redis_load "$2" "$3" -c 50 -P 16 -t set ;;
+    deep) redis_load "$2" "$3" -c 50 -P 256 -t set ;;
+    get) redis_load "$2" "$3" -c 50 -P 16 -t get ;;
+    lua) redis_load "$2" "$3" -c "${lua_clients:-16}" eval "for i=1,200 do redis.call('incr', KEYS[1]) end" 1 \
+      n:__rand_int__ ;;
+    records) "$STREAM_LOAD" kafka "$(addresses "" $kafka $3)" wait 64 "$2" 128 | cut -d, -f1 ;;
+    batches) "$STREAM_LOAD" kafka "$(addresses "" $kafka $3)" batches 16 "$2" 1024 | cut -d, -f1 ;;
+    messages) "$STREAM_LOAD" rabbitmq "$(addresses "" $amqp {0..7})" wait 64 "$2" 128 | cut -d, -f1 ;;
+    items) quorate dynamodb bench put --clients 64 --duration "$2" --endpoints "$(addresses 127.0.0.1: $dynamodb $3)" \
+      -f json | field per_second ;;
+    objects) s3_load "$2" ;;
+    none) echo 0 ;;
+  esac
+}
+
+warm_up() { retry load "$1" 0.4 "$2"; }
+
+# in_turns ROUND lists the servers. Each round begins with another one.
+in_turns() { local i; for i in "${!pids[@]}"; do echo $(((i + $1) % ${#pids[@]})); done; }
+
+part_idle() {
+  local kind
+  header members keyspaces "share of a core, per member"
+  BENCH_QUORATE_FLAGS=$common_flags start_cluster quorate "$port" $peer 3
+  for kind in redis kafka; do create 0 $kind --kind $kind; done
   sleep "${SETTLE:-15}"
-  python3 - "$1" "$seconds" "${pids[@]}" <<'PYTHON'
-import sys, time
-name, seconds, *pids = sys.argv[1:]
-used = lambda: sum(time.clock_gettime(~int(pid) << 3 | 2) for pid in pids)  # Linux's CPU clock of another process.
-before, period = used(), 2 * float(seconds)
-time.sleep(period)
-print(f"| {len(pids)} | {name} | {(used() - before) / period / len(pids) * 100:.2f} % |", flush=True)
-PYTHON
+  figures idle "3 | etcd, Redis, Kafka" "$(calculate "$seconds * $rounds")" "${pids[@]}"
+  stop
+  BENCH_QUORATE_FLAGS="$common_flags --redis-listen $redis --kafka-listen $kafka --s3-listen $s3 \
+    --dynamodb-listen $dynamodb" start_cluster quorate "$port" $peer 1
+  for kind in redis kafka s3 dynamodb; do retry quorate keyspace status --keyspace $kind --endpoints "$urls"; done
+  sleep "${SETTLE:-15}"
+  figures idle "1 | all five kinds" "$(calculate "$seconds * $rounds")" "${pids[@]}"
+  stop
 }
 
-cpu() { curl -fsS "$urls/metrics" | grep -E '^(process|quorate_loop)_cpu_seconds_total' | sort | cut -d' ' -f2 | xargs; }
+leads_everywhere() { [ "$(redis-cli -p $redis cluster nodes | grep -c master)" = "$1" ]; }
 
-# share NAME COMMAND... runs a load and prints its row.
-share() {
-  local before=$(cpu)
-  "${@:2}" >/dev/null
-  awk -v name="$1" '{ share = ($4 - $2) / ($3 - $1)
-    printf "| %s | %.0f %% | %.1f |\n", name, 100 * share, share < 1 / 16 ? 16 : 1 / share }' <<<"$before $(cpu)"
+part_shares() {
+  local members servers cluster flags i k name round
+  header members load "system loop" "data loops" log "peer threads" "control turns" "GC pauses" ceiling "with pauses"
+  for members in ${MEMBERS:-1 3}; do
+    servers=$(seq -s ' ' 0 $((members - 1))) cluster=""
+    for i in $servers; do cluster+="${cluster:+,}n$i=http://127.0.0.1:$((peer + i))"; done
+    for i in $servers; do
+      flags=""
+      for ((k = i; k < 8; k += members)); do
+        flags+=" --keyspace-listen s3-$k=s3://127.0.0.1:$((s3 + k))"
+        flags+=" --keyspace-listen amqp-$k=amqp://127.0.0.1:$((amqp + k))"
+      done
+      start "$i" "$cluster" --loops 9 $flags
+    done
+    create_all 0 16
+    for name in s3 amqp; do for k in {0..7}; do create 0 "$name-$k" --kind $name; done; done
+    retry leads_everywhere "$members"
+    for name in put puts set pipelined get records items objects messages batches; do
+      warm_up $name "$servers"
+      figures sample "$port" "${pids[@]}" >"$work/samples"
+      for ((round = 0; round < rounds; round++)); do
+        load $name "$seconds" "$servers" >/dev/null
+        figures sample "$port" "${pids[@]}" >>"$work/samples"
+      done
+      figures shares "$members | ${names[$name]}" <"$work/samples"
+    done
+    stop
+  done
 }
 
-redis() {
-  "${REDIS_BENCHMARK:-redis-benchmark}" -p "${ports[redis]}" -c 50 -d 64 -r 100000 -t "$1" -P "$2" -n $((seconds * $3))
+# measure NAME runs a load on each server in turns. It fills rates, cores and costs (microseconds of CPU per request).
+measure() {
+  local round i before rate used
+  rates=() cores=() costs=()
+  for i in "${!pids[@]}"; do warm_up "$1" "$i"; done
+  for ((round = 0; round < rounds; round++)); do
+    for i in $(in_turns $round); do
+      sleep "${drain:-0}"
+      before=$(ticks "${pids[i]}")
+      rate=$(load "$1" "$seconds" "$i")
+      used=$(calculate "($(ticks "${pids[i]}") - $before) / 100 / $seconds")
+      rates[i]+=" $rate" cores[i]+=" $used" costs[i]+=" $(calculate "$rate ? 1e6 * $used / $rate : 0")"
+    done
+  done
 }
 
-printf '%s\n' "| members | keyspaces | share of a core, per member |" "| --- | --- | --- |"
-start_cluster quorate "$port" $((port + 10)) 3
-for kind in redis kafka; do retry quorate keyspace create $kind --kind $kind --endpoints "$urls"; done
-idle "etcd, Redis, Kafka"
-stop_servers
-for kind in "${!ports[@]}"; do BENCH_QUORATE_FLAGS+=" --$kind-listen 127.0.0.1:${ports[$kind]}"; done
-start_cluster quorate "$port" $((port + 10)) 1
-for kind in "${!ports[@]}"; do retry quorate keyspace status --keyspace $kind --endpoints "$urls"; done
-idle "all five kinds"
+part_slow() {
+  local name lua_clients=${CLIENTS:-64} drain=0.5 # A slow loop needs time for the requests of an ended load.
+  header load "1 data loop, /s" "4 data loops, /s" ratio "cores used with 4"
+  QUORATE_BENCH_SLOW_LOOPS=9 start 0 "" --loops 2
+  QUORATE_BENCH_SLOW_LOOPS=9 start 1 "" --loops 5
+  create_all 0 16
+  create_all 1 16
+  for name in deep lua many_puts; do
+    measure $name
+    figures row "${names[$name]}" "0:${rates[0]}" "0:${rates[1]}" "${rates[1]}/${rates[0]}" "2:${cores[1]}"
+  done
+  stop
+}
 
-printf '%s\n' "" "| load | share on the loop | ceiling, in cores |" "| --- | --- | --- |"
-share "etcd put" quorate bench put --clients 64 --seconds "$seconds" --keys 10000 --endpoints "$urls"
-share "etcd get" quorate bench get --clients 64 --seconds "$seconds" --keys 10000 --skip-fill --endpoints "$urls"
-for command in set get; do
-  share "Redis ${command^^}" redis $command 1 30000
-  share "Redis ${command^^}, 16 pipelined" redis $command 16 300000
-done
-share "Kafka produce, single records" "$STREAM_LOAD" kafka "${ports[kafka]}" wait 64 "$seconds" 128
-share "Kafka produce, batches" "$STREAM_LOAD" kafka "${ports[kafka]}" batches 8 "$seconds" 1024
-share "Kafka fetch" "$STREAM_LOAD" kafka "${ports[kafka]}" consume 8 "$seconds" 1024
-for request in put get; do
-  share "S3 ${request^^}, 4 KiB" \
-    quorate s3 bench $request --size 4KiB --clients 16 --duration "$seconds" --endpoints "127.0.0.1:${ports[s3]}"
-done
-for request in put get; do
-  share "DynamoDB ${request^}Item" \
-    quorate dynamodb bench $request --clients 64 --duration "$seconds" --endpoints "127.0.0.1:${ports[dynamodb]}"
-done
+probe() {
+  quorate bench put --rate 500 --clients 64 --connections 1 --keys 100 --warm-up 0.1 --duration "$seconds" \
+    --endpoints "127.0.0.1:$((port + $1))" -f json | field p99
+}
+
+# beside NAME prints a row with the p99 of puts to default beside that load. An idle server is probed at the same time.
+beside() {
+  local round i neighbour other cells=() busy=() idle=() rates=()
+  for ((round = 0; round < rounds; round++)); do
+    for i in $(in_turns $round); do
+      load "$1" "$(calculate "$seconds + 0.7")" "$i" >"$work/rate" &
+      neighbour=$!
+      sleep 0.3
+      probe $((i == 0)) >"$work/idle" &
+      other=$!
+      busy[i]+=" $(probe "$i")"
+      wait $other
+      wait $neighbour
+      idle[i]+=" $(cat "$work/idle")" rates[i]+=" $(cat "$work/rate")"
+    done
+  done
+  for i in "${!pids[@]}"; do cells+=("1:${busy[i]}:${idle[i]}"); done
+  figures row "${names[$1]}" "${cells[@]}" "0:${rates[1]}"
+}
+
+# start_variants LOOPS FLAGS_FUNCTION starts a server with one loop, one with LOOPS, and the older build.
+start_variants() {
+  start 0 "" --loops 1 $($2 0)
+  start 1 "" --loops "$1" $($2 1)
+  [ -z "${OLD_BINARY:-}" ] || start_old 2 "" $($2 2)
+}
+
+# With these caches, a put to the keyspace cold nearly always reads the key's former version from a table.
+cold_flags() {
+  echo "--block-cache-bytes 1MiB --key-cache-bytes 0 --mem-table-bytes 1MiB --scrub-bytes-per-second 0" \
+    "--keyspace-listen cold=http://127.0.0.1:$((cold + $1))"
+}
+
+isolate_reads() {
+  local i shard
+  cold_keys=${COLD_KEYS:-40000}
+  "${CC:-cc}" -O2 -shared -fPIC -o "$work/slow-reads.so" eng/load/slow-reads.c -ldl
+  LD_PRELOAD=$work/slow-reads.so SLOW_READS=$work/slow-reads start_variants 3 cold_flags
+  for i in "${!pids[@]}"; do
+    create "$i" cold
+    quorate bench put --keyspace cold --keys "$cold_keys" --total "$cold_keys" --distribution sequential --clients 64 \
+      --warm-up 0 --endpoints "127.0.0.1:$((port + i))" -f json | field requests >/dev/null
+  done
+  shard=$(quorate keyspace status --keyspace cold --endpoints "127.0.0.1:$port" -f json | field shard)
+  sleep 1 # Flushes and compactions of the initial data end first.
+  ln -s "/shards/$shard/" "$work/slow-reads"
+  beside cold
+  beside cold_shared
+  for i in "${pids[@]}"; do
+    [ -e "$work/slow-reads.$i" ] || { echo "no read of process $i was delayed" >&2; return 1; }
+  done
+  stop
+}
+
+part_isolation() {
+  local i name
+  header "neighbor" "1 loop" "3 loops" ${OLD_BINARY:+"older build"} "neighbor's requests/s with 3 loops"
+  start_variants 3 true
+  for i in "${!pids[@]}"; do create_all "$i" 1; done
+  for name in none pipelined lua batches; do
+    for i in "${!pids[@]}"; do warm_up $name "$i"; done
+    beside $name
+  done
+  stop
+  isolate_reads
+}
+
+part_cost() {
+  local i name wakeups comparison=""
+  start_variants 4 true
+  for i in "${!pids[@]}"; do create_all "$i" 16; done
+  sleep "${SETTLE:-15}"
+  figures wakeups "$seconds" "$rounds" "${pids[@]}" >"$work/wakeups"
+  mapfile -t wakeups <"$work/wakeups"
+  header load "1 loop, µs of CPU" "4 loops, µs of CPU" ratio
+  for name in put puts set pipelined records items one_put one_set; do
+    measure $name
+    figures row "${names[$name]}" "1:${costs[0]}" "1:${costs[1]}" "${costs[1]}/${costs[0]}"
+    [ -n "${OLD_BINARY:-}" ] || continue
+    if [[ $name == one_* ]]; then
+      for i in 0 2; do rates[i]=$(xargs -n 1 <<<"${rates[i]}" | awk '{ printf " %f", $1 ? 1e6 / $1 : 0 }'); done
+      name="${names[$name]}, mean latency in µs"
+    else
+      name="${names[$name]}, /s"
+    fi
+    comparison+=$(figures row "$name" "0:${rates[2]}" "0:${rates[0]}" "${rates[0]}/${rates[2]}")$'\n'
+  done
+  stop
+  [ -n "${OLD_BINARY:-}" ] || return 0
+  header measure "older build" "1 loop" ratio
+  printf %s "$comparison"
+  figures row "idle, wake-ups/s" "1:${wakeups[2]}" "1:${wakeups[0]}" "${wakeups[0]}/${wakeups[2]}"
+}
+
+for part in $parts; do "part_$part"; done
