@@ -178,7 +178,7 @@ internal static partial class HostCommand
         if (level >= FeatureLevel.Labels && reader.Remaining > 0)
         {
             told = told with { Labels = MemberLabels.Parse(reader.Text()) };
-            if (!told.Labels.IsValid) { return null; }
+            if (told.Labels is { IsEmpty: true } or { IsValid: false }) { return null; }
         }
 
         return reader.AtEnd && told.Weight > 0 && System.Text.Encoding.UTF8.GetByteCount(told.Zone) <= MemberTraits.MostZoneBytes ? told : null;
