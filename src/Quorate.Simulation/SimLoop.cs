@@ -25,13 +25,18 @@ internal sealed class SimLoop(SimCluster cluster, SimNode node, int index, Prng?
     private long _busyUntil;
     private long _workNanos; // Of the turn that runs, and of what waits for the next one.
     private long _microseconds;
+    private long _commandMicros;
     private bool _isInTurn; // A callback within a turn must not start another one.
     private bool _willWake;
     private bool _mustPause;
     private bool _owesPauseNotice;
 
     /// <inheritdoc/>
-    public long Microseconds => random is null ? 0 : _microseconds += random.Between(0, _maxStepMicros);
+    public long Microseconds =>
+        _commandMicros + (random is null ? 0 : _microseconds += random.Between(0, _maxStepMicros));
+
+    /// <summary>True while its last turn, or a stall, still takes simulated time.</summary>
+    public bool IsBusy => cluster.Now < _busyUntil;
 
     private bool IsAlive => node.Lives == _life;
 
@@ -48,6 +53,13 @@ internal sealed class SimLoop(SimCluster cluster, SimNode node, int index, Prng?
 
     /// <summary>Keeps the loop busy, as a long command or a read from a slow disk would.</summary>
     public void Stall(long until) => _busyUntil = Math.Max(_busyUntil, until);
+
+    /// <summary>Charges a command to the turn that runs. Its budget sees the time, and the next turn waits.</summary>
+    public void Spend(long micros)
+    {
+        _commandMicros += micros;
+        _workNanos += micros * 1_000;
+    }
 
     /// <summary>Ends a stall.</summary>
     public void Heal()
@@ -77,7 +89,7 @@ internal sealed class SimLoop(SimCluster cluster, SimNode node, int index, Prng?
     public void Wake()
     {
         if (!IsAlive || node.IsPaused) { return; }
-        if (cluster.Now < _busyUntil) { WakeWhenFree(); }
+        if (IsBusy) { WakeWhenFree(); }
         else if (node.Loops.Any(static loop => loop._isInTurn)) { WakeSoon(); }
         else if (!_mustPause)
         {
@@ -102,7 +114,7 @@ internal sealed class SimLoop(SimCluster cluster, SimNode node, int index, Prng?
     /// <inheritdoc/>
     public bool TryPause()
     {
-        (_mustPause, _owesPauseNotice) = (true, cluster.Now < _busyUntil);
+        (_mustPause, _owesPauseNotice) = (true, IsBusy);
         if (_owesPauseNotice) { WakeWhenFree(); }
         return !_owesPauseNotice;
     }
@@ -115,7 +127,7 @@ internal sealed class SimLoop(SimCluster cluster, SimNode node, int index, Prng?
     }
 
     /// <inheritdoc/>
-    public void Send(NodeId to, ReadOnlyMemory<byte> frame, bool isUrgent) => node.Send(to, frame);
+    public void Send(NodeId to, ReadOnlyMemory<byte> frame, bool isUrgent) => node.Send(to, frame, isUrgent);
 
     /// <inheritdoc/>
     public void Persist(LogBatch batch) => node.Persist(batch);

@@ -33,6 +33,15 @@ public sealed partial class SimNode
     /// <summary>Microseconds between the end of a job and the moment when the node takes its result.</summary>
     internal long JobResultMicros { get; set; }
 
+    /// <summary>Microseconds that a loop needs to apply one command. Default: 0.</summary>
+    internal long CommandMicros { get; set; }
+
+    /// <summary>Is called within a turn, with the shard of each command that the node applies.</summary>
+    internal Action<ShardId>? OnCommand { get; set; }
+
+    /// <summary>Is called within a turn, with the receiver, bytes and urgency of each frame that it sends.</summary>
+    internal Action<NodeId, ReadOnlyMemory<byte>, bool>? OnFrame { get; set; }
+
     /// <summary>The bytes that it has written to its log, in all lives.</summary>
     internal long LoggedBytes { get; private set; }
 
@@ -142,8 +151,19 @@ public sealed partial class SimNode
         }
     }
 
-    internal void Send(NodeId to, ReadOnlyMemory<byte> frame)
+    /// <summary>A machine is about to apply a command.</summary>
+    internal void Applies(ShardId shard)
     {
+        if (CommandMicros > 0) { LoopOf(shard).Spend(CommandMicros); }
+        OnCommand?.Invoke(shard);
+    }
+
+    /// <summary>The loop that takes the requests for a shard.</summary>
+    internal SimLoop LoopOf(ShardId shard) => Loops[_core?.LoopOf(shard)?.Index ?? 0];
+
+    internal void Send(NodeId to, ReadOnlyMemory<byte> frame, bool isUrgent)
+    {
+        OnFrame?.Invoke(to, frame, isUrgent);
         if (!_cluster.Options.DisksForget && !IsGivenUp) { _cluster.Wire.Sent(Index, frame); }
         _cluster.Network.Send(Index, (int)to.Value - 1, frame.ToArray());
     }

@@ -171,6 +171,12 @@ public sealed record SimOptions
     /// <summary>The most loops of a node. Above 1, turns also run out of time at random. Default: 1.</summary>
     public int MaxLoops { get; init; } = 1;
 
+    /// <summary>See <see cref="NodeConfig.SyncBytes"/>. With loops, half of all lives have 1. Default: 2 MiB.</summary>
+    public long SyncBytes { get; init; } = 2 * 1024 * 1024;
+
+    /// <summary>The fewest ticks between two reports of a node's load. Default: 40.</summary>
+    public int LoadTicks { get; init; } = 40;
+
     /// <summary>Whether the product's buggify sites may fire. Default: false.</summary>
     public bool Buggify { get; init; }
 
@@ -264,7 +270,7 @@ public sealed record SimOptions
                 ReplaceAfter = 2_500,
                 VoteAfter = 1_500,
                 PlanTicks = 20,
-                LoadTicks = Math.Max(40, 2 * Joining), // Each tells all others.
+                LoadTicks = Math.Max(LoadTicks, 2 * Joining), // Each tells all others.
                 RestTicks = 200,
             },
             Raft = Raft,
@@ -280,6 +286,7 @@ public sealed record SimOptions
             ElectsAtOnce = ElectsAtOnce,
             MaxEntryBytes = MaxEntryBytes,
             SliceBytes = SliceBytes,
+            SyncBytes = SyncBytes,
             SnapshotChunkBytes = SnapshotChunkBytes,
             MaxWaitingBytes = MaxWaitingBytes,
             SlowedWriteBytes = SlowedWriteBytes,

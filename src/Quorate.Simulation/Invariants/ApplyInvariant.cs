@@ -14,6 +14,8 @@ internal sealed class ApplyInvariant(SimCluster cluster)
 
     private ImmutableArray<IKindInvariant> Kinds => cluster.Invariants;
 
+    private ImmutableArray<SimNode> Nodes => cluster.Nodes;
+
     private TransactionInvariant? Transactions => cluster.Transactions?.Invariant;
 
     private readonly Dictionary<(ShardId, LogIndex), (ulong Commands, LogIndex Before, int Node)> _applied = [];
@@ -84,6 +86,7 @@ internal sealed class ApplyInvariant(SimCluster cluster)
         public void Apply(in CommittedCommand command, IStoreWriter store, ByteWriter reply)
         {
             if (!machine.IsUnfinished) { Add(command.Index, Crc32C.Compute(command.Payload) ^ (command.StampedAt.Value << 8) ^ ((ulong)command.Clock << 32)); }
+            watch.Nodes[node].Applies(shard);
             int start = reply.Length;
             machine.Apply(command, store, reply);
             watch.Transactions?.Applied(shard, machine, (command.Index, _position), command.Payload, reply, start);

@@ -20,7 +20,8 @@ internal static class LoopScenario
             2 => MoveScenario.Plan(seed),
             _ => NarrowScenarios.Placements(seed),
         };
-        var stalls = new LoopStalls { Interval = TimeSpan.FromMilliseconds(new Prng(seed ^ 0x100B5).Between(500, 3_000)) };
+        var random = new Prng(seed ^ 0x100B5);
+        var stalls = new LoopStalls { Interval = TimeSpan.FromMilliseconds(random.Between(500, 3_000)) };
         return plan with
         {
             Options = plan.Options with { MaxLoops = MaxLoops },
