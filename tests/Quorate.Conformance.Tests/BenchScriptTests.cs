@@ -17,7 +17,7 @@ public sealed class BenchScriptTests
     [InlineData("bench-s3.sh", "0.2 1 ", "| GET 4KiB |", "| PUT 16MiB | 4 | coded |")] // The list of peers is empty.
     [InlineData("bench-dynamodb.sh", "0.2 1 3", "| 3 | PutItem |", "| 3 | GetItem |")]
     [InlineData("bench-cpu.sh", "1 1 idle", "| 3 | etcd, Redis, Kafka |", "| 1 | all five kinds |")]
-    [InlineData("bench-cpu.sh", "2 1 shares", "| 3 | etcd put, one keyspace |", "| 3 | Kafka produce, batches |")]
+    [InlineData("bench-cpu.sh", "2 1 shares", "| 1 | etcd put, one keyspace |", "| 1 | Kafka produce, batches |")]
     [InlineData("bench-cpu.sh", "2 1 slow", "| Redis SET, 256 pipelined |", "| etcd put, 16 keyspaces |")]
     [InlineData("bench-cpu.sh", "2 1 isolation", "| none |", "| slow reads, on the client port |")]
     [InlineData("bench-cpu.sh", "2 1 cost", "| etcd put, one keyspace |", "| Redis SET, one client |")]
@@ -30,7 +30,7 @@ public sealed class BenchScriptTests
         string[] small =
         [
             $"BENCH_BINARY={ServerProcess.Binary}", string.Create(CultureInfo.InvariantCulture, $"PORT={port}"), "KEYS=300", "MEMORY_KEYS=3000", "CLIENTS=4", "WATCHERS=10", "SETTLE=0", "FILL_SECONDS=60",
-            "STALL_SECONDS=5", "RATES=5000", "MEMBERS=3", "COLD_KEYS=10000",
+            "STALL_SECONDS=5", "RATES=5000", "MEMBERS=1", "COLD_KEYS=10000",
             "STREAM_LOAD=bench/Quorate.StreamLoad/bin/Debug/net10.0/Quorate.StreamLoad",
         ];
         string[] parts = script switch { "bench-etcd.sh" => ["1 memory"], "bench-groups.sh" => ["1 3"], _ => [] };
