@@ -66,6 +66,16 @@ public sealed class InboxPauseTests
         Assert.Equal(0, _notices);
     }
 
+    [Fact]
+    public void A_loop_gets_a_turn_between_two_pauses()
+    {
+        Assert.True(_inbox.TryPause());
+        _inbox.Post(Item);
+        _inbox.Resume();
+        Assert.False(_inbox.TryPause());
+        Assert.Equal(1, _inbox.Take(0).Length);
+    }
+
     private Thread WaitingLoop()
     {
         var loop = new Thread(() => _taken = _inbox.Take(600_000).Length) { IsBackground = true };

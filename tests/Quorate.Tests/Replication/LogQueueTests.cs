@@ -43,7 +43,7 @@ public sealed class LogQueueTests
 
     private static LogBatch Batch(int loop, bool isSystem = false)
     {
-        var batch = new LogBatch(loop, isSystem);
+        LogBatch batch = new LogLane(host: null!, loop, isSystem).Open; // The lane submits nothing.
         batch.Records.AddForget(ShardId.First);
         return batch;
     }
