@@ -90,8 +90,21 @@ internal class RealFile(string path, SafeFileHandle handle, DiskWaits waits, Res
         if (!Platform.HasFileAllocation || Libc.Allocate(handle, mode: 0, offset: 0, length) != 0) { return false; }
 
         // This caches the file in single pages without reading the disk. Large writes would create large folios, which
-        // each later write dirties as a whole.
-        for (long at = 0; at < length; at += ReadAheadBytes) { Advise(at, ReadAheadBytes, Libc.WillNeed); }
+        // each later write dirties as a whole. It takes tens of milliseconds, for which the log must not wait.
+        bool isHeld = false;
+        handle.DangerousAddRef(ref isHeld);
+        ThreadPool.UnsafeQueueUserWorkItem(
+            state =>
+            {
+                using var same = new SafeFileHandle(handle.DangerousGetHandle(), ownsHandle: false);
+                for (long at = 0; at < length; at += ReadAheadBytes)
+                {
+                    _ = Libc.Advise(same, at, ReadAheadBytes, Libc.WillNeed);
+                }
+
+                handle.DangerousRelease();
+            },
+            null);
         return true;
     }
 

@@ -6,7 +6,6 @@ namespace Quorate.Storage.Wal;
 /// <summary>Reads the batches of one segment's file through a window, so that a large file costs little memory.</summary>
 internal sealed class SegmentReader : IDisposable
 {
-    private const int WindowBytes = 1024 * 1024;
     private const string Suffix = ".wal";
 
     private readonly IFile _file;
@@ -24,6 +23,9 @@ internal sealed class SegmentReader : IDisposable
     }
 
     public string Path { get; }
+
+    /// <summary>The least that one read takes. Default: 1 MiB.</summary>
+    public int WindowBytes { get; init; } = 1024 * 1024;
 
     /// <summary>Length of the file in bytes.</summary>
     public long Length { get; }

@@ -17,12 +17,15 @@ internal sealed class WalSegment(ulong sequence, string path, long length)
 
     /// <summary>Runs of entries that some shard still needs from here.</summary>
     public int NeededRuns { get; set; }
+
+    /// <summary>True if this process has written all of it, so that its runs know their batches.</summary>
+    public bool IsIndexed { get; init; }
 }
 
 /// <summary>Consecutive entries of a shard whose live copies are all in one segment.</summary>
 internal sealed class EntryRun(WalSegment segment, ulong first, ulong last, long bytes)
 {
-    public WalSegment Segment => segment;
+    public WalSegment Segment { get; } = segment;
 
     public ulong First { get; private set; } = first;
 
@@ -31,10 +34,14 @@ internal sealed class EntryRun(WalSegment segment, ulong first, ulong last, long
     /// <summary>Bytes of their records, an estimate once the run was cut.</summary>
     public long Bytes { get; private set; } = bytes;
 
+    /// <summary>The offsets of the batches that hold them, if <see cref="WalSegment.IsIndexed"/>.</summary>
+    public List<uint> Batches { get; } = segment.IsIndexed ? [segment.End] : [];
+
     public void Append(int recordBytes)
     {
         Last++;
         Bytes += recordBytes;
+        if (Segment.IsIndexed && Batches[^1] != Segment.End) { Batches.Add(Segment.End); }
     }
 
     public void Cut(ulong first, ulong last)

@@ -8,6 +8,7 @@ public sealed partial class WriteAheadLog
     private const int MaxBatchBytes = 1024 * 1024 * 1024;
     private const int FillBytes = 16 * 1024; // Each write becomes a folio of Linux, and a later write into it walks all its blocks.
     private const int BulkSyncBytes = 48 * 1024; // Zeros speed up only smaller syncs.
+    private const int CopyWindowBytes = 16 * 1024; // The batches of a quiet shard lie far apart.
     private const string UnfinishedName = "next.tmp";
 
     private int _firstInChain; // Of _chain: the first segment that is still needed.
@@ -241,7 +242,7 @@ public sealed partial class WriteAheadLog
 
         _highestSequence++;
         _files.SyncDirectory(_directory);
-        _next = new WalSegment(_highestSequence, path, length);
+        _next = new WalSegment(_highestSequence, path, length) { IsIndexed = true };
     }
 
     private static void WriteZeros(IFile file, long length)
@@ -305,7 +306,7 @@ public sealed partial class WriteAheadLog
 
     private void CopyLive(WalSegment oldest)
     {
-        using var reader = new SegmentReader(_files, oldest.Path, oldest.Sequence);
+        using var reader = new SegmentReader(_files, oldest.Path, oldest.Sequence) { WindowBytes = CopyWindowBytes };
         SortedDictionary<(ShardId Shard, LogIndex Index), (long Offset, int Bytes)> live = FindLive(reader, oldest);
         var copies = new WalBatch();
         foreach (((ShardId shard, LogIndex index), (long offset, int bytes)) in live)
@@ -329,12 +330,15 @@ public sealed partial class WriteAheadLog
         copies.Clear();
     }
 
-    // If an entry was replaced within the segment, its last record there is the live one.
+    // All writes wait meanwhile, so it reads only the batches of live runs where it knows them. If an entry was replaced
+    // within the segment, its last record there is the live one.
     private SortedDictionary<(ShardId Shard, LogIndex Index), (long Offset, int Bytes)> FindLive(
         SegmentReader reader, WalSegment segment)
     {
         var live = new SortedDictionary<(ShardId Shard, LogIndex Index), (long Offset, int Bytes)>();
-        for (uint offset = 0; offset < segment.End;)
+        var batches = new Queue<uint>(_state.Shards.SelectMany(static shard => shard.Runs)
+            .Where(run => run.Segment == segment).SelectMany(static run => run.Batches).Distinct().Order());
+        for (uint offset = 0; segment.IsIndexed ? batches.TryDequeue(out offset) : offset < segment.End;)
         {
             string? defect = reader.ReadBatch(offset, _logId, out BatchHeader header, out ReadOnlySpan<byte> body);
             if (defect is not null) { throw new CorruptFileException(segment.Path, offset, defect); }
