@@ -32,7 +32,7 @@ internal abstract class ForwardingFileSystem(IFileSystem files) : IFileSystem
 
         public long Length => file.Length;
 
-        public int Read(long offset, Span<byte> buffer) => file.Read(offset, buffer);
+        public virtual int Read(long offset, Span<byte> buffer) => file.Read(offset, buffer);
 
         public void ForgetCached(long offset, long length) => file.ForgetCached(offset, length);
 

@@ -213,6 +213,29 @@ public sealed class WriteAheadLogTests
         Assert.Single(sizes);
     }
 
+    // All writes wait for the copy, so it must not read the busy shard's batches.
+    [Fact]
+    public void Copying_the_entries_of_a_quiet_shard_reads_little_of_the_segment()
+    {
+        const int Rounds = 300;
+        const int BulkBytes = 100_000;
+        var files = new ReadCounter(_disk);
+        using (var log = WriteAheadLog.Open(files, "wal", new() { SegmentBytes = 2 * 1024 * 1024 }, out _))
+        {
+            for (ulong i = 1; i <= Rounds; i++)
+            {
+                if (i % 30 == 1) { _model.Entry(_batch, 2, (i / 30) + 1, 1, [1]); }
+                WriteSync(log);
+                _model.Entry(_batch, 1, i, 1, new byte[BulkBytes]);
+                _model.Release(_batch, 1, i, 1);
+                WriteSync(log);
+            }
+        }
+
+        Assert.InRange(files.Bytes, 1, Rounds * BulkBytes / 20);
+        Assert.Equal(_model.Text(), WalModel.Text(WriteAheadLog.Read(_disk, "wal")));
+    }
+
     [Fact]
     public void Segments_that_are_allocated_for_large_syncs_read_back_from_a_real_disk()
     {
@@ -457,6 +480,22 @@ public sealed class WriteAheadLogTests
 
         public void Dispose()
         {
+        }
+    }
+
+    private sealed class ReadCounter(IFileSystem files) : ForwardingFileSystem(files)
+    {
+        public long Bytes { get; private set; }
+
+        public override IFile Open(string path, OpenMode mode) => new Counted(this, base.Open(path, mode));
+
+        private sealed class Counted(ReadCounter counter, IFile file) : ForwardingFile(file)
+        {
+            public override int Read(long offset, Span<byte> buffer)
+            {
+                counter.Bytes += buffer.Length;
+                return base.Read(offset, buffer);
+            }
         }
     }
 }
