@@ -44,6 +44,7 @@ public sealed partial class NodeRuntime
 
     private void Begin()
     {
+        _loops.Prepare(_core, _network, _sync, _jobs);
         _space.Start(Supervisor, TimeSpan.FromSeconds(1));
         _core.DiskNearlyFull = _space.IsNearlyFull;
         _directory.Look();
@@ -57,7 +58,7 @@ public sealed partial class NodeRuntime
             new("peer-address", string.Join(',', _network.Locals)), new("data-directory", _options.DataDirectory));
         _sync.Start();
         _jobs.Start();
-        _loops.Start(_core, _network, _sync, _jobs);
+        _loops.Start();
         _network.Start();
         _loopChecks = Supervisor.Every("loop-watch", TimeSpan.FromSeconds(1), _health.CheckLoop);
         _directoryChecks = Supervisor.Every("directory-watch", TimeSpan.FromSeconds(1), _directory.Look);

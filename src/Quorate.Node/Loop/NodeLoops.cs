@@ -55,10 +55,15 @@ internal sealed class NodeLoops : IPeerReceiver
 
     bool IPeerReceiver.IsStalled => All.Any(static loop => loop.IsStalled);
 
-    public void Start(NodeCore core, PeerNetwork network, SyncThread sync, JobThreads jobs)
+    /// <summary>This must precede the first connection to a peer, whose frames then wait in the inboxes.</summary>
+    public void Prepare(NodeCore core, PeerNetwork network, SyncThread sync, JobThreads jobs)
     {
         (Core, Network, Sync, Jobs) = (core, network, sync, jobs);
         foreach (NodeLoop loop in All) { loop.Prepare(core.Loops[loop.Index]); }
+    }
+
+    public void Start()
+    {
         foreach (NodeLoop loop in All) { loop.Start(); }
     }
 
