@@ -162,6 +162,7 @@ public sealed class LuaRuntime
             (UsedBytes, IsOutOfMemory) = (AllocatedBytes, _bytes < 0);
             UsedSteps = limits.Steps - Math.Max(0, _steps);
             _steps = _bytes = _bytesAtStart = long.MaxValue;
+            _main.Reset(); // Otherwise every shard would keep the values of its last script alive.
         }
     }
 
