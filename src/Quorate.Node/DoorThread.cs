@@ -74,7 +74,9 @@ public static class DoorThread
         set => _runsLoop = value;
     }
 
-    /// <summary>False while this thread runs a loop or owes it a turn, since a second loop would hold up both.</summary>
+    /// <summary>
+    /// False while this thread runs a loop or owes it a turn, since a second loop would hold up both.
+    /// </summary>
     internal static bool MayHelp => !_runsLoop && _owedTurn is null;
 
     /// <summary>Does what this thread owes the node; may take as long as the disk. Throws nothing.</summary>

@@ -22,7 +22,9 @@ internal sealed class LargeCommandTurn(SemaphoreSlim? gate)
     {
     }
 
-    /// <summary>The gate for the loops of one node. Even on a large heap, only one of them runs a large command.</summary>
+    /// <summary>
+    /// The gate for the loops of one node. Even on a large heap, only one of them runs a large command.
+    /// </summary>
     public static SemaphoreSlim NewGateForLoops() => HeapGate ?? new(1, 1);
 
     /// <summary>Takes the turn if it is free. Otherwise the caller does not join the queue.</summary>

@@ -133,7 +133,10 @@ public sealed partial class NodeRuntime
         }
 
         // After a graceful stop, only a read that was on its way between two loops is left.
-        foreach (NodeLoop loop in loopEnded ? _loops.All : []) { loop.Guard.Pending.AbandonAll(RequestOutcome.Unknown); }
+        foreach (NodeLoop loop in loopEnded ? _loops.All : [])
+        {
+            loop.Guard.Pending.AbandonAll(RequestOutcome.Unknown);
+        }
 
         _log.Write(
             isQuiet ? LogSeverity.Info : LogSeverity.Warning, "node-stopped", new("node", Node.ToString()),

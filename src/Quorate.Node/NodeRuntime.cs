@@ -435,7 +435,8 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     /// <summary>When entries of logs passed the stages on this node.</summary>
     /// <param name="entries">Which; of a busy group the last half second is known, from the first question on.</param>
     /// <exception cref="OperationCanceledException">The node stopped first.</exception>
-    public async Task<ImmutableArray<EntryMoments>> MomentsAsync(ImmutableArray<(ShardId Shard, LogIndex Entry)> entries)
+    public async Task<ImmutableArray<EntryMoments>> MomentsAsync(
+        ImmutableArray<(ShardId Shard, LogIndex Entry)> entries)
     {
         return [.. await Task.WhenAll(entries.Select(one => Look(one.Shard, one.Entry))).ConfigureAwait(false)];
 
@@ -491,7 +492,9 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
         (int Requests, long Bytes)[] inboxes = [.. _loops.All.Select(static loop => loop.Inbox.Waiting)];
         (int waiting, int running) = _jobs.Counts;
         LoopCounters[] loops =
-            [.. _loops.All.Select(loop => new LoopCounters(_core.Loops[loop.Index].ReplicaCount, loop.Turns, loop.CpuTime))];
+        [
+            .. _loops.All.Zip(_core.Loops, static (a, b) => new LoopCounters(b.ReplicaCount, a.Turns, a.CpuTime)),
+        ];
         return new NodeCounters(
             _syncLatency.Read(), syncBatches, syncBytes, inboxes.Sum(static inbox => inbox.Requests),
             inboxes.Sum(static inbox => inbox.Bytes), waiting, running, loops.Sum(static loop => loop.Turns),
@@ -567,7 +570,8 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     internal Task<T> CallAsync<T>(Func<NodeCore, T> function) =>
         _loops.System.CallAsync(() => function(_core), needsControl: true);
 
-    private Task<T> CallSystemLoopAsync<T>(Func<NodeCore, T> function) => _loops.System.CallAsync(() => function(_core));
+    private Task<T> CallSystemLoopAsync<T>(Func<NodeCore, T> function) =>
+        _loops.System.CallAsync(() => function(_core));
 
     private static PeerCounters Counters(NodeId peer, PeerLinkCounts counts) => new(
         peer, counts.IsConnected, counts.QueuedBytes, counts.SentBytes, counts.SentFrames, counts.ReceivedBytes,

@@ -3,7 +3,9 @@ using Quorate.Storage.Engine;
 
 namespace Quorate.Replication;
 
-/// <summary>Starts the flushes and compactions of a replica's engine, and repeats those that the disk refuses.</summary>
+/// <summary>
+/// Starts the flushes and compactions of a replica's engine, and repeats those that the disk refuses.
+/// </summary>
 internal sealed class EngineJobs(ShardLoop loop, Replica replica)
 {
     private long _retryTick;

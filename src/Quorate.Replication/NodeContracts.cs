@@ -349,7 +349,10 @@ public abstract class HandOverRequest
     internal long DeadlineTick { get; set; }
 }
 
-/// <summary>Long work of the node: immutable input, touches nothing but files. Run on any thread, then given back by <see cref="ShardLoop.JobDone"/>.</summary>
+/// <summary>
+/// Long work of the node: immutable input, touches nothing but files. Run on any thread, then given back by
+/// <see cref="ShardLoop.JobDone"/>.
+/// </summary>
 public abstract class NodeJob
 {
     /// <summary>For people.</summary>

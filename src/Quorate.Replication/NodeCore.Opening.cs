@@ -12,15 +12,23 @@ public sealed partial class NodeCore
 
     private readonly List<(ShardId Shard, string Damage)> _damageAtOpening = []; // The host may not be called yet.
 
-    /// <summary>Opens the data directory (created if empty): checks its identity, opens log and engines, replays.</summary>
+    /// <summary>
+    /// Opens the data directory (created if empty): checks its identity, opens log and engines, replays.
+    /// </summary>
     /// <param name="files">The data directory.</param>
     /// <param name="config">What the node is.</param>
     /// <param name="hosts">Gives the host of each loop. The node calls none of them before this returns.</param>
-    /// <param name="session">Identifies this run of the node in the deduplication of retried commands; never used before by any node.</param>
+    /// <param name="session">
+    /// Identifies this run of the node in the deduplication of retried commands; never used before by any node.
+    /// </param>
     /// <param name="random">Election timeouts.</param>
     /// <param name="log">The opened log: the host writes the batches to it.</param>
-    /// <exception cref="WrongDataDirectoryException">It belongs to another cluster or node, or to a format this build does not know. Nothing was changed.</exception>
-    /// <exception cref="CorruptFileException">Something durable does not read back as written. Nothing was dropped.</exception>
+    /// <exception cref="WrongDataDirectoryException">
+    /// It belongs to another cluster or node, or to a format this build does not know. Nothing was changed.
+    /// </exception>
+    /// <exception cref="CorruptFileException">
+    /// Something durable does not read back as written. Nothing was dropped.
+    /// </exception>
     /// <exception cref="DiskException">The disk refused.</exception>
     public static NodeCore Open(
         IFileSystem files, NodeConfig config, Func<int, INodeHost> hosts, ulong session, Prng random,

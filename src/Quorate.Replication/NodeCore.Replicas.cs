@@ -4,7 +4,9 @@ using Quorate.Storage.Wal;
 
 namespace Quorate.Replication;
 
-/// <summary>The table of replicas. Only the system loop changes it, and needs a control turn for a data loop's.</summary>
+/// <summary>
+/// The table of replicas. Only the system loop changes it, and needs a control turn for a data loop's.
+/// </summary>
 public sealed partial class NodeCore
 {
     internal bool Has(ShardId shard) => _replicas.ContainsKey(shard);
@@ -59,7 +61,8 @@ public sealed partial class NodeCore
         if (!replica.IsDueForReplacement) { return; }
         Probes.SetAside.Hit();
         (ShardId shard, ShardLoop loop) = (replica.Shard, replica.Loop);
-        new RepairMark(replica.LastGeneration, replica.Promises).Write(Files, replica.Directory, replica.Damage!.Message);
+        var mark = new RepairMark(replica.LastGeneration, replica.Promises);
+        mark.Write(Files, replica.Directory, replica.Damage!.Message);
         (ShardDescriptor descriptor, ReplicaId self) = ReplicaStore.ReadDescriptor(Files, shard);
         var kept = new RecoveredShard(shard, replica.KeptState, LogPosition.Zero, [], []);
         RemoveReplica(replica);
@@ -81,7 +84,9 @@ public sealed partial class NodeCore
         return message.IsFromLeader || message is RequestVote ? Join(message.Shard, message.To, machine) : null;
     }
 
-    /// <summary>Creates an empty replica that was added to its shard. If that takes time, the peer asks again.</summary>
+    /// <summary>
+    /// Creates an empty replica that was added to its shard. If that takes time, the peer asks again.
+    /// </summary>
     internal Replica? Join(ShardId shard, ReplicaId self, int machine)
     {
         if (shard != ShardId.First && Config.Bootstrap.All(known => known.Shard != shard))

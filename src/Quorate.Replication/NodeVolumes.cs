@@ -97,7 +97,8 @@ internal sealed class NodeVolumes(NodeCore node, PlacementRunner? placement) : I
             completed(Settled(seen) ?? (outcome == RequestOutcome.Done ? RequestOutcome.TooBusy : outcome));
     }
 
-    private ReplicaVolume? VolumeOf(ShardId shard) => node.Peek(shard) is { IsTombstoned: false } one ? one.Volume : null;
+    private ReplicaVolume? VolumeOf(ShardId shard) =>
+        node.Peek(shard) is { IsTombstoned: false } one ? one.Volume : null;
 
     private RequestOutcome? Settled(Keyspace seen) =>
         node.Keyspaces.Find(seen.Shard) is not { } now ? RequestOutcome.NoShard

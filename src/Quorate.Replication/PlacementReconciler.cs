@@ -40,7 +40,9 @@ internal sealed class PlacementReconciler(NodeCore node)
     /// <summary>The group's members may have changed, or this node leads it now.</summary>
     public void Note(ShardId shard) => _noted.Add(shard);
 
-    /// <summary>Acts, if it has heard that this node's view of the map is no older than the question. In a control turn.</summary>
+    /// <summary>
+    /// Acts, if it has heard that this node's view of the map is no older than the question. In a control turn.
+    /// </summary>
     public void Look()
     {
         Replica? meta = node.Find(node.Map.Keeper); // None if we were removed meanwhile.
@@ -139,7 +141,8 @@ internal sealed class PlacementReconciler(NodeCore node)
     private bool MayTell(Replica replica) =>
         !_reporting.Contains(replica.Shard) && replica.CanChangeMembers && !IsTold(replica) && node.Map.Placements?.Find(replica.Shard) is { } known
         && (ListsGone(known, replica) || GroupChange.IsDone(replica.Placements, known.Wanted)
-            || HasNewVotersAndWaits(known, replica) || replica.Volume?.NeedsPlanner(known, node.VolumeHost.IsAlive) == true);
+            || HasNewVotersAndWaits(known, replica)
+            || replica.Volume?.NeedsPlanner(known, node.VolumeHost.IsAlive) == true);
 
     // It may wait for ever, for a newcomer that is lost: that one is replaced only if the map knows that the others have arrived.
     private static bool HasNewVotersAndWaits(ShardPlacements known, Replica replica) =>

@@ -195,7 +195,8 @@ internal sealed partial class Replica
 
     private void PublishMap()
     {
-        (Access, Revision, Transactions) = (_machine.Access, _machine.Revision, _machine.Transactions?.Counts ?? default);
+        (Access, Revision, Transactions) =
+            (_machine.Access, _machine.Revision, _machine.Transactions?.Counts ?? default);
         Volume?.Published();
         bool isKeeper = Shard == _loop.Map.Keeper ? _records.State is ClusterRecordsState.Kept or ClusterRecordsState.Frozen
             : Shard == ShardId.Cluster && _records.State == ClusterRecordsState.Kept;

@@ -23,7 +23,8 @@ internal sealed partial class Replica
     public bool IsToFlush { get; set; }
 
     /// <summary>True while it sleeps and is being flushed.</summary>
-    public bool IsBeingFlushed => IsAsleep && !_isDiscarded && !_jobs.IsPostponed && _flushAskedFor > _engine.Flushed.Index;
+    public bool IsBeingFlushed =>
+        IsAsleep && !_isDiscarded && !_jobs.IsPostponed && _flushAskedFor > _engine.Flushed.Index;
 
     /// <summary>True while it hears no leader.</summary>
     public bool HasNoLeader => !IsTombstoned && !HearsLeader;

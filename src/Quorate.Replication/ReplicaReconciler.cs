@@ -73,7 +73,8 @@ internal sealed class ReplicaReconciler(NodeCore node)
     /// <summary>A tick has passed.</summary>
     public void Tick()
     {
-        if (node.Now % node.Config.Raft.HeartbeatTicks == 0 && _wanted.Count + _gone.Count > 0) { node.Control(WorkNext); }
+        bool hasWork = _wanted.Count + _gone.Count > 0;
+        if (hasWork && node.Now % node.Config.Raft.HeartbeatTicks == 0) { node.Control(WorkNext); }
     }
 
     private void Begin(ShardId shard, ReplicaId self) => node.Control(() =>

@@ -10,7 +10,8 @@ namespace Quorate.Replication;
 /// <param name="placement">Exchanges loads with the other members; null if the node does not.</param>
 internal sealed class StallWatch(NodeCore node, PlacementRunner? placement)
 {
-    private readonly LogLane[] _lanes = [.. node.Loops.SelectMany(static loop => new[] { loop.SystemLog, loop.DataLog })];
+    private readonly LogLane[] _lanes =
+        [.. node.Loops.SelectMany(static loop => new[] { loop.SystemLog, loop.DataLog })];
     private readonly long[] _awaited = new long[2 * node.Loops.Length]; // What each lane had submitted at _since.
     private long _since;
     private long _nextHandOver;

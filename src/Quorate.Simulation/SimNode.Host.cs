@@ -4,7 +4,9 @@ using Quorate.Replication;
 
 namespace Quorate.Simulation;
 
-/// <summary>Simulates the threads beside the loops: the one that syncs, the jobs, and the watch of free space.</summary>
+/// <summary>
+/// Simulates the threads beside the loops: the one that syncs, the jobs, and the watch of free space.
+/// </summary>
 public sealed partial class SimNode
 {
     private const long IdleMicros = 20_000;

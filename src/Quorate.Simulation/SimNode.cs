@@ -135,7 +135,8 @@ public sealed partial class SimNode
             NodeConfig config = WithLoops(_cluster.ConfigOf(Id, _random.Split(~(ulong)_life)));
             _tickMicros = config.TickMilliseconds * 1000L;
             NodeCore core = NodeCore.Open(
-                Disk, config, index => Loops[index], _random.Next(), _random.Split((ulong)_life), out WriteAheadLog log);
+                Disk, config, index => Loops[index], _random.Next(), _random.Split((ulong)_life),
+                out WriteAheadLog log);
             core.Level = Math.Max(core.Level, _cluster.Options.Level); // Told at once; entries of the first level come by chance (Buggify).
             _core = core;
             _log = log;

@@ -23,7 +23,8 @@ internal sealed class NodeLoops : IPeerReceiver
     {
         (_log, _failed, WallClock) = (log, failed, wallClock);
         SemaphoreSlim largeCommands = LargeCommandTurn.NewGateForLoops();
-        All = [.. Enumerable.Range(0, options.Node.Loops).Select(i => new NodeLoop(this, i, options, new(largeCommands)))];
+        All =
+            [.. Enumerable.Range(0, options.Node.Loops).Select(i => new NodeLoop(this, i, options, new(largeCommands)))];
     }
 
     public ImmutableArray<NodeLoop> All { get; }
@@ -67,7 +68,9 @@ internal sealed class NodeLoops : IPeerReceiver
         foreach (NodeLoop loop in All) { loop.Start(); }
     }
 
-    /// <summary>The loop of a shard; null if the shard has had no replica here, and several loops could get it.</summary>
+    /// <summary>
+    /// The loop of a shard; null if the shard has had no replica here, and several loops could get it.
+    /// </summary>
     public NodeLoop? Of(ShardId shard) => Core.LoopOf(shard) is { } loop ? All[loop.Index] : null;
 
     /// <summary>Waits until all threads have ended. Returns false if one still runs when the time is up.</summary>
@@ -96,7 +99,8 @@ internal sealed class NodeLoops : IPeerReceiver
         if (change.Name == NodeEvent.GivenUp) { _givenUp.TrySetResult(); }
     }
 
-    public void JobDone(NodeJob job, Exception? failure) => All[job.Loop].Inbox.Post(new(InboxKind.JobDone, job, failure));
+    public void JobDone(NodeJob job, Exception? failure) =>
+        All[job.Loop].Inbox.Post(new(InboxKind.JobDone, job, failure));
 
     /// <summary>Returns durable batches to their loops. The system loop comes last, as the caller may run it.</summary>
     public void Persisted(List<LogBatch> batches)

@@ -7,9 +7,9 @@ using Quorate.Storage.Wal;
 namespace Quorate.Node.Loop;
 
 /*
- * Writes and syncs the log, on a thread of its own: takes the next batches of the LogQueue, writes them, syncs once. While it syncs,
- * the loop builds the next batch, so that batching follows from load and needs no timer. While this thread sleeps, a door's thread
- * that brings a write does all that in its place (DoorThread); one of the two at a time, which the lock sees to.
+ * Writes and syncs the log on a thread of its own. It takes the next batches of the LogQueue, writes them, and syncs
+ * once. The loops build the next batches meanwhile, so batching follows from the load and needs no timer. While this
+ * thread sleeps, a door's thread that brings a write may do its work (DoorThread). The lock admits one of them.
  *
  * A failed write or sync is final. The kernel may have dropped the pages and forgotten the error, so a second sync that
  * "succeeds" would prove nothing (Rebello et al., "Can Applications Recover from fsync Failures?", 2020).

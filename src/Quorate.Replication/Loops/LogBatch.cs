@@ -24,7 +24,9 @@ public sealed class LogBatch
 
     internal bool HasFollowUps => _promises.Count + _actions.Count > 0;
 
-    /// <summary>Notes on the syncing thread that it is durable, so that a slow loop is not taken for a slow disk.</summary>
+    /// <summary>
+    /// Notes on the syncing thread that it is durable, so that a slow loop is not taken for a slow disk.
+    /// </summary>
     public void NoteSynced() => _lane.Synced++;
 
     /// <summary>Lets a replica send its messages once the batch is durable.</summary>

@@ -8,7 +8,8 @@ namespace Quorate.Replication;
 public sealed class LogQueue(NodeConfig config)
 {
     private readonly Queue<LogBatch> _system = [];
-    private readonly Queue<LogBatch>[] _data = [.. Enumerable.Range(0, config.Loops).Select(_ => new Queue<LogBatch>())];
+    private readonly Queue<LogBatch>[] _data =
+        [.. Enumerable.Range(0, config.Loops).Select(_ => new Queue<LogBatch>())];
     private int _next;
 
     /// <summary>The number of waiting batches.</summary>

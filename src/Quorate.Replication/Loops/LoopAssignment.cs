@@ -11,11 +11,15 @@ internal sealed class LoopAssignment(ImmutableArray<ShardLoop> loops)
 {
     private ImmutableSortedDictionary<ShardId, ShardLoop> _loops = ImmutableSortedDictionary<ShardId, ShardLoop>.Empty;
 
-    /// <summary>The shard's loop; null if it has had no replica here, and several loops could get it. Any thread.</summary>
+    /// <summary>
+    /// The shard's loop; null if it has had no replica here, and several loops could get it. Any thread.
+    /// </summary>
     public ShardLoop? Of(ShardId shard) =>
         loops.Length == 1 || ShardLoop.IsSystemShard(shard) ? loops[0] : _loops.GetValueOrDefault(shard);
 
-    /// <summary>Chooses the data loop with the fewest shards of the keyspace, and then with the fewest in all.</summary>
+    /// <summary>
+    /// Chooses the data loop with the fewest shards of the keyspace, and then with the fewest in all.
+    /// </summary>
     public ShardLoop Assign(ShardId shard, KeyspaceList keyspaces)
     {
         if (Of(shard) is { } known) { return known; }

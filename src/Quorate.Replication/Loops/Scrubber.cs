@@ -34,7 +34,7 @@ internal sealed class Scrubber(ShardLoop loop)
         if (_urgent is { } urgent)
         {
             if (_isRunning) { return; }
-            if (Readable(urgent) is { } suspect && suspect.Engine.NextScrub(SliceBytes) is { } job) { Run(suspect, job); }
+            if (Readable(urgent) is { } one && one.Engine.NextScrub(SliceBytes) is { } job) { Run(one, job); }
             else { _urgent = null; }
             return;
         }

@@ -64,7 +64,8 @@ public sealed partial class ShardLoop
         {
             case PeerItem.Raft:
                 var reader = new ByteReader(body.Span);
-                if (!RaftMessageCodec.TryDecode(ref reader, out RaftMessage? message) || !reader.AtEnd) { return false; }
+                if (!RaftMessageCodec.TryDecode(ref reader, out RaftMessage? message)) { return false; }
+                if (!reader.AtEnd) { return false; }
                 (known ?? _member.JoinFor(message))?.Step(message, from);
                 return true;
 
@@ -88,7 +89,8 @@ public sealed partial class ShardLoop
 
             case PeerItem.SnapshotOffer:
                 if (!PeerFrame.TryReadOffer(body.Span, out SnapshotOffer? offer) || offer is null) { return false; }
-                (replica ?? (IsSystem ? _member.Join(shard, offer.To, offer.Machine) : null))?.SnapshotOffered(from, offer);
+                if (IsSystem) { replica ??= _member.Join(shard, offer.To, offer.Machine); }
+                replica?.SnapshotOffered(from, offer);
                 return true;
 
             case PeerItem.SnapshotChunk:

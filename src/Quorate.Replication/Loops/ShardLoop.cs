@@ -116,7 +116,7 @@ public sealed partial class ShardLoop
     /// <summary>A tick has passed.</summary>
     /// <param name="unixMilliseconds">This member's wall clock, which is one vote of the agreed clock.</param>
     /// <param name="milliseconds">
-    /// A monotonic clock that counts all time, including pauses whose ticks were skipped. Reads learn their age from it.
+    /// A monotonic clock that counts all time, including pauses whose ticks were skipped. It gives the age of reads.
     /// </param>
     public void Tick(long unixMilliseconds, long milliseconds)
     {

@@ -87,7 +87,8 @@ internal sealed class SleepWatch(ShardLoop loop)
 
     private void FlushNext()
     {
-        if (loop.View.DiskNearlyFull || (_flushing is { IsBeingFlushed: true } && loop.Now < _nextFlushTick)) { return; }
+        bool isBusy = _flushing is { IsBeingFlushed: true } && loop.Now < _nextFlushTick;
+        if (isBusy || loop.View.DiskNearlyFull) { return; }
         while (_toFlush.TryDequeue(out _flushing) && !_flushing.FlushAsleep()) { }
         _nextFlushTick = loop.Now + loop.Config.Raft.ElectionTicks; // One slow flush must not hold up all others.
     }

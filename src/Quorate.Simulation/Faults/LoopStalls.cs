@@ -15,7 +15,10 @@ public sealed record LoopStalls : SimFault
     /// <inheritdoc/>
     public override ImmutableArray<string> Rows => ["P6"];
 
-    internal override void Start(SimCluster cluster, Prng random, long end) => Every(cluster, random, Interval, end, () =>
+    internal override void Start(SimCluster cluster, Prng random, long end) =>
+        Every(cluster, random, Interval, end, () => Strike(cluster, random));
+
+    private void Strike(SimCluster cluster, Prng random)
     {
         SimNode node = LeaderOrAny(cluster, random);
         if (node.Core is null) { return; }
@@ -32,5 +35,5 @@ public sealed record LoopStalls : SimFault
                 if (!cluster.IsHealed) { loop.Stall(cluster.Now + (span * 9 / 10 / turns)); }
             });
         }
-    });
+    }
 }

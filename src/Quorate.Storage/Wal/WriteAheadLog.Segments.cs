@@ -330,8 +330,8 @@ public sealed partial class WriteAheadLog
         copies.Clear();
     }
 
-    // All writes wait meanwhile, so it reads only the batches of live runs where it knows them. If an entry was replaced
-    // within the segment, its last record there is the live one.
+    // All writes wait meanwhile, so it reads only the batches of live runs where it knows them. If an entry was
+    // replaced within the segment, its last record there is the live one.
     private SortedDictionary<(ShardId Shard, LogIndex Index), (long Offset, int Bytes)> FindLive(
         SegmentReader reader, WalSegment segment)
     {

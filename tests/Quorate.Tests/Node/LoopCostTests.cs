@@ -64,7 +64,8 @@ public sealed class LoopCostTests
         long bytes = await node.CallAsync(static core =>
         {
             long before = GC.GetAllocatedBytesForCurrentThread();
-            for (int i = 0; i < Ticks; i++) { core.SystemLoop.Tick(core.SystemLoop.UnixMilliseconds, core.Milliseconds); }
+            ShardLoop loop = core.SystemLoop;
+            for (int i = 0; i < Ticks; i++) { loop.Tick(loop.UnixMilliseconds, loop.Milliseconds); }
             return GC.GetAllocatedBytesForCurrentThread() - before;
         });
         Assert.InRange(bytes / Ticks / Shards, 0, 23); // The smallest object has 24 bytes.
