@@ -19,6 +19,7 @@ internal sealed class ReceiveBuffer(MemoryClient client) : IDisposable
     private const int MinBytes = 4096;
     private const int MaxTakeBytes = 4 * 1024 * 1024;
     private const int MaxPooledBytes = 2 * 1024 * 1024; // The pool keeps arrays for each thread, outside the budget.
+    private const int MaxAdmittedBytes = 1024 * 1024; // A client can announce bytes that it never sends.
     private const int CopiesPerRequest = 2; // The door's own, and the command for the log.
 
     private readonly MemoryShare _share = client.Requests;
@@ -27,6 +28,7 @@ internal sealed class ReceiveBuffer(MemoryClient client) : IDisposable
     private int _end;
     private int _progress; // Bytes that a large buffer has received since it last reported progress.
     private int _kept = client.SmallBytes; // The bytes of requests that the door may hold copies of.
+    private int _admitted; // The bytes of the first request that the throttle has counted.
     private ReadOnlyMemory<byte> _adopted;
 
     /// <summary>The number of bytes in <see cref="Held"/>.</summary>
@@ -99,10 +101,23 @@ internal sealed class ReceiveBuffer(MemoryClient client) : IDisposable
     public ReadOnlySpan<byte> HandOver() => HasAdopted ? (byte[])[.. Held.Span, .. _adopted.Span] : Held.Span;
 
     /// <summary>Makes a large request wait for the keyspace's limits before it takes its first memory.</summary>
-    public ValueTask PaceAsync(CancellationToken stop) =>
-        !IsLarge && Throttle?.Pace(bytesOnly: false) is { MustWait: true } turn
-            ? Throttle.WaitAsync(turn, stop)
-            : default;
+    /// <param name="expected">The size of the request, as far as it is known.</param>
+    /// <param name="stop">Ends the wait.</param>
+    public ValueTask AdmitAsync(int expected, CancellationToken stop)
+    {
+        if (IsLarge || _admitted > 0 || Throttle is not { IsLimited: true }) { return default; }
+        _admitted = Math.Clamp(expected, 1, MaxAdmittedBytes);
+        return Throttle.WaitAsync(Throttle.Admit(_admitted), stop);
+    }
+
+    /// <summary>Counts the rest of a request. False if <see cref="AdmitAsync"/> has not counted it.</summary>
+    public bool TrySettle(int length)
+    {
+        if (_admitted == 0) { return false; }
+        Throttle!.Count(received: Math.Max(0, length - _admitted));
+        _admitted = 0;
+        return true;
+    }
 
     /// <summary>Waits until the budget allows a buffer of twice the size, or of the expected size if larger.</summary>
     public async ValueTask GrowAsync(int expected, CancellationToken stop)

@@ -93,7 +93,13 @@ internal sealed class UnaryRoute(EtcdService service, EtcdRpc rpc, int maxMessag
     /// <inheritdoc/>
     public override void Start(Http2Stream stream, in ReadOnlySequence<byte> message, bool isWhole, bool othersWait)
     {
-        if (isWhole && _throttle is not null && !LimitedCalls.IsHealthCheck(rpc, message)
+        if (LimitedCalls.JoinRange(stream, Served.Name, message) is { } refusal)
+        {
+            _ = ServeAsync(stream, new(null, refusal));
+            return;
+        }
+
+        if (isWhole && _throttle is not null && !LimitedCalls.IsHealthCheck(stream, message)
             && _throttle.Admit(message.Length) is { MustWait: true } turn)
         {
             _ = ServeLaterAsync(stream, message.ToArray(), turn);

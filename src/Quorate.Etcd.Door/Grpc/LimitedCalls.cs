@@ -8,13 +8,23 @@ namespace Quorate.FrontDoors.Etcd;
 /// <summary>Delays unary calls to a keyspace that has limits. The other calls of their connection continue.</summary>
 internal static class LimitedCalls
 {
+    /// <summary>The call that counts its connection only when its request is known (<see cref="JoinRange"/>).</summary>
+    public const string RangePath = "/etcdserverpb.KV/Range";
+
     // The Range request of 'etcdctl endpoint health'.
     private static ReadOnlySpan<byte> HealthRequest => "\n\u0006health"u8;
 
     /// <summary>True if a request only checks that the member serves.</summary>
-    public static bool IsHealthCheck(EtcdRpc rpc, in ReadOnlySequence<byte> message) =>
-        message.Length == HealthRequest.Length && rpc.Direct == DirectForm.Range
+    public static bool IsHealthCheck(Http2Stream stream, in ReadOnlySequence<byte> message) =>
+        message.Length == HealthRequest.Length && stream.Path == RangePath
         && message.FirstSpan.SequenceEqual(HealthRequest);
+
+    /// <summary>Counts the connection of a Range that is no health check. Returns an error at the limit.</summary>
+    public static EtcdError? JoinRange(Http2Stream stream, string keyspace, in ReadOnlySequence<byte> message) =>
+        stream.Path == RangePath && !stream.Connection.IsOfMember && !IsHealthCheck(stream, message)
+        && stream.Connection.Keyspaces?.TryJoin(keyspace) == false
+            ? EtcdErrors.TooManyConnections(keyspace)
+            : null;
 
     /// <summary>Waits for a call's turn. Returns its error if it must not run. The task never fails.</summary>
     /// <param name="throttle">The keyspace's throttle.</param>

@@ -415,7 +415,7 @@ internal sealed partial class Http2Connection
             stream.IsDispatched = true;
             stream.BeginStreaming();
             lock (_gate) { _streaming++; }
-            if (_headerEndsStream) { stream.Requests!.Writer.Complete(); }
+            if (_headerEndsStream) { stream.EndRequests(); }
             call.Start(stream, default, isWhole: true, othersWait: true);
         }
         else if (_headerEndsStream)
@@ -446,7 +446,7 @@ internal sealed partial class Http2Connection
             isDispatched = stream.IsDispatched;
         }
 
-        if (requests is not null) { requests.Writer.Complete(); }
+        if (requests is not null) { stream.EndRequests(); }
         else if (!isDispatched) { Dispatch(stream, default, isWhole: false, hasMore: true); }
     }
 
@@ -494,7 +494,7 @@ internal sealed partial class Http2Connection
         else if (requests is not null)
         {
             foreach (ReadOnlyMemory<byte> part in payload) { requests.Writer.Write(part.Span); }
-            if (ends) { requests.Writer.Complete(); }
+            if (ends) { stream.EndRequests(); }
             else { MakeVisible(requests.Writer); }
         }
         else if (!isDispatched)

@@ -203,6 +203,13 @@ internal sealed class Http2Stream : IHeaderSink
         WindowSize = ReceiveWindow = receiveWindow;
     }
 
+    // The client has sent the last byte of a streaming call.
+    internal void EndRequests()
+    {
+        Requests!.Writer.Complete();
+        (Call as HttpExchange)?.NoteReceived();
+    }
+
     // The reading loop's: a part of a unary request.
     internal void Append(in ReadOnlySequence<byte> part)
     {

@@ -12,6 +12,8 @@ namespace Quorate.FrontDoors.Http2;
 /// <summary>One request that is not gRPC: makes of its stream what the gateway and the pages get from Kestrel, an <see cref="HttpContext"/>.</summary>
 internal sealed class HttpExchange(IHttp2Server server, Http2Stream stream) : IHttp2Call, IHttpRequestLifetimeFeature, IHttpMinResponseDataRateFeature
 {
+    private readonly TaskCompletionSource _received = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
     // An interim answer: :status 100.
     private static ReadOnlySpan<byte> Continue => [0x08, 3, (byte)'1', (byte)'0', (byte)'0'];
 
@@ -30,6 +32,13 @@ internal sealed class HttpExchange(IHttp2Server server, Http2Stream stream) : IH
 
     /// <summary>Tells the member that has sent a request on that nothing has happened: it asks another one.</summary>
     public static void Decline(HttpContext context) => ((HttpExchange)context.Features.GetRequiredFeature<IHttpRequestLifetimeFeature>()).Decline();
+
+    /// <summary>Completes when the whole body of a request has arrived, even if it has not been read.</summary>
+    public static Task WhenReceived(HttpContext context) =>
+        ((HttpExchange)context.Features.GetRequiredFeature<IHttpRequestLifetimeFeature>())._received.Task;
+
+    /// <summary>Completes <see cref="WhenReceived"/>.</summary>
+    public void NoteReceived() => _received.TrySetResult();
 
     /// <inheritdoc/>
     public void Abort() => stream.Connection.Break(stream);

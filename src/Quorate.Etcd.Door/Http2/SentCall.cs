@@ -72,6 +72,9 @@ internal sealed class SentCall(Http2Caller caller, int id, int sendWindow) : IVa
     /// <summary>Nothing more is sent or comes.</summary>
     public bool HasEnded => End != SentCallEnd.None;
 
+    /// <inheritdoc cref="BytesUnderWay.HasRoomToWait"/>
+    public bool HasRoomToWait => caller.HasRoomToWait;
+
     /// <summary>Sends more of the request.</summary>
     /// <param name="bytes">Unchanged until the task completes.</param>
     /// <param name="isLast">Nothing follows.</param>

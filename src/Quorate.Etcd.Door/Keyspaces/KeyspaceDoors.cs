@@ -112,7 +112,7 @@ internal sealed class KeyspaceDoors : IHttp2Server, IAsyncDisposable
             return;
         }
 
-        error ??= Join(stream.Connection.Keyspaces, name, path);
+        if (path != LimitedCalls.RangePath) { error ??= Join(stream.Connection.Keyspaces, name, path); }
         if (error is null && _router?.SendsOn(ShardOf(name), path) == true)
         {
             _router.Open(stream, name ?? KeyspaceRules.DefaultName);

@@ -41,7 +41,9 @@ internal sealed class ConnectionRouting(CallRouter router, INodeClient node, Doo
         };
         await using RoutedTransfer? transfer = door.HasTransfers ? new(TimeProvider.System, router.Ending) : null;
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(transfer?.Ended ?? router.Ending);
-        using CancellationTokenRegistration closed = connection.ConnectionClosed.UnsafeRegister(static stop => ((CancellationTokenSource)stop!).CancelAfter(Farewell), stop);
+        await using ITimer farewell = NewFarewell(client.Keyspace, stop);
+        using CancellationTokenRegistration closed = connection.ConnectionClosed.UnsafeRegister(
+            static timer => ((ITimer)timer!).Change(TimeSpan.Zero, Farewell), farewell);
         while (true)
         {
             if (!KeyspaceHandle.IsHeldByOthers(node, client.Keyspace))
@@ -80,16 +82,36 @@ internal sealed class ConnectionRouting(CallRouter router, INodeClient node, Doo
         context.Features.GetRequiredFeature<IHttpMinResponseDataRateFeature>().MinDataRate = null; // He may take nothing for as long as he likes.
         await context.Response.StartAsync(context.RequestAborted).ConfigureAwait(false); // From here on he is ours.
         var port = new DoorPort(client!.Port.Split('/')[0], new IPEndPoint(IPAddress.None, 0)) { Keyspace = client.Keyspace, NameElsewhere = client.Port };
-        var connection = new TakenConnection(context, client);
+        using var closed = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
+        var connection = new TakenConnection(context, client) { ConnectionClosed = closed.Token };
         connection.Features.Set(port);
         connection.Features.Set(context.Features.Get<CallingMember>());
         if (client.User.Length > 0) { connection.Features.Set(new CertificateUser(client.User)); }
         if (client.Tls is { } version) { connection.Features.Set(new TlsVersion(version)); }
-        await host.CountAsync(door, async () =>
+        Task serving = host.CountAsync(door, async () =>
         {
             ReadOnlyMemory<byte>? next = await door.ServeAsync(connection, port, client.Known).ConfigureAwait(false);
             if (next is { } known) { await connection.GiveBackAsync(known).ConfigureAwait(false); }
-        }).ConfigureAwait(false);
+        });
+
+        // As with a socket, the door learns that the client has closed before it has read all of the input.
+        await Task.WhenAny(serving, HttpExchange.WhenReceived(context)).ConfigureAwait(false);
+        if (!serving.IsCompleted) { await closed.CancelAsync().ConfigureAwait(false); }
+        await serving.ConfigureAwait(false);
+    }
+
+    // Ends the call of a client that has closed, at the second tick without a limit. A limited keyspace may still be
+    // delaying the client's requests, so the member that serves it ends the call.
+    private ITimer NewFarewell(string keyspace, CancellationTokenSource stop)
+    {
+        int ticks = 0;
+        return TimeProvider.System.CreateTimer(Tick, null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+
+        void Tick(object? state)
+        {
+            if (router.Callers.IsLimited(keyspace)) { ticks = 0; }
+            else if (++ticks > 1) { stop.Cancel(); }
+        }
     }
 
     private static string Text(EndPoint? address) => address?.ToString() ?? "";
@@ -104,7 +126,6 @@ internal sealed class ConnectionRouting(CallRouter router, INodeClient node, Doo
         {
             _context = context;
             Transport = new Ends(context.Request.BodyReader, new PieceWriter(context.Response.BodyWriter));
-            ConnectionClosed = context.RequestAborted;
             RemoteEndPoint = IPEndPoint.TryParse(client.Remote, out IPEndPoint? remote) ? remote : null;
             LocalEndPoint = IPEndPoint.TryParse(client.Local, out IPEndPoint? local) ? local : null;
         }

@@ -30,9 +30,9 @@ internal sealed class GrpcRouting(CallRouter router, IHttp2Server doors, bool is
     /// <inheritdoc/>
     public void Start(Http2Stream stream, in ReadOnlySequence<byte> message, bool isWhole, bool othersWait)
     {
-        if (!isWhole)
+        if ((isWhole ? LimitedCalls.JoinRange(stream, stream.Keyspace!, message) : EtcdErrors.CutShort) is { } refusal)
         {
-            GrpcMessages.Refuse(stream, EtcdErrors.CutShort);
+            GrpcMessages.Refuse(stream, refusal);
             stream.Connection.Release(stream);
             return;
         }

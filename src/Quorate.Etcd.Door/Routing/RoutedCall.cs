@@ -44,7 +44,7 @@ internal abstract class RoutedCall(MemberCallers callers, string keyspace, bool 
     /// <summary>What follows of the request; null: nothing.</summary>
     protected virtual PipeReader? Requests => null;
 
-    /// <summary>True if the whole request is held while the other member delays it for a keyspace's limits.</summary>
+    /// <summary>True if request bytes are held while the other member delays it for a keyspace's limits.</summary>
     protected virtual bool MayBeDelayed => false;
 
     protected CancellationToken Stop { get; } = stop;
@@ -108,6 +108,9 @@ internal abstract class RoutedCall(MemberCallers callers, string keyspace, bool 
     /// <summary>Ends what <see cref="SendRestAsync"/> waits for: the call has ended.</summary>
     protected virtual void StopReading(PipeReader requests) => requests.CancelPendingRead();
 
+    private bool MustLeaveRoom(SentCall call) =>
+        MayBeDelayed && !call.HasRoomToWait && !call.HasEnded && !_isEnding && callers.IsLimited(Keyspace);
+
     // At most eight digits and a unit (gRPC over HTTP/2, "Timeout").
     private static string TextOf(long milliseconds)
     {
@@ -128,6 +131,11 @@ internal abstract class RoutedCall(MemberCallers callers, string keyspace, bool 
             while (true)
             {
                 ReadResult read = await requests.ReadAsync(CancellationToken.None).ConfigureAwait(false);
+                while (isCaughtUp && read.Buffer.Length > LimitedStepBytes && MustLeaveRoom(call))
+                {
+                    await Task.Delay(Pause, CancellationToken.None).ConfigureAwait(false);
+                }
+
                 if (call.HasEnded)
                 {
                     // Whoever reads next is to find all of it at once, though it was looked at: a pipe never lets that be taken back.

@@ -38,6 +38,9 @@ internal sealed class RoutedConnection(MemberCallers callers, ConnectionContext 
     protected override PipeReader? Requests => connection.Transport.Input;
 
     /// <inheritdoc/>
+    protected override bool MayBeDelayed => true;
+
+    /// <inheritdoc/>
     protected override void WriteHeaders(HeaderBlock to)
     {
         to.Add(":method"u8, "POST");

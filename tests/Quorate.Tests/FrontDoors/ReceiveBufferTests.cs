@@ -1,6 +1,8 @@
 using System.Buffers;
 using System.IO.Pipelines;
+using Quorate.Core;
 using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Limits;
 using Xunit;
 using ReadResult = System.IO.Pipelines.ReadResult;
 
@@ -134,6 +136,23 @@ public sealed class ReceiveBufferTests : IDisposable
         buffer.TakeAdopted(isTrusted: true);
         Assert.Equal((false, 256 * KiB), (buffer.HasAdopted, _memory.Taken));
         Assert.True(buffer.Held.Span.SequenceEqual(bytes.AsSpan(10)));
+    }
+
+    [Fact]
+    public async Task A_large_request_takes_its_own_turn_and_counts_once()
+    {
+        KeyspaceList list = KeyspaceList.Empty.WithLimits(
+            KeyspaceList.Empty.Limits.SetItem("shop", new(0, 1, 0, KeyspaceLimits.DefaultWeight)));
+        var throttle = new KeyspaceThrottle("shop", () => list, new FakeTime());
+        using var buffer = new ReceiveBuffer(new(_memory, _scheduler, "client", static () => { }))
+        {
+            Throttle = throttle,
+        };
+        var givenUp = new CancellationToken(canceled: true);
+        await buffer.AdmitAsync(100 * KiB, givenUp);
+        Assert.Equal((true, false), (buffer.TrySettle(150 * KiB), buffer.TrySettle(150 * KiB)));
+        Assert.Equal((1L, 150L * KiB), (throttle.Usage.Requests, throttle.Usage.ReceivedBytes));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => buffer.AdmitAsync(100 * KiB, givenUp).AsTask());
     }
 
     [Fact]

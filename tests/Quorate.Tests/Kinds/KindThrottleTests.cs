@@ -120,7 +120,10 @@ public sealed class KindThrottleTests
         Assert.Contains("limit of connections", refusal.Message, StringComparison.Ordinal);
         Assert.Equal(HttpStatusCode.TooManyRequests, await PostAsync("/v3/kv/put", """{"key":"aw=="}"""));
         await late.CallAsync(Rpcs.Status, new StatusRequest(), Time);
-        await client.CallAsync(Rpcs.Range, new RangeRequest { Key = ByteString.CopyFromUtf8("health") }, Time);
+        await late.CallAsync(Rpcs.Range, new RangeRequest { Key = ByteString.CopyFromUtf8("health") }, Time);
+        refusal = await Assert.ThrowsAsync<RpcFailure>(
+            () => late.CallAsync(Rpcs.Range, new RangeRequest { Key = put.Key }, Time));
+        Assert.Contains("limit of connections", refusal.Message, StringComparison.Ordinal);
         await using (RpcStream<LeaseKeepAliveRequest, LeaseKeepAliveResponse> renewals =
             late.OpenStream(Rpcs.LeaseKeepAlive, 0))
         {

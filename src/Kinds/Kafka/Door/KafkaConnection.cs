@@ -142,7 +142,7 @@ internal sealed class KafkaConnection
                 if (HasFrame || _buffer.IsFull)
                 {
                     _deadline.Suspend();
-                    if (IsProduceNext) { await _buffer.PaceAsync(_session.Gone).ConfigureAwait(false); }
+                    if (IsProduceNext) { await _buffer.AdmitAsync(NextLength, _session.Gone).ConfigureAwait(false); }
                     if (HasFrame) { await _buffer.KeepAsync(NextLength, _session.Gone).ConfigureAwait(false); }
                     else { await _buffer.GrowAsync(ExpectedBytes, _session.Gone).ConfigureAwait(false); }
                     _deadline.Resume();
@@ -251,7 +251,9 @@ internal sealed class KafkaConnection
     {
         KafkaCall call = KafkaCalls.Read(_session, frame);
         bool produces = call.Api.Key == ProduceApi.Key;
-        ThrottleTurn turn = produces ? _session.Throttle.AdmitProduce(frame.Length, !_buffer.IsLarge) : default;
+        ThrottleTurn turn = produces && !_buffer.TrySettle(frame.Length)
+            ? _session.Throttle.AdmitProduce(frame.Length, !_buffer.IsLarge)
+            : default;
         while (_begun.Count > 0 && (turn.MustWait || !(call.Api.MayOverlap && _begun.Peek().Call.Api.MayOverlap)))
         {
             _begun.Peek().Call.Hurry();

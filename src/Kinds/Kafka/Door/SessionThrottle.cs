@@ -25,7 +25,7 @@ internal sealed class SessionThrottle(KeyspaceThrottle throttle, TimeProvider cl
 
     /// <summary>Counts a produce request, and returns its turn.</summary>
     /// <param name="bytes">Its size.</param>
-    /// <param name="mayWait">False if it is in a large buffer. It has waited before that grew.</param>
+    /// <param name="mayWait">False if it is in a large buffer, which must not be held for long.</param>
     public ThrottleTurn AdmitProduce(int bytes, bool mayWait)
     {
         if (mayWait) { return throttle.Admit(bytes); }

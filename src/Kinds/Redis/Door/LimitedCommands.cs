@@ -9,11 +9,12 @@ internal static class LimitedCommands
 {
     // The size of replies is known only afterwards, so a long batch of reads could run up any debt.
     private const int MaxBatchedReads = 16;
+    private const int BytesPerBatchedRead = 1024 * 1024; // A batch has one read for each such part of the byte limit.
 
     /// <summary>Gives a command to its session when its turn has come. Earlier replies are sent first.</summary>
     /// <param name="session">The client.</param>
     /// <param name="words">The command.</param>
-    /// <param name="mayWait">False if the command is in a large buffer. It has waited before that grew.</param>
+    /// <param name="mayWait">False if the command is in a large buffer, which must not be held for long.</param>
     /// <param name="stops">Cancelled when the server stops, or the client is disconnected.</param>
     public static async ValueTask TakeAsync(
         RedisSession session, Arguments words, bool mayWait, CancellationToken stops)
@@ -22,8 +23,8 @@ internal static class LimitedCommands
         if (!mayWait) { throttle.Count(requests: 1, session.RequestBytes); }
         else if (!IsHealthCheck(words))
         {
-            bool isLong = throttle.Limits.BytesPerSecond > 0
-                && session.Runner is { IsWriting: false, Batch.Count: >= MaxBatchedReads };
+            bool isLong = throttle.Limits.BytesPerSecond is > 0 and var rate && !session.Runner.IsWriting
+                && session.Runner.Batch.Count >= Math.Clamp(rate / BytesPerBatchedRead, 1, MaxBatchedReads);
             if (isLong && !await TryFinishAsync(session, words).ConfigureAwait(false)) { return; }
             ThrottleTurn turn = throttle.Admit(session.RequestBytes);
             if (turn.MustWait)

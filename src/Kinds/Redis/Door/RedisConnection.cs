@@ -161,7 +161,7 @@ internal static class RedisConnection
         {
             if (buffer.IsFull)
             {
-                await buffer.PaceAsync(stops).ConfigureAwait(false);
+                await buffer.AdmitAsync(Math.Max(parser.Needed, buffer.Length), stops).ConfigureAwait(false);
                 await buffer.GrowAsync(expected: 0, stops).ConfigureAwait(false);
             }
 
@@ -187,19 +187,21 @@ internal static class RedisConnection
 
             session.IdleSince = long.MaxValue;
             if (buffer.Length > 0 && session.TryLeave()) { break; }
-            (int received, int commands) = (0, 0);
+            (int received, int settled, int commands) = (0, 0, 0);
             bool isLimited = throttle.IsLimited && !session.IsSentinel;
             while (buffer.Length >= parser.Needed
                 && parser.TryRead(buffer.Held, session.LimitsOf(limits), out int length))
             {
                 buffer.Consume(length);
                 received += length;
+                bool isSettled = buffer.TrySettle(length);
                 int kept = session.Runner.Batch.Length + session.Transaction.Bytes + length;
                 if (!buffer.TryKeep(kept)) { await buffer.KeepAsync(kept, stops).ConfigureAwait(false); }
                 session.RequestBytes = length;
                 if (parser.Words.Count == 0) { continue; }
-                commands++;
-                ValueTask taking = isLimited
+                if (isSettled) { settled += length; }
+                else { commands++; }
+                ValueTask taking = isLimited && !isSettled
                     ? LimitedCommands.TakeAsync(session, parser.Words, mayWait: !buffer.IsLarge, stops)
                     : session.TakeAsync(parser.Words);
                 await taking.ConfigureAwait(false);
@@ -207,7 +209,7 @@ internal static class RedisConnection
             }
 
             session.Keyspace.Counters.CountInput(received);
-            if (!isLimited && !session.IsSentinel) { throttle.Count(commands, received); }
+            if (!isLimited && !session.IsSentinel) { throttle.Count(commands, received - settled); }
             await session.FinishAsync().ConfigureAwait(false);
             if (parser.Error is { } error)
             {
