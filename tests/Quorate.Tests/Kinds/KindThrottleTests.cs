@@ -1,10 +1,12 @@
 using System.Diagnostics;
 using System.Net;
+using System.Net.Sockets;
 using Google.Protobuf;
 using Quorate.Client.Calls;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.FrontDoors.Limits;
 using Quorate.Tests.Amqp;
+using Quorate.Tests.Redis;
 using Quorate.Tests.S3;
 using Xunit;
 
@@ -99,6 +101,32 @@ public sealed class KindThrottleTests
             long Received() =>
                 members.Sum(member => KeyspaceThrottles.Of(cluster.NodeOf(member)).For(kind.Name).Usage.ReceivedBytes);
         }));
+    }
+
+    [Fact]
+    [Trait("Category", "Long")]
+    public async Task The_delayed_commands_of_a_forwarded_client_run_after_it_has_closed()
+    {
+        string[] members = ["a", "b"];
+        KindSample kind = KindSample.All.OfType<RedisSample>().Single();
+        await using var cluster = new KindCluster([kind], members);
+        await cluster.CreateAsync(replicas: 1);
+        string holder = await cluster.OnlyHolderAsync(kind);
+        string other = members.Single(member => member != holder);
+        using KindConnection first = cluster.Connect(kind, other);
+        await new Ledger(kind).BeginAsync(first);
+        await LimitAsync(cluster, kind.Name, requests: 1);
+        await Eventually.TrueAsync(() => cluster.NodeOf("b").Keyspaces.LimitsOf(kind.Name).RequestsPerSecond == 1);
+
+        var url = new Uri(cluster.UrlOf(kind, other));
+        using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        await socket.ConnectAsync(url.Host, url.Port);
+        using var replies = new StreamReader(new NetworkStream(socket));
+        await socket.SendAsync("ECHO 1\r\nECHO 2\r\nECHO 3\r\nECHO 4\r\nBLPOP empty 0\r\n"u8.ToArray());
+        socket.Shutdown(SocketShutdown.Send);
+
+        // The replies end only if the serving member ends the BLPOP.
+        Assert.Contains("$1\r\n4\r\n", await replies.ReadToEndAsync().WaitAsync(Time), StringComparison.Ordinal);
     }
 
     [Fact]
