@@ -148,7 +148,7 @@ public sealed partial class SimNode
         void Take(ShardLoop loop)
         {
             ulong hash = ((ulong)from << 32) | Crc32C.Compute(frame.Span);
-            _cluster.Trace(Index, "receive", hash, $"loop {loop.Index} from n{from + 1}: {FrameText.Of(frame)}");
+            _cluster.Trace(Index, "receive", hash, $"from n{from + 1} on loop {loop.Index}: {FrameText.Of(frame)}");
             Invariant.Holds(loop.Receive(IdOf(from), frame), $"frame of {frame.Length} bytes from {from} is malformed");
         }
     }

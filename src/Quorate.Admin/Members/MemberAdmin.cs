@@ -79,7 +79,8 @@ internal sealed class MemberAdmin(ServedKeyspace served, ClusterRecords records)
     public async ValueTask<EtcdResult> Remove(MemberRemoveRequest request, EtcdCall call)
     {
         if (!served.IsDefault) { return EtcdErrors.OnlyInDefaultKeyspace; }
-        if (await _node.PlacementsAsync().ConfigureAwait(false) is { } report
+        if (_node.PlacementMap?.TraitsOf(new(request.ID)).Labels.IsEmpty == false
+            && await _node.PlacementsAsync().ConfigureAwait(false) is { } report
             && LabelRules.AgainstLeaving(report, new(request.ID), _node.IsConnectedTo(new(request.ID))) is { } reason)
         {
             return EtcdErrors.CannotLeave(reason);
