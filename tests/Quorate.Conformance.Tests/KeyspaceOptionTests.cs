@@ -7,6 +7,12 @@ namespace Quorate.Conformance.Tests;
 [Trait("Category", "Long")]
 public sealed class KeyspaceOptionTests
 {
+    private const string LimitOptions =
+        "--max-connections 70 --max-requests-per-second 800 --max-bytes-per-second 9000000 --weight 3";
+
+    private const string Limits =
+        "{\"connections\":70,\"requests_per_second\":800,\"bytes_per_second\":\"9000000\",\"weight\":3}";
+
     // For etcd, redis and kafka: what `keyspace list --format json` shows afterwards, or "refused".
     private static readonly (string Command, string Options, string[] Outcomes)[] Table =
     [
@@ -21,6 +27,11 @@ public sealed class KeyspaceOptionTests
         ("create", "--regions eu,us", ["refused", "refused", "refused"]),
         ("create", "--write 1 --accept-write-loss", ["refused", "refused", "refused"]),
         ("create", "--read 1", ["refused", "refused", "refused"]),
+        ("create", LimitOptions, [Limits, Limits, Limits]),
+        ("create", "--label ssd --replicas 1", ["refused", "refused", "refused"]),
+        ("update", LimitOptions, [Limits, Limits, Limits]),
+        ("update", "--label ssd", ["refused", "refused", "refused"]),
+        ("update", "--label ssd --no-label", ["refused", "refused", "refused"]),
         ("update", "--write 1 --accept-write-loss", ["refused", "refused", "refused"]),
         ("update", "--read 1", ["refused", "refused", "refused"]),
         ("update", "--quota-bytes 6000000", ["6000000", "6000000", "6000000"]),
