@@ -8,7 +8,7 @@ public interface IReaderThread
     /// <summary>Opens a view of what the node has applied; null: it has nothing to show.</summary>
     IReadView? Open(ShardId shard);
 
-    /// <summary>Looks at the clock that <see cref="ShardLoop.Tick"/> is told.</summary>
+    /// <summary>Reads the monotonic clock that <see cref="ShardLoop.Tick"/> gets.</summary>
     long Milliseconds { get; }
 }
 

@@ -84,7 +84,7 @@ internal sealed partial class Replica
                 _engine.DeleteRange(HostRecords.SplitKey, HostRecords.SplitUpper);
                 _engine.DeleteRange(machine.RowsOf(open.Slot).Span, machine.RowsOf(SlotRange.Count).Span);
                 Decide(open with { State = SplitState.Trimmed });
-                _loop.Reclaim(step.Child); // Its files have the old group's half too, and go whole to whoever gets a copy.
+                _loop.Reclaim(step.Child); // Its files, and so its snapshots, still have the parent's half.
                 break;
             default: break; // It was done before.
         }
