@@ -158,6 +158,12 @@ public static class FeatureLevel
     /// <summary>Members can have labels, and a keyspace can be tied to one.</summary>
     public const int Labels = 20;
 
+    /// <summary>Redis commands across slots commit their effects, and can reserve keys or lock whole shards.</summary>
+    public const int CrossSlotEffects = 21;
+
+    /// <summary>A sharded keyspace can split its shards by itself.</summary>
+    public const int AutomaticSplits = 21;
+
     /// <summary>This build's.</summary>
-    public const int Newest = QueueKeyspaces;
+    public const int Newest = CrossSlotEffects;
 }
