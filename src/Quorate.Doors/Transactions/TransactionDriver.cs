@@ -82,9 +82,28 @@ internal sealed class TransactionDriver(INodeClient node, DoorScheduler schedule
         return outcome;
     }
 
+    /// <summary>Begins a transaction whose attempts the caller makes.</summary>
+    public ReservingTransaction BeginReserving() => new(this, node, scheduler, NewAge());
+
+    /// <summary>Counts an attempt, and returns its id.</summary>
+    public AttemptId NextAttempt()
+    {
+        Meter.NoteAttempt();
+        return new(_id.Value, Interlocked.Increment(ref _attempts));
+    }
+
+    /// <summary>Waits up to a second for a round of Settles. Returns false if it has not ended.</summary>
+    public async Task<bool> InTimeAsync(Task task)
+    {
+        await task.WaitAsync(MaxSettleWait, scheduler).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return task.IsCompleted;
+    }
+
+    private ulong NewAge() => (ulong)Math.Max(1, (scheduler.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks / 10);
+
     private async Task<TransactionOutcome> RunAttemptsAsync(TransactionRequest request, TransactionTrace? trace)
     {
-        ulong age = (ulong)Math.Max(1, (scheduler.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks / 10);
+        ulong age = NewAge();
         using var wait = new LockWait(node, scheduler, age);
         TransactionPlan? plan = null;
         while (true)
@@ -115,10 +134,8 @@ internal sealed class TransactionDriver(INodeClient node, DoorScheduler schedule
         TransactionTrace? trace)
     {
         if (!TryClaim(request, parts, out ShardCommand? claim)) { return new(TransactionStatus.Unavailable, []); }
-        Meter.NoteAttempt();
         var attempt = new TransactionAttempt(
-            new(_id.Value, Interlocked.Increment(ref _attempts)), age, parts, request.Client,
-            request.Memory?.LimitOfEach(parts.Length), claim, request.Cursor);
+            NextAttempt(), age, parts, request.Client, request.Memory?.LimitOfEach(parts.Length), claim, request.Cursor);
 
         // The node's thread that ends a round may begin the next, unless that runs a caller's code or takes long.
         bool isBrief = request is { BeforeRound: null, AfterRound: null }
@@ -199,11 +216,5 @@ internal sealed class TransactionDriver(INodeClient node, DoorScheduler schedule
         TransactionReply[] replies = await sent.ConfigureAwait(false);
         request.AfterRound?.Invoke(commands, replies, began);
         return replies;
-    }
-
-    private async Task<bool> InTimeAsync(Task task)
-    {
-        await task.WaitAsync(MaxSettleWait, scheduler).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return task.IsCompleted;
     }
 }

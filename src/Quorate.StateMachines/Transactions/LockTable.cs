@@ -12,6 +12,11 @@ public sealed class LockSet
     private readonly SortedDictionary<byte[], bool> _locks = new(ByName);
     private SortedDictionary<byte[], byte[]>? _notes;
 
+    /// <summary>
+    /// True if the locks only keep writers away. They are granted as requested, but held as shared ones, so reads go on.
+    /// </summary>
+    public bool IsReservation { get; set; }
+
     /// <summary>The names, each with true if the lock is exclusive.</summary>
     internal IReadOnlyDictionary<byte[], bool> All => _locks;
 
@@ -39,6 +44,9 @@ public sealed class LockSet
 /// </summary>
 public static class LockTable
 {
+    /// <summary>The name of a lock that conflicts as a lock on every other name would.</summary>
+    public static ReadOnlySpan<byte> WholeShard => [];
+
     /// <summary>True if a lock forbids a read or a write of a name.</summary>
     public static bool Blocks(IStoreReader store, ReadOnlySpan<byte> name, bool isWrite) =>
         store.TryGet(TransactionRows.Lock(name), out ReadOnlySpan<byte> row) && (isWrite || row[0] != 0);
@@ -78,19 +86,43 @@ public static class LockTable
     }
 
     /// <summary>Applies wait-die: only a transaction that is older than all holders may wait for them.</summary>
+    /// <param name="store">The shard's state.</param>
+    /// <param name="wanted">The locks.</param>
+    /// <param name="age">The transaction's age.</param>
+    /// <param name="own">The transaction's reservation, whose locks do not count; or null.</param>
     /// <returns>Done, Wait or Conflict.</returns>
-    internal static TransactionStatus Check(IStoreReader store, LockSet wanted, ulong age)
+    internal static TransactionStatus Check(IStoreReader store, LockSet wanted, ulong age, AttemptId? own)
     {
         TransactionStatus status = TransactionStatus.Done;
+        if (wanted.All.Count > 0 && store.TryGet(TransactionRows.Lock(WholeShard), out ReadOnlySpan<byte> row))
+        {
+            Meet(row, wanted.All.Values.Contains(true));
+        }
+
         foreach ((byte[] name, bool isExclusive) in wanted.All)
         {
-            if (!store.TryGet(TransactionRows.Lock(name), out ReadOnlySpan<byte> row)) { continue; }
-            if (!isExclusive && row[0] == 0) { continue; }
-            if (HoldersIn(row).Any(holder => holder.Age <= age)) { return TransactionStatus.Conflict; }
-            status = TransactionStatus.Wait;
+            if (name.Length == 0)
+            {
+                using ICursor locks = store.OpenCursor(TransactionRows.Lock(WholeShard), TransactionRows.AfterLocks);
+                for (bool isValid = locks.SeekFirst(); isValid; isValid = locks.Next())
+                {
+                    Meet(locks.Value, isExclusive);
+                }
+            }
+            else if (store.TryGet(TransactionRows.Lock(name), out row)) { Meet(row, isExclusive); }
         }
 
         return status;
+
+        void Meet(ReadOnlySpan<byte> held, bool isExclusive)
+        {
+            if (status == TransactionStatus.Conflict || (!isExclusive && held[0] == 0)) { return; }
+            foreach (Holder holder in HoldersIn(held).Where(holder => holder.Attempt != own))
+            {
+                status = holder.Age <= age ? TransactionStatus.Conflict : TransactionStatus.Wait;
+                if (status == TransactionStatus.Conflict) { return; }
+            }
+        }
     }
 
     internal static void Take(IStoreWriter store, LockSet wanted, AttemptId attempt, ulong age)
@@ -99,7 +131,7 @@ public static class LockTable
         {
             byte[] key = TransactionRows.Lock(name);
             ImmutableArray<Holder> others = store.TryGet(key, out ReadOnlySpan<byte> row) ? HoldersIn(row) : [];
-            Write(store, key, isExclusive, others.Add(new(attempt, age)), wanted.NoteOf(name));
+            Write(store, key, isExclusive && !wanted.IsReservation, others.Add(new(attempt, age)), wanted.NoteOf(name));
         }
     }
 

@@ -38,6 +38,9 @@ public sealed record PlannedPart(ShardId Shard, ReadOnlyMemory<byte> Payload)
     /// divide the repeated request into other parts.
     /// </summary>
     public ReadOnlyMemory<byte> Label { get; init; }
+
+    /// <inheritdoc cref="Prepare.Reservation"/>
+    public Settlement? Reservation { get; init; }
 }
 
 /// <summary>How an attempt, or a whole transaction, has ended.</summary>
@@ -76,6 +79,7 @@ public sealed class TransactionAttempt
     private readonly ClientId? _client;
     private readonly int? _resultLimit;
     private readonly RelayCursor? _cursor;
+    private readonly bool _onlyPrepares;
     private readonly PlannedPart _coordinator;
     private readonly ImmutableArray<PlannedPart> _participants;
     private readonly Dictionary<ShardId, TransactionReply> _votes = [];
@@ -101,6 +105,16 @@ public sealed class TransactionAttempt
         if (Commands.IsEmpty) { Commands = Decision(TransactionStatus.Done); }
     }
 
+    private TransactionAttempt(AttemptId id, ulong age, ImmutableArray<PlannedPart> parts)
+    {
+        (_id, _age, _coordinator, _participants, _onlyPrepares) = (id, age, parts[0], parts, true);
+        Commands = [.. parts.Select(PrepareOf)];
+    }
+
+    /// <summary>The shards that have prepared their parts.</summary>
+    public ImmutableArray<Participant> Prepared =>
+        [.. Voted(TransactionStatus.Done).Select(part => new Participant(part.Shard, _votes[part.Shard].PreparedIn))];
+
     /// <summary>The commands of the next round; empty once the attempt is over.</summary>
     public ImmutableArray<ShardCommand> Commands { get; private set; }
 
@@ -109,6 +123,13 @@ public sealed class TransactionAttempt
 
     /// <summary>The outcome, once it is known. Only the round that settles the participants follows.</summary>
     public TransactionOutcome? Outcome { get; private set; }
+
+    /// <summary>
+    /// Begins an attempt that prepares all its parts and never commits. If its outcome is Done, the parts stay until
+    /// another attempt takes them over (<see cref="Prepare.Reservation"/>), or a Settle discards them.
+    /// </summary>
+    public static TransactionAttempt Reserve(AttemptId id, ulong age, ImmutableArray<PlannedPart> parts) =>
+        new(id, age, parts);
 
     /// <summary>Chooses the coordinator's part.</summary>
     public static PlannedPart CoordinatorOf(ImmutableArray<PlannedPart> parts) =>
@@ -163,7 +184,11 @@ public sealed class TransactionAttempt
         reply.Results.Select(result => result with { Label = part.Label });
 
     private ShardCommand PrepareOf(PlannedPart part) =>
-        new(part.Shard, new Prepare(_id, _age, _coordinator.Shard, part.Payload) { ResultLimit = _resultLimit });
+        new(part.Shard, new Prepare(_id, _age, _coordinator.Shard, part.Payload)
+        {
+            ResultLimit = _resultLimit,
+            Reservation = part.Reservation,
+        });
 
     private IEnumerable<PlannedPart> Voted(TransactionStatus status) =>
         _participants.Where(part => _votes[part.Shard].Status == status);
@@ -177,9 +202,13 @@ public sealed class TransactionAttempt
             _participants.Select(part => _votes[part.Shard].Status).Append(_claimed.Status).MinBy(Precedence);
         bool isRefusal = vote is TransactionStatus.ConditionFailed or TransactionStatus.Invalid;
 
-        // A condition may be false because an earlier attempt of the id has committed, or one may still commit.
-        if (vote == TransactionStatus.Done || (isRefusal && _client is not null))
+        if (vote == TransactionStatus.Done && _onlyPrepares)
         {
+            (Outcome, Commands) = (new(vote, []), []);
+        }
+        else if (vote == TransactionStatus.Done || (isRefusal && _client is not null))
+        {
+            // A condition may be false because an earlier attempt of the id has committed, or one may still commit.
             Commands = Decision(vote);
         }
         else if (vote == TransactionStatus.Wait && mayWait)
@@ -201,8 +230,8 @@ public sealed class TransactionAttempt
     [
         new(_coordinator.Shard, new Decide(_id, _age, _coordinator.Payload)
         {
-            Participants = [.. Voted(TransactionStatus.Done)
-                .Select(part => new Participant(part.Shard, _votes[part.Shard].PreparedIn))],
+            Participants = Prepared,
+            Reservation = _coordinator.Reservation,
             Client = _client is { } id
                 ? new(id, _coordinator.Slot, _coordinator.Label, vote, PartResult.Kept(ResultsOf(vote)))
                 : null,

@@ -16,6 +16,7 @@ public sealed class TransactionBook : IShardTransactions
 
     private static readonly TransactionReply Done = new(TransactionStatus.Done);
     private static readonly TransactionReply Conflict = new(TransactionStatus.Conflict);
+    private static readonly TransactionReply Aborted = new(TransactionStatus.Aborted);
 
     private readonly Dictionary<AttemptId, long> _preparedAt = [];
     private TransactionHead _head = TransactionHead.Empty;
@@ -107,7 +108,8 @@ public sealed class TransactionBook : IShardTransactions
     /// <inheritdoc/>
     public CommandUrgency? UrgencyOf(ReadOnlySpan<byte> command) =>
         !Is(command) ? null
-        : BeginsWork(command) || IsAboutId(command) ? CommandUrgency.Ordinary
+        : IsAboutId(command) ? CommandUrgency.Ordinary
+        : BeginsWork(command) ? NeedsQuota(command) ? CommandUrgency.Ordinary : CommandUrgency.FreesSpace
         : CommandUrgency.MovesDeadline;
 
     /// <inheritdoc/>
@@ -168,6 +170,7 @@ public sealed class TransactionBook : IShardTransactions
         Prepare prepare, in CommittedCommand command, ITransactionParts parts, IStoreWriter store)
     {
         if (_preparedAt.ContainsKey(prepare.Attempt)) { return Vote(StoredPart.Find(store, prepare.Attempt)!); }
+        if (!TryFindReservation(prepare.Reservation, store, out StoredPart? reserved)) { return Aborted; }
         (var locks, var results) = (new LockSet(), new ByteWriter());
         TransactionStatus status = parts.Admit(command, prepare.Part, store, locks, results);
         if (status != TransactionStatus.Done) { return Reply(status, results.WrittenMemory); }
@@ -177,12 +180,13 @@ public sealed class TransactionBook : IShardTransactions
             return TooLarge($"The transaction locks more than {TransactionLimits.MaxLocks} keys of one shard.");
         }
 
-        if (_locks + count > TransactionLimits.MaxLocks || _preparedAt.Count >= TransactionLimits.MaxLocks)
+        if (_locks + count - (reserved?.Locks.Length ?? 0) > TransactionLimits.MaxLocks
+            || _preparedAt.Count >= TransactionLimits.MaxLocks)
         {
             return Conflict;
         }
 
-        status = Enter(GateLevel.Prepare, locks, prepare.Age, store);
+        status = Enter(GateLevel.Prepare, locks, prepare.Age, reserved, store);
         if (status != TransactionStatus.Done) { return new(status); }
         PartRun trial = RunOf(PartMode.Trial, prepare.Attempt, command.Clock, command.StampedAt);
         status = parts.Run(command, prepare.Part, trial, store, results);
@@ -203,6 +207,7 @@ public sealed class TransactionBook : IShardTransactions
             new(prepare.Attempt, prepare.Coordinator, command.Index, command.Clock, count), command.StampedAt,
             [.. locks.All.Keys], prepare.Part, results.WrittenMemory);
         part.Write(store);
+        if (reserved is not null) { Release(reserved, store); }
         LockTable.Take(store, locks, prepare.Attempt, prepare.Age);
         _preparedAt.Add(prepare.Attempt, command.Clock);
         _locks += count;
@@ -213,9 +218,10 @@ public sealed class TransactionBook : IShardTransactions
         Decide decide, in CommittedCommand command, ITransactionParts parts, IStoreWriter store)
     {
         if (CommitRecord.Find(store, decide.Attempt) is { } record) { return record.Reply; }
-        if (decide.Attempt.Sequence <= Fence.Of(store, decide.Attempt.Driver).Sequence)
+        if (decide.Attempt.Sequence <= Fence.Of(store, decide.Attempt.Driver).Sequence
+            || !TryFindReservation(decide.Reservation, store, out StoredPart? reserved))
         {
-            return new(TransactionStatus.Aborted);
+            return Aborted;
         }
 
         if (decide.Cursor?.Check(store) is { } passed) { return passed; }
@@ -236,13 +242,14 @@ public sealed class TransactionBook : IShardTransactions
             }
         }
 
-        if (status == TransactionStatus.Done) { status = Enter(GateLevel.Decide, locks, decide.Age, store); }
+        if (status == TransactionStatus.Done) { status = Enter(GateLevel.Decide, locks, decide.Age, reserved, store); }
         if (status != TransactionStatus.Done) { return Reply(status, results.WrittenMemory); }
         PartRun run = RunOf(PartMode.Decide, decide.Attempt, command.Clock, command.StampedAt);
         if (hasPart) { status = parts.Run(command, decide.Part, run, store, results); }
         TransactionReply reply = Reply(status, results.WrittenMemory, parts.Revision);
         if (status == TransactionStatus.Done)
         {
+            if (reserved is not null) { Release(reserved, store); }
             decide.Cursor?.Advance(store);
             reply = reply with { Participants = decide.Participants };
             new CommitRecord(decide.Attempt, command.Clock, reply with { Results = PartResult.Kept(reply.Results) })
@@ -266,14 +273,32 @@ public sealed class TransactionBook : IShardTransactions
             store, parts.OutcomePrefix(client.Slot), client.Id, clock, new(reply.Status) { Results = results });
     }
 
-    private TransactionStatus Enter(GateLevel level, LockSet locks, ulong age, IStoreReader store)
+    // Returns false if the command depends on a reservation that recovery has released. A late duplicate may have stored
+    // that part again, in another entry.
+    private static bool TryFindReservation(Settlement? reservation, IStoreReader store, out StoredPart? part)
+    {
+        part = reservation is { } named ? StoredPart.Find(store, named.Attempt) : null;
+        return reservation is not { PreparedIn.Value: > 0 } needed || part?.Header.PreparedIn == needed.PreparedIn;
+    }
+
+    private TransactionStatus Enter(GateLevel level, LockSet locks, ulong age, StoredPart? reserved, IStoreReader store)
     {
         foreach (Gate gate in _head.Gates)
         {
+            // A gate that drains the locks lets a transaction finish that has some already.
+            if (reserved is not null && gate.Level == GateLevel.Prepare) { continue; }
             if (gate.Level >= level && (gate.Age == 0 || age > gate.Age)) { return TransactionStatus.Conflict; }
         }
 
-        return HasLocks ? LockTable.Check(store, locks, age) : TransactionStatus.Done;
+        return HasLocks ? LockTable.Check(store, locks, age, reserved?.Header.Attempt) : TransactionStatus.Done;
+    }
+
+    private void Release(StoredPart part, IStoreWriter store)
+    {
+        _preparedAt.Remove(part.Header.Attempt);
+        store.Delete(TransactionRows.Part(part.Header.Attempt));
+        LockTable.Release(store, part.Locks, part.Header.Attempt);
+        _locks -= part.Locks.Length;
     }
 
     private TransactionReply ApplySettle(
@@ -282,11 +307,9 @@ public sealed class TransactionBook : IShardTransactions
         long revision = 0;
         foreach ((AttemptId attempt, LogIndex preparedIn) in settle.Attempts)
         {
-            if (!_preparedAt.Remove(attempt)) { continue; }
+            if (!_preparedAt.ContainsKey(attempt)) { continue; }
             StoredPart part = StoredPart.Find(store, attempt)!;
-            store.Delete(TransactionRows.Part(attempt));
-            LockTable.Release(store, part.Locks, attempt);
-            _locks -= part.Locks.Length;
+            Release(part, store);
 
             // A duplicate Prepare that arrives after the Settle stores the part again, in another entry.
             if (part.Header.PreparedIn == preparedIn) { revision = Execute(part, command, parts, store); }

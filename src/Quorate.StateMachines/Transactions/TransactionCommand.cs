@@ -7,6 +7,10 @@ namespace Quorate.StateMachines.Transactions;
 /// <summary>A command of two-phase commit, which the state machines of all kinds apply alike.</summary>
 public abstract record TransactionCommand
 {
+    // The optional fields of Decide.
+    private const int HasClient = 1;
+    private const int HasReservation = 2;
+
     private TransactionCommand()
     {
     }
@@ -50,10 +54,10 @@ public abstract record TransactionCommand
                 AttemptId.Read(ref reader), reader.U64(), new(reader.VarUInt()), TransactionCodec.Copy(ref reader))
             {
                 ResultLimit = reader.Remaining > 0 ? reader.Count(int.MaxValue) : null,
+                Reservation = reader.Remaining > 0 ? Settlement.Read(ref reader) : null,
             },
             Kind.Decide => ReadDecide(ref reader),
-            Kind.Settle => new Settle(TransactionCodec.List(
-                ref reader, static (ref from) => new Settlement(AttemptId.Read(ref from), new(from.VarUInt())))),
+            Kind.Settle => new Settle(TransactionCodec.List(ref reader, Settlement.Read)),
             Kind.Resolve => new Resolve(AttemptId.Read(ref reader)),
             Kind.Forget => new Forget(TransactionCodec.List(ref reader, AttemptId.Read)),
             Kind.CloseGate => new CloseGate(reader.U64(), (GateLevel)reader.U8())
@@ -77,15 +81,22 @@ public abstract record TransactionCommand
 
     private protected abstract void Write(ByteWriter writer);
 
-    private static Decide ReadDecide(ref ByteReader reader) =>
-        new(AttemptId.Read(ref reader), reader.U64(), TransactionCodec.Copy(ref reader))
+    private static Decide ReadDecide(ref ByteReader reader)
+    {
+        var decide = new Decide(AttemptId.Read(ref reader), reader.U64(), TransactionCodec.Copy(ref reader))
         {
             Participants = TransactionCodec.List(ref reader, Participant.Read),
-            Client = !reader.Bool() ? null : new(
+        };
+        int fields = reader.Count(HasClient | HasReservation);
+        return decide with
+        {
+            Reservation = (fields & HasReservation) == 0 ? null : Settlement.Read(ref reader),
+            Client = (fields & HasClient) == 0 ? null : new(
                 ClientId.Read(ref reader), reader.Count(SlotRange.Count - 1), TransactionCodec.Copy(ref reader),
                 (TransactionStatus)reader.U8(), TransactionCodec.List(ref reader, PartResult.Read)),
             Cursor = reader.Remaining > 0 ? RelayCursor.Read(ref reader) : null,
         };
+    }
 
     /// <summary>
     /// Ties a request to one place for its outcome. The reply is Done, or Displaced if the request has another place.
@@ -126,6 +137,12 @@ public abstract record TransactionCommand
         /// <summary>The size of results for which the driver has memory, or null.</summary>
         public int? ResultLimit { get; init; }
 
+        /// <summary>
+        /// A prepared part of the same transaction, whose locks this part takes over; or null. If it names an entry,
+        /// the reply is Aborted unless the shard has held that part ever since.
+        /// </summary>
+        public Settlement? Reservation { get; init; }
+
         private protected override void Write(ByteWriter writer)
         {
             writer.U8((byte)Kind.Prepare);
@@ -133,7 +150,12 @@ public abstract record TransactionCommand
             writer.U64(Age);
             writer.VarUInt(Coordinator.Value);
             writer.Bytes(Part.Span);
-            if (ResultLimit is { } limit) { writer.VarUInt((ulong)limit); }
+            if (ResultLimit is not null || Reservation is not null)
+            {
+                writer.VarUInt((ulong)(ResultLimit ?? int.MaxValue));
+            }
+
+            Reservation?.Write(writer);
         }
     }
 
@@ -152,6 +174,9 @@ public abstract record TransactionCommand
         /// <summary>The cursor that the commit advances, or null. With a cursor, the part may be empty.</summary>
         public RelayCursor? Cursor { get; init; }
 
+        /// <inheritdoc cref="Prepare.Reservation"/>
+        public Settlement? Reservation { get; init; }
+
         private protected override void Write(ByteWriter writer)
         {
             writer.U8((byte)Kind.Decide);
@@ -159,7 +184,8 @@ public abstract record TransactionCommand
             writer.U64(Age);
             writer.Bytes(Part.Span);
             TransactionCodec.List(writer, Participants, static (one, to) => one.Write(to));
-            writer.Bool(Client is not null);
+            writer.U8((byte)((Client is null ? 0 : HasClient) | (Reservation is null ? 0 : HasReservation)));
+            Reservation?.Write(writer);
             if (Client is not null)
             {
                 Client.Id.Write(writer);
@@ -180,11 +206,7 @@ public abstract record TransactionCommand
         private protected override void Write(ByteWriter writer)
         {
             writer.U8((byte)Kind.Settle);
-            TransactionCodec.List(writer, Attempts, static (one, to) =>
-            {
-                one.Attempt.Write(to);
-                to.VarUInt(one.PreparedIn.Value);
-            });
+            TransactionCodec.List(writer, Attempts, static (one, to) => one.Write(to));
         }
     }
 
@@ -246,7 +268,16 @@ public abstract record TransactionCommand
 /// <summary>The outcome of an attempt, for one participant.</summary>
 /// <param name="Attempt">The attempt.</param>
 /// <param name="PreparedIn">The entry that prepared the committed part; zero if the attempt has aborted.</param>
-public readonly record struct Settlement(AttemptId Attempt, LogIndex PreparedIn);
+public readonly record struct Settlement(AttemptId Attempt, LogIndex PreparedIn)
+{
+    internal static Settlement Read(ref ByteReader reader) => new(AttemptId.Read(ref reader), new(reader.VarUInt()));
+
+    internal void Write(ByteWriter writer)
+    {
+        Attempt.Write(writer);
+        writer.VarUInt(PreparedIn.Value);
+    }
+}
 
 /// <summary>What a Decide carries of a request that has an id.</summary>
 /// <param name="Id">The id.</param>

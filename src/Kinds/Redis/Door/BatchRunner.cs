@@ -4,7 +4,6 @@ using Quorate.Core;
 using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Transactions;
 using Quorate.Node;
-using Quorate.Raft;
 using Quorate.Redis.Machine;
 using Quorate.Replication;
 
@@ -21,15 +20,17 @@ namespace Quorate.Redis.Door;
 /// </remarks>
 /// <param name="session">The session whose commands it runs.</param>
 /// <param name="reply">Gets the replies.</param>
-internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IInlineCaller
+internal sealed partial class BatchRunner(RedisSession session, ReplyWriter reply) : IInlineCaller
 {
     /// <summary>The error for a command that has waited in vain for the lock of a transaction.</summary>
     public const string Locked =
         "TRYAGAIN a transaction across shards has locked a key of this command for too long; nothing was done";
 
+    /// <summary>The commands, or the words of one, that any thread may run over a view.</summary>
+    public const int MaxBrief = 64;
+
     private const int MaxBatchBytes = 256 * 1024;
     private const int MaxRiding = 32; // Every replica computes these replies, so keep the number small.
-    private const int MaxBrief = 64;
 
     private readonly RedisKeyspace _keyspace = session.Keyspace;
     private readonly ByteWriter _bytes = reply.Bytes;
@@ -39,6 +40,10 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
     private StructureReader? _reader;
     private PollProbe? _probe;
     private CrossSlotRunner? _crossSlot;
+    private EarlierCrossSlotRunner? _earlierCrossSlot;
+    private Route _route; // Of the batch.
+    private bool _hasScripts;
+    private bool _crossesSlots; // Whether the next command, or the transaction, has a script that needs another slot.
     private LockWait? _lockWait; // Of the command that has met a lock.
     private int _riding; // Reads among the batch's writes.
     private bool _isBrief = true; // Whether a view answers the batch so quickly that any thread may do it.
@@ -71,7 +76,9 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
     /// <summary>What the client got in place of the last batch's replies.</summary>
     public string? Refusal { get; private set; }
 
-    private CrossSlotRunner CrossSlot => _crossSlot ??= new(session, reply);
+    private CrossSlotRunner CrossSlot => _crossSlot ??= new(session);
+
+    private EarlierCrossSlotRunner EarlierCrossSlot => _earlierCrossSlot ??= new(session, reply);
 
     /// <summary>The error for an outcome; null if the outcome is unknown.</summary>
     public static string? ErrorOf(RequestOutcome outcome) => outcome switch
@@ -100,15 +107,22 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
         if (IsWriting && _keyspace.IsShortOfSpace && spec != _specs[^1]) { return false; }
         bool ridesAlong = IsWriting && isRead && (spec.Flags & CommandFlags.Fast) != 0 && _riding < MaxRiding;
         if ((!ridesAlong && IsWriting == isRead) || Batch.Length + words.Length > MaxBatchBytes) { return false; }
+        Route route = RouteOf(spec, words);
+        if (!MayJoin(route)) { return false; }
         if (ridesAlong) { _riding++; }
-        Add(spec, words, IsWriting);
+        Add(spec, words, IsWriting, route);
         return true;
     }
 
     /// <summary>Adds a command, and decides whether the batch goes to the log.</summary>
-    public void Add(CommandSpec spec, Arguments words, bool isWriting)
+    public void Add(CommandSpec spec, Arguments words, bool isWriting) =>
+        Add(spec, words, isWriting, RouteOf(spec, words));
+
+    private void Add(CommandSpec spec, Arguments words, bool isWriting, Route route)
     {
         IsWriting = isWriting;
+        if (route != Route.Any) { _route = route; }
+        _hasScripts |= spec.HasAny(CommandTraits.Scripting);
         _isPolling = spec.IsPoll
             ? _isPolling || _specs.Count == 0
             : _isPolling && spec.IsReadOnly && !spec.HasAny(CommandTraits.Scripting);
@@ -134,7 +148,7 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
         EndLockWait();
         _specs.Clear();
         _riding = 0;
-        (_isBrief, _isPolling) = (true, false);
+        (_isBrief, _isPolling, _hasScripts, _route) = (true, false, false, Route.Any);
     }
 
     /// <summary>Makes the next read linearizable, because it is unknown what the client has seen.</summary>
@@ -148,6 +162,7 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
         _bytes.Clear();
         (Times, Refusal) = (null, null);
         if (_crossSlot is not null) { await _crossSlot.WaitForSettleAsync().ConfigureAwait(false); }
+        if (_earlierCrossSlot is not null) { await _earlierCrossSlot.WaitForSettleAsync().ConfigureAwait(false); }
         for (int attempt = 0; ; attempt++)
         {
             if (!_keyspace.TryFind(out ShardId shard, out string objection))
@@ -207,7 +222,12 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
                 if (result.Outcome != RequestOutcome.Done) { return LeaveOrFail(result.Outcome); }
                 if (!TakeReply(result.Reply.Span, out int part)) { return false; }
                 if (IsElsewhere) { break; }
-                if (part == 0 && !IsLocked) { return true; }
+                if (part == 0 && !IsLocked)
+                {
+                    if (_route == Route.Alone) { NoteScriptStayed(); }
+                    return true;
+                }
+
                 if (part > 0)
                 {
                     Batch.Skip(part);
@@ -216,6 +236,14 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
                     _keyspace.Deliver();
                     WriteReplies();
                     await session.Output.FlushAsync().ConfigureAwait(false);
+                }
+
+                if (_crossesSlots)
+                {
+                    if (!await RunScriptAcrossAsync(Batch, reply, isUsedLater: null).ConfigureAwait(false)) { return false; }
+                    if (Batch.Count == 0) { return true; }
+                    WriteReplies();
+                    continue;
                 }
 
                 if (!IsLocked || await WaitForLockAsync(shard).ConfigureAwait(false)) { continue; }
@@ -250,16 +278,20 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
     }
 
     /// <summary>Runs a transaction as one command of the log, and writes its reply.</summary>
+    /// <returns>False if it must run across slots, because a script needs another slot. Nothing has happened.</returns>
     /// <param name="transaction">Its commands and watched keys.</param>
     /// <param name="slot">The slot of its keys, in a keyspace with several groups.</param>
-    public async ValueTask RunTransactionAsync(CommandBatch transaction, int slot)
+    public async ValueTask<bool> TryRunTransactionAsync(CommandBatch transaction, int slot)
     {
+        _crossesSlots = false;
         for (int attempt = 0; await TryRunAsync(transaction, slot).ConfigureAwait(false) is { } believed; attempt++)
         {
             if (await _keyspace.WaitForSplitAsync(believed, attempt).ConfigureAwait(false)) { continue; }
             reply.Error(CommandSlot.Elsewhere);
-            return;
+            break;
         }
+
+        return !_crossesSlots;
     }
 
     /// <summary>Runs a transaction whose keys lie in several slots, and writes its reply.</summary>
@@ -275,7 +307,13 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
         }
         else
         {
-            await CrossSlot.RunAsync(transaction, watched).ConfigureAwait(false);
+            if (CrossSlotRunner.Drafts(session))
+            {
+                await CrossSlot.RunTransactionAsync(transaction, watched, reply).ConfigureAwait(false);
+                session.Tracking.ForgetUnreadScriptKeys();
+            }
+            else { await EarlierCrossSlot.RunAsync(transaction, watched).ConfigureAwait(false); }
+
             HasWritten = true;
         }
     }
@@ -296,7 +334,8 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
         if (isPart) { part = CommandBatch.CountIn(answer, out isLocked); }
         else { session.Tracking.ForgetUnreadScriptKeys(); }
         (IsLocked, IsElsewhere) = (isLocked, isPart && part == 0 && !isLocked);
-        if (!isLocked || part > 0) { EndLockWait(); }
+        _crossesSlots = CommandBatch.CrossesSlotsIn(answer);
+        if (!isLocked || part > 0 || _crossesSlots) { EndLockWait(); }
         _bytes.Raw(isPart ? answer[1..^4] : answer[1..]);
         _buffers.Reply.Clear(mostKept: session.Output.SmallBytes);
         return true;
@@ -486,7 +525,7 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
             result = await ProposeAsync(shard).ConfigureAwait(false);
             if (MayWait(result)) { result = await ProposeAsync(shard).ConfigureAwait(false); }
         }
-        while (result.Outcome == RequestOutcome.Done && TakeReply(result.Reply.Span, out _) && IsLocked
+        while (result.Outcome == RequestOutcome.Done && TakeReply(result.Reply.Span, out _) && IsLocked && !_crossesSlots
             && await WaitForLockAsync(shard).ConfigureAwait(false));
 
         ReleaseCommand();
@@ -497,196 +536,11 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
             return null;
         }
 
-        if (IsLocked) { reply.Error(Locked); }
+        if (IsLocked && !_crossesSlots) { reply.Error(Locked); }
         if (IsElsewhere) { return spread; }
         HasWritten = true;
         _keyspace.Access.Log.Take(session);
         return null;
-    }
-
-    // Returns the one group that is to run the batch. Or runs the batch, and returns whether its outcome is known.
-    private async ValueTask<(bool? IsAnswered, ShardId Group)> SpreadAsync(ShardId first)
-    {
-        if (await session.Access.ObjectionToUserAsync(first).ConfigureAwait(false) is { } refused)
-        {
-            RefuseAll(refused, Batch.Count);
-            return (true, first);
-        }
-
-        Keyspace keyspace = _keyspace.Spread!;
-        KeyspaceGroup? only = KeyRouting.FindOnlyGroup(keyspace, Batch);
-        if (only is null && Batch.Count == 1 && CrossesSlots())
-        {
-            return (await CrossSlot.RunAsync(Batch, watched: null).ConfigureAwait(false), first);
-        }
-
-        bool isElsewhere = session.FollowsMap && !(session.ReadsHere && !IsWriting) &&
-            (only is null || _keyspace.Node.StatusOf(only.Value.Shard)?.Role != Role.Leader);
-        if (only is { } group && !isElsewhere)
-        {
-            Batch.TellsUser = group.Shard != first;
-            Batch.LastSlot = KeyRouting.LastSlotOf(_keyspace, group);
-            return (null, group.Shard);
-        }
-
-        bool lists = session.IsCluster && _specs.Exists(static spec => spec.HasAny(CommandTraits.ListsKeys));
-        ClusterMap? map = isElsewhere || lists ? await ClusterMap.ReadAsync(_keyspace).ConfigureAwait(false) : null;
-        var spread = new SpreadBatch(keyspace, IsWriting, session.Protocol, (ulong)_keyspace.Scheduler.GetTimestamp())
-        {
-            User = session.Access.Caller,
-            Map = isElsewhere ? map : null,
-            Listed = lists && map is not null ? map.ListedGroups(keyspace) : keyspace.Groups,
-            TellsSlots = KeyRouting.SendsSlots(_keyspace),
-        };
-        Batch.ForEach(spread.Add);
-        if (spread.Denials.Count > 0) { _keyspace.Access.Log.Hold(session.UserName, spread.Denials); }
-        return (await RunSpreadAsync(spread).ConfigureAwait(false), first);
-    }
-
-    private bool CrossesSlots()
-    {
-        bool crosses = false;
-        Batch.ForEach(words => crosses = CrossSlotRunner.Takes(session, CommandTable.Resolve(words)!, words));
-        return crosses;
-    }
-
-    private async ValueTask<bool> RunSpreadAsync(SpreadBatch spread)
-    {
-        while (true)
-        {
-            Task<bool>[] groups = [.. spread.Groups.Select(RunGroupAsync)];
-            bool isKnown = true;
-            foreach (Task<bool> group in groups) { isKnown &= await group.ConfigureAwait(false); }
-            if (!isKnown) { return Fail(RequestOutcome.Unknown, replies: 0); }
-            if (spread.TryAnswer(reply)) { break; }
-            WriteReplies();
-            await session.Output.FlushAsync().ConfigureAwait(false);
-        }
-
-        session.Tracking.ForgetUnreadScriptKeys();
-        return true;
-    }
-
-    // A group runs its part, until that is done or there is much to send. False: the outcome is unknown.
-    private async Task<bool> RunGroupAsync(GroupBatch group)
-    {
-        if (_isPolling && group.IsWriting && FindsNothing(group)) { group.IsWriting = false; }
-        while (group.Batch.Count > 0 && group.Unsent < RedisSession.MostUnsent)
-        {
-            group.ForgetSent();
-            RequestOutcome outcome;
-            if (group.IsElsewhere)
-            {
-                if (!await RunPartedAsync(group).ConfigureAwait(false)) { return false; }
-                continue;
-            }
-
-            if (group.IsWriting)
-            {
-                outcome = await WriteAsync(group).ConfigureAwait(false);
-            }
-            else
-            {
-                ReadResult read = await _keyspace.Node.ReadAsync(group.Shard, ReadLevel.Linearizable)
-                    .ConfigureAwait(false);
-                outcome = read.View is { } view ? Read(group, view, read.Clock) : read.Outcome;
-            }
-
-            if (outcome == RequestOutcome.Done) { continue; }
-            if (ErrorOf(outcome) is not { } error) { return false; }
-            Refusal = error;
-            group.Refuse(error);
-        }
-
-        return true;
-    }
-
-    // Proposes a group's commands until at least one of them has run, or has waited in vain for a lock.
-    private async ValueTask<RequestOutcome> WriteAsync(GroupBatch group)
-    {
-        var command = new ByteWriter();
-        group.Batch.Origin = session.Tracking.Origin;
-        group.Batch.Write(command, session.Database, session.Protocol, isTransaction: false, session.Access.Caller);
-        int count = group.Batch.Count;
-        using LockWait wait = _keyspace.NewLockWait();
-        do
-        {
-            ProposeResult result = await _keyspace.Node.ProposeAsync(group.Shard, command.WrittenMemory)
-                .ConfigureAwait(false);
-            if (result.Outcome != RequestOutcome.Done) { return result.Outcome; }
-            if (!group.Take(result.Reply.Span, out bool hasRead)) { return RequestOutcome.Unknown; }
-            if (hasRead) { session.Tracking.NoteScriptRead(); }
-            if (!group.IsLocked || group.Batch.Count < count) { return RequestOutcome.Done; }
-        }
-        while (await wait.PauseAsync(group.Shard, session.Stops).ConfigureAwait(false));
-
-        group.Refuse(Refusal = Locked);
-        return RequestOutcome.Done;
-    }
-
-    // The group was split. The groups that have its slots now run what it has not run.
-    private async Task<bool> RunPartedAsync(GroupBatch group)
-    {
-        Keyspace? now;
-        for (int attempt = 0; (now = KeyRouting.PartOf(_keyspace, group.Slots)) is null; attempt++)
-        {
-            if (_keyspace.Spread is { } believed &&
-                await _keyspace.WaitForSplitAsync(believed, attempt).ConfigureAwait(false)) { continue; }
-            group.Refuse(Refusal = CommandSlot.Elsewhere);
-            return true;
-        }
-
-        var parted = new SpreadBatch(now, group.IsWriting, session.Protocol, (ulong)_keyspace.Scheduler.GetTimestamp())
-        {
-            User = session.Access.Caller,
-            TellsSlots = KeyRouting.SendsSlots(_keyspace),
-        };
-        group.Batch.ForEach(parted.Add);
-        group.Batch.Clear();
-        var replies = new ReplyWriter(group.Replies) { Protocol = session.Protocol };
-        do
-        {
-            Task<bool>[] groups = [.. parted.Groups.Select(RunGroupAsync)];
-            bool isKnown = true;
-            foreach (Task<bool> one in groups) { isKnown &= await one.ConfigureAwait(false); }
-            if (!isKnown) { return false; }
-        }
-        while (!parted.TryAnswer(replies));
-        return true;
-    }
-
-    private RequestOutcome Read(GroupBatch group, IReadView view, long clock)
-    {
-        using (view)
-        {
-            int begin = group.Replies.Length;
-            try
-            {
-                CommandBatch batch = group.Batch;
-                long now = _keyspace.Scheduler.GetUtcNow().ToUnixTimeMilliseconds();
-                ulong seed = (ulong)_keyspace.Scheduler.GetTimestamp();
-                var reader = new StructureReader(
-                    view, clock, now, seed, session.Access.Caller, isNew: false, KindOf(batch), batch.LastSlot);
-                var replies = new ReplyWriter(group.Replies) { Protocol = session.Protocol };
-                reader.Room = new GroupReplyRoom(session.Output.Client.Replies, group.Replies);
-                (reader.IsLinearizable, reader.ConsumerPolls) = (true, _keyspace.ConsumerPolls);
-                reader.Run(
-                    batch, CollectionsMarshal.AsSpan(group.Specs)[^batch.Count..], session.Database, replies,
-                    group.Sent + RedisSession.MostUnsent, out bool isDone);
-                if (isDone) { batch.Clear(); }
-                if (reader.LacksRoom) { group.Refuse(Refusal = GroupReplyRoom.Refusal); }
-                group.IsWriting = reader.NeedsLog;
-                group.IsElsewhere = reader.IsElsewhere;
-                Report(reader);
-                return RequestOutcome.Done;
-            }
-            catch (CorruptFileException damage)
-            {
-                group.Replies.Truncate(begin);
-                _keyspace.Node.Damaged(group.Shard, damage);
-                return RequestOutcome.NoShard;
-            }
-        }
     }
 
     private GroupKind KindOf(CommandBatch batch) =>

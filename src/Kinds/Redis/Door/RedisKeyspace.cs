@@ -50,6 +50,7 @@ internal sealed class RedisKeyspace : KeyspaceHandle
         _groups = new RedisNodeClient(node);
         _listeners = listeners;
         Driver = new TransactionDriver(node, Scheduler);
+        CrossSlotQueue = new CrossSlotQueue(this);
         Blocked = new BlockedClients(Scheduler);
         ConsumerPolls = new ConsumerPolls(Scheduler);
         Tracking = new KeyTracking(Sessions);
@@ -75,6 +76,21 @@ internal sealed class RedisKeyspace : KeyspaceHandle
 
     /// <summary>The scripts that transactions across slots can call although their shards lack them.</summary>
     public RecentScripts RecentScripts { get; } = new();
+
+    /// <summary>Runs the commands across slots.</summary>
+    public CrossSlotQueue CrossSlotQueue { get; }
+
+    /// <summary>Remembers which scripts leave their slot.</summary>
+    public ScriptRoutes Scripts { get; } = new();
+
+    /// <summary>Runs the scripts of commands across slots.</summary>
+    public InterpreterPool Interpreters { get; } = new();
+
+    /// <summary>The setting <c>command-memory-limit</c>.</summary>
+    public long CommandMemoryLimit { get; private set; } = Settings.ReadCommandMemoryLimit(EmptyStore.Instance);
+
+    /// <summary>True if the keyspace is a cache that evicts keys.</summary>
+    public bool Evicts { get; private set; }
 
     /// <summary>Who waits for a key.</summary>
     public BlockedClients Blocked { get; }
@@ -158,6 +174,9 @@ internal sealed class RedisKeyspace : KeyspaceHandle
 
     /// <summary>True of a group that others hold, and this node does not, or not yet.</summary>
     public bool IsAway(ShardId group) => _spread is not null && _groups.IsAway(group);
+
+    /// <summary>Says where this member's replica of a shard may have deleted keys.</summary>
+    public DeletionTest DeletionsOf(ShardId shard) => _listeners.DeletionsOf(shard);
 
     /// <summary>Asks a group, wherever it is.</summary>
     public async ValueTask<ProposeResult> AskAsync(GroupQuestion question, ShardId group, ReadOnlyMemory<byte> body, CancellationToken stop = default)
@@ -344,6 +363,8 @@ internal sealed class RedisKeyspace : KeyspaceHandle
             _events = new EventChoice(kinds, byKey, byEvent);
             Tracking.Configure((int)Math.Min(int.MaxValue, long.Parse(Settings.Read(view, Settings.TrackedKeys), System.Globalization.CultureInfo.InvariantCulture)));
             Uses = MemoryLimit.Read(view) is null ? null : Uses ?? new KeyUses(Scheduler);
+            Evicts = MemoryLimit.Read(view) is { Bytes: > 0, Policy: not EvictionPolicy.NoEviction };
+            CommandMemoryLimit = Settings.ReadCommandMemoryLimit(view);
             Latency.Configure(Settings.Read(view, Settings.LatencyThreshold));
             SlowLog.Configure(Settings.Read(view, Settings.SlowerThan), Settings.Read(view, Settings.SlowLogLength));
             Access.Log.Configure(Settings.Read(view, Settings.AccessLogLength));

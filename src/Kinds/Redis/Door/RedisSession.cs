@@ -250,8 +250,7 @@ internal sealed class RedisSession
         if (DoorVerbs.Find(spec) is { } verb) { return AnswerAsync(spec, verb, words); }
         if ((spec.Flags & CommandFlags.Blocking) != 0) { return _blocking.RunAsync(spec, words); }
         if (spec.HasAny(CommandTraits.ChangesUsers)) { return ChangeUsersAsync(spec, words); }
-        if (Skipped > 0 || Keyspace.Pause.IsOn || spec.HasAny(CommandTraits.Publishes | CommandTraits.ChangesSettings)
-            || (spec.MayCrossSlots && CrossSlotRunner.Takes(this, spec, words)))
+        if (Skipped > 0 || Keyspace.Pause.IsOn || spec.HasAny(CommandTraits.Publishes | CommandTraits.ChangesSettings))
         {
             return TakeAloneAsync(spec, words);
         }

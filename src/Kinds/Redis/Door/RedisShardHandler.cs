@@ -32,6 +32,12 @@ internal enum GroupQuestion : byte
 
     /// <summary>The values of keys; see <see cref="KeyExport"/>.</summary>
     Export = 7,
+
+    /// <summary>Rows for a draft; see <see cref="RowFetch"/>.</summary>
+    Rows = 8,
+
+    /// <summary>Whether what a draft has read still holds; see <see cref="ReadCheck"/>.</summary>
+    Confirm = 9,
 }
 
 /// <summary>Answers questions about groups that this node has: to its own sessions, and to the doors of members that lack them.</summary>
@@ -62,9 +68,13 @@ internal static class RedisShardHandler
             using (view)
             {
                 long now = keyspace.Scheduler.GetUtcNow().ToUnixTimeMilliseconds();
-                return new(RequestOutcome.Done, question == GroupQuestion.Export
-                    ? KeyExport.Answer(body.Span, view, read.Clock, now)
-                    : Look(question, body, view, read.Clock, now, node.Level));
+                return new(RequestOutcome.Done, question switch
+                {
+                    GroupQuestion.Export => KeyExport.Answer(body.Span, view, read.Clock, now),
+                    GroupQuestion.Rows => RowFetch.Answer(body.Span, view),
+                    GroupQuestion.Confirm => ReadCheck.Answer(body, view, keyspace.DeletionsOf(group)),
+                    _ => Look(question, body, view, read.Clock, now, node.Level),
+                });
             }
         }
         catch (CorruptFileException damage)

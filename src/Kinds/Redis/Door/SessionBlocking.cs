@@ -15,6 +15,9 @@ namespace Quorate.Redis.Door;
 /// <param name="reply">Gets the replies.</param>
 internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
 {
+    // This member hears nothing of a shard that it lacks, so a client that waits for several shards polls.
+    private const int AwayPollMilliseconds = 50;
+
     private readonly RedisKeyspace _keyspace = session.Keyspace;
     private readonly ByteWriter _bytes = reply.Bytes;
 
@@ -37,7 +40,7 @@ internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
         using BlockedClients.Waiter waiter = _keyspace.Blocked.Add(session.Database, spec, words);
         if (spec.HasAny(CommandTraits.TakesLastId) && time is not null)
         {
-            if (await ResolveAsync(words).ConfigureAwait(false) is not { } resolved) { return; }
+            if (await ResolveAsync(spec, words).ConfigureAwait(false) is not { } resolved) { return; }
             words = resolved;
         }
 
@@ -85,7 +88,8 @@ internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
             bool isCalled;
             using (session.Output.Input?.ReadAhead())
             {
-                TimeSpan timeout = TimeSpan.FromMilliseconds(Math.Min(left, int.MaxValue));
+                TimeSpan timeout = TimeSpan.FromMilliseconds(
+                    Math.Min(left, HasAwayKey(spec, words) ? AwayPollMilliseconds : int.MaxValue));
                 isCalled = await waiter.WaitAsync(timeout, session.Gone).ConfigureAwait(false);
             }
 
@@ -118,7 +122,34 @@ internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
 
     // $ means the last entry as of now. If each attempt resolved it again, the client would never get an entry.
     // Null: it cannot be resolved now, and the client has its error or goes on at another member.
-    private async ValueTask<Arguments?> ResolveAsync(Arguments words)
+    private async ValueTask<Arguments?> ResolveAsync(CommandSpec spec, Arguments words)
+    {
+        if (!CrossSlotRunner.Serves(session) || CommandSlot.Of(spec, words) != CommandSlot.Several)
+        {
+            return await ResolveInShardAsync(words, words).ConfigureAwait(false);
+        }
+
+        byte[][] all = [.. Enumerable.Range(0, words.Count).Select(i => words[i].ToArray())];
+        List<(int Place, KeyPlaces Keys)> streams = CommandKeys.Of(spec, words);
+        foreach ((int place, _) in streams)
+        {
+            int id = place + streams.Count;
+            if (id >= all.Length || all[id] is not [(byte)'$']) { continue; }
+            var one = new Arguments();
+            one.Set(all[0], "STREAMS"u8.ToArray(), all[place], all[id]);
+            if (await ResolveInShardAsync(one, words).ConfigureAwait(false) is not { } found) { return null; }
+            all[id] = found[found.Count - 1].ToArray();
+        }
+
+        var resolved = new Arguments();
+        resolved.Set(all);
+        return resolved;
+    }
+
+    private bool HasAwayKey(CommandSpec spec, Arguments words) => _keyspace.Spread is { } spread
+        && CommandKeys.Of(spec, words).Exists(key => _keyspace.IsAway(spread.ShardOf(KeySlot.Of(words[key.Place]))));
+
+    private async ValueTask<Arguments?> ResolveInShardAsync(Arguments words, Arguments command)
     {
         for (int attempt = 0; ; attempt++)
         {
@@ -132,7 +163,7 @@ internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
             bool isDone = answer.Outcome == RequestOutcome.Done;
             if (isDone && !answer.Reply.IsEmpty) { return WordsOf(answer.Reply); }
             if (isDone && await _keyspace.WaitForSplitAsync(believed, attempt).ConfigureAwait(false)) { continue; }
-            if (session.TryLeave()) { session.Handover.Keep(words); }
+            if (session.TryLeave()) { session.Handover.Keep(command); }
             else if (isDone ? Refuse(CommandSlot.Elsewhere) : session.Runner.Fail(answer.Outcome, replies: 1))
             {
                 session.Send();

@@ -154,7 +154,8 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
             int slot = CommandSlot.Of(spec, words);
             int all = CommandSlot.Join(transaction.Slot, slot);
             bool isAboutAll = slot == CommandSlot.None && spec.Spread != SpreadForm.Whole;
-            if (isAboutAll || (all == CommandSlot.Several && !CrossSlotRunner.IsAllowed(session)))
+            if (isAboutAll && CrossSlotRunner.Drafts(session) && Draft.Takes(spec)) { all = CommandSlot.Several; }
+            else if (isAboutAll || (all == CommandSlot.Several && !CrossSlotRunner.IsAllowed(session)))
             {
                 reply.Error(isAboutAll ? CommandSlot.AboutAll(spec) : CommandSlot.Crossed);
                 return false;
@@ -200,15 +201,18 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
 
         int slot = transaction.Slot;
         foreach ((_, byte[] key, _) in _watched) { slot = CommandSlot.Join(slot, KeySlot.Of(key)); }
-        PartStep.Watched[]? across = _keyspace.Spread is null || slot != CommandSlot.Several
-            ? null
-            : [.. _watched.Select(static one => new PartStep.Watched(one.Database, one.Key, one.Changed.Value))];
-        CommandBatch batch = across is null && transaction.HasScripts && CrossSlotRunner.Serves(session)
+        bool isAcross = _keyspace.Spread is not null && slot == CommandSlot.Several;
+        bool hasShardScripts = !isAcross && transaction.HasScripts && CrossSlotRunner.Serves(session);
+        PartStep.Watched[] watched = isAcross || hasShardScripts
+            ? [.. _watched.Select(static one => new PartStep.Watched(one.Database, one.Key, one.Changed.Value))]
+            : [];
+        CommandBatch batch = hasShardScripts
             ? _keyspace.RecentScripts.ExpandFirstCalls(transaction.Batch, session.Access.Caller)
             : transaction.Batch;
+        batch.MayCrossSlots = hasShardScripts && CrossSlotRunner.Drafts(session);
         foreach ((int database, byte[] key, LogIndex changed) in _watched) { batch.Watch(database, key, changed); }
         Unwatch();
-        if (across is not null && !CrossSlotRunner.IsAllowed(session))
+        if (isAcross && !CrossSlotRunner.IsAllowed(session))
         {
             reply.Error(CommandSlot.Crossed);
             return;
@@ -235,8 +239,11 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
 
         int count = transaction.Count; // The runner empties the batch.
         session.Tracking.Begin(batch, isTransaction: true);
-        if (across is null) { await session.Runner.RunTransactionAsync(batch, slot).ConfigureAwait(false); }
-        else { await session.Runner.RunAcrossSlotsAsync(batch, across).ConfigureAwait(false); }
+        if (isAcross || !await session.Runner.TryRunTransactionAsync(batch, slot).ConfigureAwait(false))
+        {
+            await session.Runner.RunAcrossSlotsAsync(batch, watched).ConfigureAwait(false);
+        }
+
         if (transaction.Audited is { } audited) { AuditedCommands.RecordTransaction(session, audited, _bytes.Written); }
         if (transaction.ChangesSettings) { await _keyspace.RefreshEverywhereAsync().ConfigureAwait(false); }
         if (transaction.Verbs.Count > 0 && !session.IsClosing &&

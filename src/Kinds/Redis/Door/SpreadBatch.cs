@@ -42,6 +42,12 @@ internal sealed class SpreadBatch(Keyspace keyspace, bool isWriting, int protoco
     /// <summary>If set, it gets each group's commands in place of <see cref="GroupBatch.Batch"/>.</summary>
     public Action<KeyspaceGroup, Arguments>? Added { get; init; }
 
+    /// <inheritdoc cref="CommandBatch.MayCrossSlots"/>
+    public bool MayCrossSlots { get; init; }
+
+    /// <summary>The group whose reply <see cref="TryAnswer"/> has lacked.</summary>
+    public GroupBatch Awaited => _pieces.Peek();
+
     /// <summary>What the user was refused here.</summary>
     public List<AccessDenial> Denials { get; } = [];
 
@@ -110,6 +116,18 @@ internal sealed class SpreadBatch(Keyspace keyspace, bool isWriting, int protoco
         return true;
     }
 
+    /// <summary>Says which slots the other groups may have used for commands after the awaited one.</summary>
+    public Func<int, bool>? UsedLater()
+    {
+        HashSet<int> slots =
+        [
+            .. _commands.Skip(_next + 1)
+                .Where(command => command.Pieces > 0 && (command.Slot < 0 || !Awaited.Slots.Contains(command.Slot)))
+                .Select(static command => command.Slot),
+        ];
+        return slots.Count == 0 ? null : slots.Contains(CommandSlot.Several) ? static _ => true : slots.Contains;
+    }
+
     private void Take(in Command command, ReadOnlySpan<byte> reply)
     {
         if (reply[0] == (byte)'-' && command.Form is not (SpreadForm.Whole or SpreadForm.Cursor))
@@ -170,7 +188,10 @@ internal sealed class SpreadBatch(Keyspace keyspace, bool isWriting, int protoco
     private void AddWhole(CommandSpec spec, Arguments words, int slot, long next = 0)
     {
         AddPiece(spec, words, keyspace.GroupOf(slot));
-        _commands.Add(new(spec.Spread == SpreadForm.Cursor ? SpreadForm.Cursor : SpreadForm.Whole, 1, null, next));
+        _commands.Add(new(spec.Spread == SpreadForm.Cursor ? SpreadForm.Cursor : SpreadForm.Whole, 1, null, next)
+        {
+            Slot = spec.Spread == SpreadForm.Cursor ? CommandSlot.Several : slot,
+        });
     }
 
     // A scan finishes the shard that it has begun, even if another member leads that shard by now.
@@ -234,6 +255,7 @@ internal sealed class SpreadBatch(Keyspace keyspace, bool isWriting, int protoco
         if (Added is { } added) { added(of, words); }
         else { group.Batch.Add(words); }
         group.Specs.Add(spec);
+        group.Batch.MayCrossSlots |= MayCrossSlots && ScriptRoutes.Concerns(spec);
 
         // Reads that ride along with writes of other groups take a view.
         group.IsWriting |= isWriting && (!spec.IsReadOnly || spec.HasAny(CommandTraits.Scripting));
@@ -242,7 +264,10 @@ internal sealed class SpreadBatch(Keyspace keyspace, bool isWriting, int protoco
 
     private static long NumberIn(ReadOnlySpan<byte> reply) => long.Parse(reply[1..(RespScan.EndOfLine(reply, 0) - 2)], NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture);
 
-    private readonly record struct Command(SpreadForm Form, int Pieces, string? Error = null, long Next = 0);
+    private readonly record struct Command(SpreadForm Form, int Pieces, string? Error = null, long Next = 0)
+    {
+        public int Slot { get; init; } = CommandSlot.Several;
+    }
 }
 
 /// <summary>What one group does of them, and its replies that were not sent yet.</summary>
@@ -258,6 +283,9 @@ internal sealed class GroupBatch(KeyspaceGroup group, int protocol)
 
     /// <summary>True if the next command has met the lock of a transaction.</summary>
     public bool IsLocked { get; private set; }
+
+    /// <summary>True if the next command is a script that must run across slots.</summary>
+    public bool CrossesSlots { get; set; }
 
     /// <summary>The group's shard.</summary>
     public ShardId Shard => group.Shard;
@@ -301,6 +329,7 @@ internal sealed class GroupBatch(KeyspaceGroup group, int protocol)
         bool isLocked = false;
         int part = isPart ? CommandBatch.CountIn(reply, out isLocked) : 0;
         (IsLocked, IsElsewhere) = (isLocked, isPart && part == 0 && !isLocked);
+        CrossesSlots = CommandBatch.CrossesSlotsIn(reply);
         if (isPart) { Batch.Skip(part); }
         else { Batch.Clear(); }
         return true;

@@ -15,7 +15,6 @@ internal sealed class AtomicScope
     private readonly bool _isTransaction;
     private readonly bool _isFull;
     private readonly int _database;
-    private bool _hasWritten;
     private int _growingCommands;
 
     /// <summary>Begins a scope.</summary>
@@ -30,6 +29,9 @@ internal sealed class AtomicScope
         runner.Scope = this;
     }
 
+    /// <summary>True once a command that writes has run.</summary>
+    public bool HasWritten { get; private set; }
+
     /// <summary>Returns the number of words from which a command needs a scope of its own.</summary>
     public static int ScopeFromWords(string command) => command switch
     {
@@ -41,7 +43,7 @@ internal sealed class AtomicScope
     };
 
     /// <summary>Notes that a command that writes is about to run.</summary>
-    public void NoteWrite() => _hasWritten = true;
+    public void NoteWrite() => HasWritten = true;
 
     /// <summary>
     /// Returns true if a command that needs memory may run. A full keyspace refuses a transaction as a whole, and a
@@ -51,7 +53,7 @@ internal sealed class AtomicScope
     {
         if (_isFull && _isTransaction) { throw new LimitReachedException(Errors.OutOfMemory); }
         _growingCommands++;
-        return !_isFull || _hasWritten;
+        return !_isFull || HasWritten;
     }
 
     /// <summary>Keeps all changes, and reports them to the listener.</summary>

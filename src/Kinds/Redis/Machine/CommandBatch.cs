@@ -33,6 +33,12 @@ public sealed class CommandBatch
     /// <summary>A bit of the count that ends a <see cref="Part"/> reply: the next command has met a lock.</summary>
     internal const uint Locked = 1U << 31;
 
+    /// <summary>A further bit of that count: the next command is a script that needs another slot.</summary>
+    internal const uint Crosses = 1U << 30;
+
+    /// <summary>A bit beside the database in the command: <see cref="MayCrossSlots"/>.</summary>
+    internal const int MayCross = 0x80;
+
     internal const int Resp3 = 1;
     internal const int Transaction = 2;
     internal const int Named = 4; // Its user is not the default one.
@@ -64,6 +70,12 @@ public sealed class CommandBatch
     /// </summary>
     public int? LastSlot { get; set; }
 
+    /// <summary>
+    /// True if a script that leaves its slot ends the batch without an error, because the door can run it across slots.
+    /// It needs <see cref="FeatureLevel.CrossSlotEffects"/>.
+    /// </summary>
+    public bool MayCrossSlots { get; set; }
+
     /// <summary>Bytes that it has about.</summary>
     public int Length => _commands.Length + _watched.Length;
 
@@ -76,8 +88,12 @@ public sealed class CommandBatch
     {
         uint count = BinaryPrimitives.ReadUInt32LittleEndian(reply[^sizeof(uint)..]);
         isLocked = (count & Locked) != 0;
-        return (int)(count & ~Locked);
+        return (int)(count & ~(Locked | Crosses));
     }
+
+    /// <summary>True if a reply says that the next command, or the transaction, must run across slots.</summary>
+    public static bool CrossesSlotsIn(ReadOnlySpan<byte> reply) =>
+        (reply[0] & Part) != 0 && (BinaryPrimitives.ReadUInt32LittleEndian(reply[^sizeof(uint)..]) & Crosses) != 0;
 
     /// <summary>Forgets all of it.</summary>
     /// <param name="maxKeptBytes">A larger buffer is released.</param>
@@ -87,7 +103,7 @@ public sealed class CommandBatch
         _watchedCount = 0;
         _commands.Clear(mostKept: maxKeptBytes);
         Count = 0;
-        LastSlot = null;
+        (LastSlot, MayCrossSlots) = (null, false);
     }
 
     /// <summary>Adds a command.</summary>
@@ -137,6 +153,20 @@ public sealed class CommandBatch
         while (words.TryRead(_commands.WrittenMemory, ref reader)) { see(words); }
     }
 
+    /// <summary>Returns the first commands. They are valid until the batch changes.</summary>
+    public List<Arguments> First(int count)
+    {
+        var commands = new List<Arguments>(count);
+        var reader = new ByteReader(_commands.Written);
+        while (commands.Count < count)
+        {
+            commands.Add(new());
+            commands[^1].TryRead(_commands.WrittenMemory, ref reader);
+        }
+
+        return commands;
+    }
+
     /// <summary>Writes the command for the log.</summary>
     /// <param name="to">Gets it.</param>
     /// <param name="database">The connection's.</param>
@@ -151,7 +181,7 @@ public sealed class CommandBatch
         bool isOwn = user is null || (TellsUser && !isTold);
         to.U8(Format);
         to.U8((byte)((protocol == 3 ? Resp3 : 0) | (isTransaction ? Transaction : 0) | (isNamed ? Named : 0) | (isOwn ? Own : 0) | (isNew ? Newcomer : 0) | (Origin != 0 ? HasOrigin : 0) | (isTold ? Told : 0) | (LastSlot is null ? 0 : HasLast)));
-        to.U8((byte)database);
+        to.U8((byte)(database | (MayCrossSlots ? MayCross : 0)));
         if (Origin != 0) { to.VarUInt(Origin); }
         if (LastSlot is { } last) { to.VarUInt((ulong)last); }
         if (isNamed)

@@ -49,6 +49,15 @@ internal sealed class CommandRunner(Dataset data, ulong seed, ScriptHost? script
     /// <summary>True if the last command or transaction has met a lock. It has no reply and no effect.</summary>
     public bool IsLocked { get; set; }
 
+    /// <summary>True if the commands belong to a transaction across shards.</summary>
+    public bool IsAcrossSlots => Confinement is not null || data.Draft is not null;
+
+    /// <inheritdoc cref="CommandBatch.MayCrossSlots"/>
+    public bool MayCrossSlots { get; init; }
+
+    /// <summary>True if a script has stopped as at a lock, because it needs another slot.</summary>
+    public bool CrossesSlots { get; private set; }
+
     /// <summary>Where the commands stand.</summary>
     public CommandContext Context { get; set; }
 
@@ -126,6 +135,15 @@ internal sealed class CommandRunner(Dataset data, ulong seed, ScriptHost? script
             return;
         }
 
+        if (data.Draft is { } draft)
+        {
+            int begin = reply.Bytes.Length;
+            draft.Begin(spec, words, this);
+            RunAdmitted(words, spec, reply);
+            if (reply.Bytes.Written[begin] != (byte)'-') { draft.End(spec, words); }
+            return;
+        }
+
         if (data.Head.IsSpread && SlotObjection(words, spec) is { } objection)
         {
             reply.Error(objection);
@@ -133,13 +151,13 @@ internal sealed class CommandRunner(Dataset data, ulong seed, ScriptHost? script
         }
 
         Confinement?.Check(spec, words);
-        if (data.ChecksLocks) { RunAmongLocks(words, spec, reply); }
+        if (data.ChecksLocks || MayCrossSlots) { RunAmongLocks(words, spec, reply); }
         else { RunAdmitted(words, spec, reply); }
     }
 
     private void RunAmongLocks(Arguments words, CommandSpec spec, ReplyWriter reply)
     {
-        if (KeyLocks.Blocks(data.Store, spec, words))
+        if (data.ChecksLocks && KeyLocks.Blocks(data.Store, spec, words))
         {
             IsLocked = IsNested ? throw new KeyLockedException() : true;
             return;
@@ -239,7 +257,15 @@ internal sealed class CommandRunner(Dataset data, ulong seed, ScriptHost? script
     private string? SlotObjection(Arguments words, CommandSpec spec)
     {
         int slot = CommandSlot.Of(spec, words);
-        if (slot == CommandSlot.None && IsNested && spec.Spread != SpreadForm.Whole) { return CommandSlot.AboutAll(spec); }
+        bool isAboutAll = slot == CommandSlot.None && IsNested && spec.Spread != SpreadForm.Whole;
+        if (MayCrossSlots && Context == CommandContext.Script
+            && (isAboutAll || (slot != CommandSlot.None && (slot != _slot || slot == CommandSlot.Several))))
+        {
+            CrossesSlots = true;
+            throw new KeyLockedException();
+        }
+
+        if (isAboutAll) { return CommandSlot.AboutAll(spec); }
         if (Context == CommandContext.Script)
         {
             return slot == CommandSlot.None || slot == _slot ? null : throw new LimitReachedException($"CROSSSLOT {Errors.ScriptCrossed}");

@@ -1,3 +1,5 @@
+using Quorate.Core;
+
 namespace Quorate.Redis.Machine;
 
 /// <summary>Hears what a machine applies on this node: for keyspace events, blocked clients, published messages. No state depends on it.</summary>
@@ -7,6 +9,9 @@ namespace Quorate.Redis.Machine;
 /// </remarks>
 public interface IChangeListener
 {
+    /// <summary>Stands for all slots in <see cref="Deleted"/>.</summary>
+    const int AnySlot = -1;
+
     /// <summary>False if nobody wants to know; then nothing is told but of keys that have ended or had to make room, which are counted.</summary>
     bool IsListening { get; }
 
@@ -24,6 +29,11 @@ public interface IChangeListener
     /// <param name="kind">The class of the event.</param>
     /// <param name="name">Redis' name for it, such as <c>lpush</c>.</param>
     void Changed(int database, ReadOnlySpan<byte> key, EventKind kind, ReadOnlySpan<byte> name);
+
+    /// <summary>An entry may have deleted a key of a slot. Only a sharded keyspace reports this.</summary>
+    void Deleted(int slot, LogIndex entry)
+    {
+    }
 
     /// <summary>A database has lost all its keys.</summary>
     void Flushed(int database);

@@ -3,9 +3,10 @@ using System.Buffers.Binary;
 namespace Quorate.Redis.Machine;
 
 /// <summary>MurmurHash64A by Austin Appleby (public domain).</summary>
-internal static class MurmurHash
+public static class MurmurHash
 {
-    public static ulong Compute(ReadOnlySpan<byte> bytes, ulong seed)
+    /// <summary>Hashes bytes. A client can choose two with the same hash.</summary>
+    public static ulong Compute(ReadOnlySpan<byte> bytes, ulong seed = 0)
     {
         unchecked
         {

@@ -36,6 +36,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     private long? _due; // Of keys.
     private long? _subscribersDue;
     private int _level; // Of the last entry.
+    private bool _isNewlyOpen;
     private long? _dateLead; // The last entry's stamp less its time of the shard's clock.
 
     /// <inheritdoc/>
@@ -65,6 +66,8 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     {
         _cache.Clear();
         listener?.Renewed();
+        listener?.Deleted(IChangeListener.AnySlot, new(ulong.MaxValue)); // The entry of this state is unknown here.
+        _isNewlyOpen = true;
         _subscribersDue = new SubscriberTable(store).NextExpiry;
         _head = StateHead.Read(store);
         (_data, _store, _deferred, _dateLead) = (null, null, default, null);
@@ -127,7 +130,8 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
         var reader = new ByteReader(payload.Span);
         byte format = reader.U8();
         byte flags = reader.U8();
-        data.Database = reader.U8();
+        byte database = reader.U8();
+        data.Database = database & ~CommandBatch.MayCross;
         ulong origin = (flags & CommandBatch.HasOrigin) != 0 ? reader.VarUInt() : 0;
         int last = (flags & CommandBatch.HasLast) != 0 ? reader.Count(SlotRange.Count) : data.Head.Slots.Last;
         AccessUser? user = UserOf(data, payload, flags, ref reader);
@@ -147,7 +151,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
 
         reply.U8(0);
         var replies = new ReplyWriter(reply) { Protocol = (flags & CommandBatch.Resp3) != 0 ? 3 : 2 };
-        CommandRunner runner = NewRunner(data, (flags & CommandBatch.Transaction) != 0, user, command);
+        CommandRunner runner = NewRunner(data, flags, mayCross: (database & CommandBatch.MayCross) != 0, user, command);
         if (origin != 0) { listener?.Begins(origin); }
         BatchRun? run = BeginRun(runner, payload, reader, replies);
         if (run?.TryRun() != false) { EndRun(runner, run, store, reply, origin); }
@@ -310,12 +314,14 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     internal ScriptHost ScriptsFor(Dataset data) =>
         _scripts?.Fits(data) == true ? _scripts : _scripts = new ScriptHost(data);
 
-    private CommandRunner NewRunner(Dataset data, bool isTransaction, AccessUser? user, in CommittedCommand command)
+    private CommandRunner NewRunner(
+        Dataset data, int flags, bool mayCross, AccessUser? user, in CommittedCommand command)
     {
         ulong seed = unchecked((command.Index.Value * 0x9E3779B97F4A7C15) ^ command.StampedAt.Value);
         return new CommandRunner(data, seed, ScriptsFor(data))
         {
-            Context = isTransaction ? CommandContext.Transaction : CommandContext.Single,
+            Context = (flags & CommandBatch.Transaction) != 0 ? CommandContext.Transaction : CommandContext.Single,
+            MayCrossSlots = mayCross && data.Level >= FeatureLevel.AtomicRedis,
             IsAwaited = command.IsAwaited,
             Monitor = command.IsAwaited && listener is { IsMonitoring: true } ? listener : null,
             User = user,
@@ -388,7 +394,8 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
         if (run is { Part: > 0 } || runner.IsLocked)
         {
             first |= CommandBatch.Part;
-            reply.U32((uint)(run?.Part ?? 0) | (runner.IsLocked ? CommandBatch.Locked : 0));
+            reply.U32((uint)(run?.Part ?? 0) | (runner.IsLocked ? CommandBatch.Locked : 0)
+                | (runner.CrossesSlots ? CommandBatch.Crosses : 0));
         }
 
         data.WriteJournal(store);
@@ -492,6 +499,11 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
         NoteTime(command.Clock, command.StampedAt, command.Level, store);
         Dataset data = DataOf(store);
         data.Index = command.Index;
+        if (_isNewlyOpen)
+        {
+            listener?.Deleted(IChangeListener.AnySlot, command.Index);
+            _isNewlyOpen = false;
+        }
 
         // An entry's level can fall after an election, but a command that meets a lock needs a scope to be undone.
         data.Level = _head.HasLocks ? Math.Max(command.Level, FeatureLevel.Transactions) : command.Level;
@@ -514,6 +526,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
             History = HistoryEpoch.Read(store),
             Cache = _cache,
             Listener = listener,
+            Deletions = _head!.IsSpread ? listener : null,
             IsHeadChanged = isHeadChanged,
             Watches = new WatchBook(store),
         };

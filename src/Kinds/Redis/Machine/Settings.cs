@@ -138,6 +138,10 @@ public static class Settings
             : Known[name].Default,
     };
 
+    /// <summary>Reads <see cref="CommandMemoryLimit"/>, in bytes.</summary>
+    public static long ReadCommandMemoryLimit(IStoreReader store) =>
+        long.Parse(Read(store, CommandMemoryLimit), CultureInfo.InvariantCulture);
+
     /// <summary>Which events are published, and under which of the two names for each.</summary>
     public static (EventKind Kinds, bool ByKey, bool ByEvent) ReadEvents(IStoreReader store)
     {

@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.FrontDoors.Common;
 using Quorate.Redis.Machine;
 using Quorate.Replication;
 using Quorate.StateMachines.Transactions;
@@ -6,15 +7,19 @@ using Quorate.StateMachines.Transactions;
 namespace Quorate.Redis.Door;
 
 /// <summary>
-/// Runs a session's transactions and commands whose keys lie in several slots. If each command can be divided by slot,
-/// every shard runs its own commands. Otherwise <see cref="OptimisticRun"/> computes the new values here.
+/// Runs a session's commands and transactions whose keys lie in several slots, within the memory budget.
 /// </summary>
 /// <param name="session">The session.</param>
-/// <param name="reply">Gets the replies.</param>
-internal sealed class CrossSlotRunner(RedisSession session, ReplyWriter reply)
+internal sealed class CrossSlotRunner(RedisSession session)
 {
+    private const int Growth = 8;
+    private const int Copies = 4; // Of an allowance: in the draft, in its parts, in their commands, and in the log.
+    private const long MinLargestAllowance = 48 * 1024 * 1024; // The largest MSET and the largest MULTI fit.
+
+    private static readonly TimeSpan MaxSettleWait = TimeSpan.FromSeconds(1);
+
     private readonly RedisKeyspace _keyspace = session.Keyspace;
-    private readonly PartCommitter _committer = new(session);
+    private Task _settled = Task.CompletedTask;
 
     /// <summary>True if the session may use keys of several slots together.</summary>
     public static bool IsAllowed(RedisSession session) =>
@@ -24,119 +29,124 @@ internal sealed class CrossSlotRunner(RedisSession session, ReplyWriter reply)
     public static bool Serves(RedisSession session) =>
         session.Keyspace.TryFind(out _, out _) && session.Keyspace.Spread is not null && IsAllowed(session);
 
-    /// <summary>True if a single command must run here. One that waits for keys cannot.</summary>
+    /// <summary>True if this class runs them. During an upgrade, <see cref="EarlierCrossSlotRunner"/> may.</summary>
+    public static bool Drafts(RedisSession session) =>
+        !session.IsCluster && session.Keyspace.Node.Level >= FeatureLevel.CrossSlotEffects;
+
+    /// <summary>True if a command names keys of several slots, and must be atomic.</summary>
     public static bool Takes(RedisSession session, CommandSpec spec, Arguments words) =>
-        spec is { MayCrossSlots: true, Spread: SpreadForm.Whole } && Serves(session)
-        && CommandSlot.Of(spec, words) == CommandSlot.Several && WaitTime.Of(spec, words) is null;
+        spec.Spread == SpreadForm.Never
+        || (spec.MayCrossSlots && CommandSlot.Of(spec, words) == CommandSlot.Several
+            && (spec.Spread == SpreadForm.Whole || spec.IsReadOnly || !session.Keyspace.Evicts));
 
-    /// <inheritdoc cref="PartCommitter.WaitForSettleAsync"/>
-    public ValueTask WaitForSettleAsync() => _committer.WaitForSettleAsync();
-
-    /// <summary>Runs commands atomically, and writes the reply. False: the connection ends without one.</summary>
-    /// <param name="batch">The commands.</param>
-    /// <param name="watched">The conditions of a transaction; null for a single command.</param>
-    public async ValueTask<bool> RunAsync(CommandBatch batch, IReadOnlyList<PartStep.Watched>? watched)
+    /// <summary>
+    /// Waits until the participants of the last transaction have applied it. Locks would make most commands wait
+    /// anyway, but SCAN, KEYS and DBSIZE must see the session's own writes too.
+    /// </summary>
+    public async ValueTask WaitForSettleAsync()
     {
-        await WaitForSettleAsync().ConfigureAwait(false);
-        List<PartStep.Command> commands = CommandsOf(batch, out int database);
-        var replies = new ReplyWriter(new ByteWriter()) { Protocol = session.Protocol };
-        CommitResult result = ObjectionTo(commands) is { } objection ? new(TransactionStatus.Denied, objection)
-            : commands.Exists(CarriesValues)
-                ? await new OptimisticRun(session, _committer, commands)
-                    .RunAsync(watched ?? [], replies).ConfigureAwait(false)
-            : await RunInShardsAsync(commands, watched ?? [], replies).ConfigureAwait(false);
-        switch (result.Status)
-        {
-            case TransactionStatus.Done:
-                if (watched is not null) { reply.Array(commands.Count); }
-                reply.Bytes.Raw(replies.Bytes.Written);
-                session.Select(database);
-                session.Tracking.ForgetUnreadScriptKeys();
-                return true;
-            case TransactionStatus.ConditionFailed:
-                reply.NullArray();
-                return true;
-            case TransactionStatus.Invalid or TransactionStatus.Denied:
-                reply.Error(
-                    watched is null ? result.Error : $"EXECABORT Transaction discarded because of: {result.Error}");
-                return true;
-            case TransactionStatus.Unknown:
-                return session.Runner.Fail(RequestOutcome.Unknown, replies: 0);
-            default:
-                reply.Error(result.Error);
-                return true;
-        }
+        (Task settled, _settled) = (_settled, Task.CompletedTask);
+        if (settled.IsCompleted) { return; }
+        await settled.WaitAsync(MaxSettleWait, _keyspace.Scheduler)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    private static bool CarriesValues(PartStep.Command command)
+    /// <summary>Runs the first commands of a pipeline, as many as fit into one transaction, and writes their replies.</summary>
+    /// <param name="commands">The commands.</param>
+    /// <param name="reply">Gets the replies.</param>
+    /// <param name="isUsedLater">See <see cref="DraftJob.IsUsedLater"/>.</param>
+    /// <returns>How many have their replies. 0: the outcome is unknown, and the connection ends.</returns>
+    public async ValueTask<int> RunAsync(List<Arguments> commands, ReplyWriter reply, Func<int, bool>? isUsedLater)
     {
-        CommandSpec spec = CommandTable.Resolve(command.Words)!;
-        return RedisPart.ReadsUnnamedKeys(spec, command.Words)
-            || (spec.Spread == SpreadForm.Whole && CommandSlot.Of(spec, command.Words) == CommandSlot.Several);
-    }
-
-    // Every shard must know each command's database, so SELECT is followed here.
-    private List<PartStep.Command> CommandsOf(CommandBatch batch, out int database)
-    {
-        var commands = new List<PartStep.Command>(batch.Count);
-        int current = session.Database;
-        long room = (TransactionLimits.MaxBytes / 2) - batch.Length; // Scripts must not make it exceed its limit.
-        batch.ForEach(words =>
+        while (true)
         {
-            Arguments? eval = room > 0 ? _keyspace.RecentScripts.Expand(words, session.Access.Caller) : null;
-            room -= eval is null ? 0 : eval[1].Length;
-            commands.Add(new(current, eval ?? words.Clone()));
-            current = RedisPart.DatabaseAfter(words, current);
-        });
-        database = current;
-        return commands;
-    }
-
-    // The door reads keys on the client's behalf, so it checks the rights first.
-    private string? ObjectionTo(List<PartStep.Command> commands)
-    {
-        foreach (PartStep.Command command in commands)
-        {
-            if (session.Access.Caller.Judge(CommandTable.Resolve(command.Words)!, command.Words) is not { } denial)
+            (CommitResult result, int slot) =
+                await RunJobAsync(commands, watched: null, reply, isUsedLater).ConfigureAwait(false);
+            if (result.IsAtLimit && commands.Count > 1)
             {
+                commands = commands[..(commands.Count / 2)];
                 continue;
             }
 
-            _keyspace.Access.Log.Add(session.UserName, denial, session);
-            return denial.Error;
-        }
+            if (result.Status == TransactionStatus.Unknown)
+            {
+                session.Runner.Fail(RequestOutcome.Unknown, replies: 0);
+                return 0;
+            }
 
-        return null;
+            CommandSpec first = CommandTable.Resolve(commands[0])!;
+            bool isScript = ScriptRoutes.Concerns(first);
+            if (result.Status == TransactionStatus.Done)
+            {
+                if (isScript && commands.Count == 1) { _keyspace.Scripts.NoteDraft(first, commands[0], slot); }
+                return commands.Count;
+            }
+
+            bool isUndone = isScript && result.Status is TransactionStatus.Invalid or TransactionStatus.LacksMemory;
+            foreach (Arguments _ in commands)
+            {
+                reply.Error(isUndone ? $"{result.Error}; nothing of it has happened" : result.Error);
+            }
+
+            return commands.Count;
+        }
     }
 
-    private async ValueTask<CommitResult> RunInShardsAsync(
-        List<PartStep.Command> commands, IReadOnlyList<PartStep.Watched> watched, ReplyWriter replies)
+    /// <summary>Runs a transaction, and writes its reply. If its outcome is unknown, the connection ends.</summary>
+    public async ValueTask RunTransactionAsync(
+        CommandBatch batch, IReadOnlyList<PartStep.Watched> watched, ReplyWriter reply)
     {
-        SpreadBatch? spread = null;
-        CommitResult result = await _committer.CommitAsync((keyspace, add) =>
+        (CommitResult result, _) =
+            await RunJobAsync(batch.First(batch.Count), watched, reply, isUsedLater: null).ConfigureAwait(false);
+        if (result.IsWatchBroken) { reply.NullArray(); }
+        else if (result.Status == TransactionStatus.Unknown) { session.Runner.Fail(RequestOutcome.Unknown, replies: 0); }
+        else if (result.IsAtLimit) { reply.Error($"EXECABORT Transaction discarded because of: {result.Error}"); }
+        else if (result.Status != TransactionStatus.Done) { reply.Error(result.Error); }
+    }
+
+    // A transaction or a single command gets more memory until it fits. Returns the slot that the commands have used.
+    private async ValueTask<(CommitResult Result, int Slot)> RunJobAsync(
+        List<Arguments> commands, IReadOnlyList<PartStep.Watched>? watched, ReplyWriter reply,
+        Func<int, bool>? isUsedLater)
+    {
+        await WaitForSettleAsync().ConfigureAwait(false);
+        AccessUser user = session.Access.Caller;
+        var draft = new DraftJob(_keyspace.RecentScripts.Expand(commands, user), reply, user)
         {
-            foreach (PartStep.Watched condition in watched)
+            Watched = watched,
+            Database = session.Database,
+            Origin = session.Tracking.Origin,
+            IsUsedLater = isUsedLater,
+        };
+        MemoryShare memory = session.Output.Client.Replies;
+        long largest = Math.Max(MinLargestAllowance, memory.Client.Memory.MaxReplyBytes);
+        for (long allowance = CrossSlotJob.FreeBytes; ; allowance = Math.Min(largest, allowance * Growth))
+        {
+            if (allowance > CrossSlotJob.FreeBytes)
             {
-                add(keyspace.GroupOf(KeySlot.Of(condition.Key.Span)), condition);
+                memory.Shrink(0); // Sessions that wait for more while they hold some would wait for each other.
+                await memory.GrowAsync(Copies * allowance, session.Stops).ConfigureAwait(false);
             }
 
-            int database = 0;
-            spread = new SpreadBatch(keyspace, isWriting: true, session.Protocol, seed: 0)
+            var job = new CrossSlotJob(draft, allowance);
+            CommitResult result = await _keyspace.CrossSlotQueue.RunAsync(job).ConfigureAwait(false);
+            _settled = job.Settled;
+            if (result.Status == TransactionStatus.Done) { Report(draft); }
+            else { draft.Clear(); }
+            if (result.Status != TransactionStatus.LacksMemory || allowance == largest
+                || (watched is null && commands.Count > 1))
             {
-                User = session.Access.Caller,
-                Added = (group, words) => add(group, new PartStep.Command(database, words)),
-            };
-            foreach (PartStep.Command command in commands)
-            {
-                database = command.Database;
-                spread.Add(command.Words);
+                if (allowance > CrossSlotJob.FreeBytes) { memory.Shrink(reply.Bytes.Capacity); }
+                return (result, draft.Slot);
             }
-        }).ConfigureAwait(false);
-        if (result.Status != TransactionStatus.Done) { return result; }
-        if (result.Replies is null) { return new(TransactionStatus.Unknown); } // It has committed, but they are lost.
-        foreach (GroupBatch group in spread!.Groups) { group.Replies.Raw(result.Replies[group.Shard].Span); }
-        Invariant.Holds(spread.TryAnswer(replies), $"a transaction of {commands.Count} commands lacks a reply");
-        session.Tracking.NoteScriptRead(); // A part does not report whether its scripts have read.
-        return result;
+        }
+    }
+
+    private void Report(DraftJob job)
+    {
+        session.Select(job.DatabaseAfter);
+        _keyspace.Counters.CountLooks(job.Looks);
+        if (job.HasScriptRead) { session.Tracking.NoteScriptRead(); }
+        foreach (AccessDenial denial in job.Denials) { _keyspace.Access.Log.Add(session.UserName, denial, session); }
     }
 }

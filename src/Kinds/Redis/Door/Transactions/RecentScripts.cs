@@ -50,6 +50,18 @@ internal sealed class RecentScripts
         return (user.Judge(spec, words) ?? user.Judge(CommandTable.Resolve(eval)!, eval)) is null ? eval : null;
     }
 
+    /// <summary>Expands every call for a draft, as far as the copies of the scripts stay small.</summary>
+    public List<Arguments> Expand(List<Arguments> commands, AccessUser user)
+    {
+        long room = MaxBytes;
+        return commands.ConvertAll(words =>
+        {
+            Arguments? eval = room > 0 ? Expand(words, user) : null;
+            room -= eval is null ? 0 : eval[1].Length;
+            return eval ?? words;
+        });
+    }
+
     /// <summary>Expands the first call of each script, which loads it for the later calls in the same shard.</summary>
     public CommandBatch ExpandFirstCalls(CommandBatch queued, AccessUser user)
     {

@@ -70,6 +70,7 @@ internal static class ConditionalStringCommands
         }
 
         if (!option.TryRead(call, out Expiry? expiry)) { return; }
+        long clock = call.Data.Clock;
         bool holds = true;
         for (int i = 2; holds && mustExist is not null && i < end; i += 2)
         {
@@ -80,7 +81,13 @@ internal static class ConditionalStringCommands
         for (int i = 2; holds && i < end; i += 2)
         {
             call.Data.Begin();
-            StringCommands.SetEnding(call, call.Open(i), call[i + 1], expiry, keepsExpiry);
+            Entry entry = call.Open(i);
+            if (expiry is { } known && clock != call.Data.Clock) // The key lies in a shard with another origin of time.
+            {
+                (expiry, clock) = (Expiry.From(call.Data, known.ExpiresAt, unit: 1, isAbsolute: true), call.Data.Clock);
+            }
+
+            StringCommands.SetEnding(call, entry, call[i + 1], expiry, keepsExpiry);
         }
 
         call.Reply.Integer(holds);

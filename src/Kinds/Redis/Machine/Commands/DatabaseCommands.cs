@@ -14,7 +14,8 @@ internal static class DatabaseCommands
 
     public static void FlushAll(Call call) => Flush(call, isAll: true);
 
-    public static void Size(Call call) => call.Reply.Integer(call.Data.Head[call.Data.Database].Keys);
+    public static void Size(Call call) =>
+        call.Reply.Integer(call.Data.AllShards().Sum(shard => shard[call.Data.Database].Keys));
 
     public static void Swap(Call call)
     {
@@ -26,10 +27,18 @@ internal static class DatabaseCommands
             return;
         }
 
-        StateHead head = call.Data.Head;
-        (head[(int)first], head[(int)second]) = (head[(int)second], head[(int)first]);
+        foreach (StateHead head in call.Data.AllShards())
+        {
+            (head[(int)first], head[(int)second]) = (head[(int)second], head[(int)first]);
+        }
+
         call.Data.IsHeadChanged = true;
-        if (call.Runner.IsAtomic && first != second) { WatchBook.NoteSwap(call.Data, (int)first, (int)second); }
+        call.Data.Deletions?.Deleted(IChangeListener.AnySlot, call.Data.Index);
+        if (call.Runner.IsAtomic && call.Data.Draft is null && first != second)
+        {
+            WatchBook.NoteSwap(call.Data, (int)first, (int)second);
+        }
+
         call.Data.Listener?.Renewed();
         call.Data.Keep((int)first, "swapdb"u8);
         call.Data.Keep((int)second, "swapdb"u8);

@@ -204,7 +204,13 @@ internal static class KeyCommands
         bool isDone = !isSame && !(onlyNew && to.IsThere);
         if (isDone)
         {
-            call.Data.Move(from, to);
+            if (from.Slot == to.Slot) { call.Data.Move(from, to); }
+            else
+            {
+                CopyValue(call.Data, from, to);
+                call.Data.Delete(from);
+            }
+
             call.Notify(EventKind.Generic, "rename_from"u8, from);
             call.Notify(EventKind.Generic, "rename_to"u8, to);
         }
@@ -278,14 +284,34 @@ internal static class KeyCommands
         bool isDone = from.IsThere && (replaces || !to.IsThere);
         if (isDone)
         {
-            call.Data.Delete(to);
-            to.Head = from.Head;
-            if (from.Head.Rows != 0) { to.Head.Rows = CopyRows(call.Data, from.Head.Rows, to.Slot); }
-            call.Data.Save(to, from.Body);
+            CopyValue(call.Data, from, to);
             call.Notify(EventKind.Generic, "copy_to"u8, to);
         }
 
         call.Reply.Integer(isDone);
+    }
+
+    private static void CopyValue(Dataset data, Entry from, Entry to)
+    {
+        data.Delete(to);
+        bool usesSecret =
+            from.Head is { Rows: not 0, Type: KeyType.Hash or KeyType.Set or KeyType.SortedSet or KeyType.Stream };
+        if (from.Shard.Origin == to.Shard.Origin && (!usesSecret || from.Shard.Secret == to.Shard.Secret))
+        {
+            to.Head = from.Head;
+            if (from.Head.Rows != 0) { to.Head.Rows = CopyRows(data, from.Head.Rows, to.Slot); }
+            data.Save(to, from.Body);
+            return;
+        }
+
+        // The other shard orders elements, or counts time, in another way.
+        long budget = data.Memory.ReplyRoom;
+        KeyCopy.Fingerprint(data, from, ref budget);
+        if (budget < 0) { throw data.Memory.Exceeded(); }
+        data.UseClockOf(from.Shard);
+        var value = KeyCopy.Of(data, from);
+        data.UseClockOf(to.Shard);
+        value.Store(data, to);
     }
 
     private static ulong CopyRows(Dataset data, ulong from, int slot)

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Quorate.Core;
 
 namespace Quorate.Redis.Machine;
@@ -34,8 +33,7 @@ internal sealed class CommandMemory(Dataset data)
     public bool IsBounded => data.Level >= FeatureLevel.BoundedRedis;
 
     /// <summary>The limit in bytes.</summary>
-    public long Limit => _limit > 0 ? _limit : _limit = long.Parse(
-        Settings.Read(data.Store, Settings.CommandMemoryLimit), CultureInfo.InvariantCulture);
+    public long Limit => _limit > 0 ? _limit : _limit = Settings.ReadCommandMemoryLimit(data.Store);
 
     /// <summary>Called over a view whenever a command holds more than <see cref="MinLimit"/>. May throw.</summary>
     public Action? HoldsMuch { get; set; }

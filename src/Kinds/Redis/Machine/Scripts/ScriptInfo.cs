@@ -54,7 +54,7 @@ internal static class ScriptInfo
     private static string? ObjectionTo(string section, Call call) => section switch
     {
         "Server" or "Persistence" or "Replication" or "Cluster" => null,
-        "Memory" or "Keyspace" when call.Runner.Confinement is not null => AcrossSlots,
+        "Memory" or "Keyspace" when call.Runner.IsAcrossSlots => AcrossSlots,
         "Keyspace" when call.Data.Head.IsSpread => "the script runs in one shard, which has only a part of the keys",
         "Memory" or "Keyspace" => null,
         _ => ScriptServerCommands.OfOneMember,

@@ -245,6 +245,7 @@ internal sealed partial class Dataset
 
     private void Plan(Entry entry, in KeyHead old, in KeyHead now)
     {
+        if (Draft is not null) { return; } // The shard plans when it stores the record.
         Unplan(entry, old.Deadline, now);
         if (old.FieldDeadline != old.Deadline) { Unplan(entry, old.FieldDeadline, now); }
         Plan(entry, now.Deadline, old);

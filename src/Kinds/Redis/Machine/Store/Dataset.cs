@@ -130,6 +130,12 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
     /// <summary>The markers of absent keys that clients watch; null over a view.</summary>
     public WatchBook? Watches { get; init; }
 
+    /// <summary>The draft whose commands run here. Each key then belongs to one of the draft's shards.</summary>
+    public Draft? Draft { get; init; }
+
+    /// <summary>Hears at once that keys of a sharded keyspace are deleted, even if that is undone later.</summary>
+    public IChangeListener? Deletions { get; init; }
+
     /// <summary>True since the group's record was changed.</summary>
     public bool IsHeadChanged { get; set; }
 
@@ -139,6 +145,16 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
         (ShardClock, UnixTime) = (shardClock, unixTime);
         Clock = head.Origin is not { } origin ? shardClock : unixTime == 0 ? 0 : Math.Max(0, unixTime - origin);
     }
+
+    /// <summary>Makes <see cref="Clock"/> that of one shard of a draft. Older shards have origins of their own.</summary>
+    public StateHead UseClockOf(StateHead shard)
+    {
+        Clock = Math.Max(0, UnixTime - shard.Origin!.Value);
+        return shard;
+    }
+
+    /// <summary>The records of the shards whose keys a command about a whole database covers.</summary>
+    public IReadOnlyList<StateHead> AllShards() => Draft?.ReadAll() ?? [head];
 
     /// <summary>Stores the changes of the current command, if somebody wants them.</summary>
     public void WriteJournal(IStoreWriter to) =>
@@ -160,8 +176,7 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
         {
             if (head[database].Keys == 0) { continue; }
             Begin();
-            KeyHead found = Find(database, key).Head;
-            if (IsDue(found.Deadline) || IsDue(found.FieldDeadline)) { return true; }
+            if (IsDue(Find(database, key))) { return true; }
         }
 
         return false;
@@ -180,7 +195,10 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
     /// <param name="isScope">False for an attempt, which no limit applies to.</param>
     public void BeginUndo(bool isScope)
     {
-        store = _undo = new UndoLog(_writer!, head, isScope && Memory.IsBounded ? Memory : null);
+        store = _undo = new UndoLog(_writer!, head, isScope && Memory.IsBounded ? Memory : null)
+        {
+            KeepsRows = Draft is null,
+        };
         (_headBefore, _wasHeadChanged, _listener, _madeBefore) =
             (head.Clone(), IsHeadChanged, Listener, Journal?.Made ?? 0);
         _limitBefore = Limit is { } limit ? (limit, limit.Bytes, limit.Policy, limit.Used) : default;
@@ -366,6 +384,13 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
     /// <summary>Removes all keys of a database; clients see none at once, and the space comes back in pieces.</summary>
     public void Flush(int database)
     {
+        if (Draft is not null)
+        {
+            foreach (StateHead shard in AllShards()) { shard.Empty(database); }
+            return;
+        }
+
+        Deletions?.Deleted(IChangeListener.AnySlot, Index);
         if (head[database].Keys > 0) { Keep(database, "flushdb"u8); }
         bool isAll = _undo is null; // A script's flush can be undone: the keys go later.
         isAll &= !head.HasOutcomes; // They lie between the keys, and must stay.
@@ -410,22 +435,30 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
         return 1;
     }
 
-    private bool IsDue(long deadline) => deadline != 0 && deadline <= Clock;
+    /// <summary>True if there is a deadline, and it has passed.</summary>
+    public bool IsDue(long deadline) => deadline != 0 && deadline <= Clock;
+
+    /// <summary>True if a key or one of its fields is past its deadline.</summary>
+    public bool IsDue(Entry entry) => IsDue(entry.Head.Deadline) || IsDue(entry.Head.FieldDeadline);
 
     /// <summary>Looks a key up as it is stored, even if it or some of its fields have expired.</summary>
     public Entry Find(int database, ReadOnlyMemory<byte> key)
     {
         Entry entry = _spare.Count > 0 ? _spare.Pop() : new Entry(this);
         _used.Add(entry);
-        entry.Begin(database, key, head.SlotOf(key.Span), StoreRows.HashOf(key.Span, head.Secret));
+        int slot = head.SlotOf(key.Span);
+        StateHead shard = Draft is null ? head : UseClockOf(Draft.ShardOf(slot).Head);
+        entry.Begin(shard, database, key, slot, StoreRows.HashOf(key.Span, shard.Secret));
         KeyOf(entry);
         Cost += CostOfLook;
         if (Cache is { } cache && cache.TryGet(_row.Written, out long changed, out _)) { entry.SetPlain(new LogIndex((ulong)changed)); }
         else if (store.TryGet(_row.Written, out ReadOnlySpan<byte> record)) { entry.Set(record); }
+        Draft?.NoteKey(entry);
         return entry;
     }
 
-    private void KeyOf(Entry entry) => StoreRows.Key(_row, entry.Slot, head[entry.Database].Number, entry.Hash, entry.Key);
+    private void KeyOf(Entry entry) =>
+        StoreRows.Key(_row, entry.Slot, entry.Shard[entry.Database].Number, entry.Hash, entry.Key);
 
     /// <summary>What is behind a key's head, from the store. Valid until that is written to.</summary>
     public ReadOnlySpan<byte> ReadBody(Entry entry)
@@ -444,12 +477,14 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
         KeyOf(entry);
         Writer.Delete(_row.Written);
         Cache?.Forget(_row.Written);
+        Deletions?.Deleted(entry.Slot, Index);
         Plan(entry, old, default);
         Count(entry, old, default);
         entry.Clear();
     }
 
-    private void DeleteRows(ulong rows)
+    /// <summary>Deletes all rows of a collection that no key has any more.</summary>
+    public void DeleteRows(ulong rows)
     {
         Limit?.NoteGone(Store, rows);
         StoreRows.Elements(_otherRow, rows, 0);
@@ -464,7 +499,7 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
         int keys = (now.Type != KeyType.None ? 1 : 0) - (old.Type != KeyType.None ? 1 : 0);
         int expiring = (now.Deadline != 0 ? 1 : 0) - (old.Deadline != 0 ? 1 : 0);
         if (keys == 0 && expiring == 0) { return; }
-        ref StateHead.Database database = ref head[entry.Database];
+        ref StateHead.Database database = ref entry.Shard[entry.Database];
         database.Keys += keys;
         database.Expiring += expiring;
         IsHeadChanged = true;

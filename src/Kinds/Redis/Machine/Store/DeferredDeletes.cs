@@ -7,7 +7,7 @@ namespace Quorate.Redis.Machine;
 /// the deleted values.
 /// </summary>
 /// <param name="store">Holds the rows.</param>
-internal sealed class DeferredDeletes(IStoreWriter store) : IStoreReader
+internal sealed class DeferredDeletes(IStoreReader store) : IStoreReader
 {
     private SortedSet<RowRange>? _hidden; // The ranges do not overlap.
 
@@ -41,13 +41,13 @@ internal sealed class DeferredDeletes(IStoreWriter store) : IStoreReader
     }
 
     /// <summary>Deletes the hidden rows.</summary>
-    public void Commit()
+    public void Commit(IStoreWriter writer)
     {
         if (_hidden is null) { return; }
         foreach ((byte[] lower, byte[] upper) in _hidden)
         {
-            if (upper.AsSpan().SequenceEqual(After(lower))) { store.Delete(lower); }
-            else if (HasRows(lower, upper)) { store.DeleteRange(lower, upper); }
+            if (upper.AsSpan().SequenceEqual(After(lower))) { writer.Delete(lower); }
+            else if (HasRows(lower, upper)) { writer.DeleteRange(lower, upper); }
         }
     }
 

@@ -16,6 +16,9 @@ internal sealed class Entry(Dataset data)
     /// <summary>The database it is looked up in.</summary>
     public int Database { get; private set; }
 
+    /// <summary>The record of its shard.</summary>
+    public StateHead Shard { get; private set; } = data.Head;
+
     /// <summary>The key.</summary>
     public ReadOnlySpan<byte> Key => _key.Span;
 
@@ -41,8 +44,9 @@ internal sealed class Entry(Dataset data)
     public StringValue AsString() => new(data, this);
 
     /// <summary>Begins anew with another key.</summary>
-    public void Begin(int database, ReadOnlyMemory<byte> key, int slot, ulong hash)
+    public void Begin(StateHead shard, int database, ReadOnlyMemory<byte> key, int slot, ulong hash)
     {
+        Shard = shard;
         Database = database;
         _key = key;
         Slot = slot;

@@ -211,7 +211,7 @@ internal sealed partial class FieldMap(Dataset data, Entry entry)
         _body.Clear();
     }
 
-    private ulong HashOf(ReadOnlySpan<byte> field) => StoreRows.HashOf(field, data.Head.Secret);
+    private ulong HashOf(ReadOnlySpan<byte> field) => StoreRows.HashOf(field, entry.Shard.Secret);
 
     // Where the fields of a small collection begin in its body, in order of their hashes.
     private List<(ulong Hash, int Offset)> Sorted(byte[]? after)

@@ -62,9 +62,17 @@ internal record struct KeyHead
     /// <param name="bodyOffset">Where the body begins.</param>
     public static KeyHead Read(ReadOnlySpan<byte> record, out int bodyOffset)
     {
+        bool isWellFormed = TryRead(record, out KeyHead head, out bodyOffset);
+        Invariant.Holds(isWellFormed, $"a key's record of {record.Length} bytes has the type {head.Type}");
+        return head;
+    }
+
+    /// <summary>Reads it, and returns false if it is malformed.</summary>
+    public static bool TryRead(ReadOnlySpan<byte> record, out KeyHead head, out int bodyOffset)
+    {
         var reader = new ByteReader(record);
         byte first = reader.U8();
-        var head = new KeyHead { Type = (KeyType)(first & 0x0F), HasGrown = (first & Grown) != 0, Changed = new LogIndex(reader.VarUInt()) };
+        head = new KeyHead { Type = (KeyType)(first & 0x0F), HasGrown = (first & Grown) != 0, Changed = new LogIndex(reader.VarUInt()) };
         if ((first & Expires) != 0)
         {
             head.Deadline = (long)reader.VarUInt();
@@ -74,10 +82,7 @@ internal record struct KeyHead
         if ((first & HasFieldDeadline) != 0) { head.FieldDeadline = (long)reader.VarUInt(); }
         if (head.IsCollection || (first & HasRows) != 0) { head.Count = (long)reader.VarUInt(); }
         if ((first & HasRows) != 0) { head.Rows = reader.VarUInt(); }
-        Invariant.Holds(
-            !reader.Failed && head.Type is >= KeyType.String and <= KeyType.Bloom,
-            $"a key's record of {record.Length} bytes begins with {first}");
         bodyOffset = reader.Offset;
-        return head;
+        return !reader.Failed && head.Type is >= KeyType.String and <= KeyType.Bloom;
     }
 }

@@ -8,10 +8,11 @@ namespace Quorate.Redis.Machine;
 internal sealed class KeyWalk : IDisposable
 {
     private readonly Dataset _data;
-    private readonly uint _database;
-    private readonly int _last; // Slot.
+    private readonly int _end; // The last slot of the walk.
     private readonly ByteWriter _next = new(32);
-    private readonly ICursor _cursor;
+    private uint _database;
+    private int _last; // The last slot in the current shard. Only a draft has several.
+    private ICursor _cursor;
     private bool _isBegun;
     private KeyHead _head;
 
@@ -24,16 +25,8 @@ internal sealed class KeyWalk : IDisposable
 
     private KeyWalk(Dataset data, ulong from, int last)
     {
-        _data = data;
-        _database = data.Head[data.Database].Number;
-        _last = last;
-        const ulong End = 1UL << StoreRows.HashBits;
-        var slot = (long)(from >> StoreRows.HashBits);
-        int first = data.Head.Slots.First;
-        StoreRows.Key(_next, (int)Math.Clamp(slot, first, last), _database, slot < first ? 0 : slot > last ? End : from & (End - 1), default);
-        var upper = new ByteWriter(32);
-        StoreRows.Key(upper, last, _database, End, default);
-        _cursor = data.Store.OpenCursor(_next.Written, upper.Written);
+        (_data, _end) = (data, last);
+        _cursor = OpenShard(from);
     }
 
     /// <summary>The key it stands on.</summary>
@@ -58,6 +51,34 @@ internal sealed class KeyWalk : IDisposable
 
     /// <summary>Moves to the next one. False at the end.</summary>
     public bool Next()
+    {
+        while (!NextInShard())
+        {
+            if (_last >= _end) { return false; }
+            ICursor next = OpenShard((ulong)(_last + 1) << StoreRows.HashBits);
+            _cursor.Dispose();
+            _cursor = next;
+        }
+
+        return true;
+    }
+
+    private ICursor OpenShard(ulong from)
+    {
+        const ulong End = 1UL << StoreRows.HashBits;
+        var slot = (long)(from >> StoreRows.HashBits);
+        StateHead shard =
+            _data.Draft is { } draft ? _data.UseClockOf(draft.ReadWhole((int)Math.Min(slot, _end))) : _data.Head;
+        (_database, _last, _isBegun) = (shard[_data.Database].Number, Math.Min(_end, shard.Slots.Last), false);
+        int first = shard.Slots.First;
+        ulong hash = slot < first ? 0 : slot > _last ? End : from & (End - 1);
+        StoreRows.Key(_next, (int)Math.Clamp(slot, first, _last), _database, hash, default);
+        var upper = new ByteWriter(32);
+        StoreRows.Key(upper, _last, _database, End, default);
+        return _data.Store.OpenCursor(_next.Written, upper.Written);
+    }
+
+    private bool NextInShard()
     {
         while (_isBegun ? _cursor.Next() : _cursor.SeekFirst())
         {

@@ -324,7 +324,8 @@ internal sealed class ScoreBlocks
     private static long CountIn(ReadOnlySpan<byte> value) => (long)new ByteReader(value).VarUInt();
 
     // Of how many levels of groups this is an end.
-    private int LevelOf(ReadOnlySpan<byte> end) => Math.Min(Levels, BitOperations.TrailingZeroCount(StoreRows.HashOf(end, _data.Head.Secret)) / LevelBits);
+    private int LevelOf(ReadOnlySpan<byte> end) =>
+        Math.Min(Levels, BitOperations.TrailingZeroCount(StoreRows.HashOf(end, _entry.Shard.Secret)) / LevelBits);
 
     private void Row(int level, ReadOnlySpan<byte> end)
     {

@@ -22,6 +22,7 @@ internal sealed class StateHead
     private const int OutcomesBit = 0x40;
     private const int OriginBit = 0x20;
     private const int SlotBits = 48; // From here on a number of rows has the slot of their key.
+    private const ulong FirstDraftedRows = 1UL << (SlotBits - 1); // No shard counts so far.
 
     private readonly Database[] _databases = new Database[Databases];
 
@@ -87,6 +88,22 @@ internal sealed class StateHead
         for (int i = 0; i < Databases; i++) { head[i].Number = (uint)i; }
         return head;
     }
+
+    /// <summary>The record of a draft, which has all slots, and gives provisional numbers to new collections.</summary>
+    /// <param name="seed">Varies the numbers, because a stream's new consumer group keeps the one that it gets.</param>
+    public static StateHead ForDraft(ulong seed) => new(secret: 0)
+    {
+        Slots = new(0, SlotRange.Count - 1),
+        Origin = 0,
+        NextRows = FirstDraftedRows + (seed % (FirstDraftedRows / 2)),
+    };
+
+    /// <summary>True if a draft has given this number to a collection.</summary>
+    public static bool IsDrafted(ulong rows) => SerialOfRows(rows) >= FirstDraftedRows;
+
+    /// <summary>True if no database was flushed or swapped between this record and another of the same shard.</summary>
+    public bool HasDatabasesOf(StateHead other) =>
+        Enumerable.Range(0, Databases).All(index => this[index].Number == other[index].Number);
 
     /// <summary>Reads it; null if the group has none yet.</summary>
     public static StateHead? Read(IStoreReader store) =>

@@ -107,6 +107,14 @@ internal static class StoreRows
     /// <summary>The number of the collection that a row belongs to; null if it is no element's.</summary>
     public static ulong? RowsIn(ReadOnlySpan<byte> row) => row.Length >= PrefixBytes + 8 && row[0] == 0x02 && row[PrefixBytes - 1] == ElementKind ? BinaryPrimitives.ReadUInt64BigEndian(row[PrefixBytes..]) : null;
 
+    /// <summary>An element's row in another collection of the same slot.</summary>
+    public static void Renumber(ByteWriter to, ReadOnlySpan<byte> row, ulong rows)
+    {
+        to.Clear();
+        to.Raw(row);
+        BinaryPrimitives.WriteUInt64BigEndian(to.Patch(PrefixBytes, 8), rows);
+    }
+
     /// <summary>The kind in an element's row.</summary>
     public static byte KindIn(ReadOnlySpan<byte> row) => row[ElementPrefixBytes - 1];
 

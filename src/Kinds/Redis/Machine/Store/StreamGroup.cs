@@ -272,7 +272,7 @@ internal sealed class StreamGroup
     }
 
     private ConsumerId IdOf(StreamConsumer consumer) =>
-        new(_stream.Rows, _number, StoreRows.HashOf(consumer.Name, _stream.Data.Head.Secret));
+        new(_stream.Rows, _number, StoreRows.HashOf(consumer.Name, _stream.Secret));
 
     private void Disown(StreamId id, StreamConsumer consumer)
     {

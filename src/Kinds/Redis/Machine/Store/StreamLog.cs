@@ -40,6 +40,9 @@ internal sealed class StreamLog
     /// <summary>Where it lies.</summary>
     public Dataset Data => _data;
 
+    /// <summary>The secret of its shard.</summary>
+    public UInt128 Secret => _entry.Shard.Secret;
+
     /// <summary>The number of its rows.</summary>
     public ulong Rows => _entry.Head.Rows;
 

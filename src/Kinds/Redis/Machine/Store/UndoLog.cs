@@ -25,6 +25,9 @@ internal sealed class UndoLog(IStoreWriter store, StateHead head, CommandMemory?
     private long? _scriptBytes; // Null while no script runs.
     private long _heldBytes;
 
+    /// <summary>False in a draft, which is discarded as a whole and need not read the rows that it overwrites.</summary>
+    public bool KeepsRows { get; init; } = true;
+
     // A script has a limit of its own on what it deletes.
     private bool DefersDeletes => _scriptBytes is null && _heldBytes > MaxCopiedBytes;
 
@@ -37,7 +40,7 @@ internal sealed class UndoLog(IStoreWriter store, StateHead head, CommandMemory?
     /// <inheritdoc/>
     public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
-        if (IsOfNewCollection(key))
+        if (NeedsNoCopy(key))
         {
             store.Put(key, value);
             return;
@@ -54,7 +57,7 @@ internal sealed class UndoLog(IStoreWriter store, StateHead head, CommandMemory?
     public void Delete(ReadOnlySpan<byte> key)
     {
         byte[] copy = key.ToArray();
-        if (IsOfNewCollection(copy))
+        if (NeedsNoCopy(copy))
         {
             store.Delete(copy);
             return;
@@ -73,7 +76,7 @@ internal sealed class UndoLog(IStoreWriter store, StateHead head, CommandMemory?
     /// <inheritdoc/>
     public void DeleteRange(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper)
     {
-        if (IsOfNewCollection(lower) && IsOfNewCollection(upper))
+        if (NeedsNoCopy(lower) && NeedsNoCopy(upper))
         {
             store.DeleteRange(lower, upper);
             return;
@@ -116,7 +119,7 @@ internal sealed class UndoLog(IStoreWriter store, StateHead head, CommandMemory?
     /// <summary>The script is done: what waited for that happens.</summary>
     public void Keep()
     {
-        _deferred.Commit();
+        _deferred.Commit(store);
         foreach ((byte[] lower, byte[] upper) in _later) { store.DeleteRange(lower, upper); }
     }
 
@@ -148,6 +151,8 @@ internal sealed class UndoLog(IStoreWriter store, StateHead head, CommandMemory?
 
     /// <inheritdoc/>
     public ICursor OpenCursor(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) => _deferred.OpenCursor(lower, upper);
+
+    private bool NeedsNoCopy(ReadOnlySpan<byte> row) => !KeepsRows || IsOfNewCollection(row);
 
     private bool IsOfNewCollection(ReadOnlySpan<byte> row)
     {

@@ -6,7 +6,8 @@ namespace Quorate.Redis.Machine;
 
 /// <summary>
 /// The locks that transactions across shards hold. A key's lock is named 'k' and the key, and covers that name in all
-/// databases. A part that calls a stored script or function takes a shared lock named 's'.
+/// databases. A part that calls a stored script or function takes a shared lock named 's'. The lock on
+/// the whole shard covers both.
 /// </summary>
 internal static class KeyLocks
 {
@@ -18,7 +19,7 @@ internal static class KeyLocks
 
     /// <summary>True if a lock forbids a read or a write of a key.</summary>
     public static bool Blocks(IStoreReader store, ReadOnlySpan<byte> key, bool isWrite) =>
-        LockTable.Blocks(store, Of(key), isWrite);
+        LockTable.Blocks(store, Of(key), isWrite) || LockTable.Blocks(store, LockTable.WholeShard, isWrite);
 
     /// <summary>True if a command must wait. A command that writes counts as a write of all its keys.</summary>
     public static bool Blocks(IStoreReader store, CommandSpec spec, Arguments words)
@@ -28,7 +29,8 @@ internal static class KeyLocks
             case "flushdb" or "flushall" or "swapdb":
                 return LockTable.Blocks(store, lower: default, upper: default, isWrite: true);
             case "script|flush" or "function|load" or "function|delete" or "function|flush" or "function|restore":
-                return LockTable.Blocks(store, Scripts, isWrite: true);
+                return LockTable.Blocks(store, Scripts, isWrite: true)
+                    || LockTable.Blocks(store, LockTable.WholeShard, isWrite: true);
         }
 
         if (HasPatterns(spec, words) && LockTable.Blocks(store, "k"u8, "l"u8, isWrite: false)) { return true; }

@@ -23,6 +23,7 @@ internal sealed class RedisPartRunner(RedisMachine machine, IChangeListener? lis
         (FeatureLevel.Redis8Commands, RedisPart.Redis8Mark),
     ];
 
+    private readonly EffectPartRunner _effects = new(machine);
     private bool _hasOutcomes;
 
     /// <summary>Returns true once after the coordinator has used the rows of client ids.</summary>
@@ -40,12 +41,15 @@ internal sealed class RedisPartRunner(RedisMachine machine, IChangeListener? lis
     }
 
     /// <inheritdoc/>
-    public bool NeedsQuota(ReadOnlyMemory<byte> part) => RedisPart.Decode(part)?.Steps.Exists(TakesSpace) != false;
+    public bool NeedsQuota(ReadOnlyMemory<byte> part) => part.Span is [EffectPart.Format, ..]
+        ? EffectPart.NeedsSpace(part.Span)
+        : RedisPart.Decode(part)?.Steps.Exists(TakesSpace) != false;
 
     /// <inheritdoc/>
     public TransactionStatus Admit(
         in CommittedCommand command, ReadOnlyMemory<byte> part, IStoreWriter store, LockSet locks, ByteWriter results)
     {
+        if (part.Span is [EffectPart.Format, ..]) { return _effects.Admit(command, part, store, locks, results); }
         if (RedisPart.Decode(part) is not { } decoded)
         {
             return Refuse(TransactionStatus.Invalid, results, "The part is malformed.");
@@ -91,6 +95,7 @@ internal sealed class RedisPartRunner(RedisMachine machine, IChangeListener? lis
     public TransactionStatus Run(
         in CommittedCommand command, ReadOnlyMemory<byte> part, in PartRun run, IStoreWriter store, ByteWriter results)
     {
+        if (part.Span is [EffectPart.Format, ..]) { return _effects.Run(command, part, run, store, results); }
         RedisPart decoded = RedisPart.Decode(part)!;
         Dataset data = machine.BeginWithoutSteps(command, store);
         bool isSettling = run.Mode == PartMode.Settle;

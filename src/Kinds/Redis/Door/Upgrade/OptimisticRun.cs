@@ -57,10 +57,6 @@ internal sealed class OptimisticRun(RedisSession session, PartCommitter committe
         return CommitResult.GivenUp(TransactionStatus.Conflict);
     }
 
-    private static CommitResult Failure(RequestOutcome outcome) => BatchRunner.ErrorOf(outcome) is { } error
-        ? new(TransactionStatus.Unavailable, error)
-        : CommitResult.GivenUp(TransactionStatus.Unavailable);
-
     private static int SlotOf(PartStep step) => step switch
     {
         PartStep.OfKey one => KeySlot.Of(one.Key.Span),
@@ -146,7 +142,7 @@ internal sealed class OptimisticRun(RedisSession session, PartCommitter committe
     {
         if (!_keyspace.TryFind(out _, out _) || _keyspace.Spread is not { } keyspace)
         {
-            return Failure(RequestOutcome.NoShard);
+            return CommitResult.Unread(RequestOutcome.NoShard);
         }
 
         IGrouping<KeyspaceGroup, (int Database, byte[] Key)>[] shards =
@@ -161,7 +157,7 @@ internal sealed class OptimisticRun(RedisSession session, PartCommitter committe
         for (int i = 0; i < asked.Length; i++) { answers[i] = await asked[i].ConfigureAwait(false); }
         for (int i = 0; i < answers.Length; i++)
         {
-            if (answers[i].Outcome != RequestOutcome.Done) { return Failure(answers[i].Outcome); }
+            if (answers[i].Outcome != RequestOutcome.Done) { return CommitResult.Unread(answers[i].Outcome); }
             switch (KeyExport.Read(answers[i].Reply.Span, shards[i], _keys, ref _budget))
             {
                 case ExportStatus.Done:
@@ -193,11 +189,11 @@ internal sealed class OptimisticRun(RedisSession session, PartCommitter committe
         {
             if (!_keyspace.TryFind(out first, out _) || _keyspace.IsAway(first))
             {
-                return (null, Failure(RequestOutcome.NoShard));
+                return (null, CommitResult.Unread(RequestOutcome.NoShard));
             }
 
             read = await _keyspace.Node.ReadAsync(first, ReadLevel.Linearizable).ConfigureAwait(false);
-            if (read.View is null) { return (null, Failure(read.Outcome)); }
+            if (read.View is null) { return (null, CommitResult.Unread(read.Outcome)); }
         }
 
         using IReadView? shared = read.View;
@@ -213,7 +209,7 @@ internal sealed class OptimisticRun(RedisSession session, PartCommitter committe
         catch (CorruptFileException damage)
         {
             _keyspace.Node.Damaged(first, damage);
-            return (null, Failure(RequestOutcome.NoShard));
+            return (null, CommitResult.Unread(RequestOutcome.NoShard));
         }
     }
 }

@@ -3,39 +3,14 @@ using System.Text;
 using Quorate.Core;
 using Quorate.FrontDoors.Transactions;
 using Quorate.Redis.Machine;
-using Quorate.Replication;
 using Quorate.StateMachines.Transactions;
 
 namespace Quorate.Redis.Door;
-
-/// <summary>How a session's transaction across slots has ended.</summary>
-/// <param name="Status">Done if it has committed. Of all other statuses only Unknown leaves that open.</param>
-/// <param name="Error">The error for the client, if it was refused.</param>
-internal sealed record CommitResult(TransactionStatus Status, string Error = "")
-{
-    /// <summary>The replies of each shard's commands; null if they were lost.</summary>
-    public Dictionary<ShardId, ReadOnlyMemory<byte>>? Replies { get; init; }
-
-    /// <summary>True if a false condition is one of WATCH.</summary>
-    public bool IsWatchBroken { get; init; }
-
-    /// <summary>The result of a transaction that has run out of time, and has changed nothing.</summary>
-    public static CommitResult GivenUp(TransactionStatus status) => new(status, status switch
-    {
-        TransactionStatus.Moved => CommandSlot.Elsewhere,
-        TransactionStatus.Unavailable => BatchRunner.ErrorOf(RequestOutcome.NoLeader)!,
-        _ => "TRYAGAIN other clients have kept locking or changing these keys; nothing was done",
-    });
-}
 
 /// <summary>Commits the steps of one session's transactions by two-phase commit, one transaction at a time.</summary>
 /// <param name="session">The session.</param>
 internal sealed class PartCommitter(RedisSession session)
 {
-    private const string OutOfMemory =
-        "OOM command not allowed when used memory > 'maxmemory'. A shard has reached its memory limit or its quota, or "
-        + "a disk is nearly full.";
-
     private static readonly TimeSpan MaxSettleWait = TimeSpan.FromSeconds(1);
 
     private readonly RedisKeyspace _keyspace = session.Keyspace;
@@ -146,7 +121,7 @@ internal sealed class PartCommitter(RedisSession session)
                 string reason = Encoding.UTF8.GetString(outcome.Results[0].Bytes.Span);
                 return new(outcome.Status, reason is [_, >= 'A' and <= 'Z', ..] ? reason : $"ERR {reason}");
             case TransactionStatus.NoSpace:
-                return new(outcome.Status, OutOfMemory);
+                return CommitResult.NoSpace;
             default:
                 return outcome.IsTransient ? CommitResult.GivenUp(outcome.Status) : new(TransactionStatus.Unknown);
         }

@@ -1,0 +1,48 @@
+using Quorate.Redis.Machine;
+
+namespace Quorate.Redis.Door;
+
+/// <summary>Commands of one session that run across slots, from the queue to their result.</summary>
+internal sealed class CrossSlotJob
+{
+    /// <summary>The allowance that needs no memory from the budget.</summary>
+    public const int FreeBytes = 256 * 1024;
+
+    /// <summary>Describes commands.</summary>
+    /// <param name="draft">The commands, and where their replies go.</param>
+    /// <param name="allowance">See <see cref="DraftOptions.Allowance"/>.</param>
+    public CrossSlotJob(DraftJob draft, long allowance)
+    {
+        (Draft, Allowance) = (draft, allowance);
+        MayWrite = draft.Watched is { Count: > 0 };
+        int count = 0;
+        foreach (Arguments words in draft.Commands)
+        {
+            CommandSpec spec = CommandTable.Resolve(words)!;
+            HasScripts |= spec.HasAny(CommandTraits.Scripting);
+            MayWrite |= RedisSession.MayWrite(spec, words, view: null);
+            IsBrief &= (spec.Flags & CommandFlags.Fast) != 0 && (count += words.Count) <= BatchRunner.MaxBrief;
+        }
+    }
+
+    /// <summary>The commands, and where their replies go.</summary>
+    public DraftJob Draft { get; }
+
+    /// <summary>See <see cref="DraftOptions.Allowance"/>.</summary>
+    public long Allowance { get; }
+
+    /// <summary>True if a command runs or manages scripts.</summary>
+    public bool HasScripts { get; }
+
+    /// <summary>False if its commands only read.</summary>
+    public bool MayWrite { get; }
+
+    /// <summary>True if its commands take so little time that any thread may run them.</summary>
+    public bool IsBrief { get; } = true;
+
+    /// <summary>True if it can share a transaction with other jobs. A broken WATCH would abort them all.</summary>
+    public bool MayShare => Allowance <= FreeBytes && Draft is { Watched: null or [], IsUsedLater: null };
+
+    /// <summary>Completes when the shards have applied its transaction and released its locks.</summary>
+    public Task Settled { get; set; } = Task.CompletedTask;
+}

@@ -1,0 +1,147 @@
+using Quorate.FrontDoors.Transactions;
+using Quorate.Redis.Machine;
+
+namespace Quorate.Redis.Door;
+
+/// <summary>
+/// Lets the jobs of this member that name the same keys take turns, in the order of their arrival. The jobs that have
+/// waited then share one transaction, so a busy key costs one commit for many commands. Thread-safe.
+/// </summary>
+/// <remarks>It only avoids conflicts. A job that bypasses it is still serializable.</remarks>
+/// <param name="keyspace">The keyspace.</param>
+internal sealed class CrossSlotQueue(RedisKeyspace keyspace)
+{
+    private const int MaxSharedCommands = 256;
+    private const int MaxKeys = 2000; // A job with more does not queue.
+
+    private readonly Lock _gate = new();
+    private readonly Dictionary<ulong, Turn> _taken = [];
+    private readonly HashSet<ulong> _wanted = []; // By waiting jobs, which no later job may overtake.
+    private List<Waiter> _waiting = [];
+
+    /// <summary>Runs a job.</summary>
+    public Task<CommitResult> RunAsync(CrossSlotJob job)
+    {
+        ulong[] keys = job.MayWrite ? KeysOf(job.Draft) : [];
+        if (keys.Length is 0 or > MaxKeys) { return new CrossSlotRun(keyspace, [job]).RunAsync(); }
+        var waiter = new Waiter(job, keys, keyspace.Scheduler.GetTimestamp(), NewSource<CommitResult>());
+        var turns = new List<Turn>(1);
+        lock (_gate) { Place(waiter, turns); }
+        Start(turns);
+        return waiter.Result.Task;
+    }
+
+    // A script without keys competes with its own other calls.
+    private static ulong[] KeysOf(DraftJob job)
+    {
+        var keys = new HashSet<ulong>();
+        foreach (PartStep.Watched watched in job.Watched ?? []) { keys.Add(MurmurHash.Compute(watched.Key.Span)); }
+        foreach (Arguments words in job.Commands)
+        {
+            CommandSpec spec = CommandTable.Resolve(words)!;
+            List<(int Place, KeyPlaces Keys)> declared = CommandKeys.Of(spec, words);
+            foreach ((int place, _) in declared) { keys.Add(MurmurHash.Compute(words[place])); }
+            if (declared.Count == 0 && ScriptRoutes.Concerns(spec)) { keys.Add(MurmurHash.Compute(words[1])); }
+        }
+
+        return [.. keys];
+    }
+
+    private TaskCompletionSource<T> NewSource<T>() => new(
+        keyspace.Scheduler.HasThreads ? TaskCreationOptions.RunContinuationsAsynchronously : TaskCreationOptions.None);
+
+    // Adds a job to the last of the new turns, gives it a turn of its own, or lets it wait. Under the lock.
+    private void Place(Waiter waiter, List<Turn> turns)
+    {
+        int commands = waiter.Job.Draft.Commands.Count;
+        Turn? turn = turns is [.., { IsShared: true } last] && waiter.Job.MayShare
+            && last.Commands + commands <= MaxSharedCommands ? last : null;
+        bool isBlocked = Array.Exists(
+            waiter.Keys, key => _wanted.Contains(key) || (_taken.TryGetValue(key, out Turn? owner) && owner != turn));
+
+        // While a shard is unavailable, each turn takes seconds to fail.
+        if (isBlocked && keyspace.Scheduler.GetElapsedTime(waiter.Since) < LockWait.Limit)
+        {
+            _waiting.Add(waiter);
+            _wanted.UnionWith(waiter.Keys);
+            return;
+        }
+
+        if (turn is null) { turns.Add(turn = new(waiter.Job.MayShare)); }
+        turn.Waiters.Add(waiter);
+        turn.Commands += commands;
+        foreach (ulong key in waiter.Keys) { _taken.TryAdd(key, turn); }
+    }
+
+    private void Start(List<Turn> turns)
+    {
+        foreach (Turn turn in turns) { _ = RunTurnAsync(turn); }
+    }
+
+    private async Task RunTurnAsync(Turn turn)
+    {
+        try
+        {
+            if (await TryRunAsync(turn.Waiters).ConfigureAwait(false)) { return; }
+            foreach (Waiter waiter in turn.Waiters) { await TryRunAsync([waiter]).ConfigureAwait(false); }
+        }
+        catch (Exception failure)
+        {
+            foreach (Waiter waiter in turn.Waiters) { waiter.Result.TrySetException(failure); }
+        }
+        finally
+        {
+            // Not at once: turns that end without a wait would nest without a bound.
+            keyspace.Scheduler.Begin(() => End(turn));
+        }
+    }
+
+    // Returns false if several jobs have reached a limit together. Nothing has happened then.
+    private async Task<bool> TryRunAsync(List<Waiter> waiters)
+    {
+        CrossSlotJob[] jobs = [.. waiters.Select(static waiter => waiter.Job)];
+        CommitResult result = await new CrossSlotRun(keyspace, jobs).RunAsync().ConfigureAwait(false);
+        Task settling = jobs[0].Settled;
+        bool isFinal = jobs.Length == 1 || !result.IsAtLimit;
+        var settled = new List<TaskCompletionSource<bool>>();
+        foreach (Waiter waiter in isFinal ? waiters : [])
+        {
+            settled.Add(NewSource<bool>()); // In the simulator, a task may have only one awaiter.
+            waiter.Job.Settled = settled[^1].Task;
+            waiter.Result.SetResult(result);
+        }
+
+        await settling.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        foreach (TaskCompletionSource<bool> source in settled) { source.SetResult(true); }
+        return isFinal;
+    }
+
+    private void End(Turn turn)
+    {
+        var turns = new List<Turn>();
+        lock (_gate)
+        {
+            foreach (ulong key in turn.Waiters.SelectMany(static waiter => waiter.Keys))
+            {
+                if (_taken.GetValueOrDefault(key) == turn) { _taken.Remove(key); }
+            }
+
+            (List<Waiter> waiting, _waiting) = (_waiting, []);
+            _wanted.Clear();
+            foreach (Waiter waiter in waiting) { Place(waiter, turns); }
+        }
+
+        Start(turns);
+    }
+
+    private sealed record Waiter(CrossSlotJob Job, ulong[] Keys, long Since, TaskCompletionSource<CommitResult> Result);
+
+    private sealed class Turn(bool isShared)
+    {
+        public bool IsShared => isShared;
+
+        public List<Waiter> Waiters { get; } = [];
+
+        public int Commands { get; set; }
+    }
+}

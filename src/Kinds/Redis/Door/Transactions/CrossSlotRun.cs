@@ -1,0 +1,281 @@
+using System.Collections.Immutable;
+using System.Text;
+using Quorate.Core;
+using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Transactions;
+using Quorate.Node;
+using Quorate.Redis.Machine;
+using Quorate.Replication;
+using Quorate.StateMachines.Transactions;
+
+namespace Quorate.Redis.Door;
+
+/// <summary>
+/// Runs jobs as one transaction. It computes a <see cref="Draft"/> from views, and then commits its effects, or only
+/// confirms its reads. After a conflict it reserves the keys first, so that it wins a later attempt.
+/// </summary>
+/// <param name="keyspace">The keyspace.</param>
+/// <param name="jobs">The jobs. If there are several, each <see cref="CrossSlotJob.MayShare"/>.</param>
+internal sealed class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[] jobs)
+{
+    private const int SharedAllowance = 4 * CrossSlotJob.FreeBytes;
+    private const int FreeReadConflicts = 2; // A reservation costs a read two entries in each shard's log.
+    private const int ConflictsBeforeWholeShards = 6; // A script may use another busy key in each draft.
+
+    private static readonly CommitResult Changed = new(TransactionStatus.ConditionFailed);
+    private static readonly CommitResult Locked = new(TransactionStatus.Conflict);
+    private static readonly CommitResult Moved = new(TransactionStatus.Moved);
+
+    private readonly DraftJob[] _drafted = Array.ConvertAll(jobs, static job => job.Draft);
+    private readonly bool _mayWrite = Array.Exists(jobs, static job => job.MayWrite);
+    private ReservingTransaction? _transaction;
+    private KeyReservation? _reservation;
+    private Draft? _draft;
+    private int _conflicts;
+
+    private ReservingTransaction Transaction => _transaction ??= keyspace.Driver.BeginReserving();
+
+    private long Allowance => jobs.Length > 1 ? SharedAllowance : jobs[0].Allowance;
+
+    /// <summary>Runs the jobs. Unless the result is Done, their replies are void.</summary>
+    public async Task<CommitResult> RunAsync()
+    {
+        try
+        {
+            for (int moves = 0; ;)
+            {
+                if (!keyspace.TryFind(out _, out string objection) || keyspace.Spread is not { } spread)
+                {
+                    return new(TransactionStatus.Moved, objection.Length > 0 ? objection : CommandSlot.Elsewhere);
+                }
+
+                _draft = null;
+                CommitResult result = await AttemptAsync(spread).ConfigureAwait(false);
+                if (result.Status is TransactionStatus.Done or TransactionStatus.Unknown || result.IsWatchBroken
+                    || result.Error.Length > 0)
+                {
+                    return result;
+                }
+
+                await Transaction.ReleaseAsync().ConfigureAwait(false);
+                bool goesOn = result.Status == TransactionStatus.Moved
+                    ? await keyspace.WaitForSplitAsync(spread, moves++).ConfigureAwait(false)
+                    : await PrepareRetryAsync(result.Status).ConfigureAwait(false);
+                if (!goesOn) { return CommitResult.GivenUp(result.Status); }
+            }
+        }
+        finally
+        {
+            jobs[0].Settled = _transaction?.EndAsync() ?? Task.CompletedTask;
+        }
+    }
+
+    private static CommitResult ResultOf(TransactionOutcome outcome) => outcome.Status switch
+    {
+        TransactionStatus.Done => CommitResult.Done,
+        TransactionStatus.ConditionFailed =>
+            Changed with { IsWatchBroken = outcome.Results.Any(static one => one.Bytes.Span is [1]) },
+        TransactionStatus.Invalid =>
+            new(outcome.Status, $"ERR {Encoding.UTF8.GetString(outcome.Results[0].Bytes.Span)}"),
+        TransactionStatus.NoSpace => CommitResult.NoSpace,
+        _ => new(outcome.IsTransient ? outcome.Status : TransactionStatus.Unknown),
+    };
+
+    private static CommitResult? ResultOf(SourceStatus status) => status switch
+    {
+        SourceStatus.Done => null,
+        SourceStatus.Moved => Moved,
+        SourceStatus.Locked => Locked,
+        _ => Changed,
+    };
+
+    // The coordinator takes no locks, so the shard with the most effects is the one that others wait for least.
+    private static ImmutableArray<PlannedPart> Plan(List<DraftPart> parts)
+    {
+        ShardId busiest = parts.MaxBy(static part => part.Effects).Shard;
+        return
+        [
+            .. parts.Select(part => new PlannedPart(part.Shard, part.Payload)
+            {
+                Rank = part.Shard == busiest ? PartRank.Preferred : PartRank.Ordinary,
+            }),
+        ];
+    }
+
+    // Returns false if the time has run out.
+    private async ValueTask<bool> PrepareRetryAsync(TransactionStatus status)
+    {
+        bool wasReserving = _reservation is not null;
+        bool isConflict = status != TransactionStatus.Unavailable && _draft is not null;
+        if (isConflict && (++_conflicts > FreeReadConflicts || _mayWrite || _draft!.MustCommit))
+        {
+            (_reservation ??= new()).Add(_draft!, isWhole: _conflicts > ConflictsBeforeWholeShards, _mayWrite);
+        }
+
+        // The first reservation need not pause, because it waits for locks by its age.
+        bool pauses = status != TransactionStatus.ConditionFailed && (wasReserving || _reservation is null);
+        return pauses ? await Transaction.PauseAsync().ConfigureAwait(false) : Transaction.HasTime;
+    }
+
+    // A result without an error asks for another attempt, unless it is Done, Unknown or a broken watch.
+    private async ValueTask<CommitResult> AttemptAsync(Keyspace spread)
+    {
+        if (_reservation?.Parts(spread) is [_, ..] reserved)
+        {
+            TransactionOutcome outcome = await Transaction.ReserveAsync(Plan(reserved)).ConfigureAwait(false);
+            if (outcome.Status != TransactionStatus.Done) { return ResultOf(outcome); }
+        }
+
+        DraftStatus status;
+        using (var sources = new ShardSources(spread, keyspace.IsAway, _reservation))
+        {
+            foreach (DraftJob job in _drafted) { sources.Want(job); }
+            do
+            {
+                if (await OpenAsync(sources.Wanted).ConfigureAwait(false) is { } failure) { return failure; }
+                if (jobs is not [{ IsBrief: true }] && keyspace.Scheduler.HasThreads) { await default(PoolThread); }
+                if (!TryDraft(sources, out status)) { return CommitResult.Unread(RequestOutcome.NoShard); }
+            }
+            while (status == DraftStatus.Incomplete);
+        }
+
+        Draft draft = _draft!;
+        if (status == DraftStatus.TooLarge) { return new(TransactionStatus.LacksMemory, draft.Error); }
+        if (status == DraftStatus.Done && (draft.MustCommit || (draft.NeedsReservation && _reservation is not null)))
+        {
+            return await CommitAsync(draft).ConfigureAwait(false);
+        }
+
+        // A script may have reached a limit only because its keys were read at different moments.
+        return await ConfirmAsync(draft.Checks()).ConfigureAwait(false)
+            ?? (status == DraftStatus.Done ? CommitResult.Done : new(TransactionStatus.Invalid, draft.Error));
+    }
+
+    private async ValueTask<CommitResult> CommitAsync(Draft draft)
+    {
+        if (draft.NeedsReservation && _reservation?.Covers(draft) != true) { return Changed; }
+        List<DraftPart> parts = draft.Parts();
+        HashSet<ShardId> dependent = [.. parts.Where(static part => part.NeedsReservation).Select(static part => part.Shard)];
+        return ResultOf(await Transaction.CommitAsync(Plan(parts), dependent).ConfigureAwait(false));
+    }
+
+    // Returns false if a replica is damaged. The member heals it.
+    private bool TryDraft(ShardSources sources, out DraftStatus status)
+    {
+        DoorScheduler clock = keyspace.Scheduler;
+        DraftScripts? scripts = Array.Exists(jobs, static job => job.HasScripts) ? keyspace.Interpreters.Rent() : null;
+        _draft = new(sources, new(
+            clock.GetUtcNow().ToUnixTimeMilliseconds(), _mayWrite ? clock.NextRandom() : (ulong)clock.GetTimestamp(),
+            keyspace.Node.Level, Allowance, keyspace.CommandMemoryLimit));
+        try
+        {
+            status = _draft.Run(_drafted, scripts);
+            if (scripts is not null) { keyspace.Interpreters.Return(scripts); }
+            return true;
+        }
+        catch (CorruptFileException damage)
+        {
+            keyspace.ReportDamage(damage, sources.LastUsed);
+            status = default;
+            return false;
+        }
+    }
+
+    // Takes a view of each local shard, and asks for the rows of the others, in parallel. Returns null if all answer.
+    private async ValueTask<CommitResult?> OpenAsync(List<ShardSource> wanted)
+    {
+        Task<CommitResult?>[] opening = [.. wanted.Select(OpenAsync)];
+        CommitResult? failure = null;
+        foreach (Task<CommitResult?> one in opening) { failure = await one.ConfigureAwait(false) ?? failure; }
+        return failure;
+    }
+
+    private async Task<CommitResult?> OpenAsync(ShardSource source)
+    {
+        ShardId shard = source.Group.Shard;
+        for (bool mayBeBlank = true; ; mayBeBlank = false)
+        {
+            SourceStatus status;
+            if (source.Remote is { } remote)
+            {
+                ProposeResult answer = await keyspace.AskAsync(GroupQuestion.Rows, shard, remote.Question(Allowance))
+                    .ConfigureAwait(false);
+                if (answer.Outcome != RequestOutcome.Done) { return CommitResult.Unread(answer.Outcome); }
+                status = remote.Take(answer.Reply.Span);
+            }
+            else
+            {
+                ReadResult read = await keyspace.Node.ReadAsync(shard, ReadLevel.Linearizable).ConfigureAwait(false);
+                if (read.View is not { } view) { return CommitResult.Unread(read.Outcome); }
+                if (view is AwayView) { return new(TransactionStatus.Unavailable); }
+                if (Read(shard, () => source.Open(view)) is not { } opened)
+                {
+                    return CommitResult.Unread(RequestOutcome.NoShard);
+                }
+
+                status = opened;
+            }
+
+            if (status != SourceStatus.Blank) { return ResultOf(status); }
+            if (!mayBeBlank) { return new(TransactionStatus.Unavailable); }
+            ProposeResult written = await keyspace.Node.ProposeAsync(shard, Ping()).ConfigureAwait(false);
+            if (written.Outcome != RequestOutcome.Done) { return CommitResult.Unread(written.Outcome); }
+        }
+
+        static ReadOnlyMemory<byte> Ping()
+        {
+            (var words, var batch, var command) = (new Arguments(), new CommandBatch(), new ByteWriter());
+            words.Set("PING"u8.ToArray());
+            batch.Add(words);
+            batch.Write(command, database: 0, protocol: 2, isTransaction: false);
+            return command.WrittenMemory;
+        }
+    }
+
+    // Returns null if all reads still hold.
+    private async ValueTask<CommitResult?> ConfirmAsync(List<ReadCheck> checks)
+    {
+        Task<CommitResult?>[] checking = [.. checks.Select(ConfirmAsync)];
+        CommitResult? failure = null;
+        foreach (Task<CommitResult?> one in checking) { failure = await one.ConfigureAwait(false) ?? failure; }
+        return failure;
+    }
+
+    private async Task<CommitResult?> ConfirmAsync(ReadCheck check)
+    {
+        if (!check.IsAway)
+        {
+            ReadResult read = await keyspace.Node.ReadAsync(check.Shard, ReadLevel.Linearizable).ConfigureAwait(false);
+            if (read.View is not { } view) { return CommitResult.Unread(read.Outcome); }
+            if (view is not AwayView)
+            {
+                using (view)
+                {
+                    return Read(check.Shard, () => check.Check(view, keyspace.DeletionsOf(check.Shard))) is { } status
+                        ? ResultOf(status)
+                        : CommitResult.Unread(RequestOutcome.NoShard);
+                }
+            }
+        }
+
+        ProposeResult answer =
+            await keyspace.AskAsync(GroupQuestion.Confirm, check.Shard, check.Question()).ConfigureAwait(false);
+        return answer.Outcome == RequestOutcome.Done
+            ? ResultOf((SourceStatus)answer.Reply.Span[0])
+            : CommitResult.Unread(answer.Outcome);
+    }
+
+    // Returns null if the replica is damaged. The member heals it.
+    private SourceStatus? Read(ShardId shard, Func<SourceStatus> read)
+    {
+        try
+        {
+            return read();
+        }
+        catch (CorruptFileException damage)
+        {
+            keyspace.ReportDamage(damage, shard);
+            return null;
+        }
+    }
+}

@@ -1,0 +1,53 @@
+namespace Quorate.Redis.Machine;
+
+/// <summary>Commands of one client, for a <see cref="Draft"/>. Each run replaces their replies.</summary>
+/// <param name="commands">A part of a pipeline, or a transaction.</param>
+/// <param name="reply">Gets the replies, after those that it has now.</param>
+/// <param name="user">The client's user.</param>
+public sealed class DraftJob(IReadOnlyList<Arguments> commands, ReplyWriter reply, AccessUser user)
+{
+    private readonly int _begin = reply.Bytes.Length;
+
+    /// <summary>The commands.</summary>
+    public IReadOnlyList<Arguments> Commands => commands;
+
+    /// <summary>The watched keys of a transaction; null for a pipeline.</summary>
+    public IReadOnlyList<PartStep.Watched>? Watched { get; init; }
+
+    /// <summary>The client's database.</summary>
+    public int Database { get; init; }
+
+    /// <summary>See <see cref="CommandBatch.Origin"/>.</summary>
+    public ulong Origin { get; init; }
+
+    /// <summary>Says which slots later commands of the pipeline may have used already; null if there are none.</summary>
+    public Func<int, bool>? IsUsedLater { get; init; }
+
+    /// <summary>The client's database after the commands.</summary>
+    public int DatabaseAfter { get; internal set; }
+
+    /// <summary>The slot of the keys that the commands have used, as in <see cref="CommandSlot"/>.</summary>
+    public int Slot { get; internal set; }
+
+    /// <summary>True if a script has read keys.</summary>
+    public bool HasScriptRead { get; internal set; }
+
+    /// <summary>The keys that reads have found and missed.</summary>
+    public (int Found, int Missed) Looks { get; internal set; }
+
+    /// <summary>What the user was refused.</summary>
+    public List<AccessDenial> Denials { get; } = [];
+
+    internal ReplyWriter Reply => reply;
+
+    internal AccessUser User => user;
+
+    /// <summary>Removes the replies of the last run.</summary>
+    public void Clear()
+    {
+        reply.Bytes.Truncate(_begin);
+        reply.Allow(long.MaxValue);
+        (Slot, HasScriptRead, Looks) = (CommandSlot.None, false, default);
+        Denials.Clear();
+    }
+}

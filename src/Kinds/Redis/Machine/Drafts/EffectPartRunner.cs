@@ -1,0 +1,173 @@
+using Quorate.Core;
+using Quorate.StateMachines.Common;
+using Quorate.StateMachines.Transactions;
+
+namespace Quorate.Redis.Machine;
+
+/// <summary>
+/// Checks and applies an <see cref="EffectPart"/> in its shard. The results are empty, because the door has the replies.
+/// A false condition has one byte of results, which is 1 if a watched key has changed.
+/// </summary>
+/// <param name="machine">The machine.</param>
+internal sealed class EffectPartRunner(RedisMachine machine) : ITransactionParts
+{
+    /// <inheritdoc/>
+    public TransactionStatus Admit(
+        in CommittedCommand command, ReadOnlyMemory<byte> part, IStoreWriter store, LockSet locks, ByteWriter results)
+    {
+        if (EffectPart.Decode(part) is not { } decoded)
+        {
+            results.Raw("The part is malformed."u8);
+            return TransactionStatus.Invalid;
+        }
+
+        Dataset data = machine.BeginWithoutSteps(command, store);
+        if (decoded.LastSlot != data.Head.Slots.Last || !SlotsOf(decoded).All(data.Head.Slots.Contains))
+        {
+            return TransactionStatus.Moved;
+        }
+
+        bool isFull = (decoded.Needs & PartNeeds.Space) != 0 && !new CommandRunner(data, command.Index.Value).HasRoom();
+        if (isFull && (decoded.Needs & PartNeeds.Memory) != 0) { return TransactionStatus.NoSpace; }
+        decoded.AddLocks(locks);
+        return TransactionStatus.Done;
+    }
+
+    /// <inheritdoc/>
+    public TransactionStatus Run(
+        in CommittedCommand command, ReadOnlyMemory<byte> part, in PartRun run, IStoreWriter store, ByteWriter results)
+    {
+        EffectPart decoded = EffectPart.Decode(part)!;
+        if ((decoded.Needs & PartNeeds.Reservation) != 0) { return TransactionStatus.Done; }
+        Dataset data = machine.BeginWithoutSteps(command, store);
+        if (run.Mode != PartMode.Settle)
+        {
+            bool isWatchBroken = !decoded.AreWatchedUnchanged(data);
+            if (isWatchBroken || !decoded.AreKeysUnchanged(data))
+            {
+                results.Bool(isWatchBroken);
+                return TransactionStatus.ConditionFailed;
+            }
+        }
+
+        if (run.Mode != PartMode.Trial) { Apply(decoded, data, run.Seed); }
+        return TransactionStatus.Done;
+    }
+
+    private static IEnumerable<int> SlotsOf(EffectPart part)
+    {
+        foreach (PartKey key in part.Keys) { yield return KeySlot.Of(key.Name.Span); }
+        foreach (PartStep.Watched watched in part.Watched) { yield return KeySlot.Of(watched.Key.Span); }
+        foreach (Effect effect in part.Effects)
+        {
+            if (effect.Kind == EffectKind.Record) { yield return KeySlot.Of(effect.Key.Span); }
+            if (effect.Kind == EffectKind.Drop) { yield return StateHead.SlotOfRows(effect.Number); }
+            if (effect.Kind is >= EffectKind.Put and <= EffectKind.DeleteRange)
+            {
+                yield return StoreRows.SlotIn(effect.Key.Span);
+            }
+        }
+    }
+
+    private static void Report(Effect effect, IChangeListener listener)
+    {
+        var kind = (EventKind)(int)effect.Number;
+        if (kind == EventKind.New ? listener.WantsNewKeys : kind == EventKind.Expired || listener.IsListening)
+        {
+            listener.Changed(effect.Database, effect.Key.Span, kind, effect.Value.Span);
+        }
+    }
+
+    // The effects list the rows and the events themselves, so the record is stored without either.
+    private static void StoreRecord(Effect effect, Dataset data, Func<ulong, ulong> rowsOf)
+    {
+        data.Begin();
+        Entry entry = data.Find(effect.Database, effect.Key);
+        entry.Stored = entry.Stored with { Rows = 0 };
+        if (effect.Value.IsEmpty)
+        {
+            // A key that was created and deleted again has been touched, as far as WATCH is concerned.
+            if (!data.Delete(entry)) { data.Watches?.NoteCreated(data, entry); }
+            return;
+        }
+
+        KeyHead head = KeyHead.Read(effect.Value.Span, out int offset);
+        entry.Head = head with { Rows = rowsOf(head.Rows) };
+        (IChangeListener? listener, data.Listener) = (data.Listener, null);
+        data.Save(entry, effect.Value.Span[offset..]);
+        data.Listener = listener;
+    }
+
+    private void Apply(EffectPart part, Dataset data, ulong seed)
+    {
+        var numbers = new Dictionary<ulong, ulong>();
+        var row = new ByteWriter(64);
+        IChangeListener? listener = data.Listener;
+        foreach (Effect effect in part.Effects)
+        {
+            switch (effect.Kind)
+            {
+                case EffectKind.Record:
+                    StoreRecord(effect, data, RowsOf);
+                    break;
+                case EffectKind.Put:
+                    StoreRows.Renumber(row, effect.Key.Span, RowsOf(StoreRows.RowsIn(effect.Key.Span)!.Value));
+                    data.Writer.Put(row.Written, effect.Value.Span);
+                    break;
+                case EffectKind.Delete:
+                    data.Writer.Delete(effect.Key.Span);
+                    break;
+                case EffectKind.DeleteRange:
+                    data.Writer.DeleteRange(effect.Key.Span, effect.Value.Span);
+                    break;
+                case EffectKind.Drop:
+                    data.DeleteRows(effect.Number);
+                    break;
+                case EffectKind.Event when listener is not null:
+                    Report(effect, listener);
+                    break;
+                case EffectKind.Origin:
+                    listener?.Begins(effect.Number);
+                    break;
+                case EffectKind.Publish when listener is { IsListening: true }:
+                    listener.Published(effect.Key.Span, effect.Value.Span, isSharded: effect.Number != 0);
+                    break;
+                case EffectKind.Command:
+                    RunCommand(effect, data, seed);
+                    break;
+            }
+        }
+
+        listener?.Begins(0);
+
+        // Only the shard can number a new collection.
+        ulong RowsOf(ulong drafted)
+        {
+            if (!StateHead.IsDrafted(drafted)) { return drafted; }
+            if (numbers.TryGetValue(drafted, out ulong known)) { return known; }
+            data.IsHeadChanged = true;
+            return numbers[drafted] = data.Head.TakeRows(StateHead.SlotOfRows(drafted));
+        }
+    }
+
+    // The command has succeeded in the draft. Here no lock and no memory limit refuses it.
+    private void RunCommand(Effect effect, Dataset data, ulong seed)
+    {
+        var runner = new CommandRunner(data, seed, machine.ScriptsFor(data)) { IsAtomic = true };
+        (data.Database, data.IgnoresLocks) = (effect.Database, true);
+        data.Memory.OverrideLimit(2 * CommandMemory.MaxLimit);
+        var scope = new AtomicScope(runner, isFull: false);
+        try
+        {
+            runner.Run(effect.Words()!, new ReplyWriter(new ByteWriter()));
+            scope.Commit();
+        }
+        catch (LimitReachedException)
+        {
+            scope.Abort();
+        }
+
+        data.IgnoresLocks = false;
+        data.Memory.ForgetLimit();
+    }
+}

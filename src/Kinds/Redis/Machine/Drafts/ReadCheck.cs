@@ -1,0 +1,99 @@
+using Quorate.Core;
+using Quorate.StateMachines.Transactions;
+
+namespace Quorate.Redis.Machine;
+
+/// <summary>True if a shard may have deleted a key of a slot after an entry.</summary>
+/// <param name="slot">The slot.</param>
+/// <param name="entry">The entry.</param>
+public delegate bool DeletionTest(int slot, LogIndex entry);
+
+/// <summary>
+/// Confirms what a draft has read in one shard, by a view that was requested after all its reads. If every shard
+/// confirms, all values held at one moment between the two rounds.
+/// </summary>
+/// <remarks>
+/// Another member gets: entry varuint | must be that entry bool | an <see cref="EffectPart"/> with only keys.
+/// </remarks>
+public sealed class ReadCheck
+{
+    private readonly EffectPart _part;
+    private readonly LogIndex _readAt;
+    private readonly bool _needsSameEntry;
+    private readonly bool _hadLocks = true;
+
+    internal ReadCheck(DraftShard shard)
+        : this(shard.Part, shard.Source.ReadAt, shard.Part.NeedsReservation)
+    {
+        (Shard, IsAway, _hadLocks) = (shard.Source.Group.Shard, shard.Source.Remote is not null, shard.Head.HasLocks);
+    }
+
+    private ReadCheck(EffectPart part, LogIndex readAt, bool needsSameEntry) =>
+        (_part, _readAt, _needsSameEntry) = (part, readAt, needsSameEntry);
+
+    /// <summary>The shard.</summary>
+    public ShardId Shard { get; }
+
+    /// <summary>True if another member must check.</summary>
+    public bool IsAway { get; }
+
+    /// <summary>True if the shard was read in one view without locks, which alone needs no confirmation.</summary>
+    internal bool IsOneView => !IsAway && !_hadLocks;
+
+    /// <summary>Answers the <see cref="Question"/> of another member with a <see cref="SourceStatus"/>.</summary>
+    public static ReadOnlyMemory<byte> Answer(ReadOnlyMemory<byte> question, IReadView view, DeletionTest mayHaveDeleted)
+    {
+        var reader = new ByteReader(question.Span);
+        (var readAt, bool needsSameEntry) = (new LogIndex(reader.VarUInt()), reader.Bool());
+        SourceStatus status = EffectPart.Decode(question[reader.Offset..]) is { } part
+            ? new ReadCheck(part, readAt, needsSameEntry).Check(view, mayHaveDeleted)
+            : SourceStatus.Changed;
+        return new[] { (byte)status };
+    }
+
+    /// <summary>Encodes it for a member that holds the shard.</summary>
+    public ReadOnlyMemory<byte> Question()
+    {
+        var keys = new EffectPart(_part.LastSlot) { Needs = _part.Needs };
+        keys.Keys.AddRange(_part.Keys);
+        var question = new ByteWriter();
+        question.VarUInt(_readAt.Value);
+        question.Bool(_needsSameEntry);
+        question.Raw(keys.Encode().Span);
+        return question.WrittenMemory;
+    }
+
+    /// <summary>Checks the reads against a later linearizable view.</summary>
+    public SourceStatus Check(IReadView view, DeletionTest mayHaveDeleted)
+    {
+        bool isSameEntry = view.AppliedIndex == _readAt;
+        if (isSameEntry && !_hadLocks) { return SourceStatus.Done; }
+        SourceStatus status = ShardSource.ReadHead(view, _part.LastSlot, out StateHead head, out _);
+        if (status != SourceStatus.Done) { return status; }
+
+        // A prepared transaction may have committed, and another shard may have shown its effects.
+        if (head.HasLocks && (_part.UsesShard
+            ? LockTable.Blocks(view, lower: default, upper: default, isWrite: false)
+            : _part.Keys.Exists(key => KeyLocks.Blocks(view, key.Name.Span, isWrite: false))))
+        {
+            return SourceStatus.Locked;
+        }
+
+        if (isSameEntry) { return SourceStatus.Done; }
+        if (_needsSameEntry) { return SourceStatus.Changed; }
+        var data = new Dataset(view, head);
+        foreach (PartKey key in _part.Keys)
+        {
+            data.Begin();
+            Entry entry = data.Find(key.Database, key.Name);
+
+            // A key that is absent in both views may have existed between them.
+            if (PartKey.StampOf(entry) != key.Stamp || (!entry.IsThere && mayHaveDeleted(entry.Slot, _readAt)))
+            {
+                return SourceStatus.Changed;
+            }
+        }
+
+        return SourceStatus.Done;
+    }
+}

@@ -1,0 +1,121 @@
+using System.Collections.Immutable;
+using System.Diagnostics.CodeAnalysis;
+using Quorate.Core;
+using Quorate.FrontDoors.Common;
+using Quorate.Node;
+using Quorate.StateMachines.Transactions;
+
+namespace Quorate.FrontDoors.Transactions;
+
+/// <summary>
+/// A transaction whose door computes new parts for each attempt, from what it reads. It can reserve its keys before it
+/// reads them, and keeps its age, so it wins in the end. One caller at a time; <see cref="EndAsync"/> comes last.
+/// </summary>
+[SuppressMessage("Design", "CA1001", Justification = "EndAsync disposes of the wait.")]
+internal sealed class ReservingTransaction
+{
+    private readonly TransactionDriver _driver;
+    private readonly INodeClient _node;
+    private readonly DoorScheduler _scheduler;
+    private readonly ulong _age;
+    private readonly long _began;
+    private readonly LockWait _wait;
+    private readonly List<ShardCommand> _settles = [];
+    private readonly OrderedDictionary<ShardId, Settlement> _reserved = [];
+    private TransactionTrace? _trace;
+    private TransactionOutcome? _last;
+
+    /// <summary>Begins a transaction; see <see cref="TransactionDriver.BeginReserving"/>.</summary>
+    public ReservingTransaction(TransactionDriver driver, INodeClient node, DoorScheduler scheduler, ulong age)
+    {
+        (_driver, _node, _scheduler, _age, _began) = (driver, node, scheduler, age, scheduler.GetTimestamp());
+        _wait = new(node, scheduler, age);
+    }
+
+    /// <inheritdoc cref="LockWait.HasTime"/>
+    public bool HasTime => _wait.HasTime;
+
+    /// <summary>Pauses before another attempt. Returns false if the time has run out.</summary>
+    public ValueTask<bool> PauseAsync() => _wait.PauseAsync(locked: null);
+
+    /// <summary>Prepares parts that only take locks. It must hold no reservation.</summary>
+    public async Task<TransactionOutcome> ReserveAsync(ImmutableArray<PlannedPart> parts)
+    {
+        AttemptId id = _driver.NextAttempt();
+        var attempt = TransactionAttempt.Reserve(id, _age, parts);
+        TransactionOutcome outcome = await RunAsync(attempt, waitsForLocks: true).ConfigureAwait(false);
+        foreach (Participant one in outcome.Status == TransactionStatus.Done ? attempt.Prepared : [])
+        {
+            _reserved.Add(one.Shard, new(id, one.PreparedIn));
+        }
+
+        return outcome;
+    }
+
+    /// <summary>Makes one attempt to commit. Without a reservation, it gives up at the first lock.</summary>
+    /// <param name="parts">The parts.</param>
+    /// <param name="dependent">The shards whose parts are right only if their reservations have held.</param>
+    public async Task<TransactionOutcome> CommitAsync(ImmutableArray<PlannedPart> parts, IReadOnlySet<ShardId> dependent)
+    {
+        var attempt = new TransactionAttempt(_driver.NextAttempt(), _age, [.. parts.Select(WithReservation)], null);
+        TransactionOutcome outcome = await RunAsync(attempt, waitsForLocks: _reserved.Count > 0).ConfigureAwait(false);
+        foreach (PlannedPart part in outcome.Status == TransactionStatus.Done ? parts : [])
+        {
+            _reserved.Remove(part.Shard);
+        }
+
+        return outcome;
+
+        PlannedPart WithReservation(PlannedPart part) => dependent.Contains(part.Shard)
+            ? part with { Reservation = _reserved[part.Shard] }
+            : _reserved.TryGetValue(part.Shard, out Settlement held)
+                ? part with { Reservation = held with { PreparedIn = LogIndex.Zero } }
+                : part;
+    }
+
+    /// <summary>
+    /// Settles the last attempt and releases the reservation. Recovery does so if a command is lost. It waits for up to
+    /// a second, because the next attempt would meet those locks.
+    /// </summary>
+    public async Task ReleaseAsync()
+    {
+        ImmutableArray<ShardCommand> settles =
+        [
+            .. _settles,
+            .. _reserved.Select(static one => new ShardCommand(
+                one.Key, new TransactionCommand.Settle([one.Value with { PreparedIn = LogIndex.Zero }]))),
+        ];
+        _settles.Clear();
+        _reserved.Clear();
+        if (!settles.IsEmpty) { await _driver.InTimeAsync(SendAsync(settles)).ConfigureAwait(false); }
+    }
+
+    /// <summary>Ends the transaction, and releases what it holds.</summary>
+    public Task EndAsync()
+    {
+        _wait.Dispose();
+        Task released = ReleaseAsync();
+        if (_last is null) { return released; }
+        _driver.Meter.NoteOutcome(_last, _scheduler.GetElapsedTime(_began));
+        _ = _trace?.EndAsync(_last);
+        return released;
+    }
+
+    private Task<TransactionReply[]> SendAsync(ImmutableArray<ShardCommand> commands) =>
+        _trace?.SendAsync(commands) ?? _node.SendAsync(commands);
+
+    private async Task<TransactionOutcome> RunAsync(TransactionAttempt attempt, bool waitsForLocks)
+    {
+        if (_last is null) { _trace = TransactionTrace.Begin(_node, _driver.Meter.Traces, null); }
+        while (attempt.Outcome is null)
+        {
+            bool resolves = attempt.Commands[0].Command is TransactionCommand.Resolve;
+            if (attempt.WaitsFor is { } shard) { await _wait.PauseAsync(resolves ? null : shard).ConfigureAwait(false); }
+            TransactionReply[] replies = await SendAsync(attempt.Commands).ConfigureAwait(false);
+            attempt.Advance(replies, mayWait: (waitsForLocks || resolves) && _wait.HasTime);
+        }
+
+        _settles.AddRange(attempt.Commands);
+        return _last = attempt.Outcome;
+    }
+}
