@@ -56,9 +56,9 @@ try_create() { quorate keyspace create "${@:2}" --endpoints "127.0.0.1:$((port +
 # create_all SERVER SHARDS: the keyspaces of Redis, Kafka and DynamoDB, and as many etcd keyspaces as they have shards.
 create_all() {
   local i
-  create "$1" cache --kind redis --shards "$2"
-  create "$1" stream --kind kafka --shards "$2"
-  create "$1" tables --kind dynamodb --shards "$2"
+  create "$1" cache --kind redis --shards "$2" --auto-split off
+  create "$1" stream --kind kafka --shards "$2" --auto-split off
+  create "$1" tables --kind dynamodb --shards "$2" --auto-split off
   for ((i = 1; i <= $2; i++)); do create "$1" "bench-$i"; done
 }
 

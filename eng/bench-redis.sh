@@ -83,7 +83,8 @@ groups() {
   local pipeline round one leaders node i leader
   start_ours 3
   for ((i = 0; i < 3; i++)); do wait_answer $((ours + i)); done
-  "${quorate[@]}" keyspace create big --kind redis --groups 16 --endpoints "http://127.0.0.1:$port" >/dev/null
+  "${quorate[@]}" keyspace create big --kind redis --groups 16 --auto-split off \
+    --endpoints "http://127.0.0.1:$port" >/dev/null
   for ((i = 0; i < 3; i++)); do wait_answer $((spread + i)); done
   leader=$ours
   for ((i = 0; i < 3; i++)); do redis-cli -p $((ours + i)) info replication | grep -q quorate_raft_role:leader && leader=$((ours + i)); done

@@ -29,6 +29,8 @@ internal static class AdminRpcs
             static (s, r, c) => s.Sites.Change(r, c)),
         Unary("/keyspacepb.Keyspaces/Split", "/v3/keyspace/split", EtcdAccess.Root, ShardSplitRequest.Parser,
             static (s, r, c) => s.Shards.Split(r, c)),
+        Unary("/keyspacepb.Keyspaces/AutoSplit", "/v3/keyspace/autosplit", EtcdAccess.Root,
+            KeyspaceAutoSplitRequest.Parser, static (s, r, c) => s.Shards.SetAutoSplit(r, c)),
         Unary("/restorepb.Restores/Begin", "/v3/restore/begin", EtcdAccess.Root, RestoreBeginRequest.Parser,
             static (s, r, c) => s.Restores.Begin(r, c)),
         Unary("/restorepb.Restores/Write", "/v3/restore/write", EtcdAccess.Root, RestoreWriteRequest.Parser,

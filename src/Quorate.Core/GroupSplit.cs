@@ -35,6 +35,7 @@ public sealed record GroupSplit(ShardId Parent, KeyspaceGroup Child, ImmutableAr
 public interface ISplitMachine
 {
     /// <summary>Where the rows of a slot begin; of the one behind the last: where those of all slots end.</summary>
+    /// <remarks>It is a prefix that all slots share, and then the slot as two bytes, big-endian.</remarks>
     ReadOnlyMemory<byte> RowsOf(int slot);
 
     /// <summary>Begins to find out what it must know to be split before a slot, and goes on by its timers. Asked again, it changes nothing.</summary>

@@ -66,6 +66,9 @@ public sealed record Keyspace(string Name, ShardId Shard, int Machine, Immutable
     /// <summary>The splits of its groups, oldest first. One at a time is under way: the last.</summary>
     public ImmutableArray<GroupSplit> Splits { get; init; } = [];
 
+    /// <summary>When it splits its shards by itself, if it is sharded. Default: never.</summary>
+    public SplitPolicy AutoSplit { get; init; }
+
     /// <summary>The split that is under way; null if none is.</summary>
     public GroupSplit? Splitting => Splits is [.., { Stage: not SplitStage.Done } last] ? last : null;
 

@@ -240,6 +240,11 @@ public abstract record PlacementChange
         public bool MayLeaveRegion { get; init; }
     }
 
+    /// <summary>The cluster's leader begins an automatic split, unless the keyspace has turned them off.</summary>
+    /// <param name="Shard">The shard to split.</param>
+    /// <param name="Slot">The first slot of the new shard.</param>
+    public sealed record BeginSplit(ShardId Shard, int Slot) : PlacementChange;
+
     /// <summary>A group tells how far its split has come.</summary>
     /// <param name="Child">The shard that it makes.</param>
     /// <param name="Stage">How far.</param>

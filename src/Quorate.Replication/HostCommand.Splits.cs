@@ -11,6 +11,18 @@ internal static partial class HostCommand
     private const byte SplitKind = 13;
     private const byte TrimKind = 14;
 
+    // From FeatureLevel.AutomaticSplits on.
+    private const byte BeginSplitKind = 19;
+
+    /// <summary>To the cluster's own group. Body: shard varuint | the new shard's first slot varuint.</summary>
+    public static ReadOnlyMemory<byte> BeginSplit(PlacementChange.BeginSplit split)
+    {
+        ByteWriter command = Begin(BeginSplitKind);
+        command.VarUInt(split.Shard.Value);
+        command.VarUInt((ulong)split.Slot);
+        return command.WrittenMemory;
+    }
+
     /// <summary>To the cluster's own group. Body: child varuint | stage u8.</summary>
     public static ReadOnlyMemory<byte> TellSplit(PlacementChange.Split told)
     {
@@ -53,6 +65,13 @@ internal static partial class HostCommand
         return reader.AtEnd && slot > 0 ? new(kind, child, slot, nodes.MoveToImmutable()) : null;
     }
 
+    private static PlacementChange.BeginSplit? ReadBeginSplit(ReadOnlySpan<byte> command, int level)
+    {
+        var reader = new ByteReader(command[2..]);
+        var split = new PlacementChange.BeginSplit(new(reader.VarUInt()), reader.Count(SlotRange.Count - 1));
+        return reader.AtEnd && split.Slot > 0 && level >= FeatureLevel.AutomaticSplits ? split : null;
+    }
+
     private static PlacementChange.Split? ReadTold(ReadOnlySpan<byte> command)
     {
         var reader = new ByteReader(command[2..]);
@@ -78,5 +97,5 @@ internal enum SplitStepKind
 /// <param name="Kind">Which.</param>
 /// <param name="Child">The new group's shard.</param>
 /// <param name="Slot">Its first slot.</param>
-/// <param name="Nodes">Where its first voters are to be.</param>
+/// <param name="Nodes">Where its first voters are to be. None: the split is given up.</param>
 internal sealed record SplitStep(SplitStepKind Kind, ShardId Child, int Slot, ImmutableArray<NodeId> Nodes);

@@ -64,6 +64,7 @@ public sealed partial class NodeCore
             Clock = FindAny(Map.Keeper)?.ClockNow ?? 0,
             Version = new(table.All.Select(static shard => shard.WantedAt.Value).DefaultIfEmpty().Max()),
             MovedBytes = Loops.Sum(static loop => loop.MovedBytes),
+            AutomaticSplits = Runner.Splits,
             Limits = Config.Placement!.Limits,
             Asleep = Sleepers,
         };

@@ -12,6 +12,15 @@ internal sealed partial class Replica
 {
     private ShardSplit? _split; // The last one that was decided.
     private (Term Term, HybridTime Stamp) _applying; // Of the entry whose commands are applied.
+    private (ShardId Child, long Tick) _splitReady; // Since when that split has been possible but for transactions.
+
+    /// <summary>The new shard of the last split that it has made or rejected.</summary>
+    public ShardId LastSplit => _split?.Child ?? default;
+
+    /// <summary>True if the map's slots are its own, and nothing shows yet that a split would fail or hang.</summary>
+    public bool MayProposeSplit(SlotRange slots) =>
+        slots.Last > slots.First && !IsHalted && _machine is ISplitMachine && Transactions.Stale == 0
+        && (_split is null or { State: SplitState.Refused } || (!_split.IsOpen && _split.Slot > slots.Last));
 
     /// <summary>True if its files have all that a replica of the new group begins with.</summary>
     public bool HasHalfOf(ShardId child) =>
@@ -52,7 +61,12 @@ internal sealed partial class Replica
         bool isMapOld = _split?.Child.Value > child.Value;
         if ((wanted.Stage != SplitStage.Begun && !isLost) || isMapOld) { return null; }
         if (!machine.IsPreparing(slot)) { AskFor(SplitStepKind.Prepare); }
-        else if (machine.CanSplit(slot) && CanChangeMembers && !AwaitsTransactions) { AskFor(SplitStepKind.Split); }
+        else if (machine.CanSplit(slot) && CanChangeMembers)
+        {
+            if (IsOverdue(wanted)) { AskToMove(HostCommand.Split(new(SplitStepKind.Split, child, slot, []))); }
+            else if (!AwaitsTransactions) { AskFor(SplitStepKind.Split); }
+        }
+
         return null;
 
         void AskFor(SplitStepKind kind)
@@ -62,6 +76,15 @@ internal sealed partial class Replica
                 : Voters;
             AskToMove(HostCommand.Split(new(kind, child, slot, [.. voters.Select(static voter => voter.Node)])));
         }
+    }
+
+    // A keyspace has one split at a time, so a transaction that is stuck here would keep its other shards from growing.
+    private bool IsOverdue(GroupSplit wanted)
+    {
+        if (_splitReady.Child != wanted.Child.Shard) { _splitReady = (wanted.Child.Shard, Now); }
+        return wanted.Stage == SplitStage.Begun && _machine.Transactions is { Counts.Prepared: > 0 }
+            && Now - _splitReady.Tick > Config.Placement?.RestTicks && _loop.Level >= FeatureLevel.AutomaticSplits
+            && _loop.Keyspaces.Find(Shard) is { AutoSplit.IsOn: true };
     }
 
     private void ReadSplit() => _split = ShardSplit.Read(_engine);
@@ -77,8 +100,9 @@ internal sealed partial class Replica
                 break;
             case SplitStepKind.Split when _split is null || (!_split.IsOpen && _split.Child.Value < step.Child.Value):
                 if (!machine.CanSplit(step.Slot)) { break; }
-                if (_machine.Transactions is { Counts.Prepared: > 0 } busy) { busy.BeginDrain(_clock.Applied, _engine); }
-                else { Split(step, machine, index); }
+                bool isGivenUp = step.Nodes.IsEmpty && level >= FeatureLevel.AutomaticSplits;
+                if (isGivenUp || _machine.Transactions is not { Counts.Prepared: > 0 }) { Split(step, machine, index); }
+                else { _machine.Transactions.BeginDrain(_clock.Applied, _engine); }
                 break;
             case SplitStepKind.Trim when _split is { IsOpen: true } open && open.Child == step.Child:
                 _engine.DeleteRange(HostRecords.SplitKey, HostRecords.SplitUpper);

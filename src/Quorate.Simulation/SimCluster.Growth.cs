@@ -29,7 +29,8 @@ public sealed partial class SimCluster
     }
 
     // Whoever leads the cluster's own group is asked until its map is as it should be.
-    private void AskUntil(Func<ShardMap, bool> isDone, TimeSpan within, Action<NodeCore> ask)
+    /// <summary>Repeats a request at the leader of the cluster until its map shows the result.</summary>
+    internal void AskUntil(Func<ShardMap, bool> isDone, TimeSpan within, Action<NodeCore> ask)
     {
         long askAt = 0;
         RunUntil(

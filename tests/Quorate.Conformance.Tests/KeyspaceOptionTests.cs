@@ -13,6 +13,9 @@ public sealed class KeyspaceOptionTests
     private const string Limits =
         "{\"connections\":70,\"requests_per_second\":800,\"bytes_per_second\":\"9000000\",\"weight\":3}";
 
+    private const string SplitOptions = "--auto-split on --split-bytes 7000000 --split-bytes-per-second 80000";
+    private const string Splits = "{\"bytes\":\"7000000\",\"bytes_per_second\":\"80000\"}";
+
     // For etcd, redis and kafka: what `keyspace list --format json` shows afterwards, or "refused".
     private static readonly (string Command, string Options, string[] Outcomes)[] Table =
     [
@@ -29,6 +32,9 @@ public sealed class KeyspaceOptionTests
         ("create", "--read 1", ["refused", "refused", "refused"]),
         ("create", LimitOptions, [Limits, Limits, Limits]),
         ("create", "--label ssd --replicas 1", ["refused", "refused", "refused"]),
+        ("create", $"--shards 2 {SplitOptions}", ["refused", Splits, Splits]),
+        ("create", SplitOptions, ["refused", "refused", "refused"]),
+        ("update", SplitOptions, ["refused", "refused", "refused"]),
         ("update", LimitOptions, [Limits, Limits, Limits]),
         ("update", "--label ssd", ["refused", "refused", "refused"]),
         ("update", "--label ssd --no-label", ["refused", "refused", "refused"]),

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Text;
 using Quorate.Core;
 using Quorate.Redis.Machine;
@@ -102,6 +103,79 @@ public sealed class SplitTests
         }
     }
 
+    [Theory]
+    [InlineData(SplitReason.Size)]
+    [InlineData(SplitReason.Load)]
+    public void A_shard_splits_by_itself_only_if_that_divides_its_size_or_load(SplitReason reason)
+    {
+        TimeSpan within = TimeSpan.FromSeconds(60);
+        using var cluster = SimCluster.Start(seed: 1, new SimOptions
+        {
+            ClusterGroup = true,
+            PlacesCopies = true,
+            Keyspaces = 1,
+            KeyspaceKind = RedisKind.Machine,
+            KeyspaceGroups = 2,
+        });
+        cluster.RunUntil(static c => c.Nodes.All(static node => node.Core?.Map.Placements is not null), within);
+        cluster.CreateKeyspaces(within);
+        var policy = new KvCommand.KeyspaceAutoSplit("served-1", IsOn: true)
+        {
+            Bytes = reason == SplitReason.Size ? 8_000 : 0,
+            BytesPerSecond = reason == SplitReason.Load ? 500 : 0,
+        };
+        cluster.AskUntil(
+            static map => map.Keyspaces.Find(Parent)!.AutoSplit.IsOn, within,
+            core => SimCluster.Propose(core, policy, static _ => { }));
+        var random = new Prng(7);
+        int written = 0;
+
+        WriteFor(TimeSpan.FromSeconds(12), static key => $"{{hot}}{key}");
+        Assert.Empty(KeyspaceOf(cluster)!.Splits);
+
+        // Twenty other slots share about 50 kB, or 4 kB a second. Size needs no split beyond the twentieth.
+        WriteFor(TimeSpan.FromSeconds(20), static key => $"{{{key % 20}}}{key % 120}");
+        cluster.RunUntil(static c => c.ReplicasAgree(), within);
+        Assert.InRange(KeyspaceOf(cluster)!.Groups.Length, 4, 21);
+
+        // The files that the new shards have inherited cause no further splits.
+        Wait(TimeSpan.FromSeconds(20));
+        int settled = KeyspaceOf(cluster)!.Groups.Length;
+        Wait(TimeSpan.FromSeconds(20));
+        Assert.Equal(settled, KeyspaceOf(cluster)!.Groups.Length);
+        Assert.InRange(settled, 4, 21);
+
+        void WriteFor(TimeSpan span, Func<int, string> nameOf)
+        {
+            for (long end = cluster.Now + (long)span.TotalMicroseconds; cluster.Now < end; written++)
+            {
+                Set(cluster, nameOf(written), string.Concat(Enumerable.Range(0, 25).Select(_ => $"{random.Next():x}")));
+                Wait(TimeSpan.FromMilliseconds(80));
+            }
+        }
+
+        void Wait(TimeSpan span)
+        {
+            long end = cluster.Now + (long)span.TotalMicroseconds;
+            cluster.RunUntil(c => c.Now >= end, span + within);
+        }
+    }
+
+    // These seeds have a planner, and so automatic splits. Those of the operator would leave them no room.
+    [Theory]
+    [Trait("Category", "Long")]
+    [InlineData(1_000_001)]
+    [InlineData(1_000_004)]
+    public void Shards_split_by_themselves_under_faults(ulong seed)
+    {
+        SimPlan plan = RedisScenario.Splits(seed);
+        var counter = new SplitCounter();
+        SimResult result = SimRun.Execute(
+            plan with { Faults = [.. plan.Faults.Where(static fault => fault is not GroupSplits), counter] });
+        Assert.Null(result.Failure);
+        Assert.NotEqual(0, counter.Count);
+    }
+
     // Asked again until the map has it: whoever leads the cluster's group may die with it, and a group whose members are to be told yet is not split.
     private static void Split(SimCluster cluster)
     {
@@ -133,11 +207,15 @@ public sealed class SplitTests
     }
 
     // As a door does: whoever has the slot by now is asked, and asked anew if another group has it.
-    private static void Set(SimCluster cluster, int key, string value)
+    private static void Set(SimCluster cluster, string key, string value)
     {
-        byte[] command = RedisRegisters.Command("SET", $"k{key}", value);
-        Ask(cluster, c => KeyspaceOf(c)?.AfterSplit().ShardOf(SlotOf(key)), c => KeyspaceOf(c)?.ShardOf(SlotOf(key)), command, static reply => reply.AsSpan(1).StartsWith("+OK"u8));
+        int slot = KeySlot.Of(Encoding.ASCII.GetBytes(key));
+        Ask(
+            cluster, c => KeyspaceOf(c)?.AfterSplit().ShardOf(slot), c => KeyspaceOf(c)?.ShardOf(slot),
+            RedisRegisters.Command("SET", key, value), static reply => reply.AsSpan(1).StartsWith("+OK"u8));
     }
+
+    private static void Set(SimCluster cluster, int key, string value) => Set(cluster, $"k{key}", value);
 
     // In turns of one and the other, until it is done.
     private static void Ask(SimCluster cluster, Func<SimCluster, ShardId?> one, Func<SimCluster, ShardId?> other, byte[] command, Func<byte[], bool> isDone)
@@ -154,6 +232,16 @@ public sealed class SplitTests
                 return hasEnded;
             },
             TimeSpan.FromSeconds(60));
+    }
+
+    private sealed record SplitCounter : SimFault
+    {
+        public int Count { get; private set; }
+
+        public override ImmutableArray<string> Rows => [];
+
+        internal override void Start(SimCluster cluster, Prng random, long end) =>
+            cluster.Changed += (_, change) => Count += change.Name == "automatic-split" ? 1 : 0;
     }
 
     private sealed class Command : ProposeRequest

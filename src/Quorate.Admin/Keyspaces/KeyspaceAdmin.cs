@@ -63,6 +63,9 @@ internal sealed class KeyspaceAdmin(
             }
         }
 
+        (bool isSharded, bool isCache) = (request.Groups > 1, limit is not null);
+        if (AutoSplitRules.Objection(_node, request.AutoSplit, isSharded, isCache) is { } wrong) { return wrong; }
+        bool splitsByDefault = isSharded && !isCache && _node.Level >= FeatureLevel.AutomaticSplits;
         var erasure = new ErasureScheme(request.ErasureData, request.ErasureParity);
         EtcdError? unfit = await ErasureRules.ObjectionAsync(_node, kind, erasure, call.Stop).ConfigureAwait(false);
         if (unfit is not null) { return unfit; }
@@ -77,6 +80,7 @@ internal sealed class KeyspaceAdmin(
             Copies = request.Copies,
             Places = places,
             Erasure = erasure,
+            AutoSplit = AutoSplitRules.PolicyOf(request.AutoSplit ?? (splitsByDefault ? new() : null)),
         };
         if (request.Sites is { } asked)
         {
@@ -88,6 +92,7 @@ internal sealed class KeyspaceAdmin(
         if (error is not null) { return error; }
         EtcdResult result = await records.ProposeInDefault(create, call).ConfigureAwait(false);
         if (result.Error is not null) { return result; }
+        ((KeyspaceResponse)result.Response!).AutoSplit = AutoSplitRules.MessageOf(create.AutoSplit);
         if (request.Sites is not null && result.Response is KeyspaceResponse response)
         {
             response.Sites =

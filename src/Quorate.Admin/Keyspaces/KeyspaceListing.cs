@@ -84,6 +84,7 @@ internal sealed class KeyspaceListing(ServedKeyspace served, ClusterRecords reco
             ErasureParity = keyspace.Erasure.Parity,
             Write = keyspace.Quorums.Write,
             Read = keyspace.Quorums.Read,
+            AutoSplit = AutoSplitRules.MessageOf(keyspace.AutoSplit),
         };
         if (_node.StatusOf(keyspace.Shard) is { } status)
         {

@@ -175,6 +175,7 @@ internal sealed class RestoreAdmin(
         : !KeyspaceRules.IsName(request.Name) ? EtcdErrors.Of(KvRefusal.KeyspaceName)
         : request.QuotaBytes < 0 ? EtcdErrors.KeyspaceQuota
         : request.Limits is not null && LimitAdmin.Objection(_node, request.Limits) is { } unfit ? unfit
+        : AutoSplitRules.Objection(_node, request.AutoSplit, !slots.IsEmpty, isCache: false) is { } wrong ? wrong
         : request.NotBefore > _node.AgreedTime.ToUnixTimeMilliseconds() ? RestoreErrors.ClockIsBehind(_node.AgreedTime)
         : request.Name == Default && kind.Id != Catalog.KeyValue.Id ? RestoreErrors.DefaultIsEtcd(kind.Name)
         : _node.Level < kind.Level ? EtcdErrors.NotEverywhere($"{kind.Name} keyspaces", kind.Level, _node.MemberLevels)
@@ -235,6 +236,7 @@ internal sealed class RestoreAdmin(
             Erasure = ErasureOf(request),
             Restore = new(request.Id, request.Source),
             Slots = slots,
+            AutoSplit = AutoSplitRules.PolicyOf(request.AutoSplit),
             Replaces = present?.Shard.Value ?? 0,
         };
         if (error is null && request.Sites is { } asked)

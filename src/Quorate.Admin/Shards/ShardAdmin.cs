@@ -7,7 +7,7 @@ using Quorate.StateMachines.KeyValue;
 
 namespace Quorate.FrontDoors.Admin;
 
-/// <summary>Splits a shard of a sharded keyspace (keyspacepb.Keyspaces/Split).</summary>
+/// <summary>Splits shards, and configures automatic splits (keyspacepb.Keyspaces/Split and AutoSplit).</summary>
 /// <param name="served">The keyspace that is called.</param>
 /// <param name="records">The cluster's records.</param>
 internal sealed class ShardAdmin(ServedKeyspace served, ClusterRecords records)
@@ -25,6 +25,27 @@ internal sealed class ShardAdmin(ServedKeyspace served, ClusterRecords records)
         return await IsCache(new(request.Shard), call).ConfigureAwait(false) ? EtcdErrors.ShardOfCache
             : await records.ProposeInDefault(
                 new KvCommand.ShardSplit(request.Shard, request.Slot), call).ConfigureAwait(false);
+    }
+
+    public async ValueTask<EtcdResult> SetAutoSplit(KeyspaceAutoSplitRequest request, EtcdCall call)
+    {
+        if (!served.IsDefault) { return EtcdErrors.OnlyInDefaultKeyspace; }
+        EtcdError? error = await served.RequireRoot(call, allowedOnLearner: false).ConfigureAwait(false)
+            ?? await records.CatchUp(call).ConfigureAwait(false);
+        if (error is not null) { return error; }
+        await ClusterSetUp.WaitForLevelAsync(_node, call.Stop).ConfigureAwait(false);
+        if (_node.Level < FeatureLevel.AutomaticSplits)
+        {
+            return EtcdErrors.NotEverywhere("automatic splits", FeatureLevel.AutomaticSplits, _node.MemberLevels);
+        }
+
+        // The command reports a keyspace that does not exist, or is the default one.
+        AutoSplitSettings asked = request.AutoSplit ?? new();
+        Keyspace? keyspace = _node.Keyspaces.Find(request.Name);
+        bool isCache = keyspace is not null && !asked.Off && await IsCache(keyspace.Shard, call).ConfigureAwait(false);
+        return AutoSplitRules.Objection(_node, asked, keyspace?.DataRole.HasSlots != false, isCache) is { } objection
+            ? objection
+            : await records.Propose(AutoSplitRules.CommandOf(request.Name, asked), call).ConfigureAwait(false);
     }
 
     // The group itself refuses too, but nobody hears why. All of a keyspace have the same limit, and the first is on

@@ -192,7 +192,7 @@ internal sealed class StoppedMemberSource : IBackupSource
                 Clock = view is null || kind.Id == Catalog.KeyValue.Id ? 0 : ShardClock.Read(view),
                 Group = found.DataRole.IsWhole ? default : new(number, parts.Length, part.Slots),
             }.WithSettings(keyspace.Replicas, keyspace.QuotaBytes, found.Erasure).WithSites(found);
-            header = header.WithLimits(keyspace.Limits ?? KeyspaceLimits.None);
+            header = header.WithLimits(keyspace.Limits ?? KeyspaceLimits.None).WithAutoSplit(found.AutoSplit);
             header = header.WithLabel(_node.Map.Placements?.LabelOf(found));
             if (view is not null) { header = header.WithEpoch(ShardClock.EpochReached(view)); }
             if (part.Shard != ShardId.First) { header = header.Named(keyspace.Name); }

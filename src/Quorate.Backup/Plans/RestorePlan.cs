@@ -93,6 +93,9 @@ internal abstract record RestorePlan(long Revision, long Compacted)
     /// <inheritdoc cref="DumpHeader.Label"/>
     public string Label => Newest?.Label ?? "";
 
+    /// <inheritdoc cref="DumpHeader.AutoSplit"/>
+    public SplitPolicy AutoSplit => Groups.IsEmpty || !Sites.IsEmpty ? default : Newest!.AutoSplit;
+
     /// <inheritdoc cref="DumpHeader.Sites"/>
     public ImmutableArray<string> Sites => Newest?.Sites ?? [];
 

@@ -198,6 +198,9 @@ internal sealed class LiveRestore
             DumpedSites = _plan.Sites.IsEmpty ? 0 : _plan.Groups.Length - 1,
             Source = _target.Source,
             Label = _target.Label,
+            AutoSplit = _plan.AutoSplit is { IsOn: true } policy
+                ? new() { Bytes = policy.Bytes, BytesPerSecond = policy.BytesPerSecond }
+                : null,
             DataFragments = _plan.Erasure.Data,
             ParityFragments = _plan.Erasure.Parity,
             NotBefore = _target.IgnoresClock ? 0 : _plan.NotBefore,

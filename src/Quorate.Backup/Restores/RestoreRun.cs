@@ -71,7 +71,11 @@ internal sealed class RestoreRun(string directory, NodeConfig config, long skipp
         foreach ((string name, RestorePlan plan) in others)
         {
             ImmutableArray<KeyspaceGroup> groups = [.. plan.Groups.Select((group, i) => new KeyspaceGroup(new(all.Next.Value + (ulong)i), group.Group.Slots))];
-            var keyspace = new Keyspace(name, all.Next, plan.Kind.Id, voters, plan.QuotaBytes) { Groups = groups };
+            var keyspace = new Keyspace(name, all.Next, plan.Kind.Id, voters, plan.QuotaBytes)
+            {
+                Groups = groups,
+                AutoSplit = plan.AutoSplit,
+            };
             if (!plan.Sites.IsEmpty) { keyspace = WithSites(keyspace, plan); }
             keyspaces.Add(keyspace with { Volumes = VolumeSeeds.Plan(keyspace, plan), Erasure = plan.Erasure });
             all = all.With(keyspaces[^1]);

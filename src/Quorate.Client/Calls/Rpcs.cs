@@ -136,6 +136,10 @@ internal static class Rpcs
     public static Rpc<KindCommandRequest, KindCommandResponse> KindCommand { get; } =
         new("keyspacepb.Keyspaces", "Command", KindCommandResponse.Parser);
 
+    /// <summary>Changes when a sharded keyspace splits its shards by itself.</summary>
+    public static Rpc<KeyspaceAutoSplitRequest, KeyspaceResponse> KeyspaceAutoSplit { get; } =
+        new("keyspacepb.Keyspaces", "AutoSplit", KeyspaceResponse.Parser);
+
     /// <summary>Splits a group of a keyspace that has several.</summary>
     public static Rpc<ShardSplitRequest, KeyspaceResponse> ShardSplit { get; } =
         new("keyspacepb.Keyspaces", "Split", KeyspaceResponse.Parser);

@@ -121,6 +121,11 @@ internal sealed class EtcdMetrics
         page.One(
             "quorate_move_bytes_total", "counter",
             "Bytes that this member has sent to create new replicas.", report.MovedBytes);
+        page.Begin(
+            "quorate_automatic_splits_total", "counter",
+            "Automatic splits that this member has begun as the leader of the cluster, by reason.");
+        page.Sample("quorate_automatic_splits_total", report.AutomaticSplits.BySize, ("reason", "size"));
+        page.Sample("quorate_automatic_splits_total", report.AutomaticSplits.ByLoad, ("reason", "load"));
         page.One(
             "quorate_map_version", "gauge",
             "Log index of the last placement change that this member knows. All members converge on the same value.",

@@ -35,7 +35,7 @@ internal static class GroupDump
             node.CopiesOf(own?.PlacedShards.First() ?? shard), own?.QuotaBytes ?? 0, own?.Erasure ?? default);
         header = header.WithLimits(node.Keyspaces.LimitsOf(shard));
         header = header.WithLabel(node.PlacementMap?.LabelOf(own ?? Catalog.DefaultKeyspace));
-        if (own is not null) { header = header.WithSites(own).Named(own.Name); }
+        if (own is not null) { header = header.WithSites(own).WithAutoSplit(own.AutoSplit).Named(own.Name); }
 
         // Keys that went to another group meanwhile would be in neither.
         bool hasChanged = group.IsWhole

@@ -29,6 +29,8 @@ public readonly record struct SentCopy(ShardId Shard, NodeId To, long Bytes, lon
 /// n varuint, n x (shard varuint | bytes varuint | leader u8). Unless all of that is nothing, there follow: n x write pace varuint | m varuint, m x (shard varuint | to u64 |
 /// bytes varuint | total varuint | milliseconds varuint). Members know that from <see cref="FeatureLevel.ManyKeyspaces"/> on.
 /// If the node has volumes, there follow n x (volume u8, and if it is 1: content bytes varuint | chunks varuint).
+/// If it proposes splits, that part is there too, and there follow m varuint, m x <see cref="SplitProposal"/>. Members
+/// know that from <see cref="FeatureLevel.AutomaticSplits"/> on.
 /// </summary>
 /// <param name="TotalBytes">Of its disk; 0: not known.</param>
 /// <param name="FreeBytes">Of its disk.</param>
@@ -43,6 +45,9 @@ public sealed record NodeLoad(long TotalBytes, long FreeBytes, int Pressure, Imm
     /// <summary>Copies that it is sending.</summary>
     public ImmutableArray<SentCopy> Sent { get; init; } = [];
 
+    /// <summary>The splits that it proposes for shards that it leads.</summary>
+    public ImmutableArray<SplitProposal> Splits { get; init; } = [];
+
     internal void Write(ByteWriter writer)
     {
         writer.VarUInt((ulong)TotalBytes);
@@ -56,8 +61,8 @@ public sealed record NodeLoad(long TotalBytes, long FreeBytes, int Pressure, Imm
             writer.Bool(held.IsLeader);
         }
 
-        bool hasVolumes = Shards.Any(static held => held.Volume is not null);
-        if (!hasVolumes && Sent.IsEmpty && Shards.All(static held => held.WritePace == 0)) { return; }
+        bool hasMore = !Splits.IsEmpty || Shards.Any(static held => held.Volume is not null);
+        if (!hasMore && Sent.IsEmpty && Shards.All(static held => held.WritePace == 0)) { return; }
         foreach (HeldShard held in Shards) { writer.VarUInt((ulong)held.WritePace); }
         writer.VarUInt((ulong)Sent.Length);
         foreach ((ShardId shard, NodeId to, long bytes, long total, long milliseconds) in Sent)
@@ -69,7 +74,7 @@ public sealed record NodeLoad(long TotalBytes, long FreeBytes, int Pressure, Imm
             writer.VarUInt((ulong)milliseconds);
         }
 
-        if (!hasVolumes) { return; }
+        if (!hasMore) { return; }
         foreach (HeldShard held in Shards)
         {
             writer.Bool(held.Volume is not null);
@@ -77,6 +82,10 @@ public sealed record NodeLoad(long TotalBytes, long FreeBytes, int Pressure, Imm
             writer.VarUInt((ulong)held.Volume.ContentBytes);
             writer.VarUInt((ulong)held.Volume.Chunks);
         }
+
+        if (Splits.IsEmpty) { return; }
+        writer.VarUInt((ulong)Splits.Length);
+        foreach (SplitProposal split in Splits) { split.Write(writer); }
     }
 
     // Null if a peer sends something else.
@@ -95,9 +104,19 @@ public sealed record NodeLoad(long TotalBytes, long FreeBytes, int Pressure, Imm
         }
 
         if (reader.Remaining > 0 && !TryReadVolumes(ref reader, shards)) { return null; }
+        SplitProposal[] splits = [];
+        if (reader.Remaining > 0)
+        {
+            splits = new SplitProposal[reader.Count(reader.Remaining / SplitProposal.MinEncodedBytes)];
+            for (int i = 0; i < splits.Length; i++) { splits[i] = SplitProposal.Read(ref reader); }
+            if (splits.Length == 0) { return null; }
+        }
+
         bool isSound = reader.AtEnd && total <= long.MaxValue && free <= total && shards.All(static shard => shard.Bytes >= 0 && shard.WritePace is >= 0 and <= WritePaces.Most) &&
             sent.All(static copy => copy.Bytes >= 0 && copy.Total >= copy.Bytes && copy.Milliseconds >= 0);
-        return isSound ? new((long)total, (long)free, pressure, [.. shards]) { Sent = [.. sent] } : null;
+        return isSound
+            ? new((long)total, (long)free, pressure, [.. shards]) { Sent = [.. sent], Splits = [.. splits] }
+            : null;
     }
 
     private static bool TryReadVolumes(ref ByteReader reader, HeldShard[] shards)
@@ -110,7 +129,7 @@ public sealed record NodeLoad(long TotalBytes, long FreeBytes, int Pressure, Imm
             shards[i] = shards[i] with { Volume = new((long)bytes, (long)chunks) };
         }
 
-        return shards.Any(static held => held.Volume is not null);
+        return reader.Remaining > 0 || shards.Any(static held => held.Volume is not null);
     }
 }
 

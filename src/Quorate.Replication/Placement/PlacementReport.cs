@@ -54,6 +54,9 @@ public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFa
     /// <summary>Bytes of copies that this node has sent to members that had none, since it started.</summary>
     public long MovedBytes { get; init; }
 
+    /// <summary>The automatic splits that this node has begun since it started.</summary>
+    public (long BySize, long ByLoad) AutomaticSplits { get; init; }
+
     /// <summary>What the clock of the cluster's own group shows.</summary>
     public long Clock { get; init; }
 

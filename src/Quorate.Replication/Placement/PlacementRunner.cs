@@ -13,6 +13,8 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
     private readonly SortedDictionary<NodeId, NodeLoad> _loads = [];
     private readonly SortedDictionary<NodeId, long> _heard = []; // The tick at which each member was there; of one that never was, since when it is known.
     private readonly SortedDictionary<ShardId, long> _resting = []; // Until which tick they keep their leader.
+    private readonly SortedDictionary<ShardId, long> _splitAsked = []; // At which tick.
+    private readonly SplitSurveys _surveys = new(node, config);
     private readonly WritePaces _paces = new();
     private readonly ReportedWriteRates _toldPaces = new();
     private (PlacementTable Table, ulong State) _quiet = (PlacementTable.Empty, 0); // There was nothing to do.
@@ -31,6 +33,9 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
     /// one election timeout, even one that has long been dead.
     /// </summary>
     public bool IsPlanning => _isLeading && node.Now - _leadingSince > node.Config.Raft.ElectionTicks;
+
+    /// <summary>The automatic splits that this node has begun since it started.</summary>
+    public (long BySize, long ByLoad) Splits { get; private set; }
 
     private int SecondTicks => Math.Max(1, 1000 / node.Config.TickMilliseconds);
 
@@ -56,7 +61,9 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         HandOver(table);
         if (!isLeading) { return; }
         ShareVotes(keeper!, table, with: NodeId.None, without: NodeId.None);
-        if (IsPlanning) { Plan(table, keeper!); }
+        if (!IsPlanning) { return; }
+        Plan(table, keeper!);
+        Split(table);
     }
 
     /// <summary>Sees to it that few members, and the right ones, vote in the cluster's own group: see <see cref="ClusterVotes"/>.</summary>
@@ -174,6 +181,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
             [.. held.Zip(statuses, Held)])
         {
             Sent = tellsAll ? [.. held.SelectMany(static replica => replica.Sent)] : [],
+            Splits = node.Level >= FeatureLevel.AutomaticSplits ? _surveys.Look() : [],
         };
         Heard(node.Config.Node, load);
         foreach (Placement member in node.Map.Members)
@@ -244,6 +252,33 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         }
 
         _quiet = plan.Steps.IsEmpty && plan.Leaders.IsEmpty && _resting.Count == 0 ? (table, state) : (PlacementTable.Empty, 0);
+    }
+
+    // A shard rests after a request, so that one which is rejected again and again does not hold up the others.
+    private void Split(PlacementTable table)
+    {
+        if (_underWay > 0 || _loads.Values.All(static load => load.Splits.IsEmpty)) { return; }
+        foreach ((ShardId shard, long asked) in _splitAsked.ToArray())
+        {
+            if (node.Now - asked >= config.RestTicks) { _splitAsked.Remove(shard); }
+        }
+
+        var report = new PlacementReport(table, Facts(table)) { Keyspaces = node.Keyspaces };
+        if (SplitRules.Next(report, _splitAsked.Keys.ToHashSet()) is not { } split) { return; }
+        _splitAsked[split.Shard] = node.Now;
+        _underWay++;
+        node.ChangeMap(HostCommand.BeginSplit(new(split.Shard, split.Slot)), _ =>
+        {
+            _underWay--;
+            GroupSplit? begun = node.Keyspaces.Find(split.Shard)?.Splitting;
+            if (begun?.Parent != split.Shard || begun.Child.Slots.First != split.Slot) { return; }
+            bool isBySize = split.Reason == SplitReason.Size;
+            Splits = isBySize ? (Splits.BySize + 1, Splits.ByLoad) : (Splits.BySize, Splits.ByLoad + 1);
+            node.Report(
+                split.Shard, "automatic-split",
+                $"reason={(isBySize ? "size bytes" : "load bytes-per-second")}={split.Amount} "
+                + $"child={begun.Child.Shard.Value} slot={split.Slot}");
+        });
     }
 
     /// <summary>Whoever plans wants another member to lead.</summary>

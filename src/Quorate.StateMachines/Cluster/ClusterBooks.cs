@@ -25,6 +25,7 @@ internal sealed class ClusterBooks(Catalog catalog)
     public static bool IsAbout(ReadOnlySpan<byte> command) => KvCommand.KindOf(command)
         is (>= KvCommand.Kind.MemberAdd and < (KvCommand.Kind)100) or KvCommand.Kind.KeyspacesLock
         or KvCommand.Kind.KeyspaceLabel or KvCommand.Kind.KeyspaceCreateTied
+        or KvCommand.Kind.KeyspaceAutoSplit or KvCommand.Kind.KeyspaceCreateSplitting
         or KvCommand.Kind.KeyspaceRestoreBegin or KvCommand.Kind.KeyspaceRestoreEnd or KvCommand.Kind.KeyspaceSetLimits
         or KvCommand.Kind.KeyspaceCreateCoded or KvCommand.Kind.KeyspaceCreateSites or KvCommand.Kind.KeyspaceSites;
 
@@ -66,6 +67,9 @@ internal sealed class ClusterBooks(Catalog catalog)
                 break;
             case KvCommand.KeyspaceSetLimits limits:
                 refusal = _keyspaces.SetLimits(limits, command.Level, store, out keyspace);
+                break;
+            case KvCommand.KeyspaceAutoSplit change:
+                refusal = _keyspaces.SetAutoSplit(change, command.Level, store, out keyspace);
                 break;
             case KvCommand.KeyspaceTell tell:
                 refusal = _keyspaces.Tell(tell, command, store, out keyspace);

@@ -40,6 +40,12 @@ public sealed class ClusterMachine(Catalog? catalog = null) : IStateMachine, ICl
             return;
         }
 
+        if (change is PlacementChange.BeginSplit split)
+        {
+            BeginSplit(split, at, store);
+            return;
+        }
+
         if (change is not PlacementChange.Split told)
         {
             _placements.Change(change, Keyspaces, at, store);
@@ -134,6 +140,17 @@ public sealed class ClusterMachine(Catalog? catalog = null) : IStateMachine, ICl
         return refusal;
     }
 
+    private void BeginSplit(PlacementChange.BeginSplit split, LogIndex at, IStoreWriter store)
+    {
+        KeyspaceList before = Keyspaces;
+        if (Placements is null || before.Find(split.Shard) is not { AutoSplit.IsOn: true }) { return; }
+        var command = new KvCommand.ShardSplit(split.Shard.Value, split.Slot);
+        if (_books.Split(command, _placements.VotersBeside(split.Shard, store), store, out _) == KvRefusal.None)
+        {
+            _placements.Follow(before, Keyspaces, CopiesOf(command), at, store);
+        }
+    }
+
     private void AddVolume(PlacementChange.AddVolume add, LogIndex at, IStoreWriter store)
     {
         KeyspaceList before = Keyspaces;
@@ -200,7 +217,7 @@ public sealed class ClusterMachine(Catalog? catalog = null) : IStateMachine, ICl
         KvCommand.Kind.KeyspaceDelete or KvCommand.Kind.KeyspaceCopies => CommandUrgency.FreesSpace,
         KvCommand.Kind.KeyspaceUpdate or KvCommand.Kind.KeyspacesLock => CommandUrgency.FreesSpace,
         KvCommand.Kind.KeyspaceSetLimits => CommandUrgency.FreesSpace, // It can slow down what fills the disk.
-        KvCommand.Kind.KeyspaceLabel => CommandUrgency.FreesSpace,
+        KvCommand.Kind.KeyspaceLabel or KvCommand.Kind.KeyspaceAutoSplit => CommandUrgency.FreesSpace,
         KvCommand.Kind.BackupSchedule => CommandUrgency.FreesSpace, // A full disk must not stop the backups.
         KvCommand.Kind.KeyspaceRestoreEnd or KvCommand.Kind.KeyspaceSites => CommandUrgency.FreesSpace,
         >= KvCommand.Kind.MemberAdd and <= KvCommand.Kind.MemberSetMode => CommandUrgency.FreesSpace,

@@ -12,6 +12,7 @@ namespace Quorate.StateMachines.Cluster;
 /// n splits: parent varuint, child varuint, its first and last slot varuint, stage u8, n varuint, n voters.
 /// Of a restored one the format is 4: as format 3, then id u64 | source u64 | has replaced u8 | done u8.
 /// With volumes or an erasure code the format is 5; Formats.md has it. Format 6 appends the sites to that.
+/// Format 7 appends the policy of automatic splits instead.
 /// Told, of a keyspace whose changes are: kind u8 (0F) | name; format u8 (1).
 /// </summary>
 /// <remarks>Only the machine that keeps the cluster's records is ever asked for any of this.</remarks>
@@ -25,6 +26,7 @@ internal sealed class KeyspaceBook(Catalog catalog)
     private const byte RestoredFormat = 4;
     private const byte VolumesFormat = 5;
     private const byte SitesFormat = 6;
+    private const byte AutoSplitFormat = 7;
 
     /// <summary>All records about keyspaces lie from here...</summary>
     public static ReadOnlySpan<byte> Lower => [CounterKind];
@@ -100,6 +102,7 @@ internal sealed class KeyspaceBook(Catalog catalog)
     {
         created = null;
         if (!create.Erasure.IsNone && command.Level < FeatureLevel.ObjectKeyspaces) { return KvRefusal.Malformed; }
+        if (!MayHave(create.AutoSplit, create.Groups > 1, command.Level)) { return KvRefusal.Malformed; }
         if (Check(create.Name, create.QuotaBytes) is var refusal && refusal != KvRefusal.None) { return refusal; }
         if (create.Restore is not null && !MayRestore(create, command.Level)) { return KvRefusal.Malformed; }
         Keyspace? holder = List.FindAny(create.Name);
@@ -125,6 +128,7 @@ internal sealed class KeyspaceBook(Catalog catalog)
         {
             Groups = GroupsOf(create),
             Erasure = create.Erasure,
+            AutoSplit = create.AutoSplit,
             Restore = create.Restore is { } restore ? restore with { HasReplaced = hasReplaced } : null,
         };
         List = List.With(created);
@@ -160,6 +164,19 @@ internal sealed class KeyspaceBook(Catalog catalog)
         updated = changed;
         Write(store, changed);
         List = List.With(changed);
+        return KvRefusal.None;
+    }
+
+    /// <summary>Changes when a keyspace splits its shards by itself.</summary>
+    public KvRefusal SetAutoSplit(
+        KvCommand.KeyspaceAutoSplit change, int level, IStoreWriter store, out Keyspace? changed)
+    {
+        KvRefusal refusal = Find(change.Name, quotaBytes: 0, out changed);
+        if (level < FeatureLevel.AutomaticSplits) { return KvRefusal.Malformed; }
+        if (refusal != KvRefusal.None) { return refusal; }
+        SplitPolicy policy = change.AppliedTo(changed!.AutoSplit);
+        if (!MayHave(policy, changed.IsSpread, level)) { return KvRefusal.Malformed; }
+        Change(changed with { AutoSplit = policy }, store);
         return KvRefusal.None;
     }
 
@@ -276,6 +293,9 @@ internal sealed class KeyspaceBook(Catalog catalog)
             create.Slots.IsEmpty ? SlotRange.Part(i, create.Groups) : create.Slots[i])),
     ];
 
+    private static bool MayHave(SplitPolicy policy, bool isSharded, int level) => !policy.IsOn
+        || (isSharded && level >= FeatureLevel.AutomaticSplits && policy is { Bytes: >= 0, BytesPerSecond: >= 0 });
+
     private static bool MayRestore(KvCommand.KeyspaceCreate create, int level) => level >= FeatureLevel.LiveRestore
         && (create.Slots.IsEmpty
             || (create.Slots.Length == create.Groups && KeyspaceRules.CoverAllSlots(create.Slots)));
@@ -319,6 +339,7 @@ internal sealed class KeyspaceBook(Catalog catalog)
     {
         var value = new ByteWriter(64);
         byte format = keyspace.HasSites ? SitesFormat
+            : keyspace.AutoSplit.IsOn ? AutoSplitFormat
             : !keyspace.Volumes.IsEmpty || !keyspace.Erasure.IsNone ? VolumesFormat
             : keyspace.Restore is not null ? RestoredFormat
             : !keyspace.Splits.IsEmpty ? SplitFormat
@@ -358,6 +379,7 @@ internal sealed class KeyspaceBook(Catalog catalog)
 
         if (format >= VolumesFormat) { VolumeCodec.Write(value, keyspace); }
         if (format == SitesFormat) { SiteCodec.Write(value, keyspace); }
+        if (format == AutoSplitFormat) { AutoSplitCodec.Write(value, keyspace.AutoSplit); }
         store.Put(KeyOf(keyspace.Name), value.Written);
     }
 
@@ -410,8 +432,9 @@ internal sealed class KeyspaceBook(Catalog catalog)
         };
         if (format >= VolumesFormat) { keyspace = VolumeCodec.Read(ref reader, keyspace); }
         if (format == SitesFormat) { keyspace = SiteCodec.Read(ref reader, keyspace); }
+        if (format == AutoSplitFormat) { keyspace = keyspace with { AutoSplit = AutoSplitCodec.Read(ref reader) }; }
         Invariant.Holds(
-            reader.AtEnd && format is >= Format and <= SitesFormat,
+            reader.AtEnd && format is >= Format and <= AutoSplitFormat,
             $"a keyspace of {value.Length} bytes, format {format}");
         return keyspace;
     }

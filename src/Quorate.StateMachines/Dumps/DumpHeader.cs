@@ -44,6 +44,8 @@ public sealed record DumpHeader(ulong Cluster, long Since, long Revision, long C
     private const string WriteMark = ", write ";
     private const string ReadMark = ", read ";
     private const string LabelMark = ", label ";
+    private const string SplitSizeMark = ", split size ";
+    private const string SplitRateMark = ", split rate ";
     private const string EpochMark = ", epoch ";
 
     /// <summary>The name of the keyspace; null if an earlier release did not record it.</summary>
@@ -67,6 +69,9 @@ public sealed record DumpHeader(ulong Cluster, long Since, long Revision, long C
 
     /// <summary>The label that the keyspace was tied to; empty if there was none.</summary>
     public string Label => Program.Split(LabelMark) is [_, var rest, ..] ? rest.Split(',')[0].Replace('~', '_') : "";
+
+    /// <summary>When the keyspace split its shards by itself; never if an earlier release wrote the dump.</summary>
+    public SplitPolicy AutoSplit => new(NumberAfter(SplitSizeMark), NumberAfter(SplitRateMark));
 
     /// <summary>The keyspace's erasure code; the default if it has none.</summary>
     public ErasureScheme Erasure =>
@@ -132,6 +137,12 @@ public sealed record DumpHeader(ulong Cluster, long Since, long Revision, long C
     /// <summary>Records <see cref="Label"/>, unless it is empty. Call it before <see cref="Named"/>.</summary>
     public DumpHeader WithLabel(string? label) =>
         string.IsNullOrEmpty(label) ? this : this with { Program = Program + LabelMark + label.Replace('_', '~') };
+
+    /// <summary>Records <see cref="AutoSplit"/>. Call it before <see cref="Named"/>.</summary>
+    public DumpHeader WithAutoSplit(SplitPolicy policy) => this with
+    {
+        Program = Program + Marked(SplitSizeMark, policy.Bytes) + Marked(SplitRateMark, policy.BytesPerSecond),
+    };
 
     /// <summary>Records <see cref="EpochReached"/>. Call it before <see cref="Named"/>.</summary>
     public DumpHeader WithEpoch(long reached) => this with { Program = Program + Marked(EpochMark, reached) };

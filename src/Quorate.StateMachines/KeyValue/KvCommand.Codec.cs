@@ -69,6 +69,8 @@ public abstract partial record KvCommand
         KeyspaceLabel = 112,
         KeyspaceCreateTied = 113,
         KeyspaceSetLimits = 111,
+        KeyspaceAutoSplit = 114,
+        KeyspaceCreateSplitting = 115,
 
         // 80 to 89: members.
         MemberAdd = 80,
@@ -257,7 +259,13 @@ public abstract partial record KvCommand
                 SiteCodec.WriteChange(writer, sites);
                 break;
             case KeyspaceCreate placed when placed.Copies > 0 || placed.Restore is not null || !placed.Erasure.IsNone
-                || !placed.Sites.IsEmpty || placed.Label.Length > 0:
+                || !placed.Sites.IsEmpty || placed.Label.Length > 0 || placed.AutoSplit.IsOn:
+                if (placed.AutoSplit.IsOn)
+                {
+                    writer.U8((byte)Kind.KeyspaceCreateSplitting);
+                    AutoSplitCodec.Write(writer, placed.AutoSplit);
+                }
+
                 if (placed.Label.Length > 0)
                 {
                     writer.U8((byte)Kind.KeyspaceCreateTied);
@@ -319,6 +327,10 @@ public abstract partial record KvCommand
             case KeyspaceSetLimits limits:
                 writer.U8((byte)Kind.KeyspaceSetLimits);
                 LimitRecords.WriteChange(writer, limits);
+                break;
+            case KeyspaceAutoSplit change:
+                writer.U8((byte)Kind.KeyspaceAutoSplit);
+                AutoSplitCodec.WriteChange(writer, change);
                 break;
             case KeyspaceTell tell:
                 writer.U8((byte)Kind.KeyspaceTell);
@@ -459,6 +471,10 @@ public abstract partial record KvCommand
                 return depth == 1 ? new KeyspaceUpdate(reader.Text(), reader.VarInt()) : null;
             case Kind.KeyspaceSetLimits:
                 return depth == 1 ? LimitRecords.ReadChange(ref reader) : null;
+            case Kind.KeyspaceAutoSplit:
+                return depth == 1 ? AutoSplitCodec.ReadChange(ref reader) : null;
+            case Kind.KeyspaceCreateSplitting:
+                return depth == 1 ? ReadSplittingCreation(ref reader) : null;
             case Kind.KeyspaceTell:
                 return depth == 1 ? new KeyspaceTell(reader.Text(), reader.Bool()) : null;
             case Kind.KeyspacesLock:
@@ -470,6 +486,19 @@ public abstract partial record KvCommand
             default:
                 return depth == 1 ? ReadAuth(kind, ref reader, payload) : null;
         }
+    }
+
+    private static KeyspaceCreate? ReadSplittingCreation(ref ByteReader reader)
+    {
+        SplitPolicy policy = AutoSplitCodec.Read(ref reader);
+        KeyspaceCreate? inner = (Kind)reader.U8() switch
+        {
+            Kind.KeyspaceCreateTied => ReadTiedCreation(ref reader),
+            Kind.KeyspaceCreatePlaced => ReadPlacedCreation(ref reader),
+            Kind.KeyspaceRestoreBegin => RestoreCodec.ReadBegin(ReadPlacedCreation(ref reader), ref reader),
+            _ => null,
+        };
+        return inner is null || !policy.IsOn ? null : inner with { AutoSplit = policy };
     }
 
     private static KeyspaceCreate? ReadTiedCreation(ref ByteReader reader)

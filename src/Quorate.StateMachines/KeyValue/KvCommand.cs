@@ -159,6 +159,9 @@ public abstract partial record KvCommand
         /// <summary>See <see cref="Keyspace.Quorums"/>.</summary>
         public SiteQuorums Quorums { get; init; }
 
+        /// <summary>See <see cref="Keyspace.AutoSplit"/>.</summary>
+        public SplitPolicy AutoSplit { get; init; }
+
         /// <summary>The restore that is to fill it. It takes the name over from an unfinished one.</summary>
         public KeyspaceRestore? Restore { get; init; }
 
@@ -207,6 +210,25 @@ public abstract partial record KvCommand
     /// <param name="Shard">The group's shard.</param>
     /// <param name="Slot">The first slot of the new one; 0: the middle of those that the group has.</param>
     public sealed record ShardSplit(ulong Shard, int Slot) : KvCommand;
+
+    /// <summary>Turns the automatic splits of a sharded keyspace on or off.</summary>
+    /// <param name="Name">The keyspace.</param>
+    /// <param name="IsOn">False turns them off, and forgets the thresholds.</param>
+    public sealed record KeyspaceAutoSplit(string Name, bool IsOn) : KvCommand
+    {
+        /// <summary>See <see cref="SplitPolicy.Bytes"/>. Null: unchanged, or the standard if splits were off.</summary>
+        public long? Bytes { get; init; }
+
+        /// <summary>The same for <see cref="SplitPolicy.BytesPerSecond"/>.</summary>
+        public long? BytesPerSecond { get; init; }
+
+        /// <summary>The policy after this change.</summary>
+        public SplitPolicy AppliedTo(SplitPolicy policy)
+        {
+            SplitPolicy before = policy.IsOn ? policy : SplitPolicy.Standard;
+            return IsOn ? new(Bytes ?? before.Bytes, BytesPerSecond ?? before.BytesPerSecond) : default;
+        }
+    }
 
     /// <summary>Changes a keyspace's options.</summary>
     /// <param name="Name">Which.</param>

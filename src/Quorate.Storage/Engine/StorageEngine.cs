@@ -55,6 +55,9 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     /// <summary>True while many blocks that are asked for are not in memory: then it is worth its time to <see cref="PrefetchFor"/> what will be read.</summary>
     public bool ReadsDisk => _readers.ReadsDisk;
 
+    /// <summary>Gets each key that is written or deleted, on the owner's thread. Default: null.</summary>
+    public RowWeigher? WriteWatcher { get; set; }
+
     /// <summary>Last position that is durable in files.</summary>
     public LogPosition Flushed { get; private set; }
 
@@ -122,6 +125,7 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
         Invariant.Holds(key.Length > 0, $"an empty key");
         _records?.Written(RecordCache.HashOf(key), _sequence + 1);
         _dead.Written(key);
+        WriteWatcher?.Invoke(key, key.Length + value.Length);
         _active.Add(++_sequence, key, value, isTombstone: false);
     }
 
@@ -131,6 +135,7 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
         Invariant.Holds(key.Length > 0, $"an empty key");
         _records?.Written(RecordCache.HashOf(key), _sequence + 1);
         _reclaimer.NoteGarbage();
+        WriteWatcher?.Invoke(key, key.Length);
         _active.Add(++_sequence, key, default, isTombstone: true);
     }
 

@@ -54,10 +54,11 @@ internal static class KeyspaceCommand
         var groups = new Option<string>("--shards", "--groups")
         {
             Description = "Number of shards, so that all members share the writes. 'auto' chooses four or more per "
-                + "member. Only for redis and kafka keyspaces. Default: 1.",
+                + "member. Only for redis, kafka and dynamodb keyspaces. Default: 1.",
             HelpName = "number",
             DefaultValueFactory = static _ => "1",
         };
+        var splits = new AutoSplitOptions();
         Option<string> erasure = ErasureOption.Create();
         var labels = new LabelOptions();
         var limits = new LimitOptions();
@@ -74,7 +75,7 @@ internal static class KeyspaceCommand
         {
             name, quota, kind, limit, policy, groups, copies, erasure, sites.Sites, sites.Regions, sites.Write,
             sites.Read, sites.AcceptLoss, limits.Connections, limits.Requests, limits.Bytes, limits.Weight,
-            labels.Label, endpoints, timeout, format,
+            labels.Label, splits.Switch, splits.Bytes, splits.Rate, endpoints, timeout, format,
         };
         verb.SetAction(async (parsed, cancellationToken) =>
         {
@@ -82,6 +83,7 @@ internal static class KeyspaceCommand
             (int data, int parity) = ErasureOption.Parse(parsed.GetValue(erasure), parsed.GetValue(kind)!);
             LimitSettings? limited = limits.Parse(parsed);
             string? label = labels.Parse(parsed, isOnAll: parsed.GetValue(copies) == "all");
+            AutoSplitSettings? splitting = splits.Parse(parsed);
             SiteSettings? asked = sites.Parse(parsed, parsed.GetValue(kind)!);
             TimeSpan wait = Common.TimeoutOf(parsed, timeout);
             using RpcClient client = Common.Client(parsed, endpoints);
@@ -106,6 +108,7 @@ internal static class KeyspaceCommand
                     Sites = asked,
                     Label = label ?? "",
                     Limits = limited,
+                    AutoSplit = splitting,
                 },
                 wait, isWrite: true, cancellationToken);
             if (limited is not null && response.Limits is null)
@@ -114,6 +117,14 @@ internal static class KeyspaceCommand
                     ExitCode.Precondition,
                     $"Keyspace {created} was created without limits, because this member runs an older version. "
                     + "Upgrade all members, then set the limits with 'quorate keyspace update'.");
+            }
+
+            if (splitting is { Off: false } && response.AutoSplit is null)
+            {
+                throw new CliException(
+                    ExitCode.Precondition,
+                    $"Keyspace {created} was created without automatic splits, because this member runs an older "
+                    + "version. Upgrade all members, then turn them on with 'quorate keyspace update'.");
             }
 
             foreach (string line in response.Sites is { } made ? SiteOptions.Warning(created, made) : [])
@@ -207,6 +218,7 @@ internal static class KeyspaceCommand
         var sites = new SiteOptions();
         var limits = new LimitOptions();
         var labels = new LabelOptions();
+        var splits = new AutoSplitOptions();
         var administrator = new Option<string>("--keyspace-user")
         {
             Description = "Login for --changes on, if the keyspace requires authentication: its root user, or a Redis "
@@ -217,16 +229,16 @@ internal static class KeyspaceCommand
         var (endpoints, timeout, format) = (Common.ClusterEndpoints(), Common.Timeout(), Common.Format());
         var verb = new Verb(
             "update",
-            "Change a keyspace's quota, limits, weight, replication factor, label, W, R or change data capture. "
-            + "Settings that you omit stay unchanged. Exit code 3 if the keyspace does not exist, 5 if the outcome is "
-            + "unknown.",
+            "Change a keyspace's quota, limits, weight, replication factor, label, automatic splits, W, R or change "
+            + "data capture. Settings that you omit stay unchanged. Exit code 3 if the keyspace does not exist, 5 if "
+            + "the outcome is unknown.",
             "quorate keyspace update team-a --quota-bytes 2GB", "quorate keyspace update default --replicas 3",
             "quorate keyspace update team-a --max-requests-per-second 5000 --weight 5",
             "quorate keyspace update default --changes on")
         {
             name, quota, copies, changes, administrator, sites.Write, sites.Read, sites.AcceptLoss,
             limits.Connections, limits.Requests, limits.Bytes, limits.Weight, labels.Label, labels.NoLabel,
-            endpoints, timeout, format,
+            splits.Switch, splits.Bytes, splits.Rate, endpoints, timeout, format,
         };
         verb.SetAction(async (parsed, cancellationToken) =>
         {
@@ -239,7 +251,9 @@ internal static class KeyspaceCommand
             bool hasQuorums = quorums is not { Write: 0, Read: 0 };
             LimitSettings? limited = limits.Parse(parsed);
             string? label = labels.Parse(parsed, isOnAll: number == "all");
-            if (!hasQuota && !hasQuorums && limited is null && told is null && number is null && label is null)
+            AutoSplitSettings? splitting = splits.Parse(parsed);
+            if (!hasQuota && !hasQuorums && limited is null && told is null && number is null && label is null
+                && splitting is null)
             {
                 throw new CliException(
                     ExitCode.Usage,
@@ -271,6 +285,13 @@ internal static class KeyspaceCommand
                 response = await VerbCalls.CallAsync(
                     client, Rpcs.KeyspaceSetLimits, new KeyspaceLimitsRequest { Name = updated, Limits = limited },
                     wait, isWrite: true, cancellationToken);
+            }
+
+            if (splitting is not null)
+            {
+                var change = new KeyspaceAutoSplitRequest { Name = updated, AutoSplit = splitting };
+                response = await VerbCalls.CallAsync(
+                    client, Rpcs.KeyspaceAutoSplit, change, wait, isWrite: true, cancellationToken);
             }
 
             if (hasQuota)

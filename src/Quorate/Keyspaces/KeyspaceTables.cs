@@ -35,6 +35,8 @@ internal static class KeyspaceTables
             rows = [.. rows.Zip(limits.Prepend(LimitOptions.Titles), static (row, more) => row.Concat(more).ToArray())];
         }
 
+        IEnumerable<string> splits = response.Keyspaces.Select(static k => AutoSplitOptions.Cell(k.AutoSplit));
+        rows = [.. Table.WithColumn(rows, "AUTO-SPLIT", splits)];
         Table.Write(output, Table.WithColumn(rows, "LABEL", response.Keyspaces.Select(static k => k.Label)));
     }
 
@@ -66,6 +68,7 @@ internal static class KeyspaceTables
         ["shard"] = k.Shard,
         ["quotaBytes"] = k.QuotaBytes,
         ["limits"] = LimitOptions.Json(LimitMessages.Read(k.Limits)),
+        ["autoSplit"] = AutoSplitOptions.Json(k.AutoSplit),
         ["isHere"] = k.IsHere,
         ["leaderId"] = Table.Hex(k.Leader),
         ["raftTerm"] = k.RaftTerm,

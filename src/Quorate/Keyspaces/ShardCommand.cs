@@ -161,7 +161,14 @@ internal static class ShardCommand
 
                 GroupInfo[] shards = [.. ShardsOf(await ReadAsync(client, left, cancellationToken)).Select(static one => one.Shard)];
                 GroupInfo? child = shards.FirstOrDefault(one => one.Shard == begun.Shard);
-                if (child is null) { throw new CliException(ExitCode.Precondition, $"Shard {split} was not split: its members were changing, or its keyspace has become a cache. Try again."); }
+                if (child is null)
+                {
+                    throw new CliException(
+                        ExitCode.Precondition,
+                        $"Shard {split} was not split: its members were changing, a transaction did not end, or its "
+                        + "keyspace has become a cache. Try again.");
+                }
+
                 if (child is { IsBegun: false }) { made = child; }
                 else { await Task.Delay(BetweenLooks, cancellationToken); }
             }

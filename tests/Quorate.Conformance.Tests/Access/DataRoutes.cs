@@ -94,6 +94,7 @@ internal static class DataRoutes
         ["Keyspaces/Copies"] = (Need.ClusterRoot, Other),
         ["Keyspaces/Label"] = (Need.ClusterRoot, Other),
         ["Keyspaces/Sites"] = (Need.ClusterRoot, Other),
+        ["Keyspaces/AutoSplit"] = (Need.ClusterRoot, """{"name":"team","auto_split":{"off":true}}"""),
         ["Keyspaces/Split"] = (Need.ClusterRoot, """{"shard":"2","slot":1}"""),
         ["Restores/Begin"] = (Need.ClusterRoot, "{}"),
         ["Restores/Write"] = (Need.ClusterRoot, "{}"),

@@ -43,6 +43,12 @@ internal sealed class DynamoDbSample : KindSample
         (await connection.AskAsync("CreateTable", $"{{'TableName':'list',{Schema}}}")).Code
             is "" or "ResourceInUseException";
 
+    public override async Task<bool> WriteElsewhereAsync(KindConnection connection, int place, string value)
+    {
+        string item = $$$"""'Item':{'p':{'S':'p{{{place}}}'},'s':{'S':'s'},'v':{'S':'{{{value}}}'}}""";
+        return (await connection.AskAsync("PutItem", $"{{'TableName':'list',{item}}}")).Status == 200;
+    }
+
     public override async IAsyncEnumerable<Answer> AppendAsync(KindConnection connection, string[] values)
     {
         foreach (string value in values)

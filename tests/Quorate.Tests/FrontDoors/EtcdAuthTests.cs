@@ -54,6 +54,7 @@ public class EtcdAuthTests
         ["Restores/Seal"] = "denied",
         ["Restores/Finish"] = "denied",
         ["Restores/Cancel"] = "denied",
+        ["Keyspaces/AutoSplit"] = "denied",
         ["Keyspaces/Split"] = "denied",
         ["Transactions/List"] = "denied",
         ["Transactions/Settle"] = "denied",

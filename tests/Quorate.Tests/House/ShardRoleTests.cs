@@ -19,7 +19,7 @@ public sealed partial class ShardRoleTests
 
         // These check the options of an operator or of a backup, and pass them on.
         "KeyspaceAdmin.cs", "LiveRestore.cs", "OfflineRestore.cs", "OnlineRestore.cs", "PlacementAdmin.cs",
-        "RestoreAdmin.cs", "RestoreRun.cs",
+        "RestoreAdmin.cs", "RestorePlan.cs", "RestoreRun.cs",
 
         // These fill or print RPC messages, which have fields for each model.
         "KeyspaceCommand.cs", "KeyspaceListing.cs", "KeyspaceTables.cs", "PlacementAnswer.cs", "PlacementTables.cs",

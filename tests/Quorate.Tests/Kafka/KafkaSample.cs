@@ -39,36 +39,11 @@ internal sealed class KafkaSample : KindSample
     public override IReadOnlyList<SimDoorServer> Simulate(SimCluster cluster, ShardId shard) =>
         cluster.KafkaOf(shard).Servers;
 
-    public override async Task<bool> PrepareAsync(KindConnection connection)
-    {
-        await connection.SendAsync(Request("CreateTopics", static to =>
-        {
-            to.Count(1);
-            to.String(Topic);
-            to.Int32(1); // Partitions.
-            to.Int16(-1);
-            to.Count(0);
-            to.Count(0);
-            to.Int32(60_000);
-        }));
-        WireReader answer = await AnswerAsync(connection);
-        Assert.Equal((1, Topic), (answer.Count(), answer.String()));
-        return (StreamError)answer.Int16() is StreamError.None or StreamError.TopicAlreadyExists;
-    }
+    public override Task<bool> PrepareAsync(KindConnection connection) => CreateAsync(connection, Topic);
 
     public override async IAsyncEnumerable<Answer> AppendAsync(KindConnection connection, string[] values)
     {
-        await connection.SendAsync([.. values.SelectMany(static value => Request("Produce", to =>
-        {
-            var batch = new ByteWriter();
-            long now = Eventually.Clock.GetUtcNow().ToUnixTimeMilliseconds(); // Retention would delete an old record.
-            RecordBatch.Write(batch, [new(null, Encoding.Latin1.GetBytes(value)) { Time = now }]);
-            to.String(null);
-            to.Int16(-1); // All replicas acknowledge.
-            to.Int32(60_000);
-            WritePartition(to);
-            to.Blob(batch.Written);
-        }))]);
+        await connection.SendAsync([.. values.SelectMany(static value => Produce(Topic, value))]);
         for (int i = 0; i < values.Length; i++)
         {
             yield return ErrorOfPartition(await AnswerAsync(connection)) switch
@@ -79,6 +54,43 @@ internal sealed class KafkaSample : KindSample
             };
         }
     }
+
+    public override async Task<bool> WriteElsewhereAsync(KindConnection connection, int place, string value)
+    {
+        string topic = $"topic{place}";
+        if (!await CreateAsync(connection, topic)) { return false; }
+        await connection.SendAsync(Produce(topic, value));
+        return ErrorOfPartition(await AnswerAsync(connection), topic) == StreamError.None;
+    }
+
+    private static async Task<bool> CreateAsync(KindConnection connection, string topic)
+    {
+        await connection.SendAsync(Request("CreateTopics", to =>
+        {
+            to.Count(1);
+            to.String(topic);
+            to.Int32(1); // Partitions.
+            to.Int16(-1);
+            to.Count(0);
+            to.Count(0);
+            to.Int32(60_000);
+        }));
+        WireReader answer = await AnswerAsync(connection);
+        Assert.Equal((1, topic), (answer.Count(), answer.String()));
+        return (StreamError)answer.Int16() is StreamError.None or StreamError.TopicAlreadyExists;
+    }
+
+    private static byte[] Produce(string topic, string value) => Request("Produce", to =>
+    {
+        var batch = new ByteWriter();
+        long now = Eventually.Clock.GetUtcNow().ToUnixTimeMilliseconds(); // Retention would delete an old record.
+        RecordBatch.Write(batch, [new(null, Encoding.Latin1.GetBytes(value)) { Time = now }]);
+        to.String(null);
+        to.Int16(-1); // All replicas acknowledge.
+        to.Int32(60_000);
+        WritePartition(to, topic);
+        to.Blob(batch.Written);
+    });
 
     // A response is smaller than the request allows when the broker is short of memory.
     public override async Task<string[]?> ReadAsync(KindConnection connection)
@@ -190,17 +202,17 @@ internal sealed class KafkaSample : KindSample
         return answer;
     }
 
-    private static void WritePartition(WireWriter to)
+    private static void WritePartition(WireWriter to, string topic = Topic)
     {
         to.Count(1);
-        to.String(Topic);
+        to.String(topic);
         to.Count(1);
         to.Int32(0);
     }
 
-    private static StreamError ErrorOfPartition(WireReader answer)
+    private static StreamError ErrorOfPartition(WireReader answer, string topic = Topic)
     {
-        Assert.Equal((1, Topic, 1, 0), (answer.Count(), answer.String(), answer.Count(), answer.Int32()));
+        Assert.Equal((1, topic, 1, 0), (answer.Count(), answer.String(), answer.Count(), answer.Int32()));
         return (StreamError)answer.Int16();
     }
 }

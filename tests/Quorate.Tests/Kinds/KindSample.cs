@@ -95,6 +95,10 @@ internal abstract class KindSample
     /// <summary>Appends each value with a request of its own, pipelined if <see cref="KeepsOrder"/>.</summary>
     public abstract IAsyncEnumerable<Answer> AppendAsync(KindConnection connection, string[] values);
 
+    /// <summary>Writes beside the list, in a slot that a number selects. False: the caller tries again.</summary>
+    public virtual Task<bool> WriteElsewhereAsync(KindConnection connection, int place, string value) =>
+        throw new NotSupportedException($"{Name} keyspaces have no slots");
+
     /// <summary>Reads the whole list; null if the server refuses.</summary>
     public abstract Task<string[]?> ReadAsync(KindConnection connection);
 

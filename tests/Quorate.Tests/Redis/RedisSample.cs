@@ -35,6 +35,12 @@ internal sealed class RedisSample : KindSample
         }
     }
 
+    public override async Task<bool> WriteElsewhereAsync(KindConnection connection, int place, string value)
+    {
+        await connection.SendAsync(Command("SET", $"key{place}", value));
+        return await connection.ReadLineAsync() == "+OK";
+    }
+
     public override async Task<string[]?> ReadAsync(KindConnection connection)
     {
         await connection.SendAsync(Reads(1));

@@ -154,10 +154,15 @@ internal static class RedisScenario
             [
                 .. plan.Faults.Where(fault => fault is not MembershipChanges || random.Chance(1, 4)), // A group whose members change is not split.
                 new GroupSplits { Interval = TimeSpan.FromMilliseconds(random.Between(200, 1_500)) },
+                .. seed >= 1_000_000 && plan.Options.PlacesCopies ? [Automatic(random)] : Array.Empty<SimFault>(),
             ],
             Span = plan.Span + TimeSpan.FromSeconds(10),
         };
     }
+
+    // Smaller seeds keep their runs.
+    private static AutomaticSplits Automatic(Prng random) =>
+        new() { Policy = new(Bytes: random.Chance(1, 3) ? 0 : random.Between(50, 500), BytesPerSecond: 50) };
 
     private static RedisWorkload Create(int kind, Prng random)
     {

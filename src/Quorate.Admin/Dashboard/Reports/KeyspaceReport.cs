@@ -35,14 +35,15 @@ internal sealed class KeyspaceReport(INodeClient node)
             .ThenByDescending(static row => row.Connections)
             .ThenByDescending(row => list.Limits.ContainsKey(row.Name));
         return new(rows.Take(MaxKeyspaces).Select(
-            row => KeyValuePair.Create(row.Name, (JsonNode?)Describe(row, list.LimitsOf(row.Name)))));
+            row => KeyValuePair.Create(row.Name, (JsonNode?)Describe(row, list))));
     }
 
     private static long[] CountsOf(KeyspaceUsage usage) =>
         [usage.Requests, usage.ReceivedBytes, usage.SentBytes, .. Reasons.Select(usage.Throttled)];
 
-    private static JsonObject Describe(Row row, KeyspaceLimits limits)
+    private static JsonObject Describe(Row row, KeyspaceList list)
     {
+        KeyspaceLimits limits = list.LimitsOf(row.Name);
         var json = new JsonObject
         {
             ["connections"] = row.Connections,
@@ -57,6 +58,11 @@ internal sealed class KeyspaceReport(INodeClient node)
         foreach ((string name, double rate) in Rates.Zip(row.PerSecond))
         {
             json[name] = rate < 10 ? Math.Round(rate, 1) : Brief.Rough(rate);
+        }
+
+        if (list.Find(row.Name)?.AutoSplit is { IsOn: true } policy)
+        {
+            json["autoSplit"] = new JsonObject { ["bytes"] = policy.Bytes, ["bytesPerSecond"] = policy.BytesPerSecond };
         }
 
         if (row.Throttled.Any())

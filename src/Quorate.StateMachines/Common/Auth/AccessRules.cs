@@ -44,7 +44,7 @@ public static class AccessRules
             KvCommand.LeaseGrant => KvRefusal.None,
             KvCommand.Compact or KvCommand.Auth or KvCommand.MemberUpdate or KvCommand.Alarm
                 or KvCommand.KeyspaceSetLimits or KvCommand.KeyspaceSites
-                or KvCommand.KeyspaceLabel
+                or KvCommand.KeyspaceLabel or KvCommand.KeyspaceAutoSplit
                 or KvCommand.KeyspaceCreate or KvCommand.KeyspaceUpdate or KvCommand.KeyspaceTell or KvCommand.KeyspaceDelete or KvCommand.KeyspaceCopies or KvCommand.ShardSplit or KvCommand.MemberSetMode => CheckRoot(user),
             _ => Denied(user is null || !new Judge(store, user).Allows(command)),
         };

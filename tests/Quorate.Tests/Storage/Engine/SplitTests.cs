@@ -62,6 +62,37 @@ public sealed class SplitTests
             Assert.Equal(table.Records, TableInspector.Inspect(world.Disk, $"halves/1/{table.Name}").Records));
     }
 
+    // The small store is read whole, and the large one has more blocks than samples.
+    [Theory]
+    [InlineData(600)]
+    [InlineData(12_000)]
+    public void Samples_show_where_the_bytes_are(int keys)
+    {
+        using var world = new EngineWorld(Small with { FileBytes = 1 << 20, BulkBytes = 256 });
+        string bulk = new('v', 450);
+        for (int i = 0; i < keys; i++) { world.Put($"{"abcd"[i % 4]}{i}", i % 4 == 1 ? bulk : bulk[..40]); }
+        world.Publish();
+        Check(largest: 'b', deleted: null);
+        world.Engine.RequestFlush();
+        world.Settle();
+        Check(largest: 'b', deleted: null);
+        world.DeleteRange("b", "c");
+        world.Put("c", new string('v', 10 * keys));
+        world.Publish();
+        Check(largest: 'c', deleted: 'b');
+
+        void Check(char largest, char? deleted)
+        {
+            var bytes = new Dictionary<char, long>();
+            using IReadView view = world.Engine.OpenReadView();
+            RowSampler.Sample(view, (key, size) => bytes[(char)key[0]] = bytes.GetValueOrDefault((char)key[0]) + size);
+            Assert.Equal(largest, bytes.MaxBy(static part => part.Value).Key);
+            Assert.InRange(bytes['d'], keys / 4 * 40, keys / 4 * 60);
+            if (deleted is { } gone) { Assert.DoesNotContain(gone, bytes); }
+            else { Assert.InRange(bytes['b'], keys / 4 * 420, keys / 4 * 520); }
+        }
+    }
+
     private static void CheckHalves(StorageEngine below, StorageEngine above)
     {
         for (int i = 0; i < Keys; i++)

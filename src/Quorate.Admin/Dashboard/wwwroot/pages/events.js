@@ -15,6 +15,7 @@ const meanings = {
   "lost-leader": "Has no leader",
   "cluster-records": "Moving the cluster metadata to its own shard",
   "copy-moves": "Changing the placement of a replica",
+  "automatic-split": "Began to split a large or busy shard",
   "replica-left": "No longer holds a replica",
   "replica-set-aside": "Discarded a damaged replica",
   "replica-healed": "Repaired its replica",

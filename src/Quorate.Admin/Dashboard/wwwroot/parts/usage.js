@@ -27,7 +27,10 @@ function usageOf(state) {
       const row = rows.get(name) ?? { name, connections: 0, requests: 0, received: 0, sent: 0, throttled: [] };
       for (const key of ["connections", "requests", "received", "sent"]) row[key] += used[key] ?? 0;
       if (used.throttled) row.throttled.push(`${used.throttled.join(" and ")} on ${node.name}`);
-      if (!row.limits || node.name === state.from) row.limits = used.limits ?? {};
+      if (!row.limits || node.name === state.from) {
+        row.limits = used.limits ?? {};
+        row.autoSplit = used.autoSplit;
+      }
       rows.set(name, row);
     }
   }
@@ -40,6 +43,9 @@ const limitsText = ({ connections, requestsPerSecond, bytesPerSecond }) => [
   requestsPerSecond && `${count(requestsPerSecond)} ${requestsPerSecond === 1 ? "request" : "requests"}/s`,
   bytesPerSecond && `${size(bytesPerSecond)}/s`,
 ].filter(Boolean).join(", ") || html`<span class="quiet">None</span>`;
+
+const splitText = ({ bytes, bytesPerSecond }) =>
+  [bytes && size(bytes), bytesPerSecond && `${size(bytesPerSecond)}/s`].filter(Boolean).join(" or ");
 
 export function Usage({ state, find }) {
   const [open, setOpen] = useState(null);
@@ -63,6 +69,10 @@ export function Usage({ state, find }) {
       number("Sent", (row) => `${size(row.sent)}/s`, "To clients"),
       { title: "Limits per member", cell: (row) => limitsText(row.limits) },
       number("Weight", (row) => row.limits.weight, "Its share of a busy member"),
+      ...all.some((row) => row.autoSplit) ? [{
+        title: "Splits at", help: "The size or the rate of writes at which the keyspace splits a shard by itself",
+        cell: (row) => row.autoSplit && splitText(row.autoSplit),
+      }] : [],
       {
         title: "Throttled", help: "The limits that slowed or refused clients in the last ten seconds",
         cell: (row) => row.throttled.length > 0 && html`<b class="warn">${row.throttled.join("; ")}</b>`,

@@ -1,0 +1,48 @@
+using System.Buffers.Binary;
+using Quorate.Core;
+
+namespace Quorate.Replication;
+
+/// <summary>Adds up the bytes of a shard's rows by slot, and finds the slot that divides them best.</summary>
+/// <param name="slots">The shard's slots. Other rows, such as those that it has inherited, do not count.</param>
+/// <param name="firstRow">The <see cref="ISplitMachine.RowsOf"/> of any slot.</param>
+internal sealed class SlotWeights(SlotRange slots, ReadOnlyMemory<byte> firstRow)
+{
+    private const int MinPart = 8; // The lighter half has at least an eighth of the threshold.
+
+    private readonly byte[] _prefix = firstRow[..^sizeof(ushort)].ToArray();
+    private readonly long[] _bytes = new long[slots.Last - slots.First + 1];
+
+    /// <summary>The bytes of all slots.</summary>
+    public long Total => _bytes.Sum();
+
+    /// <summary>Counts a row.</summary>
+    public void Add(ReadOnlySpan<byte> row, long bytes)
+    {
+        if (row.Length < _prefix.Length + sizeof(ushort) || !row.StartsWith(_prefix)) { return; }
+        int at = BinaryPrimitives.ReadUInt16BigEndian(row[_prefix.Length..]) - slots.First;
+        if (at >= 0 && at < _bytes.Length) { _bytes[at] += bytes; }
+    }
+
+    /// <summary>
+    /// The first slot of the upper half. Of equally good slots, it is the nearest to the middle. Null if a split would
+    /// take too little away, because nearly all bytes are in one slot.
+    /// </summary>
+    /// <param name="threshold">The bytes from which the shard should be split.</param>
+    public int? Median(long threshold)
+    {
+        (long total, long below, int middle) = (Total, 0, (slots.First + slots.Last + 1) / 2);
+        (long Lighter, int Slot) best = (0, 0);
+        for (int slot = slots.First + 1; slot <= slots.Last; slot++)
+        {
+            below += _bytes[slot - 1 - slots.First];
+            long lighter = Math.Min(below, total - below);
+            bool isNearer = lighter == best.Lighter && Math.Abs(slot - middle) < Math.Abs(best.Slot - middle);
+
+            // No shard may have slot 0 alone.
+            if (slot > 1 && (lighter > best.Lighter || isNearer)) { best = (lighter, slot); }
+        }
+
+        return best.Lighter > threshold / MinPart ? best.Slot : null;
+    }
+}

@@ -1,0 +1,37 @@
+using Quorate.Core;
+
+namespace Quorate.Replication;
+
+/// <summary>Why a shard should be split.</summary>
+public enum SplitReason : byte
+{
+    /// <summary>It has reached <see cref="SplitPolicy.Bytes"/>.</summary>
+    Size = 0,
+
+    /// <summary>It has stayed above <see cref="SplitPolicy.BytesPerSecond"/>.</summary>
+    Load = 1,
+}
+
+/// <summary>A split that a shard's leader has found useful.</summary>
+/// <param name="Shard">The shard.</param>
+/// <param name="LastSlot">Its last slot at the time. Any split changes that, and so voids the proposal.</param>
+/// <param name="Slot">The first slot of the new shard.</param>
+/// <param name="Reason">Why it should be split.</param>
+/// <param name="Amount">Its bytes, or its bytes per second.</param>
+public sealed record SplitProposal(ShardId Shard, int LastSlot, int Slot, SplitReason Reason, long Amount)
+{
+    internal const int MinEncodedBytes = 5;
+
+    internal void Write(ByteWriter writer)
+    {
+        writer.VarUInt(Shard.Value);
+        writer.VarUInt((ulong)LastSlot);
+        writer.VarUInt((ulong)Slot);
+        writer.VarUInt((ulong)Reason);
+        writer.VarInt(Amount);
+    }
+
+    internal static SplitProposal Read(ref ByteReader reader) => new(
+        new(reader.VarUInt()), reader.Count(SlotRange.Count - 1), reader.Count(SlotRange.Count - 1),
+        (SplitReason)reader.Count((int)SplitReason.Load), reader.VarInt());
+}

@@ -1,0 +1,76 @@
+using Quorate.Core;
+
+namespace Quorate.Replication;
+
+/// <summary>Decides which proposed split begins next, from the map and the reports alone. See Splits.md.</summary>
+public static class SplitRules
+{
+    /// <summary>The shards up to which a keyspace grows by itself. One transaction can still use them all.</summary>
+    public const int MaxShards = 128;
+
+    /// <summary>The shards per member up to which load splits a keyspace. More would find no idle processor.</summary>
+    public const int MaxBusyShardsPerMember = 8;
+
+    /// <summary>The replicas up to which automatic splits fill a member. Each needs memory.</summary>
+    public const int MaxReplicasPerMember = 1_000;
+
+    /// <summary>The shards up to which they fill a cluster. The other half of its limit is for new keyspaces.</summary>
+    public const int MaxClusterShards = 5_000;
+
+    /// <summary>Returns the split to begin, or null. Size goes before load, and larger amounts go first.</summary>
+    /// <param name="report">The map and the members.</param>
+    /// <param name="resting">The shards whose split was requested a moment ago.</param>
+    public static SplitProposal? Next(PlacementReport report, IReadOnlySet<ShardId> resting)
+    {
+        ArgumentNullException.ThrowIfNull(report);
+        SplitProposal[] proposed =
+        [
+            .. report.Nodes.Where(static member => member.IsHeard)
+                .SelectMany(static member => member.Load?.Splits ?? [])
+                .Where(split => !resting.Contains(split.Shard) && IsWanted(split, report))
+                .OrderBy(static split => split.Reason).ThenByDescending(static split => split.Amount),
+        ];
+        if (proposed.Length == 0 || report.Keyspaces.ShardCount >= MaxClusterShards) { return null; }
+        Dictionary<ShardId, (NodeId Leader, long Bytes)> held = report.Held();
+
+        // A recovery has lost the newest shards of the map. A new shard would get the number of one, and replace it.
+        if (held.Any(shard => shard.Key.Value >= report.Keyspaces.Next.Value)) { return null; }
+        Dictionary<NodeId, NodeFacts> members = report.Nodes.ToDictionary(static member => member.Node);
+        HashSet<ShardId> unavailable =
+            [.. report.Groups().Where(static group => group.IsUnavailable).Select(static group => group.Shard.Shard)];
+        return proposed.FirstOrDefault(IsSafe);
+
+        // Both halves keep the files of the whole until they have rewritten them.
+        bool IsSafe(SplitProposal split)
+        {
+            Keyspace keyspace = report.Keyspaces.Find(split.Shard)!;
+            long bytes = BytesOf(split.Shard);
+            return report.Table.Find(split.Shard) is { } placed && placed.Wanted.SequenceEqual(placed.Members)
+                && placed.Wanted.All(replica => CanSplit(members.GetValueOrDefault(replica.Node), bytes))
+                && !keyspace.Shards.Any(unavailable.Contains)
+                && (keyspace.QuotaBytes == 0 || keyspace.Shards.Sum(BytesOf) + bytes < keyspace.QuotaBytes);
+        }
+
+        long BytesOf(ShardId shard) => held.GetValueOrDefault(shard).Bytes;
+    }
+
+    private static bool IsWanted(SplitProposal split, PlacementReport report)
+    {
+        if (report.Keyspaces.Find(split.Shard) is not { IsRestoring: false, Splitting: null } keyspace)
+        {
+            return false;
+        }
+
+        int members = report.Nodes.Count(static member => member.IsVoter);
+        (long threshold, int maxShards) = split.Reason == SplitReason.Size
+            ? (keyspace.AutoSplit.Bytes, MaxShards)
+            : (keyspace.AutoSplit.BytesPerSecond, Math.Min(MaxShards, MaxBusyShardsPerMember * members));
+        return threshold > 0 && split.Amount >= threshold && keyspace.Shards.Count() < maxShards
+            && keyspace.SlotsOf(split.Shard).Last == split.LastSlot;
+    }
+
+    // A split ends only when every voter has done its part.
+    private static bool CanSplit(NodeFacts? member, long bytes) =>
+        member is { IsHeard: true, Mode: MemberMode.Full, Load: { Pressure: < PlacementPlan.Refuses } load }
+        && load.Shards.Length < MaxReplicasPerMember && (load.TotalBytes == 0 || load.FreeBytes / 2 >= bytes);
+}

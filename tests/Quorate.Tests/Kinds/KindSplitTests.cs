@@ -1,0 +1,100 @@
+using Quorate.Core;
+using Xunit;
+
+namespace Quorate.Tests.Kinds;
+
+/// <summary>Every kind that can be sharded splits its shards by itself.</summary>
+[Trait("Category", "Long")]
+public sealed class KindSplitTests
+{
+    private const int Places = 32;
+
+    private static readonly KindSample[] Kinds = [.. KindSample.All.Where(static kind => kind.HasSlots)];
+
+    [Fact]
+    public async Task A_large_shard_is_split_and_goes_on_serving()
+    {
+        await using var cluster = new KindCluster(Kinds, "a") { Shards = 2 };
+        await cluster.CreateAsync();
+        await Task.WhenAll(Kinds.Select(async kind =>
+        {
+            Keyspace Find() => cluster.NodeOf("a").Keyspaces.Find(kind.Name)!;
+            var ledger = new Ledger(kind);
+            using KindConnection client = cluster.Connect(kind, "a");
+            await ledger.BeginAsync(client);
+            await FillAsync(size: 90_000);
+            Assert.Equal((SplitPolicy.Standard, 2), (Find().AutoSplit, Find().Groups.Length));
+
+            await cluster.RunAsync($"keyspace update {kind.Name} --split-bytes 1MB");
+            await Eventually.TrueAsync(() => Find() is { Groups.Length: > 2, Splitting: null }, $"a {kind.Name} split");
+            await FillAsync(size: 10);
+            await ledger.WriteAsync(client);
+            await ledger.CheckAsync(client);
+
+            async Task FillAsync(int size)
+            {
+                foreach (int place in Enumerable.Range(0, Places))
+                {
+                    await Eventually.TrueAsync(() => kind.WriteElsewhereAsync(client, place, new string('v', size)));
+                }
+            }
+        }));
+        Assert.Contains(cluster.Log, static line => line.Contains("automatic-split", StringComparison.Ordinal));
+        Assert.Matches("\nquorate_automatic_splits_total{reason=\"size\"} [1-9]", await cluster.MetricsAsync("a"));
+    }
+
+    [Fact]
+    public async Task The_thresholds_are_set_shown_and_restored()
+    {
+        KindSample redis = Kinds.Single(static kind => kind.Name == "redis");
+        await using var cluster = new KindCluster([redis], "a") { Shards = 2 };
+        await cluster.CreateAsync();
+        const string Create = "keyspace create --kind redis";
+        await cluster.RunAsync(
+            "keyspace update redis --split-bytes 3GB", "keyspace update redis --split-bytes-per-second 0",
+            $"{Create} off --shards 2 --auto-split off", $"{Create} cache --shards 2 --maxmemory 9mb", $"{Create} one");
+        await IsRefusedAsync("keyspace update one --auto-split on", "created with several shards");
+        await IsRefusedAsync("keyspace update cache --auto-split on", "cache");
+        await IsRefusedAsync("keyspace update none --auto-split on", "not found");
+        await IsRefusedAsync("keyspace update redis --split-bytes 512", "at least 1MB");
+        await IsRefusedAsync("keyspace update redis --split-bytes 1GB --auto-split off", "cannot be used with");
+
+        string backups = cluster.PathOf("backups");
+        await cluster.RunAsync(
+            $"backup --all --to {backups}", $"restore {backups} --keyspace redis --as copy",
+            $"restore {backups} --keyspace off --as off-copy", "keyspace update off --auto-split on");
+        (string dump, _) = await cluster.DumpAsync(redis);
+        await cluster.RunAsync("keyspace update redis --auto-split off");
+        Assert.Matches(
+            @"(?m)AUTO-SPLIT\s+default .* -\s+cache .* -\s+copy .* 3 GiB\s+off .* 2 GiB or 4 MiB/s\s+off-copy .* -\s+"
+            + @"one .* -\s+redis .* -\s*$",
+            await cluster.RunAsync("keyspace list"));
+
+        await using var restored = new KindCluster([redis], "r");
+        await restored.RestoreAsync([dump]);
+        await restored.StartAsync(["r"]);
+        Assert.Matches(@"redis .* 3 GiB\s*$", await restored.RunAsync("keyspace list"));
+
+        async Task IsRefusedAsync(string command, string reason)
+        {
+            (int code, string output) = await cluster.TryRunAsync(command);
+            Assert.True(code != 0 && output.Contains(reason, StringComparison.Ordinal), $"{command}: {code} {output}");
+        }
+    }
+
+    [Fact]
+    public async Task A_keyspace_from_before_the_feature_level_does_not_split()
+    {
+        await using var cluster = new KindCluster([], "a");
+        await cluster.CreateAsync();
+        await Eventually.TrueAsync(async () => await cluster.NodeOf("a").PlacementsAsync() is not null);
+        await cluster.NodeOf("a").CallAsync(static core => core.Level = FeatureLevel.AutomaticSplits - 1);
+        const string Create = "keyspace create old --kind redis --shards 2";
+        Assert.Contains(
+            "feature level 21", (await cluster.TryRunAsync($"{Create} --auto-split on")).Output,
+            StringComparison.Ordinal);
+        await cluster.RunAsync(Create);
+        await cluster.NodeOf("a").CallAsync(static core => core.Level = FeatureLevel.Newest);
+        Assert.False(cluster.NodeOf("a").Keyspaces.Find("old")!.AutoSplit.IsOn);
+    }
+}
