@@ -70,7 +70,7 @@ public sealed class SplitTests
     {
         using var world = new EngineWorld(Small with { FileBytes = 1 << 20, BulkBytes = 256 });
         string bulk = new('v', 450);
-        for (int i = 0; i < keys; i++) { world.Put($"{"abcd"[i % 4]}{i}", i % 4 == 1 ? bulk : bulk[..40]); }
+        for (int i = 0; i < keys; i++) { world.Put($"{"bacd"[i % 4]}{i}", i % 4 == 0 ? bulk : bulk[..40]); }
         world.Publish();
         Check(largest: 'b', deleted: null);
         world.Engine.RequestFlush();
