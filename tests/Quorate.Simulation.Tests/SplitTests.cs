@@ -121,7 +121,7 @@ public sealed class SplitTests
         cluster.CreateKeyspaces(within);
         var policy = new KvCommand.KeyspaceAutoSplit("served-1", IsOn: true)
         {
-            Bytes = reason == SplitReason.Size ? 8_000 : 0,
+            SizeBytes = reason == SplitReason.Size ? 8_000 : 0,
             BytesPerSecond = reason == SplitReason.Load ? 500 : 0,
         };
         cluster.AskUntil(

@@ -12,7 +12,7 @@ internal static class AutoSplitRules
     /// <summary>The command for a request.</summary>
     public static KvCommand.KeyspaceAutoSplit CommandOf(string name, AutoSplitSettings asked) => new(name, !asked.Off)
     {
-        Bytes = asked.HasBytes ? asked.Bytes : null,
+        SizeBytes = asked.HasBytes ? asked.Bytes : null,
         BytesPerSecond = asked.HasBytesPerSecond ? asked.BytesPerSecond : null,
     };
 

@@ -27,7 +27,7 @@ public sealed record AutomaticSplits : SimFault
                 if (isWanted == keyspace.AutoSplit.IsOn) { continue; }
                 var change = new KvCommand.KeyspaceAutoSplit(keyspace.Name, isWanted)
                 {
-                    Bytes = Policy.Bytes,
+                    SizeBytes = Policy.Bytes,
                     BytesPerSecond = Policy.BytesPerSecond,
                 };
                 AnyNode(cluster, random).Do(core => SimCluster.Propose(core, change, static _ => { }));

@@ -21,7 +21,7 @@ internal static class AutoSplitCodec
     {
         writer.Text(change.Name);
         writer.Bool(change.IsOn);
-        foreach (long? value in (ReadOnlySpan<long?>)[change.Bytes, change.BytesPerSecond])
+        foreach (long? value in (ReadOnlySpan<long?>)[change.SizeBytes, change.BytesPerSecond])
         {
             writer.Bool(value is not null);
             if (value is { } number) { writer.VarInt(number); }
@@ -31,7 +31,7 @@ internal static class AutoSplitCodec
     /// <summary>Reads the same.</summary>
     public static KvCommand.KeyspaceAutoSplit ReadChange(ref ByteReader reader) => new(reader.Text(), reader.Bool())
     {
-        Bytes = reader.Bool() ? reader.VarInt() : null,
+        SizeBytes = reader.Bool() ? reader.VarInt() : null,
         BytesPerSecond = reader.Bool() ? reader.VarInt() : null,
     };
 }

@@ -217,7 +217,7 @@ public abstract partial record KvCommand
     public sealed record KeyspaceAutoSplit(string Name, bool IsOn) : KvCommand
     {
         /// <summary>See <see cref="SplitPolicy.Bytes"/>. Null: unchanged, or the standard if splits were off.</summary>
-        public long? Bytes { get; init; }
+        public long? SizeBytes { get; init; }
 
         /// <summary>The same for <see cref="SplitPolicy.BytesPerSecond"/>.</summary>
         public long? BytesPerSecond { get; init; }
@@ -226,7 +226,7 @@ public abstract partial record KvCommand
         public SplitPolicy AppliedTo(SplitPolicy policy)
         {
             SplitPolicy before = policy.IsOn ? policy : SplitPolicy.Standard;
-            return IsOn ? new(Bytes ?? before.Bytes, BytesPerSecond ?? before.BytesPerSecond) : default;
+            return IsOn ? new(SizeBytes ?? before.Bytes, BytesPerSecond ?? before.BytesPerSecond) : default;
         }
     }
 
