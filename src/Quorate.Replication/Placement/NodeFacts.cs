@@ -104,18 +104,19 @@ public sealed record NodeLoad(long TotalBytes, long FreeBytes, int Pressure, Imm
         }
 
         if (reader.Remaining > 0 && !TryReadVolumes(ref reader, shards)) { return null; }
-        SplitProposal[] splits = [];
+        ImmutableArray<SplitProposal> splits = [];
         if (reader.Remaining > 0)
         {
-            splits = new SplitProposal[reader.Count(reader.Remaining / SplitProposal.MinEncodedBytes)];
-            for (int i = 0; i < splits.Length; i++) { splits[i] = SplitProposal.Read(ref reader); }
-            if (splits.Length == 0) { return null; }
+            var read = new SplitProposal[reader.Count(reader.Remaining / SplitProposal.MinEncodedBytes)];
+            for (int i = 0; i < read.Length; i++) { read[i] = SplitProposal.Read(ref reader); }
+            if (read.Length == 0) { return null; }
+            splits = [.. read];
         }
 
         bool isSound = reader.AtEnd && total <= long.MaxValue && free <= total && shards.All(static shard => shard.Bytes >= 0 && shard.WritePace is >= 0 and <= WritePaces.Most) &&
             sent.All(static copy => copy.Bytes >= 0 && copy.Total >= copy.Bytes && copy.Milliseconds >= 0);
         return isSound
-            ? new((long)total, (long)free, pressure, [.. shards]) { Sent = [.. sent], Splits = [.. splits] }
+            ? new((long)total, (long)free, pressure, [.. shards]) { Sent = [.. sent], Splits = splits }
             : null;
     }
 

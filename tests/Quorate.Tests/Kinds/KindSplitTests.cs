@@ -91,7 +91,7 @@ public sealed class KindSplitTests
         await cluster.NodeOf("a").CallAsync(static core => core.Level = FeatureLevel.AutomaticSplits - 1);
         const string Create = "keyspace create old --kind redis --shards 2";
         Assert.Contains(
-            "feature level 21", (await cluster.TryRunAsync($"{Create} --auto-split on")).Output,
+            "not all members", (await cluster.TryRunAsync($"{Create} --auto-split on")).Output,
             StringComparison.Ordinal);
         await cluster.RunAsync(Create);
         await cluster.NodeOf("a").CallAsync(static core => core.Level = FeatureLevel.Newest);
