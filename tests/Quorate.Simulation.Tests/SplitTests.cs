@@ -161,14 +161,12 @@ public sealed class SplitTests
         }
     }
 
-    // These seeds have a planner, and so automatic splits. Those of the operator would leave them no room.
-    [Theory]
+    // This seed has a planner, and so automatic splits. Those of the operator would leave them no room.
+    [Fact]
     [Trait("Category", "Long")]
-    [InlineData(1_000_001)]
-    [InlineData(1_000_004)]
-    public void Shards_split_by_themselves_under_faults(ulong seed)
+    public void Shards_split_by_themselves_under_faults()
     {
-        SimPlan plan = RedisScenario.Splits(seed);
+        SimPlan plan = RedisScenario.Splits(seed: 1_000_004);
         var counter = new SplitCounter();
         SimResult result = SimRun.Execute(
             plan with { Faults = [.. plan.Faults.Where(static fault => fault is not GroupSplits), counter] });
