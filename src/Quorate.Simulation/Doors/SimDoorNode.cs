@@ -62,6 +62,9 @@ internal sealed class SimDoorNode(SimCluster cluster, SimNode node, Prng random)
     /// <summary>Returns the microseconds by which a command is late, until the cluster heals. Default: none.</summary>
     public Func<ReadOnlyMemory<byte>, long>? DelayOf { get; init; }
 
+    /// <summary>Returns the microseconds by which a read is late, until the cluster heals. Default: none.</summary>
+    public Func<long>? ReadDelay { get; init; }
+
     /// <inheritdoc/>
     public Supervisor Supervisor { get; set; } = Supervisor.None;
 
@@ -180,7 +183,9 @@ internal sealed class SimDoorNode(SimCluster cluster, SimNode node, Prng random)
         }
 
         var request = new Question(this) { Shard = shard, Level = level };
-        Ask(core => core.Read(request));
+        long delay = cluster.IsHealed ? 0 : ReadDelay?.Invoke() ?? 0;
+        if (delay > 0) { node.Later(delay, () => Ask(core => core.Read(request))); }
+        else { Ask(core => core.Read(request)); }
         return new(request.Answer.Task);
     }
 

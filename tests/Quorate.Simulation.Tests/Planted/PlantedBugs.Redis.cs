@@ -55,12 +55,12 @@ internal static partial class PlantedBugs
             new("CommandRunner.SlotObjection", "slot == CommandSlot.None || data.Head.Slots.Contains(slot) ? null : CommandSlot.Elsewhere;", "null;"),
             new("RedisMachine.ApplyOwn", "if (last != data.Head.Slots.Last)", "if (last < 0)"),
         ]) { Scenario = "slots" },
-        new("a-script-ignores-a-lock", 0, "CommandRunner.Run",
-            "if (data.ChecksLocks) {", "if (data.ChecksLocks && Context != CommandContext.Script) {")
+        new("a-script-ignores-a-lock", 0, "CommandRunner.RunAmongLocks",
+            "data.ChecksLocks && KeyLocks", "Context != CommandContext.Script && data.ChecksLocks && KeyLocks")
         {
             Test = new(
                 RedisTests, "Quorate.Redis.Tests.KeyLockTests.A_script_or_a_transaction_that_meets_a_lock_is_undone",
-                "no simulated script uses a key that it has not declared"),
+                "a simulated script that uses undeclared keys rarely stays in its slot"),
         },
         new("an-expiry-ignores-a-lock", 0, "Dataset.ReadDue",
             "if (IsLocked(next.Key, isWrite: true)) {", "if (next.Database >= StateHead.Databases) {")
@@ -86,6 +86,27 @@ internal static partial class PlantedBugs
         },
         new("a-value-is-carried-although-it-has-changed", 0, "PartConditions.Holds",
             "== unchanged.Fingerprint;", "== unchanged.Fingerprint || budget >= 0;") { Scenario = "slots" },
+        new("a-draft-takes-no-second-view", 0, "Draft.Checks",
+            "checks is [{ IsOneView: true }]", "checks.Count > 0") { Scenario = "slots" },
+        new("a-second-view-ignores-locks", 0, "ReadCheck.Check",
+            "return SourceStatus.Locked;", "") { Scenario = "slots" },
+        new("a-second-view-misses-a-key-that-came-and-went", 0, "ReadCheck.Check",
+            " || (!entry.IsThere && mayHaveDeleted(entry.Slot, _readAt))", "") { Scenario = "slots", Seeds = 200 },
+        new("a-commit-ignores-the-stamps", 0, "EffectPart.AreKeysUnchanged",
+            "PartKey.StampOf(entry) != key.Stamp || ", "") { Scenario = "slots" },
+        new("a-draft-commits-without-its-reservation", 0,
+        [
+            new("CrossSlotRun.CommitAsync",
+                "_reservation?.Covers(draft) != true", "_reservation?.Covers(draft) == false"),
+            new("CrossSlotRun.CommitAsync",
+                "Plan(parts), dependent)", "Plan(parts), _reservation is null ? [] : dependent)"),
+        ]) { Scenario = "slots" },
+        new("a-part-commits-after-its-reservation-has-ended", 0, "TransactionBook.TryFindReservation",
+            "part?.Header.PreparedIn == needed.PreparedIn", "needed.PreparedIn.Value > 0")
+        {
+            Scenario = "slots",
+            Seeds = 200,
+        },
         new("nobody-calls-who-waits-for-a-key", 0, "RedisKeyspace.Changed",
             "if (Blocked.HasAny) { Blocked.Wake(database, key, name); }", "") { Scenario = "redis" },
     ];

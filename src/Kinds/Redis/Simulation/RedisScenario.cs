@@ -42,7 +42,7 @@ internal static class RedisScenario
     public static SimPlan Spread(ulong seed)
     {
         SimPlan plan = seed % 3 == 2 ? Placed(seed) : SpreadEverywhere(seed);
-        return seed % 2 == 1 ? AcrossSlots(plan, new Prng(seed ^ 0xC2055)) : plan;
+        return seed % 2 == 1 ? AcrossSlots(plan, new Prng(seed ^ 0xC2055), isUpgrading: seed % 16 == 11) : plan;
     }
 
     // Keys expire by the date, which is known only while most voters' clocks are right. One of three may jump.
@@ -58,8 +58,8 @@ internal static class RedisScenario
         };
     }
 
-    // Adds transactions whose lists have no hash tag, with the faults that aim at two-phase commit.
-    private static SimPlan AcrossSlots(SimPlan plan, Prng random)
+    // Adds clients whose keys have no hash tag, with the faults that aim at two-phase commit.
+    private static SimPlan AcrossSlots(SimPlan plan, Prng random, bool isUpgrading)
     {
         var others = (RedisWorkload)plan.Workloads[0];
         SimFault[] aimed =
@@ -67,21 +67,34 @@ internal static class RedisScenario
             new CrashInTransactions { Interval = TimeSpan.FromSeconds(3), Down = TimeSpan.FromSeconds(1) },
             new TransactionMessages { PerMille = 5 + random.Below(30), RepeatPerMille = 10 + random.Below(40) },
         ];
+        RedisWorkload lists = Create(Transactions, random) with { Keys = 2 + random.Below(5) };
+        SimFault[] faults = [.. aimed.Where(_ => random.Chance(1, 2))];
+        RedisWorkload[] added = isUpgrading ? [lists] : [Mixed(random), Companion(lists, random)];
         return plan with
         {
-            Options = plan.Options with { Transactions = true },
+            Options = plan.Options with
+            {
+                Transactions = true,
+                Level = isUpgrading ? FeatureLevel.CrossSlotEffects - 1 : plan.Options.Level,
+            },
             Workloads =
             [
-                .. plan.Workloads.Where(static workload => workload is not RedisTransactionWorkload),
-                Create(Transactions, random) with
-                {
-                    Shard = others.Shard,
-                    Keys = 2 + random.Below(5),
-                },
+                .. plan.Workloads.Where(workload => !Array.Exists(added, one => one.Name == workload.Name)),
+                .. added.Select(workload => workload with { Shard = others.Shard }),
             ],
-            Faults = [.. plan.Faults, .. aimed.Where(_ => random.Chance(1, 2))],
+            Faults = [.. plan.Faults, .. faults],
         };
     }
+
+    private static RedisMixedWorkload Mixed(Prng random) =>
+        new() { Clients = 4 + random.Below(5), Keys = 1 + random.Below(2), ThinkMillis = 10 + random.Below(60) };
+
+    private static RedisWorkload Companion(RedisWorkload lists, Prng random) => random.Below(3) switch
+    {
+        0 => lists,
+        1 => new RedisTwinWorkload { Clients = 4, Keys = 1 + random.Below(2) },
+        _ => new RedisQueueWorkload { Clients = 4, Keys = 3, PopsFromTwo = true, IsReversed = random.Chance(1, 2) },
+    };
 
     private static SimPlan Placed(ulong seed)
     {
@@ -100,10 +113,14 @@ internal static class RedisScenario
     public static ImmutableArray<SimShape> Shapes(Prng random)
     {
         var keyspace = new SimKeyspace("redis", RedisKind.Machine);
+
+        // The copy leaves the draws of the other kinds as they are.
+        RedisWorkload across =
+            random.Clone().Split(1).Chance(1, 2) ? new RedisTransactionWorkload() : new RedisMixedWorkload { Keys = 1 };
         return
         [
             Shape(keyspace, AnyClients(random)),
-            Shape(keyspace with { Name = "redis-sharded", Shards = 2, Replicas = 3 }, new RedisTransactionWorkload()),
+            Shape(keyspace with { Name = "redis-sharded", Shards = 2, Replicas = 3 }, across),
             Shape(keyspace with { Name = "redis-cache", Replicas = 3, CacheBytes = 4096 }, new RedisCacheWorkload()),
         ];
 

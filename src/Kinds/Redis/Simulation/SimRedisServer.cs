@@ -22,6 +22,9 @@ internal sealed class SimRedisDoor
 
     /// <summary>By position of the node.</summary>
     public ImmutableArray<SimRedisServer> Servers { get; }
+
+    /// <summary>True if reads may be late until the cluster heals, so that views lie far apart.</summary>
+    public bool HasLateReads { get; set; }
 }
 
 /// <summary>The product's Redis door on a simulated node, from the bytes of a connection to those of its replies.</summary>
@@ -41,6 +44,7 @@ internal sealed class SimRedisServer(SimRedisDoor doors, SimNode node, ShardId s
         var door = new SimDoorNode(doors.Cluster, Node, life)
         {
             HasOldMap = options.OldMapPercent > 0 && life.Below(100) < options.OldMapPercent,
+            ReadDelay = () => doors.HasLateReads ? ReadDelay(life) : 0,
         };
         _keyspace = new RedisKeyspace(door, Node.Shared<ShardListeners>(), keyspace.Name, RedisKind.Machine.Id, door);
         if (!options.PlacesCopies && !options.DoorsAsk) { return door; }
@@ -55,6 +59,14 @@ internal sealed class SimRedisServer(SimRedisDoor doors, SimNode node, ShardId s
 
     protected override ValueTask<ProposeResult> AnswerAsync(ShardRequest question, CancellationToken stop) =>
         _keyspace!.AnswerAsync(question.Shard, question.Body, stop);
+
+    // The longest delays outlast a reservation.
+    private static long ReadDelay(Prng random) => random.Below(300) switch
+    {
+        0 => random.Between(2_000_000, 4_000_000),
+        < 60 => random.Between(0, 150_000),
+        _ => 0,
+    };
 
     private static void KeepLooking(SimDoorNode door, RedisKeyspace keyspace) => door.CreateTimer(
         _ =>

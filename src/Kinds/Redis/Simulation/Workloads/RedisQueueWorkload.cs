@@ -16,14 +16,23 @@ public sealed record RedisQueueWorkload() : RedisWorkload("queue")
 
     private int _elements;
 
+    /// <summary>True if a blocking pop names two queues, which lie in different slots.</summary>
+    public bool PopsFromTwo { get; init; }
+
+    /// <summary>True if the queues' front is the right end of their lists.</summary>
+    public bool IsReversed { get; init; }
+
     /// <inheritdoc/>
     public override string Name => "redis-queue";
+
+    private protected override bool CrossesSlots => PopsFromTwo;
 
     /// <inheritdoc/>
     public override void Settle(SimCluster cluster)
     {
+        if (CrossesSlots) { RunCalmly(cluster); }
         var random = new Prng(cluster.Seed).Split(Shard.Value);
-        SimNode[] members = [.. MembersOf(cluster)];
+        SimNode[] members = [.. MembersOf(cluster, Shard)];
         int left = 0;
         foreach (SimNode node in members)
         {
@@ -71,18 +80,24 @@ public sealed record RedisQueueWorkload() : RedisWorkload("queue")
         for (int i = 0; i < Keys; i++)
         {
             string queue = $"q{i}";
-            ReadEverywhere(cluster, ["LRANGE", queue, "0", "-1"], rest => NoteRead(cluster, "rest", queue, null, Numbers(rest)));
+            ReadEverywhere(cluster, ["LRANGE", queue, "0", "-1"], rest =>
+            {
+                if (IsReversed) { Array.Reverse((object?[])rest!); }
+                NoteRead(cluster, "rest", queue, null, Numbers(rest));
+            });
         }
     }
 
     private protected override void Ask(Session session)
     {
-        string queue = $"q{session.Random.Below(Keys)}";
+        int number = session.Random.Below(Keys);
+        (string queue, string pop) = ($"q{number}", IsReversed ? "RPOP" : "LPOP");
         switch (session.Random.Below(4))
         {
             case < 2: Push(session, queue); break;
-            case 2: Pop(session, queue, "LPOP", queue); break;
-            default: Pop(session, queue, "BLPOP", queue, session.Random.Chance(1, 2) ? "0.1" : "2"); break;
+            case 2: Pop(session, queue, pop, queue); break;
+            case 3 when PopsFromTwo: PopEither(session, "B" + pop, [queue, $"q{(number + 1) % Keys}"]); break;
+            default: Pop(session, queue, "B" + pop, queue, session.Random.Chance(1, 2) ? "0.1" : "2"); break;
         }
     }
 
@@ -97,7 +112,28 @@ public sealed record RedisQueueWorkload() : RedisWorkload("queue")
                 else { session.NotDone(push, answers[0].Fate); }
                 session.Idle();
             },
-            ["RPUSH", queue, Text(element)]);
+            [IsReversed ? "LPUSH" : "RPUSH", queue, Text(element)]);
+    }
+
+    // To the model it is a pop of each queue. Those before the one that has served it were empty.
+    private static void PopEither(Session session, string command, string[] queues)
+    {
+        HistoryOperation[] pops = [.. queues.Select(queue => session.Begin("pop", queue, alone: true))];
+        session.Send(
+            answers =>
+            {
+                object?[]? pair = (object?[]?)answers[0].Reply;
+                int served = pair is null ? queues.Length : Array.IndexOf(queues, pair[0]);
+                for (int i = 0; i < pops.Length; i++)
+                {
+                    if (answers[0].Fate != Fate.Done) { session.NotDone(pops[i], answers[0].Fate); }
+                    else if (i > served) { session.Refused(pops[i]); }
+                    else { session.Ok(pops[i], i == served ? Number(pair![1]) : null); }
+                }
+
+                session.Idle();
+            },
+            [command, .. queues, session.Random.Chance(1, 2) ? "0.1" : "2"]);
     }
 
     private static void Pop(Session session, string queue, params string[] command)

@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Quorate.Core;
 using Quorate.Redis.Machine;
+using Quorate.Replication;
 using Quorate.Simulation;
 using Quorate.Simulation.Checkers;
 
@@ -16,6 +17,10 @@ public abstract record RedisWorkload : SimWorkload
 {
     private static readonly TimeSpan LongestLife = TimeSpan.FromSeconds(3); // Of a key.
 
+    private static readonly TimeSpan CalmSpan = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan EndsWithin = TimeSpan.FromSeconds(20); // Far more than a door waits for locks.
+
+    private int[]? _calmNodes; // While every command must end: the positions of the nodes that the clients use.
     private int _busy;
     private int _processes;
 
@@ -33,6 +38,9 @@ public abstract record RedisWorkload : SimWorkload
     /// <summary>Milliseconds by which a key may end early or late, because a node must ask for the time.</summary>
     public int ClockErrorMillis { get; init; }
 
+    /// <summary>True if the run has no faults, so that every command must end from the start.</summary>
+    public bool HasNoFaults { get; init; }
+
     /// <inheritdoc/>
     public override History History { get; }
 
@@ -45,10 +53,15 @@ public abstract record RedisWorkload : SimWorkload
     /// <inheritdoc/>
     public override bool IsIdle => _busy == 0;
 
+    /// <summary>True if its commands use several slots. They meet late reads, and must end after healing.</summary>
+    private protected virtual bool CrossesSlots => false;
+
     /// <inheritdoc/>
     public override void Start(SimCluster cluster, long end)
     {
         Prng random = cluster.StreamFor($"{Name} of {Shard} at {cluster.Now}");
+        if (HasNoFaults) { _calmNodes ??= PositionsIn(cluster); }
+        else if (CrossesSlots) { cluster.RedisOf(Shard).HasLateReads = true; }
         for (int i = 0; i < Clients; i++) { new Session(this, cluster, end, random.Split((ulong)i)).Go(); }
     }
 
@@ -62,6 +75,7 @@ public abstract record RedisWorkload : SimWorkload
     /// <inheritdoc/>
     public override void Settle(SimCluster cluster)
     {
+        if (CrossesSlots) { RunCalmly(cluster); }
         TimeSpan within = LongestLife + TimeSpan.FromSeconds(10);
         if (cluster.MostClocksMayJump)
         {
@@ -82,7 +96,7 @@ public abstract record RedisWorkload : SimWorkload
     private protected void ReadEverywhere(SimCluster cluster, string[] command, Action<object?> take)
     {
         ShardId shard = cluster.LeaderOf(Shard)!.Core!.Keyspaces.Find(Shard)!.ShardOf(KeySlot.Of(Encoding.Latin1.GetBytes(command[1])));
-        foreach (SimNode node in MembersOf(cluster))
+        foreach (SimNode node in MembersOf(cluster, shard))
         {
             if (node.Core?.OpenLocalView(shard) is not { } view) { continue; }
             using (view)
@@ -98,6 +112,17 @@ public abstract record RedisWorkload : SimWorkload
         }
     }
 
+    /// <summary>Runs the clients on a healed cluster, where every command must succeed.</summary>
+    private protected void RunCalmly(SimCluster cluster)
+    {
+        _calmNodes = PositionsIn(cluster);
+        cluster.Run(CalmSpan, this);
+        _calmNodes = null;
+        cluster.Transactions?.Drain(EndsWithin);
+    }
+
+    private int[] PositionsIn(SimCluster cluster) => [.. MembersOf(cluster, Shard).Select(static node => node.Index)];
+
     // -1: nobody can tell now.
     private long ExpiringKeys(SimCluster cluster)
     {
@@ -112,9 +137,10 @@ public abstract record RedisWorkload : SimWorkload
     }
 
     /// <summary>The nodes that have a replica and can serve.</summary>
-    private protected IEnumerable<SimNode> MembersOf(SimCluster cluster)
+    private protected static IEnumerable<SimNode> MembersOf(SimCluster cluster, ShardId shard)
     {
-        NodeId[] members = [.. cluster.LeaderOf(Shard)?.Core?.StatusOf(Shard)?.Members.Select(static member => member.Node) ?? []];
+        ShardStatus? status = cluster.LeaderOf(shard)?.Core?.StatusOf(shard);
+        NodeId[] members = [.. status?.Members.Select(static member => member.Node) ?? []];
         return cluster.Nodes.Where(node => members.Contains(node.Id) && !node.IsLost);
     }
 
@@ -149,7 +175,8 @@ public abstract record RedisWorkload : SimWorkload
             _workload = workload;
             Cluster = cluster;
             Random = random;
-            _client = new SimRedisClient(cluster.RedisOf(workload.Shard), random.Split(1));
+            int? endpoint = workload._calmNodes is { } nodes ? nodes[random.Below(nodes.Length)] : null;
+            _client = new SimRedisClient(cluster.RedisOf(workload.Shard), random.Split(1), endpoint);
             _end = end;
             _process = workload._processes++;
         }
@@ -163,6 +190,8 @@ public abstract record RedisWorkload : SimWorkload
 
         /// <summary>True if what it has told its connection (WATCH) still holds.</summary>
         public bool IsConnected => _client.IsConnected;
+
+        private bool MustEnd => _workload._calmNodes is not null;
 
         /// <summary>Thinks, then asks the next question.</summary>
         public void Go() => Cluster.After(Random.Between(1_000, _workload.ThinkMillis * 2_000L), () =>
@@ -202,15 +231,22 @@ public abstract record RedisWorkload : SimWorkload
         public void Send(Action<Answer[]> done, params string[][] commands)
         {
             long most = (long)_workload.Patience.TotalMicroseconds;
-            _client.Send(commands, Random.Between(most / 10, most), replies => done([.. Enumerable.Range(0, commands.Length).Select(i => Judge(commands[i], replies, i))]));
+            long patience = MustEnd ? (long)EndsWithin.TotalMicroseconds : Random.Between(most / 10, most);
+            _client.Send(
+                commands, patience, replies => done([.. commands.Select((command, i) => Judge(command, replies, i))]));
         }
 
         private Answer Judge(string[] command, IReadOnlyList<object?>? replies, int index)
         {
+            Cluster.Demand(!MustEnd || replies?.Count > index, SimCheck.Liveness, $"{command[0]} has got no reply");
             if (replies is null) { return new(Fate.Refused, null); }
             if (index >= replies.Count) { return new(Fate.Unknown, null); }
             if (replies[index] is not SimRedisError error) { return new(Fate.Done, replies[index]); }
+            if (command[0] == "RENAME" && error.Text == "ERR no such key") { return new(Fate.Refused, null); }
             Cluster.Demand(error.IsRefusal, SimCheck.Answers, $"{string.Join(' ', command)} is answered {error.Text}");
+            Cluster.Demand(
+                !MustEnd || error.IsOvertaken, SimCheck.Liveness,
+                $"on a healthy cluster, {command[0]} has got {error.Text}");
             return new(Fate.Refused, null);
         }
 
