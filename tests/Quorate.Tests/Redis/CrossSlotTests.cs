@@ -82,9 +82,13 @@ public sealed class CrossSlotTests
         Assert.Equal(":0", await _client.Do("EXISTS b"));
     }
 
-    [Fact]
-    public async Task A_command_runs_again_if_a_key_changes_before_its_commit()
+    [Theory]
+    [InlineData(FeatureLevel.CrossSlotEffects - 1)]
+    [InlineData(FeatureLevel.CrossSlotEffects)]
+    public async Task A_command_runs_again_if_a_key_changes_before_its_commit(int level)
     {
+        _node.Level = level;
+        await _client.Do("DEL b");
         await _client.Do("RPUSH a 1");
         var other = new DoorClient(_keyspace);
         Task<string>? pushed = null;
@@ -98,9 +102,12 @@ public sealed class CrossSlotTests
             (":2", "*1 $1 1 *1 $1 0"), (await pushed!, await _client.DoTogether("LRANGE a 0 9", "LRANGE b 0 9")));
     }
 
-    [Fact]
-    public async Task Scripts_and_functions_use_keys_of_several_slots_with_their_users_rights()
+    [Theory]
+    [InlineData(FeatureLevel.CrossSlotEffects - 1)]
+    [InlineData(FeatureLevel.CrossSlotEffects)]
+    public async Task Scripts_and_functions_use_keys_of_several_slots_with_their_users_rights(int level)
     {
+        _node.Level = level;
         const string Move = "redis.call('decr',KEYS[1]);return(redis.call('incr',KEYS[2]))";
         string hash = (await _client.Do($"SCRIPT LOAD {Move}")).Split(' ')[1];
         await _client.Session.TakeAsync(Words(
@@ -148,8 +155,21 @@ public sealed class CrossSlotTests
     }
 
     [Fact]
-    public async Task What_is_too_large_or_may_block_is_refused_and_changes_nothing()
+    public async Task What_is_too_large_is_refused_and_changes_nothing()
     {
+        string value = new('x', 11_000_000);
+        await _client.DoTogether($"SET a {value}", $"SET c {value}");
+        Assert.Equal(
+            "-EXECABORT Transaction discarded because of: ERR a command across slots can write 20 MiB; split it, or "
+            + "give its keys one hash tag",
+            await Exec("RENAME a b", "RENAME c d"));
+        Assert.Equal("+OK :2", await _client.DoTogether("RENAME a b", "EXISTS b c d"));
+    }
+
+    [Fact]
+    public async Task During_an_upgrade_the_limits_of_the_earlier_release_apply()
+    {
+        _node.Level = FeatureLevel.CrossSlotEffects - 1;
         string half = new('x', 600_000);
         await _client.DoTogether($"SET a {half}", $"SET b {half}", "RPUSH c 1");
         Assert.Equal("-" + ScratchMachine.TooLarge, await _client.Do("BITOP OR d a b"));
@@ -186,8 +206,8 @@ public sealed class CrossSlotTests
         string value = new('x', 1_000_000);
         await _client.DoTogether($"SET a {value}", $"SET c {value}", $"SET d {value}");
         Assert.StartsWith(
-            "-EXECABORT Transaction discarded because of: ERR The results exceed 16 MiB",
-            await Exec(["INCR b", .. Enumerable.Repeat("MGET a c d", 6)]), StringComparison.Ordinal);
+            "-EXECABORT Transaction discarded because of: ERR ",
+            await Exec(["INCR b", .. Enumerable.Repeat("MGET a c d", 20)]), StringComparison.Ordinal);
         Assert.Equal(":3", await _client.Do("DEL a b c d"));
     }
 
@@ -206,7 +226,9 @@ public sealed class CrossSlotTests
             _node[3].LosesOutcomes = TransactionCommand.Decode(command.Span) is TransactionCommand.Decide;
         Assert.Equal("*2 :1 :1", await Exec("INCR a", "INCR b"));
 
-        // The commit record keeps no replies of this size. An error would be taken for a refusal.
+        // During an upgrade the shards compute the replies, and the commit record keeps none of this size. An error
+        // would be taken for a refusal.
+        _node.Level = FeatureLevel.CrossSlotEffects - 1;
         await _client.Do($"SET {{a}}big {new string('x', 100_000)}");
         await _client.DoTogether("MULTI", "GET {a}big", "INCR b");
         await _client.Session.TakeAsync(DoorClient.Words("EXEC"));

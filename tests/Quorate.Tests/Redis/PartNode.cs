@@ -36,6 +36,8 @@ internal sealed class PartNode(SpreadNode all, RedisKeyspace other) : INodeClien
 
     public NodeId Node => new(0xB2);
 
+    public DateTimeOffset AgreedTime => all.AgreedTime;
+
     public KeyspaceList Keyspaces => all.Keyspaces;
 
     public async ValueTask<ProposeResult?> AskAsync(ShardRequest question, CancellationToken cancellationToken = default)

@@ -38,9 +38,10 @@ public sealed class SpreadTests
             ("RENAME a d", "+OK"),
             ("RENAME d {d}2", "+OK"),
             ("SINTERSTORE a b c", ":0"),
-            ("BLPOP a b 0", Crossed),
-            ("SWAPDB 0 1", "-ERR 'swapdb' is not supported in a sharded keyspace, because it cannot run atomically "
-                + "across shards; use a keyspace without --shards"),
+            ("BLPOP a b 0.001", "*-1"),
+            ("SWAPDB 0 1", "+OK"),
+            ("DBSIZE", ":0"),
+            ("SWAPDB 0 1", "+OK"),
             ("EXISTS a", ":0"),
             ("SELECT 1", "+OK"),
             ("MSET a 1 b 2", "+OK"),
@@ -62,7 +63,8 @@ public sealed class SpreadTests
         Assert.Equal("+OK +QUEUED *1 *2 $2 99 $2 97", await client.DoTogether("MULTI", "JSON.MGET c a [0]", "EXEC"));
         Assert.Matches("^-ERR invalid JSON path", await client.Do("JSON.MGET a b ["));
         string keys = string.Join(' ', Enumerable.Range(0, 100));
-        Assert.Matches("^-ERR the path is too long", await client.Do($"JSON.MGET {keys} {large[..60_000]}"));
+        Assert.Matches(
+            "^-ERR the path is too long", await new DoorClient(_keyspace, isCluster: true).Do($"JSON.MGET {keys} {large[..60_000]}"));
     }
 
     // Goal: replies come in the order of the commands, whatever groups they are for, and each command sees all before it that is about its keys.

@@ -35,6 +35,31 @@ public sealed class TransactionBookTests
     }
 
     [Fact]
+    public void A_part_takes_over_the_locks_of_its_reservation_even_at_a_closed_gate()
+    {
+        LogIndex reserved = Prepare(1, Put("a", "never"), Put("b")).PreparedIn;
+        Send(new CloseGate(Gate.DrainOwner, GateLevel.Prepare));
+        var prepare = new Prepare(Id(2), 1, new(2), Part(Put("a", "new")));
+        Assert.Equal(TransactionStatus.Conflict, Send(prepare).Status);
+        TransactionReply vote = Send(prepare with { Reservation = new(Id(1), reserved) });
+        Assert.Equal((TransactionStatus.Done, 1, 1), (vote.Status, Counts.Prepared, Counts.Locks));
+        Settle(2, vote.PreparedIn);
+        Assert.Equal("1@2 a=new(2,2,1)", _shard.Ask("a"));
+    }
+
+    [Fact]
+    public void A_part_that_depends_on_its_reservation_aborts_if_that_was_released_meanwhile()
+    {
+        LogIndex reserved = Prepare(1, Put("a")).PreparedIn;
+        Settle(1, LogIndex.Zero);
+        Prepare(1, Put("a")); // A late duplicate.
+        var decide = new Decide(Id(2), 1, Part(Put("a", "new"))) { Reservation = new(Id(1), reserved) };
+        Assert.Equal(TransactionStatus.Aborted, Send(decide).Status);
+        Assert.Equal(TransactionStatus.Done, Send(decide with { Reservation = new(Id(1), LogIndex.Zero) }).Status);
+        Assert.Equal(0, Counts.Locks);
+    }
+
+    [Fact]
     public void A_late_duplicate_of_a_prepare_is_not_executed()
     {
         LogIndex first = Prepare(1, Put("a")).PreparedIn;

@@ -126,7 +126,9 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
         _isPolling = spec.IsPoll
             ? _isPolling || _specs.Count == 0
             : _isPolling && spec.IsReadOnly && !spec.HasAny(CommandTraits.Scripting);
-        Batch.Add(words);
+
+        // The shard lacks a script that has so far run only across slots.
+        Batch.Add(route == Route.Alone ? _keyspace.RecentScripts.Expand(words, session.Access.Caller) ?? words : words);
         _specs.Add(spec);
         _isBrief &= _specs.Count <= MaxBrief && IsBrief(spec, words);
         if (spec.HasAny(CommandTraits.ReadsClock) && session.ReadsHere) { _hasUnseen = true; }

@@ -16,24 +16,22 @@ public sealed class ShardListeners
     internal void Attach(ShardId shard, RedisKeyspace keyspace) => RelayOf(shard).To = keyspace;
 
     /// <summary>Says where this member's replica of a shard may have deleted keys.</summary>
-    internal DeletionTest DeletionsOf(ShardId shard) => RelayOf(shard).MayHaveDeleted;
+    internal DeletionTest DeletionsOf(ShardId shard) => RelayOf(shard).Deletions.MayHaveDeleted;
 
     private Relay RelayOf(ShardId shard) => _relays.GetOrAdd(shard, static id => new Relay(id));
 
     // The shards of a keyspace are applied in parallel, so the state of the command in progress is kept here.
     private sealed class Relay(ShardId shard) : IChangeListener
     {
-        private const int Buckets = 1024;
-
         private volatile RedisKeyspace? _to;
-        private volatile ulong[]? _deletedIn; // By slot, the last entry that has deleted a key.
-        private ulong _anyDeletedIn;
         private ulong _origin;
 
         public RedisKeyspace? To
         {
             set => _to = value;
         }
+
+        public RecentDeletions Deletions { get; } = new();
 
         public bool IsListening => _to is { IsListening: true };
 
@@ -46,14 +44,9 @@ public sealed class ShardListeners
         public void Changed(int database, ReadOnlySpan<byte> key, EventKind kind, ReadOnlySpan<byte> name) =>
             _to?.Changed(database, key, kind, name, shard, _origin);
 
-        public void Deleted(int slot, LogIndex entry)
-        {
-            if (slot == IChangeListener.AnySlot) { Volatile.Write(ref _anyDeletedIn, entry.Value); }
-            else { Volatile.Write(ref (_deletedIn ??= new ulong[Buckets])[slot % Buckets], entry.Value); }
-        }
+        public void Deleted(ulong hash, LogIndex entry) => Deletions.Add(hash, entry);
 
-        public bool MayHaveDeleted(int slot, LogIndex after) => Volatile.Read(ref _anyDeletedIn) > after.Value
-            || (_deletedIn is { } entries && Volatile.Read(ref entries[slot % Buckets]) > after.Value);
+        public void DeletedAny(LogIndex entry) => Deletions.AddAny(entry);
 
         public void Flushed(int database) => _to?.Flushed(database);
 

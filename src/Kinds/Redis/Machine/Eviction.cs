@@ -63,6 +63,7 @@ public static class Eviction
         {
             if (data.TryRemoveEmptied(MostAtOnce)) { continue; } // Nothing has to go for what is gone already.
             if (limit.Policy == EvictionPolicy.NoEviction) { break; }
+            if (data.IsWholeShardLocked) { return true; } // The first command after that transaction evicts for it.
             List<EvictionCandidate> some = Sample(data, random, Samples, NeedsEnd(limit.Policy));
             if (some.Count == 0) { break; }
             EvictionCandidate gone = limit.Policy == EvictionPolicy.VolatileTtl ? some.MinBy(static one => one.Deadline)
@@ -79,6 +80,7 @@ public static class Eviction
     internal static List<EvictionCandidate> Sample(Dataset data, Prng random, int count, bool needsEnd)
     {
         var found = new List<EvictionCandidate>();
+        if (data.IsWholeShardLocked) { return found; }
         int database = data.Database;
         int first = random.Below(StateHead.Databases);
         for (int i = 0; i < StateHead.Databases && found.Count == 0; i++)

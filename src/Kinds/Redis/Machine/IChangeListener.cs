@@ -9,9 +9,6 @@ namespace Quorate.Redis.Machine;
 /// </remarks>
 public interface IChangeListener
 {
-    /// <summary>Stands for all slots in <see cref="Deleted"/>.</summary>
-    const int AnySlot = -1;
-
     /// <summary>False if nobody wants to know; then nothing is told but of keys that have ended or had to make room, which are counted.</summary>
     bool IsListening { get; }
 
@@ -30,8 +27,13 @@ public interface IChangeListener
     /// <param name="name">Redis' name for it, such as <c>lpush</c>.</param>
     void Changed(int database, ReadOnlySpan<byte> key, EventKind kind, ReadOnlySpan<byte> name);
 
-    /// <summary>An entry may have deleted a key of a slot. Only a sharded keyspace reports this.</summary>
-    void Deleted(int slot, LogIndex entry)
+    /// <summary>An entry may have deleted the key with a hash. Only a sharded keyspace reports this.</summary>
+    void Deleted(ulong hash, LogIndex entry)
+    {
+    }
+
+    /// <summary>Any key may have been deleted up to an entry.</summary>
+    void DeletedAny(LogIndex entry)
     {
     }
 

@@ -66,7 +66,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     {
         _cache.Clear();
         listener?.Renewed();
-        listener?.Deleted(IChangeListener.AnySlot, new(ulong.MaxValue)); // The entry of this state is unknown here.
+        listener?.DeletedAny(new(ulong.MaxValue)); // The entry of this state is unknown here.
         _isNewlyOpen = true;
         _subscribersDue = new SubscriberTable(store).NextExpiry;
         _head = StateHead.Read(store);
@@ -501,7 +501,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
         data.Index = command.Index;
         if (_isNewlyOpen)
         {
-            listener?.Deleted(IChangeListener.AnySlot, command.Index);
+            listener?.DeletedAny(command.Index);
             _isNewlyOpen = false;
         }
 

@@ -147,8 +147,13 @@ internal sealed class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[] jobs)
         }
 
         // A script may have reached a limit only because its keys were read at different moments.
-        return await ConfirmAsync(draft.Checks()).ConfigureAwait(false)
-            ?? (status == DraftStatus.Done ? CommitResult.Done : new(TransactionStatus.Invalid, draft.Error));
+        CommitResult? doubt = await ConfirmAsync(draft.Checks()).ConfigureAwait(false);
+        if (status != DraftStatus.Done) { return doubt ?? new(TransactionStatus.Invalid, draft.Error); }
+
+        // A shard that deletes many keys cannot confirm an absent one by a view, but it can under a lock.
+        return doubt == Changed && _reservation is not null
+            ? await CommitAsync(draft).ConfigureAwait(false)
+            : doubt ?? CommitResult.Done;
     }
 
     private async ValueTask<CommitResult> CommitAsync(Draft draft)
@@ -166,7 +171,10 @@ internal sealed class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[] jobs)
         DraftScripts? scripts = Array.Exists(jobs, static job => job.HasScripts) ? keyspace.Interpreters.Rent() : null;
         _draft = new(sources, new(
             clock.GetUtcNow().ToUnixTimeMilliseconds(), _mayWrite ? clock.NextRandom() : (ulong)clock.GetTimestamp(),
-            keyspace.Node.Level, Allowance, keyspace.CommandMemoryLimit));
+            keyspace.Node.Level, Allowance, keyspace.CommandMemoryLimit)
+        {
+            ConsumerPolls = keyspace.ConsumerPolls,
+        });
         try
         {
             status = _draft.Run(_drafted, scripts);

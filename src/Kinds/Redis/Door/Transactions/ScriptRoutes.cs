@@ -1,3 +1,4 @@
+using System.Text;
 using Quorate.Redis.Machine;
 
 namespace Quorate.Redis.Door;
@@ -55,26 +56,34 @@ internal sealed class ScriptRoutes
     /// <summary>Notes that a script has run to its end in its shard.</summary>
     public void NoteStayed(Arguments words)
     {
-        ulong hash = MurmurHash.Compute(words[1]);
-        if (StateOf(hash) == State.Unknown) { Set(hash, State.Stays); }
+        ulong[] hashes = HashesOf(words);
+        if (Array.TrueForAll(hashes, hash => StateOf(hash) <= State.Stays)) { Set(hashes, State.Stays); }
     }
 
     /// <summary>Notes that a script has needed another slot.</summary>
-    public void NoteCrossed(Arguments words) => Set(MurmurHash.Compute(words[1]), State.Crossed);
+    public void NoteCrossed(Arguments words) => Set(HashesOf(words), State.Crossed);
 
     /// <summary>Notes which slot a script has used in a draft.</summary>
     public void NoteDraft(CommandSpec spec, Arguments words, int used)
     {
         int declared = CommandSlot.Of(spec, words);
-        if (declared >= 0 && used == declared) { Set(MurmurHash.Compute(words[1]), State.HasCrossed); }
+        if (declared >= 0 && used == declared) { Set(HashesOf(words), State.HasCrossed); }
     }
+
+    // A client that has sent a script with EVAL calls it by its SHA-1 afterwards.
+    private static ulong[] HashesOf(Arguments words) => CommandTable.Resolve(words)!.Name is "eval" or "eval_ro"
+        ? [MurmurHash.Compute(words[1]), MurmurHash.Compute(Encoding.ASCII.GetBytes(RedisPart.HashOfScript(words[1])))]
+        : [MurmurHash.Compute(words[1])];
 
     private State StateOf(ulong hash) =>
         Volatile.Read(ref EntryOf(hash)) is var entry && (entry | StateBits) == (hash | StateBits)
             ? (State)(entry & StateBits)
             : State.Unknown;
 
-    private void Set(ulong hash, State state) => Volatile.Write(ref EntryOf(hash), (hash & ~StateBits) | (ulong)state);
+    private void Set(ulong[] hashes, State state)
+    {
+        foreach (ulong hash in hashes) { Volatile.Write(ref EntryOf(hash), (hash & ~StateBits) | (ulong)state); }
+    }
 
     private ref ulong EntryOf(ulong hash) => ref _table.Value[(hash >> 32) % Entries];
 }

@@ -33,7 +33,7 @@ internal static class DatabaseCommands
         }
 
         call.Data.IsHeadChanged = true;
-        call.Data.Deletions?.Deleted(IChangeListener.AnySlot, call.Data.Index);
+        call.Data.Deletions?.DeletedAny(call.Data.Index);
         if (call.Runner.IsAtomic && call.Data.Draft is null && first != second)
         {
             WatchBook.NoteSwap(call.Data, (int)first, (int)second);

@@ -145,7 +145,9 @@ public static class StreamReads
 
             if (after[i] is null && !stream.HasBehind(group.Last))
             {
-                if (call.IsLegacy) { continue; }
+                bool isSeen =
+                    call.Data.Draft is not null && group.TryNotePoll(group.FindConsumer(call[options.Group + 1]));
+                if (call.IsLegacy || isSeen) { continue; }
                 StreamGroupCommands.Consumer(call, entry, group, call[options.Group + 1]); // It exists, and was seen.
                 group.Save();
                 continue;

@@ -32,14 +32,15 @@ public sealed class Draft : IChangeListener
     /// <summary>How many times its allowance a command may hold while it runs, such as in Lua's memory.</summary>
     private const int WorkingFactor = 8;
 
-    private const int EffectOverhead = 12;
-    private const long MaxEffectBytes = 18 * 1024 * 1024; // A little more than the largest MSET.
+    private const int EventOverhead = 80;
+    private const long MaxEffectBytes = 20 * 1024 * 1024; // More than the largest command.
 
     private readonly ShardSources _sources;
     private readonly DraftOptions _options;
     private readonly Dataset _data;
     private readonly List<DraftShard> _shards = [];
     private DraftJob? _job;
+    private byte[] _eventName = [];
     private long _bytes;
 
     /// <summary>Creates a draft.</summary>
@@ -54,6 +55,7 @@ public sealed class Draft : IChangeListener
             Draft = this,
             Listener = this,
             Level = options.Level,
+            ConsumerPolls = options.ConsumerPolls,
         };
         _data.SetTime(shardClock: 0, options.UnixTime);
     }
@@ -69,9 +71,6 @@ public sealed class Draft : IChangeListener
 
     /// <inheritdoc/>
     bool IChangeListener.IsListening => true;
-
-    /// <inheritdoc/>
-    bool IChangeListener.WantsNewKeys => true;
 
     /// <summary>The shards on which the run depends, or which it changes.</summary>
     internal IEnumerable<DraftShard> Used => _shards.Where(static shard => shard.IsUsed);
@@ -138,19 +137,8 @@ public sealed class Draft : IChangeListener
     }
 
     /// <inheritdoc/>
-    void IChangeListener.Changed(int database, ReadOnlySpan<byte> key, EventKind kind, ReadOnlySpan<byte> name)
-    {
-        if (kind == EventKind.Miss) { return; }
-        Take(key.Length + DraftShard.KeyOverhead);
-        var effect = new Effect(EffectKind.Event)
-        {
-            Database = database,
-            Number = (ulong)kind,
-            Key = key.ToArray(),
-            Value = name.ToArray(),
-        };
-        ShardOf(KeySlot.Of(key)).Report(effect, _job!.Origin);
-    }
+    void IChangeListener.Changed(int database, ReadOnlySpan<byte> key, EventKind kind, ReadOnlySpan<byte> name) =>
+        throw new InvariantException("an event has bypassed RecordEvent");
 
     /// <inheritdoc/>
     void IChangeListener.Published(ReadOnlySpan<byte> channel, ReadOnlySpan<byte> message, bool isSharded)
@@ -237,23 +225,30 @@ public sealed class Draft : IChangeListener
     }
 
     /// <summary>Records that a row is written, or deleted if the value is null.</summary>
-    /// <returns>The effect; null if the shard needs none, because it derives the row or never has it.</returns>
-    internal Effect? RecordRow(byte[] row, byte[]? value)
+    /// <returns>The effect that a later write of the row cancels, or null.</returns>
+    internal Effect? RecordRow(byte[] row, byte[]? value, Row? before)
     {
         if (!row.AsSpan().StartsWith(StoreRows.Lower)) { return null; }
         DraftShard shard = ShardOf(StoreRows.SlotIn(row));
-        Effect effect;
-        if (StoreRows.RowsIn(row) is not { } rows) { effect = shard.RecordOf(row, value); }
-        else
-        {
-            if (!StateHead.IsDrafted(rows)) { shard.NoteWrite(shard.OwnerOf(rows)); }
-            else if (value is null) { return null; }
-            else { shard.Part.Needs |= PartNeeds.Space; }
-            effect = new(value is null ? EffectKind.Delete : EffectKind.Put) { Key = row, Value = value };
-        }
-
+        shard.SetOrigin(_job!.Origin);
+        if (StoreRows.RowsIn(row) is not { } rows) { return shard.AddRecord(row, value, before); }
+        if (!StateHead.IsDrafted(rows)) { shard.NoteWrite(shard.OwnerOf(rows)); }
+        else if (value is null) { return null; }
+        else { shard.Part.Needs |= PartNeeds.Space; }
+        var effect = new Effect(value is null ? EffectKind.Delete : EffectKind.Put) { Key = row, Value = value };
         shard.Part.Effects.Add(effect);
         return effect;
+    }
+
+    /// <summary>Records a keyspace event. The shard reports new keys itself, when it stores their records.</summary>
+    internal void RecordEvent(Entry entry, EventKind kind, ReadOnlySpan<byte> name)
+    {
+        if (kind == EventKind.Miss) { return; }
+        DraftShard shard = ShardOf(entry.Slot);
+        Take(EventOverhead + (shard.Part.UsesShard ? entry.Key.Length : 0));
+        if (!name.SequenceEqual(_eventName)) { _eventName = name.ToArray(); }
+        shard.SetOrigin(_job!.Origin);
+        shard.AddEvent(entry, kind, _eventName);
     }
 
     /// <summary>Records that a range of rows is deleted.</summary>
@@ -365,9 +360,7 @@ public sealed class Draft : IChangeListener
     private void CheckSize()
     {
         if (_bytes <= MaxEffectBytes) { return; }
-        long bytes = _shards.SelectMany(static shard => shard.Part.Effects)
-            .Sum(static effect => (long)effect.Key.Length + effect.Value.Length + EffectOverhead);
-        if (bytes > MaxEffectBytes)
+        if (_shards.Sum(static shard => shard.Part.Length) > MaxEffectBytes && MustCommit)
         {
             throw new LimitReachedException(
                 $"ERR a command across slots can write {MaxEffectBytes >> 20} MiB; split it, or give its keys one hash "

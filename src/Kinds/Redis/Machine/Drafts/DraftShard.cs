@@ -31,6 +31,7 @@ internal sealed class DraftShard(ShardSource source)
         if (Part.UsesShard || Find(entry.Database, entry.Hash, entry.Key) is not null) { return false; }
         var key = new PartKey(entry.Database, entry.Key.ToArray(), PartKey.StampOf(entry))
         {
+            Number = Part.Keys.Count + 1,
             WasDue = isDue,
             IsStream = entry.Head.Type == KeyType.Stream,
             Next = _byHash.GetValueOrDefault(entry.Hash),
@@ -52,23 +53,49 @@ internal sealed class DraftShard(ShardSource source)
         else { key.IsWritten = true; }
     }
 
-    /// <summary>Returns the effect that writes or deletes the record in a key's row.</summary>
-    public Effect RecordOf(byte[] row, byte[]? record)
+    /// <summary>Adds the effect that writes or deletes the record in a key's row.</summary>
+    /// <param name="row">The row.</param>
+    /// <param name="record">Its value, or null.</param>
+    /// <param name="before">What the draft has written there before, or null.</param>
+    /// <returns>The effect, if a later write may cancel it. The shard must see each creation and deletion.</returns>
+    public Effect? AddRecord(byte[] row, byte[]? record, Row? before)
     {
         int database = 0;
         while (Head[database].Number != StoreRows.DatabaseIn(row)) { database++; }
         ReadOnlyMemory<byte> name = row.AsMemory(row.Length - StoreRows.KeyIn(row).Length);
         PartKey? key = Find(database, StoreRows.HashIn(row), name.Span);
         NoteWrite(key);
-        if (record is not null && key is not { Stamp: not 0 }) { Part.Needs |= PartNeeds.Space; }
-        return new(EffectKind.Record) { Database = database, Key = name, Value = record };
+        bool existed = before is null ? !Part.UsesShard && key is { Stamp: not 0 } : before.Value is not null;
+        if (record is not null && !existed) { Part.Needs |= PartNeeds.Space; }
+        var effect = new Effect(EffectKind.Record)
+        {
+            Database = database,
+            KeyNumber = key?.Number ?? 0,
+            Key = name,
+            Value = record,
+        };
+        Part.Effects.Add(effect);
+        return existed && record is not null ? effect : null;
     }
 
-    /// <summary>Adds an effect that clients can notice, with the origin of its command.</summary>
-    public void Report(Effect effect, ulong origin)
+    /// <summary>Adds a keyspace event.</summary>
+    public void AddEvent(Entry entry, EventKind kind, byte[] name)
+    {
+        PartKey? key = Find(entry.Database, entry.Hash, entry.Key);
+        Part.Effects.Add(new(EffectKind.Event)
+        {
+            Database = entry.Database,
+            Number = (ulong)kind,
+            KeyNumber = key?.Number ?? 0,
+            Key = key?.Name ?? entry.Key.ToArray(),
+            Value = name,
+        });
+    }
+
+    /// <summary>Makes the next effects those of a client; see <see cref="CommandBatch.Origin"/>.</summary>
+    public void SetOrigin(ulong origin)
     {
         if (origin != _origin) { Part.Effects.Add(new(EffectKind.Origin) { Number = _origin = origin }); }
-        Part.Effects.Add(effect);
     }
 
     private PartKey? Find(int database, ulong hash, ReadOnlySpan<byte> name)
@@ -96,7 +123,11 @@ public sealed class DraftScripts
 /// <param name="Level">The feature level of the members.</param>
 /// <param name="Allowance">The bytes for its keys, changed rows and replies.</param>
 /// <param name="MemoryLimit">The setting <c>command-memory-limit</c>.</param>
-public readonly record struct DraftOptions(long UnixTime, ulong Seed, int Level, long Allowance, long MemoryLimit);
+public readonly record struct DraftOptions(long UnixTime, ulong Seed, int Level, long Allowance, long MemoryLimit)
+{
+    /// <inheritdoc cref="StructureReader.ConsumerPolls"/>
+    public IConsumerPolls? ConsumerPolls { get; init; }
+}
 
 /// <summary>A part of a transaction, for its shard.</summary>
 /// <param name="Shard">The shard.</param>

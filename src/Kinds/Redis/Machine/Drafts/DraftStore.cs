@@ -76,15 +76,17 @@ internal sealed class DraftStore(Draft draft) : IStoreWriter
 
     private void Write(byte[] key, byte[]? value)
     {
-        if ((_written ??= new()).Find(key) is { } old) { Remove(old); }
-        _written.Add(new(key, value, draft.RecordRow(key, value)));
+        Row? before = (_written ??= new()).Find(key);
+        if (before is not null) { Remove(before); }
+        _written.Add(new(key, value, draft.RecordRow(key, value, before)));
     }
 
     private void Remove(Row row)
     {
         _written!.Remove(row);
-        row.Effect?.Cancel();
-        draft.Take(-(row.Key.Length + (row.Value?.Length ?? 0)));
+        if (row.Effect is null) { return; }
+        row.Effect.Cancel();
+        draft.Take(-(row.Key.Length + (row.Value?.Length ?? 0) + (RowOverhead / 2))); // The empty effect stays.
     }
 
     private sealed class ShardRows(Draft draft) : IStoreReader

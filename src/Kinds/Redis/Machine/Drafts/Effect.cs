@@ -40,6 +40,8 @@ internal enum EffectKind : byte
 /// <param name="kind">What it does.</param>
 internal sealed class Effect(EffectKind kind)
 {
+    private const int Overhead = 10;
+
     /// <summary>What it does.</summary>
     public EffectKind Kind { get; private set; } = kind;
 
@@ -49,22 +51,29 @@ internal sealed class Effect(EffectKind kind)
     /// <summary>See <see cref="EffectKind"/>.</summary>
     public ulong Number { get; init; }
 
+    /// <summary>The position of its key among the part's keys, from 1; or 0 if the key is stored with it.</summary>
+    public int KeyNumber { get; init; }
+
     /// <summary>A client's key, a row or a channel.</summary>
     public ReadOnlyMemory<byte> Key { get; set; }
 
     /// <summary>See <see cref="EffectKind"/>.</summary>
     public ReadOnlyMemory<byte> Value { get; set; }
 
+    /// <summary>About the size of its encoding.</summary>
+    public int Length => Kind == EffectKind.Canceled ? 0 : (KeyNumber == 0 ? Key.Length : 0) + Value.Length + Overhead;
+
     /// <summary>Reads an effect. Returns null if it is malformed.</summary>
-    public static Effect? Read(ReadOnlyMemory<byte> bytes, ref ByteReader reader)
+    public static Effect? Read(ReadOnlyMemory<byte> bytes, List<PartKey> keys, ref ByteReader reader)
     {
         var effect = new Effect((EffectKind)reader.U8())
         {
             Database = reader.U8(),
             Number = reader.VarUInt(),
-            Key = Slice(bytes, ref reader),
-            Value = Slice(bytes, ref reader),
+            KeyNumber = reader.Count(keys.Count),
         };
+        effect.Key = effect.KeyNumber == 0 ? Slice(bytes, ref reader) : keys[effect.KeyNumber - 1].Name;
+        effect.Value = Slice(bytes, ref reader);
         return !reader.Failed && effect.Database < StateHead.Databases && effect.IsWellFormed() ? effect : null;
     }
 
@@ -85,7 +94,8 @@ internal sealed class Effect(EffectKind kind)
         to.U8((byte)Kind);
         to.U8((byte)Database);
         to.VarUInt(Number);
-        to.Bytes(Key.Span);
+        to.VarUInt((ulong)KeyNumber);
+        if (KeyNumber == 0) { to.Bytes(Key.Span); }
         to.Bytes(Value.Span);
     }
 

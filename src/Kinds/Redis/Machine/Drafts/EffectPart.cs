@@ -55,6 +55,9 @@ internal sealed class PartKey(int database, ReadOnlyMemory<byte> name, ulong sta
     /// <summary>True if the key was a stream.</summary>
     public bool IsStream { get; init; }
 
+    /// <inheritdoc cref="Effect.KeyNumber"/>
+    public int Number { get; init; }
+
     /// <summary>Another key of the draft with the same hash.</summary>
     public PartKey? Next { get; init; }
 
@@ -69,7 +72,7 @@ internal sealed class PartKey(int database, ReadOnlyMemory<byte> name, ulong sta
 /// part     format u8 (3) | needs u8 | last slot varuint | n x key | n x watched key | effects to the end
 /// key      database u8 | name bytes | stamp varuint | is written bool | was due bool
 /// watched  database u8 | name bytes | version varuint
-/// effect   kind u8 | database u8 | number varuint | key bytes | value bytes
+/// effect   kind u8 | database u8 | number varuint | key number varuint | key bytes if that is 0 | value bytes
 /// </code>
 /// </remarks>
 /// <param name="lastSlot">See <see cref="CommandBatch.LastSlot"/>.</param>
@@ -78,6 +81,7 @@ internal sealed class EffectPart(int lastSlot)
     /// <summary>The first byte. Those of a <see cref="RedisPart"/> are lower.</summary>
     public const byte Format = 3;
 
+    private const int KeyOverhead = 12;
     private const int MaxKeyLocks = TransactionLimits.MaxLocks / 5; // A part with more keys locks its whole shard.
 
     /// <summary>See <see cref="CommandBatch.LastSlot"/>.</summary>
@@ -100,6 +104,10 @@ internal sealed class EffectPart(int lastSlot)
 
     /// <summary>True if the stamps do not show every change that matters to the draft.</summary>
     public bool NeedsReservation => UsesShard || Keys.Exists(static key => key.HasReadGroups);
+
+    /// <summary>About the size of its encoding.</summary>
+    public long Length =>
+        Keys.Sum(static key => (long)key.Name.Length + KeyOverhead) + Effects.Sum(static effect => (long)effect.Length);
 
     /// <summary>True if an encoded part adds data.</summary>
     public static bool NeedsSpace(ReadOnlySpan<byte> part) =>
@@ -128,7 +136,7 @@ internal sealed class EffectPart(int lastSlot)
 
         while (reader.Remaining > 0 && !reader.Failed)
         {
-            if (Effect.Read(bytes, ref reader) is not { } effect) { return null; }
+            if (Effect.Read(bytes, part.Keys, ref reader) is not { } effect) { return null; }
             part.Effects.Add(effect);
         }
 
@@ -138,9 +146,7 @@ internal sealed class EffectPart(int lastSlot)
     /// <summary>Writes the part for Prepare or Decide.</summary>
     public ReadOnlyMemory<byte> Encode()
     {
-        var to = new ByteWriter(
-            64 + Keys.Sum(static key => key.Name.Length + 16)
-            + Effects.Sum(static effect => effect.Key.Length + effect.Value.Length + 12));
+        var to = new ByteWriter(64 + (int)Length);
         to.U8(Format);
         to.U8((byte)Needs);
         to.VarUInt((ulong)lastSlot);

@@ -72,13 +72,13 @@ internal sealed class EffectPartRunner(RedisMachine machine) : ITransactionParts
     private static void Report(Effect effect, IChangeListener listener)
     {
         var kind = (EventKind)(int)effect.Number;
-        if (kind == EventKind.New ? listener.WantsNewKeys : kind == EventKind.Expired || listener.IsListening)
+        if (kind == EventKind.Expired || listener.IsListening)
         {
             listener.Changed(effect.Database, effect.Key.Span, kind, effect.Value.Span);
         }
     }
 
-    // The effects list the rows and the events themselves, so the record is stored without either.
+    // The effects list the rows that go, because a renamed key keeps its collection.
     private static void StoreRecord(Effect effect, Dataset data, Func<ulong, ulong> rowsOf)
     {
         data.Begin();
@@ -93,9 +93,7 @@ internal sealed class EffectPartRunner(RedisMachine machine) : ITransactionParts
 
         KeyHead head = KeyHead.Read(effect.Value.Span, out int offset);
         entry.Head = head with { Rows = rowsOf(head.Rows) };
-        (IChangeListener? listener, data.Listener) = (data.Listener, null);
         data.Save(entry, effect.Value.Span[offset..]);
-        data.Listener = listener;
     }
 
     private void Apply(EffectPart part, Dataset data, ulong seed)

@@ -3,10 +3,10 @@ using Quorate.StateMachines.Transactions;
 
 namespace Quorate.Redis.Machine;
 
-/// <summary>True if a shard may have deleted a key of a slot after an entry.</summary>
-/// <param name="slot">The slot.</param>
+/// <summary>True if a shard may have deleted a key after an entry.</summary>
+/// <param name="hash">The key's hash in that shard.</param>
 /// <param name="entry">The entry.</param>
-public delegate bool DeletionTest(int slot, LogIndex entry);
+public delegate bool DeletionTest(ulong hash, LogIndex entry);
 
 /// <summary>
 /// Confirms what a draft has read in one shard, by a view that was requested after all its reads. If every shard
@@ -88,7 +88,7 @@ public sealed class ReadCheck
             Entry entry = data.Find(key.Database, key.Name);
 
             // A key that is absent in both views may have existed between them.
-            if (PartKey.StampOf(entry) != key.Stamp || (!entry.IsThere && mayHaveDeleted(entry.Slot, _readAt)))
+            if (PartKey.StampOf(entry) != key.Stamp || (!entry.IsThere && mayHaveDeleted(entry.Hash, _readAt)))
             {
                 return SourceStatus.Changed;
             }

@@ -38,7 +38,7 @@ internal sealed class RowSet
 /// <summary>A row of a <see cref="RowSet"/>.</summary>
 /// <param name="Key">Its key.</param>
 /// <param name="Value">Its value; null for a row that a draft has deleted.</param>
-/// <param name="Effect">What writes the row in its shard, if a draft has written it.</param>
+/// <param name="Effect">The effect that a later write of the row cancels, or null.</param>
 internal sealed record Row(byte[] Key, byte[]? Value, Effect? Effect = null)
 {
     /// <summary>True if one key sorts before another.</summary>

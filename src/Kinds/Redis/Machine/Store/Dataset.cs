@@ -1,5 +1,6 @@
 using Quorate.Core;
 using Quorate.StateMachines.Common;
+using Quorate.StateMachines.Transactions;
 
 namespace Quorate.Redis.Machine;
 
@@ -109,6 +110,9 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
     /// <summary>True if commands must look for the locks of transactions across shards.</summary>
     public bool ChecksLocks => head.HasLocks && !IgnoresLocks;
 
+    /// <summary>True if a transaction has locked every key.</summary>
+    public bool IsWholeShardLocked => head.HasLocks && LockTable.Blocks(store, LockTable.WholeShard, isWrite: true);
+
     /// <summary>Keys that were looked for and are there.</summary>
     public int Found { get; private set; }
 
@@ -202,7 +206,7 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
         (_headBefore, _wasHeadChanged, _listener, _madeBefore) =
             (head.Clone(), IsHeadChanged, Listener, Journal?.Made ?? 0);
         _limitBefore = Limit is { } limit ? (limit, limit.Bytes, limit.Policy, limit.Used) : default;
-        Listener = Listener is null ? null : new HeldChanges(Listener);
+        Listener = Listener is null || Draft is not null ? Listener : new HeldChanges(Listener);
     }
 
     /// <summary>Ends it.</summary>
@@ -369,6 +373,12 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
     /// <param name="entry">The key.</param>
     public void Notify(EventKind kind, ReadOnlySpan<byte> name, Entry entry)
     {
+        if (Draft is not null)
+        {
+            Draft.RecordEvent(entry, kind, name);
+            return;
+        }
+
         if (Listener is { } listener && (kind is EventKind.Expired or EventKind.Evicted || listener.IsListening)) { listener.Changed(entry.Database, entry.Key, kind, name); }
         Keep(entry.Database, name, entry);
     }
@@ -390,7 +400,7 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
             return;
         }
 
-        Deletions?.Deleted(IChangeListener.AnySlot, Index);
+        Deletions?.DeletedAny(Index);
         if (head[database].Keys > 0) { Keep(database, "flushdb"u8); }
         bool isAll = _undo is null; // A script's flush can be undone: the keys go later.
         isAll &= !head.HasOutcomes; // They lie between the keys, and must stay.
@@ -477,7 +487,7 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
         KeyOf(entry);
         Writer.Delete(_row.Written);
         Cache?.Forget(_row.Written);
-        Deletions?.Deleted(entry.Slot, Index);
+        Deletions?.Deleted(entry.Hash, Index);
         Plan(entry, old, default);
         Count(entry, old, default);
         entry.Clear();
