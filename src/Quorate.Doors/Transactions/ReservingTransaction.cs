@@ -55,7 +55,8 @@ internal sealed class ReservingTransaction
     /// <summary>Makes one attempt to commit. Without a reservation, it gives up at the first lock.</summary>
     /// <param name="parts">The parts.</param>
     /// <param name="dependent">The shards whose parts are right only if their reservations have held.</param>
-    public async Task<TransactionOutcome> CommitAsync(ImmutableArray<PlannedPart> parts, IReadOnlySet<ShardId> dependent)
+    public async Task<TransactionOutcome> CommitAsync(
+        ImmutableArray<PlannedPart> parts, IReadOnlySet<ShardId> dependent)
     {
         var attempt = new TransactionAttempt(_driver.NextAttempt(), _age, [.. parts.Select(WithReservation)], null);
         TransactionOutcome outcome = await RunAsync(attempt, waitsForLocks: _reserved.Count > 0).ConfigureAwait(false);
@@ -110,7 +111,11 @@ internal sealed class ReservingTransaction
         while (attempt.Outcome is null)
         {
             bool resolves = attempt.Commands[0].Command is TransactionCommand.Resolve;
-            if (attempt.WaitsFor is { } shard) { await _wait.PauseAsync(resolves ? null : shard).ConfigureAwait(false); }
+            if (attempt.WaitsFor is { } shard)
+            {
+                await _wait.PauseAsync(resolves ? null : shard).ConfigureAwait(false);
+            }
+
             TransactionReply[] replies = await SendAsync(attempt.Commands).ConfigureAwait(false);
             attempt.Advance(replies, mayWait: (waitsForLocks || resolves) && _wait.HasTime);
         }

@@ -135,7 +135,8 @@ internal sealed class TransactionDriver(INodeClient node, DoorScheduler schedule
     {
         if (!TryClaim(request, parts, out ShardCommand? claim)) { return new(TransactionStatus.Unavailable, []); }
         var attempt = new TransactionAttempt(
-            NextAttempt(), age, parts, request.Client, request.Memory?.LimitOfEach(parts.Length), claim, request.Cursor);
+            NextAttempt(), age, parts, request.Client, request.Memory?.LimitOfEach(parts.Length), claim,
+            request.Cursor);
 
         // The node's thread that ends a round may begin the next, unless that runs a caller's code or takes long.
         bool isBrief = request is { BeforeRound: null, AfterRound: null }

@@ -13,7 +13,7 @@ public sealed class LockSet
     private SortedDictionary<byte[], byte[]>? _notes;
 
     /// <summary>
-    /// True if the locks only keep writers away. They are granted as requested, but held as shared ones, so reads go on.
+    /// True if the locks only keep writers away. They are granted as requested, but held as shared ones.
     /// </summary>
     public bool IsReservation { get; set; }
 

@@ -273,8 +273,8 @@ public sealed class TransactionBook : IShardTransactions
             store, parts.OutcomePrefix(client.Slot), client.Id, clock, new(reply.Status) { Results = results });
     }
 
-    // Returns false if the command depends on a reservation that recovery has released. A late duplicate may have stored
-    // that part again, in another entry.
+    // Returns false if the command depends on a reservation that recovery has released. A late duplicate may have
+    // stored that part again, in another entry.
     private static bool TryFindReservation(Settlement? reservation, IStoreReader store, out StoredPart? part)
     {
         part = reservation is { } named ? StoredPart.Find(store, named.Attempt) : null;

@@ -56,7 +56,7 @@ public sealed class DraftTests
         var random = new Prng(seed);
         var whole = new FakeNode(RedisKind.Machine) { Started = _node[0].Started };
         var expected = new DoorClient(
-            new(whole, new ShardListeners(), whole.Keyspaces.All[0].Name, RedisKind.Machine.Id));
+            new(whole, new ShardListeners(), whole.Keyspaces.All.Single().Name, RedisKind.Machine.Id));
         DoorClient sharded = isAway ? ClientWithoutShards(out _) : _client;
         foreach (DoorClient client in (DoorClient[])[expected, sharded])
         {
@@ -65,17 +65,22 @@ public sealed class DraftTests
 
         for (int round = 0; round < 400; round++)
         {
-            string[] lines = [.. Enumerable.Range(0, random.Between(1, 6)).Select(_ => RandomCommand(random))];
+            string[] lines = [.. Enumerable.Range(0, 1 + random.Below(6)).Select(_ => RandomCommand(random))];
             lines = random.Chance(2, 3) ? ["MULTI", .. lines, "EXEC"] : lines;
             string shown = string.Join('|', lines.Select(static line => line[..Math.Min(60, line.Length)]));
             Assert.Equal((shown, await expected.DoTogether(lines)), (shown, await sharded.DoTogether(lines)));
             if (round % 10 != 9) { continue; }
-            foreach (string key in Keys) { Assert.Equal(await ContentOf(expected, key), await ContentOf(sharded, key)); }
+            foreach (string key in Keys)
+            {
+                Assert.Equal(await ContentOf(expected, key), await ContentOf(sharded, key));
+            }
+
             foreach (FakeNode node in (FakeNode[])[whole, _node[0], _node[1], _node[2], _node[3]]) { node.Pass(700); }
         }
 
         // No row is left behind, and every byte that was counted has been given back.
-        await sharded.DoTogether("SELECT 0", $"DEL {string.Join(' ', Keys)}", "SELECT 1", $"DEL {string.Join(' ', Keys)}");
+        string deleteAll = $"DEL {string.Join(' ', Keys)}";
+        await sharded.DoTogether("SELECT 0", deleteAll, "SELECT 1", deleteAll);
         await sharded.Do("DBSIZE");
         foreach (FakeNode node in (FakeNode[])[_node[0], _node[1], _node[2], _node[3]])
         {
@@ -187,16 +192,17 @@ public sealed class DraftTests
             await _client.DoTogether("MULTI", "INCR a", "EVAL return(redis.call('dbsize')-1) 1 a", "EXEC"));
 
         // Once it stays in its slot again, it takes one entry of that shard.
-        await _client.Do("DBSIZE");
+        await _client.DoTogether($"EVALSHA {hash} 1 c c", "DBSIZE");
         ConcurrentQueue<ReadOnlyMemory<byte>> sent = RecordProposals();
-        Assert.Equal(":3", await _client.Do($"EVALSHA {hash} 1 c c"));
+        Assert.Equal(":4", await _client.Do($"EVALSHA {hash} 1 c c"));
         Assert.False(TransactionCommand.Is(Assert.Single(sent).Span));
     }
 
     [Theory]
     [InlineData("INCR d", ":1 :1 :1")]
     [InlineData("INCR b", ":1 -TRYAGAIN the script has used a key that it does not declare")]
-    public async Task A_script_that_first_leaves_its_slot_in_a_parallel_batch_overtakes_nothing(string later, string replies)
+    public async Task A_script_that_first_leaves_its_slot_in_a_parallel_batch_overtakes_nothing(
+        string later, string replies)
     {
         const string Script = "EVAL return(redis.call('incr',ARGV[1])) 1 a";
         Assert.Equal(":1", await _client.Do($"{Script} a"));
@@ -290,10 +296,11 @@ public sealed class DraftTests
         var statuses = new HashSet<TransactionStatus>();
         for (ulong round = 1; round <= 3000; round++)
         {
-            byte[] bytes = part[..(random.Chance(1, 4) ? random.Between(2, part.Length) : part.Length)];
-            bytes[random.Between(1, bytes.Length - 1)] ^= (byte)random.Next();
+            byte[] bytes = part[..(random.Chance(1, 4) ? 2 + random.Below(part.Length - 1) : part.Length)];
+            bytes[1 + random.Below(bytes.Length - 1)] ^= (byte)random.Next();
             var prepare = new TransactionCommand.Prepare(new(1, round), round, default, bytes);
-            statuses.Add((await _node.SendAsync(new ShardId(5), prepare, TestContext.Current.CancellationToken)).Status);
+            CancellationToken stop = TestContext.Current.CancellationToken;
+            statuses.Add((await _node.SendAsync(new ShardId(5), prepare, stop)).Status);
         }
 
         Assert.Superset(
@@ -307,9 +314,9 @@ public sealed class DraftTests
         {
             "K" => Keys[random.Below(Keys.Length)],
             "M" => Member(),
-            "V" => string.Join(' ', Enumerable.Range(0, 2 * random.Between(1, 150)).Select(_ => Member())),
-            "N" or "-N" or "N0" or "N000" =>
-                word.Replace("N", random.Between(1, 9).ToString(CultureInfo.InvariantCulture), StringComparison.Ordinal),
+            "V" => string.Join(' ', Enumerable.Range(0, 2 + (2 * random.Below(150))).Select(_ => Member())),
+            "N" or "-N" or "N0" or "N000" => word.Replace(
+                "N", random.Between(1, 9).ToString(CultureInfo.InvariantCulture), StringComparison.Ordinal),
             _ => word,
         }));
 
@@ -329,8 +336,8 @@ public sealed class DraftTests
             "+stream" => $"XRANGE {key} - +",
             _ => $"GET {key}",
         });
-        return $"{key} {type} "
-            + (type is "+set" or "+hash" ? string.Join(' ', content.Split(' ').Order(StringComparer.Ordinal)) : content);
+        if (type is "+set" or "+hash") { content = string.Join(' ', content.Split(' ').Order(StringComparer.Ordinal)); }
+        return $"{key} {type} {content}";
     }
 
     private DoorClient ClientWithoutShards(out PartNode node)

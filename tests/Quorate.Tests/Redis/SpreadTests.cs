@@ -64,7 +64,8 @@ public sealed class SpreadTests
         Assert.Matches("^-ERR invalid JSON path", await client.Do("JSON.MGET a b ["));
         string keys = string.Join(' ', Enumerable.Range(0, 100));
         Assert.Matches(
-            "^-ERR the path is too long", await new DoorClient(_keyspace, isCluster: true).Do($"JSON.MGET {keys} {large[..60_000]}"));
+            "^-ERR the path is too long",
+            await new DoorClient(_keyspace, isCluster: true).Do($"JSON.MGET {keys} {large[..60_000]}"));
     }
 
     // Goal: replies come in the order of the commands, whatever groups they are for, and each command sees all before it that is about its keys.

@@ -242,8 +242,8 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
 
                 if (_crossesSlots)
                 {
-                    if (!await RunScriptAcrossAsync(Batch, reply, isUsedLater: null).ConfigureAwait(false)) { return false; }
-                    if (Batch.Count == 0) { return true; }
+                    bool isKnown = await RunScriptAcrossAsync(Batch, reply, isUsedLater: null).ConfigureAwait(false);
+                    if (!isKnown || Batch.Count == 0) { return isKnown; }
                     WriteReplies();
                     continue;
                 }
@@ -527,8 +527,8 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
             result = await ProposeAsync(shard).ConfigureAwait(false);
             if (MayWait(result)) { result = await ProposeAsync(shard).ConfigureAwait(false); }
         }
-        while (result.Outcome == RequestOutcome.Done && TakeReply(result.Reply.Span, out _) && IsLocked && !_crossesSlots
-            && await WaitForLockAsync(shard).ConfigureAwait(false));
+        while (result.Outcome == RequestOutcome.Done && TakeReply(result.Reply.Span, out _) && IsLocked
+            && !_crossesSlots && await WaitForLockAsync(shard).ConfigureAwait(false));
 
         ReleaseCommand();
         EndLockWait();

@@ -19,7 +19,7 @@ internal sealed record CommitResult(TransactionStatus Status, string Error = "")
         "OOM command not allowed when used memory > 'maxmemory'. A shard has reached its memory limit or its quota, or "
         + "a disk is nearly full.");
 
-    /// <summary>The replies of each shard's commands; null if they were lost. Only a part with commands has any.</summary>
+    /// <summary>The replies of each shard's commands; null if they were lost, or if it has effects.</summary>
     public Dictionary<ShardId, ReadOnlyMemory<byte>>? Replies { get; init; }
 
     /// <summary>True if a false condition is one of WATCH.</summary>

@@ -160,7 +160,8 @@ internal sealed class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[] jobs)
     {
         if (draft.NeedsReservation && _reservation?.Covers(draft) != true) { return Changed; }
         List<DraftPart> parts = draft.Parts();
-        HashSet<ShardId> dependent = [.. parts.Where(static part => part.NeedsReservation).Select(static part => part.Shard)];
+        HashSet<ShardId> dependent =
+            [.. parts.Where(static part => part.NeedsReservation).Select(static part => part.Shard)];
         return ResultOf(await Transaction.CommitAsync(Plan(parts), dependent).ConfigureAwait(false));
     }
 

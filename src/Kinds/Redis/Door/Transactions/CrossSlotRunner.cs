@@ -51,7 +51,7 @@ internal sealed class CrossSlotRunner(RedisSession session)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    /// <summary>Runs the first commands of a pipeline, as many as fit into one transaction, and writes their replies.</summary>
+    /// <summary>Runs as many commands of a pipeline as fit into one transaction, and writes their replies.</summary>
     /// <param name="commands">The commands.</param>
     /// <param name="reply">Gets the replies.</param>
     /// <param name="isUsedLater">See <see cref="DraftJob.IsUsedLater"/>.</param>
@@ -99,7 +99,7 @@ internal sealed class CrossSlotRunner(RedisSession session)
         (CommitResult result, _) =
             await RunJobAsync(batch.First(batch.Count), watched, reply, isUsedLater: null).ConfigureAwait(false);
         if (result.IsWatchBroken) { reply.NullArray(); }
-        else if (result.Status == TransactionStatus.Unknown) { session.Runner.Fail(RequestOutcome.Unknown, replies: 0); }
+        else if (result.Status == TransactionStatus.Unknown) { session.Runner.Fail(RequestOutcome.Unknown, 0); }
         else if (result.IsAtLimit) { reply.Error($"EXECABORT Transaction discarded because of: {result.Error}"); }
         else if (result.Status != TransactionStatus.Done) { reply.Error(result.Error); }
     }

@@ -106,7 +106,8 @@ public sealed class Draft : IChangeListener
         catch (InvariantException broken) when (_sources.HasRemote)
         {
             // Rows of different moments may not fit together. The check of the reads then fails, and the door retries.
-            (Error, status) = ($"ERR the rows of another member do not fit together: {broken.Message}", DraftStatus.Refused);
+            Error = $"ERR the rows of another member do not fit together: {broken.Message}";
+            status = DraftStatus.Refused;
         }
 
         return _sources.HasWishes && _sources.Bytes <= _options.Allowance ? DraftStatus.Incomplete : status;

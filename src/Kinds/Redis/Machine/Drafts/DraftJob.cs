@@ -20,7 +20,7 @@ public sealed class DraftJob(IReadOnlyList<Arguments> commands, ReplyWriter repl
     /// <summary>See <see cref="CommandBatch.Origin"/>.</summary>
     public ulong Origin { get; init; }
 
-    /// <summary>Says which slots later commands of the pipeline may have used already; null if there are none.</summary>
+    /// <summary>Says which slots later commands of the pipeline may have used already, if there are any.</summary>
     public Func<int, bool>? IsUsedLater { get; init; }
 
     /// <summary>The client's database after the commands.</summary>

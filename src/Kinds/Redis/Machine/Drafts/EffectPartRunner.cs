@@ -5,8 +5,8 @@ using Quorate.StateMachines.Transactions;
 namespace Quorate.Redis.Machine;
 
 /// <summary>
-/// Checks and applies an <see cref="EffectPart"/> in its shard. The results are empty, because the door has the replies.
-/// A false condition has one byte of results, which is 1 if a watched key has changed.
+/// Checks and applies an <see cref="EffectPart"/> in its shard. The door has the replies, so there are no results.
+/// A false condition returns one byte, which is 1 if a watched key has changed.
 /// </summary>
 /// <param name="machine">The machine.</param>
 internal sealed class EffectPartRunner(RedisMachine machine) : ITransactionParts

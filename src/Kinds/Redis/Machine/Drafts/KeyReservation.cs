@@ -42,7 +42,8 @@ public sealed class KeyReservation
         foreach ((string name, bool isWritten) in _keys)
         {
             byte[] key = Encoding.Latin1.GetBytes(name);
-            PartOf(keyspace.GroupOf(KeySlot.Of(key))).Keys.Add(new(database: 0, key, stamp: 0) { IsWritten = isWritten });
+            PartOf(keyspace.GroupOf(KeySlot.Of(key))).Keys
+                .Add(new(database: 0, key, stamp: 0) { IsWritten = isWritten });
         }
 
         foreach ((SlotRange slots, bool isWritten) in _shards)

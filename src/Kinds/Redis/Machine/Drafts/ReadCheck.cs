@@ -41,7 +41,8 @@ public sealed class ReadCheck
     internal bool IsOneView => !IsAway && !_hadLocks;
 
     /// <summary>Answers the <see cref="Question"/> of another member with a <see cref="SourceStatus"/>.</summary>
-    public static ReadOnlyMemory<byte> Answer(ReadOnlyMemory<byte> question, IReadView view, DeletionTest mayHaveDeleted)
+    public static ReadOnlyMemory<byte> Answer(
+        ReadOnlyMemory<byte> question, IReadView view, DeletionTest mayHaveDeleted)
     {
         var reader = new ByteReader(question.Span);
         (var readAt, bool needsSameEntry) = (new LogIndex(reader.VarUInt()), reader.Bool());

@@ -61,7 +61,8 @@ public sealed class RemoteRows : IStoreReader
         _wishCount = 0;
         (var entry, byte[] head) = (new LogIndex(reader.VarUInt()), reader.Bytes().ToArray());
         if (HeadRecord is null) { (HeadRecord, ReadAt) = (head, entry); }
-        else if (entry != ReadAt && (_needsSameEntry || !StateHead.Read(head).HasDatabasesOf(StateHead.Read(HeadRecord))))
+        else if (entry != ReadAt
+            && (_needsSameEntry || !StateHead.Read(head).HasDatabasesOf(StateHead.Read(HeadRecord))))
         {
             return SourceStatus.Changed;
         }

@@ -11,7 +11,7 @@ public enum SourceStatus : byte
     /// <summary>The shard has other slots.</summary>
     Moved = 1,
 
-    /// <summary>The shard has no record yet, or one without an origin of time. Any command in its log writes it.</summary>
+    /// <summary>The shard has no record with an origin of time yet. Any command in its log writes one.</summary>
     Blank = 2,
 
     /// <summary>What the draft has read has changed.</summary>

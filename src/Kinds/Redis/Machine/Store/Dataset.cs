@@ -150,7 +150,7 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
         Clock = head.Origin is not { } origin ? shardClock : unixTime == 0 ? 0 : Math.Max(0, unixTime - origin);
     }
 
-    /// <summary>Makes <see cref="Clock"/> that of one shard of a draft. Older shards have origins of their own.</summary>
+    /// <summary>Makes <see cref="Clock"/> that of one shard of a draft. Older shards have their own origins.</summary>
     public StateHead UseClockOf(StateHead shard)
     {
         Clock = Math.Max(0, UnixTime - shard.Origin!.Value);

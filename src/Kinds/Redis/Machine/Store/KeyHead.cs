@@ -72,7 +72,12 @@ internal record struct KeyHead
     {
         var reader = new ByteReader(record);
         byte first = reader.U8();
-        head = new KeyHead { Type = (KeyType)(first & 0x0F), HasGrown = (first & Grown) != 0, Changed = new LogIndex(reader.VarUInt()) };
+        head = new KeyHead
+        {
+            Type = (KeyType)(first & 0x0F),
+            HasGrown = (first & Grown) != 0,
+            Changed = new LogIndex(reader.VarUInt()),
+        };
         if ((first & Expires) != 0)
         {
             head.Deadline = (long)reader.VarUInt();

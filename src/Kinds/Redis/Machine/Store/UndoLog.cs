@@ -25,7 +25,7 @@ internal sealed class UndoLog(IStoreWriter store, StateHead head, CommandMemory?
     private long? _scriptBytes; // Null while no script runs.
     private long _heldBytes;
 
-    /// <summary>False in a draft, which is discarded as a whole and need not read the rows that it overwrites.</summary>
+    /// <summary>False in a draft, which is discarded as a whole and need not read what it overwrites.</summary>
     public bool KeepsRows { get; init; } = true;
 
     // A script has a limit of its own on what it deletes.
