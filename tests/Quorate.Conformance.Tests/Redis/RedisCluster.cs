@@ -1,4 +1,6 @@
 using System.Globalization;
+using Quorate.Client.Calls;
+using Quorate.FrontDoors.Etcd.Protos;
 
 namespace Quorate.Conformance.Tests.Redis;
 
@@ -13,9 +15,10 @@ internal sealed class RedisCluster : IDisposable
     /// <param name="count">How many servers.</param>
     /// <param name="groups">Among which the keys are spread.</param>
     /// <param name="loops">The loops of each server; null for the default.</param>
-    public RedisCluster(int count, int groups = 1, int? loops = null)
+    /// <param name="replicas">The replication factor of a sharded keyspace.</param>
+    public RedisCluster(int count, int groups = 1, int? loops = null, string replicas = "all")
     {
-        string keyspace = groups == 1 ? "redis" : "big";
+        string keyspace = Keyspace = groups == 1 ? "redis" : "big";
         int[] ports = ServerProcess.FreePorts(3 * count);
         (_ports, _clusterPorts, _sentinelPorts) = (ports[..count], ports[count..^count], ports[^count..]);
         _cluster = new ClusterProcesses(
@@ -32,7 +35,7 @@ internal sealed class RedisCluster : IDisposable
         try
         {
             _cluster.StartAll();
-            WaitUntilServed(keyspace, groups);
+            WaitUntilServed(groups, replicas);
         }
         catch
         {
@@ -43,6 +46,8 @@ internal sealed class RedisCluster : IDisposable
 
     public ClusterProcesses Cluster => _cluster;
 
+    public string Keyspace { get; }
+
     public int PortOf(int server) => _ports[server];
 
     /// <summary>The port for clients of a cluster.</summary>
@@ -52,16 +57,49 @@ internal sealed class RedisCluster : IDisposable
 
     public RedisClient Connect(int server) => new(_ports[server]);
 
+    /// <summary>Splits the shard that has a slot, so that a new shard starts there.</summary>
+    public void SplitAt(int slot)
+    {
+        // The cluster refuses a split while another one runs, and never splits twice at one slot.
+        string error = "";
+        Eventually.True(
+            () =>
+            {
+                GroupInfo shard = Shards().Last(one => one.FirstSlot <= slot);
+                if (shard.FirstSlot == slot) { return !shard.IsBegun; }
+                error = Tool.Quorate("shard", "split", $"{shard.Shard}", "--at", $"{slot}", "-e", _cluster.Endpoints)
+                    .Error;
+                return false;
+            },
+            $"a split at slot {slot}",
+            () => error);
+    }
+
+    /// <summary>Returns the shards of a sharded keyspace, in the order of their slots.</summary>
+    public GroupInfo[] Shards()
+    {
+        using var client = new RpcClient([.. _cluster.Servers.Select(static server => server.Endpoint)]);
+        KeyspaceListResponse list =
+            client.CallAsync(Rpcs.KeyspaceList, new(), Eventually.Deadline).GetAwaiter().GetResult();
+        return [.. list.Keyspaces.Single(one => one.Name == Keyspace).Parts.OrderBy(static part => part.FirstSlot)];
+    }
+
     public void Dispose() => _cluster.Dispose();
 
-    private void WaitUntilServed(string keyspace, int groups) => Eventually.True(
+    private void WaitUntilServed(int groups, string replicas) => Eventually.True(
         () =>
         {
             // Refused until each has told what it can do.
-            if (groups > 1) { Tool.Quorate("keyspace", "create", keyspace, "--kind", "redis", "--groups", groups.ToString(CultureInfo.InvariantCulture), "--endpoints", _cluster.Endpoints); }
+            if (groups > 1)
+            {
+                Tool.Quorate(
+                    "keyspace", "create", Keyspace, "--kind", "redis", "--shards", $"{groups}", "--replicas", replicas,
+                    "--endpoints", _cluster.Endpoints);
+            }
+
             return Enumerable.Range(0, _ports.Length).All(IsServed);
         },
-        $"the keyspace {keyspace}");
+        $"the keyspace {Keyspace}");
 
     private bool IsServed(int server)
     {

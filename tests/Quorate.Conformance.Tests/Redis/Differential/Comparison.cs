@@ -9,6 +9,7 @@ internal sealed class Comparison(int redisPort, int quoratePort) : IDisposable
 {
     private readonly NetworkStream _redis = Connect(redisPort);
     private readonly NetworkStream _quorate = Connect(quoratePort);
+    private readonly List<string[]> _queued = [];
 
     /// <summary>All commands so far, as lines for redis-cli.</summary>
     public List<string> Sent { get; } = [];
@@ -19,20 +20,21 @@ internal sealed class Comparison(int redisPort, int quoratePort) : IDisposable
     /// <summary>Sends the commands as one pipeline, and returns the replies of Redis.</summary>
     public List<Reply> Run(params IReadOnlyList<string[]> commands)
     {
-        var request = new StringBuilder();
-        foreach (string[] command in commands)
+        // A SCAN ends its pipeline, so that its further pages can be read before the next command changes the keys.
+        int scan = commands.TakeWhile(static command => command is not ["SCAN", ..]).Count();
+        if (scan < commands.Count - 1)
         {
-            request.Append(CultureInfo.InvariantCulture, $"*{command.Length}\r\n");
-            request.AppendJoin("", command.Select(static word => $"${word.Length}\r\n{word}\r\n"));
+            return [.. Run([.. commands.Take(scan + 1)]), .. Run([.. commands.Skip(scan + 1)])];
         }
 
         int first = Sent.Count;
         Sent.AddRange(commands.Select(static command => string.Join(' ', command.Select(Reply.Quote))));
-        List<Reply> expected = Exchange(_redis, request.ToString(), commands.Count);
-        List<Reply> actual = Exchange(_quorate, request.ToString(), commands.Count);
+        List<Reply> expected = Exchange(_redis, commands);
+        List<Reply> actual = Exchange(_quorate, commands);
+        if (scan < commands.Count) { actual[scan] = WithFurtherPages(commands[scan], actual[scan]); }
         for (int i = 0; i < commands.Count; i++)
         {
-            if (AcceptedDifferences.AreEquivalent(commands[i], expected[i], actual[i])) { continue; }
+            if (AreEquivalent(commands[i], expected[i], actual[i])) { continue; }
             Differences.Add($"#{first + i + 1} {Sent[first + i]}\n  Redis:   {expected[i]}\n  Quorate: {actual[i]}");
         }
 
@@ -52,6 +54,32 @@ internal sealed class Comparison(int redisPort, int quoratePort) : IDisposable
     {
         _redis.Dispose();
         _quorate.Dispose();
+    }
+
+    // The grammar asks for all keys in one page, but a page of a sharded keyspace ends with its shard.
+    private Reply WithFurtherPages(string[] scan, Reply reply)
+    {
+        var keys = new List<Reply>();
+        while (reply.Items is [{ Text: { } cursor } next, { Items: { } found } page])
+        {
+            keys.AddRange(found);
+            if (cursor == "0") { return reply with { Items = [next, page with { Items = [.. keys] }] }; }
+            reply = Exchange(_quorate, [["SCAN", cursor, .. scan[2..]]])[0];
+        }
+
+        return reply;
+    }
+
+    // Each reply within that of EXEC gets the masks of its own command.
+    private bool AreEquivalent(string[] command, Reply redis, Reply quorate)
+    {
+        if (redis is { Kind: '+', Text: "QUEUED" }) { _queued.Add(command); }
+        string[][] queued = command is ["EXEC"] ? [.. _queued] : [];
+        if (command is ["EXEC" or "DISCARD"]) { _queued.Clear(); }
+        return queued.Length > 0 && redis.Items?.Length == queued.Length && quorate.Items?.Length == queued.Length
+            ? queued.Index().All(one => AcceptedDifferences.AreEquivalent(
+                [.. one.Item, .. command], redis.Items[one.Index], quorate.Items[one.Index]))
+            : AcceptedDifferences.AreEquivalent(command, redis, quorate);
     }
 
     private static string[][] ReadsOf(string key, string type) =>
@@ -75,10 +103,17 @@ internal sealed class Comparison(int redisPort, int quoratePort) : IDisposable
         return new NetworkStream(socket, ownsSocket: true);
     }
 
-    private static List<Reply> Exchange(NetworkStream server, string request, int count)
+    private static List<Reply> Exchange(NetworkStream server, IReadOnlyList<string[]> commands)
     {
-        server.Write(Encoding.Latin1.GetBytes(request));
+        var request = new StringBuilder();
+        foreach (string[] command in commands)
+        {
+            request.Append(CultureInfo.InvariantCulture, $"*{command.Length}\r\n");
+            request.AppendJoin("", command.Select(static word => $"${word.Length}\r\n{word}\r\n"));
+        }
+
+        server.Write(Encoding.Latin1.GetBytes(request.ToString()));
         var replies = new BufferedStream(server);
-        return [.. Enumerable.Range(0, count).Select(_ => Reply.Read(replies))];
+        return [.. commands.Select(_ => Reply.Read(replies))];
     }
 }

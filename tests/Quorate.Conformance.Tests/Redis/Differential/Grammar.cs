@@ -40,9 +40,13 @@ internal sealed partial class Grammar
     }
 
     /// <summary>Expands a rule into one or more commands. Each character of a word stands for one byte.</summary>
-    public IEnumerable<string[]> Commands(string rule, Random random)
+    /// <param name="rule">The rule.</param>
+    /// <param name="random">Makes the choices.</param>
+    /// <param name="keySuffix">Is appended to the names of keys, which moves them to other slots.</param>
+    public IEnumerable<string[]> Commands(string rule, Random random, string keySuffix = "")
     {
-        foreach (string command in Expand("$" + rule, random).Split(" ;; "))
+        string text = KeyName().Replace(Expand("$" + rule, random), name => name.Value + keySuffix);
+        foreach (string command in text.Split(" ;; "))
         {
             List<string> words = [.. Word().Matches(command).Select(static word => word.Value)];
             int mark = words.IndexOf("~");
@@ -86,6 +90,10 @@ internal sealed partial class Grammar
 
         return result.ToString();
     }
+
+    // The keys of Commands.grammar, also in a script, and the patterns by which SORT finds them.
+    [GeneratedRegex(@"(?<=[ '])([bghlnpstwxz][123]|[hs]\*|words|zlex|none|missing)(?=[ ']|->|$)")]
+    private static partial Regex KeyName();
 
     [GeneratedRegex(@"^(\d+)\* ")]
     private static partial Regex Weight();

@@ -8,7 +8,7 @@ namespace Quorate.Conformance.Tests.Redis.Differential;
 public sealed class RedisDifferentialTests
 {
     private const string SeedsVariable = "REDIS_DIFFERENTIAL_SEEDS";
-    private const int GateSeeds = 20;
+    private const int Shards = 8;
     private const int Pipelines = 40;
     private const int LongestPipeline = 20;
 
@@ -16,30 +16,29 @@ public sealed class RedisDifferentialTests
     [Trait("Category", "Long")]
     public void Generated_commands_and_scripts_get_the_replies_of_Redis_8_and_leave_its_data()
     {
-        using RealRedis redis = RealRedis.StartVersion8("--hz", "500", "--locale-collate", "C");
         using var quorate = new RedisCluster(1);
-        var grammar = new Grammar();
-        var failures = new List<string>();
-        string? firstCommands = null;
-        foreach (int seed in Seeds())
-        {
-            using var comparison = new Comparison(redis.Port, quorate.PortOf(0));
-            try
-            {
-                Run(comparison, grammar, seed);
-            }
-            catch (IOException lost)
-            {
-                comparison.Differences.Add($"A server did not answer the last pipeline: {lost.Message}");
-                firstCommands = null;
-            }
+        Compare(quorate, isSharded: false, gateSeeds: 20);
+    }
 
-            if (comparison.Differences.Count == 0) { continue; }
-            failures.Add($"{SeedsVariable}={seed}..{seed}\n{string.Join('\n', comparison.Differences)}");
-            firstCommands ??= $"The commands of seed {seed}:\n{string.Join('\n', comparison.Sent)}";
-        }
+    [Fact]
+    [Trait("Category", "Long")]
+    public void A_sharded_keyspace_behaves_as_one_Redis_8()
+    {
+        using var quorate = new RedisCluster(1, Shards);
+        Compare(quorate, isSharded: true, gateSeeds: 6);
+    }
 
-        if (failures.Count > 0) { Assert.Fail($"{string.Join("\n\n", failures)}\n\n{firstCommands}"); }
+    [Fact]
+    [Trait("Category", "Long")]
+    public async Task A_member_that_lacks_shards_behaves_as_one_Redis_8()
+    {
+        using var quorate = new RedisCluster(3, Shards, replicas: "1");
+        await quorate.Cluster.SettledAsync();
+
+        // Each shard but the first has one replica, and no member has all of them.
+        ulong[] holders = [.. quorate.Shards().Skip(1).Select(static shard => Assert.Single(shard.Members))];
+        Assert.Equal(3, holders.Distinct().Count());
+        Compare(quorate, isSharded: true, gateSeeds: 2);
     }
 
     [Fact]
@@ -64,29 +63,57 @@ public sealed class RedisDifferentialTests
         Assert.All(AcceptedDifferences.Masks, mask => Assert.Contains($"\n| {mask.Row} |", page));
     }
 
+    private static void Compare(RedisCluster quorate, bool isSharded, int gateSeeds)
+    {
+        using RealRedis redis = RealRedis.StartVersion8("--hz", "500", "--locale-collate", "C");
+        var grammar = new Grammar();
+        var failures = new List<string>();
+        string? firstCommands = null;
+        foreach (int seed in Seeds(gateSeeds))
+        {
+            using var comparison = new Comparison(redis.Port, quorate.PortOf(0));
+            try
+            {
+                Run(comparison, grammar, seed, isSharded);
+            }
+            catch (IOException lost)
+            {
+                comparison.Differences.Add($"A server did not answer the last pipeline: {lost.Message}");
+                firstCommands = null;
+            }
+
+            if (comparison.Differences.Count == 0) { continue; }
+            failures.Add($"{SeedsVariable}={seed}..{seed}\n{string.Join('\n', comparison.Differences)}");
+            firstCommands ??= $"The commands of seed {seed}:\n{string.Join('\n', comparison.Sent)}";
+        }
+
+        if (failures.Count > 0) { Assert.Fail($"{string.Join("\n\n", failures)}\n\n{firstCommands}"); }
+    }
+
     // The variable holds a range of seeds, or the number of fresh seeds to try.
-    private static IEnumerable<int> Seeds()
+    private static IEnumerable<int> Seeds(int gateSeeds)
     {
         int[] numbers = [.. (Environment.GetEnvironmentVariable(SeedsVariable) ?? "")
             .Split("..", StringSplitOptions.RemoveEmptyEntries)
             .Select(static number => int.Parse(number, CultureInfo.InvariantCulture))];
         return numbers switch
         {
-            [] => Enumerable.Range(1, GateSeeds),
+            [] => Enumerable.Range(1, gateSeeds),
             [int count] => Enumerable.Range(Random.Shared.Next(1_000_000_000), count),
             _ => Enumerable.Range(numbers[0], numbers[1] - numbers[0] + 1),
         };
     }
 
-    private static void Run(Comparison comparison, Grammar grammar, int seed)
+    private static void Run(Comparison comparison, Grammar grammar, int seed, bool isSharded)
     {
         var random = new Random(seed);
+        (string step, string suffix) = isSharded ? ("sharded_step", $":{seed}") : ("step", "");
         comparison.Run([.. grammar.Commands("reset", random)]);
         if (seed % 2 == 1) { comparison.Run(["HELLO", "3"]); }
         for (int i = 0; i < Pipelines; i++)
         {
             int steps = random.Next(1, LongestPipeline + 1);
-            comparison.Run([.. Enumerable.Range(0, steps).SelectMany(_ => grammar.Commands("step", random))]);
+            comparison.Run([.. Enumerable.Range(0, steps).SelectMany(_ => grammar.Commands(step, random, suffix))]);
         }
 
         comparison.CompareData("0");
