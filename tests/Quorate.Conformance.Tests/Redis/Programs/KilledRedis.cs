@@ -1,11 +1,12 @@
 using System.Diagnostics;
 using System.Globalization;
+using Quorate.Redis.Machine;
 using Xunit;
 
 namespace Quorate.Conformance.Tests.Redis.Programs;
 
 /// <summary>Three nodes, whose leader is killed again and again while all programs work through them, side by side.</summary>
-public sealed class KilledRedis : IAsyncLifetime
+public class KilledRedis : IAsyncLifetime
 {
     /// <summary>How many times a node is killed.</summary>
     internal const int Kills = 3;
@@ -15,10 +16,21 @@ public sealed class KilledRedis : IAsyncLifetime
     private const int Patience = 120; // Seconds. Eight programs start at once, some of which take long for it alone.
 
     private readonly Dictionary<RedisProgram, string> _stuck = [];
-    private readonly RedisProgram[] _programs = [new Celery(), new Rq(), new Sidekiq(), new BullMq(), new ConnectRedis(), new RedisPy(), new RedisCli(), new DotnetCache()];
+    private readonly int _shards;
+    private readonly RedisProgram[] _programs;
     private RedisCluster? _redis;
     private LoadBalancer? _any;
     private LoadBalancer? _one;
+
+    public KilledRedis()
+        : this(
+            shards: 1, new Celery(), new Rq(), new Sidekiq(), new BullMq(), new ConnectRedis(), new RedisPy(),
+            new RedisCli(), new DotnetCache())
+    {
+    }
+
+    private protected KilledRedis(int shards, params RedisProgram[] programs) =>
+        (_shards, _programs) = (shards, programs);
 
     /// <summary>Holds what workers write down.</summary>
     internal string Directory => Redis.Cluster.DataDirectory;
@@ -33,7 +45,7 @@ public sealed class KilledRedis : IAsyncLifetime
 
     public ValueTask InitializeAsync()
     {
-        _redis = new RedisCluster(Nodes);
+        _redis = new RedisCluster(Nodes, _shards);
         _any = new LoadBalancer(Ports, FindLeader(), takesTurns: true);
         _one = new LoadBalancer(Ports, (FindLeader() + 1) % Nodes, takesTurns: false);
         foreach (RedisProgram program in Running) { program.Start(this); }
@@ -46,6 +58,7 @@ public sealed class KilledRedis : IAsyncLifetime
             Proceed(string.Create(CultureInfo.InvariantCulture, $"after kill {kill}"));
             _redis.Cluster.StartAll();
             foreach (RedisProgram program in Running) { program.SeeAll(); }
+            if (kill == 1 && _shards > 1) { SplitEveryShard(); }
         }
 
         Pause();
@@ -58,6 +71,7 @@ public sealed class KilledRedis : IAsyncLifetime
         _any?.Dispose();
         _one?.Dispose();
         _redis?.Dispose();
+        GC.SuppressFinalize(this);
         return ValueTask.CompletedTask;
     }
 
@@ -87,7 +101,7 @@ public sealed class KilledRedis : IAsyncLifetime
     private static bool IsInstalled(RedisProgram program) => Path.Exists(program.Installed);
 
     private int FindLeader() =>
-        Redis.Cluster.Servers.IndexOf(Redis.Cluster.LeaderOfAsync("redis").GetAwaiter().GetResult());
+        Redis.Cluster.Servers.IndexOf(Redis.Cluster.LeaderOfAsync(Redis.Keyspace).GetAwaiter().GetResult());
 
     private void Kill(int node)
     {
@@ -96,6 +110,14 @@ public sealed class KilledRedis : IAsyncLifetime
         Redis.Cluster.Servers[node].Kill();
         if (!hasWorkers) { return; }
         foreach (JobQueue queue in Queues) { queue.Resume(); }
+    }
+
+    // Half of all slots move to new shards while the programs work.
+    private void SplitEveryShard()
+    {
+        int slots = KeySlot.Count / _shards;
+        for (int shard = 0; shard < _shards; shard++) { Redis.SplitAt((shard * slots) + (slots / 2)); }
+        Proceed("after the splits");
     }
 
     // No new jobs, and none on its way.

@@ -7,8 +7,8 @@ const connection = new Redis(process.env.NODES, { maxRetriesPerRequest: null });
 connection.on("error", () => {}); // The node is down; ioredis connects again.
 
 if (process.argv[2] === "work") {
-  // A job whose taker was cut off is given to the next one when its lock is over: here after seconds, by default after half a minute.
-  const settings = { connection, concurrency: 4, lockDuration: 3000, stalledInterval: 1000 };
+  // A job whose worker was cut off runs again when its lock has expired, after half a minute.
+  const settings = { connection, concurrency: 4 };
   new Worker("jobs", async (job) => fs.appendFileSync(process.env.DONE, `${job.data}\n`), settings).on("error", console.error);
 } else {
   (async () => {
