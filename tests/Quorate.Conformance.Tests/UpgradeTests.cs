@@ -124,7 +124,8 @@ public sealed class UpgradeTests
 
     // Goal: from three members of a release to three of this build, with a step back in between, clients of all its
     // protocols make progress in every mix and lose no acknowledged write. The records of an idempotent producer stay
-    // in order. No member uses this build's feature level before the last one has it.
+    // in order. No member uses this build's feature level before the last one has it. Commands across slots work
+    // in every mix with the third release. After the upgrade, MGET is atomic and LMOVE works on large lists.
     // Method: a member that stops gives up every group that it leads. So the release leads this build after the first
     // restart, and this build leads the release after the third. The release serves beside members with three loops,
     // and opens the data of one of them. In the end the members have four loops, three and one.
@@ -179,6 +180,7 @@ public sealed class UpgradeTests
         {
             await DemandProgressAsync();
             await RestartAsync(a, current);
+            if (!isSecond) { CrossSlotChecks.DemandTransactionAndRename(ports[0]["sharded"]); }
             await RestartAsync(b, current);
             await RestartAsync(c, released);
             await RestartAsync(a, released);
@@ -186,10 +188,18 @@ public sealed class UpgradeTests
             await RestartAsync(a, current);
             Assert.All(cluster.Servers, one => Assert.DoesNotContain(newestLevel, one.Log, StringComparison.Ordinal));
             if (isSecond) { await DemandRefusalsAsync(); }
-            else { await DemandTransactionAsync(); }
+            else
+            {
+                await DemandTransactionAsync();
+                foreach (KindPorts member in ports) { CrossSlotChecks.DemandTransactionAndRename(member["sharded"]); }
+            }
+
             await RestartAsync(c, current);
             foreach (ServerProcess server in cluster.Servers) { server.WaitForLog(newestLevel); }
             await DemandTransactionAsync();
+            CrossSlotChecks.DemandTransactionAndRename(ports[2]["sharded"]);
+            await CrossSlotChecks.DemandAtomicReadsAsync(ports[0]["sharded"], ports[2]["sharded"]);
+            CrossSlotChecks.DemandLargeMove(ports[1]["sharded"]);
             await DemandProgressAsync();
         }
         finally

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text.RegularExpressions;
 using Quorate.Core;
@@ -71,9 +72,7 @@ public sealed partial class CrossSlotTests
         using var redis = new RedisCluster(1, groups: 4);
         string[] lists = ["a", "b", "c", "d"];
         using (RedisClient first = redis.Connect(0)) { first.Do("RPUSH a 1 2 3 4 5 6"); }
-        await Task.WhenAll(Enumerable.Range(0, 4).Select(number => Task.Factory.StartNew(
-            () => Move(number), TestContext.Current.CancellationToken, TaskCreationOptions.LongRunning,
-            TaskScheduler.Default)));
+        await Task.WhenAll(Enumerable.Range(0, 4).Select(number => CrossSlotChecks.OnThread(() => Move(number))));
 
         void Move(int number)
         {
@@ -86,6 +85,49 @@ public sealed partial class CrossSlotTests
                 client.Do("MULTI");
                 foreach (string list in lists) { client.Do($"LRANGE {list} 0 -1"); }
                 Assert.Equal("1 2 3 4 5 6", Shown(client.Do("EXEC"), isUnordered: true));
+            }
+        }
+    }
+
+    // Goal: no client of a busy key gets an error, whichever member and kind of command it uses, and each increment
+    // returns a number of its own.
+    [Fact]
+    [Trait("Category", "Long")]
+    public async Task None_of_64_clients_on_one_shared_key_gets_an_error()
+    {
+        const int Clients = 64;
+        const int Rounds = 8;
+        const string Declares = "redis.call('incr', KEYS[1]) return redis.call('incr', KEYS[2])";
+        const string Builds = "redis.call('incr', KEYS[1]) return redis.call('incr', 'sha' .. ARGV[1])";
+        using var redis = new RedisCluster(3, groups: 8);
+        await redis.Cluster.SettledAsync();
+        var replies = new ConcurrentBag<string>();
+        using var start = new Barrier(Clients);
+        await Task.WhenAll(Enumerable.Range(0, Clients).Select(number => CrossSlotChecks.OnThread(() => Add(number))));
+
+        Assert.Equal(
+            Enumerable.Range(1, Clients * Rounds).Select(static sum => $"{sum}").Order(StringComparer.Ordinal),
+            replies.Order(StringComparer.Ordinal));
+        using RedisClient reader = redis.Connect(0);
+        Assert.Equal($"{Clients * Rounds}", reader.Do("GET shared"));
+        for (int number = 0; number < Clients; number++) { Assert.Equal($"{Rounds}", reader.Do($"GET own{number}")); }
+
+        void Add(int number)
+        {
+            start.SignalAndWait(TestContext.Current.CancellationToken);
+            using RedisClient client = redis.Connect(number % 3);
+            string own = $"own{number}";
+            for (int round = 1; round <= Rounds; round++)
+            {
+                string reply = ((number + round) % 4) switch
+                {
+                    0 => client.Do("EVAL", Declares, "2", own, "shared"),
+                    1 => client.Do("EVAL", Builds, "1", own, "red"),
+                    2 => CrossSlotChecks.Transact(client, $"INCR {own}", "INCR shared"),
+                    _ => $"{client.Do("INCR", own)} {client.Do("INCR shared")}",
+                };
+                Assert.Matches($@"^\[?({round} )?\d+\]?$", reply);
+                replies.Add(reply.TrimEnd(']').Split(' ')[^1]);
             }
         }
     }
