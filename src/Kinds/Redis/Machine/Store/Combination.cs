@@ -1,3 +1,5 @@
+using System.Runtime.InteropServices;
+
 namespace Quorate.Redis.Machine;
 
 /// <summary>What several collections have in common, or together, or what only the first has.</summary>
@@ -20,7 +22,10 @@ internal enum Aggregate
 /// Combines sets and sorted sets (FieldMaps whose values are nothing, or a score), however large they are: its members come one after the other, and nothing is kept of those
 /// that were seen.
 /// </summary>
-/// <remarks>A union goes through all collections at once, as they have their order in common; the others go through one and look its members up in the rest.</remarks>
+/// <remarks>
+/// A union merges the collections of one shard, which have the same order. Each shard has its own order, so a union
+/// across shards sorts the members in memory. The others walk one collection, and look its members up in the rest.
+/// </remarks>
 internal sealed class Combination
 {
     private readonly Combining _kind;
@@ -43,24 +48,73 @@ internal sealed class Combination
 
     /// <summary>Sees the members, while nothing is written.</summary>
     /// <param name="see">Gets each member with its score; false: it has seen enough.</param>
-    /// <param name="after">The last member that was seen before; null: begin with the first.</param>
-    public void Visit(MemberVisitor see, byte[]? after = null)
+    public void Visit(MemberVisitor see)
     {
-        if (_kind == Combining.Union) { VisitAll(see, after); }
-        else { VisitFirst(see, after); }
+        if (NeedsSort()) { VisitSorted(see); }
+        else { VisitAfter(see, after: null); }
     }
 
     /// <summary>Sees the members a piece at a time, so that things can be written meanwhile: but not to the sources.</summary>
     public void VisitInPieces(MemberVisitor see)
     {
+        if (NeedsSort())
+        {
+            VisitSorted(see);
+            return;
+        }
+
         var piece = new MemberPiece();
         byte[]? last = null;
         do
         {
-            Visit(piece.Add, last);
+            VisitAfter(piece.Add, last);
             last = piece.Visit(see);
         }
         while (last is not null);
+    }
+
+    private bool NeedsSort()
+    {
+        if (_kind != Combining.Union) { return false; }
+        UInt128? secret = null;
+        foreach ((FieldMap map, _) in _sources)
+        {
+            if (map.Count > 0 && (secret ??= map.Entry.Shard.Secret) != map.Entry.Shard.Secret) { return true; }
+        }
+
+        return false;
+    }
+
+    // Continues behind the last member that was seen, or starts with the first if that is null.
+    private void VisitAfter(MemberVisitor see, byte[]? after)
+    {
+        if (_kind == Combining.Union) { VisitAll(see, after); }
+        else { VisitFirst(see, after); }
+    }
+
+    // Reads every source before the visitor gets the first member, so the visitor may write.
+    private void VisitSorted(MemberVisitor see)
+    {
+        Dataset data = _sources[0].Map.Data;
+        var all = new List<(byte[] Member, int Source, double Score)>();
+        for (int i = 0; i < _sources.Length; i++)
+        {
+            using FieldMap.Walk walk = _sources[i].Map.All();
+            while (walk.Next()) { all.Add((data.Memory.Copy(walk.Field), i, Weighted(i, walk.Value))); }
+        }
+
+        Pacer.Sort(data.Pacer, CollectionsMarshal.AsSpan(all), static (a, b) =>
+            a.Member.AsSpan().SequenceCompareTo(b.Member) is var order and not 0 ? order : a.Source - b.Source);
+        for (int at = 0; at < all.Count;)
+        {
+            (byte[] member, _, double score) = all[at];
+            while (++at < all.Count && all[at].Member.AsSpan().SequenceEqual(member))
+            {
+                score = Add(score, all[at].Score);
+            }
+
+            if (!see(member, score)) { return; }
+        }
     }
 
     private void VisitFirst(MemberVisitor see, byte[]? after)

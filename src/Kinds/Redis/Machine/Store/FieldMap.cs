@@ -106,7 +106,7 @@ internal sealed partial class FieldMap(Dataset data, Entry entry)
     /// <summary>All fields. Nothing may be written before it is disposed of.</summary>
     public Walk All() => new(this, from: 0);
 
-    /// <summary>All fields behind one, in the order that all collections have in common: of their hashes.</summary>
+    /// <summary>All fields behind one, in the order of their hashes, which the collections of a shard share.</summary>
     /// <param name="after">The last one that was seen; it may be gone. Null: begin with the first.</param>
     public Walk InOrder(byte[]? after = null) => new(this, after);
 
