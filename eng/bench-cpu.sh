@@ -70,13 +70,25 @@ field() {
   grep -oP "\"$1\":\K[0-9.]+" <<<"$result"
 }
 
-# redis_load SECONDS SERVERS OPTION...: redis-benchmark has no time limit, so the rate is from its last progress line.
+# redis_rate SECONDS PORT OPTION...: redis-benchmark has no time limit, so the rate is from its last progress line.
+redis_rate() {
+  { timeout "$1" "${REDIS_BENCHMARK:-redis-benchmark}" -q -p "$2" -n 2000000000 -d 64 -r 100000 "${@:3}" ||
+    [ $? = 124 ]; } | tr '\r' '\n' | awk -F 'overall: ' '/rps=/ { rate = $2 + 0 } END { print rate + 0 }'
+}
+
+# redis_load SECONDS SERVERS COMMAND PIPELINE runs 50 connections on one server. On a cluster, each of the 16 shards
+# gets three connections to its leader, because redis-benchmark --cluster (7.0) uses only one slot of each member.
 redis_load() {
-  local cluster=""
-  [[ $2 != *" "* ]] || cluster=--cluster
-  { timeout "$1" "${REDIS_BENCHMARK:-redis-benchmark}" -q -p $((redis + ${2%% *})) $cluster -n 2000000000 -d 64 \
-    -r 100000 "${@:3}" || [ $? = 124 ]; } | tr '\r' '\n' |
-    awk -F 'overall: ' '/rps=/ { rate = $2 + 0 } END { print rate + 0 }'
+  local i leader tag value=() clients=()
+  [[ $2 == *" "* ]] || { redis_rate "$1" $((redis + $2)) -c 50 -P "$4" -t "$3"; return; }
+  [ "$3" = get ] || value=("$(printf '%064d' 0)")
+  redis-cli -p $redis cluster nodes | figures tags 16 >"$work/tags"
+  while read -r leader tag; do
+    redis_rate "$1" "$leader" -c 3 -P "$4" "$3" "key:{$tag}:__rand_int__" "${value[@]}" >"$work/redis-${#clients[@]}" &
+    clients+=($!)
+  done <"$work/tags"
+  for i in "${clients[@]}"; do wait "$i"; done
+  cat "$work"/redis-* | awk '{ sum += $1 } END { print sum }'
 }
 
 put_load() {
@@ -104,13 +116,13 @@ load() {
     one_put) put_load "$2" "$3" --clients 1 ;;
     cold_shared) put_load "$2" "$3" --clients 4 --keyspace cold --keys "$cold_keys" ;;
     cold) port=$cold put_load "$2" "$3" --clients 4 --keys "$cold_keys" ;;
-    set) redis_load "$2" "$3" -c 50 -t set ;;
-    one_set) redis_load "$2" "$3" -c 1 -t set ;;
-    pipelined) redis_load "$2" "$3" -c 50 -P 16 -t set ;;
-    deep) redis_load "$2" "$3" -c 50 -P 256 -t set ;;
-    get) redis_load "$2" "$3" -c 50 -P 16 -t get ;;
-    lua) redis_load "$2" "$3" -c "${lua_clients:-16}" eval "for i=1,200 do redis.call('incr', KEYS[1]) end" 1 \
-      n:__rand_int__ ;;
+    set) redis_load "$2" "$3" set 1 ;;
+    one_set) redis_rate "$2" $((redis + $3)) -c 1 -t set ;;
+    pipelined) redis_load "$2" "$3" set 16 ;;
+    deep) redis_load "$2" "$3" set 256 ;;
+    get) redis_load "$2" "$3" get 16 ;;
+    lua) redis_rate "$2" $((redis + $3)) -c "${lua_clients:-16}" \
+      eval "for i=1,200 do redis.call('incr', KEYS[1]) end" 1 n:__rand_int__ ;;
     records) "$STREAM_LOAD" kafka "$(addresses "" $kafka $3)" wait 64 "$2" 128 | cut -d, -f1 ;;
     batches) "$STREAM_LOAD" kafka "$(addresses "" $kafka $3)" batches 16 "$2" 1024 | cut -d, -f1 ;;
     messages) "$STREAM_LOAD" rabbitmq "$(addresses "" $amqp {0..7})" wait 64 "$2" 128 | cut -d, -f1 ;;

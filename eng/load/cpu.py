@@ -1,8 +1,10 @@
 """Takes the samples of eng/bench-cpu.sh and formats its rows.
 
-usage: cpu.py idle|wakeups|sample|shares|row ARGUMENT...
+usage: cpu.py idle|wakeups|sample|shares|tags|row ARGUMENT...
 """
+import binascii
 import http.client
+import itertools
 import json
 import sys
 import time
@@ -11,6 +13,7 @@ from statistics import median
 from typing import Iterator
 
 MAX_CORES = 16
+SLOTS = 16384
 Sample = dict[str, float]
 
 
@@ -97,6 +100,19 @@ def shares(start: str) -> None:
         *(f"{ceiling:.1f}" for ceiling in ceilings))
 
 
+def tags(shards: str) -> None:
+    """Reads the reply of CLUSTER NODES. Prints the leader's port and a hash tag for each of so many equal shards."""
+    ports = {}
+    for fields in map(str.split, sys.stdin):
+        for slots in fields[8:]:
+            first, _, last = slots.partition("-")
+            for slot in range(int(first), int(last or first) + 1):
+                ports[slot] = fields[1].partition("@")[0].rpartition(":")[2]
+    for shard in range(int(shards)):
+        slots_of_tags = ((tag, binascii.crc_hqx(str(tag).encode(), 0) % SLOTS) for tag in itertools.count())
+        print(*next((ports[slot], tag) for tag, slot in slots_of_tags if slot * int(shards) // SLOTS == shard))
+
+
 def row(start: str, *cells: str) -> None:
     """A cell is DIGITS:ROUNDS for a median, DIGITS:ROUNDS:ROUNDS for two of them, or ROUNDS/ROUNDS for a ratio."""
     def numbers(text: str) -> list[float]:
@@ -113,4 +129,4 @@ def row(start: str, *cells: str) -> None:
     print_row(start, *map(format_cell, cells))
 
 
-{command.__name__: command for command in (idle, wakeups, sample, shares, row)}[sys.argv[1]](*sys.argv[2:])
+{command.__name__: command for command in (idle, wakeups, sample, shares, tags, row)}[sys.argv[1]](*sys.argv[2:])
