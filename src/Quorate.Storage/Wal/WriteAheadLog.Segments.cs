@@ -48,7 +48,7 @@ public sealed partial class WriteAheadLog
 
         try
         {
-            TrimSpares();
+            TrimSpares(keepsShort: false);
             if (_chain.Count - 1 >= _options.MaxSegmentsBehind) { CopyOldest(); }
         }
         catch
@@ -177,7 +177,7 @@ public sealed partial class WriteAheadLog
             Invariant.Holds(length <= int.MaxValue, $"a segment of {length} bytes");
             if (length > _options.SegmentBytes) { Probes.LargeSegment.Hit(); }
             PrepareSegmentThatFits(length, least);
-            TrimSpares();
+            TrimSpares(keepsShort: !_isShortOfSpace);
         }
 
         if (_file is not null) { _unsynced.Add(_file); }
@@ -254,13 +254,17 @@ public sealed partial class WriteAheadLog
         }
     }
 
-    private void TrimSpares()
+    // A deletion may take tens of milliseconds, so a write leaves the short segments of a young log to PrepareNext.
+    // Together they take at most the space of an ordinary one.
+    private void TrimSpares(bool keepsShort)
     {
-        int most = _isShortOfSpace ? 0 : _options.SpareSegments;
-        while (_free.Count > most || _free.Any(segment => segment.Length != _options.SegmentBytes))
+        int spares = _isShortOfSpace ? 0 : _options.SpareSegments;
+        long shortBytes = keepsShort ? _options.SegmentBytes : 0;
+        foreach (WalSegment victim in Enumerable.Reverse(_free).ToArray())
         {
-            int odd = _free.FindIndex(segment => segment.Length != _options.SegmentBytes);
-            WalSegment victim = _free[Math.Max(0, odd)];
+            bool isKept = victim.Length == _options.SegmentBytes ? spares-- > 0
+                : victim.Length < _options.SegmentBytes && (shortBytes -= victim.Length) >= 0;
+            if (isKept) { continue; }
             _files.Delete(victim.Path);
             _free.Remove(victim);
         }

@@ -1,3 +1,4 @@
+using Quorate.Core;
 using Quorate.Simulation.Disk;
 using Quorate.Storage.Wal;
 using Xunit;
@@ -22,6 +23,33 @@ public sealed class WalShrinkTests
         Assert.False(log.TryShrink());
         disk.Crash();
         Assert.Equal(model.Text(), WalModel.Text(WriteAheadLog.Read(disk, "wal")));
+    }
+
+    [Fact]
+    public void Writes_leave_the_short_segments_of_a_young_log_to_an_idle_moment()
+    {
+        var disk = new SimDisk();
+        using WriteAheadLog log = WriteAheadLog.Open(disk, "wal", Options, out _);
+        var batch = new WalBatch();
+        var model = new WalModel();
+        for (ulong index = 1; index <= 200; index++)
+        {
+            batch.Clear();
+            model.Entry(batch, 1, index, 1, new byte[5000]);
+            batch.AddRelease(new(1), new(new(index), new(1)));
+            log.Write(batch);
+            log.Sync();
+        }
+
+        Assert.Contains(disk.List("wal"), name => LengthOf(name) < Options.SegmentBytes);
+        log.PrepareNext();
+        Assert.All(disk.List("wal"), name => Assert.Equal(Options.SegmentBytes, LengthOf(name)));
+
+        long LengthOf(string name)
+        {
+            using IFile file = disk.Open($"wal/{name}", OpenMode.Read);
+            return file.Length;
+        }
     }
 
     [Fact]
