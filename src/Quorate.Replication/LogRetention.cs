@@ -9,24 +9,30 @@ namespace Quorate.Replication;
 internal sealed class LogRetention(ShardLoop loop, RaftCore raft)
 {
     private const int EntryOverhead = 64;
+    private const int MinStepBytes = 4096;
     private const long MinFlushBytes = 1024 * 1024;
 
     private readonly Queue<(LogIndex Index, long Bytes)> _marks = [];
-    private readonly int _stepBytes = StepBytes(loop.Config);
     private readonly long _flushBytes = Math.Max(MinFlushBytes, loop.Config.Engine.MemTableBytes / 2L * 3);
     private long _markBytes;
     private long _markedBytes; // Of all marks.
     private LogIndex _lastHuge; // An entry that is flushed before the next large one, since it had many copies.
 
     /// <summary>The memory of the payloads of the entries that this replica proposes.</summary>
-    public PayloadRoom Payloads { get; } = new(loop.SparePieces, StepBytes(loop.Config));
+    public PayloadRoom Payloads { get; } = new(loop.SparePieces, MaxStepBytes(loop.Config));
+
+    // A log holds up to a step of entries and a piece of payloads that no flush frees. When hundreds of replicas share
+    // little memory, both must shrink with the share of each.
+    private int StepBytes =>
+        (int)Math.Min(MaxStepBytes(loop.Config), Math.Max(MinStepBytes, loop.WriteMemory.RetainBytes / 4));
 
     /// <summary>Counts an entry that is applied.</summary>
     public void Applied(in LogEntry entry)
     {
         _markBytes += EntryOverhead + entry.Payload.Length;
         if (entry.Payload.Length > _flushBytes / 3) { _lastHuge = entry.Index; }
-        if (_markBytes < _stepBytes) { return; }
+        int step = Payloads.MaxNewPieceBytes = StepBytes;
+        if (_markBytes < step) { return; }
         _marks.Enqueue((entry.Index, _markBytes));
         (_markedBytes, _markBytes) = (_markedBytes + _markBytes, 0);
     }
@@ -83,5 +89,5 @@ internal sealed class LogRetention(ShardLoop loop, RaftCore raft)
         return bytes > limit;
     }
 
-    private static int StepBytes(NodeConfig config) => (int)Math.Min(256 * 1024, config.LogRetainBytes / 4);
+    private static int MaxStepBytes(NodeConfig config) => (int)Math.Min(256 * 1024, config.LogRetainBytes / 4);
 }

@@ -16,13 +16,18 @@ internal sealed class PayloadRoom(SparePieces spare, int pieceBytes)
     private int _placed;
     private LogIndex _last;
 
+    /// <summary>Limits the next pieces while memory is short. Smaller pieces are not used again.</summary>
+    public int MaxNewPieceBytes { get; set; } = int.MaxValue;
+
+    private int NewPieceBytes => Math.Min(pieceBytes, MaxNewPieceBytes);
+
     /// <summary>Copies a payload to where it can stay. Without <see cref="Keep"/> the next one takes its place.</summary>
     public ReadOnlyMemory<byte> Place(ReadOnlySpan<byte> payload)
     {
         _placed = 0;
 
         // A large payload would leave too much of a piece unused.
-        if (payload.Length > pieceBytes / 2) { return ByteArrays.Copy(payload); }
+        if (payload.Length > NewPieceBytes / 2) { return ByteArrays.Copy(payload); }
         if (payload.Length > _piece.Length - _used) { BeginPiece(payload.Length); }
         _placed = payload.Length;
         payload.CopyTo(_piece.AsSpan(_used));
@@ -66,7 +71,7 @@ internal sealed class PayloadRoom(SparePieces spare, int pieceBytes)
 
     private void BeginPiece(int leastBytes)
     {
-        int bytes = Math.Min(pieceBytes, Math.Max(2 * Math.Max(_piece.Length, leastBytes), FirstPieceBytes));
+        int bytes = Math.Min(NewPieceBytes, Math.Max(2 * Math.Max(_piece.Length, leastBytes), FirstPieceBytes));
         if (_used > 0) { _full.Enqueue((_piece, _last)); }
         _piece = bytes == pieceBytes && spare.Take() is { } used ? used : ByteArrays.Allocate(bytes);
         _used = 0;

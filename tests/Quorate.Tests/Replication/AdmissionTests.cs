@@ -88,6 +88,27 @@ public sealed class AdmissionTests
     }
 
     [Fact]
+    public void The_logs_of_many_shards_stay_within_the_budget()
+    {
+        const int Budget = 400_000;
+        var host = new Host { RunsJobs = true };
+        using NodeCore core = Open(host, shards: 20, writeMemoryBytes: Budget);
+        for (int tick = 0; tick < 150; tick++)
+        {
+            core.SystemLoop.Tick(unixMilliseconds: 0, milliseconds: 0);
+            foreach (ShardId shard in core.Shards)
+            {
+                core.Propose(new Write(tick, 0, static _ => { }) { Shard = shard });
+            }
+
+            Settle(core, host);
+        }
+
+        Assert.InRange(core.Shards.Sum(shard => core.Find(shard)!.AppliedBytes), 5 * Budget, long.MaxValue);
+        Assert.InRange(core.Shards.Sum(shard => core.Find(shard)!.LogBytes), 0, 2 * Budget);
+    }
+
+    [Fact]
     public void Sleeping_shards_count_against_the_budget()
     {
         const int Budget = 400_000;
