@@ -47,6 +47,9 @@ internal static class Platform
     /// <summary>fallocate.</summary>
     public static bool HasFileAllocation => UsesLinuxCalls;
 
+    /// <summary>sync_file_range.</summary>
+    public static bool HasRangeSync => UsesLinuxCalls;
+
     /// <summary>fdatasync.</summary>
     public static bool HasDataSync => UsesLinuxCalls;
 

@@ -34,6 +34,8 @@ internal static partial class Libc
 
     public const int DoNotNeed = 4; // POSIX_FADV_DONTNEED.
 
+    public const int StartWriting = 2; // SYNC_FILE_RANGE_WRITE.
+
     public const int KeepSize = 1; // FALLOC_FL_KEEP_SIZE.
 
     public const int WriteAndSearch = 2 | 1; // W_OK | X_OK.
@@ -102,6 +104,9 @@ internal static partial class Libc
     // Not its alias for 64-bit offsets: musl does not give that to dlsym, and on 64-bit systems they are the same.
     [LibraryImport("libc", EntryPoint = "posix_fadvise")]
     public static partial int Advise(SafeFileHandle file, long offset, long length, int advice);
+
+    [LibraryImport("libc", EntryPoint = "sync_file_range")]
+    public static partial int SyncRange(SafeFileHandle file, long offset, long length, int flags);
 
     [LibraryImport("libc", EntryPoint = "fallocate", SetLastError = true)]
     public static partial int Allocate(SafeFileHandle file, int mode, long offset, long length);

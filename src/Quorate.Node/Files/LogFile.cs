@@ -11,6 +11,8 @@ internal sealed class LogFile : RealFile
     public LogFile(string path, string fullPath, SafeFileHandle handle, DiskWaits waits, ReserveFile reserve)
         : base(path, handle, waits, reserve) => (_fullPath, _name) = (fullPath, new(fullPath, handle));
 
+    protected override bool StartsWriteback => false; // A sync follows at once.
+
     public override void Sync()
     {
         base.Sync();

@@ -8,6 +8,8 @@ namespace Quorate.Node.Files;
 // One open file of the data directory.
 internal class RealFile(string path, SafeFileHandle handle, DiskWaits waits, ReserveFile? reserve = null) : IFile
 {
+    public const int WritebackBytes = 512 * 1024;
+
     private const long PageBytes = 4096;
     private const int SmallBytes = 64 * 1024;
     private const int ReadAheadBytes = 128 * 1024; // By default, Linux may read no more for one call.
@@ -26,6 +28,8 @@ internal class RealFile(string path, SafeFileHandle handle, DiskWaits waits, Res
             finally { EndRead(); }
         }
     }
+
+    protected virtual bool StartsWriteback => Platform.HasRangeSync && Syncs != SyncMode.None;
 
     public int Read(long offset, Span<byte> buffer)
     {
@@ -76,7 +80,13 @@ internal class RealFile(string path, SafeFileHandle handle, DiskWaits waits, Res
             DiskException refusal = DiskExceptions.FromException(e, "write", Path);
             if (reserve?.TryRelease(refusal, releases) != true) { throw refusal; }
             Write(offset, bytes);
+            return;
         }
+
+        // A table that reached the disk in one burst would stall the log's fsyncs for tens of milliseconds. This call
+        // does not wait, so it takes no error away from Sync, and its own failure changes nothing.
+        long end = (offset + bytes.Length) / WritebackBytes * WritebackBytes;
+        if (end > offset && StartsWriteback) { _ = Libc.SyncRange(handle, offset: 0, end, Libc.StartWriting); }
     }
 
     public void SetLength(long length)

@@ -42,7 +42,7 @@ internal static class SystemCallChecks
     [
         new(Unix, "libc", "access creat flock fsync link open rename unlink", Files),
         new(Systems.MacOS, "libc", "fcntl", Files),
-        new(Systems.Linux, "libc", "fallocate fdatasync posix_fadvise statvfs syscall", Files),
+        new(Systems.Linux, "libc", "fallocate fdatasync posix_fadvise statvfs sync_file_range syscall", Files),
         new(Unix, "libc", "clock_gettime", static _ => Clocks()),
         new(Unix, "libc", "getrlimit", static _ => OpenFiles.Most() != 0),
         new(Unix, "libc", "kill signal", static _ => StopSignals.CanSend()),
@@ -116,6 +116,7 @@ internal static class SystemCallChecks
         {
             _ = file.TryAllocate(4096);
             file.Write(0, "probe"u8);
+            file.Write(RealFile.WritebackBytes - 1, "."u8);
             file.Sync();
             file.ForgetCached(0, 4096);
         }
