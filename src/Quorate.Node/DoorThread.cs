@@ -22,6 +22,9 @@ public static class DoorThread
     private static NodeLoop? _owedTurn;
 
     [ThreadStatic]
+    private static Queue<NodeLoop>? _deferred; // Data loops that have got items from this thread, and no wake-up.
+
+    [ThreadStatic]
     private static int _owedCommands;
 
     [ThreadStatic]
@@ -65,7 +68,7 @@ public static class DoorThread
     public static bool IsLent => _waits is not null;
 
     /// <summary>True if this thread owes the node something: <see cref="DoOwed"/> is to be called soon.</summary>
-    public static bool IsOwing => _owed is not null || _owedTurn is not null;
+    public static bool IsOwing => _owed is not null || _owedTurn is not null || _deferred is { Count: > 0 };
 
     /// <summary>True while this thread is within a turn of a loop, where doors' callbacks run too.</summary>
     internal static bool RunsLoop
@@ -86,9 +89,14 @@ public static class DoorThread
         {
             if (_owedTurn is { } loop)
             {
+                WakeDeferred(); // The system loop's fsync and replies must not wait for a data loop's turn.
                 _owedTurn = null;
                 if (turns++ < MostTurns) { loop.Help(); }
                 else { loop.LeaveHelp(); }
+            }
+            else if (_deferred?.TryDequeue(out NodeLoop? data) == true)
+            {
+                if (data.Inbox.HelpOrWake(mayHelp: turns++ < MostTurns)) { data.Help(); }
             }
             else if (_owed is { } log)
             {
@@ -106,14 +114,30 @@ public static class DoorThread
         return true;
     }
 
+    // True: the caller posts to this data loop without a wake-up, because DoOwed will run it or wake it. Unlike an owed
+    // turn, this keeps no other thread from doing so first.
+    internal static bool TryDefer(NodeLoop loop)
+    {
+        if (loop.Index == 0 || _waits is null || !MayHelp) { return false; }
+        Queue<NodeLoop> deferred = _deferred ??= [];
+        if (deferred.Count == 0) { (_owedCommands, _owedBytes) = (0, 0); }
+        if (!deferred.Contains(loop)) { deferred.Enqueue(loop); }
+        return true;
+    }
+
+    // Leaves the deferred loops to their own threads.
+    internal static void WakeDeferred()
+    {
+        while (_deferred?.TryDequeue(out NodeLoop? loop) == true) { loop.Inbox.HelpOrWake(mayHelp: false); }
+    }
+
     // Much work from several clients goes to the loop's own thread, so that parsing, syncing and applying overlap.
     internal static void NoteProposal(NodeLoop loop, int bytes)
     {
-        if (_owedTurn != loop) { return; }
+        if (_owedTurn != loop && _deferred is not { Count: > 0 }) { return; }
         (_owedCommands, _owedBytes) = (_owedCommands + 1, _owedBytes + bytes);
         if (_owedCommands == 1 || _owedBytes <= MaxInlineBytes) { return; }
-        _owedTurn = null;
-        loop.LeaveHelp();
+        LeaveLoops();
     }
 
     // True: this thread will call SyncHere.
@@ -129,12 +153,7 @@ public static class DoorThread
     {
         BriefAnswers.NoteWait();
         if (_waits is null) { return; }
-        if (_owedTurn is { } loop)
-        {
-            _owedTurn = null;
-            loop.LeaveHelp();
-        }
-
+        LeaveLoops();
         if (_owed is { } log)
         {
             _owed = null;
@@ -142,6 +161,14 @@ public static class DoorThread
         }
 
         _waits();
+    }
+
+    private static void LeaveLoops()
+    {
+        WakeDeferred();
+        if (_owedTurn is not { } loop) { return; }
+        _owedTurn = null;
+        loop.LeaveHelp();
     }
 }
 

@@ -282,7 +282,8 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
         NodeLoop loop = _loops.Of(shard) ?? _loops.System;
         PendingRead request = loop.Guard.Reads.Take() ?? new PendingRead(loop.Guard);
         request.Begin(shard, level, cancellationToken);
-        RequestOutcome? refusal = loop.Inbox.PostRequest(new(InboxKind.Read, request), shard, 0, out bool helps);
+        RequestOutcome? refusal = loop.Inbox.PostRequest(
+            new(InboxKind.Read, request), shard, 0, out bool helps, DoorThread.TryDefer(loop));
         if (refusal is { } outcome) { request.Refuse(outcome); }
         if (helps) { loop.HelpSoon(); }
         return request.Task;
@@ -525,7 +526,8 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
         // order, which goes to the loop that the shard gets meanwhile.
         bool helps = false;
         RequestOutcome? refusal = owner is null ? (_isStopping ? RequestOutcome.Stopping : RequestOutcome.NoShard)
-            : loop.Inbox.PostRequest(new(InboxKind.Proposal, request), shard, command.Length, out helps);
+            : loop.Inbox.PostRequest(
+                new(InboxKind.Proposal, request), shard, command.Length, out helps, DoorThread.TryDefer(loop));
         if (refusal is { } outcome) { request.Refuse(outcome); }
         if (helps) { loop.HelpSoon(); }
         DoorThread.NoteProposal(loop, command.Length);

@@ -76,15 +76,17 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
     /// <param name="shard">Its shard.</param>
     /// <param name="commandBytes">The size of its command.</param>
     /// <param name="helps">True if the caller must run a turn, and then call <see cref="EndHelp"/>.</param>
-    public RequestOutcome? PostRequest(in InboxItem item, ShardId shard, int commandBytes, out bool helps)
+    /// <param name="isDeferred">True if the caller will call <see cref="HelpOrWake"/> instead.</param>
+    public RequestOutcome? PostRequest(
+        in InboxItem item, ShardId shard, int commandBytes, out bool helps, bool isDeferred = false)
     {
         helps = false;
         lock (_gate)
         {
             if (_isClosed) { return RequestOutcome.Stopping; }
             if (!_limits.TryAdd(shard, commandBytes, KeyspaceOf)) { return RequestOutcome.TooBusy; }
-            helps = !DoorThread.HasMore && TryBeginHelp();
-            Add(item);
+            helps = !isDeferred && !DoorThread.HasMore && TryBeginHelp();
+            Add(item, wakes: !isDeferred);
             return null;
         }
     }
@@ -103,7 +105,7 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
     /// Posts this loop's durable batches, and returns true if the caller must help. The sync thread helps only with a
     /// small batch, because it should sync the next ones while a large one is applied.
     /// </summary>
-    public bool PostPersisted(List<LogBatch> batches, int loop, bool mayHelp)
+    public bool PostPersisted(List<LogBatch> batches, int loop, bool mayHelp, bool isDeferred = false)
     {
         bool isLittle = DoorThread.IsLent || (batches.Count == 1 && batches[0].Records.Bytes <= LittleBytes);
         lock (_gate)
@@ -112,7 +114,7 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
             bool helps = mayHelp && isLittle && TryBeginHelp();
             foreach (LogBatch batch in batches)
             {
-                if (batch.Loop == loop) { Add(new InboxItem(InboxKind.Persisted, batch)); }
+                if (batch.Loop == loop) { Add(new InboxItem(InboxKind.Persisted, batch), wakes: !isDeferred); }
             }
 
             return helps;
@@ -128,6 +130,18 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
             bool helps = mayHelp && item.Frame.Length <= LittleBytes && TryBeginHelp();
             Add(item);
             return helps;
+        }
+    }
+
+    /// <summary>Follows deferred posts. Returns true if the caller must help, and otherwise wakes the loop.</summary>
+    public bool HelpOrWake(bool mayHelp)
+    {
+        lock (_gate)
+        {
+            if (_count == 0) { return false; }
+            if (mayHelp && TryTakeLoop()) { return true; }
+            Wake();
+            return false;
         }
     }
 
@@ -228,21 +242,26 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
     }
 
     // A thread helps only a loop that sleeps with nothing to do, so that it saves a wake-up and overtakes nothing.
-    private bool TryBeginHelp()
+    private bool TryBeginHelp() => _count == 0 && TryTakeLoop();
+
+    private bool TryTakeLoop()
     {
-        if (!_loopSleeps || _isHelped || _loopIsAskedFor || _count > 0 || _isClosed || _mustPause) { return false; }
+        if (!_loopSleeps || _isHelped || _loopIsAskedFor || _isClosed || _mustPause) { return false; }
         _isHelped = AcceptsHelp && DoorThread.MayHelp;
         return _isHelped;
     }
 
-    private void Add(in InboxItem item)
+    private void Add(in InboxItem item, bool wakes = true)
     {
         if (_count == _filling.Length) { Array.Resize(ref _filling, _count * 2); }
         _filling[_count++] = item;
-        if (_loopSleeps && !_isHelped)
-        {
-            _loopSleeps = false; // One wake-up is enough.
-            Monitor.Pulse(_gate);
-        }
+        if (wakes) { Wake(); }
+    }
+
+    private void Wake()
+    {
+        if (!_loopSleeps || _isHelped) { return; }
+        _loopSleeps = false; // One wake-up is enough.
+        Monitor.Pulse(_gate);
     }
 }

@@ -119,7 +119,9 @@ internal sealed class NodeLoop : INodeHost
             for (int turn = 0; turn < most && (hasMore || Inbox.HasLittle) && !Guard.HasFailed; turn++)
             {
                 hasMore = RunTurn(Inbox.TakeToHelp());
-                if (_loop.IsBusy) { break; }
+                if (!_loop.IsBusy) { continue; }
+                DoorThread.WakeDeferred();
+                break;
             }
         }
         catch (Exception e)

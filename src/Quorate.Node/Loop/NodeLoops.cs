@@ -112,10 +112,8 @@ internal sealed class NodeLoops : IPeerReceiver
             NodeLoop loop = TakeLast(ref loops);
 
             // The sync thread never runs a data loop, because a slow command would delay every other loop's fsync.
-            if (loop.Inbox.PostPersisted(batches, loop.Index, mayHelp: loop == System || DoorThread.IsLent))
-            {
-                loop.HelpSoon();
-            }
+            bool isDeferred = DoorThread.TryDefer(loop);
+            if (loop.Inbox.PostPersisted(batches, loop.Index, mayHelp: loop == System, isDeferred)) { loop.HelpSoon(); }
         }
     }
 

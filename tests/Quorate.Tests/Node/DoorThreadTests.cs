@@ -130,6 +130,37 @@ public sealed class DoorThreadTests
         });
     }
 
+    // Goal: more loops cause no more fsyncs while one thread brings all requests.
+    [Fact]
+    public void A_lent_thread_writes_to_several_data_loops_with_one_fsync()
+    {
+        using var nodes = new Nodes(1);
+        ShardId[] shards = [new(2), new(3), new(4)];
+        ShardDescriptor first = nodes.Options(1).Node.Bootstrap[0];
+        NodeRuntime node = nodes.Start(1, options => options with
+        {
+            Node = options.Node with
+            {
+                Loops = 1 + shards.Length,
+                Bootstrap = [.. shards.Prepend(Nodes.Shard).Select(id => first with { Shard = id })],
+            },
+        });
+        OnThreads(1, _ =>
+        {
+            DoorThread.Lend(static () => { });
+            Eventually.True(() =>
+            {
+                long before = node.Counters().Syncs.Count;
+                Task<ProposeResult>[] writes = [.. shards.Select(id => Begin(node, "a 1", id))];
+                bool haveWaited = node.Counters().InboxRequests == shards.Length;
+                DoorThread.DoOwed();
+                Assert.False(DoorThread.IsOwing);
+                Assert.All(writes, static one => Assert.Equal(RequestOutcome.Done, Nodes.Result(one).Outcome));
+                return haveWaited && node.Counters().Syncs.Count == before + 1;
+            });
+        });
+    }
+
     // Goal: of reads that end together while the disk is asked, all tell what they will look up before the first goes on; while it is not asked, none.
     [Theory]
     [InlineData(true)]
@@ -170,7 +201,8 @@ public sealed class DoorThreadTests
         reading.UnsafeOnCompleted(() => goOn(reading.GetResult()));
     }
 
-    private static Task<ProposeResult> Begin(NodeRuntime node, string command) => node.ProposeAsync(Nodes.Shard, Encoding.UTF8.GetBytes(command)).AsTask();
+    private static Task<ProposeResult> Begin(NodeRuntime node, string command, ShardId? shard = null) =>
+        node.ProposeAsync(shard ?? Nodes.Shard, Encoding.UTF8.GetBytes(command)).AsTask();
 
     // On threads of their own, since what a thread is lent for stays with it.
     private static void OnThreads(int count, Action<int> run)
