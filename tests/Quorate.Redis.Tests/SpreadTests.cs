@@ -10,6 +10,20 @@ public sealed class SpreadTests
     private static readonly SlotRange All = new(0, SlotRange.Count - 1);
     private static readonly SlotRange Half = SlotRange.Part(0, 2); // bar: 5061. Not foo: 12182.
 
+    [Theory]
+    [InlineData(FeatureLevel.Newest)]
+    [InlineData(0)] // An entry's level can fall after an election.
+    public void A_script_that_needs_another_slot_is_undone_and_left_to_the_door(int level)
+    {
+        var redis = new StructuresHarness(All) { Level = level };
+        var batch = new CommandBatch { MayCrossSlots = true };
+        batch.Add(StructuresHarness.Words(["SET", "bar", "1"]));
+        batch.Add(StructuresHarness.Words(["EVAL", "redis.call('incr', 'bar') redis.call('incr', 'foo')", "1", "bar"]));
+        byte[] reply = redis.Apply(batch);
+        Assert.Equal((1, true), (CommandBatch.CountIn(reply, out _), CommandBatch.CrossesSlotsIn(reply)));
+        Assert.Equal("$1 1", redis.Do("GET bar"));
+    }
+
     // Goal: whether keys have slots changes no answer. Method: the same random commands to a group of all slots and to one without; keys end, databases are flushed, both start anew.
     [Theory]
     [InlineData(1)]

@@ -91,7 +91,13 @@ internal static partial class PlantedBugs
         new("a-second-view-ignores-locks", 0, "ReadCheck.Check",
             "return SourceStatus.Locked;", "") { Scenario = "slots" },
         new("a-second-view-misses-a-key-that-came-and-went", 0, "ReadCheck.Check",
-            " || (!entry.IsThere && mayHaveDeleted(entry.Slot, _readAt))", "") { Scenario = "slots", Seeds = 200 },
+            " || (!entry.IsThere && mayHaveDeleted(entry.Hash, _readAt))", "")
+        {
+            Test = new(
+                UnitTests,
+                "Quorate.Tests.Redis.DraftTests.A_read_notices_a_key_that_has_existed_only_between_its_views",
+                "three commits rarely fall between the two views of a read"),
+        },
         new("a-commit-ignores-the-stamps", 0, "EffectPart.AreKeysUnchanged",
             "PartKey.StampOf(entry) != key.Stamp || ", "") { Scenario = "slots" },
         new("a-draft-commits-without-its-reservation", 0,
@@ -100,12 +106,21 @@ internal static partial class PlantedBugs
                 "_reservation?.Covers(draft) != true", "_reservation?.Covers(draft) == false"),
             new("CrossSlotRun.CommitAsync",
                 "Plan(parts), dependent)", "Plan(parts), _reservation is null ? [] : dependent)"),
-        ]) { Scenario = "slots" },
+        ])
+        {
+            Test = new(
+                UnitTests,
+                "Quorate.Tests.Redis.DraftTests.A_transaction_counts_a_key_that_is_created_before_its_commit",
+                "few simulated transactions both write and count keys"),
+        },
         new("a-part-commits-after-its-reservation-has-ended", 0, "TransactionBook.TryFindReservation",
             "part?.Header.PreparedIn == needed.PreparedIn", "needed.PreparedIn.Value > 0")
         {
-            Scenario = "slots",
-            Seeds = 200,
+            Test = new(
+                UnitTests,
+                "Quorate.Tests.Transactions.TransactionBookTests."
+                + "A_part_that_depends_on_its_reservation_aborts_if_that_was_released_meanwhile",
+                "recovery rarely ends a reservation whose transaction goes on"),
         },
         new("nobody-calls-who-waits-for-a-key", 0, "RedisKeyspace.Changed",
             "if (Blocked.HasAny) { Blocked.Wake(database, key, name); }", "") { Scenario = "redis" },

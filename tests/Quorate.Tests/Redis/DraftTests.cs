@@ -268,6 +268,18 @@ public sealed class DraftTests
     }
 
     [Fact]
+    public async Task A_transaction_counts_a_key_that_is_created_before_its_commit()
+    {
+        await _client.DoTogether("MSET a 1 b 1 c 1 d 1", "DBSIZE");
+        _node[3].BeforeProposal = _ =>
+        {
+            _node[3].BeforeProposal = null;
+            WriteDirectly("SET {a}2 1");
+        };
+        Assert.Equal("+OK +QUEUED +QUEUED *2 :2 :5", await _client.DoTogether("MULTI", "INCR a", "DBSIZE", "EXEC"));
+    }
+
+    [Fact]
     public async Task A_collection_that_is_moved_before_a_flush_keeps_its_elements()
     {
         await _client.Do($"RPUSH a {string.Join(' ', Enumerable.Repeat(new string('x', 100), 100))}");

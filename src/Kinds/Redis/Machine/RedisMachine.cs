@@ -132,6 +132,10 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
         byte flags = reader.U8();
         byte database = reader.U8();
         data.Database = database & ~CommandBatch.MayCross;
+        bool mayCross = (database & CommandBatch.MayCross) != 0;
+
+        // An entry's level can fall after an election, but the door has seen that all members support this one.
+        if (mayCross) { data.Level = Math.Max(data.Level, FeatureLevel.CrossSlotEffects); }
         ulong origin = (flags & CommandBatch.HasOrigin) != 0 ? reader.VarUInt() : 0;
         int last = (flags & CommandBatch.HasLast) != 0 ? reader.Count(SlotRange.Count) : data.Head.Slots.Last;
         AccessUser? user = UserOf(data, payload, flags, ref reader);
@@ -151,7 +155,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
 
         reply.U8(0);
         var replies = new ReplyWriter(reply) { Protocol = (flags & CommandBatch.Resp3) != 0 ? 3 : 2 };
-        CommandRunner runner = NewRunner(data, flags, mayCross: (database & CommandBatch.MayCross) != 0, user, command);
+        CommandRunner runner = NewRunner(data, flags, mayCross, user, command);
         if (origin != 0) { listener?.Begins(origin); }
         BatchRun? run = BeginRun(runner, payload, reader, replies);
         if (run?.TryRun() != false) { EndRun(runner, run, store, reply, origin); }
@@ -321,7 +325,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
         return new CommandRunner(data, seed, ScriptsFor(data))
         {
             Context = (flags & CommandBatch.Transaction) != 0 ? CommandContext.Transaction : CommandContext.Single,
-            MayCrossSlots = mayCross && data.Level >= FeatureLevel.AtomicRedis,
+            MayCrossSlots = mayCross,
             IsAwaited = command.IsAwaited,
             Monitor = command.IsAwaited && listener is { IsMonitoring: true } ? listener : null,
             User = user,

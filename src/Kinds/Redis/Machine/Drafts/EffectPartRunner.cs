@@ -40,6 +40,7 @@ internal sealed class EffectPartRunner(RedisMachine machine) : ITransactionParts
         EffectPart decoded = EffectPart.Decode(part)!;
         if ((decoded.Needs & PartNeeds.Reservation) != 0) { return TransactionStatus.Done; }
         Dataset data = machine.BeginWithoutSteps(command, store);
+        data.Level = Math.Max(data.Level, FeatureLevel.CrossSlotEffects); // It can fall after an election.
         if (run.Mode != PartMode.Settle)
         {
             bool isWatchBroken = !decoded.AreWatchedUnchanged(data);
