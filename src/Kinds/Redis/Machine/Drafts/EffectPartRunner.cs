@@ -1,5 +1,4 @@
 using Quorate.Core;
-using Quorate.StateMachines.Common;
 using Quorate.StateMachines.Transactions;
 
 namespace Quorate.Redis.Machine;
