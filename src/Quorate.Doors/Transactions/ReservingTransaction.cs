@@ -19,9 +19,9 @@ internal sealed class ReservingTransaction
     private readonly DoorScheduler _scheduler;
     private readonly ulong _age;
     private readonly long _began;
-    private readonly LockWait _wait;
     private readonly List<ShardCommand> _settles = [];
     private readonly OrderedDictionary<ShardId, Settlement> _reserved = [];
+    private LockWait _wait;
     private TransactionTrace? _trace;
     private TransactionOutcome? _last;
 
@@ -34,6 +34,13 @@ internal sealed class ReservingTransaction
 
     /// <inheritdoc cref="LockWait.HasTime"/>
     public bool HasTime => _wait.HasTime;
+
+    /// <summary>Gives it the time of <see cref="LockWait.Limit"/> again.</summary>
+    public void Extend()
+    {
+        _wait.Dispose();
+        _wait = new(_node, _scheduler, _age);
+    }
 
     /// <summary>Pauses before another attempt. Returns false if the time has run out.</summary>
     public ValueTask<bool> PauseAsync() => _wait.PauseAsync(locked: null);

@@ -2,7 +2,7 @@ using Xunit;
 
 namespace Quorate.Conformance.Tests.Redis;
 
-/// <summary>Checks of commands across slots, for tests that have a sharded keyspace at a <c>redis://</c> port.</summary>
+/// <summary>Checks of commands across slots, for tests with a sharded keyspace at a <c>redis://</c> port.</summary>
 /// <remarks>The tags {b} and {a} have the slots 3300 and 15495, which lie in different shards.</remarks>
 internal static class CrossSlotChecks
 {

@@ -23,6 +23,7 @@ internal sealed partial class BatchRunner
         Keyspace keyspace = _keyspace.Spread!;
         if (_route == Route.Across) { return (await RunAcrossAsync().ConfigureAwait(false), first); }
         KeyspaceGroup? only = KeyRouting.FindOnlyGroup(keyspace, Batch);
+        if (only is null && _followsUnsure) { return (await RunAcrossAsync().ConfigureAwait(false), first); }
         bool mayCross = _hasScripts && CrossSlotRunner.Drafts(session);
         if (only is null && _route == Route.Alone && Batch.First(1) is [var words]
             && EarlierCrossSlotRunner.Takes(session, CommandTable.Resolve(words)!, words))
@@ -65,24 +66,20 @@ internal sealed partial class BatchRunner
         }
 
         return CrossSlotRunner.Takes(session, spec, words) ? Route.Across
-            : ScriptRoutes.Concerns(spec) ? _keyspace.Scripts.RouteOf(words)
-            : spec.Keys.IsEmpty ? Route.Shards
-            : Route.Any;
+            : ScriptRoutes.Concerns(spec) ? _keyspace.Scripts.RouteOf(spec, words)
+            : !spec.Keys.IsEmpty ? Route.Any
+            : Draft.Takes(spec) ? Route.Shards
+            : Route.Alone;
     }
 
     // Commands in one slot stay on their own way, unless they follow one that runs across slots.
     private bool MayJoin(Route route) => _route != Route.Alone && route switch
     {
         Route.Any => true,
-        Route.Shards => _route != Route.Across,
+        Route.Shards or Route.Unsure => _route != Route.Across,
         Route.Across => _route == Route.Across,
         _ => false,
     };
-
-    private void NoteScriptStayed()
-    {
-        if (_hasScripts && !_bytes.Written.StartsWith("-"u8)) { _keyspace.Scripts.NoteStayed(Batch.First(1)[0]); }
-    }
 
     // False: the outcome is unknown.
     private async ValueTask<bool> RunAcrossAsync()
@@ -215,23 +212,26 @@ internal sealed partial class BatchRunner
         group.Batch.ForEach(parted.Add);
         group.Batch.Clear();
         var replies = new ReplyWriter(group.Replies) { Protocol = session.Protocol };
-        do
+        while (true)
         {
             Task<bool>[] groups = [.. parted.Groups.Select(RunGroupAsync)];
             bool isKnown = true;
             foreach (Task<bool> one in groups) { isKnown &= await one.ConfigureAwait(false); }
             if (!isKnown) { return false; }
-
-            // The place of such a script among the commands of the other groups is unknown here.
-            foreach (GroupBatch stopped in parted.Groups.Where(static one => one.CrossesSlots))
+            if (parted.TryAnswer(replies)) { return true; }
+            if (parted.Awaited is not { CrossesSlots: true } stopped) { continue; }
+            if (parted.AwaitsLast)
             {
-                _keyspace.Scripts.NoteCrossed(stopped.Batch.First(1)[0]);
-                stopped.Refuse(Refusal = CommandSlot.Elsewhere);
-                stopped.CrossesSlots = false;
+                // The script runs once the commands before it in the whole batch are done.
+                stopped.Batch.ForEach(group.Batch.Add);
+                group.CrossesSlots = true;
+                return true;
             }
+
+            _keyspace.Scripts.NoteCrossed(stopped.Batch.First(1)[0]);
+            stopped.Refuse(Refusal = CommandSlot.Elsewhere);
+            stopped.CrossesSlots = false;
         }
-        while (!parted.TryAnswer(replies));
-        return true;
     }
 
     private RequestOutcome Read(GroupBatch group, IReadView view, long clock)

@@ -43,6 +43,7 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
     private EarlierCrossSlotRunner? _earlierCrossSlot;
     private Route _route; // Of the batch.
     private bool _hasScripts;
+    private bool _followsUnsure; // Whether a command follows a script that may leave its slot.
     private bool _crossesSlots; // Whether the next command, or the transaction, has a script that needs another slot.
     private LockWait? _lockWait; // Of the command that has met a lock.
     private int _riding; // Reads among the batch's writes.
@@ -121,7 +122,8 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
     private void Add(CommandSpec spec, Arguments words, bool isWriting, Route route)
     {
         IsWriting = isWriting;
-        if (route != Route.Any) { _route = route; }
+        _followsUnsure |= _route == Route.Unsure;
+        if (route != Route.Any && _route != Route.Unsure) { _route = route; }
         _hasScripts |= spec.HasAny(CommandTraits.Scripting);
         _isPolling = spec.IsPoll
             ? _isPolling || _specs.Count == 0
@@ -150,7 +152,7 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
         EndLockWait();
         _specs.Clear();
         _riding = 0;
-        (_isBrief, _isPolling, _hasScripts, _route) = (true, false, false, Route.Any);
+        (_isBrief, _isPolling, _hasScripts, _followsUnsure, _route) = (true, false, false, false, Route.Any);
     }
 
     /// <summary>Makes the next read linearizable, because it is unknown what the client has seen.</summary>
@@ -224,12 +226,7 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
                 if (result.Outcome != RequestOutcome.Done) { return LeaveOrFail(result.Outcome); }
                 if (!TakeReply(result.Reply.Span, out int part)) { return false; }
                 if (IsElsewhere) { break; }
-                if (part == 0 && !IsLocked)
-                {
-                    if (_route == Route.Alone) { NoteScriptStayed(); }
-                    return true;
-                }
-
+                if (part == 0 && !IsLocked) { return true; }
                 if (part > 0)
                 {
                     Batch.Skip(part);

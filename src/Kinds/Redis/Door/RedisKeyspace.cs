@@ -51,6 +51,7 @@ internal sealed class RedisKeyspace : KeyspaceHandle
         _listeners = listeners;
         Driver = new TransactionDriver(node, Scheduler);
         CrossSlotQueue = new CrossSlotQueue(this);
+        Scripts = new ScriptRoutes(this);
         Blocked = new BlockedClients(Scheduler);
         ConsumerPolls = new ConsumerPolls(Scheduler);
         Tracking = new KeyTracking(Sessions);
@@ -81,7 +82,7 @@ internal sealed class RedisKeyspace : KeyspaceHandle
     public CrossSlotQueue CrossSlotQueue { get; }
 
     /// <summary>Remembers which scripts leave their slot.</summary>
-    public ScriptRoutes Scripts { get; } = new();
+    public ScriptRoutes Scripts { get; }
 
     /// <summary>Runs the scripts of commands across slots.</summary>
     public InterpreterPool Interpreters { get; } = new();

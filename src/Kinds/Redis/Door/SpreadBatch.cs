@@ -48,6 +48,9 @@ internal sealed class SpreadBatch(Keyspace keyspace, bool isWriting, int protoco
     /// <summary>The group whose reply <see cref="TryAnswer"/> has lacked.</summary>
     public GroupBatch Awaited => _pieces.Peek();
 
+    /// <summary>True if that is the reply to the last command.</summary>
+    public bool AwaitsLast => _next == _commands.Count - 1;
+
     /// <summary>What the user was refused here.</summary>
     public List<AccessDenial> Denials { get; } = [];
 

@@ -9,9 +9,6 @@ internal sealed record SimRedisError(string Text)
     /// <summary>True if it says that nothing has happened, and that it may work later.</summary>
     public bool IsRefusal => Text.Split(' ')[0] is "NOREPLICAS" or "TRYAGAIN" or "OOM" or "LOADING"
         || Text.StartsWith("EXECABORT Transaction discarded because of: OOM ", StringComparison.Ordinal);
-
-    /// <summary>True if a script has left its slot for the first time, after later commands have run.</summary>
-    public bool IsOvertaken => Text.StartsWith("TRYAGAIN the script has used a key that", StringComparison.Ordinal);
 }
 
 /// <summary>Reads replies of RESP2: a text, a number (long), a list (object?[]), null or an error.</summary>

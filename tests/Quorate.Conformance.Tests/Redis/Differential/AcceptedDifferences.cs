@@ -54,10 +54,6 @@ internal static partial class AcceptedDifferences
         return redis.ToString() == quorate.ToString();
     }
 
-    /// <summary>True for the error of the row "Overtaken script", which no mask can remove.</summary>
-    public static bool IsOvertakenScript(Reply quorate) => quorate is { Kind: '-', Text: { } error }
-        && error.StartsWith("TRYAGAIN the script has used a key that it does not declare", StringComparison.Ordinal);
-
     private static Func<Reply, Reply, (Reply, Reply)> Both(Func<Reply, Reply> mask) => (a, b) => (mask(a), mask(b));
 
     private static Reply Map(Reply reply, Func<Reply, Reply> mask) =>

@@ -17,9 +17,6 @@ internal sealed class Comparison(int redisPort, int quoratePort) : IDisposable
     /// <summary>The differences that are not accepted.</summary>
     public List<string> Differences { get; } = [];
 
-    /// <summary>True if a later command has overtaken a script. The data differs from then on.</summary>
-    public bool IsOvertaken { get; private set; }
-
     /// <summary>Sends the commands as one pipeline, and returns the replies of Redis.</summary>
     public List<Reply> Run(params IReadOnlyList<string[]> commands)
     {
@@ -37,8 +34,7 @@ internal sealed class Comparison(int redisPort, int quoratePort) : IDisposable
         if (scan < commands.Count) { actual[scan] = WithFurtherPages(commands[scan], actual[scan]); }
         for (int i = 0; i < commands.Count; i++)
         {
-            IsOvertaken |= i < commands.Count - 1 && AcceptedDifferences.IsOvertakenScript(actual[i]);
-            if (IsOvertaken || AreEquivalent(commands[i], expected[i], actual[i])) { continue; }
+            if (AreEquivalent(commands[i], expected[i], actual[i])) { continue; }
             Differences.Add($"#{first + i + 1} {Sent[first + i]}\n  Redis:   {expected[i]}\n  Quorate: {actual[i]}");
         }
 

@@ -69,9 +69,7 @@ public sealed class RedisDifferentialTests
         var grammar = new Grammar();
         var failures = new List<string>();
         string? firstCommands = null;
-        int[] seeds = [.. Seeds(gateSeeds)];
-        int overtaken = 0;
-        foreach (int seed in seeds)
+        foreach (int seed in Seeds(gateSeeds))
         {
             using var comparison = new Comparison(redis.Port, quorate.PortOf(0));
             try
@@ -84,14 +82,12 @@ public sealed class RedisDifferentialTests
                 firstCommands = null;
             }
 
-            if (comparison.IsOvertaken) { overtaken++; }
             if (comparison.Differences.Count == 0) { continue; }
             failures.Add($"{SeedsVariable}={seed}..{seed}\n{string.Join('\n', comparison.Differences)}");
             firstCommands ??= $"The commands of seed {seed}:\n{string.Join('\n', comparison.Sent)}";
         }
 
         if (failures.Count > 0) { Assert.Fail($"{string.Join("\n\n", failures)}\n\n{firstCommands}"); }
-        Assert.InRange(overtaken, 0, isSharded ? 1 + (seeds.Length / 10) : 0);
     }
 
     // The variable holds a range of seeds, or the number of fresh seeds to try.

@@ -34,7 +34,8 @@ internal sealed record CommitResult(TransactionStatus Status, string Error = "")
     {
         TransactionStatus.Moved => CommandSlot.Elsewhere,
         TransactionStatus.Unavailable => BatchRunner.ErrorOf(RequestOutcome.NoLeader)!,
-        _ => "TRYAGAIN other clients have kept locking or changing these keys; nothing was done",
+        _ => "TRYAGAIN other clients have kept locking or changing these keys, or the cluster has stalled; nothing "
+            + "was done",
     });
 
     /// <summary>The result of a transaction that could not read a shard.</summary>

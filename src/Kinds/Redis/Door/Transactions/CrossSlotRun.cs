@@ -19,6 +19,7 @@ namespace Quorate.Redis.Door;
 internal sealed class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[] jobs)
 {
     private const int SharedAllowance = 4 * CrossSlotJob.FreeBytes;
+    private const int MinAttempts = 50; // A transaction that meets one lock for 7 s makes about 300.
     private const int FreeReadConflicts = 2; // A reservation costs a read two entries in each shard's log.
     private const int ConflictsBeforeWholeShards = 6; // A script may use another busy key in each draft.
 
@@ -32,6 +33,8 @@ internal sealed class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[] jobs)
     private KeyReservation? _reservation;
     private Draft? _draft;
     private int _conflicts;
+    private int _attempts;
+    private bool _isExtended;
 
     private ReservingTransaction Transaction => _transaction ??= keyspace.Driver.BeginReserving();
 
@@ -110,6 +113,14 @@ internal sealed class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[] jobs)
         if (isConflict && (++_conflicts > FreeReadConflicts || _mayWrite || _draft!.MustCommit))
         {
             (_reservation ??= new()).Add(_draft!, isWhole: _conflicts > ConflictsBeforeWholeShards, _mayWrite);
+        }
+
+        // A stall of this member is no reason to give up. Only a lock that stays has had its full time.
+        if (++_attempts <= MinAttempts && !Transaction.HasTime && !_isExtended
+            && status is not (TransactionStatus.Wait or TransactionStatus.Unavailable))
+        {
+            _isExtended = true;
+            Transaction.Extend();
         }
 
         // The first reservation need not pause, because it waits for locks by its age.

@@ -1,5 +1,8 @@
 using System.Text;
+using Quorate.Core;
+using Quorate.Node;
 using Quorate.Redis.Machine;
+using Quorate.Replication;
 
 namespace Quorate.Redis.Door;
 
@@ -12,6 +15,9 @@ internal enum Route : byte
     /// <summary>It runs in the shards, and joins no batch that runs across slots.</summary>
     Shards,
 
+    /// <summary>The same, but it is a script that may leave its slot, so no other shard may run ahead of it.</summary>
+    Unsure,
+
     /// <summary>It runs across slots.</summary>
     Across,
 
@@ -20,24 +26,21 @@ internal enum Route : byte
 }
 
 /// <summary>
-/// Remembers which scripts have used keys outside the slot that they declare. Thread-safe: a lost or wrong entry only
-/// makes a script take a slower way.
+/// Knows which scripts may use keys outside the slot that they declare. Thread-safe: a lost entry is found again.
 /// </summary>
-/// <remarks>
-/// The shards run their parts of a pipeline in parallel. A script that turns out to need another slot would then run
-/// after later commands, so only scripts that have always stayed in their slot share a batch.
-/// </remarks>
-internal sealed class ScriptRoutes
+/// <param name="keyspace">The keyspace.</param>
+internal sealed class ScriptRoutes(RedisKeyspace keyspace)
 {
     private const int Entries = 4096;
-    private const ulong StateBits = 3;
+    private const ulong StateBits = 7;
 
     private readonly Lazy<ulong[]> _table = new(static () => new ulong[Entries]);
 
     private enum State : byte
     {
         Unknown,
-        Stays,
+        Confined, // By its text.
+        Unsure,
         Crossed, // In its last run.
         HasCrossed, // In an earlier run.
     }
@@ -46,18 +49,18 @@ internal sealed class ScriptRoutes
     public static bool Concerns(CommandSpec spec) => spec.HasAny(CommandTraits.Scripting) && !spec.Keys.IsEmpty;
 
     /// <summary>Returns the route of a script whose declared keys lie in at most one slot.</summary>
-    public Route RouteOf(Arguments words) => StateOf(MurmurHash.Compute(words[1])) switch
+    public Route RouteOf(CommandSpec spec, Arguments words)
     {
-        State.Stays => Route.Shards,
-        State.Crossed => Route.Across,
-        _ => Route.Alone,
-    };
-
-    /// <summary>Notes that a script has run to its end in its shard.</summary>
-    public void NoteStayed(Arguments words)
-    {
-        ulong[] hashes = HashesOf(words);
-        if (Array.TrueForAll(hashes, hash => StateOf(hash) <= State.Stays)) { Set(hashes, State.Stays); }
+        ulong hash = MurmurHash.Compute(words[1]);
+        State state = StateOf(hash);
+        if (state == State.Unknown) { Set([hash], state = Examine(spec, words)); }
+        return state switch
+        {
+            State.Confined => Route.Shards,
+            State.Crossed => Route.Across,
+            State.HasCrossed => Route.Alone,
+            _ => Route.Unsure,
+        };
     }
 
     /// <summary>Notes that a script has needed another slot.</summary>
@@ -74,6 +77,33 @@ internal sealed class ScriptRoutes
     private static ulong[] HashesOf(Arguments words) => CommandTable.Resolve(words)!.Name is "eval" or "eval_ro"
         ? [MurmurHash.Compute(words[1]), MurmurHash.Compute(Encoding.ASCII.GetBytes(RedisPart.HashOfScript(words[1])))]
         : [MurmurHash.Compute(words[1])];
+
+    private State Examine(CommandSpec spec, Arguments words)
+    {
+        if (spec.Name is "fcall" or "fcall_ro") { return State.Unsure; }
+        byte[]? script = spec.Name is "eval" or "eval_ro" ? words[1].ToArray() : FindScript(words);
+        return script is null ? State.Unknown
+            : ScriptShape.UsesOnlyDeclaredKeys(script) ? State.Confined
+            : State.Unsure;
+    }
+
+    // SCRIPT LOAD stores a script in every shard, and this member has the first.
+    private byte[]? FindScript(Arguments call)
+    {
+        if (keyspace.RecentScripts.Expand(call, AccessUser.Open) is { } eval) { return eval[1].ToArray(); }
+        if (!keyspace.TryFind(out ShardId first, out _)) { return null; }
+        ValueTask<ReadResult> local = keyspace.Node.ReadAsync(first, ReadLevel.Local); // A local read does not wait.
+        using IReadView? view = local.IsCompletedSuccessfully ? local.Result.View : null;
+        try
+        {
+            return view is null ? null : new StructureReader(view, clock: 0, unixTime: 0, seed: 0).FindScript(call[1]);
+        }
+        catch (CorruptFileException damage)
+        {
+            keyspace.ReportDamage(damage, first);
+            return null;
+        }
+    }
 
     private State StateOf(ulong hash) =>
         Volatile.Read(ref EntryOf(hash)) is var entry && (entry | StateBits) == (hash | StateBits)

@@ -27,7 +27,7 @@ public sealed class Draft : IChangeListener
 {
     /// <summary>The error for commands that exceed the largest allowance.</summary>
     public const string TooLarge =
-        "ERR the command needs too much memory to run across slots; split it, or give its keys one hash tag";
+        "ERR the command needs too much memory to run across slots; give its keys one hash tag, or use fewer";
 
     /// <summary>How many times its allowance a command may hold while it runs, such as in Lua's memory.</summary>
     private const int WorkingFactor = 8;
