@@ -217,6 +217,17 @@ public sealed class DraftTests
     }
 
     [Fact]
+    public async Task A_script_that_was_sent_once_can_be_called_for_any_key()
+    {
+        const string Script = "return(redis.call('incr',KEYS[1]))";
+        string hash = RedisPart.HashOfScript(System.Text.Encoding.ASCII.GetBytes(Script));
+        Assert.Equal(":1", await _client.Do($"EVAL {Script} 1 a"));
+        Assert.Equal(":1 :1", await _other.DoTogether($"EVALSHA {hash} 1 b", $"EVALSHA {hash} 1 c"));
+        int before = Proposals;
+        Assert.Equal((":1", before + 1), (await _other.Do($"EVALSHA {hash} 1 d"), Proposals));
+    }
+
+    [Fact]
     public async Task Loaded_scripts_that_use_their_declared_keys_need_no_transaction_in_a_pipeline()
     {
         string hash = (await _client.Do("SCRIPT LOAD return(redis.call('incr',KEYS[1]))")).Split(' ')[1];

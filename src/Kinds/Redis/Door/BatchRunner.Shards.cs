@@ -20,6 +20,7 @@ internal sealed partial class BatchRunner
             return (true, first);
         }
 
+        if (_callsUnloaded) { await LoadScriptsAsync().ConfigureAwait(false); }
         Keyspace keyspace = _keyspace.Spread!;
         if (_route == Route.Across) { return (await RunAcrossAsync().ConfigureAwait(false), first); }
         KeyspaceGroup? only = KeyRouting.FindOnlyGroup(keyspace, Batch);
@@ -65,6 +66,7 @@ internal sealed partial class BatchRunner
             return EarlierCrossSlotRunner.Takes(session, spec, words) ? Route.Alone : Route.Shards;
         }
 
+        _callsUnloaded |= ScriptRoutes.Concerns(spec) && _keyspace.RecentScripts.IsUnloaded(words);
         return CrossSlotRunner.Takes(session, spec, words) ? Route.Across
             : ScriptRoutes.Concerns(spec) ? _keyspace.Scripts.RouteOf(spec, words)
             : !spec.Keys.IsEmpty ? Route.Any
@@ -80,6 +82,15 @@ internal sealed partial class BatchRunner
         Route.Across => _route == Route.Across,
         _ => false,
     };
+
+    private async ValueTask LoadScriptsAsync()
+    {
+        _callsUnloaded = false;
+        foreach (Arguments words in Batch.First(Batch.Count))
+        {
+            await _keyspace.RecentScripts.LoadAsync(_keyspace, words, session.Access.Caller).ConfigureAwait(false);
+        }
+    }
 
     // False: the outcome is unknown.
     private async ValueTask<bool> RunAcrossAsync()

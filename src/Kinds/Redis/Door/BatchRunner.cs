@@ -43,6 +43,7 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
     private EarlierCrossSlotRunner? _earlierCrossSlot;
     private Route _route; // Of the batch.
     private bool _hasScripts;
+    private bool _callsUnloaded; // Whether the batch calls a script that only EVAL has sent.
     private bool _followsUnsure; // Whether a command follows a script that may leave its slot.
     private bool _crossesSlots; // Whether the next command, or the transaction, has a script that needs another slot.
     private LockWait? _lockWait; // Of the command that has met a lock.
@@ -128,9 +129,7 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
         _isPolling = spec.IsPoll
             ? _isPolling || _specs.Count == 0
             : _isPolling && spec.IsReadOnly && !spec.HasAny(CommandTraits.Scripting);
-
-        // The shard lacks a script that has so far run only across slots.
-        Batch.Add(route == Route.Alone ? _keyspace.RecentScripts.Expand(words, session.Access.Caller) ?? words : words);
+        Batch.Add(words);
         _specs.Add(spec);
         _isBrief &= _specs.Count <= MaxBrief && IsBrief(spec, words);
         if (spec.HasAny(CommandTraits.ReadsClock) && session.ReadsHere) { _hasUnseen = true; }

@@ -1,4 +1,5 @@
 using System.Text;
+using Quorate.Core;
 using Quorate.Redis.Machine;
 using Quorate.StateMachines.Transactions;
 
@@ -9,7 +10,7 @@ namespace Quorate.Redis.Door;
 /// </summary>
 /// <remarks>
 /// Clients such as ioredis send EVAL once on each connection, and EVALSHA afterwards. EVAL stores its script in at most
-/// one shard, so a later transaction would get NOSCRIPT for the script and commit its other commands.
+/// one shard, so a later call would get NOSCRIPT, and a transaction would commit its other commands.
 /// </remarks>
 internal sealed class RecentScripts
 {
@@ -19,6 +20,7 @@ internal sealed class RecentScripts
 
     private readonly Lock _gate = new();
     private readonly OrderedDictionary<string, byte[]> _scripts = new(StringComparer.OrdinalIgnoreCase);
+    private readonly HashSet<string> _unloaded = new(StringComparer.OrdinalIgnoreCase);
     private int _bytes;
 
     /// <summary>Keeps the script of an EVAL, and forgets all scripts at SCRIPT FLUSH.</summary>
@@ -29,6 +31,7 @@ internal sealed class RecentScripts
         lock (_gate)
         {
             _scripts.Clear();
+            _unloaded.Clear();
             _bytes = 0;
         }
     }
@@ -48,6 +51,26 @@ internal sealed class RecentScripts
             .. Enumerable.Range(2, words.Count - 2).Select(i => words[i].ToArray()),
         ]);
         return (user.Judge(spec, words) ?? user.Judge(CommandTable.Resolve(eval)!, eval)) is null ? eval : null;
+    }
+
+    /// <summary>True if an EVALSHA calls a script that <see cref="LoadAsync"/> has not stored in all shards.</summary>
+    public bool IsUnloaded(Arguments words)
+    {
+        lock (_gate) { return _unloaded.Count > 0 && HashIn(words) is { } hash && _unloaded.Contains(hash); }
+    }
+
+    /// <summary>Stores the script of an EVALSHA in all shards, once. A shard that fails answers NOSCRIPT.</summary>
+    public async ValueTask LoadAsync(RedisKeyspace keyspace, Arguments call, AccessUser user)
+    {
+        if (!IsUnloaded(call) || Expand(call, user) is not { } eval) { return; }
+        (var load, var batch, var command) = (new Arguments(), new CommandBatch(), new ByteWriter());
+        load.Set("SCRIPT"u8.ToArray(), "LOAD"u8.ToArray(), eval[1].ToArray());
+        batch.Add(load);
+        batch.Write(command, database: 0, protocol: 2, isTransaction: false);
+        Task[] loading =
+            [.. keyspace.Shards.Select(shard => keyspace.Node.ProposeAsync(shard, command.WrittenMemory).AsTask())];
+        foreach (Task one in loading) { await one.ConfigureAwait(false); }
+        lock (_gate) { _unloaded.Remove(HashIn(call)!); }
     }
 
     /// <summary>Expands every call for a draft, as far as the copies of the scripts stay small.</summary>
@@ -93,10 +116,12 @@ internal sealed class RecentScripts
         {
             if (_scripts.ContainsKey(hash)) { return; }
             _scripts.Add(hash, script.ToArray());
+            _unloaded.Add(hash);
             _bytes += script.Length;
             while (_bytes > MaxBytes || _scripts.Count > MaxCount)
             {
                 _bytes -= _scripts.GetAt(0).Value.Length;
+                _unloaded.Remove(_scripts.GetAt(0).Key);
                 _scripts.RemoveAt(0);
             }
         }

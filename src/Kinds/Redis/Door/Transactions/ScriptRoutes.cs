@@ -32,7 +32,7 @@ internal enum Route : byte
 internal sealed class ScriptRoutes(RedisKeyspace keyspace)
 {
     private const int Entries = 4096;
-    private const ulong StateBits = 7;
+    private const ulong StateBits = 3;
 
     private readonly Lazy<ulong[]> _table = new(static () => new ulong[Entries]);
 
@@ -42,7 +42,6 @@ internal sealed class ScriptRoutes(RedisKeyspace keyspace)
         Confined, // By its text.
         Unsure,
         Crossed, // In its last run.
-        HasCrossed, // In an earlier run.
     }
 
     /// <summary>True for a command that runs a script or a function.</summary>
@@ -58,7 +57,6 @@ internal sealed class ScriptRoutes(RedisKeyspace keyspace)
         {
             State.Confined => Route.Shards,
             State.Crossed => Route.Across,
-            State.HasCrossed => Route.Alone,
             _ => Route.Unsure,
         };
     }
@@ -70,7 +68,10 @@ internal sealed class ScriptRoutes(RedisKeyspace keyspace)
     public void NoteDraft(CommandSpec spec, Arguments words, int used)
     {
         int declared = CommandSlot.Of(spec, words);
-        if (declared >= 0 && used == declared) { Set(HashesOf(words), State.HasCrossed); }
+        if (declared >= 0 && used == declared && StateOf(MurmurHash.Compute(words[1])) == State.Crossed)
+        {
+            Set(HashesOf(words), State.Unsure);
+        }
     }
 
     // A client that has sent a script with EVAL calls it by its SHA-1 afterwards.
