@@ -57,6 +57,7 @@ public sealed class PollTests
         {
             var client = new DoorClient(member);
             await client.DoTogether("FLUSHALL", "MSET a 1 b 2 c 3 d 4", "RPUSH full x");
+            _scheduler.Run(); // It ends the turn of those writes.
             await AssertWritesNothingAsync(client, Proposals, poll, reply);
             int before = Proposals();
             Assert.Equal("$-1 $-1 $-1 $1 4", await client.DoTogether("LPOP {a}1", "LPOP {b}1", "SPOP {c}1", "GET d"));
