@@ -130,6 +130,18 @@ public sealed class ShortageTests : IDisposable
     }
 
     [Fact]
+    public void A_connection_that_has_lost_its_replica_keeps_no_message_when_the_replica_returns()
+    {
+        var client = WireClient.Open(_door);
+        client.Consume("q").Publish("q", "a").Expect(Method.BasicConsumeOk, Method.BasicDeliver);
+        KeyspaceList keyspaces = _door.Keyspaces;
+        (_door.Keyspaces, _door.Fate) = (new(keyspaces.Next, []), static _ => (RequestOutcome.NoShard, false));
+        Assert.StartsWith("320 CONNECTION_FORCED", client.Publish("q", "b").Expect(Method.ConnectionClose)[0].Error);
+        (_door.Keyspaces, _door.Fate) = (keyspaces, null);
+        Assert.True(WireClient.Open(_door).Get("q").Expect(Method.BasicGetOk)[0].Tag.Bit);
+    }
+
+    [Fact]
     public void An_outcome_that_stays_unknown_closes_the_connection_and_is_never_a_nack()
     {
         var client = WireClient.Open(_door);

@@ -174,7 +174,13 @@ internal sealed class Batches(Session session)
     private void Refuse(RequestOutcome outcome)
     {
         if (outcome == RequestOutcome.Stopping) { session.Lose(Leases.Shutdown); }
-        if (outcome == RequestOutcome.NoShard && session.Lease.Absence is { } absence) { session.Lose(absence); }
+        if (outcome == RequestOutcome.NoShard && session.Lease.Absence is { } absence)
+        {
+            // The machine keeps the connection. If the replica returns, no new connection may renew its lease.
+            session.Lease.GiveUp(absence);
+            session.Lose(absence);
+        }
+
         _mayBeApplied |= outcome == RequestOutcome.Unknown;
         long waited = _client.Turns.Now - _firstTry;
         string? shortage = outcome switch

@@ -22,7 +22,7 @@ internal sealed class Client : IInlineCaller
     {
         (_connection, Keyspace, Turns, Gone) = (connection, keyspace, turns, _gone.Token);
         Address = connection.RemoteEndPoint?.ToString() ?? "?:0";
-        Memory = new(keyspace.Memory, keyspace.Scheduler, Address, connection.Abort)
+        Memory = new(keyspace, Address, connection.Abort)
         {
             SmallBytes = ConnectionAllowance.Of(connection),
         };
