@@ -317,7 +317,7 @@ public sealed partial class SimCluster : IDisposable
             }
         }
 
-        if (Shards.Any(shard => Nodes.Any(node => node.IsChanged(shard)))) { return false; }
+        if (Shards.Any(Changes.AwaitsRepair)) { return false; }
         if ((Options.Keyspaces > 0 || Options.ClusterGroup) && !IsSettled()) { return false; }
         CompareStates();
         return true;
@@ -483,6 +483,7 @@ public sealed partial class SimCluster : IDisposable
     {
         Reported[change.Name] = Reported.GetValueOrDefault(change.Name) + 1;
         if (change.Name == "membership-changed" && (change.Shard == ShardId.First || change.Shard == ShardId.Cluster)) { NoteMembersOf(Nodes[node]); }
+        if (change.Name == "snapshot-started") { Changes.NoteSnapshot(change.Shard, Nodes[node]); }
         bool isExplained = change.Name is not ("state-differs" or "state-undecided") || Changes.HaveHappened;
         Demand(isExplained, SimCheck.States, $"member {node + 1} found a difference between states that nothing has changed: {change.Detail}");
         _recent.Enqueue($"{Now,12} us member {node + 1} {change.Shard} {change.Name} {change.Detail}");
@@ -526,7 +527,8 @@ public sealed partial class SimCluster : IDisposable
     private void CountInSecond()
     {
         if (Now >= _secondFrom + 1_000_000) { (_secondFrom, _secondEvents) = (Now, 0); }
-        bool isModest = Options.Costs is not null || ++_secondEvents <= MostEventsInSecond && _events.Count <= MostEventsInSecond;
+        int most = MostEventsInSecond * Math.Max(1, Nodes.Length / 20); // Each pair of members exchanges heartbeats.
+        bool isModest = Options.Costs is not null || (++_secondEvents <= most && _events.Count <= most);
         Demand(isModest, SimCheck.Liveness, $"{_secondEvents} events in one simulated second, {_events.Count} to come: it goes round in circles");
     }
 

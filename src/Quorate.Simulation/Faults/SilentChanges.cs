@@ -63,6 +63,7 @@ internal sealed class SilentRecords(SimCluster cluster)
 {
     private readonly SortedDictionary<(ShardId Shard, int Node), (byte[] Key, byte[] Value)> _planned = [];
     private readonly SortedDictionary<ShardId, List<byte[]>> _made = [];
+    private readonly SortedSet<ShardId> _spread = [];
 
     private int _struck = -1; // The last node.
     private int _healedBefore;
@@ -92,6 +93,19 @@ internal sealed class SilentRecords(SimCluster cluster)
         (_struck, _healedBefore) = (node, Healed);
         cluster.Strike("D18", "state-changed", node);
     }
+
+    /// <summary>Notes that a member sends its state, which may have such a record, to another.</summary>
+    public void NoteSnapshot(ShardId shard, SimNode sender)
+    {
+        if (sender.IsChanged(shard)) { _spread.Add(shard); }
+    }
+
+    /// <summary>
+    /// True while a replica has such a record. If a snapshot has carried it to a quorum before a comparison, the
+    /// guarantee does not apply, and all replicas get the record.
+    /// </summary>
+    public bool AwaitsRepair(ShardId shard) => cluster.Nodes.Any(node => node.IsChanged(shard))
+        && !(_spread.Contains(shard) && cluster.Nodes.All(node => node.IsChanged(shard) || !node.HasView(shard)));
 
     /// <summary>True if the store has such a record.</summary>
     public bool IsIn(ShardId shard, IStoreReader store)

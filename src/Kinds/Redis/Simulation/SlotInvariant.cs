@@ -85,6 +85,12 @@ internal sealed class SlotInvariant(SimCluster cluster) : IKindInvariant
 
         public bool IsMonitoring => door.IsMonitoring;
 
+        public bool WantsNewKeys => door.WantsNewKeys;
+
+        public void Deleted(ulong hash, LogIndex entry) => door.Deleted(hash, entry);
+
+        public void DeletedAny(LogIndex entry) => door.DeletedAny(entry);
+
         public void Changed(int database, ReadOnlySpan<byte> key, EventKind kind, ReadOnlySpan<byte> name)
         {
             if (kind != EventKind.Miss) { watch.Changed(shard, key, name); }
@@ -100,7 +106,7 @@ internal sealed class SlotInvariant(SimCluster cluster) : IKindInvariant
 
         public void Begins(ulong origin) => door.Begins(origin);
 
-        public void Runs(int database, Arguments words) => door.Runs(database, words);
+        public void Runs(int database, CommandSpec spec, Arguments words) => door.Runs(database, spec, words);
 
         public void Fills() => door.Fills();
 

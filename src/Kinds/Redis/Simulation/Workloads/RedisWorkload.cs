@@ -244,7 +244,13 @@ public abstract record RedisWorkload : SimWorkload
             if (replies[index] is not SimRedisError error) { return new(Fate.Done, replies[index]); }
             if (command[0] == "RENAME" && error.Text == "ERR no such key") { return new(Fate.Refused, null); }
             Cluster.Demand(error.IsRefusal, SimCheck.Answers, $"{string.Join(' ', command)} is answered {error.Text}");
-            Cluster.Demand(!MustEnd, SimCheck.Liveness, $"on a healthy cluster, {command[0]} has got {error.Text}");
+
+            // Some seeds let so few reads wait that even a GET overloads a healthy member.
+            bool isOverloaded = Cluster.Options.MaxWaitingReads < 10
+                && error.Text.StartsWith("TRYAGAIN too many", StringComparison.Ordinal);
+            Cluster.Demand(
+                !MustEnd || isOverloaded, SimCheck.Liveness,
+                $"on a healthy cluster, {command[0]} has got {error.Text}");
             return new(Fate.Refused, null);
         }
 
