@@ -114,6 +114,15 @@ internal sealed class OfflineRestore
                 + "Nothing was restored. Correct the clock, or add --ignore-clock if the backup's time is wrong.");
         }
 
+        if (!request.DropsLabels && plans.FirstOrDefault(static one => MemberLabels.IsLabel(one.Value.Label))
+            is { Key: { } tied, Value.Label: var label })
+        {
+            throw new CliException(
+                ExitCode.Precondition,
+                $"Keyspace {tied} is tied to the label {label}, but a restore into data directories puts it on every "
+                + "member. Nothing was restored. Restore into a running cluster with --endpoints, or add --no-label.");
+        }
+
         RestorePlan main = plans.Remove(KeyspaceRules.DefaultName, out RestorePlan? own) ? own : new EmptyRestorePlan();
         ImmutableArray<(string Name, RestorePlan Plan)> others = [.. plans.Select(static one => (one.Key, one.Value))];
         DemandEmpty(settings.DataDir);

@@ -80,7 +80,7 @@ internal sealed class RestoreCommand
 
     private RestoreCommand(Catalog catalog) => _catalog = catalog;
 
-    private Option[] OnlineOptions => [_keyspace, _as, _replicas, _noLabel, _allowReuse];
+    private Option[] OnlineOptions => [_keyspace, _as, _replicas, _allowReuse];
 
     /// <summary>Creates the command.</summary>
     public static Command Create(Catalog catalog) => new RestoreCommand(catalog).Build();
@@ -111,7 +111,7 @@ internal sealed class RestoreCommand
             + "--data-dir ./a",
             "quorate restore ./backups --keyspace-from team-a=./team-a --data-dir ./restored")
         {
-            _source, _id, _revision, _skipHash, _bump, _mark, _ignoreClock,
+            _source, _id, _revision, _skipHash, _bump, _mark, _ignoreClock, _noLabel,
         };
         verb.AddGroup("Options for a running cluster", OnlineOptions);
         verb.AddGroup("Options for a data directory", _offline.Options);
@@ -126,7 +126,7 @@ internal sealed class RestoreCommand
         List<string> problems = [.. Problems(parsed, online)];
         var request = new RestoreRequest(
             parsed.GetValue(_source), parsed.GetValue(_revision), parsed.GetValue(_skipHash), parsed.GetValue(_bump),
-            parsed.GetValue(_ignoreClock));
+            parsed.GetValue(_ignoreClock), parsed.GetValue(_noLabel));
         OfflineRestore.Target? target = online is null ? _offline.Read(parsed, request, problems) : null;
         if (problems.Count > 0) { throw new CliException(ExitCode.Usage, string.Join(Environment.NewLine, problems)); }
 
@@ -190,7 +190,7 @@ internal sealed class RestoreCommand
         var restore = new OnlineRestore(client, console.Output, console.Error, progress)
         {
             Replicas = parsed.GetValue(_replicas) is null ? null : KeyspaceCommand.CopiesOf(parsed, _replicas),
-            DropsLabels = parsed.GetValue(_noLabel),
+            DropsLabels = request.DropsLabels,
             BumpRevision = request.BumpRevision,
             IgnoresClock = request.IgnoresClock,
             AllowsReuse = parsed.GetValue(_allowReuse),
@@ -252,5 +252,6 @@ internal sealed class RestoreCommand
 /// <param name="SkipHash">True if a snapshot may lack a valid SHA-256.</param>
 /// <param name="BumpRevision">The revisions to skip. If it is above 0, the history is marked as compacted.</param>
 /// <param name="IgnoresClock">True to restore even if the clock is earlier than the source.</param>
+/// <param name="DropsLabels">True to restore keyspaces without their ties to labels.</param>
 internal sealed record RestoreRequest(
-    string? Source, long Revision, bool SkipHash, long BumpRevision, bool IgnoresClock);
+    string? Source, long Revision, bool SkipHash, long BumpRevision, bool IgnoresClock, bool DropsLabels);

@@ -1,3 +1,4 @@
+using Quorate.Cli;
 using Quorate.Core;
 using Quorate.Node;
 using Quorate.Settings;
@@ -46,6 +47,13 @@ public sealed class KindLabelTests
         string restore = $"restore {backups} --keyspace {kinds.First(static kind => kind.HasVolumes).Name} --as";
         await cluster.RunAsync($"{restore} tied");
         await IsOnlyOnBAsync(cluster, ["tied"]);
+
+        string[] offline = ["restore", backups, "--data-dir", cluster.PathOf("restored")];
+        using var output = new StringWriter();
+        Assert.Equal(3, await CommandLine.RunAsync(offline, output, output));
+        Assert.Contains("is tied to the label fast", output.ToString(), StringComparison.Ordinal);
+        Assert.Equal(0, await CommandLine.RunAsync([.. offline, "--no-label"], output, output));
+        Assert.Contains("--replicas 1 --label fast'", output.ToString(), StringComparison.Ordinal);
 
         // The replicas stay, because no other member has the label.
         await RestartAsync(cluster, labels: "");
