@@ -62,6 +62,13 @@ internal sealed record PrintedPlan(RecoveryPlanResponse Plan, bool StartsEmpty)
 
         output.WriteLine();
         if (Plan.HealthyShards > 0) { output.WriteLine($"Shards with a quorum keep their data: {Plan.HealthyShards}"); }
+        if (Plan.Shards.Count > 0)
+        {
+            output.WriteLine(
+                "If a shard loses writes, its transactions can be half applied. That includes Redis commands across "
+                + "slots.");
+        }
+
         if (Plan.LostSites.Count > 0) { output.WriteLine("Lost sites are rebuilt from the surviving ones."); }
         if (Lost.Length > 0)
         {
