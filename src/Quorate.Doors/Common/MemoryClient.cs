@@ -22,6 +22,13 @@ internal sealed class MemoryClient : IDisposable
         Scratch = new MemoryShare(memory.Scratch, this);
     }
 
+    /// <summary>Creates a client of a keyspace.</summary>
+    public MemoryClient(KeyspaceHandle keyspace, string address, Action disconnect)
+        : this(keyspace.Memory, keyspace.Scheduler, address, disconnect) => Keyspace = keyspace.Name;
+
+    /// <summary>The keyspace in whose turn it waits. It is empty at etcd's ports, which serve several.</summary>
+    public string Keyspace { get; init; } = "";
+
     /// <summary>The budget of all doors.</summary>
     public RequestMemory Memory { get; }
 

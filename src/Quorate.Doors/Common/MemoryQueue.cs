@@ -1,7 +1,8 @@
 namespace Quorate.FrontDoors.Common;
 
 /// <summary>
-/// Grants a part of a <see cref="RequestMemory"/> to connections, in the order of their requests. Thread-safe.
+/// Grants a part of a <see cref="RequestMemory"/> to connections. Keyspaces take turns by bytes, and the
+/// connections of one keyspace wait in the order of their requests. Thread-safe.
 /// </summary>
 /// <remarks>
 /// Unfinished work can use up the memory so that none of it can be completed. One share at a time may therefore exceed
@@ -21,7 +22,7 @@ internal sealed class MemoryQueue(RequestMemory memory, long maxBytes, bool hold
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
-    private readonly List<(MemoryShare Share, long Bytes, Signal Granted)> _queue = [];
+    private readonly List<(MemoryShare Share, long Bytes, Signal Granted, long Turn)> _queue = [];
     private readonly HashSet<MemoryShare> _holders = [];
     private MemoryShare? _overdraft;
     private long _charged;
@@ -55,7 +56,7 @@ internal sealed class MemoryQueue(RequestMemory memory, long maxBytes, bool hold
         lock (_gate)
         {
             ObjectDisposedException.ThrowIf(share.IsClosed, share);
-            _queue.Insert(share == _overdraft ? 0 : _queue.Count, (share, bytes, granted));
+            Enqueue(share, bytes, granted);
             Grant();
             if (share.Bytes >= bytes) { return; }
         }
@@ -127,14 +128,28 @@ internal sealed class MemoryQueue(RequestMemory memory, long maxBytes, bool hold
         }
     }
 
-    // The caller holds the lock, here and below.
+    // The caller holds the lock, here and below. No request passes the first one, so each gets its turn.
+    private void Enqueue(MemoryShare share, long bytes, Signal granted)
+    {
+        long first = _queue.Count > 0 ? _queue[0].Turn : 0;
+        if (share == _overdraft)
+        {
+            _queue.Insert(0, (share, bytes, granted, first));
+            return;
+        }
+
+        int own = _queue.FindLastIndex(waiting => waiting.Share.Client.Keyspace == share.Client.Keyspace);
+        long turn = (own < 0 ? first : _queue[own].Turn) + bytes;
+        _queue.Insert(_queue.FindLastIndex(waiting => waiting.Turn <= turn) + 1, (share, bytes, granted, turn));
+    }
+
     private void Grant()
     {
         bool hasLargeWaiter = false;
         _hasOrdinaryWaiter = false;
         for (int i = 0; i < _queue.Count && !_hasOrdinaryWaiter;)
         {
-            (MemoryShare share, long bytes, Signal granted) = _queue[i];
+            (MemoryShare share, long bytes, Signal granted, _) = _queue[i];
             bool isLarge = bytes > OrdinaryBytes;
             if (!(isLarge && hasLargeWaiter) && (TryCharge(share, bytes) || TryTakeOverdraft(share, bytes)))
             {

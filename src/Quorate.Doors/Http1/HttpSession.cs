@@ -28,7 +28,7 @@ internal class HttpSession : IDisposable
         IPAddress remote = (connection.RemoteEndPoint as IPEndPoint)?.Address ?? IPAddress.None;
         RemoteAddress = remote.IsIPv4MappedToIPv6 ? remote.MapToIPv4() : remote;
         Port = connection.Features.Get<DoorPort>();
-        Memory = new(keyspace.Memory, keyspace.Scheduler, Address, connection.Abort)
+        Memory = new(keyspace, Address, connection.Abort)
         {
             SmallBytes = ConnectionAllowance.Of(connection),
         };

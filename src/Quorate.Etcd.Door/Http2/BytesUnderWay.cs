@@ -6,12 +6,14 @@ namespace Quorate.FrontDoors.Http2;
 /// <param name="memory">The budget that the bytes count against, if any.</param>
 internal sealed class BytesUnderWay(long most, BytesUnderWay? all = null, Common.RequestMemory? memory = null)
 {
+    private const int QuietFraction = 64;
+
     private long _bytes;
 
     /// <summary>Whether something may be added.</summary>
     public bool HasRoom => Volatile.Read(ref _bytes) < most && all is not { HasRoom: false };
 
-    /// <summary>True if a keyspace other than <c>default</c> may begin a call. The last quarter is reserved.</summary>
+    /// <summary>True if any keyspace may begin a call. The last quarter is reserved.</summary>
     public bool HasSharedRoom => Volatile.Read(ref _bytes) < most / 4 * 3 && all is not { HasSharedRoom: false };
 
     /// <summary>True if a call may begin that can wait for its keyspace's limits. It leaves half to others.</summary>
@@ -19,6 +21,11 @@ internal sealed class BytesUnderWay(long most, BytesUnderWay? all = null, Common
 
     /// <summary>So many are held now.</summary>
     public long Count => Volatile.Read(ref _bytes);
+
+    private bool HasReserve => Volatile.Read(ref _bytes) < most / 8 * 7 && all is not { HasReserve: false };
+
+    /// <summary>True if a keyspace that holds so many bytes may use the first half of the reserve.</summary>
+    public bool HasReserveFor(long held) => held < most / QuietFraction && HasReserve;
 
     /// <summary>More are held, or, below 0, less.</summary>
     public void Add(long bytes)

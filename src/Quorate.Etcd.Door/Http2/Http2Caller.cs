@@ -1,9 +1,11 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using System.IO.Pipelines;
+using System.Runtime.InteropServices;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
 using Quorate.FrontDoors.Sockets;
+using Quorate.StateMachines.Cluster;
 
 namespace Quorate.FrontDoors.Http2;
 
@@ -28,6 +30,7 @@ internal sealed class Http2Caller : IAsyncDisposable
     private readonly PipeWriter _output;
     private readonly BytesUnderWay _underWay;
     private readonly Dictionary<int, SentCall> _calls = [];
+    private readonly Dictionary<string, long> _heldByKeyspace = [];
     private readonly ByteWriter _frames = new(4096); // To be sent.
     private readonly List<SentCall> _touched = []; // The reading loop's: calls of which something has come.
     private readonly TimeProvider _clock;
@@ -94,18 +97,23 @@ internal sealed class Http2Caller : IAsyncDisposable
     }
 
     /// <summary>Returns false while so much is in flight that a keyspace may begin no call.</summary>
-    /// <param name="isDefault">True for the keyspace <c>default</c>, which has a reserve.</param>
-    public bool HasRoom(bool isDefault) => isDefault ? _underWay.HasRoom : _underWay.HasSharedRoom;
+    public bool HasRoom(string keyspace)
+    {
+        if (keyspace == KeyspaceRules.DefaultName) { return _underWay.HasRoom; }
+        if (_underWay.HasSharedRoom) { return true; }
+        lock (Gate) { return _underWay.HasReserveFor(_heldByKeyspace.GetValueOrDefault(keyspace)); }
+    }
 
     /// <inheritdoc cref="BytesUnderWay.HasRoomToWait"/>
     public bool HasRoomToWait => _underWay.HasRoomToWait;
 
     /// <summary>Begins a call.</summary>
+    /// <param name="keyspace">The keyspace for which its bytes count.</param>
     /// <param name="headers">Encoded without a table.</param>
     /// <param name="body">The request, or its beginning. Unchanged until the call has ended.</param>
     /// <param name="isWhole">Nothing follows.</param>
     /// <returns>To be disposed of. Null: the connection takes no more; nothing was sent.</returns>
-    public SentCall? Begin(ReadOnlySpan<byte> headers, ReadOnlyMemory<byte> body, bool isWhole)
+    public SentCall? Begin(string keyspace, ReadOnlySpan<byte> headers, ReadOnlyMemory<byte> body, bool isWhole)
     {
         lock (Gate)
         {
@@ -113,9 +121,14 @@ internal sealed class Http2Caller : IAsyncDisposable
             if (_calls.Count == 0) { Volatile.Write(ref _lastHeard, Now); } // Until now nothing was asked, and silence said nothing.
             _lastId += 2;
             _isClosing = _lastId >= LastId;
-            var call = new SentCall(this, _lastId, _initialSendWindow) { Unsent = body, MustEnd = isWhole, Held = body.Length };
+            var call = new SentCall(this, _lastId, _initialSendWindow)
+            {
+                Keyspace = keyspace,
+                Unsent = body,
+                MustEnd = isWhole,
+            };
             _calls.Add(call.Id, call);
-            _underWay.Add(body.Length);
+            Hold(call, body.Length);
             WriteHeaders(call.Id, headers);
             SendData(call);
             Flush();
@@ -134,8 +147,7 @@ internal sealed class Http2Caller : IAsyncDisposable
     {
         lock (Gate)
         {
-            call.Held += bytes.Length;
-            _underWay.Add(bytes.Length);
+            Hold(call, bytes.Length);
             if (call.End != SentCallEnd.None) { return Task.CompletedTask; }
             Invariant.Holds(call.Unsent.IsEmpty, $"call {call.Id} sends twice at a time");
             (call.Unsent, call.MustEnd) = (bytes, isLast);
@@ -300,8 +312,7 @@ internal sealed class Http2Caller : IAsyncDisposable
         }
 
         foreach (ReadOnlyMemory<byte> part in payload) { call.AddBody(part.Span); }
-        call.Held += length;
-        _underWay.Add(length);
+        Hold(call, length);
         if (ends) { End(call, SentCallEnd.Answered); }
         else { _touched.Add(call); }
     }
@@ -385,10 +396,14 @@ internal sealed class Http2Caller : IAsyncDisposable
         foreach (SentCall call in _calls.Values.Where(which).ToArray()) { End(call, how); }
     }
 
-    private void Free(SentCall call, int bytes)
+    private void Free(SentCall call, int bytes) => Hold(call, -bytes);
+
+    private void Hold(SentCall call, int bytes)
     {
-        call.Held -= bytes;
-        _underWay.Add(-bytes);
+        call.Held += bytes;
+        _underWay.Add(bytes);
+        ref long held = ref CollectionsMarshal.GetValueRefOrAddDefault(_heldByKeyspace, call.Keyspace, out _);
+        if ((held += bytes) == 0) { _heldByKeyspace.Remove(call.Keyspace); }
     }
 
     private void Greet()

@@ -47,6 +47,8 @@ internal sealed class SentCall(Http2Caller caller, int id, int sendWindow) : IVa
     // What follows is the connection's, under its lock.
     internal int Id { get; } = id;
 
+    internal required string Keyspace { get; init; }
+
     internal int SendWindow { get; set; } = sendWindow;
 
     internal ReadOnlyMemory<byte> Unsent { get; set; }

@@ -53,12 +53,13 @@ internal abstract class RoutedCall(MemberCallers callers, string keyspace, bool 
     public async ValueTask<SentCallEnd> TryAsync(NodeId member)
     {
         if (await callers.ToAsync(member).ConfigureAwait(false) is not { } caller) { return SentCallEnd.Declined; }
-        if (!caller.HasRoom(Keyspace == KeyspaceRules.DefaultName)) { return SentCallEnd.Crowded; }
+        if (!caller.HasRoom(Keyspace)) { return SentCallEnd.Crowded; }
         if (!caller.HasRoomToWait && MayBeDelayed && callers.IsLimited(Keyspace)) { return SentCallEnd.Crowded; }
         var headers = new HeaderBlock();
         WriteHeaders(headers);
         if (_until is { } until) { headers.Add("grpc-timeout"u8, TextOf(until - Environment.TickCount64)); }
-        using SentCall? call = Requests is null ? caller.Begin(headers.Written, Request, isWhole: true) : caller.Begin(headers.Written, default, isWhole: false);
+        using SentCall? call =
+            caller.Begin(Keyspace, headers.Written, Requests is null ? Request : default, isWhole: Requests is null);
         if (call is null) { return SentCallEnd.Declined; }
         using CancellationTokenRegistration stopped = Stop.UnsafeRegister(static call => ((SentCall)call!).GiveUp(), call);
         if (Requests is not { } requests) { return await AnswerAsync(call).ConfigureAwait(false); }

@@ -51,6 +51,31 @@ public sealed class RequestMemoryTests
     }
 
     [Fact]
+    public async Task Keyspaces_take_turns_for_memory_however_many_connections_they_have()
+    {
+        var memory = new RequestMemory(8 * Megabyte);
+        memory.Add(memory.Bytes); // Only the overdraft is left, so one client at a time gets memory.
+        MemoryClient[] clients =
+        [
+            .. Enumerable.Range(0, 22).Select(i => new MemoryClient(memory, DoorScheduler.Pool, "", static () => { })
+            {
+                Keyspace = i < 20 ? "busy" : "quiet",
+            }),
+        ];
+        Task[] waits =
+            [.. clients.Select(static one => one.Requests.GrowAsync(Megabyte, CancellationToken.None).AsTask())];
+        var order = new List<int>();
+        while (order.Count < clients.Length)
+        {
+            order.Add(Array.FindIndex(clients, static client => client.Requests.Bytes > 0));
+            await waits[order[^1]];
+            clients[order[^1]].Dispose();
+        }
+
+        Assert.Equal([0, 1, 2, 20, 3, 21, .. Enumerable.Range(4, 16)], order);
+    }
+
+    [Fact]
     public async Task Default_answers_from_its_reserve_while_others_hold_the_whole_budget()
     {
         var memory = new RequestMemory(8 * Megabyte);

@@ -286,6 +286,18 @@ public sealed class RoutedCallTests
         Assert.Equal((false, true), (one.HasSharedRoom, one.HasRoom));
     }
 
+    [Fact]
+    public void A_keyspace_that_fills_the_shared_room_shuts_out_no_quiet_one()
+    {
+        var all = new BytesUnderWay(1024);
+        var member = new BytesUnderWay(256, all);
+        member.Add(200);
+        Assert.False(member.HasSharedRoom);
+        Assert.Equal((true, false), (member.HasReserveFor(held: 3), member.HasReserveFor(held: 4)));
+        member.Add(24);
+        Assert.Equal((false, true), (member.HasReserveFor(held: 0), member.HasRoom));
+    }
+
     // Goal: where members speak TLS with each other, calls go by it too, of any size and in both directions at once.
     [Fact]
     public async Task Calls_are_encrypted_where_links_are()

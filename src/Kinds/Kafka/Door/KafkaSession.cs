@@ -40,7 +40,7 @@ internal sealed class KafkaSession(KafkaKeyspace keyspace, string listener, EndP
     public KafkaKeyspace Keyspace => _keyspace ??= keyspace.For(this);
 
     /// <summary>The connection's memory.</summary>
-    public MemoryClient Memory => _memory ??= new(keyspace.Memory, keyspace.Scheduler, Address, Disconnect);
+    public MemoryClient Memory => _memory ??= new(keyspace, Address, Disconnect);
 
     /// <summary>Closes the connection. Default: does nothing.</summary>
     public Action Disconnect { get; init; } = static () => { };

@@ -25,7 +25,7 @@ internal sealed class ForwardedRead(TableKeyspace keyspace, CancellationToken st
         long bytes = read is GetItems get
             ? Math.Min(get.MaxBytes, (get.Rows.Length - 1) * TableLimits.MaxItemBytes)
             : TableLimits.MaxPageBytes;
-        _memory = new(keyspace.Memory, keyspace.Scheduler, "another member", () => _output?.CancelPendingFlush());
+        _memory = new(keyspace, "another member", () => _output?.CancelPendingFlush());
         return _memory.Scratch.GrowAsync(Copies * (bytes + TableLimits.MaxItemBytes), stop);
     }
 
