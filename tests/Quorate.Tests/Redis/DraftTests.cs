@@ -4,6 +4,7 @@ using Quorate.Core;
 using Quorate.FrontDoors.Transactions;
 using Quorate.Redis.Door;
 using Quorate.Redis.Machine;
+using Quorate.Replication;
 using Quorate.StateMachines.Transactions;
 using Quorate.Tests.FrontDoors;
 using Xunit;
@@ -175,6 +176,25 @@ public sealed class DraftTests
         Assert.Equal(
             Enumerable.Range(1, 64).Select(static count => $":{count}"), (await Task.WhenAll(replies))[64..]);
         Assert.InRange(_keyspace.Driver.Attempts - before, 1, 3);
+    }
+
+    [Fact]
+    public async Task Transactions_that_use_all_shards_share_a_commit_with_all_others()
+    {
+        await _client.DoTogether("MSET a 0 b 0 c 0 d 0", "DBSIZE");
+        var gate = new TaskCompletionSource();
+        _node[3].Gate = gate.Task;
+        long before = _keyspace.Driver.Attempts;
+        Task<string>[] replies =
+        [
+            .. Enumerable.Range(0, 64).Select(i => new DoorClient(_keyspace).DoTogether(
+                "MULTI", $"MSET {{a}}{i} 1 {{b}}{i} 1", i % 4 == 0 ? "DBSIZE" : "PING", "EXEC")),
+        ];
+        gate.SetResult();
+        Assert.Equal(
+            Enumerable.Range(0, 64).Select(static i => i % 4 == 0 ? $":{6 + (2 * i)}" : "+PONG"),
+            (await Task.WhenAll(replies)).Select(static reply => reply.Split(' ')[^1]));
+        Assert.InRange(_keyspace.Driver.Attempts - before, 2, 4);
     }
 
     [Fact]
@@ -415,6 +435,79 @@ public sealed class DraftTests
     };
 
     // Applies commands at once. One that meets a lock has no effect.
+    [Fact]
+    public async Task Commands_with_very_many_keys_are_atomic_and_count_each_key_once()
+    {
+        string[] keys = [.. Enumerable.Range(0, 120_000).Select(static i => $"key{i}")];
+        string all = string.Join(' ', keys);
+        Assert.Equal("+OK", await _client.Do($"MSET key0 old {string.Join(" v ", keys)} v"));
+        Assert.Equal(":120000 $1 v", await _client.DoTogether($"EXISTS none {all}", "GET key0"));
+        await _client.DoTogether(
+            "PEXPIRE key1 10", "HSET gone f 1", "HPEXPIRE gone 10 FIELDS 1 f", "HSET left f 1 g 2",
+            "HPEXPIRE left 10 FIELDS 1 f");
+        for (int shard = 0; shard < 4; shard++) { _node[shard].BeforeProposal = Later(_node[shard]); }
+
+        await _other.DoTogether("ACL SETUSER some on >secret ~key* +@all", "AUTH some secret");
+        Assert.StartsWith("-NOPERM", await _other.Do($"DEL {all} left"), StringComparison.Ordinal);
+        Assert.Equal(":120000 :0", await _client.DoTogether($"DEL key7 none gone left {all} key8", "DBSIZE"));
+
+        // The keys expire before the command, without a timer that would remove them.
+        static Action<ReadOnlyMemory<byte>> Later(FakeNode shard) => _ =>
+        {
+            shard.BeforeProposal = null;
+            shard.Clock += 1000;
+        };
+    }
+
+    [Fact]
+    public async Task A_bulk_write_shares_no_transaction_with_the_commands_behind_it()
+    {
+        await _client.DoTogether("MSET a 0 b 0 c 0 d 0", "DBSIZE");
+        var gate = new TaskCompletionSource();
+        _node[3].Gate = gate.Task;
+        string[] lines = ["MSET a 1 b 1", "DEL" + string.Concat(Enumerable.Repeat(" a b", 10_000)), "MSETNX a 2 b 2"];
+        Task<string>[] replies = [.. lines.Select(line => new DoorClient(_keyspace).Do(line))];
+        gate.SetResult();
+        string[] got = await Task.WhenAll(replies);
+        Assert.Equal(("+OK", ":2"), (got[0], got[1]));
+        Assert.Equal(got[2] == ":1" ? ":2" : ":0", await _client.Do("EXISTS a b"));
+    }
+
+    [Fact]
+    public async Task A_command_across_slots_asks_a_busy_replica_again()
+    {
+        await _client.DoTogether("MSET a 1 b 2", "DBSIZE");
+        _node[3].LinearizableOutcome = RequestOutcome.TooBusy;
+        Task<string> reply = _client.Do("MGET a b");
+        _node[3].LinearizableOutcome = RequestOutcome.Done;
+        Assert.Equal("*2 $1 1 $1 2", await reply);
+    }
+
+    [Fact]
+    public async Task A_pipeline_for_several_shards_waits_for_a_busy_replica()
+    {
+        await _client.Do("SET c 0");
+        FakeNode busy = _node[1];
+        busy.BeforeProposal = _ => busy.Outcome = busy.Refusals == 0 ? RequestOutcome.TooBusy : RequestOutcome.Done;
+        Assert.Equal(":1 :1", await _client.DoTogether("INCR b", "INCR c"));
+        Assert.Equal(1, busy.Refusals);
+    }
+
+    [Theory]
+    [InlineData("{a}2", false)]
+    [InlineData("b", true)]
+    public async Task A_client_gets_invalidations_for_the_undeclared_keys_of_its_scripts(string key, bool isAtOnce)
+    {
+        await _client.DoTogether("HELLO 3", $"SET {key} 1", "CLIENT TRACKING ON");
+        string invalidation = $">2 $10 invalidate *1 ${key.Length} {key}";
+        string output = await _client.Do($"EVAL return(redis.call('get','{key}')) 1 a");
+        Assert.Equal(isAtOnce ? $"$1 1 {invalidation}" : "$1 1", output);
+        if (isAtOnce) { return; }
+        await _other.Do($"SET {key} 2");
+        await Eventually.HoldsAsync(
+            async () => Assert.Contains(invalidation, output += await _client.Do("PING"), StringComparison.Ordinal));
+    }
+
     private void WriteDirectly(params string[] lines)
     {
         foreach (string line in lines)

@@ -76,19 +76,39 @@ public sealed class SettingsDocumentTests
         CommandTable.Find("client"u8)!.Subcommands.Keys.Select(static name => name.ToUpperInvariant()),
         Listed("CLIENT subcommands").Order(StringComparer.Ordinal));
 
-    [Fact]
-    public async Task Reads_of_a_no_touch_client_do_not_protect_a_key_from_eviction()
+    [Theory]
+    [InlineData("GET a")]
+    [InlineData("MULTI", "GET a", "EXEC")]
+    [InlineData("EVAL return(redis.call('get',KEYS[1])) 1 a")]
+    public async Task Reads_protect_a_key_from_eviction_unless_the_client_is_no_touch(params string[] read)
     {
         DoorClient client = Connect();
         await client.Do("CONFIG SET maxmemory 1gb");
         KeyUses uses = client.Session.Keyspace.Uses!;
         long untouched = Worth();
-        await client.DoTogether("CLIENT NO-TOUCH ON", "GET a");
+        await client.DoTogether(["CLIENT NO-TOUCH ON", .. read]);
         Assert.Equal(untouched, Worth());
-        await client.DoTogether("CLIENT NO-TOUCH OFF", "GET a");
+        await client.DoTogether(["CLIENT NO-TOUCH OFF", .. read]);
         Assert.NotEqual(untouched, Worth());
 
         long Worth() => uses.WorthOf(new(0, "a"u8.ToArray(), default, 0), EvictionPolicy.AllKeysLru);
+    }
+
+    [Fact]
+    public async Task A_full_slow_log_shortens_commands_without_allocating()
+    {
+        DoorClient client = await ConnectWithoutSlowLogAsync();
+        SlowLog log = client.Session.Keyspace.SlowLog;
+        Arguments words = DoorClient.Words("MSET" + string.Concat(Enumerable.Repeat($" k {new string('v', 130)}", 20)));
+        for (int i = 0; i < 200; i++) { log.Add(words, i, client.Session); }
+        long before = GC.GetAllocatedBytesForCurrentThread();
+        for (int i = 0; i < 1000; i++) { log.Add(words, i, client.Session); }
+
+        // Unoptimized code boxes the 16 numbers of each command. A copy of its words would take 3 KiB.
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 1000 * 512);
+        Assert.Matches(
+            @":999 \*32 \$4 MSET \$1 k \$146 v{128}\.{3} \(2 more bytes\) .* \.{3} \(10 more arguments\)",
+            await client.Do("SLOWLOG GET 1"));
     }
 
     private static DoorClient Connect() => new(new(new FakeNode(RedisKind.Machine), new(), "cache", RedisKind.Machine.Id));

@@ -189,8 +189,8 @@ internal sealed partial class BatchRunner
         using LockWait wait = _keyspace.NewLockWait();
         do
         {
-            ProposeResult result = await _keyspace.Node.ProposeAsync(group.Shard, command.WrittenMemory)
-                .ConfigureAwait(false);
+            ProposeResult result = await RedisNodeClient
+                .ProposeOrWaitAsync(_keyspace.Node, group.Shard, command.WrittenMemory).ConfigureAwait(false);
             if (result.Outcome != RequestOutcome.Done) { return result.Outcome; }
             if (!group.Take(result.Reply.Span, out bool hasRead)) { return RequestOutcome.Unknown; }
             if (hasRead) { session.Tracking.NoteScriptRead(); }

@@ -25,8 +25,14 @@ internal static class BatchStatistics
         }
 
         if (!specs.IsEmpty) { NoteRequest(session, begun, TimeSpan.FromMicroseconds(microseconds), blocked); }
-        if (keyspace.Uses is { } uses) { NoteUses(session, uses); }
+        NoteUses(session, session.Runner.Batch);
         if (keyspace.SlowLog.Wants(microseconds)) { NoteSlowBatch(session, microseconds); }
+    }
+
+    /// <summary>In a cache, protects the keys that commands read from eviction.</summary>
+    public static void NoteUses(RedisSession session, CommandBatch batch)
+    {
+        if (session.Keyspace.Uses is { } uses) { NoteUses(session, batch, uses); }
     }
 
     /// <summary>Records a command that ran outside a batch.</summary>
@@ -69,10 +75,11 @@ internal static class BatchStatistics
         keyspace.Latency.Note(spec, microseconds);
     }
 
-    // Only reads count here. The door hears of writes from the machine, whichever member they come from.
-    private static void NoteUses(RedisSession session, KeyUses uses) => session.Runner.Batch.ForEach(words =>
+    // Only reads and scripts count here. The door hears of writes from the machine, whichever member they come from.
+    private static void NoteUses(RedisSession session, CommandBatch batch, KeyUses uses) => batch.ForEach(words =>
     {
-        if (CommandTable.Find(words[0]) is not { IsReadOnly: true } spec) { return; }
+        if (CommandTable.Find(words[0]) is not { } spec) { return; }
+        if (!spec.IsReadOnly && !ScriptRoutes.Concerns(spec)) { return; }
         if (session.IsNoTouch && !spec.HasAny(CommandTraits.AlwaysTouches)) { return; }
         var places = new List<int>();
         foreach (KeyPlaces keys in spec.Keys) { keys.Find(words, places); }

@@ -16,8 +16,8 @@ internal sealed class TrackingMode
     /// <summary>True if all but what follows CLIENT CACHING no counts.</summary>
     public bool IsOptOut { get; init; }
 
-    /// <summary>A number that the client's writes carry, so that they are not told to him; 0: they are.</summary>
-    public ulong Origin { get; init; }
+    /// <summary>True if the client gets no invalidations for its own writes.</summary>
+    public bool IsNoLoop { get; init; }
 
     /// <summary>The client that gets the messages in his place; 0: he does.</summary>
     public long RedirectTo { get; init; }
@@ -48,7 +48,8 @@ internal sealed class KeyTracking(ConcurrentDictionary<long, RedisSession> sessi
     private readonly Lock _gate = new();
     private readonly Dictionary<string, HashSet<RedisSession>> _readers = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, List<RedisSession>> _prefixes = new(StringComparer.Ordinal);
-    private readonly ConcurrentQueue<(string? Key, ulong Origin)> _changes = new();
+    private readonly ConcurrentQueue<(string? Key, ulong Origin, bool IsRead)> _changes = new();
+    private readonly Dictionary<ulong, RedisSession> _byNumber = [];
     private readonly Dictionary<RedisSession, HashSet<string>> _clients = []; // With the keys that each is to hear of.
     private volatile int _count;
     private int _most = 1_000_000;
@@ -77,6 +78,7 @@ internal sealed class KeyTracking(ConcurrentDictionary<long, RedisSession> sessi
         lock (_gate)
         {
             _clients.TryAdd(session, new HashSet<string>(StringComparer.Ordinal));
+            _byNumber[session.Tracking.Number] = session;
             _count = _clients.Count;
             foreach (string prefix in mode.Prefixes)
             {
@@ -92,6 +94,7 @@ internal sealed class KeyTracking(ConcurrentDictionary<long, RedisSession> sessi
         lock (_gate)
         {
             if (!_clients.Remove(session, out HashSet<string>? keys)) { return; }
+            _byNumber.Remove(session.Tracking.Number);
             _count = _clients.Count;
             foreach ((string prefix, List<RedisSession> all) in _prefixes.ToArray())
             {
@@ -123,15 +126,8 @@ internal sealed class KeyTracking(ConcurrentDictionary<long, RedisSession> sessi
         List<(RedisSession, string)> forgotten;
         lock (_gate)
         {
-            if (!_clients.TryGetValue(session, out HashSet<string>? known)) { return false; }
-            foreach (string key in keys)
-            {
-                if (!known.Add(key)) { continue; }
-                if (!_readers.TryGetValue(key, out HashSet<RedisSession>? readers)) { _readers[key] = readers = []; }
-                readers.Add(session);
-                isNew = true;
-            }
-
+            if (!_clients.ContainsKey(session)) { return false; }
+            foreach (string key in keys) { isNew |= AddReader(session, key); }
             forgotten = Shrink();
         }
 
@@ -140,10 +136,15 @@ internal sealed class KeyTracking(ConcurrentDictionary<long, RedisSession> sessi
     }
 
     /// <summary>Something has happened to a key; it is told with the next <see cref="Tell"/>.</summary>
-    public void Note(ReadOnlySpan<byte> key, ulong origin) => _changes.Enqueue((Encoding.Latin1.GetString(key), origin));
+    public void Note(ReadOnlySpan<byte> key, ulong origin) =>
+        _changes.Enqueue((Encoding.Latin1.GetString(key), origin, false));
+
+    /// <summary>Notes that a client's script has read a key, in order with the changes of its shard.</summary>
+    public void NoteRead(ReadOnlySpan<byte> key, ulong origin) =>
+        _changes.Enqueue((Encoding.Latin1.GetString(key), origin, true));
 
     /// <summary>All keys may have changed.</summary>
-    public void NoteAll() => _changes.Enqueue((null, 0));
+    public void NoteAll() => _changes.Enqueue((null, 0, false));
 
     /// <summary>True if something is to be told.</summary>
     public bool HasChanges => !_changes.IsEmpty;
@@ -156,7 +157,7 @@ internal sealed class KeyTracking(ConcurrentDictionary<long, RedisSession> sessi
         var broadcast = new Dictionary<(RedisSession Session, string Prefix), HashSet<string>>();
         lock (_gate)
         {
-            while (_changes.TryPeek(out (string? Key, ulong Origin) change))
+            while (_changes.TryPeek(out (string? Key, ulong Origin, bool IsRead) change))
             {
                 if (change.Key is null)
                 {
@@ -167,7 +168,13 @@ internal sealed class KeyTracking(ConcurrentDictionary<long, RedisSession> sessi
                         told.Add((client, null));
                     }
                 }
-                else { Collect(change.Key, change.Origin, told, broadcast); }
+                else if (!change.IsRead) { Collect(change.Key, change.Origin, told, broadcast); }
+                else if (_byNumber.GetValueOrDefault(change.Origin) is { Tracking.TracksScripts: true } reader)
+                {
+                    AddReader(reader, change.Key);
+                    foreach ((RedisSession other, string key) in Shrink()) { told.Add((other, [key])); }
+                }
+
                 _changes.TryDequeue(out _); // Only now: who finds none may be sure that all is told, or will be before the gate opens.
             }
         }
@@ -212,12 +219,21 @@ internal sealed class KeyTracking(ConcurrentDictionary<long, RedisSession> sessi
         }
     }
 
+    private bool AddReader(RedisSession session, string key)
+    {
+        if (!_clients[session].Add(key)) { return false; }
+        if (!_readers.TryGetValue(key, out HashSet<RedisSession>? readers)) { _readers[key] = readers = []; }
+        readers.Add(session);
+        return true;
+    }
+
     private void RemoveReader(RedisSession session, string key)
     {
         if (_readers.TryGetValue(key, out HashSet<RedisSession>? readers) && readers.Remove(session) && readers.Count == 0) { _readers.Remove(key); }
     }
 
-    private static bool IsOwn(RedisSession session, ulong origin) => origin != 0 && session.Tracking.Origin == origin;
+    private static bool IsOwn(RedisSession session, ulong origin) =>
+        session.Tracking.Mode is { IsNoLoop: true } && session.Tracking.Number == origin;
 
     private List<(RedisSession, string)> Shrink()
     {

@@ -43,7 +43,7 @@ internal static class RedisConnection
             Abort = Reset,
         };
         string address = Text(connection.RemoteEndPoint);
-        using var client = new MemoryClient(keyspace.Memory, keyspace.Scheduler, address, () =>
+        using var client = new MemoryClient(keyspace, address, () =>
         {
             session!.IsClosing = true;
             Reset();

@@ -209,7 +209,7 @@ internal sealed class RedisKeyspace : KeyspaceHandle
         : RedisShardHandler.AnswerAsync(_node, this, (GroupQuestion)question.Span[0], group, question[1..], stop);
 
     /// <summary>Opens an account for the memory of one answer to another member.</summary>
-    public MemoryClient NewMemberClient() => new(Memory, Scheduler, "a client of another member", static () => { });
+    public MemoryClient NewMemberClient() => new(this, "a client of another member", static () => { });
 
     /// <summary>Begins the wait of a command that has met the lock of a transaction.</summary>
     public LockWait NewLockWait() => new(_node, Scheduler);

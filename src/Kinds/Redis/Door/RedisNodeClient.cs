@@ -15,6 +15,17 @@ internal sealed class RedisNodeClient(INodeClient node) : RoutedNodeClient(node,
         GroupQuestion question, ShardId group, ReadOnlyMemory<byte> body, CancellationToken stop) =>
         AskAsync((byte)question, group, body, stop);
 
+    /// <summary>Proposes a client's command. If the replica is busy, the command waits there for room.</summary>
+    public static async ValueTask<ProposeResult> ProposeOrWaitAsync(
+        INodeClient node, ShardId shard, ReadOnlyMemory<byte> command)
+    {
+        ProposeResult result = await node.ProposeAsync(shard, command).ConfigureAwait(false);
+        if (result.Outcome != RequestOutcome.TooBusy) { return result; }
+        var buffers = new ProposalBuffers { Order = new ProposalOrder() };
+        buffers.Command.Raw(command.Span);
+        return await node.ProposeAsync(shard, buffers).ConfigureAwait(false);
+    }
+
     /// <inheritdoc/>
     /// <remarks>The view of a shard that is not here is an <see cref="AwayView"/>.</remarks>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]

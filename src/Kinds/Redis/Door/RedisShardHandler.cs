@@ -104,7 +104,7 @@ internal static class RedisShardHandler
             if (reads.LacksRoom) { return new(RequestOutcome.TooBusy, default); }
         }
 
-        return await node.ProposeAsync(group, command).ConfigureAwait(false);
+        return await RedisNodeClient.ProposeOrWaitAsync(node, group, command).ConfigureAwait(false);
 
         bool FindsNothing(ViewBatch polls) =>
             new PollProbe(keyspace).FindsNothing(group, polls.Batch, [.. polls.Specs], polls.Database);

@@ -18,6 +18,7 @@ internal sealed class SessionTracking(RedisSession session)
     private readonly Lock _holding = new();
     private readonly List<byte[]> _held = [];
     private readonly List<string> _scriptKeys = []; // That were remembered for scripts alone, which may not read any.
+    private string[] _declared = []; // By the scripts of this batch.
     private bool _hasScriptRead; // One of the scripts of this batch, in any part of it.
     private bool _isHolding;
     private int _heldBytes;
@@ -25,8 +26,14 @@ internal sealed class SessionTracking(RedisSession session)
     /// <summary>Which invalidations the client wants; null: none.</summary>
     public TrackingMode? Mode { get; private set; }
 
-    /// <summary>The number that the client's writes carry; see <see cref="TrackingMode.Origin"/>.</summary>
-    public ulong Origin => Mode?.Origin ?? 0;
+    /// <summary>Identifies the client in the log, once it has turned tracking on.</summary>
+    public ulong Number { get; private set; }
+
+    /// <summary>True if the current batch has a script whose reads are tracked.</summary>
+    public bool TracksScripts { get; private set; }
+
+    /// <summary>The <see cref="CommandBatch.Origin"/> of the current batch.</summary>
+    public ulong Origin => TracksScripts || Mode is { IsNoLoop: true } ? Number : 0;
 
     /// <summary>Begins, changes or ends it.</summary>
     public void Track(TrackingMode? mode)
@@ -37,7 +44,9 @@ internal sealed class SessionTracking(RedisSession session)
         }
 
         Mode = mode;
-        if (mode is not null) { _keyspace.Tracking.Add(session, mode); }
+        if (mode is null) { return; }
+        if (Number == 0) { Number = (ulong)Random.Shared.NextInt64(1, long.MaxValue); }
+        _keyspace.Tracking.Add(session, mode);
     }
 
     /// <summary>Tells that keys have changed. Any thread.</summary>
@@ -75,12 +84,22 @@ internal sealed class SessionTracking(RedisSession session)
     /// <summary>Remembers the keys that a batch reads, and holds invalidations. Call it before it runs.</summary>
     public void Begin(CommandBatch batch, bool isTransaction = false)
     {
-        _hasScriptRead = false;
+        (_hasScriptRead, TracksScripts) = (false, false);
         if (Mode is { } mode) { Remember(mode, batch, isTransaction); }
     }
 
     /// <summary>Notes that a script of the batch has read keys.</summary>
     public void NoteScriptRead() => _hasScriptRead = true;
+
+    /// <summary>
+    /// Takes the keys that scripts across slots have read. Those that were not remembered before the read may have
+    /// changed since, so the client is told not to keep them.
+    /// </summary>
+    public void NoteDraftedReads(IEnumerable<string> keys)
+    {
+        List<string> unknown = [.. keys.Except(_declared, StringComparer.Ordinal)];
+        if (unknown.Count > 0) { Invalidate(unknown); }
+    }
 
     /// <summary>Forgets the keys that were remembered for the batch's scripts, if none of them has read any.</summary>
     public void ForgetUnreadScriptKeys()
@@ -98,6 +117,7 @@ internal sealed class SessionTracking(RedisSession session)
             _held.Clear();
             _heldBytes = 0;
             _scriptKeys.Clear();
+            _declared = [];
             _isHolding = false;
         }
     }
@@ -133,6 +153,7 @@ internal sealed class SessionTracking(RedisSession session)
             {
                 places.Clear();
                 foreach (KeyPlaces keyPlaces in spec.Keys) { keyPlaces.Find(words, places); }
+                TracksScripts |= !mode.IsBroadcast && ScriptRoutes.Concerns(spec);
                 List<string> mine = spec.HasAny(CommandTraits.Scripting) ? _scriptKeys : keys;
                 foreach (int place in places) { mine.Add(Encoding.Latin1.GetString(words[place])); }
             }
@@ -140,6 +161,7 @@ internal sealed class SessionTracking(RedisSession session)
             isFirst = false;
         });
         mode.Caching = null;
+        _declared = [.. _scriptKeys];
         ForgetAway(keys);
         ForgetAway(_scriptKeys);
         if (keys.Count > 0) { _keyspace.Tracking.Remember(session, keys); }

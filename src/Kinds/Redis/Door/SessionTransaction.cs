@@ -239,6 +239,7 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
 
         int count = transaction.Count; // The runner empties the batch.
         session.Tracking.Begin(batch, isTransaction: true);
+        BatchStatistics.NoteUses(session, batch);
         if (isAcross || !await session.Runner.TryRunTransactionAsync(batch, slot).ConfigureAwait(false))
         {
             await session.Runner.RunAcrossSlotsAsync(batch, watched).ConfigureAwait(false);

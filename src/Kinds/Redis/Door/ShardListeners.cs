@@ -53,7 +53,16 @@ public sealed class ShardListeners
         public void Published(ReadOnlySpan<byte> channel, ReadOnlySpan<byte> message, bool isSharded) =>
             _to?.Published(channel, message, isSharded, shard);
 
-        public void Runs(int database, Arguments words) => _to?.Monitors.Tell($"{database} lua", words);
+        public void Runs(int database, CommandSpec spec, Arguments words)
+        {
+            if (_to is not { } keyspace) { return; }
+            if (keyspace.Monitors.HasAny) { keyspace.Monitors.Tell($"{database} lua", words); }
+            if (_origin == 0 || !spec.IsReadOnly) { return; }
+            foreach ((int place, _) in CommandKeys.Of(spec, words))
+            {
+                keyspace.Tracking.NoteRead(words[place], _origin);
+            }
+        }
 
         public void Fills() => _to?.Evictor.Begin();
 

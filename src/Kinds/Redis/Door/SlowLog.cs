@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.Unicode;
 using Quorate.Core;
 using Quorate.Redis.Machine;
 
@@ -30,25 +31,23 @@ internal sealed class SlowLog
         }
     }
 
-    /// <summary>Writes a command down.</summary>
+    /// <summary>Adds a command. On a busy member most commands are slow, so it reuses the oldest entry.</summary>
     public void Add(Arguments words, long microseconds, RedisSession session)
     {
-        var shown = new List<byte[]>();
-        for (int i = 0; i < words.Count && shown.Count < MostWords; i++)
-        {
-            bool isCut = shown.Count == MostWords - 1 && words.Count > MostWords;
-            shown.Add(isCut ? Text($"... ({words.Count - MostWords + 1} more arguments)")
-                : words[i].Length <= MostWordBytes ? words[i].ToArray()
-                : [.. words[i][..MostWordBytes], .. Text($"... ({words[i].Length - MostWordBytes} more bytes)")]);
-        }
-
         lock (_gate)
         {
+            LinkedListNode<Line> node = _lines.Count >= _most && _lines.Last is { } oldest
+                ? oldest
+                : new(new Line(0, 0, 0, new ByteWriter(), "", ""));
+            node.List?.Remove(node);
+            Shorten(words, node.Value.Words);
+
             // The id is the time in microseconds, so that the entries of all members have one order.
             DateTimeOffset now = session.Keyspace.Scheduler.GetUtcNow();
             _lastId = Math.Max(_lastId + 1, (now - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond);
-            _lines.AddFirst(
-                new Line(_lastId, now.ToUnixTimeSeconds(), microseconds, shown, session.Address, session.Name));
+            node.Value =
+                new(_lastId, now.ToUnixTimeSeconds(), microseconds, node.Value.Words, session.Address, session.Name);
+            _lines.AddFirst(node);
             Trim();
         }
     }
@@ -88,8 +87,7 @@ internal sealed class SlowLog
                 to.VarInt(line.Microseconds);
                 to.Text(line.Address);
                 to.Text(line.Name);
-                to.VarUInt((ulong)line.Words.Count);
-                foreach (byte[] word in line.Words) { to.Bytes(word); }
+                to.Raw(line.Words.Written);
             }
         }
     }
@@ -97,19 +95,22 @@ internal sealed class SlowLog
     /// <summary>Answers SLOWLOG GET.</summary>
     public void Write(ReplyWriter reply, long most)
     {
-        Line[] lines;
-        lock (_gate) { lines = [.. _lines.Take((int)Math.Min(most < 0 ? int.MaxValue : most, int.MaxValue))]; }
-        reply.Array(lines.Length);
-        foreach (Line line in lines)
+        lock (_gate)
         {
-            reply.Array(6);
-            reply.Integer(line.Id);
-            reply.Integer(line.UnixSeconds);
-            reply.Integer(line.Microseconds);
-            reply.Array(line.Words.Count);
-            foreach (byte[] word in line.Words) { reply.Bulk(word); }
-            reply.Bulk(line.Address);
-            reply.Bulk(line.Name);
+            int count = (int)Math.Min(most < 0 ? int.MaxValue : most, _lines.Count);
+            reply.Array(count);
+            foreach (Line line in _lines.Take(count))
+            {
+                reply.Array(6);
+                reply.Integer(line.Id);
+                reply.Integer(line.UnixSeconds);
+                reply.Integer(line.Microseconds);
+                var words = new ByteReader(line.Words.Written);
+                reply.Array(words.Count(MostWords));
+                while (words.Remaining > 0) { reply.Bulk(words.Bytes()); }
+                reply.Bulk(line.Address);
+                reply.Bulk(line.Name);
+            }
         }
     }
 
@@ -118,20 +119,49 @@ internal sealed class SlowLog
         var lines = new List<Line>();
         for (var reader = new ByteReader(part.Span); reader.Remaining > 0;)
         {
-            lines.Add(new(reader.VarInt(), reader.VarInt(), reader.VarInt(), [], reader.Text(), reader.Text()));
-            List<byte[]> words = lines[^1].Words;
-            for (int left = reader.Count(MostWords); left > 0; left--) { words.Add(reader.Bytes().ToArray()); }
+            lines.Add(new(reader.VarInt(), reader.VarInt(), reader.VarInt(), new(), reader.Text(), reader.Text()));
+            (ByteWriter words, int left) = (lines[^1].Words, reader.Count(MostWords));
+            for (words.VarUInt((ulong)left); left > 0; left--) { words.Bytes(reader.Bytes()); }
         }
 
         return lines;
     }
 
-    private static byte[] Text(string text) => System.Text.Encoding.ASCII.GetBytes(text);
+    // Writes the number of words, and the words as Redis shortens them.
+    private static void Shorten(Arguments words, ByteWriter to)
+    {
+        CultureInfo culture = CultureInfo.InvariantCulture;
+        Span<byte> text = stackalloc byte[MostWordBytes + 64];
+        int count = Math.Min(words.Count, MostWords);
+        to.Clear();
+        to.VarUInt((ulong)count);
+        for (int i = 0; i < count; i++)
+        {
+            ReadOnlySpan<byte> word = words[i];
+            if (i == MostWords - 1 && words.Count > MostWords)
+            {
+                Utf8.TryWrite(text, culture, $"... ({words.Count - i} more arguments)", out int length);
+                to.Bytes(text[..length]);
+            }
+            else if (word.Length > MostWordBytes)
+            {
+                word[..MostWordBytes].CopyTo(text);
+                int more = word.Length - MostWordBytes;
+                Utf8.TryWrite(text[MostWordBytes..], culture, $"... ({more} more bytes)", out int length);
+                to.Bytes(text[..(MostWordBytes + length)]);
+            }
+            else
+            {
+                to.Bytes(word);
+            }
+        }
+    }
 
     private void Trim()
     {
         while (_lines.Count > Math.Max(0, _most)) { _lines.RemoveLast(); }
     }
 
-    private sealed record Line(long Id, long UnixSeconds, long Microseconds, List<byte[]> Words, string Address, string Name);
+    private readonly record struct Line(
+        long Id, long UnixSeconds, long Microseconds, ByteWriter Words, string Address, string Name);
 }

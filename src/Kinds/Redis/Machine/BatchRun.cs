@@ -130,7 +130,7 @@ internal sealed class BatchRun(CommandRunner runner, ReadOnlyMemory<byte> comman
     // Runs a command, or without one the transaction. If that takes long, it leaves no trace.
     private bool TryAttempt(CommandSpec? spec)
     {
-        if (runner.Monitor is not null) { return false; } // MONITOR would show the commands of a script twice.
+        if (runner.Monitor is { IsMonitoring: true }) { return false; } // It would show a script's commands twice.
         (CommandRunner.Mark mark, int replyLength) = (runner.Save(), replies.Bytes.Length);
         bool needsUndo = spec is not null && !runner.HasOwnScope(_words, spec);
         pacer.BeginAttempt(Data);

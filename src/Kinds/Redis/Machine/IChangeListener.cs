@@ -46,11 +46,11 @@ public interface IChangeListener
     /// <param name="isSharded">True for SPUBLISH.</param>
     void Published(ReadOnlySpan<byte> channel, ReadOnlySpan<byte> message, bool isSharded);
 
-    /// <summary>True if somebody looks at every command: then those of scripts are told too.</summary>
+    /// <summary>True while a client runs MONITOR, which shows the commands of scripts too.</summary>
     bool IsMonitoring => false;
 
-    /// <summary>A script is about to run a command.</summary>
-    void Runs(int database, Arguments words)
+    /// <summary>A script is about to run a command, under MONITOR or for a client with an origin.</summary>
+    void Runs(int database, CommandSpec spec, Arguments words)
     {
     }
 

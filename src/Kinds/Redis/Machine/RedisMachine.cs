@@ -327,7 +327,9 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
             Context = (flags & CommandBatch.Transaction) != 0 ? CommandContext.Transaction : CommandContext.Single,
             MayCrossSlots = mayCross,
             IsAwaited = command.IsAwaited,
-            Monitor = command.IsAwaited && listener is { IsMonitoring: true } ? listener : null,
+            Monitor = command.IsAwaited && (listener is { IsMonitoring: true } || (flags & CommandBatch.HasOrigin) != 0)
+                ? listener
+                : null,
             User = user,
             IsAtomic = data.Level >= FeatureLevel.AtomicRedis,
         };

@@ -93,7 +93,7 @@ internal static class TrackingVerbs
             IsOptIn = isOptIn,
             IsOptOut = isOptOut,
             RedirectTo = redirect,
-            Origin = isNoLoop ? (ulong)Random.Shared.NextInt64(1, long.MaxValue) : 0,
+            IsNoLoop = isNoLoop,
         };
         mode.Prefixes.UnionWith(old.Concat(prefixes));
         return null;
@@ -129,7 +129,7 @@ internal static class TrackingVerbs
             if (mode is { IsOptIn: true, Caching: true }) { flags.Add("caching-yes"); }
             if (mode.IsOptOut) { flags.Add("optout"); }
             if (mode is { IsOptOut: true, Caching: false }) { flags.Add("caching-no"); }
-            if (mode.Origin != 0) { flags.Add("noloop"); }
+            if (mode.IsNoLoop) { flags.Add("noloop"); }
             if (mode.IsBroken) { flags.Add("broken_redirect"); }
         }
 

@@ -18,7 +18,7 @@ internal sealed class LocalClient : IDisposable
 
     private LocalClient(RedisKeyspace keyspace, DashboardRequest request)
     {
-        _memory = new MemoryClient(keyspace.Memory, keyspace.Scheduler, request.Session.From, Close);
+        _memory = new MemoryClient(keyspace, request.Session.From, Close);
         var output = new RespOutput(_pipe.Writer, _memory);
         _session = new RedisSession(keyspace, output, request.Session.From + ":0", "", request.Stop)
         {

@@ -17,7 +17,7 @@ internal sealed record CommitResult(TransactionStatus Status, string Error = "")
     public static readonly CommitResult NoSpace = new(
         TransactionStatus.NoSpace,
         "OOM command not allowed when used memory > 'maxmemory'. A shard has reached its memory limit or its quota, or "
-        + "a disk is nearly full.");
+        + "a disk is nearly full: delete keys, raise the limit, or add space.");
 
     /// <summary>The replies of each shard's commands; null if they were lost, or if it has effects.</summary>
     public Dictionary<ShardId, ReadOnlyMemory<byte>>? Replies { get; init; }
@@ -38,8 +38,9 @@ internal sealed record CommitResult(TransactionStatus Status, string Error = "")
             + "was done",
     });
 
-    /// <summary>The result of a transaction that could not read a shard.</summary>
-    public static CommitResult Unread(RequestOutcome outcome) => BatchRunner.ErrorOf(outcome) is { } error
-        ? new(TransactionStatus.Unavailable, error)
+    /// <summary>The result of an attempt that could not read a shard. A busy one is asked again.</summary>
+    public static CommitResult Unread(RequestOutcome outcome) =>
+        outcome == RequestOutcome.TooBusy ? new(TransactionStatus.Unavailable)
+        : BatchRunner.ErrorOf(outcome) is { } error ? new(TransactionStatus.Unavailable, error)
         : GivenUp(TransactionStatus.Unavailable);
 }

@@ -20,6 +20,7 @@ internal sealed class CrossSlotJob
         {
             CommandSpec spec = CommandTable.Resolve(words)!;
             HasScripts |= spec.HasAny(CommandTraits.Scripting);
+            UsesAllShards |= spec.Keys.IsEmpty && spec.Spread is not (SpreadForm.Whole or SpreadForm.First);
             MayWrite |= RedisSession.MayWrite(spec, words, view: null);
             IsBrief &= (spec.Flags & CommandFlags.Fast) != 0 && (count += words.Count) <= BatchRunner.MaxBrief;
         }
@@ -34,6 +35,9 @@ internal sealed class CrossSlotJob
     /// <summary>True if a command runs or manages scripts.</summary>
     public bool HasScripts { get; }
 
+    /// <summary>True if a command concerns every shard, as DBSIZE and FLUSHDB do.</summary>
+    public bool UsesAllShards { get; }
+
     /// <summary>False if its commands only read.</summary>
     public bool MayWrite { get; }
 
@@ -41,7 +45,8 @@ internal sealed class CrossSlotJob
     public bool IsBrief { get; } = true;
 
     /// <summary>True if it can share a transaction with other jobs. A broken WATCH would abort them all.</summary>
-    public bool MayShare => Allowance <= FreeBytes && Draft is { Watched: null or [], IsUsedLater: null };
+    public bool MayShare =>
+        Allowance <= FreeBytes && Draft is { Watched: null or [], IsUsedLater: null } && !BulkWrite.Takes(Draft);
 
     /// <summary>Completes when the shards have applied its transaction and released its locks.</summary>
     public Task Settled { get; set; } = Task.CompletedTask;

@@ -7,7 +7,10 @@ namespace Quorate.Redis.Door;
 /// Lets the jobs of this member that name the same keys take turns, in the order of their arrival. The jobs that have
 /// waited then share one transaction, so a busy key costs one commit for many commands. Thread-safe.
 /// </summary>
-/// <remarks>It only avoids conflicts. A job that bypasses it is still serializable.</remarks>
+/// <remarks>
+/// A job that uses all shards takes turns with every other. The queue only avoids conflicts: a job that bypasses it is
+/// still serializable.
+/// </remarks>
 /// <param name="keyspace">The keyspace.</param>
 internal sealed class CrossSlotQueue(RedisKeyspace keyspace)
 {
@@ -18,12 +21,19 @@ internal sealed class CrossSlotQueue(RedisKeyspace keyspace)
     private readonly Dictionary<ulong, Turn> _taken = [];
     private readonly HashSet<ulong> _wanted = []; // By waiting jobs, which no later job may overtake.
     private List<Waiter> _waiting = [];
+    private int _turns;
+    private int _turnsForAll; // Those that use all shards.
+    private bool _isAllWanted;
 
     /// <summary>Runs a job.</summary>
     public Task<CommitResult> RunAsync(CrossSlotJob job)
     {
         ulong[] keys = job.MayWrite ? KeysOf(job.Draft) : [];
-        if (keys.Length is 0 or > MaxKeys) { return new CrossSlotRun(keyspace, [job]).RunAsync(); }
+        if (keys.Length > MaxKeys || (keys.Length == 0 && !(job.MayWrite && job.UsesAllShards)))
+        {
+            return new CrossSlotRun(keyspace, [job]).RunAsync();
+        }
+
         var waiter = new Waiter(job, keys, keyspace.Scheduler.GetTimestamp(), NewSource<CommitResult>());
         var turns = new List<Turn>(1);
         lock (_gate) { Place(waiter, turns); }
@@ -56,18 +66,33 @@ internal sealed class CrossSlotQueue(RedisKeyspace keyspace)
         int commands = waiter.Job.Draft.Commands.Count;
         Turn? turn = turns is [.., { IsShared: true } last] && waiter.Job.MayShare
             && last.Commands + commands <= MaxSharedCommands ? last : null;
-        bool isBlocked = Array.Exists(
-            waiter.Keys, key => _wanted.Contains(key) || (_taken.TryGetValue(key, out Turn? owner) && owner != turn));
+        bool isBlocked = waiter.Job.UsesAllShards
+            ? _waiting.Count > 0 || _turns > (turn is null ? 0 : 1)
+            : _isAllWanted || _turnsForAll > (turn is { UsesAllShards: true } ? 1 : 0) || Array.Exists(
+                waiter.Keys,
+                key => _wanted.Contains(key) || (_taken.TryGetValue(key, out Turn? owner) && owner != turn));
 
         // While a shard is unavailable, each turn takes seconds to fail.
         if (isBlocked && keyspace.Scheduler.GetElapsedTime(waiter.Since) < LockWait.Limit)
         {
             _waiting.Add(waiter);
             _wanted.UnionWith(waiter.Keys);
+            _isAllWanted |= waiter.Job.UsesAllShards;
             return;
         }
 
-        if (turn is null) { turns.Add(turn = new(waiter.Job.MayShare)); }
+        if (turn is null)
+        {
+            turns.Add(turn = new(waiter.Job.MayShare));
+            _turns++;
+        }
+
+        if (waiter.Job.UsesAllShards && !turn.UsesAllShards)
+        {
+            turn.UsesAllShards = true;
+            _turnsForAll++;
+        }
+
         turn.Waiters.Add(waiter);
         turn.Commands += commands;
         foreach (ulong key in waiter.Keys) { _taken.TryAdd(key, turn); }
@@ -126,7 +151,9 @@ internal sealed class CrossSlotQueue(RedisKeyspace keyspace)
                 if (_taken.GetValueOrDefault(key) == turn) { _taken.Remove(key); }
             }
 
-            (List<Waiter> waiting, _waiting) = (_waiting, []);
+            _turns--;
+            if (turn.UsesAllShards) { _turnsForAll--; }
+            (List<Waiter> waiting, _waiting, _isAllWanted) = (_waiting, [], false);
             _wanted.Clear();
             foreach (Waiter waiter in waiting) { Place(waiter, turns); }
         }
@@ -143,5 +170,7 @@ internal sealed class CrossSlotQueue(RedisKeyspace keyspace)
         public List<Waiter> Waiters { get; } = [];
 
         public int Commands { get; set; }
+
+        public bool UsesAllShards { get; set; }
     }
 }

@@ -173,7 +173,10 @@ internal sealed class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[] jobs)
         List<DraftPart> parts = draft.Parts();
         HashSet<ShardId> dependent =
             [.. parts.Where(static part => part.NeedsReservation).Select(static part => part.Shard)];
-        return ResultOf(await Transaction.CommitAsync(Plan(parts), dependent).ConfigureAwait(false));
+        TransactionOutcome outcome = await Transaction.CommitAsync(Plan(parts), dependent).ConfigureAwait(false);
+        return outcome.Status == TransactionStatus.Done && !draft.TryComplete(outcome.Results)
+            ? new(TransactionStatus.Unknown)
+            : ResultOf(outcome);
     }
 
     // Returns false if a replica is damaged. The member heals it.
@@ -238,7 +241,8 @@ internal sealed class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[] jobs)
 
             if (status != SourceStatus.Blank) { return ResultOf(status); }
             if (!mayBeBlank) { return new(TransactionStatus.Unavailable); }
-            ProposeResult written = await keyspace.Node.ProposeAsync(shard, Ping()).ConfigureAwait(false);
+            ProposeResult written =
+                await RedisNodeClient.ProposeOrWaitAsync(keyspace.Node, shard, Ping()).ConfigureAwait(false);
             if (written.Outcome != RequestOutcome.Done) { return CommitResult.Unread(written.Outcome); }
         }
 

@@ -117,6 +117,7 @@ internal sealed class CrossSlotRunner(RedisSession session)
             Database = session.Database,
             Origin = session.Tracking.Origin,
             IsUsedLater = isUsedLater,
+            ScriptReads = session.Tracking.TracksScripts ? new(StringComparer.Ordinal) : null,
         };
         MemoryShare memory = session.Output.Client.Replies;
         long largest = Math.Max(MinLargestAllowance, memory.Client.Memory.MaxReplyBytes);
@@ -147,6 +148,7 @@ internal sealed class CrossSlotRunner(RedisSession session)
         session.Select(job.DatabaseAfter);
         _keyspace.Counters.CountLooks(job.Looks);
         if (job.HasScriptRead) { session.Tracking.NoteScriptRead(); }
+        if (job.ScriptReads is { } keys) { session.Tracking.NoteDraftedReads(keys); }
         foreach (AccessDenial denial in job.Denials) { _keyspace.Access.Log.Add(session.UserName, denial, session); }
     }
 }

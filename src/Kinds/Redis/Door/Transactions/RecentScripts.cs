@@ -68,7 +68,10 @@ internal sealed class RecentScripts
         batch.Add(load);
         batch.Write(command, database: 0, protocol: 2, isTransaction: false);
         Task[] loading =
-            [.. keyspace.Shards.Select(shard => keyspace.Node.ProposeAsync(shard, command.WrittenMemory).AsTask())];
+        [
+            .. keyspace.Shards.Select(
+                shard => RedisNodeClient.ProposeOrWaitAsync(keyspace.Node, shard, command.WrittenMemory).AsTask()),
+        ];
         foreach (Task one in loading) { await one.ConfigureAwait(false); }
         lock (_gate) { _unloaded.Remove(HashIn(call)!); }
     }

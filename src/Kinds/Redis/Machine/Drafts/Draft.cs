@@ -1,4 +1,7 @@
+using System.Collections.Immutable;
+using System.Text;
 using Quorate.Core;
+using Quorate.StateMachines.Transactions;
 
 namespace Quorate.Redis.Machine;
 
@@ -33,6 +36,7 @@ public sealed class Draft : IChangeListener
     private const int WorkingFactor = 8;
 
     private const int EventOverhead = 80;
+    private const int MaxListedKeys = 50_000; // A draft that looks up more depends on their shards as a whole.
     private const long MaxEffectBytes = 20 * 1024 * 1024; // More than the largest command.
 
     private readonly ShardSources _sources;
@@ -42,6 +46,8 @@ public sealed class Draft : IChangeListener
     private DraftJob? _job;
     private byte[] _eventName = [];
     private long _bytes;
+    private int _listedKeys;
+    private bool _awaitsCount;
 
     /// <summary>Creates a draft.</summary>
     /// <param name="sources">The shards, as far as the door has read them.</param>
@@ -88,6 +94,7 @@ public sealed class Draft : IChangeListener
         try
         {
             Take(0);
+            Invariant.Holds(jobs.Count == 1 || !jobs.Any(BulkWrite.Takes), $"{jobs.Count} jobs share a bulk write");
             var random = new Prng(_options.Seed);
             foreach (DraftJob job in jobs) { Run(job, random, scripts?.For(_data)); }
             CheckSize();
@@ -123,6 +130,16 @@ public sealed class Draft : IChangeListener
             return new DraftPart(shard.Source.Group.Shard, part.Encode(), needsReservation, part.Effects.Count);
         }),
     ];
+
+    /// <summary>Takes the results of the parts, which complete the reply of a <see cref="BulkWrite"/>.</summary>
+    /// <returns>False if it needs them and they are lost.</returns>
+    public bool TryComplete(ImmutableArray<PartResult> results)
+    {
+        if (!_awaitsCount) { return true; }
+        if (results.IsEmpty) { return false; }
+        _job!.Reply.Integer(results.Sum(static one => BulkWrite.CountIn(one.Bytes.Span)));
+        return true;
+    }
 
     /// <summary>Returns what must be confirmed by a later view of each shard, if the run is not committed.</summary>
     public List<ReadCheck> Checks()
@@ -209,7 +226,11 @@ public sealed class Draft : IChangeListener
     {
         if (_job!.IsUsedLater?.Invoke(entry.Slot) == true) { throw Overtaken(); }
         _job.Slot = CommandSlot.Join(_job.Slot, entry.Slot);
-        if (ShardOf(entry.Slot).TryAdd(entry, _data.IsDue(entry))) { Take(entry.Key.Length + DraftShard.KeyOverhead); }
+        DraftShard shard = ShardOf(entry.Slot);
+        if (_listedKeys == MaxListedKeys) { shard.Part.Needs |= PartNeeds.ReadsShard; }
+        if (!shard.TryAdd(entry, _data.IsDue(entry))) { return; }
+        _listedKeys++;
+        Take(entry.Key.Length + DraftShard.KeyOverhead);
     }
 
     /// <summary>Returns the store that has a row. Rows that belong to no slot come from the first shard.</summary>
@@ -267,6 +288,15 @@ public sealed class Draft : IChangeListener
     internal void Begin(CommandSpec spec, Arguments words, CommandRunner runner)
     {
         if (!Takes(spec)) { throw new LimitReachedException(CommandSlot.AboutAll(spec)); }
+        if (_job!.ScriptReads is { } reads && spec.IsReadOnly && runner.Context == CommandContext.Script)
+        {
+            foreach ((int place, _) in CommandKeys.Of(spec, words))
+            {
+                string key = Encoding.Latin1.GetString(words[place]);
+                if (reads.Add(key)) { Take((2 * key.Length) + DraftShard.KeyOverhead); }
+            }
+        }
+
         if (spec.HasAny(CommandTraits.Scripting) || spec.Keys.IsEmpty || (spec.IsReadOnly && spec.MayCrossSlots))
         {
             return;
@@ -317,7 +347,12 @@ public sealed class Draft : IChangeListener
     {
         (_job, _data.Database) = (job, job.Database);
         job.Clear();
-        if (job.Watched is null)
+        if (BulkWrite.Takes(job))
+        {
+            job.Slot = CommandSlot.Several;
+            _awaitsCount = BulkWrite.Divide(this, job);
+        }
+        else if (job.Watched is null)
         {
             foreach (Arguments words in job.Commands) { RunAtomically(job, [words], random.Next(), scripts); }
         }

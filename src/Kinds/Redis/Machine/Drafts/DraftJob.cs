@@ -23,6 +23,9 @@ public sealed class DraftJob(IReadOnlyList<Arguments> commands, ReplyWriter repl
     /// <summary>Says which slots later commands of the pipeline may have used already, if there are any.</summary>
     public Func<int, bool>? IsUsedLater { get; init; }
 
+    /// <summary>Gets the keys that scripts read, for client-side caching; null if the client does not ask.</summary>
+    public HashSet<string>? ScriptReads { get; init; }
+
     /// <summary>The client's database after the commands.</summary>
     public int DatabaseAfter { get; internal set; }
 
@@ -49,5 +52,6 @@ public sealed class DraftJob(IReadOnlyList<Arguments> commands, ReplyWriter repl
         reply.Allow(long.MaxValue);
         (Slot, HasScriptRead, Looks) = (CommandSlot.None, false, default);
         Denials.Clear();
+        ScriptReads?.Clear();
     }
 }

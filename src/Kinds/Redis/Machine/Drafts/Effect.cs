@@ -34,6 +34,9 @@ internal enum EffectKind : byte
 
     /// <summary>Runs a command that concerns every shard. The value has its words.</summary>
     Command = 9,
+
+    /// <summary>Runs a piece of a <see cref="BulkWrite"/>. The value has its words.</summary>
+    Piece = 10,
 }
 
 /// <summary>One change that a <see cref="Draft"/> has computed for a shard.</summary>
@@ -99,7 +102,7 @@ internal sealed class Effect(EffectKind kind)
         to.Bytes(Value.Span);
     }
 
-    /// <summary>The words of a <see cref="EffectKind.Command"/>; null if they are malformed.</summary>
+    /// <summary>The words of a command or a piece; null if they are malformed.</summary>
     public Arguments? Words()
     {
         var words = new Arguments();
@@ -117,6 +120,7 @@ internal sealed class Effect(EffectKind kind)
         EffectKind.Origin or EffectKind.Publish => true,
         EffectKind.Command => Words() is { } words && CommandTable.Resolve(words) is { } spec
             && Draft.ChangesEveryShard(spec),
+        EffectKind.Piece => Words() is { } words && BulkWrite.WordsPerKey(words) > 0,
         _ => false,
     };
 }

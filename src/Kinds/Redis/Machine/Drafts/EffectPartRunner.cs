@@ -4,8 +4,8 @@ using Quorate.StateMachines.Transactions;
 namespace Quorate.Redis.Machine;
 
 /// <summary>
-/// Checks and applies an <see cref="EffectPart"/> in its shard. The door has the replies, so there are no results.
-/// A false condition returns one byte, which is 1 if a watched key has changed.
+/// Checks and applies an <see cref="EffectPart"/> in its shard. The door has the replies, so only a
+/// <see cref="BulkWrite"/> has a result. A false condition returns one byte, which is 1 if a watched key has changed.
 /// </summary>
 /// <param name="machine">The machine.</param>
 internal sealed class EffectPartRunner(RedisMachine machine) : ITransactionParts
@@ -40,7 +40,8 @@ internal sealed class EffectPartRunner(RedisMachine machine) : ITransactionParts
         if ((decoded.Needs & PartNeeds.Reservation) != 0) { return TransactionStatus.Done; }
         Dataset data = machine.BeginWithoutSteps(command, store);
         data.Level = Math.Max(data.Level, FeatureLevel.CrossSlotEffects); // It can fall after an election.
-        if (run.Mode != PartMode.Settle)
+        if (run.Mode == PartMode.Settle) { results.Raw(run.TrialResults.Span); }
+        else
         {
             bool isWatchBroken = !decoded.AreWatchedUnchanged(data);
             if (isWatchBroken || !decoded.AreKeysUnchanged(data))
@@ -48,6 +49,8 @@ internal sealed class EffectPartRunner(RedisMachine machine) : ITransactionParts
                 results.Bool(isWatchBroken);
                 return TransactionStatus.ConditionFailed;
             }
+
+            BulkWrite.WriteCount(decoded, data, results);
         }
 
         if (run.Mode != PartMode.Trial) { Apply(decoded, data, run.Seed); }
@@ -131,7 +134,10 @@ internal sealed class EffectPartRunner(RedisMachine machine) : ITransactionParts
                     listener.Published(effect.Key.Span, effect.Value.Span, isSharded: effect.Number != 0);
                     break;
                 case EffectKind.Command:
-                    RunCommand(effect, data, seed);
+                    RunCommands([effect.Words()!], effect.Database, data, seed);
+                    break;
+                case EffectKind.Piece:
+                    RunCommands(BulkWrite.CommandsOf(effect.Words()!), effect.Database, data, seed);
                     break;
             }
         }
@@ -148,21 +154,26 @@ internal sealed class EffectPartRunner(RedisMachine machine) : ITransactionParts
         }
     }
 
-    // The command has succeeded in the draft. Here no lock and no memory limit refuses it.
-    private void RunCommand(Effect effect, Dataset data, ulong seed)
+    // The commands have succeeded in the draft, or cannot fail. Here no lock and no memory limit refuses them.
+    private void RunCommands(IEnumerable<Arguments> commands, int database, Dataset data, ulong seed)
     {
         var runner = new CommandRunner(data, seed, machine.ScriptsFor(data)) { IsAtomic = true };
-        (data.Database, data.IgnoresLocks) = (effect.Database, true);
+        (data.Database, data.IgnoresLocks) = (database, true);
         data.Memory.OverrideLimit(2 * CommandMemory.MaxLimit);
-        var scope = new AtomicScope(runner, isFull: false);
-        try
+        var reply = new ReplyWriter(new ByteWriter());
+        foreach (Arguments words in commands)
         {
-            runner.Run(effect.Words()!, new ReplyWriter(new ByteWriter()));
-            scope.Commit();
-        }
-        catch (LimitReachedException)
-        {
-            scope.Abort();
+            reply.Bytes.Clear();
+            var scope = new AtomicScope(runner, isFull: false);
+            try
+            {
+                runner.Run(words, reply);
+                scope.Commit();
+            }
+            catch (LimitReachedException)
+            {
+                scope.Abort();
+            }
         }
 
         data.IgnoresLocks = false;

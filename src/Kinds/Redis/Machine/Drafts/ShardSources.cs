@@ -50,6 +50,7 @@ public sealed class ShardSources(Keyspace keyspace, Func<ShardId, bool> isAway, 
     /// <summary>Announces the keys that a job declares, so that its first run finds them.</summary>
     public void Want(DraftJob job)
     {
+        bool reads = !BulkWrite.Takes(job);
         foreach (PartStep.Watched watched in job.Watched ?? []) { Of(KeySlot.Of(watched.Key.Span)); }
         foreach (Arguments words in job.Commands)
         {
@@ -58,7 +59,7 @@ public sealed class ShardSources(Keyspace keyspace, Func<ShardId, bool> isAway, 
             foreach ((int place, _) in CommandKeys.Of(spec, words))
             {
                 ShardSource source = Of(KeySlot.Of(words[place]));
-                source.Remote?.WantKey(job.Database, words[place]);
+                if (reads) { source.Remote?.WantKey(job.Database, words[place]); }
             }
         }
     }

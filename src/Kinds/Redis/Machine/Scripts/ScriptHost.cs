@@ -367,7 +367,7 @@ internal sealed class ScriptHost
 
         call.Runtime.TakeSteps(StepsOfCall + (_wordBytes.Length / 16));
         long cost = _runner.Data.Cost;
-        _runner.Monitor?.Runs(_runner.Data.Database, _words);
+        _runner.Monitor?.Runs(_runner.Data.Database, spec!, _words);
         _runner.HasRead |= spec!.IsReadOnly;
         CommandMemory memory = _runner.Data.Memory;
         memory.Script = _runtime.AllocatedBytes;

@@ -316,7 +316,7 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
 
         KeyHead old = entry.Stored;
         entry.Head = entry.Head with { Changed = Version };
-        _record.Clear(mostKept: 64 * 1024);
+        _record.Clear();
         entry.Head.Write(_record);
         int offset = _record.Length;
         _record.Raw(body);
@@ -331,6 +331,7 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
         entry.IsThere = true;
         entry.Stored = entry.Head;
         entry.KeepBody(_record.Written[offset..]);
+        _record.Clear(mostKept: 64 * 1024);
         if (old.Type == KeyType.None) { Watches?.NoteCreated(this, entry); }
         if (old.Type == KeyType.None && Listener is { WantsNewKeys: true })
         {
