@@ -99,6 +99,14 @@ public sealed partial class RaftCore
         }
     }
 
+    /// <summary>Ends the last <see cref="Ready"/>, so that a quiet group keeps none of its entries alive.</summary>
+    public void ReleaseReady()
+    {
+        _takenEntries.Clear();
+        _takenCommitted.Clear();
+        _takenMessages.Clear();
+    }
+
     /// <summary>
     /// A changed commit index goes to disk together with the next entries at the latest. So a replica that holds a membership
     /// change also knows, after any restart, that the change before it was committed, and counts no outdated majorities.

@@ -55,6 +55,9 @@ public sealed record NodeConfig
     /// <summary>The bytes of other batches that one fsync takes beside the system shards'. Default: 2 MiB.</summary>
     public long SyncBytes { get; init; } = 2 * 1024 * 1024;
 
+    /// <summary>The uncommitted bytes of a keyspace with the default weight, on each loop. Default: 8 MiB.</summary>
+    public long KeyspaceWindowBytes { get; init; } = 8 * 1024 * 1024;
+
     /// <summary>Raft's timers, in ticks of <see cref="TickMilliseconds"/>, and limits. Default: 100 ms and 1 s, as in etcd.</summary>
     public RaftOptions Raft { get; init; } = new() { HeartbeatTicks = 10, ElectionTicks = 100 };
 

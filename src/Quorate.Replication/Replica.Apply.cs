@@ -8,17 +8,9 @@ namespace Quorate.Replication;
 /// <summary>Applies committed entries and installs snapshots: the two ways in which the state changes.</summary>
 internal sealed partial class Replica
 {
-    private const int StepKeys = 10_000; // Some tens of milliseconds.
-    private const long MaxEntryReplyBytes = 8 * 1024 * 1024; // All releases must agree on it.
-
-    private readonly ByteWriter _reply = new();
     private bool _isRemoved;
     private int _level; // The highest of all entries applied.
-    private LogIndex _steppedAt; // The entry whose command was not done after a step.
-    private (int Number, bool IsAwaited) _deferred; // The command that runs in steps, counted from 1 in its entry.
-    private int _pausedAfter; // The commands of the current entry that were applied when the turn's time ran out.
     private LogPosition _unpublished; // The last entry before an unfinished one, unless it is published.
-    private long _entryReplyBytes;
 
     /// <summary>Lets the disk begin with what the entries that are on their way to the log will look up.</summary>
     public void PrefetchFor()
@@ -55,7 +47,7 @@ internal sealed partial class Replica
         _unpublished = default;
 
         // If every slice ended within an entry, nothing would ever be published.
-        if (Buggify("apply-one-entry") || _pausedAfter > 0) { budget = 1; }
+        if (Buggify("apply-one-entry") || _applier.IsPaused) { budget = 1; }
 
         // What steps write must not pile up in memory; the end of a flush, or a tick, comes back to it.
         if (_machine.IsUnfinished && _engine.UnflushedBytes > Config.Engine.MaxWaitingMemTables * (long)Config.Engine.MemTableBytes)
@@ -77,8 +69,8 @@ internal sealed partial class Replica
                     AskForEpoch();
                     break;
                 case EntryKind.Command:
-                    if (ApplyCommands(entry, MayPause ? time : null)) { break; }
-                    if (_steps.IsActive || _pausedAfter > 0) { _unpublished = position; }
+                    if (_applier.TryApply(entry, MayPause ? time : null)) { break; }
+                    if (_steps.IsActive || _applier.IsPaused) { _unpublished = position; }
                     else { Publish(position == default ? _engine.Applied : position); }
                     _jobs.Start();
                     MarkDirty();
@@ -119,7 +111,7 @@ internal sealed partial class Replica
     public long AppliedBytes { get; private set; }
 
     /// <summary>True while it has applied a part of an entry.</summary>
-    public bool IsUnfinished => _machine.IsUnfinished || _steps.IsActive || _pausedAfter > 0;
+    public bool IsUnfinished => _machine.IsUnfinished || _steps.IsActive || _applier.IsPaused;
 
     /// <summary>True while it is in its loop's <see cref="ApplyQueue"/>.</summary>
     public bool WaitsToApply { get; set; }
@@ -208,89 +200,11 @@ internal sealed partial class Replica
         if (!isSame) { _loop.MapPublished(new(Shard, keyspaces, table, Placements, _engine.Applied.Index)); }
     }
 
-    // Returns false if a command is not complete or the time has run out. The entry then comes again.
-    private bool ApplyCommands(in LogEntry entry, TurnBudget? time)
-    {
-        var reader = new EntryPayload.Reader(entry.Payload.Span);
-        if (_steppedAt != entry.Index) { _clock.Set(_clock.Applied + reader.Elapsed); }
-        int done = _pausedAfter;
-        _pausedAfter = 0;
-        if (_deferred.Number + done == 0) { BeginEntry(entry.Term, reader.Stamp, reader.Level); }
-        int mostAtOnce = reader.Remaining > 1 ? int.MaxValue : Buggify("small-steps") ? 2 : StepKeys;
-        _steps.StepWork = mostAtOnce < StepKeys ? 2 : CommandSteps.DefaultWork;
-        int number = 0;
-        while (reader.TryNext(out ulong session, out ulong sequence, out LogIndex firstIndex, out ReadOnlySpan<byte> command))
-        {
-            if (++number <= done) { continue; }
-            if (number <= _deferred.Number)
-            {
-                if (number < _deferred.Number) { continue; }
-                _entryReplyBytes += _machine.ReplyBytes;
-                EndCommand(entry.Index, session, sequence, _deferred.IsAwaited);
-                _deferred = default;
-                continue;
-            }
-
-            if (number > done + 1 && time?.IsSpentAfterStep() == true)
-            {
-                Probes.PausedInEntry.Hit();
-                (_steppedAt, _pausedAfter) = (entry.Index, number - 1);
-                return false;
-            }
-
-            _queue.Applying(session, sequence);
-            if (_applied.IsTooOld(firstIndex, entry.Index))
-            {
-                // Nobody can tell any more whether an earlier entry has applied it.
-                Probes.TooOld.Hit();
-                _proposals.CompleteUnknown(session, sequence);
-                continue;
-            }
-
-            if (_applied.Contains(session, sequence))
-            {
-                Probes.Retried.Hit();
-                _proposals.CompleteFromRecord(session, sequence, firstIndex);
-                continue;
-            }
-
-            if (_restore.RefusesCommands && !HostCommand.Is(command))
-            {
-                _proposals.TakeApplied(session, sequence, entry.Index)?.Reject(RequestOutcome.NoShard);
-                continue;
-            }
-
-            // The entry's timer must not overtake a command that moves a deadline.
-            if (_entryReplyBytes > MaxEntryReplyBytes && !HostCommand.Is(command) &&
-                (_machine.Transactions?.UrgencyOf(command) ?? _machine.UrgencyOf(command))
-                    != CommandUrgency.MovesDeadline)
-            {
-                _proposals.SendAgain(session, sequence);
-                continue;
-            }
-
-            bool isAwaited = _proposals.Find(session, sequence) is not null;
-            if (!ApplyCommand(entry, reader.Stamp, command, reader.Level, mostAtOnce, isAwaited))
-            {
-                _steppedAt = entry.Index;
-                if (_steps.IsActive) { _deferred = (number, isAwaited); }
-                return false;
-            }
-
-            EndCommand(entry.Index, session, sequence, isAwaited);
-        }
-
-        _machine.NoteTime(_clock.Applied, reader.Stamp, reader.Level, _engine);
-        if (reader.Due > 0) { _machine.ApplyTimer(entry.Index, reader.Due, reader.Level, _engine); }
-        _applied.EndRecord(_engine, entry.Index, _clock.Applied);
-        return true;
-    }
-
-    private void BeginEntry(Term term, HybridTime stamp, int level)
+    /// <summary>Begins an entry with commands.</summary>
+    public void BeginEntry(Term term, HybridTime stamp, int level)
     {
         _applied.BeginRecord(stamp);
         _applying = (term, stamp);
-        _entryReplyBytes = 0;
         NoteLevel(level);
         if (_isEpochDue) { BeginEpoch(EntryMilliseconds); }
     }
@@ -308,59 +222,27 @@ internal sealed partial class Replica
 
     private void RaiseLevel() => _loop.RaiseLevel(_level);
 
-    private bool ApplyCommand(
-        in LogEntry entry, HybridTime stamp, ReadOnlySpan<byte> command, int level, int mostAtOnce, bool isAwaited)
-    {
-        LogIndex index = entry.Index;
-        _reply.Clear();
-        if (HostCommand.Is(command)) { ApplyHostCommand(index, command, level); }
-        else if (IsKeptElsewhere(command)) { _cluster!.RefuseElsewhere(_reply); }
-        else
-        {
-            if (_machine.Transactions is { WritesPausedUntil: > 0 } gates && IsPausable(command))
-            {
-                gates.NoteWrite(index, _engine);
-            }
-
-            var committed = new CommittedCommand(index, stamp, command, _clock.Applied, Voters)
-            {
-                Level = level,
-                MostAtOnce = mostAtOnce,
-                IsAwaited = isAwaited,
-                Steps = _steps,
-                Entry = entry.Payload,
-            };
-            _machine.Apply(committed, _engine, _reply);
-            if (_steps.IsActive) { return false; }
-            _entryReplyBytes += _machine.ReplyBytes;
-        }
-
-        if (_machine.IsUnfinished) { Probes.TookSteps.Hit(); }
-        return !_machine.IsUnfinished;
-    }
-
-    private void EndCommand(LogIndex index, ulong session, ulong sequence, bool isAwaited)
-    {
-        _applied.Add(session, sequence, index, _reply.Written, isAwaited);
-        if (isAwaited && _proposals.TakeApplied(session, sequence, index) is { } request)
-        {
-            _replies.Add(request, _reply.Written);
-        }
-
-        _reply.Clear(ReplyQueue.MaxKeptBytes);
-    }
-
     // The engine will not be published again, so the commands since the last publish have no known outcome.
     private void AbandonCommand()
     {
         _steps.End();
-        (_deferred, _unpublished, _pausedAfter) = (default, default, 0);
+        _applier.Abandon();
+        _unpublished = default;
         _replies.FailUnpublished();
     }
 
-    private void ApplyHostCommand(LogIndex index, ReadOnlySpan<byte> command, int level)
+    /// <summary>Applies a command, unless it is for the state machine. Returns true if it has.</summary>
+    public bool TryApplyOwn(LogIndex index, ReadOnlySpan<byte> command, int level, ByteWriter reply)
     {
-        if (RestoreStep.Is(command)) { _reply.U8((byte)_restore.Apply(command, index, level)); }
+        if (HostCommand.Is(command)) { ApplyHostCommand(index, command, level, reply); }
+        else if (IsKeptElsewhere(command)) { _cluster!.RefuseElsewhere(reply); }
+        else { return false; }
+        return true;
+    }
+
+    private void ApplyHostCommand(LogIndex index, ReadOnlySpan<byte> command, int level, ByteWriter reply)
+    {
+        if (RestoreStep.Is(command)) { reply.U8((byte)_restore.Apply(command, index, level)); }
         if (level >= FeatureLevel.ClusterGroup) { ApplyMove(command); }
         if (level >= FeatureLevel.Placements && KeepsMap && HostCommand.ReadPlacementChange(command, Placements, level) is { } change) { _cluster!.ChangePlacements(change, index, _engine); }
         if (level >= FeatureLevel.Splits && HostCommand.ReadSplit(command) is { } step) { ApplySplit(step, index, command, level); }

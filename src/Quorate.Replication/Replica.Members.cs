@@ -169,7 +169,11 @@ internal sealed partial class Replica
                 if (follower.Id == replica) { match = follower.Match; }
             }
 
-            bool isInSync = isHeard && (UInt128)match.Value * 10 >= (UInt128)status.LastIndex.Value * 9 && (Follower is not { } first || isLeader || !HoldsFirst(replica) || first.IsInSync(first.ReplicaOn(PlaceOf(replica))));
+            // A group that wakes gives its replicas a whole new timeout, so the member itself must be heard too.
+            bool isInSync = isHeard && HearsNodeOf(replica)
+                && (UInt128)match.Value * 10 >= (UInt128)status.LastIndex.Value * 9
+                && (Follower is not { } first || isLeader || !HoldsFirst(replica)
+                    || first.IsInSync(first.ReplicaOn(PlaceOf(replica))));
             facts.Add(new(PlaceOf(replica), !IsFull(replica), isHeard, isInSync, isLeader));
         }
 
@@ -210,14 +214,7 @@ internal sealed partial class Replica
         HostRecords.WriteMembership(_scratch, membership, _places);
         _engine.Put(HostRecords.MembershipKey, _scratch.Written);
         if (HostCommand.ReadEpoch(command.GetValueOrDefault().Command.Span) is { } now) { BeginEpoch(now); }
-        else if (command is { } known)
-        {
-            _applied.BeginRecord(default);
-            bool isAwaited = _proposals.Find(known.Session, known.Sequence) is not null;
-            ApplyCommand(entry, default, known.Command.Span, FeatureLevel.First, int.MaxValue, isAwaited);
-            EndCommand(entry.Index, known.Session, known.Sequence, isAwaited);
-            _applied.EndRecord(_engine, entry.Index, _clock.Applied);
-        }
+        else if (command is { } known) { _applier.ApplyWithMembership(entry, known); }
 
         if (change.Transition == JointTransition.Forced)
         {

@@ -156,7 +156,7 @@ internal sealed partial class Replica
         _queue.Rest(KeptBytes);
         _applied.Rest(KeptBytes);
         _replies.Rest(KeptBytes);
-        _reply.Clear(KeptBytes);
+        _applier.Rest(KeptBytes);
         _machine.Rest();
         if (_engine.Rest()) { _loop.Sleep.Rested++; }
     }

@@ -34,6 +34,7 @@ internal sealed partial class Replica
     private readonly LeaderQueue _queue;
     private readonly AppliedCommands _applied;
     private readonly ReplyQueue _replies;
+    private readonly EntryApplier _applier;
     private readonly ReadQueue _reads;
     private readonly ReplicaClock _clock;
     private readonly SnapshotTransfers _snapshots;
@@ -129,6 +130,7 @@ internal sealed partial class Replica
         _queue = new(loop, this, _raft, _machine, _proposals, new(_applied), _throttle, _clock, _log.Payloads);
         _admission = new(loop, this, _machine, _proposals, _queue, _throttle);
         _replies = new(this);
+        _applier = new(this, _machine, _clock, _steps, _queue, _applied, _proposals, _replies, _restore);
         _reads = new(loop, this, _raft, _clock);
         _snapshots = new(loop, this, _raft, descriptor.Machine, _keys);
         if (used.Requests is not null) { ContinueAfter(used); }
@@ -404,6 +406,7 @@ internal sealed partial class Replica
             if (ready.PersistToken != 0) { Log.Open.Then(this, ready.PersistToken, ready.MessagesAfterPersist); }
             foreach (LogEntry entry in ready.Committed) { _committed.Enqueue(entry); }
             _reads.TakeReadStates(ready);
+            _raft.ReleaseReady();
         }
 
         ReportChanges();

@@ -230,6 +230,10 @@ public sealed partial class SimNode
         {
             int count = options.MinLoops + random.Below(options.MaxLoops - options.MinLoops + 1);
             config = config with { Loops = count, SyncBytes = random.Chance(1, 2) ? 1 : config.SyncBytes };
+            if (_cluster.StreamFor($"window of {Index} in life {_life}").Chance(1, 3))
+            {
+                config = config with { KeyspaceWindowBytes = 4L * Math.Max(4096, config.MaxEntryBytes) };
+            }
         }
 
         Loops = [.. Enumerable.Range(0, config.Loops).Select(index => new SimLoop(_cluster, this, index, random))];

@@ -174,6 +174,9 @@ public sealed record SimOptions
     /// <summary>See <see cref="NodeConfig.SyncBytes"/>. With loops, half of all lives have 1. Default: 2 MiB.</summary>
     public long SyncBytes { get; init; } = 2 * 1024 * 1024;
 
+    /// <summary>See <see cref="NodeConfig.KeyspaceWindowBytes"/>. With loops, a third of all lives have less.</summary>
+    public long KeyspaceWindowBytes { get; init; } = 8 * 1024 * 1024;
+
     /// <summary>The fewest ticks between two reports of a node's load. Default: 40.</summary>
     public int LoadTicks { get; init; } = 40;
 
@@ -287,6 +290,7 @@ public sealed record SimOptions
             MaxEntryBytes = MaxEntryBytes,
             SliceBytes = SliceBytes,
             SyncBytes = SyncBytes,
+            KeyspaceWindowBytes = KeyspaceWindowBytes,
             SnapshotChunkBytes = SnapshotChunkBytes,
             MaxWaitingBytes = MaxWaitingBytes,
             SlowedWriteBytes = SlowedWriteBytes,

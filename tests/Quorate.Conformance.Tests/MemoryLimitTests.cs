@@ -1,9 +1,13 @@
 using System.Diagnostics;
 using System.Globalization;
+using System.Text;
 using Google.Protobuf;
 using Quorate.Client.Calls;
+using Quorate.Conformance.Tests.Redis;
+using Quorate.Core;
 using Quorate.FrontDoors.Etcd.Protos;
 using Xunit;
+using KeySlot = Quorate.Redis.Machine.KeySlot;
 using StatusCode = Quorate.Client.StatusCode;
 
 namespace Quorate.Conformance.Tests;
@@ -209,6 +213,22 @@ public sealed class MemoryLimitTests(LimitedServer limited) : IClassFixture<Limi
         server.Start();
         server.WaitUntilReady();
         Assert.Equal(1, (await client.CallAsync(Rpcs.Range, KeyValues.One("small"), Patience)).Count);
+    }
+
+    [Fact]
+    public void Quiet_shards_do_not_keep_their_last_large_commands()
+    {
+        using var redis = new RedisCluster(count: 1, groups: 64);
+        ServerProcess server = redis.Cluster.Servers[0];
+        server.Kill();
+        server.Launch = static start => LimitedServer.Limited(start, 0xC000000);
+        server.Start();
+        server.WaitUntilReady();
+        using RedisClient client = redis.Connect(0);
+        string value = new('x', 5_000_000);
+        IEnumerable<string> keys = Enumerable.Range(0, 1000).Select(static i => $"key{i}")
+            .DistinctBy(static key => KeySlot.Of(Encoding.ASCII.GetBytes(key)) * 64 / SlotRange.Count);
+        Assert.Equal(Enumerable.Repeat("OK", 64), keys.Select(key => client.Do("SET", key, value)).ToArray());
     }
 
     private static RequestOp Put() => new() { RequestPut = new() { Key = ByteString.CopyFromUtf8("small"), Value = ByteString.CopyFromUtf8("v") } };

@@ -98,7 +98,9 @@ internal sealed class PeerLink
             }
 
             _droppedFrames++;
-            if (_toldLoss) { return; }
+
+            // A full bulk lane is no reason to doubt the peer in every shard. Raft finds the gap, and repeats the rest.
+            if (_toldLoss || (_connection is not null && !_isClosing && !isSystem)) { return; }
             _toldLoss = true; // Told once for each run of losses, not for each frame.
         }
 

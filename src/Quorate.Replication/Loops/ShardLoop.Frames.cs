@@ -73,12 +73,14 @@ public sealed partial class ShardLoop
                 _received.Clear();
                 if (!PeerFrame.TryReadForward(body, out _, _received)) { return false; }
                 replica?.Forwarded(from, _received);
+                _received.Clear(); // It refers to the frame.
                 return true;
 
             case PeerItem.OrderedForward:
                 _received.Clear();
                 if (!PeerFrame.TryReadOrderedForward(body, out ForwardHeader header, _received)) { return false; }
                 replica?.Forwarded(from, header, _received);
+                _received.Clear();
                 return true;
 
             case PeerItem.ForwardRefused:

@@ -32,7 +32,7 @@ public sealed partial class ShardLoop
         _urgent = new(this, member.DirectoryId, isUrgent: true);
         _bulk = new(this, member.DirectoryId, isUrgent: false);
         (Hearing, Sleep, Scrubber, Quota) = (new(this), new(this), new(this), new(this));
-        (Cleanup, FirstElections, WriteMemory) = (new(this), new(this), new(Config));
+        (Cleanup, FirstElections, WriteMemory, Windows) = (new(this), new(this), new(Config), new(this));
     }
 
     /// <summary>Its position in <see cref="NodeCore.Loops"/>.</summary>
@@ -93,6 +93,8 @@ public sealed partial class ShardLoop
 
     internal WriteMemory WriteMemory { get; }
 
+    internal KeyspaceWindows Windows { get; }
+
     internal SparePieces SparePieces { get; } = new();
 
     /// <summary>The one long command of this loop that may hold much memory; null if there is none.</summary>
@@ -127,6 +129,7 @@ public sealed partial class ShardLoop
         FirstElections.Tick();
         Sleep.Tick();
         WriteMemory.Tick(_member.Loops);
+        Windows.Tick();
         Cleanup.Tick();
         if (IsSystem) { _member.EndTick(); }
         if (View.IsStopping && Now % Config.Raft.HeartbeatTicks == 0) { HandAllOver(); } // A successor may have died.

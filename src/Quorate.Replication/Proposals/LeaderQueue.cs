@@ -123,11 +123,17 @@ internal sealed class LeaderQueue(
         _isRefusalQueued = true;
     }
 
-    /// <summary>Appends as many entries to the log as Raft and the throttle allow.</summary>
+    /// <summary>Appends as many entries to the log as Raft, the throttle and the keyspace's window allow.</summary>
     public void Propose()
     {
         if (loop.AwaitsTime) { return; }
-        if (ProposeFrom(_small) && _large.Count > 0 && !IsPaused) { ProposeFrom(_large); }
+        long share = loop.Windows.ShareOf(replica, Bytes + raft.UncommittedBytes);
+        bool hasRoom = raft.UncommittedBytes < share;
+
+        // A timer, a refusal and a pause each wait until the small commands are in the log, so those ignore the window.
+        bool mustDrain = clock.WantsEntry || _isRefusalQueued || IsPaused;
+        if (!(hasRoom || mustDrain) || !ProposeFrom(_small, mustDrain ? long.MaxValue : share)) { return; }
+        if (hasRoom && _large.Count > 0 && !IsPaused) { ProposeFrom(_large, share); }
     }
 
     /// <summary>Empties the queues. The members that admitted the commands send them again.</summary>
@@ -180,13 +186,13 @@ internal sealed class LeaderQueue(
         if (isLarge) { LargeBytes += command.Command.Length; }
     }
 
-    // Returns false if Raft takes no more entries.
-    private bool ProposeFrom(Queue<Item> queue)
+    // Returns false if Raft takes no more entries. Each queue may add one entry, so neither starves the other.
+    private bool ProposeFrom(Queue<Item> queue, long share)
     {
         bool isLarge = queue == _large;
         while ((queue.Count > 0 || (clock.WantsEntry && !isLarge)) && throttle.HasRoom(isLarge))
         {
-            int count = CountForEntry(queue, isLarge);
+            int count = CountForEntry(queue, isLarge, share);
             if (isLarge && count == 0) { return true; } // Its predecessor is throttled.
             HybridTime stamp = clock.NextStamp(loop.UnixMilliseconds, loop.View.Clock.IsConfirmed);
 
@@ -218,6 +224,8 @@ internal sealed class LeaderQueue(
                     request.Copies--;
                 }
             }
+
+            if (raft.UncommittedBytes >= share) { break; }
         }
 
         return true;
@@ -227,11 +235,11 @@ internal sealed class LeaderQueue(
     private ReadOnlyMemory<byte> PlaceEntry() =>
         _entry.Length > MaxKeptBytes ? payloads.Adopt(_entry.WrittenMemory) : payloads.Place(_entry.Written);
 
-    private int CountForEntry(Queue<Item> queue, bool isLarge)
+    private int CountForEntry(Queue<Item> queue, bool isLarge, long share)
     {
         int count = 0;
         long bytes = 0;
-        long limit = replica.Buggify("one-command-per-entry") ? 0 : loop.Config.MaxEntryBytes;
+        long limit = replica.Buggify("one-command-per-entry") ? 0 : Math.Min(share, loop.Config.MaxEntryBytes);
         foreach ((QueuedCommand command, _) in queue)
         {
             if (isLarge && order.Follows(command, CommandPlace.SmallQueue)) { break; }

@@ -89,7 +89,6 @@ internal sealed class ProposalQueue
     {
         NodeId leader = _replica.PlaceOf(_raft.Leader);
         if (_unsent.Count == 0 || leader == NodeId.None || leader == Config.Node) { return; }
-        _chunk.Clear();
         long bytes = 0;
         bool leaderKeepsOrder = _loop.Level >= FeatureLevel.OrderedForwarding;
         bool hasOrder = false;
@@ -112,6 +111,8 @@ internal sealed class ProposalQueue
         {
             PeerFrame.AddForward(_replica.FrameTo(leader), _replica.Shard, chunk);
         }
+
+        _chunk.Clear();
     }
 
     /// <summary>The member that got these commands does not lead, or has no room.</summary>

@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
+using System.Text;
 using Quorate.Core;
 using Quorate.Redis.Machine;
 using Quorate.Replication;
+using Quorate.StateMachines;
 using Quorate.StateMachines.KeyValue;
 using Xunit;
 using static Quorate.Simulation.Tests.Loops.LoopCluster;
@@ -114,6 +116,58 @@ public sealed class SharedLoopTests
         Assert.Equal(5, applied.Distinct().Count());
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(8)]
+    public void A_keyspace_has_one_window_in_the_log_however_many_shards_it_has(int shards)
+    {
+        const int Window = 128 * 1024;
+        using var cluster = new LoopCluster(With(nodes: 1, loops: 1) with
+        {
+            Layout = [new("a", Catalog.KeyValue), new("wide", RedisKind.Machine) { Shards = shards }],
+            KeyspaceWindowBytes = Window,
+            SyncBytes = Window,
+        });
+        SimNode node = cluster.Nodes[0];
+        node.ExtraSyncMicros = 5_000;
+        ReadOnlyMemory<byte> command = RedisCommand("PING", new('x', 8 * 1024));
+        ImmutableArray<Request> bulk =
+        [
+            .. node.Core!.Keyspaces.Find("wide")!.AllShards.SelectMany(
+                shard => Send(node, shard, Enumerable.Repeat(command, 1024 / shards))),
+        ];
+
+        // The log serves the batches in order, so the put follows all that the busy leaders have appended.
+        int passed = 0;
+        var put = new Request
+        {
+            Shard = A,
+            Command = Put("k"),
+            Ended = () => passed = bulk.Count(static request => request.Outcome is not null),
+        };
+        cluster.Sim.After(2_000, () => node.LoopOf(A).Do(loop => loop.Propose(put)));
+        cluster.AwaitDone([put, .. bulk]);
+        Assert.InRange(passed * command.Length, 1, 8 * Window);
+    }
+
+    [Fact]
+    public void A_full_window_holds_back_no_timer()
+    {
+        using var cluster = new LoopCluster(With(nodes: 1, loops: 1) with
+        {
+            Layout = [new("a", RedisKind.Machine)],
+            KeyspaceWindowBytes = 1024,
+        });
+        SimNode node = cluster.Nodes[0];
+        node.ExtraSyncMicros = 20_000;
+        cluster.Write(A, RedisCommand("SET", "k", "v", "PX", "200"));
+        ImmutableArray<Request> bulk = Send(node, A, Enumerable.Repeat(RedisCommand("PING", new('x', 1024)), 200));
+        cluster.Pass(milliseconds: 600);
+        using IReadView view = node.Core!.OpenLocalView(A)!;
+        Assert.Equal(0, new StructureReader(view, clock: 0, unixTime: 0, seed: 0).CountOf(0).Expiring);
+        cluster.AwaitDone(bulk);
+    }
+
     [Fact]
     public void A_turn_sends_its_frames_before_it_applies_entries()
     {
@@ -165,4 +219,13 @@ public sealed class SharedLoopTests
 
     private static bool Has(ReadOnlyMemory<byte> frame, ShardId shard, string message) =>
         FrameText.Of(frame).Contains($"{shard} {message} ", StringComparison.Ordinal);
+
+    private static ReadOnlyMemory<byte> RedisCommand(params string[] texts)
+    {
+        (var words, var batch, var command) = (new Arguments(), new CommandBatch(), new ByteWriter());
+        words.Set([.. texts.Select(Encoding.ASCII.GetBytes)]);
+        batch.Add(words);
+        batch.Write(command, database: 0, protocol: 2, isTransaction: false);
+        return command.WrittenMemory;
+    }
 }

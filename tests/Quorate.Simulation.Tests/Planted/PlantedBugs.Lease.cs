@@ -6,9 +6,9 @@ internal static partial class PlantedBugs
 {
     private static ImmutableArray<PlantedBug> InLeaseClock =>
     [
-        new("lease-by-the-wall-clock", 20, "Replica.ApplyCommands",
-            "_clock.Set(_clock.Applied + reader.Elapsed);",
-            "_clock.Set(Math.Max(_clock.Applied, reader.Stamp.UnixMilliseconds));") { Scenario = "leases" },
+        new("lease-by-the-wall-clock", 20, "EntryApplier.TryApply",
+            "clock.Set(clock.Applied + reader.Elapsed);",
+            "clock.Set(Math.Max(clock.Applied, reader.Stamp.UnixMilliseconds));") { Scenario = "leases" },
         new("time-of-the-old-leader-counts-twice", 0, "ReplicaClock.BeginTerm",
             "_sentTicks = 0;", "_sentTicks = -replica.Now;") { Scenario = "leases" },
         new("lease-time-is-not-told-while-idle", 0, "ReplicaClock.Tick",

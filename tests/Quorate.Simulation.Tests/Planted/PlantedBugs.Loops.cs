@@ -35,7 +35,7 @@ internal static partial class PlantedBugs
                 "Commands_of_a_connection_keep_their_order_across_a_control_turn",
                 "simulated doors send all commands by one path"),
         },
-        new("loops-a-pause-skips-a-command", 0, "Replica.ApplyCommands",
+        new("loops-a-pause-skips-a-command", 0, "EntryApplier.TryApply",
             "(entry.Index, number - 1);", "(entry.Index, number);") { Scenario = "loops" },
     ];
 

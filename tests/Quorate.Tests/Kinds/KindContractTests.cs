@@ -191,7 +191,7 @@ public sealed class KindContractTests
 
         // Without its ports no door writes to a keyspace, so the restored state can be compared.
         (string File, uint Hash)[] dumps = await Task.WhenAll(kinds.Select(cluster.DumpAsync));
-        await using var restored = new KindCluster(kinds, "r");
+        await using var restored = new KindCluster(kinds, "r") { Settings = ThreeLoops };
         await restored.RestoreAsync(dumps.Select(static dump => dump.File));
         await restored.StartAsync(["r"], hasKindPorts: false);
         foreach ((KindSample kind, (string file, uint hash)) in kinds.Zip(dumps))
@@ -240,7 +240,7 @@ public sealed class KindContractTests
     {
         KindSample[] kinds = [.. Names.Select(Sample)];
         Dictionary<KindSample, Ledger> ledgers = kinds.ToDictionary(static one => one, static one => new Ledger(one));
-        await using var cluster = new KindCluster(kinds, Three);
+        await using var cluster = new KindCluster(kinds, Three) { Settings = ThreeLoops };
         await cluster.CreateAsync(replicas: 1);
         await ForwardAsync(static (ledger, client) => ledger.BeginAsync(client));
         await MemberFaults.WhileStalledAsync(

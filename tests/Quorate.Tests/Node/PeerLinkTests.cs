@@ -276,7 +276,7 @@ public sealed class PeerLinkTests
 
     [Fact]
     [Trait("Category", "Long")]
-    public void What_does_not_fit_is_dropped_and_told_once()
+    public void Bulk_that_does_not_fit_is_dropped_and_only_a_lost_system_frame_is_reported()
     {
         using var one = new PeerEnd(1, static o => o with { MaxFrameBytes = 64 * 1024, SendQueueBytes = 64 * 1024 });
         using var two = new PeerEnd(2, static o => o with { MaxFrameBytes = 64 * 1024, ReceiveQueueBytes = 64 * 1024 }, release: false);
@@ -292,11 +292,15 @@ public sealed class PeerLinkTests
             },
             "the queue to overflow");
         Assert.True(one.IsConnectedTo(2));
-
-        // Once for each time the queue overflows; while the socket's buffers still fill, that may be more than once.
-        Assert.NotEmpty(one.Losses);
-        Assert.All(one.Losses, lost => Assert.Equal(two.Node, lost));
-        Assert.True(one.Losses.Count < 100, $"{one.Losses.Count} losses were told");
+        Assert.Empty(one.Losses);
+        Eventually.True(
+            () =>
+            {
+                for (int i = 0; i < 10; i++) { one.Network.Send(two.Node, new byte[30_000], isSystem: true); }
+                return one.Losses.Count > 0;
+            },
+            "the system lane to overflow");
+        Assert.Equal([two.Node], one.Losses);
         Assert.InRange(one.Network.Links[two.Node].Counts.QueuedBytes, 0, 2 * 64 * 1024);
         Assert.True(two.Frames.Count <= 3, $"{two.Frames.Count} frames were read though nobody took them");
 

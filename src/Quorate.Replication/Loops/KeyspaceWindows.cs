@@ -1,0 +1,37 @@
+using Quorate.Core;
+
+namespace Quorate.Replication;
+
+/// <summary>
+/// Gives each keyspace one window of uncommitted bytes, which its busy leaders on this loop share. The log and the
+/// links serve entries in order, so a keyspace with many shards or clients would otherwise delay all others there.
+/// </summary>
+internal sealed class KeyspaceWindows(ShardLoop loop)
+{
+    private const int BusyFraction = 256; // Of the window: a leader with fewer bytes is not counted.
+
+    private Dictionary<ShardId, HashSet<ShardId>> _busy = [];
+    private Dictionary<ShardId, HashSet<ShardId>> _wereBusy = [];
+
+    /// <summary>Returns the uncommitted bytes from which a leader must wait for a commit.</summary>
+    /// <param name="leader">The leader.</param>
+    /// <param name="bytes">The size of its uncommitted and waiting commands.</param>
+    public long ShareOf(Replica leader, long bytes)
+    {
+        long window = loop.Config.KeyspaceWindowBytes;
+        if (bytes <= window / BusyFraction || leader.IsSystem) { return long.MaxValue; }
+        ShardId keyspace = loop.Keyspaces.Find(leader.Shard)?.Shard ?? leader.Shard;
+        if (!_busy.TryGetValue(keyspace, out HashSet<ShardId>? leaders)) { _busy.Add(keyspace, leaders = []); }
+        leaders.Add(leader.Shard);
+        int count = Math.Max(leaders.Count, _wereBusy.GetValueOrDefault(keyspace)?.Count ?? 0);
+        return Math.Max(1, window * loop.Keyspaces.LimitsOf(keyspace).Weight / KeyspaceLimits.DefaultWeight / count);
+    }
+
+    /// <summary>Begins a new count in each heartbeat interval. The last one stays valid meanwhile.</summary>
+    public void Tick()
+    {
+        if (loop.Now % loop.Config.Raft.HeartbeatTicks != 0) { return; }
+        (_busy, _wereBusy) = (_wereBusy, _busy);
+        _busy.Clear();
+    }
+}

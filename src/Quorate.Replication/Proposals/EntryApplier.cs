@@ -1,0 +1,165 @@
+using Quorate.Core;
+
+namespace Quorate.Replication;
+
+/// <summary>
+/// Applies the commands of one entry, each at most once, and gives their replies to the requests that wait for them.
+/// It may stop between two commands or within a long one, and continue in a later turn.
+/// </summary>
+internal sealed class EntryApplier(
+    Replica replica, IStateMachine machine, ReplicaClock clock, CommandSteps steps, LeaderQueue queue,
+    AppliedCommands applied, ProposalQueue proposals, ReplyQueue replies, ShardRestore restore)
+{
+    private const int StepKeys = 10_000; // Some tens of milliseconds.
+    private const long MaxEntryReplyBytes = 8 * 1024 * 1024; // All releases must agree on it.
+
+    private readonly ByteWriter _reply = new();
+    private LogIndex _steppedAt; // The entry whose command was not done after a step.
+    private (int Number, bool IsAwaited) _deferred; // The command that runs in steps, counted from 1 in its entry.
+    private int _pausedAfter; // The commands of the current entry that were applied when the turn's time ran out.
+    private long _entryReplyBytes;
+
+    /// <summary>True if the turn's time has run out between two commands of an entry.</summary>
+    public bool IsPaused => _pausedAfter > 0;
+
+    /// <summary>Applies an entry, or continues it.</summary>
+    /// <returns>False if a command is not complete or the time has run out. The entry must then come again.</returns>
+    public bool TryApply(in LogEntry entry, TurnBudget? time)
+    {
+        var reader = new EntryPayload.Reader(entry.Payload.Span);
+        if (_steppedAt != entry.Index) { clock.Set(clock.Applied + reader.Elapsed); }
+        int done = _pausedAfter;
+        _pausedAfter = 0;
+        if (_deferred.Number + done == 0)
+        {
+            _entryReplyBytes = 0;
+            replica.BeginEntry(entry.Term, reader.Stamp, reader.Level);
+        }
+
+        int mostAtOnce = reader.Remaining > 1 ? int.MaxValue : replica.Buggify("small-steps") ? 2 : StepKeys;
+        steps.StepWork = mostAtOnce < StepKeys ? 2 : CommandSteps.DefaultWork;
+        int number = 0;
+        while (reader.TryNext(
+            out ulong session, out ulong sequence, out LogIndex firstIndex, out ReadOnlySpan<byte> command))
+        {
+            if (++number <= done) { continue; }
+            if (number <= _deferred.Number)
+            {
+                if (number < _deferred.Number) { continue; }
+                _entryReplyBytes += machine.ReplyBytes;
+                EndCommand(entry.Index, session, sequence, _deferred.IsAwaited);
+                _deferred = default;
+                continue;
+            }
+
+            if (number > done + 1 && time?.IsSpentAfterStep() == true)
+            {
+                Probes.PausedInEntry.Hit();
+                (_steppedAt, _pausedAfter) = (entry.Index, number - 1);
+                return false;
+            }
+
+            queue.Applying(session, sequence);
+            if (applied.IsTooOld(firstIndex, entry.Index))
+            {
+                // Nobody can tell any more whether an earlier entry has applied it.
+                Probes.TooOld.Hit();
+                proposals.CompleteUnknown(session, sequence);
+                continue;
+            }
+
+            if (applied.Contains(session, sequence))
+            {
+                Probes.Retried.Hit();
+                proposals.CompleteFromRecord(session, sequence, firstIndex);
+                continue;
+            }
+
+            if (restore.RefusesCommands && !HostCommand.Is(command))
+            {
+                proposals.TakeApplied(session, sequence, entry.Index)?.Reject(RequestOutcome.NoShard);
+                continue;
+            }
+
+            // The entry's timer must not overtake a command that moves a deadline.
+            if (_entryReplyBytes > MaxEntryReplyBytes && !HostCommand.Is(command) &&
+                (machine.Transactions?.UrgencyOf(command) ?? machine.UrgencyOf(command))
+                    != CommandUrgency.MovesDeadline)
+            {
+                proposals.SendAgain(session, sequence);
+                continue;
+            }
+
+            bool isAwaited = proposals.Find(session, sequence) is not null;
+            if (!ApplyCommand(entry, reader.Stamp, command, reader.Level, mostAtOnce, isAwaited))
+            {
+                _steppedAt = entry.Index;
+                if (steps.IsActive) { _deferred = (number, isAwaited); }
+                return false;
+            }
+
+            EndCommand(entry.Index, session, sequence, isAwaited);
+        }
+
+        machine.NoteTime(clock.Applied, reader.Stamp, reader.Level, replica.Engine);
+        if (reader.Due > 0) { machine.ApplyTimer(entry.Index, reader.Due, reader.Level, replica.Engine); }
+        applied.EndRecord(replica.Engine, entry.Index, clock.Applied);
+        return true;
+    }
+
+    /// <summary>Applies the command that a membership entry carries.</summary>
+    public void ApplyWithMembership(in LogEntry entry, in QueuedCommand command)
+    {
+        applied.BeginRecord(default);
+        bool isAwaited = proposals.Find(command.Session, command.Sequence) is not null;
+        ApplyCommand(entry, default, command.Command.Span, FeatureLevel.First, int.MaxValue, isAwaited);
+        EndCommand(entry.Index, command.Session, command.Sequence, isAwaited);
+        applied.EndRecord(replica.Engine, entry.Index, clock.Applied);
+    }
+
+    /// <summary>Forgets a half-applied entry.</summary>
+    public void Abandon() => (_deferred, _pausedAfter) = (default, 0);
+
+    /// <summary>Releases its buffer if that is larger than this.</summary>
+    public void Rest(int keptBytes) => _reply.Clear(keptBytes);
+
+    private bool ApplyCommand(
+        in LogEntry entry, HybridTime stamp, ReadOnlySpan<byte> command, int level, int mostAtOnce, bool isAwaited)
+    {
+        LogIndex index = entry.Index;
+        _reply.Clear();
+        if (!replica.TryApplyOwn(index, command, level, _reply))
+        {
+            if (machine.Transactions is { WritesPausedUntil: > 0 } gates && replica.IsPausable(command))
+            {
+                gates.NoteWrite(index, replica.Engine);
+            }
+
+            var committed = new CommittedCommand(index, stamp, command, clock.Applied, replica.Voters)
+            {
+                Level = level,
+                MostAtOnce = mostAtOnce,
+                IsAwaited = isAwaited,
+                Steps = steps,
+                Entry = entry.Payload,
+            };
+            machine.Apply(committed, replica.Engine, _reply);
+            if (steps.IsActive) { return false; }
+            _entryReplyBytes += machine.ReplyBytes;
+        }
+
+        if (machine.IsUnfinished) { Probes.TookSteps.Hit(); }
+        return !machine.IsUnfinished;
+    }
+
+    private void EndCommand(LogIndex index, ulong session, ulong sequence, bool isAwaited)
+    {
+        applied.Add(session, sequence, index, _reply.Written, isAwaited);
+        if (isAwaited && proposals.TakeApplied(session, sequence, index) is { } request)
+        {
+            replies.Add(request, _reply.Written);
+        }
+
+        _reply.Clear(ReplyQueue.MaxKeptBytes);
+    }
+}
