@@ -3,7 +3,6 @@ using System.Globalization;
 using System.IO.Pipelines;
 using Quorate.Core;
 using Quorate.FrontDoors.Http2;
-using Quorate.StateMachines.Cluster;
 
 namespace Quorate.FrontDoors.Routing;
 
