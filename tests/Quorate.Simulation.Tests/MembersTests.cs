@@ -131,6 +131,38 @@ public sealed class MembersTests
         }
     }
 
+    [Fact]
+    public void A_silent_learner_is_not_promoted_after_its_shard_has_woken()
+    {
+        using var cluster = SimCluster.Start(1, new SimOptions { Nodes = 1, Spares = 1 });
+        (SimNode leader, TimeSpan within) = (cluster.Nodes[0], TimeSpan.FromSeconds(20));
+        cluster.RunUntil(static c => c.ReplicasAgree(), within);
+        Ask(new KvCommand.MemberSeed([new MemberRecord(1, "n1", ["http://h1:1"], [])]));
+        ulong id = Assert.IsType<KvReply.Member>(Ask(new KvCommand.MemberAdd(IsLearner: true, ["http://h2:1"]))).Id;
+        Ask(new KvCommand.MemberPublish(id, "n2", []));
+        for (int i = 0; i < 30; i++) { Ask(new KvCommand.Put("k"u8.ToArray(), "v"u8.ToArray())); }
+        cluster.RunUntil(c => c.ReplicasAgree() && leader.Core!.IsAsleep(Shard), within);
+
+        long began = cluster.Now;
+        long timeout = 1_000L * cluster.Options.TickMilliseconds * cluster.Options.Raft.ElectionTicks;
+        cluster.Nodes[1].Pause();
+        cluster.RunTo(began + (timeout * 7 / 10));
+        Ask(new KvCommand.Put("k"u8.ToArray(), "v"u8.ToArray()));
+        cluster.RunTo(began + (timeout * 13 / 10));
+        KvReply.Refused refused = Assert.IsType<KvReply.Refused>(Ask(new KvCommand.MemberPromote(id)));
+        Assert.Equal(KvRefusal.LearnerNotReady, refused.Refusal);
+
+        KvReply? Ask(KvCommand command)
+        {
+            var bytes = new ByteWriter();
+            command.Encode(bytes);
+            var request = new Request { Shard = Shard, Command = bytes.ToArray() };
+            leader.Do(core => core.Propose(request));
+            cluster.RunUntil(_ => request.Outcome is not null, within);
+            return request.Reply;
+        }
+    }
+
     private sealed class Request : ProposeRequest
     {
         public RequestOutcome? Outcome { get; private set; }

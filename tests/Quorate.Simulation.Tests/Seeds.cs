@@ -46,8 +46,6 @@ internal static class Seeds
         ("salvage", 10058), // Such a replica could never leave, because no member could take its fragments.
         ("salvage", 10065), // A frame for an earlier process ended the wait of a given-up member.
         ("tables", 5134), // The scenario let one read wait, and one background job always took that place.
-        ("silent", 3100005), // A snapshot carried a silent change to a quorum, which the guarantee excludes.
-        ("scale", 3100016), // A shard that woke counted a dead learner as heard, so it could be promoted.
         ("queues", 5079), // Slow flushes went on after the faults, so the consumers could not finish.
     ];
 
