@@ -49,8 +49,15 @@ internal sealed class MemberAdmin(ServedKeyspace served, ClusterRecords records)
         if (error is not null) { return error; }
         var response = new MemberAddResponse { Header = served.ClusterHeader() };
         await AddMembersNow(response.Members, call).ConfigureAwait(false);
-        response.Member = response.Members.FirstOrDefault(member => member.ID == id)
-            ?? new Member { ID = id, IsLearner = request.IsLearner };
+
+        // A member that was removed meanwhile has not applied the change. Clients look for the new member in the list.
+        if (response.Members.All(member => member.ID != id))
+        {
+            response.Members.Add(
+                new Member { ID = id, IsLearner = request.IsLearner, PeerURLs = { request.PeerURLs } });
+        }
+
+        response.Member = response.Members.First(member => member.ID == id);
         return EtcdResult.Of(response);
     }
 
