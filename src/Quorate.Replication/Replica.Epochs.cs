@@ -17,6 +17,7 @@ internal sealed partial class Replica
     public void BeginEpoch(long now, long after = 0)
     {
         _machine.Finish(_engine);
+        if (_split is { IsOpen: true }) { ShardHalf.KeepEpoch(_engine); }
         HistoryEpoch.Read(_engine).Next(now, _clock.Applied, HistoryEpoch.ReadDue(_engine) ?? after).Write(_engine);
         _isEpochDue = false;
         _restore.OpenMachine();

@@ -13,6 +13,19 @@ namespace Quorate.Replication;
 /// <param name="level">The highest feature level of an entry that it has applied.</param>
 internal sealed class ShardHalf(ShardSplit split, EngineCheckpoint files, IReadView view, int level) : IDisposable
 {
+    private static byte[] KeptEpochKey => [.. HostRecords.SplitKey, .. HistoryEpoch.Key];
+
+    /// <summary>
+    /// Keeps the epoch for the new shard before a recovery begins another, so that its replicas start alike whenever
+    /// they are made. An empty record stands for the first epoch.
+    /// </summary>
+    public static void KeepEpoch(IStoreWriter store)
+    {
+        if (store.TryGet(KeptEpochKey, out _)) { return; }
+        byte[] record = store.TryGet(HistoryEpoch.Key, out ReadOnlySpan<byte> value) ? value.ToArray() : [];
+        store.Put(KeptEpochKey, record);
+    }
+
     /// <summary>Makes an engine of it that stands at the entry of the split, whatever came later. Durable when this returns; it counts only once the shard has a descriptor.</summary>
     /// <param name="disk">The node's.</param>
     /// <param name="config">The node's.</param>
@@ -42,6 +55,7 @@ internal sealed class ShardHalf(ShardSplit split, EngineCheckpoint files, IReadV
             }
         }
 
+        if (view.TryGet(KeptEpochKey, out ReadOnlySpan<byte> kept) && kept.IsEmpty) { engine.Delete(HistoryEpoch.Key); }
         DataDirectorySeed.Flush(engine, split.At, merges: false);
         Invariant.Holds(engine.Flushed == split.At && engine.UnflushedBytes == 0, $"{descriptor.Shard} begins at {engine.Flushed}, split at {split.At}");
     }
