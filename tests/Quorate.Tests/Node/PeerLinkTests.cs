@@ -297,7 +297,7 @@ public sealed class PeerLinkTests
             () =>
             {
                 for (int i = 0; i < 10; i++) { one.Network.Send(two.Node, new byte[30_000], isSystem: true); }
-                return one.Losses.Count > 0;
+                return !one.Losses.IsEmpty;
             },
             "the system lane to overflow");
         Assert.Equal([two.Node], one.Losses);
