@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.IO.Compression;
 using System.Reflection.Metadata;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
@@ -10,6 +11,9 @@ namespace Quorate.Simulation.Tests.Planted;
 internal static class ProductFiles
 {
     public static readonly CSharpParseOptions Parsing = new(LanguageVersion.CSharp14);
+
+    private static readonly Guid EmbeddedSource = new("0E8A571B-6926-466E-B4AD-8AB04611F5FE");
+    private static readonly Guid CompilerOptions = new("B5FEEC05-8CD0-4A83-96DA-466284BB4BD8");
 
     private static readonly ImmutableDictionary<string, ImmutableArray<SyntaxTree>> Projects = Directory
         .EnumerateFiles(AppContext.BaseDirectory, "Quorate.*.pdb")
@@ -28,18 +32,43 @@ internal static class ProductFiles
     /// <summary>The files of a project, including those that its build wrote.</summary>
     public static ImmutableArray<SyntaxTree> Of(string project) => Projects[project];
 
-    // The output of source generators is in no file. A project that needs it cannot be compiled with a bug.
+    /// <summary>True if a project was built with checked arithmetic.</summary>
+    public static bool IsChecked(string project)
+    {
+        string symbols = Path.Combine(AppContext.BaseDirectory, project + ".pdb");
+        using var provider = MetadataReaderProvider.FromPortablePdbStream(File.OpenRead(symbols));
+        byte[] options = FindBlob(provider.GetMetadataReader(), EntityHandle.ModuleDefinition, CompilerOptions)!;
+        return options.AsSpan().IndexOf("\0checked\0True"u8) >= 0;
+    }
+
     private static ImmutableArray<SyntaxTree> Parse(string symbols)
     {
         using var provider = MetadataReaderProvider.FromPortablePdbStream(File.OpenRead(symbols));
         MetadataReader reader = provider.GetMetadataReader();
         return
         [
-            .. reader.Documents.Select(document => reader.GetString(reader.GetDocument(document).Name))
-                .Where(File.Exists)
-                .Select(static path => CSharpSyntaxTree.ParseText(File.ReadAllText(path), Parsing, path)),
+            .. from document in reader.Documents
+               let path = reader.GetString(reader.GetDocument(document).Name)
+               let text = File.Exists(path) ? File.ReadAllText(path) : ReadEmbedded(reader, document)
+               where text is not null
+               select CSharpSyntaxTree.ParseText(text, Parsing, path),
         ];
     }
+
+    // The output of source generators is only in the symbols. A number other than 0 precedes compressed text.
+    private static string? ReadEmbedded(MetadataReader reader, DocumentHandle document)
+    {
+        if (FindBlob(reader, document, EmbeddedSource) is not { } blob) { return null; }
+        var bytes = new MemoryStream(blob, sizeof(int), blob.Length - sizeof(int));
+        using var text = new StreamReader(
+            BitConverter.ToInt32(blob) == 0 ? bytes : new DeflateStream(bytes, CompressionMode.Decompress));
+        return text.ReadToEnd();
+    }
+
+    private static byte[]? FindBlob(MetadataReader reader, EntityHandle owner, Guid kind) => reader
+        .GetCustomDebugInformation(owner).Select(reader.GetCustomDebugInformation)
+        .Where(entry => reader.GetGuid(entry.Kind) == kind).Select(entry => reader.GetBlobBytes(entry.Value))
+        .FirstOrDefault();
 
     private static bool MayHoldTypes(SyntaxNode node) =>
         node is CompilationUnitSyntax or BaseNamespaceDeclarationSyntax or TypeDeclarationSyntax;

@@ -76,7 +76,7 @@ internal static class ProductSources
     private static CSharpCompilation Read(string project) => CSharpCompilation.Create(
         project, ProductFiles.Of(project), [.. Framework, .. OtherProjects(project)],
         new(OutputKind.DynamicallyLinkedLibrary, optimizationLevel: OptimizationLevel.Release, allowUnsafe: true,
-            checkOverflow: true, nullableContextOptions: NullableContextOptions.Enable));
+            checkOverflow: ProductFiles.IsChecked(project), nullableContextOptions: NullableContextOptions.Enable));
 
     /// <summary>Finds the text that an edit replaces.</summary>
     /// <exception cref="InvalidOperationException">The member does not have that text exactly once.</exception>
