@@ -46,6 +46,10 @@ internal static class Seeds
         ("salvage", 10058), // Such a replica could never leave, because no member could take its fragments.
         ("salvage", 10065), // A frame for an earlier process ended the wait of a given-up member.
         ("tables", 5134), // The scenario let one read wait, and one background job always took that place.
+        ("tables", 3100140), // A replica of a new shard was made after a recovery, and got a later epoch.
+        ("silent", 3100005), // A snapshot carried a silent change to a quorum, which the guarantee excludes.
+        ("operators", 3100031), // A removed member answered MemberAdd with a list that lacked the new member.
+        ("slots", 43), // During an upgrade, a transaction that met a busy replica got an empty error.
         ("queues", 5079), // Slow flushes went on after the faults, so the consumers could not finish.
     ];
 

@@ -38,9 +38,8 @@ internal sealed record CommitResult(TransactionStatus Status, string Error = "")
             + "was done",
     });
 
-    /// <summary>The result of an attempt that could not read a shard. A busy one is asked again.</summary>
-    public static CommitResult Unread(RequestOutcome outcome) =>
-        outcome == RequestOutcome.TooBusy ? new(TransactionStatus.Unavailable)
-        : BatchRunner.ErrorOf(outcome) is { } error ? new(TransactionStatus.Unavailable, error)
+    /// <summary>The result of a transaction that could not read a shard.</summary>
+    public static CommitResult Unread(RequestOutcome outcome) => BatchRunner.ErrorOf(outcome) is { } error
+        ? new(TransactionStatus.Unavailable, error)
         : GivenUp(TransactionStatus.Unavailable);
 }

@@ -92,6 +92,10 @@ internal sealed class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[] jobs)
         _ => Changed,
     };
 
+    // A busy replica is asked again.
+    private static CommitResult Unread(RequestOutcome outcome) =>
+        outcome == RequestOutcome.TooBusy ? new(TransactionStatus.Unavailable) : CommitResult.Unread(outcome);
+
     // The coordinator takes no locks, so the shard with the most effects is the one that others wait for least.
     private static ImmutableArray<PlannedPart> Plan(List<DraftPart> parts)
     {
@@ -145,7 +149,7 @@ internal sealed class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[] jobs)
             {
                 if (await OpenAsync(sources.Wanted).ConfigureAwait(false) is { } failure) { return failure; }
                 if (jobs is not [{ IsBrief: true }] && keyspace.Scheduler.HasThreads) { await default(PoolThread); }
-                if (!TryDraft(sources, out status)) { return CommitResult.Unread(RequestOutcome.NoShard); }
+                if (!TryDraft(sources, out status)) { return Unread(RequestOutcome.NoShard); }
             }
             while (status == DraftStatus.Incomplete);
         }
@@ -223,17 +227,17 @@ internal sealed class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[] jobs)
             {
                 ProposeResult answer = await keyspace.AskAsync(GroupQuestion.Rows, shard, remote.Question(Allowance))
                     .ConfigureAwait(false);
-                if (answer.Outcome != RequestOutcome.Done) { return CommitResult.Unread(answer.Outcome); }
+                if (answer.Outcome != RequestOutcome.Done) { return Unread(answer.Outcome); }
                 status = remote.Take(answer.Reply.Span);
             }
             else
             {
                 ReadResult read = await keyspace.Node.ReadAsync(shard, ReadLevel.Linearizable).ConfigureAwait(false);
-                if (read.View is not { } view) { return CommitResult.Unread(read.Outcome); }
+                if (read.View is not { } view) { return Unread(read.Outcome); }
                 if (view is AwayView) { return new(TransactionStatus.Unavailable); }
                 if (Read(shard, () => source.Open(view)) is not { } opened)
                 {
-                    return CommitResult.Unread(RequestOutcome.NoShard);
+                    return Unread(RequestOutcome.NoShard);
                 }
 
                 status = opened;
@@ -243,7 +247,7 @@ internal sealed class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[] jobs)
             if (!mayBeBlank) { return new(TransactionStatus.Unavailable); }
             ProposeResult written =
                 await RedisNodeClient.ProposeOrWaitAsync(keyspace.Node, shard, Ping()).ConfigureAwait(false);
-            if (written.Outcome != RequestOutcome.Done) { return CommitResult.Unread(written.Outcome); }
+            if (written.Outcome != RequestOutcome.Done) { return Unread(written.Outcome); }
         }
 
         static ReadOnlyMemory<byte> Ping()
@@ -270,14 +274,14 @@ internal sealed class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[] jobs)
         if (!check.IsAway)
         {
             ReadResult read = await keyspace.Node.ReadAsync(check.Shard, ReadLevel.Linearizable).ConfigureAwait(false);
-            if (read.View is not { } view) { return CommitResult.Unread(read.Outcome); }
+            if (read.View is not { } view) { return Unread(read.Outcome); }
             if (view is not AwayView)
             {
                 using (view)
                 {
                     return Read(check.Shard, () => check.Check(view, keyspace.DeletionsOf(check.Shard))) is { } status
                         ? ResultOf(status)
-                        : CommitResult.Unread(RequestOutcome.NoShard);
+                        : Unread(RequestOutcome.NoShard);
                 }
             }
         }
@@ -286,7 +290,7 @@ internal sealed class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[] jobs)
             await keyspace.AskAsync(GroupQuestion.Confirm, check.Shard, check.Question()).ConfigureAwait(false);
         return answer.Outcome == RequestOutcome.Done
             ? ResultOf((SourceStatus)answer.Reply.Span[0])
-            : CommitResult.Unread(answer.Outcome);
+            : Unread(answer.Outcome);
     }
 
     // Returns null if the replica is damaged. The member heals it.
