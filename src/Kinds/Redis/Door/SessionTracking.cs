@@ -93,7 +93,7 @@ internal sealed class SessionTracking(RedisSession session)
 
     /// <summary>
     /// Takes the keys that scripts across slots have read. Those that were not remembered before the read may have
-    /// changed since, so the client is told not to keep them.
+    /// changed since, so the door invalidates them at once.
     /// </summary>
     public void NoteDraftedReads(IEnumerable<string> keys)
     {
