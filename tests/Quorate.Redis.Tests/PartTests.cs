@@ -160,6 +160,29 @@ public sealed class PartTests
         Assert.Equal("$1 2", _redis.Do("GET b"));
     }
 
+    // During an upgrade from feature level 17, a command across slots runs on exported keys.
+    [Fact]
+    public void A_part_is_refused_if_a_key_has_changed_since_its_export()
+    {
+        _redis.Do("SET a 1");
+        (int, byte[])[] keys = [(0, "a"u8.ToArray())];
+        List<ExportedKey> exported = [];
+        long budget = 1000;
+        using (IReadView view = _redis.OpenView())
+        {
+            ReadOnlyMemory<byte> question = KeyExport.Ask(lastSlot: 0, budget, keys);
+            ReadOnlyMemory<byte> answer = KeyExport.Answer(question.Span, view, _redis.Clock, _redis.UnixTime);
+            Assert.Equal(ExportStatus.Done, KeyExport.Read(answer.Span, keys, exported, ref budget));
+        }
+
+        RedisPart part = _driver.Part("INCR b");
+        part.Steps.Add(Assert.Single(exported).Condition);
+        Assert.Equal(":1", PartDriver.Replies(_driver.Decide(part)));
+        _redis.Do("SET a 2");
+        Assert.Equal(TransactionStatus.ConditionFailed, _driver.Decide(part).Status);
+        Assert.Equal("$1 1", _redis.Do("GET b"));
+    }
+
     [Fact]
     public void A_damaged_part_is_refused_or_runs()
     {

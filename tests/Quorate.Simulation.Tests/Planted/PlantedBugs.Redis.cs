@@ -85,7 +85,12 @@ internal static partial class PlantedBugs
                 "simulated clients read after WATCH, which has waited for the lock"),
         },
         new("a-value-is-carried-although-it-has-changed", 0, "PartConditions.Holds",
-            "== unchanged.Fingerprint;", "== unchanged.Fingerprint || budget >= 0;") { Scenario = "slots" },
+            "== unchanged.Fingerprint;", "== unchanged.Fingerprint || budget >= 0;")
+        {
+            Test = new(
+                RedisTests, "Quorate.Redis.Tests.PartTests.A_part_is_refused_if_a_key_has_changed_since_its_export",
+                "keys are exported only in the few seconds of a simulated upgrade"),
+        },
         new("a-draft-takes-no-second-view", 0, "Draft.Checks",
             "checks is [{ IsOneView: true }]", "checks.Count > 0") { Scenario = "slots" },
         new("a-second-view-ignores-locks", 0, "ReadCheck.Check",
