@@ -1,0 +1,135 @@
+using System.ComponentModel;
+using System.Diagnostics;
+using System.Security.Cryptography;
+using System.Text;
+
+namespace Quorate.Node.Encryption;
+
+/// <summary>Runs a program that prints secrets. No shell takes part, and its time and output are limited.</summary>
+internal static class KeyCommand
+{
+    private const int MaxReasonLength = 300;
+
+    /// <summary>Runs the command and returns its standard output.</summary>
+    /// <param name="flag">The setting that names the command, for messages.</param>
+    /// <param name="command">The program and its arguments. Single or double quotes keep spaces in a word.</param>
+    /// <param name="timeout">How long the program may run.</param>
+    /// <exception cref="MasterKeyException">The program did not start, failed or exceeded a limit.</exception>
+    public static byte[] Run(string flag, string command, TimeSpan timeout) =>
+        Task.Run(() => RunAsync(flag, command, timeout, CancellationToken.None)).GetAwaiter().GetResult();
+
+    /// <summary>The same as <see cref="Run"/>, without blocking.</summary>
+    public static async Task<byte[]> RunAsync(
+        string flag, string command, TimeSpan timeout, CancellationToken cancellation)
+    {
+        List<string> words = Split(flag, command);
+        string source = $"{flag}: '{words[0]}'"; // Arguments may contain tokens, so messages omit them.
+        using Process process = Start(source, words);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        limit.CancelAfter(timeout);
+        byte[] buffer = new byte[MasterKeys.MaxBytes + 1];
+        try
+        {
+            process.StandardInput.Close();
+            Task<string> reason = ReadReasonAsync(process.StandardError.BaseStream, limit.Token);
+            int length = await process.StandardOutput.BaseStream
+                .ReadAtLeastAsync(buffer, buffer.Length, throwOnEndOfStream: false, limit.Token)
+                .AsTask().WaitAsync(limit.Token).ConfigureAwait(false);
+            if (length > MasterKeys.MaxBytes)
+            {
+                throw new MasterKeyException($"{source} printed more than {MasterKeys.MaxBytes} bytes.");
+            }
+
+            await process.WaitForExitAsync(limit.Token).ConfigureAwait(false);
+            if (process.ExitCode == 0) { return buffer[..length]; }
+            string text = await reason.WaitAsync(limit.Token).ConfigureAwait(false);
+            throw new MasterKeyException($"{source} failed with exit code {process.ExitCode}{text}");
+        }
+        catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
+        {
+            throw new MasterKeyException($"{source} did not finish within {(int)timeout.TotalSeconds} s.");
+        }
+        finally
+        {
+            await limit.CancelAsync().ConfigureAwait(false);
+            CryptographicOperations.ZeroMemory(buffer);
+            Stop(process);
+        }
+    }
+
+    /// <summary>Splits a command into words. A backslash is an ordinary character, as in Windows paths.</summary>
+    public static List<string> Split(string flag, string command)
+    {
+        List<string> words = [];
+        StringBuilder? word = null;
+        char quote = '\0';
+        foreach (char c in command + " ")
+        {
+            if (quote == '\0' && char.IsWhiteSpace(c))
+            {
+                if (word is not null) { words.Add(word.ToString()); }
+                word = null;
+                continue;
+            }
+
+            word ??= new StringBuilder();
+            if (quote == '\0' && c is '"' or '\'') { quote = c; }
+            else if (c == quote) { quote = '\0'; }
+            else { word.Append(c); }
+        }
+
+        if (quote != '\0') { throw new MasterKeyException($"{flag} has a quote that is not closed."); }
+        return words is [{ Length: > 0 }, ..] ? words : throw new MasterKeyException($"{flag} names no program.");
+    }
+
+    private static Process Start(string source, List<string> words)
+    {
+        var start = new ProcessStartInfo(words[0], words.Skip(1))
+        {
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+        };
+        try
+        {
+            return Process.Start(start)!;
+        }
+        catch (Win32Exception e)
+        {
+            throw new MasterKeyException($"{source} cannot be started: {e.Message}");
+        }
+    }
+
+    // Returns the first line of standard error. The rest is discarded, so that a full pipe never blocks the program.
+    private static async Task<string> ReadReasonAsync(Stream errors, CancellationToken cancellation)
+    {
+        byte[] buffer = new byte[MasterKeys.MaxBytes];
+        try
+        {
+            int length = await errors.ReadAtLeastAsync(buffer, buffer.Length, throwOnEndOfStream: false, cancellation)
+                .ConfigureAwait(false);
+            await errors.CopyToAsync(Stream.Null, cancellation).ConfigureAwait(false);
+            string line = Encoding.UTF8.GetString(buffer, 0, length).Trim().Split('\n')[0].Trim();
+
+            // A key that is cut in two would not be recognized, so the cut is between words.
+            if (line.Length > MaxReasonLength) { line = line[..Math.Max(0, line.LastIndexOf(' ', MaxReasonLength))]; }
+            return line.Length == 0 ? "." : $": {line}";
+        }
+        catch (Exception e) when (e is OperationCanceledException or IOException or ObjectDisposedException)
+        {
+            return ".";
+        }
+    }
+
+    private static void Stop(Process process)
+    {
+        try
+        {
+            if (!process.HasExited) { process.Kill(entireProcessTree: true); }
+        }
+        catch (Exception e) when (e is InvalidOperationException or Win32Exception or AggregateException)
+        {
+            // The program has just ended, or runs as another user. The caller reports the original failure.
+        }
+    }
+}

@@ -1,0 +1,159 @@
+using System.Buffers.Binary;
+using System.Collections.Immutable;
+using System.Globalization;
+using System.Security.Cryptography;
+using System.Text.RegularExpressions;
+using Quorate.Node.Files;
+
+namespace Quorate.Node.Encryption;
+
+/// <summary>A 256-bit key that the operator provides.</summary>
+public sealed class MasterKey
+{
+    /// <summary>The length of a key in bytes.</summary>
+    public const int Length = 32;
+
+    private readonly byte[] _bytes;
+
+    /// <summary>Copies a key of <see cref="Length"/> bytes.</summary>
+    public MasterKey(ReadOnlySpan<byte> bytes)
+    {
+        ArgumentOutOfRangeException.ThrowIfNotEqual(bytes.Length, Length);
+        _bytes = bytes.ToArray();
+        Id = BinaryPrimitives.ReadUInt64BigEndian(HMACSHA256.HashData(bytes, "quorate key id"u8));
+    }
+
+    /// <summary>Identifies the key and reveals nothing about it. Files store it, so it must never change.</summary>
+    public ulong Id { get; }
+
+    /// <summary>The secret.</summary>
+    public ReadOnlySpan<byte> Bytes => _bytes;
+
+    /// <summary>Formats a key id for messages.</summary>
+    public static string Format(ulong id) => id.ToString("x16", CultureInfo.InvariantCulture);
+
+    /// <summary>Returns the id, never the secret.</summary>
+    public override string ToString() => Format(Id);
+}
+
+/// <summary>The keys cannot be read. The message names the flag and contains no key.</summary>
+public sealed partial class MasterKeyException : IOException
+{
+    /// <summary>Creates the exception, and removes from the message whatever looks like a key.</summary>
+    public MasterKeyException(string message)
+        : base(KeyText().Replace(message, "(key not shown)"))
+    {
+    }
+
+    // An operator may pass a key in place of a path, and a failing program may print one.
+    [GeneratedRegex("[A-Za-z0-9+/]{43}=")]
+    private static partial Regex KeyText();
+}
+
+/// <summary>
+/// The keys of a key file or key command: base64, one on each line. The first key encrypts, and all of them decrypt.
+/// Empty lines and lines that begin with <c>#</c> are ignored.
+/// </summary>
+public sealed class MasterKeys
+{
+    /// <summary>The maximum size of a key file, and of the output of a key command.</summary>
+    internal const int MaxBytes = 64 * 1024;
+
+    private const string Advice = "Create a key with: openssl rand -base64 32";
+
+    private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(30);
+
+    private MasterKeys(ImmutableArray<MasterKey> all) => All = all;
+
+    /// <summary>All keys in the order of their lines. There is at least one.</summary>
+    public ImmutableArray<MasterKey> All { get; }
+
+    /// <summary>The key that encrypts.</summary>
+    public MasterKey Current => All[0];
+
+    /// <summary>Reads the keys from a file or from a command. Returns null if neither is given.</summary>
+    /// <param name="flag">The flags without their last word, such as <c>--backup-key</c>, for messages.</param>
+    /// <param name="file">The value of the flag that ends in <c>-file</c>.</param>
+    /// <param name="command">The value of the flag that ends in <c>-command</c>.</param>
+    /// <exception cref="MasterKeyException">Both are given, or the source yields no valid keys.</exception>
+    public static MasterKeys? Load(string flag, string? file, string? command)
+    {
+        if (file is null && command is null) { return null; }
+        if (file is not null && command is not null)
+        {
+            throw new MasterKeyException($"{flag}-file and {flag}-command cannot be combined. Use one of them.");
+        }
+
+        if (!AesGcm.IsSupported)
+        {
+            throw new MasterKeyException("Encryption needs AES-GCM, which this system's crypto library lacks.");
+        }
+
+        string source = file is null ? $"{flag}-command" : $"{flag}-file {file}";
+        byte[] text = file is null ? KeyCommand.Run(source, command!, CommandTimeout) : ReadFile(source, file);
+        try
+        {
+            return Parse(source, text);
+        }
+        finally
+        {
+            CryptographicOperations.ZeroMemory(text);
+        }
+    }
+
+    /// <summary>Parses the text of a key file.</summary>
+    /// <param name="source">Where the text came from, for messages.</param>
+    /// <param name="text">The text.</param>
+    /// <exception cref="MasterKeyException">A line is not a key, or there is no key.</exception>
+    public static MasterKeys Parse(string source, ReadOnlyMemory<byte> text)
+    {
+        ImmutableArray<MasterKey>.Builder keys = ImmutableArray.CreateBuilder<MasterKey>();
+        Span<byte> bytes = stackalloc byte[MasterKey.Length];
+        int number = 0;
+        foreach (string line in SavedText.ToPem(text).Split('\n', StringSplitOptions.TrimEntries))
+        {
+            number++;
+            if (line.Length == 0 || line[0] == '#') { continue; }
+            if (!Convert.TryFromBase64String(line, bytes, out int length) || length != MasterKey.Length)
+            {
+                throw new MasterKeyException(
+                    $"{source}: line {number} is not a key of {MasterKey.Length} bytes in base64. {Advice}");
+            }
+
+            keys.Add(new MasterKey(bytes));
+        }
+
+        CryptographicOperations.ZeroMemory(bytes);
+        return keys.Count > 0
+            ? new MasterKeys([.. keys.DistinctBy(static key => key.Id)])
+            : throw new MasterKeyException($"{source} provides no key. {Advice}");
+    }
+
+    /// <summary>Returns the key with this id, or null.</summary>
+    public MasterKey? Find(ulong id) => All.FirstOrDefault(key => key.Id == id);
+
+    /// <summary>Lists the ids, never the secrets.</summary>
+    public override string ToString() => string.Join(", ", All);
+
+    // The file may be a pipe, which has no length.
+    private static byte[] ReadFile(string source, string path)
+    {
+        byte[] buffer = new byte[MaxBytes + 1];
+        int length;
+        try
+        {
+            using FileStream stream = File.OpenRead(path);
+            length = stream.ReadAtLeast(buffer, buffer.Length, throwOnEndOfStream: false);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            throw new MasterKeyException($"{source} cannot be read: {e.Message}");
+        }
+
+        byte[] text = buffer[..length];
+        CryptographicOperations.ZeroMemory(buffer);
+        return length <= MaxBytes
+            ? text
+            : throw new MasterKeyException($"{source} is larger than {MaxBytes} bytes, so it is not a key file.");
+    }
+}
