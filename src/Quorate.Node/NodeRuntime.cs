@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Net;
 using System.Runtime.ExceptionServices;
 using Quorate.Core;
+using Quorate.Node.Encryption;
 using Quorate.Node.Files;
 using Quorate.Node.Health;
 using Quorate.Node.Logging;
@@ -77,7 +78,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
             {
                 // The session names this run in the deduplication of commands; the incarnation is as unique, but may be seen by anyone.
                 _core = NodeCore.Open(
-                    surroundings.Files?.Invoke(disk.Root) ?? disk,
+                    Unlock(surroundings.Files?.Invoke(disk.Root) ?? disk),
                     WithSpace(options.Node) with { Together = DoTogether, Wal = FitLog(options.Node.Wal, disk) },
                     index => _loops.All[index], PeerHandshake.NewNonce(), new Prng(PeerHandshake.NewNonce()), out _wal);
             }
@@ -106,6 +107,19 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
         _directory = new DirectoryWatch(disk.Root, _core, _wal, Fail);
         disk.Reserve.Refused = _space.LookSoon;
         disk.WaitForDescriptor = WaitForDescriptor;
+    }
+
+    private IFileSystem Unlock(IFileSystem files)
+    {
+        if (KeysFile.Open(files, _options.EncryptionKeys) is not { } keys) { return files; }
+        var master = new LogField("master-key", _options.EncryptionKeys!.Current.ToString());
+        _log.Write(LogSeverity.Info, "encryption-at-rest", master);
+        if (keys.ReplacedMaster is { } old)
+        {
+            _log.Write(LogSeverity.Info, "master-key-rotated", master, new LogField("replaced", MasterKey.Format(old)));
+        }
+
+        return keys.Unlock(files);
     }
 
     // A busy log keeps about ten segments, which must not fill a small disk. An operator's own size stays.

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.Node.Encryption;
 using Quorate.Node.Peers;
 using Quorate.Replication;
 
@@ -10,6 +11,9 @@ public sealed record NodeRuntimeOptions
 {
     /// <summary>Where the node keeps its data; created if it does not exist. One node per directory.</summary>
     public required string DataDirectory { get; init; }
+
+    /// <summary>The master keys of the data directory. Default: null, it is not encrypted.</summary>
+    public MasterKeys? EncryptionKeys { get; init; }
 
     /// <summary>What the node is.</summary>
     public required NodeConfig Node { get; init; }

@@ -14,9 +14,13 @@ public readonly record struct RequiredFile(string Path, bool IsConstant)
 /// <summary>Names the files whose loss the host must notice while the node runs.</summary>
 public sealed partial class NodeCore
 {
-    /// <summary>Lists the identity, and one file in each directory of each replica. Any thread.</summary>
-    public IEnumerable<RequiredFile> RequiredFiles() =>
-        _replicas.Values.SelectMany(FilesOf).Prepend(new(NodeIdentity.FileName, IsConstant: true));
+    /// <summary>Lists the identity, the keys, and one file in each directory of each replica. Any thread.</summary>
+    public IEnumerable<RequiredFile> RequiredFiles()
+    {
+        IEnumerable<RequiredFile> files = _replicas.Values.SelectMany(FilesOf);
+        if (Files.IsEncrypted) { files = files.Prepend(new(KeysFileName, IsConstant: true)); }
+        return files.Prepend(new(NodeIdentity.FileName, IsConstant: true));
+    }
 
     /// <summary>False if the node has given the file up, and may have deleted it. Any thread.</summary>
     public bool Requires(RequiredFile file) =>

@@ -10,6 +10,9 @@ public sealed partial class NodeCore
     /// <summary>The directory of the log, within the data directory.</summary>
     public const string WalDirectory = "wal";
 
+    /// <summary>The file in which the host keeps the data keys of an encrypted data directory.</summary>
+    public const string KeysFileName = "keys";
+
     private readonly List<(ShardId Shard, string Damage)> _damageAtOpening = []; // The host may not be called yet.
 
     /// <summary>
@@ -78,6 +81,13 @@ public sealed partial class NodeCore
     {
         ArgumentNullException.ThrowIfNull(files);
         return NodeIdentity.Read(files) is (var cluster, var node) ? new(cluster, node, ReplicaStore.List(files).Any()) : null;
+    }
+
+    /// <summary>True if a data directory has data that is encrypted.</summary>
+    public static bool IsEncrypted(IFileSystem files)
+    {
+        ArgumentNullException.ThrowIfNull(files);
+        return NodeIdentity.IsEncrypted(files) ?? (DirectoryAudit.HasData(files) && files.Exists(KeysFileName));
     }
 
     /// <summary>The member that reported that this directory's member was given up; null if none did.</summary>

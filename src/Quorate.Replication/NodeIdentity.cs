@@ -12,6 +12,7 @@ internal static class NodeIdentity
 {
     public const string FileName = "identity";
     private const string Format = "quorate-data 2";
+    private const string EncryptedFormat = "quorate-data 3"; // Builds that cannot decrypt refuse it.
 
     /// <summary>Checks the file, or writes it if the directory is new.</summary>
     /// <param name="files">The data directory.</param>
@@ -34,9 +35,10 @@ internal static class NodeIdentity
         }
 
         string[] lines = CheckedText.Read(files, FileName);
-        if (lines[0] != Format)
+        if (lines[0] != FormatOf(files))
         {
-            throw new WrongDataDirectoryException($"the data directory has format '{lines[0]}'; this build reads '{Format}'");
+            throw new WrongDataDirectoryException(
+                $"the data directory has format '{lines[0]}'; this build reads '{FormatOf(files)}'");
         }
 
         string[] ours = Owner(cluster, node);
@@ -57,7 +59,7 @@ internal static class NodeIdentity
     {
         if (!files.Exists(FileName)) { return null; }
         string[] lines = CheckedText.Read(files, FileName);
-        if (lines[0] != Format)
+        if (lines[0] is not (Format or EncryptedFormat))
         {
             throw new WrongDataDirectoryException($"the data directory has format '{lines[0]}'; this build reads '{Format}'");
         }
@@ -67,9 +69,18 @@ internal static class NodeIdentity
             : throw new CorruptFileException(FileName, 0, "its content is not a valid identity");
     }
 
+    /// <summary>True if the file says that the directory is encrypted; null if it is missing or damaged.</summary>
+    public static bool? IsEncrypted(IFileSystem files)
+    {
+        try { return files.Exists(FileName) ? CheckedText.Read(files, FileName)[0] == EncryptedFormat : null; }
+        catch (CorruptFileException) { return null; }
+    }
+
     /// <summary>Writes the file of a directory that is new, whatever else is in it.</summary>
     public static void Create(IFileSystem files, ClusterId cluster, NodeId node, ulong directory) =>
-        CheckedText.Write(files, FileName, [Format, .. Owner(cluster, node), DirectoryLine(directory)]);
+        CheckedText.Write(files, FileName, [FormatOf(files), .. Owner(cluster, node), DirectoryLine(directory)]);
+
+    private static string FormatOf(IFileSystem files) => files.IsEncrypted ? EncryptedFormat : Format;
 
     private static string[] Owner(ClusterId cluster, NodeId node) =>
     [

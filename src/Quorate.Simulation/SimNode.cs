@@ -37,6 +37,9 @@ public sealed partial class SimNode
         Clock = new(() => cluster.Now);
         Disk = new() { HasWindowsRules = cluster.Options.WindowsFiles };
         _scanner = Disk.HasWindowsRules ? random.Clone().Split(1) : null;
+        if (!cluster.Options.EncryptsAtRest) { return; }
+        Encryption = new(Disk, random.Clone().Split(2));
+        Disk.Writing += new CiphertextInvariant(cluster, index).Writes;
     }
 
     /// <summary>Position in <see cref="SimCluster.Nodes"/>.</summary>
@@ -74,6 +77,12 @@ public sealed partial class SimNode
 
     /// <summary>True after <see cref="Stop"/>, until it is down.</summary>
     public bool IsStopping { get; private set; }
+
+    /// <summary>Its keys; null unless <see cref="SimOptions.EncryptsAtRest"/>.</summary>
+    internal SimEncryption? Encryption { get; }
+
+    /// <summary>Returns the plaintext of a table or chunk that was read from <see cref="Disk"/>.</summary>
+    internal byte[]? Plaintext(byte[]? stored) => stored is null ? null : Encryption?.Decrypt(stored) ?? stored;
 
     /// <summary>Hash of a shard's state and the entry it is as of, without disturbing the disk; null if it shows none.</summary>
     internal (LogIndex Applied, ulong Hash)? HashOf(ShardId shard)
@@ -135,7 +144,7 @@ public sealed partial class SimNode
             NodeConfig config = WithLoops(_cluster.ConfigOf(Id, _random.Split(~(ulong)_life)));
             _tickMicros = config.TickMilliseconds * 1000L;
             NodeCore core = NodeCore.Open(
-                Disk, config, index => Loops[index], _random.Next(), _random.Split((ulong)_life),
+                Encryption?.Open() ?? Disk, config, index => Loops[index], _random.Next(), _random.Split((ulong)_life),
                 out WriteAheadLog log);
             core.Level = Math.Max(core.Level, _cluster.Options.Level); // Told at once; entries of the first level come by chance (Buggify).
             _core = core;

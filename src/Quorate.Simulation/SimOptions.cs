@@ -197,6 +197,9 @@ public sealed record SimOptions
     /// </summary>
     public bool WindowsFiles { get; init; }
 
+    /// <summary>True if all nodes encrypt their disks, and rotate their master keys. Default: false.</summary>
+    public bool EncryptsAtRest { get; init; }
+
     /// <summary>Milliseconds of a tick. Default: 10.</summary>
     public int TickMilliseconds { get; init; } = 10;
 

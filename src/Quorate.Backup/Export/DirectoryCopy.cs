@@ -1,3 +1,5 @@
+using Quorate.Core;
+using Quorate.Node.Encryption;
 using Quorate.Node.Files;
 using Quorate.Replication;
 
@@ -9,20 +11,26 @@ namespace Quorate.Backup;
 /// </summary>
 internal sealed class DirectoryCopy : IDisposable
 {
-    private DirectoryCopy(string path) => Files = new(path);
+    private readonly RealFileSystem _disk;
 
-    /// <summary>The copy.</summary>
-    public RealFileSystem Files { get; }
+    private DirectoryCopy(string path, DataKeys? keys)
+    {
+        _disk = new(path);
+        Files = keys?.Unlock(_disk) ?? _disk;
+    }
+
+    /// <summary>The copy. It is encrypted if the directory is.</summary>
+    public IFileSystem Files { get; }
 
     /// <summary>Copies a data directory into the system's temporary directory.</summary>
-    public static DirectoryCopy Of(string directory)
+    public static DirectoryCopy Of(string directory, DataKeys? keys)
     {
-        var copy = new DirectoryCopy(Directory.CreateTempSubdirectory("quorate-export-").FullName);
+        var copy = new DirectoryCopy(Directory.CreateTempSubdirectory("quorate-export-").FullName, keys);
         try
         {
             string peers = Path.Combine(directory, "peers");
-            if (File.Exists(peers)) { CopyContent(peers, Path.Combine(copy.Files.Root, "peers")); }
-            CopyFolder(Path.Combine(Path.GetFullPath(directory), "shards"), Path.Combine(copy.Files.Root, "shards"));
+            if (File.Exists(peers)) { CopyContent(peers, Path.Combine(copy._disk.Root, "peers")); }
+            CopyFolder(Path.Combine(Path.GetFullPath(directory), "shards"), Path.Combine(copy._disk.Root, "shards"));
         }
         catch
         {
@@ -34,7 +42,7 @@ internal sealed class DirectoryCopy : IDisposable
     }
 
     /// <inheritdoc/>
-    public void Dispose() => Directory.Delete(Files.Root, recursive: true);
+    public void Dispose() => Directory.Delete(_disk.Root, recursive: true);
 
     private static void CopyFolder(string from, string to)
     {

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Quorate.Cli;
 using Quorate.Core;
 using Quorate.Node;
+using Quorate.Node.Encryption;
 using Quorate.Node.Files;
 using Quorate.Replication;
 using Quorate.StateMachines;
@@ -33,11 +34,12 @@ internal sealed class StoppedMemberSource : IBackupSource
     /// <summary>Writes the content of a data directory as a cluster backup.</summary>
     /// <exception cref="CliException">It is no data directory, has no data, or is in use.</exception>
     public static async Task<BackupManifest> ExportAsync(
-        string directory, IBackupStore store, Catalog catalog, IProgressLine progress, CancellationToken stop)
+        string directory, MasterKeys? masters, IBackupStore store, Catalog catalog, IProgressLine progress,
+        CancellationToken stop)
     {
         try
         {
-            RealFileSystem? files = IsDataDirectory(directory) ? new(directory) : null;
+            IFileSystem? files = IsDataDirectory(directory) ? new RealFileSystem(directory) : null;
             if (files is null || NodeCore.OwnerOf(files) is not { HasData: true } owner)
             {
                 throw new CliException(
@@ -45,12 +47,14 @@ internal sealed class StoppedMemberSource : IBackupSource
             }
 
             using DataDirectoryLock? held = DataDirectoryLock.TakeToRead(directory);
+            DataKeys? keys = KeysFile.Read(files, masters);
+            files = keys?.Unlock(files) ?? files;
             Dictionary<ShardId, LogEntry> settlements = [];
 
             // Committed parts show only after the whole log. A second replay then applies them as one more entry.
             for (bool isFirst = true; ; isFirst = false)
             {
-                using var copy = DirectoryCopy.Of(directory);
+                using var copy = DirectoryCopy.Of(directory, keys);
                 using var node = StoppedNode.Open(
                     files, copy.Files, ConfigOf(owner, catalog), static work => new ThreadFiber(work), Show,
                     settlements);

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Security.Cryptography;
 using Quorate.Core;
+using Quorate.Node.Encryption;
 using Quorate.Node.Files;
 using Quorate.Replication;
 using Quorate.StateMachines;
@@ -17,6 +18,9 @@ namespace Quorate.Backup;
 /// <param name="stop">Cancels the restore, and leaves a directory on which no server starts.</param>
 internal sealed class RestoreRun(string directory, NodeConfig config, long skipped, CancellationToken stop)
 {
+    /// <summary>The master keys with which the directory is encrypted. Default: null, it is not.</summary>
+    public MasterKeys? EncryptionKeys { get; init; }
+
     /// <summary>Creates the directory, and returns a line about each keyspace.</summary>
     /// <param name="main">Fills the keyspace default.</param>
     /// <param name="others">Fill others, in the same order on all members.</param>
@@ -42,7 +46,8 @@ internal sealed class RestoreRun(string directory, NodeConfig config, long skipp
                 : SeedGroups(pair.First, pair.Second.Plan, lines),
             static (pair, seed) => WithEpoch(seed, pair.Second.Plan));
         var random = new Prng(BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8)));
-        var files = new RealFileSystem(Path.GetFullPath(directory));
+        IFileSystem files = new RealFileSystem(Path.GetFullPath(directory));
+        files = KeysFile.Open(files, EncryptionKeys)?.Unlock(files) ?? files;
         seeds = seeds.Concat(
             keyspaces.Zip(others).SelectMany(one => VolumeSeeds.Of(one.First, one.Second.Plan, files)));
         seeds = seeds.Prepend(WithEpoch(initial, main)).Select(Stoppable);

@@ -27,6 +27,16 @@ public interface IFileSystem
     /// <summary>False while small reads find nearly all that they look for in the system's memory: then <see cref="IFile.Prefetch"/> only takes time.</summary>
     bool ReadsWait => true;
 
+    /// <summary>
+    /// True if user data is encrypted. The log and manifests must then use <see cref="NewCipher"/>. Other files are
+    /// encrypted transparently, and can only be appended to, until their first sync. A read of a damaged part throws
+    /// <see cref="CorruptFileException"/>, after it has returned the bytes before that exception's offset.
+    /// </summary>
+    bool IsEncrypted => false;
+
+    /// <summary>Returns a cipher for the records of a file, or null unless <see cref="IsEncrypted"/>.</summary>
+    IRecordCipher? NewCipher(RecordFile file) => null;
+
     /// <summary>Opens or creates a file.</summary>
     /// <exception cref="DiskException">With <see cref="DiskFault.NotFound"/> if it must exist and does not.</exception>
     IFile Open(string path, OpenMode mode);

@@ -7,6 +7,10 @@ internal abstract class ForwardingFileSystem(IFileSystem files) : IFileSystem
 {
     public virtual bool ReadsWait => files.ReadsWait;
 
+    public virtual bool IsEncrypted => files.IsEncrypted;
+
+    public virtual IRecordCipher? NewCipher(RecordFile file) => files.NewCipher(file);
+
     public virtual IFile Open(string path, OpenMode mode) => files.Open(path, mode);
 
     public bool Exists(string path) => files.Exists(path);

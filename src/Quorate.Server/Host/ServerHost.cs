@@ -8,6 +8,7 @@ using Quorate.FrontDoors.Kinds;
 using Quorate.FrontDoors.Traces;
 using Quorate.FrontDoors.Transactions;
 using Quorate.Node;
+using Quorate.Node.Encryption;
 using Quorate.Node.Files;
 using Quorate.Node.Logging;
 using Quorate.Node.Peers;
@@ -52,16 +53,20 @@ internal static class ServerHost
             }
 
             if (ForeignData.Objection(settings.DataDir) is { } foreign) { throw new ClusterStartException(foreign); } // Before anything is made there.
+            MasterKeys? masterKeys = ServerEncryption.LoadKeys(settings); // Before the cluster adds this member.
             settings = settings.StatefulSetReplicas > 0
                 ? await StatefulSetStart.EnterAsync(settings, log, stop)
                 : await ClusterJoin.EnterAsync(settings, log, stop);
+            var files = new RealFileSystem(Path.GetFullPath(settings.DataDir));
+            KeysFile.Check(files, masterKeys); // Before any file changes.
             held = ServerTls.MakeAutomatic(settings);
             tls = new(
                 ServerTls.Keep(ServerTls.ForClients(settings), "client", log),
                 ServerTls.Keep(ServerTls.ForPeers(settings), "peer", log));
             peer = surroundings.Links(PeerOptions(settings, tls.Peer));
-            var files = new RealFileSystem(Path.GetFullPath(settings.DataDir));
             start = ClusterStart.Decide(settings, files, peer.Streams, log, stop);
+            bool hasPeers = DirectoryCheck.HasMetPeers(files.Root) || start.Peers.Any(one => one.Node != start.Node);
+            ServerEncryption.WarnOfPlainPeers(settings, hasPeers, log);
             var runs = new RunBook(files, start.Node);
             var check = new DirectoryCheck(settings, start, runs, peer.Streams);
             if (NodeCore.OwnerOf(files) is not null)
@@ -81,7 +86,8 @@ internal static class ServerHost
                 AnswerMember = question => report?.Answer(question.Span),
             };
             node = NodeRuntime.Start(
-                NodeOptions(settings, start, kinds.Catalog, answering), log, surroundings.Machine, held);
+                NodeOptions(settings, start, kinds.Catalog, answering) with { EncryptionKeys = masterKeys }, log,
+                surroundings.Machine, held);
             report = new NodeReport(node, node.Counters, events, BuildInfo.Version)
             {
                 Kinds = kinds.Catalog,
@@ -199,6 +205,7 @@ internal static class ServerHost
     {
         CorruptFileException => ExitCode.Integrity,
         WrongDataDirectoryException or DataDirectoryInUseException or ClusterStartException or PlatformNotSupportedException => ExitCode.Precondition,
+        MasterKeyException => ExitCode.Precondition,
         ArgumentException => ExitCode.Usage,
         IOException or UnauthorizedAccessException => ExitCode.Failed,
         _ => null,

@@ -77,6 +77,15 @@ internal sealed record ServerSettings
     /// <summary>The number of pods before a shrink that has not finished.</summary>
     public int StatefulSetFormerReplicas { get; init; }
 
+    /// <summary>The file with the master keys of the data directory; empty: none.</summary>
+    public string EncryptionKeyFile { get; init; } = "";
+
+    /// <summary>The command that prints those keys; empty: none.</summary>
+    public string EncryptionKeyCommand { get; init; } = "";
+
+    /// <summary>True if the data directory is encrypted. Otherwise the server does not start with a key.</summary>
+    public bool EncryptsAtRest => EncryptionKeyFile.Length > 0 || EncryptionKeyCommand.Length > 0;
+
     /// <summary>The code by which the operator overrules one doubt about the data directory; empty: none.</summary>
     public string ConfirmIdentity { get; init; } = "";
 

@@ -20,6 +20,16 @@ internal static class SettingKeys
         EtcdDefault = "NAME.etcd, or NAME.quorate if only that directory holds a member's data",
     };
 
+    public static readonly SettingKey EncryptionKeyFile = new(
+        "encryption-key-file", "path", "none",
+        "Encrypt the data directory with the master keys in this file: 32 bytes in base64, one on each line. The first "
+        + "key is the current one. A directory is encrypted from its creation, or never.");
+
+    public static readonly SettingKey EncryptionKeyCommand = new(
+        "encryption-key-command", "command", "none",
+        "A program with its arguments that prints the master keys, in place of `--encryption-key-file`. It runs once "
+        + "at each start, without a shell.");
+
     public static readonly SettingKey ConfirmIdentity = new(
         "confirm-identity", "code", "none",
         "Start on a data directory that was refused as a possible clone or outdated copy. The refusal prints the "
@@ -600,6 +610,7 @@ internal static class SettingKeys
             PeerCertFile, PeerKeyFile, PeerClientCertFile, PeerClientKeyFile, PeerTrustedCaFile, PeerClientCertAuth,
             PeerCrlFile, PeerCertAllowedCn, PeerCertAllowedHostname, PeerAutoTls),
         new("TLS options", SelfSignedCertValidity, TlsMinVersion, TlsMaxVersion, CipherSuites),
+        new("Encryption at rest", EncryptionKeyFile, EncryptionKeyCommand),
         new("Console and metrics", ListenAdminUrls, AdminActions, ListenMetricsUrls, Metrics),
         new("Logging", LogLevel, LogOutputs, LogFormat, AuditLog),
         new("Tracing", EnableTraces, TraceAddress, TraceServiceName, TraceInstanceId, TraceSamplingRate),

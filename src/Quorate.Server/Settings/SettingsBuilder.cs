@@ -126,6 +126,8 @@ internal sealed class SettingsBuilder
             StatefulSetReplicas = _read.Number(SettingKeys.StatefulSetReplicas, plain.StatefulSetReplicas),
             StatefulSetFormerReplicas =
                 _read.Number(SettingKeys.StatefulSetFormerReplicas, plain.StatefulSetFormerReplicas),
+            EncryptionKeyFile = _read.Text(SettingKeys.EncryptionKeyFile, ""),
+            EncryptionKeyCommand = _read.Text(SettingKeys.EncryptionKeyCommand, ""),
             ConfirmIdentity = _read.Text(SettingKeys.ConfirmIdentity, ""),
             ForceNewCluster = _read.Switch(SettingKeys.ForceNewCluster, plain.ForceNewCluster),
             Zone = _read.Text(SettingKeys.Zone, ""),

@@ -32,6 +32,9 @@ public sealed partial class SimDisk : IFileSystem
     /// <summary>Raised with the old and the new path of a file or directory that is about to be renamed.</summary>
     internal event Action<string, string>? Renaming;
 
+    /// <summary>Raised with the path, the offset and the bytes of a write that is about to happen.</summary>
+    internal event Action<string, long, ReadOnlySpan<byte>>? Writing;
+
     /// <summary>Paths of the files that are open, as they were opened.</summary>
     public IReadOnlyList<string> OpenFiles
     {
@@ -232,6 +235,7 @@ public sealed partial class SimDisk : IFileSystem
         lock (_lock)
         {
             RequireWritable(file, "write");
+            Writing?.Invoke(file.Path, offset, bytes);
             bool crash;
             try
             {

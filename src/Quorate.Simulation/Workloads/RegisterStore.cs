@@ -34,6 +34,9 @@ internal abstract class RegisterStore
 /// <summary>Registers in an etcd keyspace: puts, and transactions that compare.</summary>
 internal sealed class EtcdRegisters : RegisterStore
 {
+    /// <summary>Bytes that end each key and each value. Default: none.</summary>
+    public byte[] Mark { get; init; } = [];
+
     public override byte[] CommandOf(int key, long? expected, long value, int padding)
     {
         var put = new KvCommand.Put(KeyBytes(key), ValueBytes(value, padding));
@@ -67,11 +70,12 @@ internal sealed class EtcdRegisters : RegisterStore
         return records.IsEmpty ? 0 : BinaryPrimitives.ReadInt64LittleEndian(records[0].Value.Span);
     }
 
-    private static byte[] KeyBytes(int key) => [(byte)'r', (byte)key];
+    private byte[] KeyBytes(int key) => [(byte)'r', (byte)key, .. Mark];
 
-    private static byte[] ValueBytes(long value, int padding)
+    private byte[] ValueBytes(long value, int padding)
     {
-        byte[] bytes = new byte[8 + padding];
+        byte[] bytes = new byte[8 + padding + Mark.Length];
+        Mark.CopyTo(bytes, 8 + padding);
         BinaryPrimitives.WriteInt64LittleEndian(bytes, value);
         return bytes;
     }

@@ -55,7 +55,7 @@ internal sealed class Checkpoint : EngineCheckpoint
         Files = [.. tables.Levels.SelectMany(static level => level).Concat<EngineFile>(tables.Values.Files).Select(static file => (file.Name, file.Length))];
         _whole = ManifestJob.WholeEdit(tables, nextFile, position);
         var buffer = new ByteWriter();
-        ManifestWriter.WriteWhole(buffer, generation: 1, _whole);
+        ManifestWriter.WriteWhole(buffer, generation: 1, _whole, cipher: null); // The receiver has its own keys.
         _manifest = buffer.ToArray();
     }
 

@@ -25,7 +25,7 @@ public static class EngineAudit
         if (!files.Exists(path)) { return true; } // StorageEngine.FlushedIn tells whether that is damage.
         var cache = new BlockCache(0);
         var seen = new SortedSet<ulong>();
-        ManifestContent content = ManifestContent.Parse(ManifestContent.ReadFile(files, path), path);
+        ManifestContent content = ManifestContent.Read(files, path);
         foreach ((int _, TableInfo info) in content.State.Tables)
         {
             if (isOver()) { return false; }

@@ -71,20 +71,7 @@ internal abstract class EngineFile(IFileSystem files, IFile opened) : Shared
         else { Close(); }
     }
 
-    // True if the disk does not give back a part for good: that is damage, which other members can mend. For a disk that has refused once the node
-    // stops, as always.
-    protected bool IsLost(long offset, int bytes)
-    {
-        try
-        {
-            _ = File.Read(offset, new byte[bytes]);
-            return false;
-        }
-        catch (DiskException refusal)
-        {
-            return refusal.Fault == DiskFault.Failed;
-        }
-    }
+    protected bool IsLost(long offset, int bytes) => EngineFiles.IsLost(File, offset, bytes);
 
     private IFile Reopen()
     {

@@ -37,6 +37,33 @@ internal static class EngineFiles
         }
     }
 
+    // Reads a part of a file, and reports a bad sector as damage.
+    public static int Read(IFile file, long offset, Span<byte> bytes, string what)
+    {
+        try
+        {
+            return file.Read(offset, bytes);
+        }
+        catch (DiskException refusal) when (refusal.Fault == DiskFault.Failed && IsLost(file, offset, bytes.Length))
+        {
+            throw new CorruptFileException(file.Path, offset, $"{what} cannot be read ({refusal.Message})");
+        }
+    }
+
+    // True if a second read fails too. That is damage, which other members can repair. A single failure stops the node.
+    public static bool IsLost(IFile file, long offset, int bytes)
+    {
+        try
+        {
+            _ = file.Read(offset, new byte[bytes]);
+            return false;
+        }
+        catch (DiskException refusal)
+        {
+            return refusal.Fault == DiskFault.Failed;
+        }
+    }
+
     // The first key behind all that begin with the prefix; empty if there is none.
     public static byte[] EndOf(ReadOnlySpan<byte> prefix)
     {

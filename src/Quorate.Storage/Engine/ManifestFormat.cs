@@ -77,6 +77,7 @@ internal static class ManifestFormat
 {
     public const ulong Magic = 0x3154464E4D4C5251; // "QRLMNFT1"
     public const uint Version = 1;
+    public const uint EncryptedVersion = 2; // The payloads are encrypted, and the checksums cover the ciphertext.
     public const int PageBytes = 4096; // A page of the kernel's and a sector of current disks.
     public const int HeaderBytes = 24;
     public const int RecordHeaderBytes = 8;
@@ -84,23 +85,31 @@ internal static class ManifestFormat
     public const byte SealType = 2;
     public const byte EndsType = 3; // An edit that has the first key behind each file instead of its last one.
 
-    public static void WriteHeader(ByteWriter writer, ulong generation)
+    public static void WriteHeader(ByteWriter writer, ulong generation, bool isEncrypted)
     {
         int start = writer.Length;
         writer.U64(Magic);
-        writer.U32(Version);
+        writer.U32(isEncrypted ? EncryptedVersion : Version);
         writer.U64(generation);
         writer.U32(Crc32C.Compute(writer.Written[start..]));
         Pad(writer, start);
     }
 
     // A record at an offset of the file, filled up to whole pages.
-    public static void WriteRecord(ByteWriter writer, ulong generation, long offset, ManifestEdit? edit)
+    public static void WriteRecord(
+        ByteWriter writer, ulong generation, long offset, ManifestEdit? edit, IRecordCipher? cipher)
     {
         int start = writer.Length;
         writer.Reserve(RecordHeaderBytes);
         writer.U8(edit is null ? SealType : edit.HasEnds ? EndsType : EditType);
         edit?.Write(writer);
+        if (cipher is not null)
+        {
+            byte[] plain = ByteArrays.Copy(writer.Written[(start + RecordHeaderBytes)..]);
+            writer.Truncate(start + RecordHeaderBytes);
+            cipher.Encrypt(plain, ContextOf(generation, offset), writer.Reserve(IRecordCipher.Overhead + plain.Length));
+        }
+
         int length = writer.Length - start - RecordHeaderBytes;
         BinaryPrimitives.WriteUInt32LittleEndian(writer.Patch(start, 4), (uint)length);
         uint crc = Checksum(generation, offset, writer.Written.Slice(start + RecordHeaderBytes, length));
@@ -109,7 +118,7 @@ internal static class ManifestFormat
     }
 
     // What is wrong with the header; null and the generation if nothing is.
-    public static string? CheckHeader(ReadOnlySpan<byte> file, out ulong generation)
+    public static string? CheckHeader(ReadOnlySpan<byte> file, bool isEncrypted, out ulong generation)
     {
         generation = 0;
         if (file.Length < HeaderBytes) { return "the header is cut short"; }
@@ -120,12 +129,13 @@ internal static class ManifestFormat
         }
 
         uint version = BinaryPrimitives.ReadUInt32LittleEndian(file[8..]);
-        if (version != Version) { return $"format version {version} is not known, only {Version}"; }
+        uint expected = isEncrypted ? EncryptedVersion : Version;
+        if (version != expected) { return $"format version {version} is not known, only {expected}"; }
         generation = BinaryPrimitives.ReadUInt64LittleEndian(file[12..]);
         return null;
     }
 
-    // The payload of the record at an offset, type included; empty if there is no whole one.
+    // The stored payload of the record at an offset, type included; empty if there is no whole one.
     public static ReadOnlySpan<byte> PayloadAt(ReadOnlySpan<byte> file, ulong generation, long offset)
     {
         ReadOnlySpan<byte> rest = file[(int)offset..];
@@ -136,7 +146,25 @@ internal static class ManifestFormat
         return BinaryPrimitives.ReadUInt32LittleEndian(rest[4..]) == Checksum(generation, offset, payload) ? payload : default;
     }
 
+    // The plaintext of a stored payload; empty if it fails authentication.
+    public static ReadOnlySpan<byte> Decrypt(
+        ReadOnlySpan<byte> stored, ulong generation, long offset, IRecordCipher? cipher)
+    {
+        if (cipher is null) { return stored; }
+        if (stored.Length <= IRecordCipher.Overhead) { return default; }
+        byte[] plain = ByteArrays.Allocate(stored.Length - IRecordCipher.Overhead);
+        return cipher.TryDecrypt(stored, ContextOf(generation, offset), plain) ? plain : [];
+    }
+
     public static long PagesFor(int payload) => ((long)payload + RecordHeaderBytes + PageBytes - 1) / PageBytes * PageBytes;
+
+    private static byte[] ContextOf(ulong generation, long offset)
+    {
+        byte[] context = new byte[16];
+        BinaryPrimitives.WriteUInt64LittleEndian(context, generation);
+        BinaryPrimitives.WriteInt64LittleEndian(context.AsSpan(8), offset);
+        return context;
+    }
 
     private static uint Checksum(ulong generation, long offset, ReadOnlySpan<byte> payload)
     {

@@ -52,15 +52,20 @@ public static class ManifestInspector
             return Empty(path, damage.Offset, new(damage.Offset, damage.Defect));
         }
 
-        if (ManifestFormat.CheckHeader(bytes, out ulong generation) is { } defect) { return Empty(path, bytes.Length, new(0, defect)); }
+        if (ManifestFormat.CheckHeader(bytes, files.IsEncrypted, out ulong generation) is { } defect)
+        {
+            return Empty(path, bytes.Length, new(0, defect));
+        }
 
+        using IRecordCipher? cipher = files.NewCipher(RecordFile.Manifest);
         var edits = new List<InspectedEdit>();
         var damages = new List<FileDamage>();
         var state = new ManifestState();
         bool isSealed = false;
         for (long at = ManifestFormat.PageBytes; at < bytes.Length;)
         {
-            ReadOnlySpan<byte> payload = ManifestFormat.PayloadAt(bytes, generation, at);
+            ReadOnlySpan<byte> stored = ManifestFormat.PayloadAt(bytes, generation, at);
+            ReadOnlySpan<byte> payload = ManifestFormat.Decrypt(stored, generation, at, cipher);
             if (!payload.IsEmpty && payload[0] != ManifestFormat.SealType && Read(payload, at, damages) is { } edit)
             {
                 edits.Add(Inspected(at, edit));
@@ -68,14 +73,14 @@ public static class ManifestInspector
             }
 
             isSealed |= !payload.IsEmpty && payload[0] == ManifestFormat.SealType;
-            at += payload.IsEmpty ? ManifestFormat.PageBytes : ManifestFormat.PagesFor(payload.Length);
+            at += stored.IsEmpty ? ManifestFormat.PageBytes : ManifestFormat.PagesFor(stored.Length);
         }
 
         // The engine's own reader decides what is damage and what an unfinished end.
         long torn = 0;
         try
         {
-            torn = ManifestContent.Parse(bytes, path).TornBytes;
+            torn = ManifestContent.Parse(bytes, path, cipher).TornBytes;
         }
         catch (CorruptFileException damage)
         {

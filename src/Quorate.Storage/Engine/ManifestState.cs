@@ -76,6 +76,13 @@ internal sealed record ManifestContent(ManifestState State, ulong Generation, lo
 {
     private const int MaxBytes = 1024 * 1024 * 1024; // Far beyond what a manifest is allowed to grow to.
 
+    /// <exception cref="CorruptFileException">The file is damaged or unreadable.</exception>
+    public static ManifestContent Read(IFileSystem files, string path)
+    {
+        using IRecordCipher? cipher = files.NewCipher(RecordFile.Manifest);
+        return Parse(ReadFile(files, path), path, cipher);
+    }
+
     public static byte[] ReadFile(IFileSystem files, string path)
     {
         using IFile file = files.Open(path, OpenMode.Read);
@@ -86,21 +93,30 @@ internal sealed record ManifestContent(ManifestState State, ulong Generation, lo
         }
 
         byte[] bytes = new byte[length];
-        return file.Read(0, bytes) == bytes.Length ? bytes : throw new CorruptFileException(path, length, "it ends early");
+        int count = EngineFiles.Read(file, 0, bytes, "the manifest");
+        return count == bytes.Length ? bytes : throw new CorruptFileException(path, length, "it ends early");
     }
 
     /// <exception cref="CorruptFileException">Anything but an unfinished edit at the end is wrong.</exception>
-    public static ManifestContent Parse(ReadOnlySpan<byte> file, string path)
+    public static ManifestContent Parse(ReadOnlySpan<byte> file, string path, IRecordCipher? cipher)
     {
-        if (ManifestFormat.CheckHeader(file, out ulong generation) is { } defect) { throw new CorruptFileException(path, 0, defect); }
+        if (ManifestFormat.CheckHeader(file, cipher is not null, out ulong generation) is { } defect)
+        {
+            throw new CorruptFileException(path, 0, defect);
+        }
+
         var state = new ManifestState();
         long end = ManifestFormat.PageBytes;
         long last = end;
         bool wasSealed = false;
         while (end < file.Length)
         {
-            ReadOnlySpan<byte> payload = ManifestFormat.PayloadAt(file, generation, end);
-            if (payload.IsEmpty) { break; }
+            ReadOnlySpan<byte> stored = ManifestFormat.PayloadAt(file, generation, end);
+            if (stored.IsEmpty) { break; }
+
+            // No unfinished edit has a good checksum and a wrong tag.
+            ReadOnlySpan<byte> payload = ManifestFormat.Decrypt(stored, generation, end, cipher);
+            if (payload.IsEmpty) { throw new CorruptFileException(path, end, "a record fails authentication"); }
             if (payload[0] == ManifestFormat.SealType)
             {
                 wasSealed = true;
@@ -112,7 +128,7 @@ internal sealed record ManifestContent(ManifestState State, ulong Generation, lo
             if (edit is null) { throw new CorruptFileException(path, end, "an edit is malformed"); }
             if (state.Apply(edit) is { } contradiction) { throw new CorruptFileException(path, end, contradiction); }
             last = end;
-            end += ManifestFormat.PagesFor(payload.Length);
+            end += ManifestFormat.PagesFor(stored.Length);
         }
 
         // A manifest gets its name only when its first edit is durable.

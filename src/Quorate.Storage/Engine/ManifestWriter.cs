@@ -48,8 +48,7 @@ internal sealed class ManifestWriter(IFileSystem files, string directory, int re
 
         // After a failure nobody knows what the file holds: then a new one is written.
         _mustReplace = true;
-        _buffer.Clear();
-        ManifestFormat.WriteRecord(_buffer, _generation, _end, edit);
+        Encode(edit);
         file.Write(_end, _buffer.Written);
         file.Sync();
         _end += _buffer.Length;
@@ -72,10 +71,10 @@ internal sealed class ManifestWriter(IFileSystem files, string directory, int re
     }
 
     // A whole manifest: also what a checkpoint carries.
-    public static void WriteWhole(ByteWriter buffer, ulong generation, ManifestEdit whole)
+    public static void WriteWhole(ByteWriter buffer, ulong generation, ManifestEdit whole, IRecordCipher? cipher)
     {
-        ManifestFormat.WriteHeader(buffer, generation);
-        ManifestFormat.WriteRecord(buffer, generation, buffer.Length, whole);
+        ManifestFormat.WriteHeader(buffer, generation, isEncrypted: cipher is not null);
+        ManifestFormat.WriteRecord(buffer, generation, buffer.Length, whole, cipher);
     }
 
     private void Replace(ManifestEdit whole)
@@ -85,7 +84,8 @@ internal sealed class ManifestWriter(IFileSystem files, string directory, int re
         if (files.Exists(path)) { files.Delete(path); }
         _generation++;
         _buffer.Clear();
-        WriteWhole(_buffer, _generation, whole);
+        using IRecordCipher? cipher = files.NewCipher(RecordFile.Manifest);
+        WriteWhole(_buffer, _generation, whole, cipher);
         using IFile file = files.Open(path, OpenMode.Create);
         file.Write(0, _buffer.Written);
         file.Sync();
@@ -100,8 +100,14 @@ internal sealed class ManifestWriter(IFileSystem files, string directory, int re
     // Not synced, and overwritten by the next edit: it only has to be there when the edit before it rots.
     private void WriteSeal(IFile file)
     {
-        _buffer.Clear();
-        ManifestFormat.WriteRecord(_buffer, _generation, _end, edit: null);
+        Encode(edit: null);
         file.Write(_end, _buffer.Written);
+    }
+
+    private void Encode(ManifestEdit? edit)
+    {
+        using IRecordCipher? cipher = files.NewCipher(RecordFile.Manifest);
+        _buffer.Clear();
+        ManifestFormat.WriteRecord(_buffer, _generation, _end, edit, cipher);
     }
 }

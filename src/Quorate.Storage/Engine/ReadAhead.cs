@@ -23,7 +23,11 @@ internal sealed class ReadAhead
             if (_bytes.Length < room) { _bytes = ByteArrays.Allocate(room); }
             _file = null;
             try { _count = file.Read(offset, _bytes); }
-            catch (DiskException) { return false; } // What cannot be read may lie behind what is asked for.
+            catch (IOException e) when (e is DiskException or CorruptFileException)
+            {
+                return false; // What cannot be read may lie behind what is asked for.
+            }
+
             _file = file;
             _offset = offset;
             if (length > _count) { return false; }

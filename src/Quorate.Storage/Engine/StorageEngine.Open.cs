@@ -74,7 +74,7 @@ public sealed partial class StorageEngine
     public static void InstallCheckpoint(IFileSystem files, string directory, ReadOnlySpan<byte> manifest)
     {
         string path = EngineFiles.PathOf(directory, EngineFiles.Manifest);
-        ManifestContent content = ManifestContent.Parse(manifest, path);
+        ManifestContent content = ManifestContent.Parse(manifest, path, cipher: null);
         if (content.TornBytes > 0) { throw new CorruptFileException(path, content.End, "the checkpoint's manifest has a torn end"); }
         var cache = new BlockCache(0);
         using var values = new ValueFiles(files, directory);
@@ -98,7 +98,7 @@ public sealed partial class StorageEngine
         string path = EngineFiles.PathOf(directory, EngineFiles.Manifest);
         DiskContent.Reveal(files, path);
         files.SyncDirectory(directory);
-        ManifestContent durable = ManifestContent.Parse(ManifestContent.ReadFile(files, path), path);
+        ManifestContent durable = ManifestContent.Read(files, path);
         return durable.Generation > read.Generation || durable.End == read.End;
     }
 
@@ -106,7 +106,7 @@ public sealed partial class StorageEngine
     private static ManifestContent? ReadManifest(IFileSystem files, string directory, IReadOnlyList<string> names)
     {
         string path = EngineFiles.PathOf(directory, EngineFiles.Manifest);
-        if (names.Contains(EngineFiles.Manifest)) { return ManifestContent.Parse(ManifestContent.ReadFile(files, path), path); }
+        if (names.Contains(EngineFiles.Manifest)) { return ManifestContent.Read(files, path); }
 
         // An engine writes its manifest before its first file.
         return names.Any(EngineFiles.IsOurs) ? throw new CorruptFileException(path, 0, "it is missing, but there are table files") : null;

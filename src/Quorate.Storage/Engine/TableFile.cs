@@ -313,7 +313,11 @@ internal sealed class TableFile : EngineFile
     {
         long offset = info.Length - TableFooter.Bytes;
         Span<byte> end = stackalloc byte[TableFooter.Bytes];
-        if (file.Read(offset, end) != TableFooter.Bytes) { throw new CorruptFileException(file.Path, offset, "the footer is cut short"); }
+        if (EngineFiles.Read(file, offset, end, "the footer") != TableFooter.Bytes)
+        {
+            throw new CorruptFileException(file.Path, offset, "the footer is cut short");
+        }
+
         return TableFooter.TryRead(end, info.Number, info.Length, out TableFooter footer) is { } defect
             ? throw new CorruptFileException(file.Path, offset, defect)
             : footer;

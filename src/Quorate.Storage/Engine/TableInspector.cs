@@ -117,9 +117,15 @@ public static class TableInspector
         private TableFooter? Footer()
         {
             byte[] end = new byte[TableFooter.Bytes];
-            if (_length < end.Length || file.Read(_length - end.Length, end) != end.Length)
+            if (_length < end.Length)
             {
                 Tell(0, $"{_length} bytes are too short for a table file");
+                return null;
+            }
+
+            if (Fill(_length - end.Length, end) is { } unreadable)
+            {
+                Tell(_length - end.Length, $"the footer {unreadable}");
                 return null;
             }
 
@@ -184,9 +190,8 @@ public static class TableInspector
         {
             int bytes = StoredBlock.BytesOf(_version, handle.Length);
             var block = new Block(bytes);
-            string? defect = file.Read(handle.Offset, block.Span) == bytes
-                ? StoredBlock.Open(ref block, _number, handle, _version, pool: null)
-                : "is cut short";
+            string? defect = Fill(handle.Offset, block.Span)
+                ?? StoredBlock.Open(ref block, _number, handle, _version, pool: null);
             if (defect is not null)
             {
                 Tell(handle.Offset, $"a block of {kind} {defect}{(depth > 0 ? "; what it points to is not read" : "")}");
@@ -196,6 +201,13 @@ public static class TableInspector
 
             if (kind is "filter" or "properties") { _blocks.Add(new(handle.Offset, handle.Length, kind, 0, block.Length)); }
             return block;
+        }
+
+        // Returns why the bytes cannot be had, or null.
+        private string? Fill(long offset, Span<byte> bytes)
+        {
+            try { return file.Read(offset, bytes) == bytes.Length ? null : "is cut short"; }
+            catch (CorruptFileException damage) { return $"cannot be decrypted ({damage.Defect})"; }
         }
 
         private void Compare(TableFooter footer)

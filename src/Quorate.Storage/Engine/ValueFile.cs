@@ -95,10 +95,15 @@ internal sealed class ValueFile : EngineFile
 
     private static void CheckHeader(IFile file, ulong number)
     {
+        if (HeaderDefect(file, number) is not { } defect) { return; }
+        file.ForgetCached(0, ValueFormat.HeaderBytes);
+        if (HeaderDefect(file, number) is not null) { throw new CorruptFileException(file.Path, 0, defect); }
+    }
+
+    private static string? HeaderDefect(IFile file, ulong number)
+    {
         Span<byte> header = stackalloc byte[ValueFormat.HeaderBytes];
-        if (ValueFormat.CheckHeader(header[..file.Read(0, header)], number) is not { } defect) { return; }
-        file.ForgetCached(0, header.Length);
-        if (ValueFormat.CheckHeader(header[..file.Read(0, header)], number) is not null) { throw new CorruptFileException(file.Path, 0, defect); }
+        return ValueFormat.CheckHeader(header[..EngineFiles.Read(file, 0, header, "the header")], number);
     }
 
     private Block ReadOnce(ValuePlace place, BlockPool? pool)

@@ -24,6 +24,20 @@ public static class ValueInspector
     public static ValueFileReport Inspect(IFileSystem files, string path)
     {
         using IFile file = files.Open(path, OpenMode.Read);
+        try
+        {
+            return Inspect(file, path);
+        }
+        catch (CorruptFileException damage)
+        {
+            // An encrypted page cannot be read.
+            ulong number = TableInspector.NumberOf(path) ?? 0;
+            return new(path, file.Length, number, 0, 0, [new(damage.Offset, damage.Defect)]);
+        }
+    }
+
+    private static ValueFileReport Inspect(IFile file, string path)
+    {
         long length = file.Length;
         byte[] header = new byte[ValueFormat.HeaderBytes];
         int count = file.Read(0, header);

@@ -63,6 +63,9 @@ internal sealed class ValueReader
 
         (_file, _offset, _count) = (file, offset, 0);
         try { _count = file.ReadPart(offset, _part.Span[..most]); }
-        catch (DiskException) { } // What cannot be read may lie behind what is asked for.
+        catch (IOException e) when (e is DiskException or CorruptFileException)
+        {
+            // What cannot be read may lie behind what is asked for.
+        }
     }
 }

@@ -29,6 +29,9 @@ internal readonly record struct BatchHeader
 
     public const ushort CurrentVersion = 1;
 
+    /// <summary>The same header, in front of encrypted records.</summary>
+    public const ushort EncryptedVersion = 2;
+
     private const uint Magic = 0x4C415751; // "QWAL"
 
     public ushort Version { get; init; }

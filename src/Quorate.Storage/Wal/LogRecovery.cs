@@ -130,10 +130,10 @@ internal sealed class LogRecovery
 
     private static void CheckVersion(SegmentReader reader, string path)
     {
-        if (reader.TryReadHeader(0, null, out BatchHeader header) && header.Version != BatchHeader.CurrentVersion)
+        if (reader.TryReadHeader(0, null, out BatchHeader header) && header.Version != reader.Version)
         {
             throw new CorruptFileException(
-                path, 4, $"format version {header.Version}; this program reads {BatchHeader.CurrentVersion}");
+                path, 4, $"format version {header.Version}; this program reads {reader.Version}");
         }
     }
 
@@ -196,7 +196,7 @@ internal sealed class LogRecovery
         uint offset = 0;
         while (offset < end)
         {
-            string? defect = reader.ReadBatch(offset, LogId, out BatchHeader header, out ReadOnlySpan<byte> body);
+            string? defect = reader.ReadRecords(offset, LogId, out BatchHeader header, out ReadOnlySpan<byte> body);
             if (defect is not null) { throw new CorruptFileException(scan.Path, offset, defect); }
             bool isDurable = header.Position < Synced;
             bool isState = header.Flags.HasFlag(BatchFlags.Checkpoint);

@@ -10,6 +10,7 @@ internal sealed class SegmentReader : IDisposable
 
     private readonly IFile _file;
     private readonly ulong _sequence;
+    private readonly BatchCipher? _cipher;
     private byte[] _window = [];
     private long _start;
     private int _count;
@@ -18,11 +19,20 @@ internal sealed class SegmentReader : IDisposable
     {
         _file = files.Open(path, OpenMode.Read);
         _sequence = sequence;
+        _cipher = BatchCipher.For(files);
         Path = path;
         Length = _file.Length;
     }
 
     public string Path { get; }
+
+    public bool IsEncrypted => _cipher is not null;
+
+    /// <summary>The only format version that it accepts.</summary>
+    public ushort Version => IsEncrypted ? BatchHeader.EncryptedVersion : BatchHeader.CurrentVersion;
+
+    /// <summary>The distance from the start of a batch to its first record.</summary>
+    public int RecordsOffset => BatchHeader.Bytes + (IsEncrypted ? IRecordCipher.Overhead : 0);
 
     /// <summary>The least that one read takes. Default: 1 MiB.</summary>
     public int WindowBytes { get; init; } = 1024 * 1024;
@@ -69,7 +79,7 @@ internal sealed class SegmentReader : IDisposable
             && header.Position == new WalPosition(_sequence, (uint)offset)
             && (logId is null || header.LogId == logId);
 
-    /// <summary>A whole batch.</summary>
+    /// <summary>A whole batch, as it is stored.</summary>
     /// <returns>What is wrong at this place; null if the batch is whole.</returns>
     public string? ReadBatch(long offset, ulong? logId, out BatchHeader header, out ReadOnlySpan<byte> body)
     {
@@ -88,10 +98,23 @@ internal sealed class SegmentReader : IDisposable
             return "a batch's checksum does not match";
         }
 
-        return header.Version == BatchHeader.CurrentVersion
+        return header.Version == Version
             ? null
-            : $"a batch has format version {header.Version}; this program reads {BatchHeader.CurrentVersion}";
+            : $"a batch has format version {header.Version}; this program reads {Version}";
     }
 
-    public void Dispose() => _file.Dispose();
+    /// <summary>The same as <see cref="ReadBatch"/>, but it decrypts the records.</summary>
+    /// <remarks>No torn write has a good checksum and a wrong tag. Use this only where any defect is damage.</remarks>
+    public string? ReadRecords(long offset, ulong? logId, out BatchHeader header, out ReadOnlySpan<byte> records)
+    {
+        string? defect = ReadBatch(offset, logId, out header, out records);
+        if (defect is not null || _cipher is null) { return defect; }
+        return _cipher.TryDecrypt(header, records, out records) ? null : "an encrypted batch fails authentication";
+    }
+
+    public void Dispose()
+    {
+        _file.Dispose();
+        _cipher?.Dispose();
+    }
 }

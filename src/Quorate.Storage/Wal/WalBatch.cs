@@ -27,6 +27,8 @@ public sealed class WalBatch
 
     internal ReadOnlySpan<WalRecord> Records => _records.AsSpan(0, _count);
 
+    internal ReadOnlySpan<byte> Body => _bytes.Written[BatchHeader.Bytes..];
+
     /// <summary>An entry. If its index is not beyond the shard's last one, the old suffix from it on is gone.</summary>
     public void AddEntry(ShardId shard, in LogEntry entry) =>
         Add(new(WalRecordType.Entry, shard, entry.Index, entry.Term, (ulong)entry.Kind, 0), entry.Payload.Span);

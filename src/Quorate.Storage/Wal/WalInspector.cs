@@ -86,7 +86,7 @@ public static class WalInspector
         bool reachable = true;
         for (long offset = 0; offset + BatchHeader.Bytes <= reader.Length;)
         {
-            bool whole = reader.ReadBatch(offset, null, out BatchHeader header, out _) is null;
+            bool whole = reader.ReadRecords(offset, null, out BatchHeader header, out _) is null;
             reachable &= whole && (end is null || offset < end);
             if (whole || reader.TryReadHeader(offset, null, out header))
             {
@@ -109,8 +109,11 @@ public static class WalInspector
     private static ImmutableArray<WalRecordItem> Records(SegmentReader reader, in BatchHeader header)
     {
         ImmutableArray<WalRecordItem>.Builder records = ImmutableArray.CreateBuilder<WalRecordItem>();
-        long offset = header.Position.Offset + BatchHeader.Bytes;
-        ReadOnlySpan<byte> rest = reader.Bytes(offset, (int)Math.Min(header.BodyBytes, int.MaxValue));
+        long offset = header.Position.Offset + reader.RecordsOffset;
+        ReadOnlySpan<byte> rest;
+        if (!reader.IsEncrypted) { rest = reader.Bytes(offset, (int)Math.Min(header.BodyBytes, int.MaxValue)); }
+        else if (reader.ReadRecords(header.Position.Offset, null, out _, out rest) is not null) { return []; }
+
         while (!rest.IsEmpty)
         {
             string? defect = WalRecord.Read(rest, out WalRecord record, out ReadOnlySpan<byte> payload);

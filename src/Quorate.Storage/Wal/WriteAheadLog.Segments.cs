@@ -152,7 +152,7 @@ public sealed partial class WriteAheadLog
 
     private bool RotateFor(WalBatch batch)
     {
-        long bytes = BatchHeader.Padded(batch.Bytes);
+        long bytes = BatchHeader.Padded(BodyBytesOf(batch));
         if (bytes <= RoomIn(Current)) { return false; }
         _own.Clear();
         _state.AddCheckpointTo(_own);
@@ -164,7 +164,7 @@ public sealed partial class WriteAheadLog
     // Makes the next segment current. It has room for the checkpoint in _own and this many bytes behind it.
     private void OpenNext(long bytes)
     {
-        long least = BatchHeader.Padded(_own.Bytes) + bytes + BatchHeader.Padded(0);
+        long least = BatchHeader.Padded(BodyBytesOf(_own)) + bytes + BatchHeader.Padded(0);
         if (_next is not null && _next.Length < least)
         {
             _free.Add(_next);
@@ -311,11 +311,12 @@ public sealed partial class WriteAheadLog
     private void CopyLive(WalSegment oldest)
     {
         using var reader = new SegmentReader(_files, oldest.Path, oldest.Sequence) { WindowBytes = CopyWindowBytes };
-        SortedDictionary<(ShardId Shard, LogIndex Index), (long Offset, int Bytes)> live = FindLive(reader, oldest);
+        SortedDictionary<(ShardId Shard, LogIndex Index), LiveRecord> live = FindLive(reader, oldest);
         var copies = new WalBatch();
-        foreach (((ShardId shard, LogIndex index), (long offset, int bytes)) in live)
+        foreach (((ShardId shard, LogIndex index), (long offset, int bytes, byte[]? decrypted)) in live)
         {
-            string? defect = WalRecord.Read(reader.Bytes(offset, bytes), out WalRecord record, out ReadOnlySpan<byte> payload);
+            ReadOnlySpan<byte> stored = decrypted is null ? reader.Bytes(offset, bytes) : decrypted;
+            string? defect = WalRecord.Read(stored, out WalRecord record, out ReadOnlySpan<byte> payload);
             if (defect is not null) { throw new CorruptFileException(oldest.Path, offset, defect); }
             Invariant.Holds(record.Shard == shard && record.Index == index, $"{record} where {shard} {index} was");
             copies.Add(record with { Type = WalRecordType.Copy }, payload);
@@ -336,17 +337,17 @@ public sealed partial class WriteAheadLog
 
     // All writes wait meanwhile, so it reads only the batches of live runs where it knows them. If an entry was
     // replaced within the segment, its last record there is the live one.
-    private SortedDictionary<(ShardId Shard, LogIndex Index), (long Offset, int Bytes)> FindLive(
+    private SortedDictionary<(ShardId Shard, LogIndex Index), LiveRecord> FindLive(
         SegmentReader reader, WalSegment segment)
     {
-        var live = new SortedDictionary<(ShardId Shard, LogIndex Index), (long Offset, int Bytes)>();
+        var live = new SortedDictionary<(ShardId Shard, LogIndex Index), LiveRecord>();
         var batches = new Queue<uint>(_state.Shards.SelectMany(static shard => shard.Runs)
             .Where(run => run.Segment == segment).SelectMany(static run => run.Batches).Distinct().Order());
         for (uint offset = 0; segment.IsIndexed ? batches.TryDequeue(out offset) : offset < segment.End;)
         {
-            string? defect = reader.ReadBatch(offset, _logId, out BatchHeader header, out ReadOnlySpan<byte> body);
+            string? defect = reader.ReadRecords(offset, _logId, out BatchHeader header, out ReadOnlySpan<byte> body);
             if (defect is not null) { throw new CorruptFileException(segment.Path, offset, defect); }
-            long at = offset + BatchHeader.Bytes;
+            long at = offset + reader.RecordsOffset;
             while (!body.IsEmpty)
             {
                 defect = WalRecord.Read(body, out WalRecord record, out _);
@@ -354,7 +355,8 @@ public sealed partial class WriteAheadLog
                 if (record.Type is WalRecordType.Entry or WalRecordType.Copy
                     && _state.Shard(record.Shard).RunOf(record.Index.Value)?.Segment == segment)
                 {
-                    live[(record.Shard, record.Index)] = (at, record.Bytes);
+                    byte[]? decrypted = reader.IsEncrypted ? ByteArrays.Copy(body[..record.Bytes]) : null;
+                    live[(record.Shard, record.Index)] = new(at, record.Bytes, decrypted);
                 }
 
                 body = body[record.Bytes..];
@@ -366,4 +368,7 @@ public sealed partial class WriteAheadLog
 
         return live;
     }
+
+    // An encrypted record cannot be read again without its whole batch, so it is kept.
+    private readonly record struct LiveRecord(long Offset, int Bytes, byte[]? Decrypted);
 }

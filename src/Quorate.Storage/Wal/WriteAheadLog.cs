@@ -17,6 +17,7 @@ public sealed partial class WriteAheadLog : IDisposable
     private readonly WalOptions _options;
     private readonly ulong _logId;
     private readonly WalState _state;
+    private readonly BatchCipher? _cipher;
 
     private readonly List<WalSegment> _chain;
     private readonly List<WalSegment> _free;
@@ -41,6 +42,7 @@ public sealed partial class WriteAheadLog : IDisposable
         _options = options;
         _logId = found.LogId ?? options.LogId;
         _state = found.State;
+        _cipher = BatchCipher.For(files);
         _chain = found.Chain;
         _free = found.Blank;
         _end = found.Synced;
@@ -187,6 +189,7 @@ public sealed partial class WriteAheadLog : IDisposable
         {
             foreach (IFile file in _unsynced) { file.Dispose(); }
             _file?.Dispose();
+            _cipher?.Dispose();
         }
     }
 
@@ -222,7 +225,7 @@ public sealed partial class WriteAheadLog : IDisposable
         var position = new WalPosition(Current.Sequence, Current.End);
         var header = new BatchHeader
         {
-            Version = BatchHeader.CurrentVersion,
+            Version = _cipher is null ? BatchHeader.CurrentVersion : BatchHeader.EncryptedVersion,
             Flags = flags,
             LogId = _logId,
             Position = position,
@@ -230,15 +233,18 @@ public sealed partial class WriteAheadLog : IDisposable
             Synced = _synced,
             FirstLive = _firstLive,
             SegmentBytes = (uint)Current.Length,
-            BodyBytes = (uint)batch.Bytes,
+            BodyBytes = (uint)BodyBytesOf(batch),
             BodyCrc = batch.SealRecords(),
         };
-        _file!.Write(position.Offset, batch.Seal(header));
+        _file!.Write(position.Offset, _cipher is null ? batch.Seal(header) : _cipher.Encrypt(header, batch.Body));
         _periodBytes += header.End - Current.End;
         _unsyncedBytes += batch.Bytes;
         Current.End = (uint)header.End;
         _end = new WalPosition(Current.Sequence, Current.End);
     }
+
+    // An empty batch takes one sector with or without encryption.
+    private int BodyBytesOf(WalBatch batch) => batch.Bytes + (_cipher is null ? 0 : IRecordCipher.Overhead);
 
     private void SyncFiles()
     {

@@ -6,6 +6,7 @@ using Quorate.Cli;
 using Quorate.Client.Calls;
 using Quorate.Core;
 using Quorate.Doors;
+using Quorate.Node.Encryption;
 using Quorate.Recovery;
 using Quorate.Settings;
 using Quorate.StateMachines;
@@ -215,6 +216,7 @@ internal static class BackupCommand
     {
         var directory = new Argument<string>("directory") { Description = "The data directory of a stopped member." };
         Option<string?> to = To();
+        var keys = new EncryptionKeyOptions();
         var verb = new Verb(
             "export",
             "Write the data of a stopped member as a cluster backup. The command applies the member's whole log, names "
@@ -222,7 +224,7 @@ internal static class BackupCommand
             + "running, 12 if its files are damaged.",
             "quorate backup export ./default.quorate --to ./backups")
         {
-            directory, to,
+            directory, to, keys.File, keys.Command,
         };
         verb.SetAction((parsed, _) => Interruptible.RunAsync(async stop =>
         {
@@ -233,9 +235,11 @@ internal static class BackupCommand
                 throw new CliException(ExitCode.Usage, "--to is inside the data directory. Give a place outside it.");
             }
 
+            MasterKeys? masters = keys.Load(parsed);
             using IBackupStore store = OpenForCluster(place);
             Catalog catalog = DoorTable.Kinds.Catalog;
-            await WriteAsync(parsed, progress => StoppedMemberSource.ExportAsync(from, store, catalog, progress, stop));
+            await WriteAsync(
+                parsed, progress => StoppedMemberSource.ExportAsync(from, masters, store, catalog, progress, stop));
             return ExitCode.Ok;
         }));
         return verb;

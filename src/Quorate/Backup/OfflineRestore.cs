@@ -4,6 +4,7 @@ using System.Globalization;
 using Quorate.Cli;
 using Quorate.Core;
 using Quorate.Host;
+using Quorate.Node.Encryption;
 using Quorate.Replication;
 using Quorate.Settings;
 using Quorate.StateMachines;
@@ -132,9 +133,13 @@ internal sealed class OfflineRestore
         };
         NodeConfig config = ServerHost.NodeOptions(
             settings, start, catalog, ServerHost.PeerOptions(settings, tls: null)).Node;
+        var run = new RestoreRun(settings.DataDir, config, request.BumpRevision, stop)
+        {
+            EncryptionKeys = target.EncryptionKeys,
+        };
         IEnumerable<string> lines =
         [
-            .. new RestoreRun(settings.DataDir, config, request.BumpRevision, stop).Make(main, others),
+            .. run.Make(main, others),
             .. others.Prepend((Name: KeyspaceRules.DefaultName, Plan: main))
                 .SelectMany(one => Notes(one.Name, one.Plan, catalog)),
         ];
@@ -257,6 +262,9 @@ internal sealed class OfflineRestore
     /// <param name="Named">The sources of --keyspace-from.</param>
     internal sealed record Target(ServerSettings Settings, ImmutableArray<(string Name, string Source)> Named)
     {
+        /// <summary>The master keys with which its directory is encrypted; null if it is not.</summary>
+        public MasterKeys? EncryptionKeys { get; init; }
+
         /// <summary>Checks the directory before a whole cluster is read, which may take long.</summary>
         /// <exception cref="CliException">No directory was given, or it is not empty.</exception>
         public void DemandUsable()

@@ -2,6 +2,7 @@ using System.CommandLine;
 using Quorate.Cli;
 using Quorate.Client.Calls;
 using Quorate.Keyspaces;
+using Quorate.Node.Encryption;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Cluster;
 
@@ -75,6 +76,7 @@ internal sealed class RestoreCommand
     };
 
     private readonly EndpointsOption _endpoints = Common.ClusterEndpoints();
+    private readonly EncryptionKeyOptions _encryption = new();
     private readonly OfflineRestore _offline = new();
     private readonly Catalog _catalog;
 
@@ -115,6 +117,7 @@ internal sealed class RestoreCommand
         };
         verb.AddGroup("Options for a running cluster", OnlineOptions);
         verb.AddGroup("Options for a data directory", _offline.Options);
+        verb.AddGroup("Options for encryption at rest", _encryption.File, _encryption.Command);
         verb.Add(_endpoints);
         verb.SetAction((parsed, _) => Interruptible.RunAsync(stop => RunAsync(parsed, stop)));
         return verb;
@@ -134,11 +137,19 @@ internal sealed class RestoreCommand
         using var progress = new ProgressLine(error);
         bool isMember = request.Source is not null && StoppedMemberSource.IsDataDirectory(request.Source);
         if (isMember) { target?.DemandUsable(); }
+        MasterKeys? masters = _encryption.Load(parsed);
+        if (masters is not null && target is null && !isMember)
+        {
+            throw new CliException(
+                ExitCode.Usage, $"{KeysFile.Flag}-file and {KeysFile.Flag}-command apply only to data directories.");
+        }
+
+        target = target is null ? null : target with { EncryptionKeys = masters };
         DirectoryInfo? export = isMember ? Directory.CreateTempSubdirectory("quorate-restore-") : null;
         try
         {
             using ChosenBackup? backup =
-                export is not null ? await ExportAsync(request.Source!, export.FullName, progress, stop)
+                export is not null ? await ExportAsync(request.Source!, masters, export.FullName, progress, stop)
                 : request.Source is null ? null
                 : await OpenAsync(request.Source, parsed.GetValue(_id), stop);
             progress.Clear();
@@ -175,10 +186,10 @@ internal sealed class RestoreCommand
     }
 
     private async Task<ChosenBackup> ExportAsync(
-        string directory, string place, ProgressLine progress, CancellationToken stop)
+        string directory, MasterKeys? masters, string place, ProgressLine progress, CancellationToken stop)
     {
         var store = new DirectoryBackupStore(place);
-        return new(store, await StoppedMemberSource.ExportAsync(directory, store, _catalog, progress, stop));
+        return new(store, await StoppedMemberSource.ExportAsync(directory, masters, store, _catalog, progress, stop));
     }
 
     private async Task RestoreOnlineAsync(

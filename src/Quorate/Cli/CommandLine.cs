@@ -213,6 +213,11 @@ internal static class CommandLine
             error.WriteLine(e.Message);
             return (int)ExitCode.Integrity;
         }
+        catch (IOException e) when (e is Node.Encryption.MasterKeyException or Replication.WrongDataDirectoryException)
+        {
+            error.WriteLine(e.Message);
+            return (int)ExitCode.Precondition;
+        }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             error.WriteLine(VerbCalls.WithoutPrefix(e.Message));

@@ -2,6 +2,7 @@ using Quorate.Backup;
 using Quorate.Core;
 using Quorate.Doors;
 using Quorate.Node;
+using Quorate.Node.Encryption;
 using Quorate.Node.Files;
 using Quorate.Replication;
 using Quorate.StateMachines;
@@ -12,10 +13,12 @@ namespace Quorate.Doctor;
 internal static class ChunkAudit
 {
     /// <summary>Yields null or the damage for each file. The states come from a replay of the log on a copy.</summary>
-    /// <param name="files">The data directory.</param>
+    /// <param name="directory">The data directory.</param>
+    /// <param name="keys">Its data keys, if it is encrypted.</param>
     /// <param name="audit">Has found the rest of the directory intact.</param>
-    public static IEnumerable<string?> Run(RealFileSystem files, DirectoryAudit audit)
+    public static IEnumerable<string?> Run(RealFileSystem directory, DataKeys? keys, DirectoryAudit audit)
     {
+        IFileSystem files = keys?.Unlock(directory) ?? directory;
         Catalog catalog = DoorTable.Kinds.Catalog;
         (ShardId Shard, ReplicaId Self, IChunkLayout Layout)[] volumes =
         [
@@ -26,7 +29,7 @@ internal static class ChunkAudit
         ];
         if (volumes.Length == 0 || NodeCore.OwnerOf(files) is not { } owner) { yield break; }
 
-        using var copy = DirectoryCopy.Of(files.Root);
+        using var copy = DirectoryCopy.Of(directory.Root, keys);
         using var node = StoppedNode.Open(
             files, copy.Files, StoppedMemberSource.ConfigOf(owner, catalog), static work => new ThreadFiber(work),
             static _ => { }, new Dictionary<ShardId, LogEntry>());

@@ -1,5 +1,7 @@
 using System.Diagnostics;
+using Quorate.Core;
 using Quorate.Host;
+using Quorate.Node.Encryption;
 using Quorate.Node.Files;
 using Quorate.Replication;
 
@@ -15,16 +17,30 @@ internal static class DamageChecks
     private const int MaxFindings = 20;
 
     /// <summary>Reads the directory, and reports each damaged file.</summary>
-    public static List<Finding> All(string root, TimeSpan time)
+    public static List<Finding> All(string root, TimeSpan time, MasterKeys? masters = null)
     {
         var files = new RealFileSystem(root);
+        DataKeys? keys;
+        try
+        {
+            keys = KeysFile.Check(files, masters);
+        }
+        catch (WrongDataDirectoryException e)
+        {
+            return [Finding.Problem(Check, e.Message, "the server does not start", "give the member's own settings")];
+        }
+        catch (CorruptFileException e)
+        {
+            return [Judge(new(e.Message, IsInStore: false), DirectoryCheck.HasMetPeers(root))];
+        }
+
         long start = Stopwatch.GetTimestamp();
         bool IsOver() => Stopwatch.GetElapsedTime(start) >= time;
-        var audit = new DirectoryAudit(files, IsOver);
+        var audit = new DirectoryAudit(keys?.Unlock(files) ?? files, IsOver);
         bool isComplete = audit.Run();
         bool hasPeers = DirectoryCheck.HasMetPeers(root);
         List<Finding> findings = [.. audit.Damage.Select(damage => Judge(damage, hasPeers))];
-        if (isComplete && findings.Count == 0) { isComplete = CheckChunks(files, audit, IsOver, findings); }
+        if (isComplete && findings.Count == 0) { isComplete = CheckChunks(files, keys, audit, IsOver, findings); }
         if (findings.Count > MaxFindings)
         {
             string more = $"{findings.Count - MaxFindings} more files are damaged";
@@ -47,11 +63,11 @@ internal static class DamageChecks
 
     // Returns false if the time was too short.
     private static bool CheckChunks(
-        RealFileSystem files, DirectoryAudit audit, Func<bool> isOver, List<Finding> findings)
+        RealFileSystem files, DataKeys? keys, DirectoryAudit audit, Func<bool> isOver, List<Finding> findings)
     {
         try
         {
-            foreach (string? damage in ChunkAudit.Run(files, audit))
+            foreach (string? damage in ChunkAudit.Run(files, keys, audit))
             {
                 if (damage is not null)
                 {

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using Quorate.Core;
+using Quorate.Node.Encryption;
 using Quorate.Node.Files;
 using Quorate.Replication;
 
@@ -18,7 +19,8 @@ internal static class DiskChecks
     /// <summary>The directory's state, and the disk's.</summary>
     /// <param name="path">The data directory; need not exist.</param>
     /// <param name="verifyTime">How long to read tables. Default: <see cref="DamageChecks.DefaultTime"/>.</param>
-    public static IEnumerable<Finding> All(string path, TimeSpan? verifyTime = null)
+    /// <param name="masters">The master keys of an encrypted directory.</param>
+    public static IEnumerable<Finding> All(string path, TimeSpan? verifyTime = null, MasterKeys? masters = null)
     {
         string root = Path.GetFullPath(path);
         if (RealFileSystem.Objection(root) is { } objection)
@@ -30,7 +32,11 @@ internal static class DiskChecks
             yield break;
         }
 
-        foreach (Finding finding in State(root, verifyTime ?? DamageChecks.DefaultTime)) { yield return finding; }
+        foreach (Finding finding in State(root, verifyTime ?? DamageChecks.DefaultTime, masters))
+        {
+            yield return finding;
+        }
+
         string existing = Existing(root);
         DiskSpace? space = Measure(() => new RealFileSystem(existing).Space());
         if (space is { } room) { yield return Room(existing, room); }
@@ -90,7 +96,7 @@ internal static class DiskChecks
             : Finding.Ok("disk-inodes", what);
     }
 
-    private static List<Finding> State(string root, TimeSpan verifyTime)
+    private static List<Finding> State(string root, TimeSpan verifyTime, MasterKeys? masters)
     {
         const string Check = "data-directory";
         if (!Directory.Exists(root))
@@ -122,7 +128,7 @@ internal static class DiskChecks
             return
             [
                 Finding.Ok(Check, $"{root} holds {bytes >> 20} MiB of a stopped server"),
-                .. hasData ? DamageChecks.All(root, verifyTime) : [],
+                .. hasData ? DamageChecks.All(root, verifyTime, masters) : [],
             ];
         }
         catch (DataDirectoryInUseException e)

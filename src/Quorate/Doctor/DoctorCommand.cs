@@ -4,6 +4,7 @@ using Quorate.Auth;
 using Quorate.Cli;
 using Quorate.Client.Calls;
 using Quorate.Host;
+using Quorate.Node.Encryption;
 using Quorate.Node.Files;
 using Quorate.Settings;
 
@@ -71,16 +72,33 @@ internal static class DoctorCommand
     public static async Task<List<Finding>> ExamineAsync(
         ServerSettings settings, IReadOnlyCollection<string> problems, TimeSpan? verifyTime = null)
     {
+        Finding? encryption = CheckKeys(settings, out MasterKeys? masters);
         List<Finding> findings =
         [
             MachineChecks.Files(OpenFiles.Count().Most), MachineChecks.Memory(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes), MachineChecks.Clock(),
-            .. DiskChecks.All(settings.DataDir, verifyTime), .. SettingChecks.Settings(settings, problems),
+            .. DiskChecks.All(settings.DataDir, verifyTime, masters), .. SettingChecks.Settings(settings, problems),
         ];
+        if (encryption is not null) { findings.Add(encryption); }
         if (problems.Count > 0) { return findings; }
         findings.AddRange(SettingChecks.Machine(settings, IsRunning(findings)));
         findings.AddRange(SettingChecks.Certificates(settings, DateTimeOffset.UtcNow));
         findings.AddRange(await SettingChecks.PeersAsync(settings));
         return findings;
+    }
+
+    // Returns null if the settings name no keys.
+    private static Finding? CheckKeys(ServerSettings settings, out MasterKeys? masters)
+    {
+        masters = null;
+        try
+        {
+            masters = ServerEncryption.LoadKeys(settings);
+            return masters is null ? null : Finding.Ok("encryption", $"the current master key is {masters.Current}");
+        }
+        catch (MasterKeyException e)
+        {
+            return Finding.Problem("encryption", e.Message, "the server does not start", "correct the key's source");
+        }
     }
 
     private static bool IsRunning(List<Finding> findings) => findings.Exists(

@@ -77,6 +77,7 @@ internal static class StartCommand
             if (parsed.GetValue(check))
             {
                 SettingsCheck.Write(settings, parsed.InvocationConfiguration.Output, error);
+                _ = ServerEncryption.LoadKeys(settings);
                 return (int)ExitCode.Ok;
             }
 

@@ -2,6 +2,7 @@ using System.CommandLine;
 using Quorate.Cli;
 using Quorate.Core;
 using Quorate.Doors;
+using Quorate.Node.Encryption;
 using Quorate.Node.Files;
 using Quorate.Storage.Engine;
 
@@ -24,19 +25,21 @@ internal static class InspectCommand
         var path = new Argument<string>("path") { Description = "A data directory, or its 'wal' subdirectory." };
         var records = new Option<bool>("--records") { Description = "Also print each record." };
         Option<string> format = Common.Format();
+        var keys = new EncryptionKeyOptions();
         var verb = new Verb(
             "wal", "Print the segments and batches of the write-ahead log (WAL), and whether a server would accept it.",
             "quorate inspect wal ./default.quorate", "quorate inspect wal ./default.quorate --records --format json")
         {
-            path, records, format,
+            path, records, format, keys.File, keys.Command,
         };
         verb.SetAction(parsed =>
         {
             string directory = Existing(parsed.GetValue(path)!);
             if (Directory.Exists(Path.Combine(directory, "wal"))) { directory = Path.Combine(directory, "wal"); }
+            IFileSystem files = Open(Path.GetDirectoryName(directory)!, keys.Load(parsed));
             using IDisposable? held = Hold(Path.GetDirectoryName(directory)!);
             var writer = new WalOutput(parsed.InvocationConfiguration.Output, Common.IsJson(parsed, format), parsed.GetValue(records));
-            return (int)writer.Write(new RealFileSystem(Path.GetDirectoryName(directory)!), Path.GetFileName(directory));
+            return (int)writer.Write(files, Path.GetFileName(directory));
         });
         return verb;
     }
@@ -49,17 +52,18 @@ internal static class InspectCommand
         };
         var records = new Option<bool>("--records") { Description = "Also print each record." };
         Option<string> format = Common.Format();
+        var keys = new EncryptionKeyOptions();
         var verb = new Verb(
             "sst", "Print a table's properties and blocks, and verify its checksums.",
             "quorate inspect sst ./default.quorate/shards/1/gen-000001/0000000000000001.sst --records")
         {
-            path, records, format,
+            path, records, format, keys.File, keys.Command,
         };
         verb.SetAction(parsed =>
         {
             bool isJson = Common.IsJson(parsed, format);
             TextWriter output = parsed.InvocationConfiguration.Output;
-            (RealFileSystem files, string name) = ExistingFile(parsed.GetValue(path)!);
+            (IFileSystem files, string name) = ExistingFile(parsed.GetValue(path)!, keys.Load(parsed));
             if (ValueInspector.IsName(name)) { return (int)EngineOutput.Values(output, ValueInspector.Inspect(files, name), isJson); }
             TableReport report = TableInspector.Inspect(
                 files, name, parsed.GetValue(records) ? record => EngineOutput.Record(output, record, isJson) : null);
@@ -72,15 +76,16 @@ internal static class InspectCommand
     {
         var path = new Argument<string>("path") { Description = "The MANIFEST file of a shard's storage engine." };
         Option<string> format = Common.Format();
+        var keys = new EncryptionKeyOptions();
         var verb = new Verb(
             "manifest", "Print the edits in a manifest and the resulting tables.",
             "quorate inspect manifest ./default.quorate/shards/1/gen-000001/MANIFEST")
         {
-            path, format,
+            path, format, keys.File, keys.Command,
         };
         verb.SetAction(parsed =>
         {
-            (RealFileSystem files, string name) = ExistingFile(parsed.GetValue(path)!);
+            (IFileSystem files, string name) = ExistingFile(parsed.GetValue(path)!, keys.Load(parsed));
             return (int)EngineOutput.Manifest(
                 parsed.InvocationConfiguration.Output, ManifestInspector.Inspect(files, name), Common.IsJson(parsed, format));
         });
@@ -109,12 +114,27 @@ internal static class InspectCommand
         return verb;
     }
 
-    private static (RealFileSystem Files, string Name) ExistingFile(string path)
+    private static (IFileSystem Files, string Name) ExistingFile(string path, MasterKeys? masters)
     {
         string full = Path.GetFullPath(path);
         return File.Exists(full)
-            ? (new RealFileSystem(Path.GetDirectoryName(full)!), Path.GetFileName(full))
+            ? (Open(Path.GetDirectoryName(full)!, masters), Path.GetFileName(full))
             : throw new CliException(ExitCode.Precondition, $"there is no file {path}");
+    }
+
+    // The data keys are in the nearest data directory at or above the files.
+    private static IFileSystem Open(string directory, MasterKeys? masters)
+    {
+        var files = new RealFileSystem(directory);
+        string? root = directory;
+        while (root is not null && !Directory.Exists(Path.Combine(root, "shards")))
+        {
+            root = Path.GetDirectoryName(root);
+        }
+
+        if (root is not null) { return KeysFile.Read(new RealFileSystem(root), masters)?.Unlock(files) ?? files; }
+        return masters is null ? files : throw new CliException(
+            ExitCode.Precondition, $"{directory} is not in a data directory, which has the data keys for its files");
     }
 
     private static string Existing(string path)

@@ -14,6 +14,6 @@ internal static partial class PlantedBugs
         .. InCommands, .. InReplicaReads, .. InLevels, .. InSnapshots, .. InWal, .. InEngine, .. InMachine, .. InLeaseClock, .. InLeases,
         .. InWatches, .. InChanges, .. InMembers, .. InPlacements, .. InSplits, .. InUsers, .. InRedis, .. InKafka, .. InOrder, .. InKafkaGroups, .. InRouting,
         .. InReadiness, .. InRecovery, .. InBackups, .. InS3, .. InTransactions, .. InTables, .. InSites,
-        .. InQueues, .. InLoops,
+        .. InQueues, .. InLoops, .. InEncryption,
     ];
 }

@@ -1,4 +1,7 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
 using Microsoft.Win32.SafeHandles;
+using Quorate.Node.Encryption;
 
 namespace Quorate.Redis.Verbs;
 
@@ -31,7 +34,7 @@ internal sealed class Spool(long pieceBytes = 64 * 1024 * 1024) : IDisposable
             lock (_lock) { _pieces.Enqueue(_last); }
         }
 
-        RandomAccess.Write(_last.File, bytes, _last.Written);
+        _last.Append(bytes);
         lock (_lock)
         {
             _last.Written += bytes.Length;
@@ -65,7 +68,6 @@ internal sealed class Spool(long pieceBytes = 64 * 1024 * 1024) : IDisposable
     public int Read(Span<byte> to)
     {
         Piece piece;
-        int count;
         lock (_lock)
         {
             while (true)
@@ -76,16 +78,14 @@ internal sealed class Spool(long pieceBytes = 64 * 1024 * 1024) : IDisposable
                     break;
                 }
 
-                if (_pieces.Count > 1) { _pieces.Dequeue().File.Dispose(); }
+                if (_pieces.Count > 1) { _pieces.Dequeue().Dispose(); }
                 else if (_failure is not null) { throw _failure; }
                 else if (_isEnded) { return 0; }
                 else { Monitor.Wait(_lock); }
             }
-
-            count = (int)Math.Min(to.Length, piece.Written - piece.Read);
         }
 
-        count = RandomAccess.Read(piece.File, to[..count], piece.Read);
+        int count = piece.Take(to);
         lock (_lock) { piece.Read += count; }
         return count;
     }
@@ -95,23 +95,77 @@ internal sealed class Spool(long pieceBytes = 64 * 1024 * 1024) : IDisposable
     {
         lock (_lock)
         {
-            foreach (Piece piece in _pieces) { piece.File.Dispose(); }
+            foreach (Piece piece in _pieces) { piece.Dispose(); }
         }
     }
 
-    private sealed class Piece
+    // The file consists of records, each a length and encrypted bytes. Its key exists only in memory.
+    private sealed class Piece : IDisposable
     {
+        private const int MaxRecordBytes = 64 * 1024;
+        private const int HeadBytes = sizeof(int) + FileKey.Overhead;
+
+        private readonly FileKey _key = new([], RandomNumberGenerator.GetBytes(32));
+        private readonly byte[] _output = new byte[HeadBytes + MaxRecordBytes];
+        private readonly byte[] _input = new byte[HeadBytes + MaxRecordBytes];
+        private readonly SafeFileHandle _file;
+        private Memory<byte> _decrypted;
+        private long _writeOffset;
+        private long _readOffset;
+
         public Piece()
         {
             string path = Path.Combine(Path.GetTempPath(), Path.GetRandomFileName());
-            File = System.IO.File.OpenHandle(path, FileMode.CreateNew, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete);
-            System.IO.File.Delete(path); // It lives as long as it is open, so that nothing is left behind however we end.
+            _file = File.OpenHandle(
+                path, FileMode.CreateNew, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete);
+            File.Delete(path); // It lives as long as it is open, so that nothing is left behind however we end.
         }
-
-        public SafeFileHandle File { get; }
 
         public long Written { get; set; }
 
         public long Read { get; set; }
+
+        public void Append(ReadOnlySpan<byte> bytes)
+        {
+            Span<byte> nonce = stackalloc byte[FileKey.NonceBytes];
+            while (!bytes.IsEmpty)
+            {
+                int count = Math.Min(bytes.Length, MaxRecordBytes);
+                Span<byte> record = _output.AsSpan(0, HeadBytes + count);
+                BinaryPrimitives.WriteInt32LittleEndian(record, count);
+                RandomNumberGenerator.Fill(nonce);
+                _key.Encrypt(nonce, bytes[..count], [], record[sizeof(int)..]);
+                RandomAccess.Write(_file, record, _writeOffset);
+                _writeOffset += record.Length;
+                bytes = bytes[count..];
+            }
+        }
+
+        // The caller knows that unread bytes exist.
+        public int Take(Span<byte> to)
+        {
+            if (_decrypted.IsEmpty) { _decrypted = ReadRecord(); }
+            int count = Math.Min(to.Length, _decrypted.Length);
+            _decrypted.Span[..count].CopyTo(to);
+            _decrypted = _decrypted[count..];
+            return count;
+        }
+
+        public void Dispose()
+        {
+            _file.Dispose();
+            _key.Dispose();
+        }
+
+        private Memory<byte> ReadRecord()
+        {
+            RandomAccess.Read(_file, _input.AsSpan(0, sizeof(int)), _readOffset);
+            int count = Math.Clamp(BinaryPrimitives.ReadInt32LittleEndian(_input), 0, MaxRecordBytes);
+            Span<byte> record = _input.AsSpan(0, HeadBytes + count);
+            _readOffset += RandomAccess.Read(_file, record, _readOffset);
+            return _key.TryDecrypt(record[sizeof(int)..], [], record[HeadBytes..])
+                ? _input.AsMemory(HeadBytes, count)
+                : throw new IOException("a temporary file is damaged; check the disk of TMPDIR");
+        }
     }
 }

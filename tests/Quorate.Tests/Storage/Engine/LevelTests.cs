@@ -132,5 +132,5 @@ public sealed class LevelTests
         }
     }
 
-    private static ManifestContent Read(SimDisk disk) => ManifestContent.Parse(ManifestContent.ReadFile(disk, "shard/MANIFEST"), "shard/MANIFEST");
+    private static ManifestContent Read(SimDisk disk) => ManifestContent.Read(disk, "shard/MANIFEST");
 }

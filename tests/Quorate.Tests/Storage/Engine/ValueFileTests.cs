@@ -37,6 +37,21 @@ public sealed class ValueFileTests
         Assert.Equal(40 * 50, ReadAll(engine));
     }
 
+    [Fact]
+    public void A_header_that_the_disk_refuses_to_read_twice_is_damaged()
+    {
+        var disk = new SimDisk();
+        Filled(disk, streams: 2, rows: 10).Dispose();
+        string path = disk.Files().First(static name => name.EndsWith(".val", StringComparison.Ordinal));
+        string directory = path[..path.LastIndexOf('/')];
+        int refusals = 1;
+        disk.Fault = io => io.Kind == SimIoKind.Read && io.Path == path && refusals-- > 0 ? DiskFault.Failed : null;
+        Assert.Throws<DiskException>(() => StorageEngine.Open(disk, directory, Small, Keys));
+        refusals = int.MaxValue;
+        var damage = Assert.Throws<CorruptFileException>(() => StorageEngine.Open(disk, directory, Small, Keys));
+        Assert.Equal(path, damage.FilePath);
+    }
+
     // Goal: what a deleted range had in value files goes as soon as no view holds it, and nothing else does.
     [Fact]
     public void A_deleted_range_gives_its_space_back()

@@ -6,7 +6,7 @@ using Xunit;
 namespace Quorate.Tests.Storage.Wal;
 
 /// <summary>Whatever the disk does, what was synced is there afterwards, and nothing is there that was not written.</summary>
-public sealed class WalCrashTests
+public class WalCrashTests
 {
     private static readonly WalOptions Small = new() { SegmentBytes = 16 * 1024, SpareSegments = 1, MaxSegmentsBehind = 2 };
 
@@ -22,7 +22,7 @@ public sealed class WalCrashTests
         long cut = 1;
         while (true)
         {
-            var run = new Run(seed: 7);
+            var run = new Run(seed: 7, FilesOf);
             run.Disk.CrashAtChange = cut;
             if (run.UntilStopped(batches: 60)) { break; }
             run.AssertRecovers(new Prng((ulong)cut), OutcomeOf(outcome));
@@ -41,14 +41,14 @@ public sealed class WalCrashTests
         {
             for (long second = 1; ; second++)
             {
-                var run = new Run(seed: 11);
+                var run = new Run(seed: 11, FilesOf);
                 run.Disk.CrashAtChange = first;
                 Assert.False(run.UntilStopped(batches: 60));
                 run.Disk.Crash(new Prng((ulong)first), OutcomeOf(outcome));
                 run.Disk.CrashAtChange = run.Disk.Changes + second;
                 try
                 {
-                    WriteAheadLog.Open(run.Disk, "wal", Small, out _).Dispose();
+                    WriteAheadLog.Open(run.Files, "wal", Small, out _).Dispose();
                     break;
                 }
                 catch (SimCrashException)
@@ -67,7 +67,7 @@ public sealed class WalCrashTests
         long failing = 1;
         while (true)
         {
-            var run = new Run(seed: 5);
+            var run = new Run(seed: 5, FilesOf);
             run.Disk.FailAtEvent = failing;
             bool stopped = !run.UntilStopped(batches: 80);
             if (run.Disk.Events < failing) { break; }
@@ -87,7 +87,7 @@ public sealed class WalCrashTests
         for (ulong seed = 1; seed <= 60; seed++)
         {
             var random = new Prng(seed);
-            var run = new Run(seed);
+            var run = new Run(seed, FilesOf);
             for (int life = 0; life < 6; life++, lives++)
             {
                 switch (random.Below(3))
@@ -113,7 +113,8 @@ public sealed class WalCrashTests
         for (ulong seed = 0; seed < 40; seed++)
         {
             var disk = new SimDisk();
-            WriteAheadLog log = WriteAheadLog.Open(disk, "wal", Small, out _);
+            IFileSystem files = FilesOf(disk);
+            WriteAheadLog log = WriteAheadLog.Open(files, "wal", Small, out _);
             var model = new WalModel();
             var states = new List<string> { model.Text() };
             var batch = new WalBatch();
@@ -126,7 +127,7 @@ public sealed class WalCrashTests
             }
 
             disk.Crash(new Prng(seed), SimCrash.Mixed);
-            log = WriteAheadLog.Open(disk, "wal", Small, out WalRecovery recovery);
+            log = WriteAheadLog.Open(files, "wal", Small, out WalRecovery recovery);
             string found = WalModel.Text(recovery);
             Assert.Contains(found, states);
             if (recovery.TornBytes > 0) { dropped++; }
@@ -139,7 +140,7 @@ public sealed class WalCrashTests
             log.Write(batch);
             log.Sync();
             disk.Crash();
-            Assert.Equal(after.Text(), WalModel.Text(WriteAheadLog.Read(disk, "wal")));
+            Assert.Equal(after.Text(), WalModel.Text(WriteAheadLog.Read(files, "wal")));
         }
 
         Assert.True(dropped > 10, $"only {dropped} torn tails");
@@ -150,7 +151,8 @@ public sealed class WalCrashTests
     public void A_disk_that_takes_no_new_file_is_full_and_the_log_goes_on()
     {
         var disk = new SimDisk();
-        WriteAheadLog log = WriteAheadLog.Open(disk, "wal", Small, out _);
+        IFileSystem files = FilesOf(disk);
+        WriteAheadLog log = WriteAheadLog.Open(files, "wal", Small, out _);
         disk.Fault = io => io.Kind == SimIoKind.Create ? DiskFault.Full : null;
         Assert.Equal(DiskFault.Full, Assert.Throws<DiskException>(log.PrepareNext).Fault);
         disk.Fault = null;
@@ -162,14 +164,15 @@ public sealed class WalCrashTests
         log.Sync();
         log.PrepareNext();
         disk.Crash();
-        Assert.Equal(model.Text(), WalModel.Text(WriteAheadLog.Read(disk, "wal")));
+        Assert.Equal(model.Text(), WalModel.Text(WriteAheadLog.Read(files, "wal")));
     }
 
     [Fact]
     public void A_full_disk_while_preparing_is_not_final_and_a_prepared_log_still_takes_writes()
     {
         var disk = new SimDisk();
-        WriteAheadLog log = WriteAheadLog.Open(disk, "wal", Small, out _);
+        IFileSystem files = FilesOf(disk);
+        WriteAheadLog log = WriteAheadLog.Open(files, "wal", Small, out _);
         var model = new WalModel();
         var batch = new WalBatch();
         disk.QuotaBytes = disk.UsedBytes() + 100;
@@ -185,25 +188,27 @@ public sealed class WalCrashTests
         for (ulong i = 2; i <= 25; i++)
         {
             batch.Clear();
-            model.Entry(batch, 1, i, 1, new byte[900]);
+            model.Entry(batch, 1, i, 1, new byte[800]);
             log.Write(batch);
             log.Sync();
         }
 
         disk.Crash();
-        Assert.Equal(model.Text(), WalModel.Text(WriteAheadLog.Read(disk, "wal")));
+        Assert.Equal(model.Text(), WalModel.Text(WriteAheadLog.Read(files, "wal")));
     }
 
     [Fact]
     public void A_full_disk_while_writing_is_final_and_loses_nothing_that_was_synced()
     {
-        var run = new Run(seed: 3);
+        var run = new Run(seed: 3, FilesOf);
         run.Disk.QuotaBytes = 40_000;
         Assert.False(run.UntilStopped(batches: 500));
         run.AssertUnusable();
         run.Disk.QuotaBytes = long.MaxValue;
         run.AssertRecovers(new Prng(1), SimCrash.LoseUnsynced);
     }
+
+    private protected virtual IFileSystem FilesOf(SimDisk disk) => disk;
 
     private static SimCrash OutcomeOf(string name) => name switch
     {
@@ -213,7 +218,7 @@ public sealed class WalCrashTests
     };
 
     /// <summary>A seeded use of a log that knows which states a crash may leave.</summary>
-    private sealed class Run(ulong seed)
+    private sealed class Run(ulong seed, Func<SimDisk, IFileSystem> filesOf)
     {
         private readonly Prng _random = new(seed * 31);
         private readonly List<WalModel> _allowed = [new()]; // The synced state first, then each written after it.
@@ -223,12 +228,14 @@ public sealed class WalCrashTests
 
         public SimDisk Disk { get; } = new();
 
+        public IFileSystem Files => field ??= filesOf(Disk);
+
         /// <summary>True if the disk let all of it happen.</summary>
         public bool UntilStopped(int batches)
         {
             try
             {
-                _log ??= WriteAheadLog.Open(Disk, "wal", Small, out _);
+                _log ??= WriteAheadLog.Open(Files, "wal", Small, out _);
                 for (int i = 0; i < batches; i++) { WriteOne(); }
                 return true;
             }
@@ -253,7 +260,7 @@ public sealed class WalCrashTests
         public void AssertRecovers(Prng random, SimCrash outcome)
         {
             Disk.Crash(random, outcome);
-            string read = Disk.Exists("wal") ? WalModel.Text(WriteAheadLog.Read(Disk, "wal")) : "";
+            string read = Disk.Exists("wal") ? WalModel.Text(WriteAheadLog.Read(Files, "wal")) : "";
             Reopen(mustBeLast: false);
             Assert.Equal(read, _workload.Model.Text());
             Disk.Crash(random, outcome);
@@ -264,7 +271,7 @@ public sealed class WalCrashTests
         private void Reopen(bool mustBeLast)
         {
             _log = null;
-            _log = WriteAheadLog.Open(Disk, "wal", Small, out WalRecovery recovery);
+            _log = WriteAheadLog.Open(Files, "wal", Small, out WalRecovery recovery);
             string found = WalModel.Text(recovery);
             int at = _allowed.FindLastIndex(model => model.Text() == found);
             Assert.True(at >= 0, $"recovered a state that never was, or not the synced one:\n{found}");
@@ -313,4 +320,10 @@ public sealed class WalCrashTests
             }
         }
     }
+}
+
+/// <summary>The same with encrypted batches.</summary>
+public sealed class EncryptedWalCrashTests : WalCrashTests
+{
+    private protected override IFileSystem FilesOf(SimDisk disk) => EncryptedDisk.Of(disk);
 }

@@ -18,11 +18,14 @@ public sealed class WalDamageTests
     // Of each flipped bit: the same content; or, where no later header says that the batch was synced, the content without
     // it; or a refusal. Never other content.
     [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void A_flipped_bit_is_told_or_does_no_harm(bool cleanStop)
+    [InlineData(true, false)]
+    [InlineData(false, false)]
+    [InlineData(true, true)]
+    [InlineData(false, true)]
+    public void A_flipped_bit_is_told_or_does_no_harm(bool cleanStop, bool isEncrypted)
     {
-        long end = WriteLog(batches: 3, cleanStop);
+        IFileSystem files = isEncrypted ? EncryptedDisk.Of(_disk) : _disk;
+        long end = WriteLog(batches: 3, cleanStop, files);
         int same = 0;
         int told = 0;
         int shorter = 0;
@@ -31,7 +34,7 @@ public sealed class WalDamageTests
             _disk.FlipBit(First, bit);
             try
             {
-                string found = WalModel.Text(WriteAheadLog.Read(_disk, "wal"));
+                string found = WalModel.Text(WriteAheadLog.Read(files, "wal"));
                 if (found == _states[^1]) { same++; }
                 else
                 {
@@ -52,7 +55,7 @@ public sealed class WalDamageTests
 
         Assert.True(told > 3000 && same > 3000, $"{told} told, {same} without harm");
         Assert.Equal(cleanStop, shorter == 0);
-        Assert.Equal(_states[^1], WalModel.Text(WriteAheadLog.Read(_disk, "wal")));
+        Assert.Equal(_states[^1], WalModel.Text(WriteAheadLog.Read(files, "wal")));
     }
 
     // A segment has its full length before it has its name, so no crash explains a shorter file.
@@ -302,16 +305,18 @@ public sealed class WalDamageTests
     }
 
     // Batches of one sector each, in the first segment, each synced; returns where the last one ends.
-    private long WriteLog(int batches, bool cleanStop)
+    private long WriteLog(int batches, bool cleanStop, IFileSystem? files = null)
     {
-        WriteAheadLog log = WriteAheadLog.Open(_disk, "wal", Small, out _);
+        files ??= _disk;
+        int payload = files.IsEncrypted ? 350 - IRecordCipher.Overhead : 350; // A batch takes one sector.
+        WriteAheadLog log = WriteAheadLog.Open(files, "wal", Small, out _);
         var model = new WalModel();
         var batch = new WalBatch();
         for (int i = 1; i <= batches; i++)
         {
             batch.Clear();
             model.HardState(batch, 1, (ulong)i, 3, 0);
-            model.Entry(batch, 1, (ulong)i, (ulong)i, Enumerable.Repeat((byte)i, 350).ToArray());
+            model.Entry(batch, 1, (ulong)i, (ulong)i, Enumerable.Repeat((byte)i, payload).ToArray());
             log.Write(batch);
             log.Sync();
             _states.Add(model.Text());

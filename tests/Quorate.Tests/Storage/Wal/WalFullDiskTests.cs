@@ -6,13 +6,15 @@ using Xunit;
 namespace Quorate.Tests.Storage.Wal;
 
 /// <summary>A log opens on a disk without a free byte, as often as it is asked to, and keeps its promises.</summary>
-public sealed class WalFullDiskTests
+public class WalFullDiskTests
 {
     // The segments grow from 16 KiB, so they differ in length as those of a real member do.
     private static readonly WalOptions Growing = new() { SegmentBytes = 1024 * 1024, MaxSegmentsBehind = 3 };
 
     private readonly SimDisk _disk = new();
     private readonly WalModel _model = new();
+
+    private IFileSystem Files => field ??= FilesOf(_disk);
 
     [Theory]
     [InlineData(true, true)]
@@ -34,7 +36,7 @@ public sealed class WalFullDiskTests
         }
 
         _disk.Crash();
-        Assert.Equal(_model.Text(), WalModel.Text(WriteAheadLog.Read(_disk, "wal")));
+        Assert.Equal(_model.Text(), WalModel.Text(WriteAheadLog.Read(Files, "wal")));
     }
 
     [Fact]
@@ -45,7 +47,7 @@ public sealed class WalFullDiskTests
         _disk.QuotaBytes = _disk.UsedBytes() + (48 * 1024);
         while (_disk.QuotaBytes - _disk.UsedBytes() >= 16 * 1024) { Append(log); }
         _disk.Crash();
-        Assert.Equal(_model.Text(), WalModel.Text(WriteAheadLog.Read(_disk, "wal")));
+        Assert.Equal(_model.Text(), WalModel.Text(WriteAheadLog.Read(Files, "wal")));
     }
 
     [Fact]
@@ -67,7 +69,7 @@ public sealed class WalFullDiskTests
         Assert.Equal(1, log.Segments);
         Assert.True(_disk.UsedBytes() < _disk.QuotaBytes);
         _disk.Crash();
-        Assert.Equal(_model.Text(), WalModel.Text(WriteAheadLog.Read(_disk, "wal")));
+        Assert.Equal(_model.Text(), WalModel.Text(WriteAheadLog.Read(Files, "wal")));
     }
 
     // New batches of the same length end where the dropped ones began. A second power cut comes at each change.
@@ -78,25 +80,26 @@ public sealed class WalFullDiskTests
         for (ulong seed = 0; seed < 200; seed++)
         {
             var disk = new SimDisk();
-            WriteAheadLog log = WriteAheadLog.Open(disk, "wal", Growing, out _);
+            IFileSystem files = FilesOf(disk);
+            WriteAheadLog log = WriteAheadLog.Open(files, "wal", Growing, out _);
             for (ulong index = 1; index <= 6; index++) { log.Write(Entry(index, term: 1)); }
             disk.Crash(new Prng(seed), SimCrash.Mixed);
             disk.QuotaBytes = disk.UsedBytes();
             disk.CrashAtChange = disk.Changes + 1 + (long)(seed % 12);
-            try { WriteAheadLog.Open(disk, "wal", Growing, out _); }
+            try { WriteAheadLog.Open(files, "wal", Growing, out _); }
             catch (SimCrashException) { disk.Crash(new Prng(seed), SimCrash.Mixed); }
             disk.CrashAtChange = null;
             disk.Exit();
-            torn += seed % 12 < 4 && WriteAheadLog.Read(disk, "wal").TornBytes > 0 ? 1 : 0;
+            torn += seed % 12 < 4 && WriteAheadLog.Read(files, "wal").TornBytes > 0 ? 1 : 0;
 
-            log = WriteAheadLog.Open(disk, "wal", Growing, out WalRecovery recovery);
+            log = WriteAheadLog.Open(files, "wal", Growing, out WalRecovery recovery);
             int kept = recovery.Shards.Sum(shard => shard.Entries.Length);
             log.Write(Entry((ulong)kept + 1, term: 2));
             log.Sync();
             disk.Crash();
             Assert.Equal(
                 [.. Enumerable.Repeat(1UL, kept), 2UL],
-                WriteAheadLog.Read(disk, "wal").Shards.Single().Entries.Select(entry => entry.Term.Value));
+                WriteAheadLog.Read(files, "wal").Shards.Single().Entries.Select(entry => entry.Term.Value));
         }
 
         Assert.True(torn > 10, $"only {torn} torn tails");
@@ -116,11 +119,13 @@ public sealed class WalFullDiskTests
         _disk.Exit();
         _disk.QuotaBytes = _disk.UsedBytes();
 
-        Assert.Throws<DiskException>(() => WriteAheadLog.Open(_disk, "wal", Growing, out _));
+        Assert.Throws<DiskException>(() => WriteAheadLog.Open(Files, "wal", Growing, out _));
         Append(Open());
         _disk.Crash();
-        Assert.Equal(_model.Text(), WalModel.Text(WriteAheadLog.Read(_disk, "wal")));
+        Assert.Equal(_model.Text(), WalModel.Text(WriteAheadLog.Read(Files, "wal")));
     }
+
+    private protected virtual IFileSystem FilesOf(SimDisk disk) => disk;
 
     private static WalBatch Entry(ulong index, ulong term)
     {
@@ -131,7 +136,7 @@ public sealed class WalFullDiskTests
 
     private WriteAheadLog Open()
     {
-        WriteAheadLog log = WriteAheadLog.Open(_disk, "wal", Growing, out WalRecovery recovery);
+        WriteAheadLog log = WriteAheadLog.Open(Files, "wal", Growing, out WalRecovery recovery);
         Assert.Equal(_model.Text(), WalModel.Text(recovery));
         return log;
     }
@@ -143,4 +148,10 @@ public sealed class WalFullDiskTests
         log.Write(batch);
         log.Sync();
     }
+}
+
+/// <summary>The same with encrypted batches.</summary>
+public sealed class EncryptedWalFullDiskTests : WalFullDiskTests
+{
+    private protected override IFileSystem FilesOf(SimDisk disk) => EncryptedDisk.Of(disk);
 }

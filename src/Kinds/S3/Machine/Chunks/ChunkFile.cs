@@ -43,14 +43,14 @@ public static class ChunkFile
     public static ChunkHeader? ReadHeader(IFile file, ChunkId id)
     {
         Span<byte> bytes = stackalloc byte[ChunkHeader.MaxBytes];
-        return ChunkHeader.Read(bytes[..file.Read(0, bytes)]) is { } header && header.Id == id ? header : null;
+        return ChunkHeader.Read(bytes[..Read(file, 0, bytes)]) is { } header && header.Id == id ? header : null;
     }
 
     /// <summary>Reads whole blocks, and returns the number of bytes before the first damaged one.</summary>
     public static int ReadBlocks(IFile file, ChunkHeader header, int offset, Span<byte> buffer)
     {
         buffer = buffer[..Math.Clamp(header.Length - offset, 0, buffer.Length)];
-        return header.CountIntact(offset, buffer[..file.Read(header.Bytes + offset, buffer)]);
+        return header.CountIntact(offset, buffer[..Read(file, header.Bytes + offset, buffer)]);
     }
 
     /// <summary>True if all blocks are intact. The buffer must have room for at least one.</summary>
@@ -63,5 +63,12 @@ public static class ChunkFile
         }
 
         return offset == header.Length;
+    }
+
+    // An encrypted file is readable up to its first damaged page.
+    private static int Read(IFile file, long offset, Span<byte> buffer)
+    {
+        try { return file.Read(offset, buffer); }
+        catch (CorruptFileException damage) { return (int)Math.Clamp(damage.Offset - offset, 0, buffer.Length); }
     }
 }

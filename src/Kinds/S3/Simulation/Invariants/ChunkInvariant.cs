@@ -165,7 +165,8 @@ internal sealed class ChunkInvariant(SimCluster cluster, ShardId indexShard) : I
             SimChunk chunk = _chunks[row.Id] = new(volume.Shard, row.Id, row.Shape);
             if (_isQuorumLost) { continue; }
             IEnumerable<SimNode> holders = cluster.Nodes.Where(node => counted.Contains(node.Id) &&
-                ChunkHeader.Read(node.Disk.ReadSynced(chunk.Path)) is { } file && progress.Admits(file.Epoch));
+                ChunkHeader.Read(node.Plaintext(node.Disk.ReadSynced(chunk.Path))) is { } file &&
+                progress.Admits(file.Epoch));
             DemandSynced(chunk, holders, "is added to the ledger");
         }
 
@@ -191,7 +192,7 @@ internal sealed class ChunkInvariant(SimCluster cluster, ShardId indexShard) : I
     {
         if (IdIn(to) is { } id && Find(id) is { } repaired)
         {
-            bool isIntact = repaired.FragmentIn(node.Disk.ReadAll(from)) is not null;
+            bool isIntact = repaired.FragmentIn(node.Plaintext(node.Disk.ReadAll(from))) is not null;
             cluster.Demand(isIntact, SimCheck.Protocol, $"{node.Id} repairs {repaired} with wrong bytes");
         }
 

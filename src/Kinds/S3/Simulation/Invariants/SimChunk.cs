@@ -43,7 +43,7 @@ internal sealed class SimChunk(ShardId volume, ChunkId id, ChunkShape shape)
     }
 
     /// <summary>The intact fragment that a node has synced, which is 0 for a whole copy, or null.</summary>
-    public int? FragmentOn(SimNode node) => FragmentIn(node.Disk.ReadSynced(Path));
+    public int? FragmentOn(SimNode node) => FragmentIn(node.Plaintext(node.Disk.ReadSynced(Path)));
 
     public int? FragmentIn(ReadOnlySpan<byte> file)
     {

@@ -1,0 +1,58 @@
+using System.Buffers.Binary;
+using System.Collections.Immutable;
+using System.Security.Cryptography;
+using System.Text;
+using Quorate.Core;
+
+namespace Quorate.Node.Encryption;
+
+/// <summary>Fills a buffer with random bytes.</summary>
+public delegate void RandomBytes(Span<byte> buffer);
+
+/// <summary>The data keys of one data directory, from which the keys of its files are derived. Thread-safe.</summary>
+public sealed class DataKeys
+{
+    /// <summary>The length of a data key.</summary>
+    internal const int KeyBytes = 32;
+
+    /// <summary>The length of what names a file key: the number of its data key, and a salt.</summary>
+    internal const int ReferenceBytes = sizeof(uint) + 32;
+
+    internal DataKeys(ImmutableArray<byte[]> all, RandomBytes random) => (All, Random) = (all, random);
+
+    /// <summary>The master key that a rotation has just replaced; null if there was no rotation.</summary>
+    public ulong? ReplacedMaster { get; internal init; }
+
+    /// <summary>The keys by their numbers. The last one encrypts.</summary>
+    internal ImmutableArray<byte[]> All { get; }
+
+    /// <summary>The source of salts and nonces.</summary>
+    internal RandomBytes Random { get; }
+
+    /// <summary>Returns a view of the data directory, or of a part or copy of it, that encrypts and decrypts.</summary>
+    public IFileSystem Unlock(IFileSystem files) => new EncryptedFileSystem(files, this);
+
+    /// <summary>Derives a key from the newest data key and a new salt.</summary>
+    internal FileKey NewKey(string role)
+    {
+        byte[] reference = new byte[ReferenceBytes];
+        BinaryPrimitives.WriteInt32LittleEndian(reference, All.Length - 1);
+        Random(reference.AsSpan(sizeof(uint)));
+        return Find(reference, role)!;
+    }
+
+    /// <summary>Derives the key that a file names. Returns null if its data key is unknown.</summary>
+    internal FileKey? Find(ReadOnlySpan<byte> reference, string role)
+    {
+        uint number = BinaryPrimitives.ReadUInt32LittleEndian(reference);
+        return number < All.Length ? Derive(All[(int)number], reference, role) : null;
+    }
+
+    /// <summary>Derives a key with HKDF. The reference is the salt.</summary>
+    internal static FileKey Derive(ReadOnlySpan<byte> parent, ReadOnlySpan<byte> reference, string role)
+    {
+        byte[] secret = new byte[KeyBytes];
+        HKDF.DeriveKey(HashAlgorithmName.SHA256, parent, secret, reference, Encoding.ASCII.GetBytes(role));
+        return new(reference.ToArray(), secret);
+    }
+}

@@ -1,0 +1,234 @@
+using System.Buffers;
+using System.Buffers.Binary;
+using Quorate.Core;
+
+namespace Quorate.Node.Encryption;
+
+/// <summary>
+/// A file that is written once, in order, and encrypted in pages (DESIGN.md). Any number of threads may read it.
+/// </summary>
+/// <remarks>
+/// A read that meets a damaged page throws <see cref="CorruptFileException"/> with the offset of that page's plaintext.
+/// The buffer then has the bytes before that offset.
+/// </remarks>
+internal sealed class EncryptedFile(IFile file, DataKeys keys, OpenMode mode) : IFile
+{
+    private const int PageBytes = 4096;
+    private const int DataBytes = PageBytes - FileKey.Overhead;
+    private const int ChecksumOffset = PageBytes - sizeof(uint);
+    private const int PagesPerCall = 63; // With the header, they fill a pooled buffer of 256 KiB.
+    private const string Role = "quorate pages";
+
+    private FileKey? _key;
+    private byte[]? _lastPage; // The writer's plaintext of the page that is not full yet.
+    private long _written;
+    private bool _isSynced;
+
+    public string Path => file.Path;
+
+    public long Length => PlainBytes(Math.Max(0, file.Length - PageBytes));
+
+    private static ReadOnlySpan<byte> Magic => "QRLMENC1"u8;
+
+    public int Read(long offset, Span<byte> buffer)
+    {
+        // Reading the first page also checks the header again, so that a scrub finds damage in it.
+        FileKey? key = offset < DataBytes ? ReadHeader() : Volatile.Read(ref _key) ?? ReadHeader();
+        if (key is null) { return 0; }
+        int total = 0;
+        long suspect = -1;
+        while (total < buffer.Length)
+        {
+            long at = offset + total;
+            int wanted = Math.Min(buffer.Length - total, (PagesPerCall * DataBytes) - (int)(at % DataBytes));
+            bool isIntact = TryReadPages(key, at, buffer.Slice(total, wanted), out int count);
+            total += count;
+            if (isIntact && count < wanted) { break; }
+            if (isIntact) { continue; }
+
+            // A bit may have flipped in the page cache, so the page is read a second time, from the disk.
+            long page = (at + count) / DataBytes;
+            if (page == suspect)
+            {
+                throw new CorruptFileException(Path, page * DataBytes, "an encrypted page fails authentication");
+            }
+
+            suspect = page;
+            file.ForgetCached(StartOf(page), PageBytes);
+        }
+
+        return total;
+    }
+
+    public void ForgetCached(long offset, long length)
+    {
+        long from = offset < DataBytes ? 0 : StartOf(offset / DataBytes);
+        file.ForgetCached(from, EndOf(offset + length) - from);
+    }
+
+    public void Prefetch(long offset, long length)
+    {
+        long from = StartOf(offset / DataBytes);
+        file.Prefetch(from, EndOf(offset + length) - from);
+    }
+
+    public void Write(long offset, ReadOnlySpan<byte> bytes)
+    {
+        // An append writes the last page again, and a power cut could then tear bytes that were durable.
+        Invariant.Holds(!_isSynced, $"{Path} is written after its sync");
+        _lastPage ??= BeginWriting(offset);
+        Invariant.Holds(offset == _written, $"{Path} has {_written} bytes and is written at {offset}");
+        byte[] stored = ArrayPool<byte>.Shared.Rent((PagesPerCall + 1) * PageBytes);
+        try
+        {
+            while (!bytes.IsEmpty)
+            {
+                int count = Math.Min(bytes.Length, (PagesPerCall * DataBytes) - (int)(_written % DataBytes));
+                Append(bytes[..count], _lastPage, stored);
+                bytes = bytes[count..];
+            }
+        }
+        finally
+        {
+            ArrayPool<byte>.Shared.Return(stored);
+        }
+    }
+
+    public void SetLength(long length) => throw new NotSupportedException("an encrypted file can only be appended to");
+
+    public void Sync()
+    {
+        _isSynced = true;
+        file.Sync();
+    }
+
+    public void Dispose()
+    {
+        file.Dispose();
+        _key?.Dispose();
+    }
+
+    private static long StartOf(long page) => (page + 1) * PageBytes;
+
+    private static long EndOf(long plainEnd) => StartOf((plainEnd + DataBytes - 1) / DataBytes);
+
+    private static long PlainBytes(long stored) =>
+        (stored / PageBytes * DataBytes) + Math.Max(0, (stored % PageBytes) - FileKey.Overhead);
+
+    private static bool IsHeader(ReadOnlySpan<byte> page) => page.Length == PageBytes && page.StartsWith(Magic)
+        && BinaryPrimitives.ReadUInt32LittleEndian(page[ChecksumOffset..]) == Crc32C.Compute(page[..ChecksumOffset]);
+
+    private static void WriteHeader(Span<byte> page, FileKey key)
+    {
+        page.Clear();
+        Magic.CopyTo(page);
+        key.Reference.CopyTo(page[Magic.Length..]);
+        BinaryPrimitives.WriteUInt32LittleEndian(page[ChecksumOffset..], Crc32C.Compute(page[..ChecksumOffset]));
+    }
+
+    // Returns false at a page with a wrong tag. The count is that of the bytes before it, or before the file's end.
+    private bool TryReadPages(FileKey key, long offset, Span<byte> buffer, out int count)
+    {
+        long page = offset / DataBytes;
+        int skipped = (int)(offset % DataBytes);
+        int length = (int)(EndOf(offset + buffer.Length) - StartOf(page));
+        Span<byte> context = stackalloc byte[sizeof(long)];
+        byte[] rented = ArrayPool<byte>.Shared.Rent(length);
+        try
+        {
+            count = 0;
+            Span<byte> rest = rented.AsSpan(0, file.Read(StartOf(page), rented.AsSpan(0, length)));
+            for (; rest.Length > FileKey.Overhead + skipped; page++, skipped = 0)
+            {
+                Span<byte> stored = rest[..Math.Min(rest.Length, PageBytes)];
+                Span<byte> text = stored[FileKey.Overhead..];
+                Span<byte> part = buffer.Slice(count, Math.Min(text.Length - skipped, buffer.Length - count));
+                bool isWhole = part.Length == text.Length;
+                BinaryPrimitives.WriteInt64LittleEndian(context, page);
+                if (!key.TryDecrypt(stored, context, isWhole ? part : text)) { return false; }
+                if (!isWhole) { text.Slice(skipped, part.Length).CopyTo(part); }
+                count += part.Length;
+                rest = rest[stored.Length..];
+            }
+
+            return true;
+        }
+        finally
+        {
+            ArrayPool<byte>.Shared.Return(rented);
+        }
+    }
+
+    // Returns null for an empty file, which has no header yet.
+    private FileKey? ReadHeader()
+    {
+        Span<byte> page = stackalloc byte[PageBytes];
+        int count = file.Read(0, page);
+        if (count == 0) { return null; }
+        if (!IsHeader(page[..count]))
+        {
+            file.ForgetCached(0, PageBytes);
+            if (!IsHeader(page[..file.Read(0, page)]))
+            {
+                throw new CorruptFileException(Path, 0, "its encryption header is missing or damaged");
+            }
+        }
+
+        if (Volatile.Read(ref _key) is { } known) { return known; }
+        FileKey key = keys.Find(page.Slice(Magic.Length, DataKeys.ReferenceBytes), Role)
+            ?? throw new CorruptFileException(Path, 0, "its data key is not in the file 'keys'");
+        return Interlocked.CompareExchange(ref _key, key, null) ?? key;
+    }
+
+    // The receiver of a snapshot opens a file again for each piece.
+    private byte[] BeginWriting(long offset)
+    {
+        byte[] lastPage = new byte[DataBytes];
+        if (mode != OpenMode.Create)
+        {
+            int kept = (int)(offset % DataBytes);
+            if (Length != offset || Read(offset - kept, lastPage.AsSpan(0, kept)) != kept)
+            {
+                throw new CorruptFileException(Path, offset, $"it has {Length} bytes, but {offset} were written");
+            }
+
+            _written = offset;
+        }
+
+        _key ??= keys.NewKey(Role);
+        return lastPage;
+    }
+
+    // Every page gets a new nonce, also the last page when it is written again.
+    private void Append(ReadOnlySpan<byte> bytes, Span<byte> lastPage, Span<byte> stored)
+    {
+        long page = _written / DataBytes;
+        int kept = (int)(_written % DataBytes);
+        (long start, int length) = _written == 0 ? (0, PageBytes) : (StartOf(page), 0);
+        if (_written == 0) { WriteHeader(stored[..PageBytes], _key!); }
+        Span<byte> context = stackalloc byte[sizeof(long)];
+        Span<byte> nonces = stackalloc byte[(kept + bytes.Length + DataBytes - 1) / DataBytes * FileKey.NonceBytes];
+        keys.Random(nonces);
+        ReadOnlySpan<byte> plain = default;
+        for (ReadOnlySpan<byte> rest = bytes; !rest.IsEmpty; page++, kept = 0)
+        {
+            plain = rest[..Math.Min(rest.Length, DataBytes - kept)];
+            rest = rest[plain.Length..];
+            if (kept > 0)
+            {
+                plain.CopyTo(lastPage[kept..]);
+                plain = lastPage[..(kept + plain.Length)];
+            }
+
+            BinaryPrimitives.WriteInt64LittleEndian(context, page);
+            Span<byte> target = stored.Slice(length, FileKey.Overhead + plain.Length);
+            _key!.Encrypt(nonces[..FileKey.NonceBytes], plain, context, target);
+            nonces = nonces[FileKey.NonceBytes..];
+            length += target.Length;
+        }
+
+        file.Write(start, stored[..length]);
+        plain.CopyTo(lastPage);
+        _written += bytes.Length;
+    }
+}

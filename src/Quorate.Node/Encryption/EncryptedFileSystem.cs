@@ -1,0 +1,28 @@
+using Quorate.Core;
+using Quorate.Node.Files;
+using Quorate.Replication;
+
+namespace Quorate.Node.Encryption;
+
+/// <summary>
+/// A data directory whose files are encrypted page by page, except those that are listed here. Keys do not depend on
+/// paths, so files can be renamed and linked.
+/// </summary>
+internal sealed class EncryptedFileSystem(IFileSystem files, DataKeys keys) : ForwardingFileSystem(files)
+{
+    public override bool IsEncrypted => true;
+
+    public override IRecordCipher NewCipher(RecordFile file) => new RecordCipher(keys, file);
+
+    public override IFile Open(string path, OpenMode mode) =>
+        HasPages(path) ? new EncryptedFile(base.Open(path, mode), keys, mode) : base.Open(path, mode);
+
+    private static bool HasPages(ReadOnlySpan<char> path)
+    {
+        ReadOnlySpan<char> name = path[(path.LastIndexOf('/') + 1)..];
+        bool encryptsRecords = name.EndsWith(".wal") || name is "next.tmp" or "MANIFEST" or "MANIFEST.new";
+        if (name.EndsWith(".tmp")) { name = name[..^4]; }
+        bool hasNoUserData = name is "identity" or "peers" or "given-up" or "descriptor" or "damaged";
+        return !encryptsRecords && !hasNoUserData && name is not NodeCore.KeysFileName;
+    }
+}

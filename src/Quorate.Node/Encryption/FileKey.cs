@@ -1,0 +1,71 @@
+using System.Security.Cryptography;
+
+namespace Quorate.Node.Encryption;
+
+/// <summary>An AES-256-GCM key. Its output is the nonce, the tag and the ciphertext. Thread-safe.</summary>
+/// <param name="reference">What a file stores so that the key can be derived again.</param>
+/// <param name="secret">The key.</param>
+internal sealed class FileKey(byte[] reference, byte[] secret) : IDisposable
+{
+    public const int NonceBytes = 12;
+    public const int Overhead = NonceBytes + TagBytes;
+
+    private const int TagBytes = 16;
+
+    private readonly Lock _gate = new();
+    private readonly Stack<AesGcm> _idle = []; // An AesGcm serves one thread at a time.
+
+    public ReadOnlySpan<byte> Reference => reference;
+
+    /// <summary>Fills <paramref name="stored"/>, which is <see cref="Overhead"/> bytes longer than the text.</summary>
+    public void Encrypt(
+        ReadOnlySpan<byte> nonce, ReadOnlySpan<byte> plain, ReadOnlySpan<byte> context, Span<byte> stored)
+    {
+        AesGcm aes = Rent();
+        nonce.CopyTo(stored);
+        aes.Encrypt(nonce, plain, stored[Overhead..], stored[NonceBytes..Overhead], context);
+        Return(aes);
+    }
+
+    /// <summary>Returns false for a wrong tag. The plaintext may take exactly the place of the ciphertext.</summary>
+    public bool TryDecrypt(ReadOnlySpan<byte> stored, ReadOnlySpan<byte> context, Span<byte> plain)
+    {
+        AesGcm aes = Rent();
+        try
+        {
+            aes.Decrypt(stored[..NonceBytes], stored[Overhead..], stored[NonceBytes..Overhead], plain, context);
+            return true;
+        }
+        catch (AuthenticationTagMismatchException)
+        {
+            return false;
+        }
+        finally
+        {
+            Return(aes);
+        }
+    }
+
+    public void Dispose()
+    {
+        lock (_gate)
+        {
+            while (_idle.TryPop(out AesGcm? aes)) { aes.Dispose(); }
+        }
+    }
+
+    private AesGcm Rent()
+    {
+        lock (_gate)
+        {
+            if (_idle.TryPop(out AesGcm? aes)) { return aes; }
+        }
+
+        return new(secret, TagBytes);
+    }
+
+    private void Return(AesGcm aes)
+    {
+        lock (_gate) { _idle.Push(aes); }
+    }
+}

@@ -1,0 +1,126 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using System.Security.Cryptography;
+using Quorate.Core;
+using Quorate.Replication;
+
+namespace Quorate.Node.Encryption;
+
+/// <summary>
+/// The file "keys" of an encrypted data directory. Its lines are the format, the id of the master key, and the data
+/// keys, which that master key has encrypted together.
+/// </summary>
+public static class KeysFile
+{
+    /// <summary>The flags that supply the master keys, without their last word.</summary>
+    public const string Flag = "--encryption-key";
+
+    private const string Name = NodeCore.KeysFileName;
+    private const string Format = "quorate-keys 1";
+    private const string Role = "quorate data keys";
+
+    /// <summary>Reads the data keys, and changes nothing. Returns null if the directory is not encrypted.</summary>
+    /// <exception cref="WrongDataDirectoryException">The master key is missing or wrong.</exception>
+    /// <exception cref="CorruptFileException">The file is damaged or missing.</exception>
+    public static DataKeys? Read(IFileSystem directory, MasterKeys? masters) =>
+        NodeCore.IsEncrypted(directory) ? new(Unwrap(directory, masters, out _), RandomNumberGenerator.Fill) : null;
+
+    /// <summary>The same as <see cref="Read"/>, but it also refuses a key for data that is not encrypted.</summary>
+    /// <exception cref="WrongDataDirectoryException">A server must not start with these keys.</exception>
+    /// <exception cref="CorruptFileException">The file is damaged or missing.</exception>
+    public static DataKeys? Check(IFileSystem directory, MasterKeys? masters)
+    {
+        DataKeys? keys = Read(directory, masters);
+        return keys is not null || masters is null || !DirectoryAudit.HasData(directory)
+            ? keys
+            : throw new WrongDataDirectoryException(
+                "the data directory is not encrypted, and it cannot be encrypted in place. Nothing was changed. "
+                + $"Remove {Flag}-file and {Flag}-command, or replace the member with one that has an empty data "
+                + "directory. For a single member, run 'quorate restore OLD --data-dir NEW' with the key");
+    }
+
+    /// <summary>
+    /// Prepares a directory for writing. It creates the file in a new directory, and rotates the keys if the first
+    /// master key has changed. The caller holds the directory's lock.
+    /// </summary>
+    /// <param name="directory">The data directory.</param>
+    /// <param name="masters">Null if the directory is not to be encrypted. The result is then null too.</param>
+    /// <param name="random">The source of keys, salts and nonces. Only the simulator replaces it.</param>
+    /// <exception cref="WrongDataDirectoryException">The keys do not fit. Nothing was changed.</exception>
+    /// <exception cref="CorruptFileException">The file is damaged or missing. Nothing was changed.</exception>
+    /// <exception cref="DiskException">The disk refused. The file is then the old one or the new one.</exception>
+    public static DataKeys? Open(IFileSystem directory, MasterKeys? masters, RandomBytes? random = null)
+    {
+        bool isNew = Check(directory, masters) is null;
+        if (masters is null) { return null; }
+        random ??= RandomNumberGenerator.Fill;
+        if (isNew)
+        {
+            // An interrupted first start may have left the file. A file of another program must not be replaced.
+            if (directory.Exists(Name)) { CheckedText.Read(directory, Name); }
+            return new(AddKey(directory, masters.Current, [], random), random);
+        }
+
+        ImmutableArray<byte[]> keys = Unwrap(directory, masters, out ulong master);
+        if (master != masters.Current.Id)
+        {
+            return new(AddKey(directory, masters.Current, keys, random), random) { ReplacedMaster = master };
+        }
+
+        // An earlier process may have ended after it renamed the file, and before the new name was durable.
+        directory.SyncDirectory("");
+        return new(keys, random);
+    }
+
+    // The file is durable before anything is encrypted with the added key.
+    private static ImmutableArray<byte[]> AddKey(
+        IFileSystem directory, MasterKey master, ImmutableArray<byte[]> old, RandomBytes random)
+    {
+        byte[] added = new byte[DataKeys.KeyBytes];
+        random(added);
+        ImmutableArray<byte[]> keys = old.Add(added);
+        byte[] plain = [.. keys.SelectMany(static key => key)];
+        byte[] stored = new byte[FileKey.Overhead + plain.Length];
+        Span<byte> nonce = stackalloc byte[FileKey.NonceBytes];
+        random(nonce);
+        using FileKey wrapper = DataKeys.Derive(master.Bytes, [], Role);
+        wrapper.Encrypt(nonce, plain, [], stored);
+        CheckedText.Write(directory, Name, [Format, MasterKey.Format(master.Id), Convert.ToHexStringLower(stored)]);
+        return keys;
+    }
+
+    private static ImmutableArray<byte[]> Unwrap(IFileSystem directory, MasterKeys? masters, out ulong id)
+    {
+        byte[] stored = ReadStored(directory, out id);
+        string needed = $"the data directory is encrypted with master key {MasterKey.Format(id)}";
+        if (masters is null)
+        {
+            throw new WrongDataDirectoryException(
+                $"{needed}, and no key was given. Nothing was changed. Give the key with {Flag}-file or "
+                + $"{Flag}-command");
+        }
+
+        MasterKey master = masters.Find(id) ?? throw new WrongDataDirectoryException(
+            $"{needed}, which is not among the given keys ({masters}). Nothing was changed. Add that key as another "
+            + $"line to {Flag}-file, or to the output of {Flag}-command");
+        byte[] plain = new byte[stored.Length - FileKey.Overhead];
+        using FileKey wrapper = DataKeys.Derive(master.Bytes, [], Role);
+        return wrapper.TryDecrypt(stored, [], plain)
+            ? [.. plain.Chunk(DataKeys.KeyBytes)]
+            : throw new CorruptFileException(Name, 0, "the data keys fail authentication");
+    }
+
+    private static byte[] ReadStored(IFileSystem directory, out ulong master)
+    {
+        if (!directory.Exists(Name))
+        {
+            throw new CorruptFileException(Name, 0, "the file is missing, and the data cannot be decrypted without it");
+        }
+
+        return CheckedText.Read(directory, Name) is [Format, var id, var hex]
+            && ulong.TryParse(id, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out master)
+            && hex.Length % (2 * DataKeys.KeyBytes) == 2 * FileKey.Overhead && hex.All(char.IsAsciiHexDigit)
+                ? Convert.FromHexString(hex)
+                : throw new CorruptFileException(Name, 0, $"its content does not have the format '{Format}'");
+    }
+}

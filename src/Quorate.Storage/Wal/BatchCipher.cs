@@ -1,0 +1,48 @@
+using Quorate.Core;
+
+namespace Quorate.Storage.Wal;
+
+/// <summary>
+/// Encrypts and decrypts the records of batches. The checksum in the header covers the ciphertext, so recovery tells a
+/// torn batch from a damaged one without decrypting it. A result is valid until the next call.
+/// </summary>
+internal sealed class BatchCipher(IRecordCipher cipher) : IDisposable
+{
+    private const int ContextBytes = 68; // The header without its two checksums.
+    private const int KeepBytes = 8 * 1024 * 1024;
+
+    private readonly ByteWriter _buffer = new();
+
+    /// <summary>Returns null if the disk is not encrypted.</summary>
+    public static BatchCipher? For(IFileSystem files) =>
+        files.NewCipher(RecordFile.Log) is { } cipher ? new(cipher) : null;
+
+    /// <summary>Returns the header, the encrypted records and the padding, as they go to disk in one write.</summary>
+    public ReadOnlySpan<byte> Encrypt(in BatchHeader header, ReadOnlySpan<byte> records)
+    {
+        _buffer.Clear(KeepBytes);
+        Span<byte> batch = _buffer.Reserve((int)BatchHeader.Padded(header.BodyBytes));
+        Span<byte> body = batch.Slice(BatchHeader.Bytes, (int)header.BodyBytes);
+        header.WriteTo(batch);
+        cipher.Encrypt(records, batch[..ContextBytes], body);
+        (header with { BodyCrc = Crc32C.Compute(body) }).WriteTo(batch);
+        batch[(BatchHeader.Bytes + body.Length)..].Clear();
+        return batch;
+    }
+
+    /// <summary>Returns false if the body fails authentication.</summary>
+    public bool TryDecrypt(BatchHeader header, scoped ReadOnlySpan<byte> body, out ReadOnlySpan<byte> records)
+    {
+        records = default;
+        if (body.Length < IRecordCipher.Overhead) { return false; }
+        Span<byte> context = stackalloc byte[BatchHeader.Bytes];
+        header.WriteTo(context);
+        _buffer.Clear(KeepBytes);
+        Span<byte> plain = _buffer.Reserve(body.Length - IRecordCipher.Overhead);
+        if (!cipher.TryDecrypt(body, context[..ContextBytes], plain)) { return false; }
+        records = plain;
+        return true;
+    }
+
+    public void Dispose() => cipher.Dispose();
+}

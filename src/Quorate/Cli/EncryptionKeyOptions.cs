@@ -1,0 +1,28 @@
+using System.CommandLine;
+using Quorate.Node.Encryption;
+using Quorate.Settings;
+
+namespace Quorate.Cli;
+
+/// <summary>The flags that give an offline command the master keys of a data directory.</summary>
+internal sealed class EncryptionKeyOptions
+{
+    /// <summary>Names a file of keys.</summary>
+    public Option<string?> File { get; } = new("--" + SettingKeys.EncryptionKeyFile.Flag)
+    {
+        Description = "The file with the master keys of an encrypted data directory, as for 'quorate start'.",
+        HelpName = "path",
+    };
+
+    /// <summary>Names a program that prints keys.</summary>
+    public Option<string?> Command { get; } = new("--" + SettingKeys.EncryptionKeyCommand.Flag)
+    {
+        Description = "A program that prints those master keys, as for 'quorate start'.",
+        HelpName = "command",
+    };
+
+    /// <summary>Reads the keys. Returns null if neither flag is given.</summary>
+    /// <exception cref="MasterKeyException">The keys cannot be read.</exception>
+    public MasterKeys? Load(ParseResult parsed) =>
+        MasterKeys.Load(KeysFile.Flag, parsed.GetValue(File), parsed.GetValue(Command));
+}

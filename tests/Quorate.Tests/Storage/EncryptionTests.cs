@@ -1,0 +1,225 @@
+using System.Buffers.Binary;
+using Quorate.Core;
+using Quorate.Node.Encryption;
+using Quorate.Replication;
+using Quorate.Simulation.Disk;
+using Quorate.Storage.Engine;
+using Quorate.Tests.Storage.Engine;
+using Xunit;
+
+namespace Quorate.Tests.Storage;
+
+/// <summary>Encrypted files, manifests and the file of data keys, on a simulated disk.</summary>
+public sealed class EncryptionTests
+{
+    private const int Page = 4096;
+    private const int PageData = 4068;
+
+    private readonly SimDisk _disk = new();
+    private readonly IFileSystem _files;
+
+    public EncryptionTests() => _files = EncryptedDisk.Of(_disk);
+
+    [Fact]
+    public void Any_part_of_a_file_reads_as_it_was_appended()
+    {
+        var random = new Prng(1);
+        int[] lengths = [0, 1, PageData - 1, PageData, PageData + 1, 63 * PageData, 64 * PageData, 700_001];
+        foreach (int length in lengths)
+        {
+            byte[] content = Content(length);
+            string name = $"{length}.sst";
+            IFile writer = _files.Open(name, OpenMode.Create);
+            for (int at = 0, count; at < length; at += count)
+            {
+                if (random.Chance(1, 2))
+                {
+                    writer.Dispose();
+                    writer = _files.Open(name, OpenMode.ReadWrite);
+                }
+
+                int most = random.Chance(1, 3) ? 400_000 : 5_000;
+                count = Math.Min(length - at, random.Chance(1, 4) ? PageData - (at % PageData) : random.Below(most));
+                writer.Write(at, content.AsSpan(at, count));
+            }
+
+            writer.Dispose();
+            using IFile file = _files.Open(name, OpenMode.Read);
+            Assert.Equal(length, file.Length);
+            Assert.Equal(content, ReadAll(_files, name));
+            for (int i = 0; i < 40; i++)
+            {
+                int from = random.Below(length + 5_000);
+                byte[] part = new byte[random.Below(i % 4 == 0 ? 600_000 : 9_000)];
+                Assert.Equal(content.Skip(from).Take(part.Length).ToArray(), part[..file.Read(from, part)]);
+            }
+        }
+    }
+
+    [Fact]
+    public void A_change_of_any_byte_is_found_and_the_pages_before_it_are_returned()
+    {
+        byte[] content = Write(_files, "a.sst", PageData + 100);
+        for (int at = 0; at < _disk.ReadAll("a.sst").Length; at += at % Page < 60 ? 1 : 37)
+        {
+            _disk.FlipBit("a.sst", (8 * at) + (at % 8));
+            using IFile file = _files.Open("a.sst", OpenMode.Read);
+            byte[] buffer = new byte[content.Length];
+            int intact = (int)Assert.Throws<CorruptFileException>(() => file.Read(0, buffer)).Offset;
+            Assert.Equal(at < 2 * Page ? 0 : PageData, intact);
+            Assert.Equal(content[..intact], buffer[..intact]);
+            _disk.FlipBit("a.sst", (8 * at) + (at % 8));
+        }
+    }
+
+    [Fact]
+    public void A_page_is_valid_only_at_its_place_in_its_file()
+    {
+        Write(_files, "a.sst", 2 * PageData);
+        Write(_files, "b.sst", 2 * PageData);
+        (byte[] a, byte[] b) = (_disk.ReadAll("a.sst"), _disk.ReadAll("b.sst"));
+        _disk.Put("swapped.sst", [.. a[..Page], .. a[(2 * Page)..], .. a[Page..(2 * Page)]]);
+        _disk.Put("mixed.sst", [.. a[..(2 * Page)], .. b[(2 * Page)..]]);
+        Assert.Throws<CorruptFileException>(() => ReadAll(_files, "swapped.sst"));
+        Assert.Throws<CorruptFileException>(() => ReadAll(_files, "mixed.sst"));
+    }
+
+    [Theory]
+    [InlineData(20)]
+    [InlineData(Page + 500)]
+    [InlineData((2 * Page) + 50)]
+    public void A_bit_that_flipped_in_the_page_cache_is_no_damage(int at)
+    {
+        byte[] content = Write(_files, "a.sst", PageData + 100);
+        _disk.FlipCachedBit("a.sst", 8 * at);
+        Assert.Equal(content, ReadAll(_files, "a.sst"));
+    }
+
+    [Fact]
+    public void A_file_is_not_appended_to_after_its_sync()
+    {
+        using IFile file = _files.Open("a.sst", OpenMode.Create);
+        file.Write(0, [1]);
+        file.Sync();
+        Assert.Throws<InvariantException>(() => file.Write(1, [2]));
+    }
+
+    [Fact]
+    public void A_last_edit_with_a_good_checksum_and_a_wrong_tag_is_damage()
+    {
+        const string Path = "shard/MANIFEST";
+        using (var engine = StorageEngine.Open(_files, "shard", new(), EngineWorld.Keys))
+        {
+            engine.Put("secret"u8, "value"u8);
+            engine.Publish(new(new(1), new(1)));
+            engine.RequestFlush();
+            while (engine.NextJob() is { } job)
+            {
+                job.Run();
+                engine.Complete(job, failed: false);
+            }
+        }
+
+        byte[] manifest = _disk.ReadAll(Path)[..^Page]; // Without the seal, a torn edit would be dropped.
+        Assert.True(manifest.AsSpan().IndexOf("secret"u8) < 0);
+        int offset = manifest.Length - Page;
+        manifest[offset + 80] ^= 1;
+        _disk.Put(Path, manifest);
+        Assert.Equal(LogPosition.Zero, StorageEngine.FlushedIn(_files, "shard"));
+
+        var covered = new ByteWriter();
+        covered.Raw(manifest.AsSpan(12, 8));
+        covered.U64((ulong)offset);
+        covered.Raw(manifest.AsSpan(offset, 4));
+        covered.Raw(manifest.AsSpan(offset + 8, BinaryPrimitives.ReadInt32LittleEndian(manifest.AsSpan(offset))));
+        BinaryPrimitives.WriteUInt32LittleEndian(manifest.AsSpan(offset + 4), Crc32C.Compute(covered.Written));
+        _disk.Put(Path, manifest);
+        var damage = Assert.Throws<CorruptFileException>(() => StorageEngine.FlushedIn(_files, "shard"));
+        Assert.Equal("a record fails authentication", damage.Defect);
+    }
+
+    // Method: the rotation is interrupted in each of its changes. The process dies, the next one writes, and only
+    // then does the power fail, so that a name which was never synced is lost.
+    [Fact]
+    public void A_rotation_that_is_interrupted_anywhere_loses_no_key()
+    {
+        byte[] content = CreateDirectory();
+        int change = 1;
+        for (bool isCut = true; isCut; change++)
+        {
+            SimDisk disk = _disk.Clone();
+            disk.CrashAtChange = change;
+            isCut = Record.Exception(() => KeysFile.Open(disk, EncryptedDisk.Masters(2, 1))) is SimCrashException;
+            SimDisk torn = disk.Clone();
+            torn.Crash(new Prng((ulong)change), SimCrash.Mixed);
+            Assert.Equal(content, ReadAll(KeysFile.Open(torn, EncryptedDisk.Masters(2, 1))!.Unlock(torn), "d/a.sst"));
+
+            disk.Exit();
+            byte[] added = Write(KeysFile.Open(disk, EncryptedDisk.Masters(2, 1))!.Unlock(disk), "d/b.sst", 10);
+            disk.SyncDirectory("d");
+            disk.Crash();
+            IFileSystem files = KeysFile.Open(disk, EncryptedDisk.Masters(2))!.Unlock(disk);
+            Assert.Equal(content, ReadAll(files, "d/a.sst"));
+            Assert.Equal(added, ReadAll(files, "d/b.sst"));
+            Assert.Throws<WrongDataDirectoryException>(() => KeysFile.Open(disk, EncryptedDisk.Masters(1)));
+        }
+
+        Assert.True(change > 5, $"only {change} changes");
+    }
+
+    [Fact]
+    public void Keys_that_are_missing_wrong_or_damaged_change_nothing()
+    {
+        CreateDirectory();
+        long changes = _disk.Changes;
+        Assert.Throws<WrongDataDirectoryException>(() => KeysFile.Open(_disk, masters: null));
+        Assert.Throws<WrongDataDirectoryException>(() => KeysFile.Open(_disk, EncryptedDisk.Masters(2)));
+        _disk.FlipBit("keys", 400);
+        Assert.Throws<CorruptFileException>(() => KeysFile.Open(_disk, EncryptedDisk.Masters(1)));
+        _disk.Lose("keys");
+        Assert.Throws<CorruptFileException>(() => KeysFile.Open(_disk, EncryptedDisk.Masters(1)));
+        Assert.Equal(changes, _disk.Changes);
+    }
+
+    [Fact]
+    public void A_new_directory_does_not_replace_a_foreign_file_of_the_same_name()
+    {
+        _disk.Put("keys", "the operator's keys"u8);
+        Assert.Throws<CorruptFileException>(() => KeysFile.Open(_disk, EncryptedDisk.Masters(1)));
+        Assert.Null(KeysFile.Open(_disk, masters: null));
+        Assert.Equal(0, _disk.Changes);
+    }
+
+    private static byte[] Content(int length)
+    {
+        byte[] content = new byte[length];
+        new Prng((ulong)length).Fill(content);
+        return content;
+    }
+
+    private static byte[] Write(IFileSystem files, string name, int length)
+    {
+        byte[] content = Content(length);
+        using IFile file = files.Open(name, OpenMode.Create);
+        file.Write(0, content);
+        file.Sync();
+        return content;
+    }
+
+    private static byte[] ReadAll(IFileSystem files, string name)
+    {
+        using IFile file = files.Open(name, OpenMode.Read);
+        byte[] bytes = new byte[file.Length + 1];
+        return bytes[..file.Read(0, bytes)];
+    }
+
+    private byte[] CreateDirectory()
+    {
+        IFileSystem files = KeysFile.Open(_disk, EncryptedDisk.Masters(1))!.Unlock(_disk);
+        NodeIdentity.Create(files, new(1), new(1), directory: 1);
+        files.CreateDirectory("d");
+        byte[] content = Write(files, "d/a.sst", 100);
+        _disk.WriteBack();
+        return content;
+    }
+}
