@@ -164,6 +164,9 @@ public static class FeatureLevel
     /// <summary>A sharded keyspace can split its shards by itself.</summary>
     public const int AutomaticSplits = 21;
 
+    /// <summary>A grant can have an exact name, and can separate reading, writing and managing.</summary>
+    public const int NarrowGrants = 22;
+
     /// <summary>This build's.</summary>
-    public const int Newest = CrossSlotEffects;
+    public const int Newest = NarrowGrants;
 }

@@ -30,10 +30,10 @@ public sealed class DashboardServer : IFrontDoor
     private readonly INodeLog _log;
     private readonly LineLimiter _limiter = new(TimeSpan.FromMinutes(1));
     private readonly DashboardSessions _sessions;
-    private readonly Audience _root;
-    private readonly Audience _granted;
-    private readonly Audience _others;
+    private readonly Lock _gate = new();
+    private readonly Dictionary<string, Audience> _audiences = new(StringComparer.Ordinal);
     private readonly FrozenDictionary<string, DashboardRoute> _routes;
+    private bool _hasEnded;
 
     /// <summary>Creates it.</summary>
     /// <param name="options">What it shows.</param>
@@ -47,9 +47,6 @@ public sealed class DashboardServer : IFrontDoor
         _sessions = new(options.Token, () => host.Doors.OfType<EtcdServer>().FirstOrDefault() is { } etcd
             ? AdminService.Of(etcd.ServiceOf(null)!).ClusterLogins
             : null);
-        _root = new(new(options.Source, options.OnlyShows, isRoot: true));
-        _granted = new(new(options.Source, options.OnlyShows, isRoot: false) { HasGrants = true });
-        _others = new(new(options.Source, options.OnlyShows, isRoot: false));
         _routes = options.Routes.ToFrozenDictionary(static route => "/api/" + route.Path, StringComparer.Ordinal);
     }
 
@@ -75,15 +72,21 @@ public sealed class DashboardServer : IFrontDoor
     /// <inheritdoc/>
     public void EndStreams()
     {
-        foreach (Audience audience in (Audience[])[_root, _granted, _others]) { audience.Live.End(); }
+        foreach (Audience audience in EndAudiences()) { audience.Live.End(); }
     }
 
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
-        foreach (Audience audience in (Audience[])[_root, _granted, _others])
+        foreach (Audience audience in EndAudiences()) { await audience.Live.DisposeAsync().ConfigureAwait(false); }
+    }
+
+    private Audience[] EndAudiences()
+    {
+        lock (_gate)
         {
-            await audience.Live.DisposeAsync().ConfigureAwait(false);
+            _hasEnded = true;
+            return [.. _audiences.Values];
         }
     }
 
@@ -165,7 +168,7 @@ public sealed class DashboardServer : IFrontDoor
                 .Where(static field => field.Value.Length > 0),
         ];
         DashboardAnswer answer = _options.OnlyShows is { } reason ? DashboardAnswer.Refuse(StatusCodes.Status403Forbidden, reason)
-            : AudienceOf(session) == _others
+            : !AudienceOf(session).Source.MayAct
                 ? DashboardAnswer.Refuse(StatusCodes.Status403Forbidden, RightsSource.OnlyRoot)
             : await CallAsync(context, route, session, body, problem);
         _log.Write(
@@ -233,8 +236,21 @@ public sealed class DashboardServer : IFrontDoor
         await streaming;
     }
 
-    private Audience AudienceOf(DashboardSession session) =>
-        session.IsRoot ? _root : session.Rights is { Grants.IsEmpty: false } ? _granted : _others;
+    // Users with grants on the same keyspaces see the same. An audience without an open page holds no state.
+    private Audience AudienceOf(DashboardSession session)
+    {
+        UserRights? tenant = session.IsRoot ? null : session.Rights;
+        IEnumerable<string> names =
+            tenant?.Grants.Select(static grant => grant.Keyspace) ?? [session.IsRoot ? "(root)" : "(token)"];
+        string key = string.Join(' ', names.Distinct().Order(StringComparer.Ordinal));
+        lock (_gate)
+        {
+            if (_audiences.TryGetValue(key, out Audience? known)) { return known; }
+            var audience = new Audience(new(_options.Source, _options.OnlyShows, session.IsRoot) { Tenant = tenant });
+            if (_hasEnded) { audience.Live.End(); }
+            return _audiences[key] = audience;
+        }
+    }
 
     private ValueTask<DashboardSession?> SessionOfAsync(HttpContext context) => _sessions.FindAsync(
         DashboardAccess.CookieOf(context.Request), TokenHeader.WithoutBearer(context.Request.Headers.Authorization), LoginOf(context.Request),

@@ -2,7 +2,10 @@ using System.Text.Json.Nodes;
 
 namespace Quorate.FrontDoors.Dashboard;
 
-/// <summary>The state as some may see it: with what they can do here, and the keys that others have asked for only to those who may read all.</summary>
+/// <summary>
+/// The state as some sessions may see it, and what they can do. Root sees everything, the holder of the admin token
+/// everything but keys, and any other user only the keyspaces in which it has rights.
+/// </summary>
 /// <param name="source">Knows the state.</param>
 /// <param name="onlyShows">As of <see cref="DashboardOptions.OnlyShows"/>.</param>
 /// <param name="isRoot">As of <see cref="DashboardSession.IsRoot"/>.</param>
@@ -16,14 +19,17 @@ internal sealed class RightsSource(IDashboardSource source, string? onlyShows, b
     public const string NoGrant = "You have no rights in this keyspace. To grant them: "
         + "quorate role grant-keyspace ROLE readwrite KEYSPACE.";
 
-    /// <summary>True for a user who is not root, but may change the keyspaces in which it has rights.</summary>
-    public bool HasGrants { get; init; }
+    /// <summary>The rights of a user who is not root; null for root and for the holder of the admin token.</summary>
+    public UserRights? Tenant { get; init; }
+
+    /// <summary>True for root, and for a user who may change the keyspaces in which it has rights.</summary>
+    public bool MayAct => isRoot || Tenant is { Grants.IsEmpty: false };
 
     /// <inheritdoc/>
     public JsonObject State()
     {
-        JsonObject state = source.State();
-        string? reason = onlyShows ?? (isRoot || HasGrants ? null : OnlyRoot);
+        JsonObject state = Tenant is null ? source.State() : source.StateOf(Tenant.Sees);
+        string? reason = onlyShows ?? (MayAct ? null : OnlyRoot);
         state["can"] = reason is null ? new JsonObject { ["actions"] = true } : new JsonObject { ["actions"] = false, ["why"] = reason };
         if (isRoot) { return state; }
         foreach (string list in (string[])["slow", "traces"])

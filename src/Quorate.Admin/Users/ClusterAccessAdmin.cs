@@ -73,19 +73,24 @@ internal sealed class ClusterAccessAdmin(ServedKeyspace served, UserAdmin users)
     public async ValueTask<EtcdResult> Grant(KeyspaceGrantRequest request, EtcdCall call)
     {
         GrantedRight asked = request.Grant ?? new();
-        KeyspaceRight right = Enum.GetValues<KeyspaceRight>().FirstOrDefault(known => NameOf(known) == asked.Right);
-        var grant = new KeyspaceGrant(asked.Keyspace, right, asked.Prefix);
+        var grant = new KeyspaceGrant(asked.Keyspace, KeyspaceRights.Parse(asked.Right + asked.Rights), asked.Prefix)
+        {
+            IsExact = asked.Exact,
+        };
         if (await ObjectionAsync(call).ConfigureAwait(false) is { } objection) { return objection; }
-        return grant.Problem is { } problem
+        string? problem = asked.Right.Length > 0 && (asked.Rights.Length > 0 || grant.IsNarrow)
+            ? "the field 'right' takes only read, readwrite or admin, without an exact name; use only 'rights'"
+            : grant.Problem;
+        return problem is not null
             ? EtcdErrors.InvalidGrant(problem)
-            : await ChangeAsync(new KvCommand.KeyspaceGrantSet(request.Role, grant), call).ConfigureAwait(false);
+            : await SetGrantAsync(request.Role, grant, call).ConfigureAwait(false);
     }
 
     public async ValueTask<EtcdResult> Revoke(KeyspaceRevokeRequest request, EtcdCall call)
     {
         if (await ObjectionAsync(call).ConfigureAwait(false) is { } objection) { return objection; }
-        var none = new KeyspaceGrant(request.Keyspace, KeyspaceRight.None, request.Prefix);
-        return await ChangeAsync(new KvCommand.KeyspaceGrantSet(request.Role, none), call).ConfigureAwait(false);
+        var none = new KeyspaceGrant(request.Keyspace, KeyspaceRight.None, request.Prefix) { IsExact = request.Exact };
+        return await SetGrantAsync(request.Role, none, call).ConfigureAwait(false);
     }
 
     public async ValueTask<EtcdResult> Grants(KeyspaceGrantsRequest request, EtcdCall call)
@@ -98,8 +103,7 @@ internal sealed class ClusterAccessAdmin(ServedKeyspace served, UserAdmin users)
         {
             if (AuthQueries.Role(view, request.Role) is null) { return EtcdErrors.RoleNotFound; }
             var response = new KeyspaceGrantsResponse { Header = served.Header(served.RevisionOf(view)) };
-            response.Grants.AddRange(ClusterUsers.GrantsOf(view, request.Role).Select(static grant =>
-                new GrantedRight { Keyspace = grant.Keyspace, Right = NameOf(grant.Right), Prefix = grant.Prefix }));
+            response.Grants.AddRange(ClusterUsers.GrantsOf(view, request.Role).Select(MessageOf));
             return EtcdResult.Of(response);
         }
     }
@@ -113,6 +117,17 @@ internal sealed class ClusterAccessAdmin(ServedKeyspace served, UserAdmin users)
         return _node.Level < FeatureLevel.ClusterUsers
             ? EtcdErrors.NotEverywhere("cluster-wide users", FeatureLevel.ClusterUsers, _node.MemberLevels)
             : null;
+    }
+
+    private async ValueTask<EtcdResult> SetGrantAsync(string role, KeyspaceGrant grant, EtcdCall call)
+    {
+        if (grant.IsNarrow && _node.Level < FeatureLevel.NarrowGrants)
+        {
+            return EtcdErrors.NotEverywhere(
+                "exact grants and the rights write and manage", FeatureLevel.NarrowGrants, _node.MemberLevels);
+        }
+
+        return await ChangeAsync(new KvCommand.KeyspaceGrantSet(role, grant), call).ConfigureAwait(false);
     }
 
     private async ValueTask<EtcdResult> ChangeAsync(KvCommand.Auth change, EtcdCall call)
@@ -184,11 +199,14 @@ internal sealed class ClusterAccessAdmin(ServedKeyspace served, UserAdmin users)
 
     private static string NameOf(KvUser user) => user.Name;
 
-    private static string NameOf(KeyspaceRight right) => right switch
+    /// <summary>A grant in the form that no earlier release can take for a wider one.</summary>
+    public static GrantedRight MessageOf(KeyspaceGrant grant)
     {
-        KeyspaceRight.Read => "read",
-        KeyspaceRight.ReadWrite => "readwrite",
-        KeyspaceRight.Admin => "admin",
-        _ => "",
-    };
+        var message = new GrantedRight { Keyspace = grant.Keyspace, Prefix = grant.Prefix };
+        if (grant.IsNarrow) { message.Rights = KeyspaceRights.NameOf(grant.Right); }
+        else { message.Right = KeyspaceRights.NameOf(grant.Right); }
+
+        if (grant.IsExact) { message.Exact = true; }
+        return message;
+    }
 }

@@ -94,7 +94,11 @@ internal sealed class UserSpreader(INodeClient node)
             return [KeyspaceRules.DefaultName];
         }
 
-        if (source is null) { return [KeyspaceRules.DefaultName, .. keyspaces.Select(static each => each.Name)]; }
+        // A restored data directory can have grants before all members have reported the level that they need.
+        if (source is null || (source.HasNarrowGrants && node.Level < FeatureLevel.NarrowGrants))
+        {
+            return [KeyspaceRules.DefaultName, .. keyspaces.Select(static each => each.Name)];
+        }
 
         // The cluster's records say "locked" only while the keyspaces do, or those would not be served.
         bool isLocked = source.State.IsLocked;

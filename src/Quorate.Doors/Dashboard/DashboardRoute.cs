@@ -21,6 +21,9 @@ public sealed record DashboardSession(string User, string From)
 
     /// <summary>True if the user has rights in a keyspace, which then authorizes each of the user's requests.</summary>
     internal bool HasGrant(string? keyspace) => keyspace is not null && Rights?.HasGrant(keyspace) == true;
+
+    /// <summary>True if the session may learn that a keyspace exists. The holder of the admin token may.</summary>
+    internal bool Sees(string keyspace) => Rights?.Sees(keyspace) != false;
 }
 
 /// <summary>A name and a password, for a keyspace with users of its own. Not a record: it must not print itself.</summary>

@@ -30,31 +30,25 @@ internal sealed record UserRights(long PasswordRevision, bool IsRoot, ImmutableA
         var reader = new ByteReader(bytes);
         (long revision, bool isRoot) = (reader.VarInt(), reader.Bool());
         var grants = new List<KeyspaceGrant>();
-        while (reader.Remaining > 0 && !reader.Failed)
-        {
-            grants.Add(new(reader.Text(), (KeyspaceRight)reader.U8(), reader.Text()));
-        }
-
+        while (reader.Remaining > 0 && !reader.Failed) { grants.Add(KeyspaceGrant.Read(ref reader)); }
         return new(revision, isRoot, [.. grants]);
     }
 
     /// <summary>True if the user has any right in a keyspace. The keyspace itself authorizes each request.</summary>
     public bool HasGrant(string keyspace) => Grants.Any(grant => grant.Covers(keyspace));
 
-    /// <summary>True if the user may read all of a keyspace.</summary>
-    public bool ReadsAll(string keyspace) =>
-        Grants.Any(grant => grant is { Right: >= KeyspaceRight.Read, Prefix: "" } && grant.Covers(keyspace));
+    /// <summary>True if the console shows a keyspace to the user. Every user belongs to the default one.</summary>
+    public bool Sees(string keyspace) => IsRoot || keyspace == KeyspaceRules.DefaultName || HasGrant(keyspace);
 
-    /// <summary>Writes: revision varint | root u8 | for each grant keyspace text, right u8, prefix text.</summary>
+    /// <summary>True if the user may read all of a keyspace.</summary>
+    public bool ReadsAll(string keyspace) => Grants.Any(
+        grant => grant.Privileges.HasFlag(Privileges.Read) && grant.Prefix.Length == 0 && grant.Covers(keyspace));
+
+    /// <summary>Writes: revision varint | root u8 | each grant.</summary>
     public void Write(ByteWriter writer)
     {
         writer.VarInt(PasswordRevision);
         writer.Bool(IsRoot);
-        foreach (KeyspaceGrant grant in Grants)
-        {
-            writer.Text(grant.Keyspace);
-            writer.U8((byte)grant.Right);
-            writer.Text(grant.Prefix);
-        }
+        foreach (KeyspaceGrant grant in Grants) { grant.Write(writer); }
     }
 }

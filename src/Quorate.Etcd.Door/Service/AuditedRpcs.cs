@@ -73,8 +73,8 @@ internal static class AuditedRpcs
     private static readonly FrozenSet<string> ShownTexts =
     [
         "attempt", "bucket", "command", "decision", "key", "keyspace", "keyspaces", "kind", "label", "location",
-        "max_memory_policy", "mode", "name", "peerURLs", "prefix", "range_end", "region", "regions", "right", "role",
-        "user",
+        "max_memory_policy", "mode", "name", "peerURLs", "prefix", "range_end", "region", "regions", "right", "rights",
+        "role", "user",
     ];
 
     /// <summary>Returns the name of the event for a request; null if the request only reads.</summary>

@@ -77,7 +77,7 @@ public abstract partial record KvCommand
     /// <param name="LifeMilliseconds">How long it is good from now on, at least.</param>
     public sealed record TokenRenew(ReadOnlyMemory<byte> Hash, long LifeMilliseconds) : Auth;
 
-    /// <summary>Replaces a role's grant for the same keyspace and prefix. Only for the default keyspace.</summary>
+    /// <summary>Replaces a role's grant for the same keyspace and scope. Only for the default keyspace.</summary>
     /// <param name="Role">The role.</param>
     /// <param name="Grant">With <see cref="KeyspaceRight.None"/>, the command revokes the grant.</param>
     public sealed record KeyspaceGrantSet(string Role, KeyspaceGrant Grant) : Auth;

@@ -59,6 +59,7 @@ public sealed class KvDumpContent : DumpContent
     public override int LevelOf(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
         key.SequenceEqual(RevisionGaps.Key) ? FeatureLevel.HistoryEpochs
         : IsOutcome(key) ? FeatureLevel.StableTransactionIds
+        : AuthStore.HasNarrowGrants(key, value) ? FeatureLevel.NarrowGrants
         : FeatureLevel.First;
 
     /// <inheritdoc/>

@@ -1,7 +1,9 @@
 using System.CommandLine;
 using Quorate.Cli;
 using Quorate.Client.Calls;
+using Quorate.FrontDoors.Admin;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.StateMachines.Common;
 
 namespace Quorate.Auth;
 
@@ -11,26 +13,40 @@ internal static class KeyspaceGrantCommand
     /// <summary>Creates the command that grants a right.</summary>
     public static Verb Grant()
     {
-        (Argument<string> role, Argument<string> keyspace, Option<string> prefix) = (Role(), Keyspace(), Prefix());
-        var right = new Argument<string>("read|readwrite|admin") { Description = "The right to grant." };
-        right.AcceptOnlyFromAmong("read", "readwrite", "admin");
-        return new Verb(
-            "grant-keyspace", "Grant a role of the cluster a right in a keyspace of any kind, or in all keyspaces.",
+        (Argument<string> role, Argument<string> keyspace, var scope) = (Role(), Keyspace(), new Scope());
+        var right = new Argument<string>("right")
+        {
+            Description = "read, write (change data), manage (create, configure and delete tables, buckets, topics and "
+                + "queues), or a list such as read,write. readwrite means all three. admin allows everything.",
+        };
+        right.Validators.Add(static result =>
+        {
+            if (KeyspaceRights.Parse(result.GetValueOrDefault<string>()) != KeyspaceRight.None) { return; }
+            result.AddError($"'{result.GetValueOrDefault<string>()}' is no right: {KeyspaceRights.Syntax}.");
+        });
+        var verb = new Verb(
+            "grant-keyspace",
+            "Grant a role of the cluster a right in a keyspace of any kind, or in all keyspaces. It replaces the "
+            + "role's grant for the same keyspace and prefix or name.",
+            "quorate role grant-keyspace shop read,write dynamodb --exact orders --user root",
             "quorate role grant-keyspace shop readwrite redis --prefix cart: --user root",
             "quorate role grant-keyspace auditors read '*' --user root")
         {
-            role, right, keyspace, prefix,
-        }.With(
+            role, right, keyspace,
+        };
+        scope.AddTo(verb);
+        return verb.With(
             Rpcs.KeyspaceGrant,
-            parsed => new KeyspaceGrantRequest
+            parsed =>
             {
-                Role = parsed.GetValue(role)!,
-                Grant = new GrantedRight
+                (string prefix, bool isExact) = scope.Of(parsed);
+                var grant = new KeyspaceGrant(
+                    parsed.GetValue(keyspace)!, KeyspaceRights.Parse(parsed.GetValue(right)!), prefix);
+                return new KeyspaceGrantRequest
                 {
-                    Keyspace = parsed.GetValue(keyspace)!,
-                    Right = parsed.GetValue(right)!,
-                    Prefix = parsed.GetValue(prefix) ?? "",
-                },
+                    Role = parsed.GetValue(role)!,
+                    Grant = ClusterAccessAdmin.MessageOf(grant with { IsExact = isExact }),
+                };
             },
             (output, parsed, response) =>
             {
@@ -42,21 +58,29 @@ internal static class KeyspaceGrantCommand
     /// <summary>Creates the command that revokes one.</summary>
     public static Verb Revoke()
     {
-        (Argument<string> role, Argument<string> keyspace, Option<string> prefix) = (Role(), Keyspace(), Prefix());
-        return new Verb(
+        (Argument<string> role, Argument<string> keyspace, var scope) = (Role(), Keyspace(), new Scope());
+        var verb = new Verb(
             "revoke-keyspace",
-            "Revoke all of a role's grants on a keyspace, or with --prefix only the grant with that prefix. A grant on "
-            + "'*' is revoked as '*'. Exit code 3 if the role has no such grant.",
+            "Revoke all of a role's grants on a keyspace, or only the grant with the same --prefix or --exact. A grant "
+            + "on '*' is revoked as '*'. Exit code 3 if the role has no such grant.",
             "quorate role revoke-keyspace shop redis --prefix cart: --user root")
         {
-            role, keyspace, prefix,
-        }.With(
+            role, keyspace,
+        };
+        scope.AddTo(verb);
+        return verb.With(
             Rpcs.KeyspaceRevoke,
-            parsed => new KeyspaceRevokeRequest
+            parsed =>
             {
-                Role = parsed.GetValue(role)!,
-                Keyspace = parsed.GetValue(keyspace)!,
-                Prefix = parsed.GetValue(prefix) ?? "",
+                (string prefix, bool isExact) = scope.Of(parsed);
+                var request = new KeyspaceRevokeRequest
+                {
+                    Role = parsed.GetValue(role)!,
+                    Keyspace = parsed.GetValue(keyspace)!,
+                    Prefix = prefix,
+                };
+                if (isExact) { request.Exact = true; }
+                return request;
             },
             (output, parsed, _) => output.WriteLine($"Role {parsed.GetValue(role)} updated"));
     }
@@ -75,8 +99,10 @@ internal static class KeyspaceGrantCommand
             {
                 foreach (GrantedRight grant in response.Grants)
                 {
-                    string prefix = grant.Prefix.Length > 0 ? $" (prefix {grant.Prefix})" : "";
-                    output.WriteLine($"{grant.Right} {grant.Keyspace}{prefix}");
+                    string scope = grant.Exact ? $" (exact {grant.Prefix})"
+                        : grant.Prefix.Length > 0 ? $" (prefix {grant.Prefix})"
+                        : "";
+                    output.WriteLine($"{grant.Right}{grant.Rights} {grant.Keyspace}{scope}");
                 }
             });
     }
@@ -86,9 +112,34 @@ internal static class KeyspaceGrantCommand
     private static Argument<string> Keyspace() =>
         AuthVerb.Name("keyspace", "The name of the keyspace, which need not exist yet, or * for all keyspaces.");
 
-    private static Option<string> Prefix() => new("--prefix")
+    // The options that limit a grant to a part of its keyspace.
+    private sealed class Scope
     {
-        Description = "Limit the right to the keys, channels, topics and consumer groups that start with this prefix.",
-        HelpName = "prefix",
-    };
+        private readonly Option<string> _prefix = new("--prefix")
+        {
+            Description = "Limit the right to the keys, tables, buckets, topics, queues and other names that start "
+                + "with this prefix.",
+            HelpName = "prefix",
+        };
+
+        private readonly Option<string> _exact = new("--exact")
+        {
+            Description = "Limit the right to the key, table, bucket, topic or queue with exactly this name.",
+            HelpName = "name",
+        };
+
+        public void AddTo(Command verb)
+        {
+            verb.Add(_prefix);
+            verb.Add(_exact);
+            verb.Validators.Add(result =>
+            {
+                if (result.GetResult(_prefix) is null || result.GetResult(_exact) is null) { return; }
+                result.AddError("Use either --prefix or --exact.");
+            });
+        }
+
+        public (string Prefix, bool IsExact) Of(ParseResult parsed) =>
+            parsed.GetValue(_exact) is { } name ? (name, true) : (parsed.GetValue(_prefix) ?? "", false);
+    }
 }

@@ -33,6 +33,8 @@ internal sealed class AmqpSample : KindSample
 
     public override string Name => "amqp";
 
+    public override string TransactionWrite => """["publish","","list","t:"]""";
+
     public override bool KeepsOrder => true;
 
     public override string Reference => "queues-reference.md";

@@ -29,6 +29,9 @@ internal sealed class DynamoDbSample : KindSample
 
     public override string Name => "dynamodb";
 
+    public override string TransactionWrite =>
+        """["put",{"TableName":"list","Item":{"p":{"S":"t"},"s":{"S":"t"}}}]""";
+
     public override bool KeepsOrder => false;
 
     public override string RestoreMark => Convert.ToHexString(TableRows.InShard(RowKind.Resync));

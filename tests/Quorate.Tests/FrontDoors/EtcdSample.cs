@@ -28,6 +28,10 @@ internal sealed class EtcdSample : KindSample
 
     public override string Name => "etcd";
 
+    public override string? ListName => null;
+
+    public override string TransactionWrite => """["put","list/t","t:"]""";
+
     public override bool KeepsOrder => false; // The streams of one HTTP/2 connection are independent.
 
     public override IEnumerable<Verb> Verbs =>

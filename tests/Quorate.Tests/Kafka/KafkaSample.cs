@@ -22,6 +22,8 @@ internal sealed class KafkaSample : KindSample
 
     public override string Name => "kafka";
 
+    public override string TransactionWrite => """["produce","list","k","t:"]""";
+
     public override bool KeepsOrder => true;
 
     public override IEnumerable<Verb> Verbs => KafkaApi.All.Select(static api => new Verb(

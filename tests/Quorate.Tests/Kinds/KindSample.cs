@@ -49,6 +49,12 @@ internal abstract class KindSample
     /// <summary>The prefix of a grant that covers the list.</summary>
     public virtual string ListPrefix => "list";
 
+    /// <summary>The exact name of a grant that covers the list; null if the list has many names.</summary>
+    public virtual string? ListName => "list";
+
+    /// <summary>An operation of a transaction that writes to the list; null if the kind takes no part in one.</summary>
+    public virtual string? TransactionWrite => null;
+
     /// <summary>False if a member closes its connections when the keyspace leaves it.</summary>
     public virtual bool MovesConnections => true;
 
@@ -141,7 +147,7 @@ internal abstract class KindSample
     }
 
     /// <summary>Logs in to a protocol without passwords: the user creates an access key.</summary>
-    protected async Task<bool> CreateAccessKeyAsync(KindConnection connection, UserLogin user)
+    public async Task<bool> CreateAccessKeyAsync(KindConnection connection, UserLogin user)
     {
         var key = new UserLogin(KeyFormat.NewId(), KeyFormat.NewSecret());
         var request = new KindCommandRequest

@@ -15,6 +15,8 @@ internal sealed class RedisSample : KindSample
 {
     public override string Name => "redis";
 
+    public override string TransactionWrite => """["RPUSH","list","t:"]""";
+
     public override bool KeepsOrder => true;
 
     public override IEnumerable<Verb> Verbs => CommandDocumentTests.Commands.Select(static spec => new Verb(

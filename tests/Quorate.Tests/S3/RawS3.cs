@@ -87,7 +87,9 @@ internal static class RawS3
 
     private static void Sign(string line, SortedDictionary<string, string> fields, byte[] body, UserLogin key)
     {
-        string service = fields.ContainsKey("x-amz-target") ? "dynamodb" : "s3";
+        string service = !fields.TryGetValue("x-amz-target", out string? target) ? "s3"
+            : target.StartsWith("AmazonSQS.", StringComparison.Ordinal) ? "sqs"
+            : "dynamodb";
         string time = fields.GetValueOrDefault("x-amz-date")
             ?? DateTime.UtcNow.ToString("yyyyMMdd'T'HHmmss'Z'", CultureInfo.InvariantCulture);
         (fields["x-amz-date"], fields["x-amz-content-sha256"]) = (time, Hash(body));

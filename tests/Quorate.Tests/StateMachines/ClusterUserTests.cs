@@ -99,6 +99,23 @@ public sealed class ClusterUserTests
             "lock enable delete trust delete distrust grant distrust".Split(' ').Select(Take));
     }
 
+    // Earlier releases read only format 1, and would take a narrow grant for readwrite on a prefix.
+    [Theory]
+    [InlineData(KeyspaceRight.ReadWrite, false, 1, FeatureLevel.First)]
+    [InlineData(KeyspaceRight.Read, true, 2, FeatureLevel.NarrowGrants)]
+    [InlineData(KeyspaceRight.Write, false, 2, FeatureLevel.NarrowGrants)]
+    public void Only_a_narrow_grant_needs_the_new_format(KeyspaceRight right, bool isExact, int format, int level)
+    {
+        var grant = new KeyspaceGrant("here", right, "orders") { IsExact = isExact };
+        Apply(KvCaller.Member, new KvCommand.RoleAdd("r"));
+        Assert.Equal(KvRefusal.None, Apply(KvCaller.Member, new KvCommand.KeyspaceGrantSet("r", grant)));
+        Assert.Equal(grant, Assert.Single(ClusterUsers.GrantsOf(_store, "r")));
+        byte[] row = [7, 1, .. "gr"u8];
+        Assert.True(_store.TryGet(row, out ReadOnlySpan<byte> value));
+        Assert.True(Catalog.KeyValue.Dumps.IsWellFormed(row, value));
+        Assert.Equal((format, level), (value[0], Catalog.KeyValue.Dumps.LevelOf(row, value)));
+    }
+
     // Method: random changes of a source. The keyspace sometimes misses several of them.
     [Fact]
     [Trait("Category", "Long")]

@@ -6,6 +6,7 @@ using Quorate.FrontDoors.Aws;
 using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Host;
 using Quorate.Replication;
+using Quorate.StateMachines.Common;
 
 namespace Quorate.DynamoDb.Door;
 
@@ -36,25 +37,23 @@ internal sealed class TableCall(TableKeyspace keyspace, Utf8JsonWriter json, Mem
         : ReadLevelText.TryParse(text, out ReadLevel level) ? level
         : throw DynamoDbException.Validation($"The header quorate-read must be {ReadLevelText.Forms}.");
 
-    /// <summary>True if the caller may read a table's items and its stream.</summary>
-    public bool MayRead(string table) =>
-        Caller.IsOpen || Caller.Access?.MayRead(Encoding.UTF8.GetBytes(table), []) == true;
-
-    /// <summary>True if the caller may write a table's items, and create, change or delete the table.</summary>
-    public bool MayWrite(string table) =>
-        Caller.IsOpen || Caller.Access?.MayWrite(Encoding.UTF8.GetBytes(table), []) == true;
-
     /// <summary>True if the caller may list and describe a table.</summary>
-    public bool MaySee(string table) => MayRead(table) || MayWrite(table);
+    public bool MaySee(string table) => HasAny(Privileges.All, table);
 
-    /// <summary>Throws unless <see cref="MayRead"/>.</summary>
-    public void RequireRead(string table) => Require(MayRead(table), "read", table);
+    /// <summary>Throws unless the caller may read a table's items and its stream.</summary>
+    public void RequireRead(string table) => Require(HasAny(Privileges.Read, table), "read", table);
 
-    /// <summary>Throws unless <see cref="MayWrite"/>.</summary>
-    public void RequireWrite(string table) => Require(MayWrite(table), "write", table);
+    /// <summary>Throws unless the caller may write a table's items.</summary>
+    public void RequireWrite(string table) => Require(HasAny(Privileges.Write, table), "write", table);
+
+    /// <summary>Throws unless the caller may create, change or delete a table.</summary>
+    public void RequireManage(string table) => Require(HasAny(Privileges.Manage, table), "manage", table);
 
     /// <summary>Throws unless <see cref="MaySee"/>.</summary>
     public void RequireSee(string table) => Require(MaySee(table), "describe", table);
+
+    private bool HasAny(Privileges privileges, string table) =>
+        Caller.IsOpen || Caller.Access?.HasAny(privileges, Encoding.UTF8.GetBytes(table), []) == true;
 
     private void Require(bool isAllowed, string verb, string table)
     {

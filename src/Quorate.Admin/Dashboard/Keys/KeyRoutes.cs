@@ -42,12 +42,19 @@ public static class KeyRoutes
     private static async ValueTask<DashboardAnswer> ServeAsync(
         DoorHost host, INodeClient node, DoorKinds kinds, string path, DashboardRequest request)
     {
-        if (path == "keys/keyspaces") { return DashboardAnswer.Json(Keyspaces(host, node, kinds)); }
+        if (path == "keys/keyspaces") { return DashboardAnswer.Json(Keyspaces(host, node, kinds, request.Session)); }
         (KeyQuestion? question, DashboardAnswer? refusal) = KeyQuestion.Read(request.Body);
         if (question is null) { return refusal!; }
         Keyspace? keyspace = node.Keyspaces.Find(question.Keyspace);
         if (Find(host, node, kinds, keyspace, question.Keyspace) is not { } keys)
         {
+            // This is also the answer of a protected keyspace, so it does not show which names exist.
+            if (!request.Session.Sees(question.Keyspace))
+            {
+                return DashboardAnswer.AskForLogin(
+                    question.Keyspace, request.Login is null ? null : DashboardSessions.WrongPassword);
+            }
+
             return DashboardAnswer.Refuse(
                 StatusCodes.Status404NotFound,
                 keyspace is null
@@ -90,10 +97,11 @@ public static class KeyRoutes
         }
     }
 
-    private static JsonArray Keyspaces(DoorHost host, INodeClient node, DoorKinds kinds) => new(
+    private static JsonArray Keyspaces(
+        DoorHost host, INodeClient node, DoorKinds kinds, DashboardSession session) => new(
     [
         Describe(KeyspaceRules.DefaultName, Catalog.KeyValue, hasKeys: true),
-        .. node.Keyspaces.All.Select(keyspace => Describe(
+        .. node.Keyspaces.All.Where(keyspace => session.Sees(keyspace.Name)).Select(keyspace => Describe(
             keyspace.Name, kinds.Catalog.Find(keyspace.Machine),
             keyspace.Machine == Catalog.KeyValue.Id || Find(host, node, kinds, keyspace, keyspace.Name) is not null)),
     ]);

@@ -36,8 +36,13 @@ public sealed class NodeSource : IDashboardSource, IAsyncDisposable
     /// <summary>Asks the same members for their ports.</summary>
     internal ExposureSurvey Survey { get; }
 
+    private string Self => _members().First(static member => member.IsSelf).Name;
+
     /// <inheritdoc/>
-    public JsonObject State() => _collector.Scene(_members().First(static member => member.IsSelf).Name);
+    public JsonObject State() => _collector.Scene(Self);
+
+    /// <inheritdoc/>
+    public JsonObject StateOf(Func<string, bool> sees) => _collector.Scene(Self, sees);
 
     /// <inheritdoc/>
     public IDisposable Watch() => _collector.Watch();

@@ -102,6 +102,13 @@ public sealed class ReportCollector : IAsyncDisposable
         }
     }
 
+    /// <summary>The cluster as of now, as <see cref="TenantView"/> shows it; a new object.</summary>
+    public JsonObject Scene(string from, Func<string, bool> sees)
+    {
+        if (IsOld) { AskAsync().Wait(Patience); }
+        lock (_gate) { return TenantView.Scene(from, [.. _asked.Select(static asked => asked.Seen)], sees); }
+    }
+
     /// <summary>Asks all nodes once, whether somebody looks or not. Whoever still owes an answer is not asked again.</summary>
     public Task AskAsync()
     {

@@ -263,7 +263,8 @@ internal sealed class AuthBook
         bool revokes = grant.Right == KeyspaceRight.None;
         ImmutableArray<KeyspaceGrant> old = ClusterUsers.GrantsOf(store, role);
         ImmutableArray<KeyspaceGrant> others = old.RemoveAll(other => other.Keyspace == grant.Keyspace
-            && (other.Prefix == grant.Prefix || (revokes && grant.Prefix.Length == 0)));
+            && ((other.Prefix, other.IsExact) == (grant.Prefix, grant.IsExact)
+                || (revokes && grant is { Prefix: "", IsExact: false })));
         if (revokes && others.Length == old.Length) { return KvRefusal.PermissionNotGranted; }
         if (others.Length >= KeyspaceGrant.MaxPerRole) { return KvRefusal.TooManyGrants; }
         ClusterUsers.WriteGrants(store, role, revokes ? others : others.Add(grant));

@@ -26,6 +26,7 @@ internal static class AuthStore
     private const byte TokenRecord = 0;
     private const byte TokenAgenda = 1;
     private const byte Format = 1;
+    private const byte NarrowGrantsFormat = 2;
     private const int AgendaKeyBytes = 10 + HashBytes;
 
     /// <summary>All records of this class lie from here...</summary>
@@ -216,10 +217,14 @@ internal static class AuthStore
         return key;
     }
 
-    public static ByteWriter NewValue()
+    /// <summary>True for a record that earlier releases refuse, because they would misread its grants.</summary>
+    public static bool HasNarrowGrants(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
+        ClusterUsers.IsSourceRow(key) && value is [NarrowGrantsFormat, ..];
+
+    public static ByteWriter NewValue(bool hasNarrowGrants = false)
     {
         var value = new ByteWriter(64);
-        value.U8(Format);
+        value.U8(hasNarrowGrants ? NarrowGrantsFormat : Format);
         return value;
     }
 
@@ -227,7 +232,7 @@ internal static class AuthStore
     {
         var reader = new ByteReader(value);
         byte format = reader.U8();
-        Invariant.Holds(format == Format, $"a record of users of format {format}");
+        Invariant.Holds(format is Format or NarrowGrantsFormat, $"a record of users of format {format}");
         return reader;
     }
 

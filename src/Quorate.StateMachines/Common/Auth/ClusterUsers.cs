@@ -128,10 +128,8 @@ public static class ClusterUsers
 
     internal static void WriteGrants(IStoreWriter source, string role, ImmutableArray<KeyspaceGrant> grants)
     {
-        ByteWriter value = AuthStore.NewValue();
-        KeyspaceGrant.WriteAll(value, grants);
         if (grants.IsEmpty) { source.Delete(GrantsRow(role)); }
-        else { source.Put(GrantsRow(role), value.Written); }
+        else { source.Put(GrantsRow(role), ValueOf(grants).Written); }
     }
 
     internal static void WriteVerifier(IStoreWriter source, string user, int machine, ReadOnlySpan<byte> verifier)
@@ -194,13 +192,7 @@ public static class ClusterUsers
             Replace(row, value);
         }
 
-        foreach (CopiedRole role in copy.Roles)
-        {
-            ByteWriter value = AuthStore.NewValue();
-            KeyspaceGrant.WriteAll(value, role.Grants);
-            Replace(CopiedRow(RoleKind, role.Name), value);
-        }
-
+        foreach (CopiedRole role in copy.Roles) { Replace(CopiedRow(RoleKind, role.Name), ValueOf(role.Grants)); }
         foreach (byte[] row in old.Keys) { store.Delete(row); }
         ByteWriter mark = AuthStore.NewValue();
         copy.Mark.Write(mark);
@@ -224,6 +216,13 @@ public static class ClusterUsers
         ByteReader reader = AuthStore.Begin(value);
         long passwordRevision = (long)reader.VarUInt();
         return (CopiedUser.Read(ref reader), passwordRevision);
+    }
+
+    private static ByteWriter ValueOf(ImmutableArray<KeyspaceGrant> grants)
+    {
+        ByteWriter value = AuthStore.NewValue(hasNarrowGrants: grants.Any(static grant => grant.IsNarrow));
+        KeyspaceGrant.WriteAll(value, grants);
+        return value;
     }
 
     private static ImmutableArray<KeyspaceGrant> ReadGrants(IStoreReader store, byte[] row)

@@ -5,22 +5,6 @@ using Quorate.StateMachines.Cluster;
 
 namespace Quorate.StateMachines.Common;
 
-/// <summary>What a grant allows. The numbers are stored, and each right includes those before it.</summary>
-public enum KeyspaceRight
-{
-    /// <summary>No valid right.</summary>
-    None = 0,
-
-    /// <summary>Reading, watching, subscribing and consuming.</summary>
-    Read = 1,
-
-    /// <summary>Also changing data.</summary>
-    ReadWrite = 2,
-
-    /// <summary>Everything, including the keyspace's own users, its settings and its backups.</summary>
-    Admin = 3,
-}
-
 /// <summary>The right of a role of the cluster in a keyspace.</summary>
 /// <param name="Keyspace">The name of a keyspace, which need not exist, or <see cref="All"/>.</param>
 /// <param name="Right">What the role may do.</param>
@@ -36,38 +20,58 @@ public sealed record KeyspaceGrant(string Keyspace, KeyspaceRight Right, string 
     /// <summary>The maximum number of grants of a role.</summary>
     public const int MaxPerRole = 1000;
 
+    private const int ExactBit = 0x80;
+
+    /// <summary>True if <see cref="Prefix"/> is a whole name, which covers no longer one.</summary>
+    public bool IsExact { get; init; }
+
     /// <summary>Why this cannot be granted; null if it can.</summary>
     /// <remarks>A prefix must be expressible in the access rules of every protocol.</remarks>
     public string? Problem =>
         Keyspace != All && !KeyspaceRules.IsName(Keyspace) ? "the keyspace must be a valid name, or * for all keyspaces"
-        : Right is < KeyspaceRight.Read or > KeyspaceRight.Admin ? "the right must be read, readwrite or admin"
-        : Right == KeyspaceRight.Admin && Prefix.Length > 0 ? "the right admin covers a whole keyspace; omit the prefix"
+        : Privileges == Privileges.None ? KeyspaceRights.Syntax
+        : IsExact && Prefix.Length == 0 ? "an exact name cannot be empty"
+        : Right == KeyspaceRight.Admin && Prefix.Length > 0
+            ? $"the right admin covers a whole keyspace; omit the {Scope}"
         : Right == KeyspaceRight.Admin && Keyspace == KeyspaceRules.DefaultName
             ? "the administrators of default manage the whole cluster; grant the role root instead"
-        : Encoding.UTF8.GetByteCount(Prefix) > MaxPrefixBytes ? $"a prefix has at most {MaxPrefixBytes} bytes"
+        : Encoding.UTF8.GetByteCount(Prefix) > MaxPrefixBytes ? $"the {Scope} can have at most {MaxPrefixBytes} bytes"
         : Prefix.Any(static c => c is <= ' ' or '(' or ')')
-            ? "a prefix cannot contain spaces, control characters or parentheses"
+            ? $"the {Scope} cannot contain spaces, control characters or parentheses"
         : null;
 
-    /// <summary>The grant as a permission on etcd's keys.</summary>
-    internal KvPermission Permission
+    /// <summary>What the right allows.</summary>
+    public Privileges Privileges => KeyspaceRights.PrivilegesOf(Right);
+
+    /// <summary>True if the grant needs <see cref="FeatureLevel.NarrowGrants"/>.</summary>
+    /// <remarks>Earlier releases would take such a grant for a wider one, so they must never get it.</remarks>
+    public bool IsNarrow => IsExact || Right > KeyspaceRight.Admin;
+
+    /// <summary>The keys that the grant covers. The type of the result has no meaning.</summary>
+    internal KvPermission Keys
     {
         get
         {
-            KvPermissionType type = Right == KeyspaceRight.Read ? KvPermissionType.Read : KvPermissionType.ReadWrite;
-            if (Prefix.Length == 0) { return KvPermission.OfRoot with { Type = type }; }
+            if (Prefix.Length == 0) { return KvPermission.OfRoot; }
             byte[] key = Encoding.UTF8.GetBytes(Prefix);
+            if (IsExact) { return new(default, key, default); }
             byte[] end = [.. key];
             end[^1]++; // UTF-8 has no byte FF.
-            return new(type, key, end);
+            return new(default, key, end);
         }
     }
+
+    private string Scope => IsExact ? "name" : "prefix";
 
     /// <summary>True if the grant applies to a keyspace.</summary>
     public bool Covers(string keyspace) => Keyspace == All || Keyspace == keyspace;
 
-    internal static KeyspaceGrant Read(ref ByteReader reader) =>
-        new(reader.Text(), (KeyspaceRight)reader.U8(), reader.Text());
+    /// <summary>Reads what <see cref="Write"/> wrote.</summary>
+    public static KeyspaceGrant Read(ref ByteReader reader)
+    {
+        (string keyspace, byte right) = (reader.Text(), reader.U8());
+        return new(keyspace, (KeyspaceRight)(right & ~ExactBit), reader.Text()) { IsExact = right >= ExactBit };
+    }
 
     internal static ImmutableArray<KeyspaceGrant> ReadAll(ref ByteReader reader)
     {
@@ -82,10 +86,12 @@ public sealed record KeyspaceGrant(string Keyspace, KeyspaceRight Right, string 
         foreach (KeyspaceGrant grant in grants) { grant.Write(writer); }
     }
 
-    internal void Write(ByteWriter writer)
+    /// <summary>Appends the grant. ClusterUsers.md has the format.</summary>
+    public void Write(ByteWriter writer)
     {
+        ArgumentNullException.ThrowIfNull(writer);
         writer.Text(Keyspace);
-        writer.U8((byte)Right);
+        writer.U8((byte)((int)Right | (IsExact ? ExactBit : 0)));
         writer.Text(Prefix);
     }
 }

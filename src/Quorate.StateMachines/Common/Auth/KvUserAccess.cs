@@ -9,16 +9,29 @@ public sealed class KvUserAccess
 {
     private readonly KeyIntervals _read;
     private readonly KeyIntervals _write;
+    private readonly KeyIntervals _manage;
+    private readonly Dictionary<string, Privileges> _exact = new(StringComparer.Ordinal);
 
     /// <param name="user">The user.</param>
-    /// <param name="permissions">Those of all its roles.</param>
-    public KvUserAccess(KvUser user, ImmutableArray<KvPermission> permissions)
+    /// <param name="permissions">Those of all its roles. etcd's permission to write includes managing.</param>
+    /// <param name="grants">The rights of its roles of the cluster in this keyspace.</param>
+    public KvUserAccess(
+        KvUser user, ImmutableArray<KvPermission> permissions, params ImmutableArray<KeyspaceGrant> grants)
     {
         ArgumentNullException.ThrowIfNull(user);
         IsRoot = user.IsRoot;
         PasswordRevision = user.PasswordRevision;
-        _read = new KeyIntervals(permissions.Where(static permission => permission.Allows(KvPermissionType.Read)));
-        _write = new KeyIntervals(permissions.Where(static permission => permission.Allows(KvPermissionType.Write)));
+        _read = KeysWith(KvPermissionType.Read, Privileges.Read);
+        _write = KeysWith(KvPermissionType.Write, Privileges.Write);
+        _manage = KeysWith(KvPermissionType.Write, Privileges.Manage);
+        foreach (KeyspaceGrant grant in grants.Where(static grant => grant.IsExact))
+        {
+            _exact[grant.Prefix] = _exact.GetValueOrDefault(grant.Prefix) | grant.Privileges;
+        }
+
+        KeyIntervals KeysWith(KvPermissionType type, Privileges privilege) => new(permissions
+            .Where(permission => permission.Allows(type))
+            .Concat(grants.Where(grant => grant.Privileges.HasFlag(privilege)).Select(static grant => grant.Keys)));
     }
 
     /// <summary>May do everything.</summary>
@@ -30,15 +43,29 @@ public sealed class KvUserAccess
     /// <summary>The user of the cluster that this stands for; null for a user of the keyspace itself.</summary>
     public ClusterUser? OfCluster { get; init; }
 
+    /// <summary>The names of the user's exact grants.</summary>
+    public IEnumerable<string> ExactNames => _exact.Keys;
+
     /// <summary>True if all keys of the range may be read.</summary>
     public bool MayRead(ReadOnlySpan<byte> key, ReadOnlySpan<byte> rangeEnd) => IsRoot || _read.Cover(key, rangeEnd);
 
     /// <summary>The same for writing.</summary>
     public bool MayWrite(ReadOnlySpan<byte> key, ReadOnlySpan<byte> rangeEnd) => IsRoot || _write.Cover(key, rangeEnd);
 
-    /// <summary>True if at least one key with the prefix may be read or written.</summary>
+    /// <summary>True if the user has one of the privileges on all keys of the range.</summary>
+    public bool HasAny(Privileges privileges, ReadOnlySpan<byte> key, ReadOnlySpan<byte> rangeEnd) => IsRoot
+        || ((privileges & Privileges.Read) != 0 && _read.Cover(key, rangeEnd))
+        || ((privileges & Privileges.Write) != 0 && _write.Cover(key, rangeEnd))
+        || ((privileges & Privileges.Manage) != 0 && _manage.Cover(key, rangeEnd));
+
+    /// <summary>True if a grant of exactly this name gives one of the privileges.</summary>
+    /// <remarks>A kind asks this if a name stands for other keys than itself, as that of a bucket does.</remarks>
+    public bool HasAnyByName(Privileges privileges, string name) =>
+        _exact.Count > 0 && (_exact.GetValueOrDefault(name) & privileges) != 0;
+
+    /// <summary>True if the user has a privilege on at least one key with the prefix.</summary>
     public bool MayUseSome(ReadOnlySpan<byte> prefix) =>
-        IsRoot || _read.HasKeyWith(prefix) || _write.HasKeyWith(prefix);
+        IsRoot || _read.HasKeyWith(prefix) || _write.HasKeyWith(prefix) || _manage.HasKeyWith(prefix);
 }
 
 /// <summary>Remembers what users may do, as long as neither users nor roles change. One thread at a time.</summary>
@@ -75,7 +102,7 @@ public sealed class KvAccessCache
     {
         if ((isCertified ? ClusterUsers.Find(store, name) : ClusterUsers.FindQualified(store, name)) is { } copied)
         {
-            return new(copied.AsUser, [.. copied.Grants.Select(static one => one.Permission)]) { OfCluster = copied };
+            return new(copied.AsUser, [], copied.Grants) { OfCluster = copied };
         }
 
         // Where only the users of a protocol counted before the lock, the lock must not give these any rights.
@@ -83,10 +110,8 @@ public sealed class KvAccessCache
         if (state is { IsOnlyLocked: true, TrustsCluster: false }) { return null; }
         if (AuthStore.FindUser(store, name) is not { } user) { return null; }
         IEnumerable<KeyspaceGrant> grants = state.IsSource ? ClusterUsers.GrantsOf(store, user, isLocked: false) : [];
-        return new KvUserAccess(user,
-        [
-            .. user.Roles.SelectMany(role => AuthStore.FindRole(store, role)?.Permissions ?? []),
-            .. grants.Where(static one => one.Covers(KeyspaceRules.DefaultName)).Select(static one => one.Permission),
-        ]);
+        return new KvUserAccess(
+            user, [.. user.Roles.SelectMany(role => AuthStore.FindRole(store, role)?.Permissions ?? [])],
+            [.. grants.Where(static one => one.Covers(KeyspaceRules.DefaultName))]);
     }
 }

@@ -39,6 +39,9 @@ public sealed class UserSource
     /// <inheritdoc cref="ClusterUsers.ReleasedLock"/>
     public ulong Released { get; }
 
+    /// <summary>True if a copy may have a grant that needs <see cref="FeatureLevel.NarrowGrants"/>.</summary>
+    public bool HasNarrowGrants => _roles.Any(static role => role.Grants.Any(static grant => grant.IsNarrow));
+
     /// <summary>The name by which a keyspace has its rights. Those that no grant names all have the same.</summary>
     public string GrantedName(string keyspace) => _named.Contains(keyspace) ? keyspace : KeyspaceGrant.All;
 

@@ -155,7 +155,7 @@ public sealed class DashboardAccessTests
 
         (string alice, string root) = (await door.Login("alice", "a"), await door.Login("root", "r"));
         Assert.Equal((403, 200, 1), ((await door.Ask("touch", alice, [])).Status, (await door.Ask("touch", root, [])).Status, door.Touches));
-        Assert.Null((await door.Ask("state", alice)).Body["slow"]!["1"]!["key64"]);
+        Assert.Null((await door.Ask("state", alice)).Body["slow"]);
         Assert.NotNull((await door.Ask("state", root)).Body["slow"]!["1"]!["key64"]);
         Assert.Contains(door.Log.All, static line => line.Contains("admin-action action=touch user=root from=127.0.0.1 outcome=touched", StringComparison.Ordinal));
         Assert.Contains(door.Log.All, static line => line.Contains("admin-action action=touch user=alice", StringComparison.Ordinal));

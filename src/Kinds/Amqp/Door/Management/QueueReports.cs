@@ -75,11 +75,14 @@ internal static class QueueReports
     private static JsonObject Describe(AdminCall call, Consumer consumer)
     {
         Connection? connection = QueueQueries.Connection(call.View, consumer.Connection);
+
+        // As in RabbitMQ, only an administrator learns about the connections of other users.
+        bool isShown = call.Rights.IsRoot || connection?.Caller.User == call.Caller.User;
         return new()
         {
-            ["tag"] = consumer.Tag,
-            ["connection"] = connection?.Description,
-            ["user"] = ClusterUser.Shown(connection?.Caller.User ?? ""),
+            ["tag"] = isShown ? consumer.Tag : "(another user's)",
+            ["connection"] = isShown ? connection?.Description : "",
+            ["user"] = isShown ? ClusterUser.Shown(connection?.Caller.User ?? "") : "",
             ["prefetch"] = consumer.Prefetch,
             ["unacknowledged"] = consumer.Unacknowledged,
             ["autoAck"] = consumer.IsAutoAck,

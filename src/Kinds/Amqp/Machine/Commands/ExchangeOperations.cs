@@ -106,8 +106,9 @@ public static class ExchangeOperations
 
         if (Guards.IsReserved(name)) { return Refusals.Reserved("exchange", name); }
         string? alternate = (arguments["alternate-exchange"] ?? policy["alternate-exchange"])?.Text;
-        OpResult? refusal = Guards.CheckExchange(state, name, Need.Write)
+        OpResult? refusal = Guards.CheckExchange(state, name, Need.Manage)
             ?? (alternate is null ? null : Guards.CheckExchange(state, alternate, Need.Write))
+            ?? (alternate is null ? null : Guards.CheckExchange(state, name, Need.Divert))
             ?? Guards.CheckSpace(state, wanted.Weight - (exchange?.Definition.Weight ?? 0));
         if (refusal is not null) { return refusal.Value; }
         if (exchange is null) { state.Topology.Add(wanted with { Id = state.NextId() }); }
@@ -125,7 +126,7 @@ public static class ExchangeOperations
             return new(ReplyCode.AccessRefused, $"deletion of system {Refusals.Exchange(state, name)} not allowed");
         }
 
-        if (Guards.CheckExchange(state, name, Need.Write) is { } refusal) { return refusal; }
+        if (Guards.CheckExchange(state, name, Need.Manage) is { } refusal) { return refusal; }
         if (!state.Host.Exchanges.TryGetValue(name, out Exchange? exchange)) { return default; }
         if (ifUnused && exchange.Bindings.Count > 0)
         {
@@ -148,7 +149,7 @@ public static class ExchangeOperations
 
         // Repeating a binding changes nothing, so a client that may only consume can do it.
         bool repeats = adds && current is not null;
-        Need need = repeats ? Need.Any : Need.Write;
+        Need need = repeats ? Need.Any : Need.Manage;
         OpResult? refusal = Guards.CheckExchange(state, wanted.Source, repeats ? Need.Any : Need.Read)
             ?? (isToExchange ? Guards.CheckExchange(state, name, need) : Guards.CheckQueue(state, name, need))
             ?? (source is null ? Refusals.NoExchange(state, wanted.Source)

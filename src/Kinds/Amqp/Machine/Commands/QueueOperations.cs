@@ -81,8 +81,9 @@ public static class QueueOperations
             return Refusals.Reserved("queue", name);
         }
 
-        OpResult? refusal = Guards.CheckQueue(state, name, Need.Write)
+        OpResult? refusal = Guards.CheckQueue(state, name, Need.Manage)
             ?? CheckDeadLetterRight(state, wanted.Settings())
+            ?? (wanted.Settings().DeadLetterExchange is null ? null : Guards.CheckQueue(state, name, Need.Divert))
             ?? Guards.CheckSpace(state, wanted.Weight - (queue?.Definition.Weight ?? 0));
         if (refusal is not null) { return refusal.Value; }
         if (queue is null) { queue = state.Topology.Add(wanted with { Id = state.NextId() }); }
@@ -94,7 +95,7 @@ public static class QueueOperations
     {
         (string name, bool ifUnused, bool ifEmpty) = (from.CleanName(), from.Bool(), from.Bool());
         if (!from.AtEnd) { return Refusals.Malformed; }
-        if (Guards.FindQueue(state, name, Need.Write, out LiveQueue queue) is { } refusal)
+        if (Guards.FindQueue(state, name, Need.Manage, out LiveQueue queue) is { } refusal)
         {
             return refusal.Code == ReplyCode.NotFound ? OpResult.Done(0, 0) : refusal;
         }
@@ -116,7 +117,7 @@ public static class QueueOperations
     {
         (string name, bool includesHidden) = (from.CleanName(), from.Bool());
         if (!from.AtEnd) { return Refusals.Malformed; }
-        if (Guards.FindQueue(state, name, Need.Write, out LiveQueue queue) is { } refusal) { return refusal; }
+        if (Guards.FindQueue(state, name, Need.Manage, out LiveQueue queue) is { } refusal) { return refusal; }
         long ready = queue.Counts.Ready;
         state.Backlog.Clear(queue, includesHidden);
         return OpResult.Done(ready);

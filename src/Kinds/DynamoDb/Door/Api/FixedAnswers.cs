@@ -51,7 +51,7 @@ internal static class FixedAnswers
         string name = request.TableName();
         bool? isEnabled = request.Require(Specification).Object(Specification)?.Require(Enabled).Bool(Enabled);
         request.Check();
-        call.RequireWrite(name);
+        call.RequireManage(name);
         if (isEnabled == true)
         {
             throw DynamoDbException.Validation("Quorate does not support point-in-time recovery, so "

@@ -18,7 +18,7 @@ internal static class TimeToLiveCalls
         string attribute = setting?.String("AttributeName", 1, MaxAttributeLength) ?? "";
         bool isEnabled = setting?.Bool("Enabled") == true;
         request.Check();
-        call.RequireWrite(name);
+        call.RequireManage(name);
         await call.ChangeTableAsync(name, table => table with { Expiry = Changed(table.Expiry, attribute, isEnabled) });
 
         call.Json.WriteStartObject(Specification);

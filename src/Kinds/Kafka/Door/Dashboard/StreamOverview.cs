@@ -58,7 +58,7 @@ internal sealed class StreamOverview(Offsets starts, Offsets ends, Offsets sizes
         ];
         var answer = new JsonObject
         {
-            ["keyspaces"] = new JsonArray([.. StreamRoutes.Keyspaces(call.Node).Select(static one => (JsonNode)one)]),
+            ["keyspaces"] = new JsonArray([.. call.Choices.Select(static one => (JsonNode)one)]),
             ["keyspace"] = call.Keyspace,
             ["topics"] = new JsonArray([.. topics.Take(MaxRows).Select(overview.Row)]),
             ["moreTopics"] = Math.Max(0, topics.Count - MaxRows),

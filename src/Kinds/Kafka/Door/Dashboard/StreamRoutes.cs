@@ -24,7 +24,11 @@ namespace Quorate.Kafka.Door.Dashboard;
 /// <param name="Stop">Cancelled when the browser has gone or the time is up.</param>
 internal sealed record StreamCall(
     KafkaClient Client, StreamQuestion Question, string Keyspace, INodeClient Node, RequestMemory Memory,
-    CancellationToken Stop);
+    CancellationToken Stop)
+{
+    /// <summary>The names of the Kafka keyspaces that the user may choose.</summary>
+    public string[] Choices { get; init; } = [];
+}
 
 /// <summary>The routes of the Streams page. Each is a Kafka client of this member's door.</summary>
 internal static class StreamRoutes
@@ -44,15 +48,14 @@ internal static class StreamRoutes
         Route("streams/reset-offsets", StreamActions.ResetOffsetsAsync, isAction: true),
     ];
 
-    /// <summary>Returns the names of the Kafka keyspaces.</summary>
-    public static IEnumerable<string> Keyspaces(INodeClient node) => node.Keyspaces.All
-        .Where(static keyspace => keyspace.Machine == KafkaKind.Machine.Id).Select(static keyspace => keyspace.Name);
-
     /// <summary>Opens a view of this member's replica, which the caller disposes of; null without one.</summary>
     public static async Task<IReadView?> ReadLocalAsync(INodeClient node, string keyspace, CancellationToken stop) =>
         node.Keyspaces.Find(keyspace) is { } found
             ? (await node.ReadAsync(found.Shard, ReadLevel.Local, stop).ConfigureAwait(false)).View
             : null;
+
+    private static IEnumerable<string> Keyspaces(INodeClient node) => node.Keyspaces.All
+        .Where(static keyspace => keyspace.Machine == KafkaKind.Machine.Id).Select(static keyspace => keyspace.Name);
 
     private static KindRoute Route(string path, Func<StreamCall, Task<DashboardAnswer>> serve, bool isAction) =>
         new(path, (host, node, _, request) => ServeAsync(host, node, request, serve, isAction)) { IsAction = isAction };
@@ -104,7 +107,7 @@ internal static class StreamRoutes
             }
 
             mayHaveChanged = isAction;
-            var call = new StreamCall(client, question, keyspace, node, door.Memory, time.Token);
+            var call = new StreamCall(client, question, keyspace, node, door.Memory, time.Token) { Choices = usable };
             return await serve(call).ConfigureAwait(false);
         }
         catch (StreamException e)

@@ -80,26 +80,56 @@ public sealed class AccessBook
         return isCertified || caller.Password == user?.PasswordRevision ? user : null;
     }
 
-    // A grant's prefix applies to topics, groups and transactional ids alike. The cluster is for administrators.
-    private static bool IsGranted(ClusterUser user, AclOperation operation, AclResource resource, string name)
+    /// <summary>True if a grant of a user of the cluster allows an operation.</summary>
+    internal static bool IsGranted(ClusterUser user, AclOperation operation, AclResource resource, string name)
     {
-        bool describes = operation is AclOperation.Describe or AclOperation.DescribeConfigs;
-        bool isChanges = resource == AclResource.Topic && name.StartsWith(TopicNames.Changes, StringComparison.Ordinal);
+        Privileges needed = (operation, resource) switch
+        {
+            (AclOperation.Read, _) => Privileges.Read,
+            (AclOperation.Write or AclOperation.IdempotentWrite, _) => Privileges.Write,
+
+            // The description of a group has its members and its offsets, which do not concern a producer.
+            (AclOperation.Describe or AclOperation.DescribeConfigs, AclResource.Group) =>
+                Privileges.Read | Privileges.Manage,
+            (AclOperation.Describe or AclOperation.DescribeConfigs, _) => Privileges.All,
+            _ => Privileges.Manage,
+        };
         foreach (KeyspaceGrant grant in user.Grants)
         {
-            // A change topic has the data of another keyspace, so a grant must name it or cover all keyspaces.
-            bool coversChanges = grant.Prefix.StartsWith(TopicNames.Changes, StringComparison.Ordinal)
-                || grant is { Keyspace: KeyspaceGrant.All, Prefix: "" };
-            if (isChanges && !coversChanges) { continue; }
-            bool isAllowed = resource == AclResource.Cluster
-                ? operation == AclOperation.DescribeConfigs && grant.Prefix.Length == 0
-                : name.StartsWith(grant.Prefix, StringComparison.Ordinal)
-                    && (describes || operation == AclOperation.Read || grant.Right == KeyspaceRight.ReadWrite);
-            if (isAllowed) { return true; }
+            if ((grant.Privileges & needed) != 0 && Covers(grant, operation, resource, name)) { return true; }
         }
 
         return false;
     }
+
+    // A prefix applies to topics, groups and transactional ids alike. An exact name without a type is a topic's, and
+    // no topic has a slash in its name. The cluster is for administrators.
+    private static bool Covers(KeyspaceGrant grant, AclOperation operation, AclResource resource, string name)
+    {
+        if (resource == AclResource.Cluster)
+        {
+            return operation == AclOperation.DescribeConfigs && grant.Prefix.Length == 0;
+        }
+
+        if (grant.IsExact)
+        {
+            return (resource == AclResource.Topic && grant.Prefix == name) || grant.Prefix == KeyOf(resource, name);
+        }
+
+        // A change topic has the data of another keyspace, so a grant must name it or cover all keyspaces.
+        bool isChanges = resource == AclResource.Topic && name.StartsWith(TopicNames.Changes, StringComparison.Ordinal);
+        bool coversChanges = grant.Prefix.StartsWith(TopicNames.Changes, StringComparison.Ordinal)
+            || grant is { Keyspace: KeyspaceGrant.All, Prefix: "" };
+        return (!isChanges || coversChanges) && name.StartsWith(grant.Prefix, StringComparison.Ordinal);
+    }
+
+    private static string KeyOf(AclResource resource, string name) => resource switch
+    {
+        AclResource.Topic => "topic/" + name,
+        AclResource.Group => "group/" + name,
+        AclResource.TransactionalId => "transactional-id/" + name,
+        _ => "cluster",
+    };
 
     private bool Judge(KvUserAccess user, in StreamCaller caller, AclOperation operation, AclResource resource, string name)
     {
@@ -116,13 +146,7 @@ public sealed class AccessBook
 
     private static bool IsPermitted(KvUserAccess user, AclOperation operation, AclResource resource, string name)
     {
-        byte[] key = Encoding.UTF8.GetBytes(resource switch
-        {
-            AclResource.Topic => "topic/" + name,
-            AclResource.Group => "group/" + name,
-            AclResource.TransactionalId => "transactional-id/" + name,
-            _ => "cluster",
-        });
+        byte[] key = Encoding.UTF8.GetBytes(KeyOf(resource, name));
         return (operation is AclOperation.Read or AclOperation.Describe or AclOperation.DescribeConfigs && user.MayRead(key, []))
             || (operation != AclOperation.Read && user.MayWrite(key, []));
     }

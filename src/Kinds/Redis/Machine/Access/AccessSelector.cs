@@ -5,6 +5,9 @@ namespace Quorate.Redis.Machine;
 /// <summary>Rights to commands, keys and channels that hold together: of a user's selectors one has to allow all that a command does.</summary>
 internal sealed class AccessSelector
 {
+    /// <summary>The rule that sets <see cref="IsStrict"/>. Clients cannot use it.</summary>
+    public const string Strict = "strict";
+
     private const string Syntax = "Syntax error";
 
     private readonly CommandRights _commands = new();
@@ -15,6 +18,12 @@ internal sealed class AccessSelector
 
     /// <param name="hasAllChannels">True if it begins with the right to all channels: the setting acl-pubsub-default.</param>
     public AccessSelector(bool hasAllChannels) => _hasAllChannels = hasAllChannels;
+
+    /// <summary>
+    /// True for the selector of a grant to write. Unlike Redis' <c>%W</c>, its keys allow nothing that reveals values,
+    /// and its channels allow only publishing.
+    /// </summary>
+    public bool IsStrict { get; set; }
 
     /// <summary>True if it allows everything.</summary>
     public bool IsUnlimited => _commands.AreAll && _hasAllKeys && _hasAllChannels;
@@ -32,7 +41,9 @@ internal sealed class AccessSelector
     public string Channels => _hasAllChannels ? "&*" : string.Join(' ', _channels.Select(static channel => "&" + Encoding.Latin1.GetString(channel)));
 
     /// <summary>All of them.</summary>
-    public override string ToString() => string.Join(' ', new[] { Keys, _hasAllChannels ? "" : "resetchannels", Channels, Commands }.Where(static rules => rules.Length > 0));
+    public override string ToString() => string.Join(
+        ' ', new[] { IsStrict ? Strict : "", Keys, _hasAllChannels ? "" : "resetchannels", Channels, Commands }
+            .Where(static rules => rules.Length > 0));
 
     /// <summary>Takes a rule such as <c>+get</c> or <c>~user:*</c>; else says what is wrong with it.</summary>
     public string? Apply(string rule)
@@ -75,7 +86,10 @@ internal sealed class AccessSelector
         {
             foreach ((int place, KeyPlaces keys) in CommandKeys.Of(spec, words))
             {
-                if (!AllowsKey(words[place], keys.IsRead, keys.IsWritten)) { return new(AccessReason.Key, Encoding.Latin1.GetString(words[place]), place); }
+                bool isAllowed = IsStrict
+                    ? AllowsStrictly(spec, words, words[place], keys)
+                    : AllowsKey(words[place], keys.IsRead, keys.IsWritten);
+                if (!isAllowed) { return new(AccessReason.Key, Encoding.Latin1.GetString(words[place]), place); }
             }
         }
 
@@ -108,6 +122,15 @@ internal sealed class AccessSelector
         }
 
         return false;
+    }
+
+    // The rights to read and to write a key may come from different grants. XREADGROUP changes its group.
+    private bool AllowsStrictly(CommandSpec spec, Arguments words, ReadOnlySpan<byte> key, KeyPlaces keys)
+    {
+        bool reads = keys.IsRead || !keys.IsWritten || RevealingWrites.Contains(spec, words);
+        bool writes = keys.IsWritten || spec.Name == "xreadgroup";
+        return (!reads || AllowsKey(key, isRead: true, isWritten: false))
+            && (!writes || AllowsKey(key, isRead: false, isWritten: true));
     }
 
     private bool AllowsKey(ReadOnlySpan<byte> key, bool isRead, bool isWritten)

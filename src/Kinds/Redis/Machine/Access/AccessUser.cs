@@ -120,7 +120,7 @@ public sealed class AccessUser
     {
         foreach (AccessSelector selector in _selectors)
         {
-            if (selector.AllowsChannel(channel, isPattern)) { return true; }
+            if (!selector.IsStrict && selector.AllowsChannel(channel, isPattern)) { return true; }
         }
 
         return false;
@@ -147,7 +147,7 @@ public sealed class AccessUser
     {
         var user = new AccessUser(name, made, version, hasAllChannels);
         user._selectors[0].Apply("resetchannels");
-        return Join(rules.Split(' '), out _).TrueForAll(rule => user.Apply(rule) is null) ? user : null;
+        return Join(rules.Split(' '), out _).TrueForAll(rule => user.Apply(rule, isOwn: true) is null) ? user : null;
     }
 
     /// <summary>Puts the words of each selector together: <c>(+get</c> and <c>~a)</c> are one rule.</summary>
@@ -171,14 +171,16 @@ public sealed class AccessUser
     }
 
     /// <summary>Takes a rule; else says what is wrong with it. Then he is not to be used any more.</summary>
-    internal string? Apply(string rule)
+    /// <param name="rule">The rule.</param>
+    /// <param name="isOwn">True if the server has written the rule, and not a client.</param>
+    internal string? Apply(string rule, bool isOwn = false)
     {
-        string? error = rule.Length == 0 ? null : ApplyOne(rule);
+        string? error = rule.Length == 0 ? null : ApplyOne(rule, isOwn);
         IsUnlimited = _selectors[0].IsUnlimited;
         return error;
     }
 
-    private string? ApplyOne(string rule)
+    private string? ApplyOne(string rule, bool isOwn)
     {
         switch (rule.ToLowerInvariant())
         {
@@ -209,7 +211,7 @@ public sealed class AccessUser
             '<' => RemovePassword(HashOf(Encoding.Latin1.GetBytes(rule[1..]))),
             '#' => AddPassword(rule[1..]),
             '!' => RemovePassword(rule[1..]),
-            '(' => AddSelector(rule),
+            '(' => AddSelector(rule, isOwn),
             _ => _selectors[0].Apply(rule),
         };
     }
@@ -227,13 +229,14 @@ public sealed class AccessUser
         : _passwords.Remove(hash) ? null
         : "The password you are trying to remove from the user does not exist";
 
-    private string? AddSelector(string rule)
+    private string? AddSelector(string rule, bool isOwn)
     {
         if (!rule.EndsWith(')')) { return Syntax; }
         var selector = new AccessSelector(_hasAllChannels);
         foreach (string part in rule[1..^1].Split(' ', StringSplitOptions.RemoveEmptyEntries))
         {
-            if (selector.Apply(part) is { } error) { return error; }
+            if (isOwn && part == AccessSelector.Strict) { selector.IsStrict = true; }
+            else if (selector.Apply(part) is { } error) { return error; }
         }
 
         _selectors.Add(selector);

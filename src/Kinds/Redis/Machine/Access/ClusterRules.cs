@@ -18,16 +18,22 @@ internal static class ClusterRules
         "-flushall -flushdb -swapdb -keys -scan -randomkey -cluster|getkeysinslot -client|tracking -pubsub "
         + "-script|flush -script|kill -function";
 
+    private const string NoSubscriptions = "-subscribe -psubscribe -ssubscribe";
+
+    private const string Management =
+        "-@all +flushall +flushdb +swapdb +script|flush +script|kill +function|load +function|restore "
+        + "+function|delete +function|flush +function|kill +function|list +function|stats";
+
     /// <summary>The Redis user that stands for a user of the cluster. It has no password that Redis checks.</summary>
     public static AccessUser UserOf(ClusterUser user, ulong version) => AccessUser.Read(
         Latin1(user.QualifiedName), made: (ulong)user.PasswordRevision, version,
-        user.IsAdministrator ? "on ~* &* +@all" : "on " + RulesOf(user.Grants));
+        user.IsAdministrator ? "on ~* &* +@all" : "on " + RulesOf(user.Grants) + NarrowRulesOf(user.Grants));
 
     // One selector must allow all keys of a command, so the one for writes has the readable keys too.
     private static string RulesOf(ImmutableArray<KeyspaceGrant> grants)
     {
-        string[] readable = Patterns(grants);
-        string[] writable = Patterns(grants.Where(static grant => grant.Right == KeyspaceRight.ReadWrite));
+        string[] readable = Patterns(grants, Privileges.Read);
+        string[] writable = Patterns(grants, Privileges.All);
         if (writable is ["*"]) { return $"~* &* {NoAdministration}"; }
         string reads = $"{Each("%R~", readable)} {Each("&", readable)} {NoAdministration} {NoWrites}";
         if (readable is not ["*"]) { reads += " " + NoWholeKeyspace; }
@@ -37,9 +43,26 @@ internal static class ClusterRules
                 + $"{NoWholeKeyspace})";
     }
 
-    private static string[] Patterns(IEnumerable<KeyspaceGrant> grants)
+    // The selectors for rights that separate writing from reading or managing. Only the whole keyspace can be managed.
+    private static string NarrowRulesOf(ImmutableArray<KeyspaceGrant> grants)
     {
-        string[] patterns = [.. grants.Select(static grant => Escaped(grant.Prefix) + "*")];
+        if (!grants.Any(static grant => grant.Right > KeyspaceRight.Admin)) { return ""; }
+        (string[] readable, string[] writable) =
+            (Patterns(grants, Privileges.Read), Patterns(grants, Privileges.Write));
+        string writes = writable is []
+            ? ""
+            : $" ({AccessSelector.Strict} {Each("%R~", readable)} {Each("%W~", writable)} {Each("&", writable)} "
+                + $"{NoAdministration} {NoWholeKeyspace} {NoSubscriptions})";
+        return Patterns(grants, Privileges.Manage) is ["*"] ? $"{writes} ({Management})" : writes;
+    }
+
+    private static string[] Patterns(ImmutableArray<KeyspaceGrant> grants, Privileges privileges)
+    {
+        string[] patterns =
+        [
+            .. grants.Where(grant => grant.Privileges.HasFlag(privileges))
+                .Select(static grant => Escaped(grant.Prefix) + (grant.IsExact ? "" : "*")),
+        ];
         return patterns.Contains("*") ? ["*"] : patterns;
     }
 

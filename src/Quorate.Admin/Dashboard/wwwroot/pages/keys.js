@@ -31,7 +31,8 @@ function List({ state, route }) {
   const [isNew, setNew] = useState(false);
   const { prefix = "", revision = "", database = "", key = "" } = route.query;
   const keyspace = route.rest[0] ?? "default";
-  const isEtcd = (keyspaces?.find((one) => one.name === keyspace)?.kind ?? "etcd") === "etcd";
+  const kind = keyspaces?.find((one) => one.name === keyspace)?.kind; // A keyspace without a grant is not listed.
+  const isEtcd = kind ? kind === "etcd" : !database;
   const place = { keyspace, ...(isEtcd ? revision && { revision: Number(revision) } : { database: Number(database) }) };
   const asked = useRef(0);
 

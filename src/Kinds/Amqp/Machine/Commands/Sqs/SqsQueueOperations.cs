@@ -43,7 +43,7 @@ public static class SqsQueueOperations
             return Refusals.Malformed;
         }
 
-        OpResult? refusal = Guards.FindQueue(state, name, creates ? Need.Any : Need.Write, out LiveQueue queue);
+        OpResult? refusal = Guards.FindQueue(state, name, creates ? Need.Any : Need.Manage, out LiveQueue queue);
         if (refusal is { } failure && !(creates && failure.Code == ReplyCode.NotFound)) { return failure; }
         if (creates && refusal is null) { return Compare(new(queue.Definition), changes); }
 

@@ -8,6 +8,8 @@ internal enum Need
     Any,
     Read,
     Write,
+    Manage,
+    Divert,
 }
 
 /// <summary>The checks that several operations share. Each returns null if the operation may go on.</summary>
@@ -51,8 +53,17 @@ internal static class Guards
 
     private static OpResult? Check(QueueState state, string name, Need need, Func<QueueState, string, string> describe)
     {
-        bool isAllowed = (need != Need.Write && state.Rights.MayRead(state.Host.Name, name))
-            || (need != Need.Read && state.Rights.MayWrite(state.Host.Name, name));
-        return isAllowed ? null : Refusals.Denied(state, need == Need.Write ? "write" : "read", describe(state, name));
+        (QueueRights rights, string host) = (state.Rights, state.Host.Name);
+        string? lacking = need switch
+        {
+            Need.Any => rights.MaySee(host, name) ? null : "read",
+            Need.Read => rights.MayRead(host, name) ? null : "read",
+            Need.Write => rights.MayWrite(host, name) ? null : "write",
+            Need.Divert => rights.MayDivert(host, name) ? null : "read",
+
+            // Replicas of earlier releases say "write", and their users who may write may also manage.
+            _ => rights.MayManage(host, name) ? null : rights.MayWrite(host, name) ? "configure" : "write",
+        };
+        return lacking is null ? null : Refusals.Denied(state, lacking, describe(state, name));
     }
 }

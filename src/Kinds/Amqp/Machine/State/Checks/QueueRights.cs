@@ -30,18 +30,34 @@ public readonly struct QueueRights
     }
 
     /// <summary>True if the caller may consume from the queue, or bind to the exchange.</summary>
-    public bool MayRead(string virtualHost, string name) =>
-        IsRoot || _user?.MayRead(KeyOf(virtualHost, name), []) == true;
+    public bool MayRead(string virtualHost, string name) => HasAny(Privileges.Read, virtualHost, name);
 
-    /// <summary>True if the caller may create, change or delete the queue or exchange, and publish to it.</summary>
-    public bool MayWrite(string virtualHost, string name) =>
-        IsRoot || _user?.MayWrite(KeyOf(virtualHost, name), []) == true;
+    /// <summary>True if the caller may publish to the queue or exchange.</summary>
+    public bool MayWrite(string virtualHost, string name) => HasAny(Privileges.Write, virtualHost, name);
+
+    /// <summary>True if the caller may create, change, bind, purge or delete the queue or exchange.</summary>
+    public bool MayManage(string virtualHost, string name) => HasAny(Privileges.Manage, virtualHost, name);
+
+    /// <summary>
+    /// True if the caller may give a queue a dead-letter target, or an exchange an alternate one. The messages then
+    /// reach another queue, so a grant must allow reading them. A keyspace's own roles need no such permission.
+    /// </summary>
+    public bool MayDivert(string virtualHost, string name) => _user?.OfCluster is null || MayRead(virtualHost, name);
 
     /// <summary>True if the caller may learn that the queue or exchange exists.</summary>
-    public bool MaySee(string virtualHost, string name) => MayRead(virtualHost, name) || MayWrite(virtualHost, name);
+    public bool MaySee(string virtualHost, string name) => HasAny(Privileges.All, virtualHost, name);
 
     /// <summary>True if the caller has any right in the virtual host.</summary>
-    public bool MayEnter(string virtualHost) => IsRoot || _user?.MayUseSome(KeyOf(virtualHost, "")) == true;
+    public bool MayEnter(string virtualHost) => IsRoot || (_user is { } user
+        && (user.MayUseSome(KeyOf(virtualHost, ""))
+            || (virtualHost == QueueQueries.DefaultHost && user.ExactNames.Any(IsPlain))));
+
+    // An exact name without a virtual host is in the default one, which has the queues of SQS.
+    private bool HasAny(Privileges privileges, string virtualHost, string name) => IsRoot || (_user is { } user
+        && (user.HasAny(privileges, KeyOf(virtualHost, name), [])
+            || (virtualHost == QueueQueries.DefaultHost && IsPlain(name) && user.HasAnyByName(privileges, name))));
+
+    private static bool IsPlain(string name) => !name.Contains('/', StringComparison.Ordinal);
 
     private static byte[] KeyOf(string virtualHost, string name) => Encoding.UTF8.GetBytes($"{virtualHost}/{name}");
 }

@@ -38,7 +38,7 @@ internal static class CatalogueCalls
     public static async ValueTask DeleteAsync(TableCall call)
     {
         string name = new Parameters(call.Request).TableName();
-        call.RequireWrite(name);
+        call.RequireManage(name);
         TableDefinition table = await call.FreshTableAsync(name).ConfigureAwait(false);
         TableReply reply =
             await call.Keyspace.Store.ChangeTableAsync(call, new DeleteTable(table.Id)).ConfigureAwait(false);

@@ -16,7 +16,7 @@ internal static class CreateTableCall
     public static async ValueTask ServeAsync(TableCall call)
     {
         TableDefinition table = Read(new Parameters(call.Request)) with { Seed = call.Keyspace.Scheduler.NextRandom() };
-        call.RequireWrite(table.Name);
+        call.RequireManage(table.Name);
         Invocation? invocation = Invocation.Of(call.Caller.Name, call.InvocationId, call.Body.Span);
         var creator = new Tag(Creator, $"{invocation?.Request:x}");
         if (invocation is not null) { table = table with { Settings = table.Settings.Add(creator) }; }

@@ -56,7 +56,7 @@ internal static class TagCalls
     private static async ValueTask ChangeAsync(
         TableCall call, string name, Func<ImmutableArray<Tag>, ImmutableArray<Tag>> change)
     {
-        call.RequireWrite(name);
+        call.RequireManage(name);
         await call.ChangeTableAsync(name, table =>
         {
             ImmutableArray<Tag> tags = change(table.Tags);

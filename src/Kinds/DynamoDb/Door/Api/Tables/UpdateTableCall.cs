@@ -26,7 +26,7 @@ internal static class UpdateTableCall
         var features = new TableFeatures(request);
         var capacity = Capacity.Read(request);
         CheckActions(request, updates);
-        call.RequireWrite(name);
+        call.RequireManage(name);
 
         TableDefinition changed = await call.ChangeTableAsync(name, table =>
         {

@@ -55,13 +55,23 @@ internal sealed class BucketAccess
         byte[] path = Encoding.UTF8.GetBytes($"{bucket}/{key}");
         return right switch
         {
-            Right.SomeKey => user.MayUseSome(path),
-            Right.ReadKey => user.MayRead(path, []),
-            Right.WriteKey => user.MayWrite(path, []),
-            Right.ReadPrefix => user.MayRead(path, EndOf(path)),
-            Right.WriteBucket => user.MayWrite(path, EndOf(path)),
+            Right.SomeKey => user.MayUseSome(path) || user.HasAnyByName(Privileges.All, bucket),
+            Right.ReadKey => Covers(Privileges.Read, []),
+            Right.WriteKey => Covers(Privileges.Write, []),
+            Right.ManageKey => Covers(Privileges.Manage, []),
+            Right.ReadPrefix => Covers(Privileges.Read, EndOf(path)),
+            Right.ReadSettings =>
+                Covers(user.OfCluster is null ? Privileges.Read : Privileges.Read | Privileges.Manage, EndOf(path)),
+            Right.ManageBucket => Covers(Privileges.Manage, EndOf(path)),
+            Right.ReportBucket =>
+                Covers(Privileges.Manage, EndOf(path))
+                && (user.OfCluster is null || Covers(Privileges.Read, EndOf(path))),
             _ => false,
         };
+
+        // The exact name of a bucket stands for all of its keys.
+        bool Covers(Privileges any, ReadOnlySpan<byte> end) =>
+            user.HasAny(any, path, end) || user.HasAnyByName(any, bucket);
     }
 
     /// <summary>Describes an object, with its tags if the policy asks about them.</summary>

@@ -98,7 +98,7 @@ internal sealed class BucketPolicy(PolicyStatement[] statements)
     public PolicyEffect Evaluate(AccessQuestion question, bool ignoresPublic = false)
     {
         PolicyEffect effect = PolicyEffect.None;
-        UploadSteps step = question.Wanted.Right == Right.WriteKey ? question.Request.Step : UploadSteps.None;
+        UploadSteps step = question.Wanted.ChangesObject ? question.Request.Step : UploadSteps.None;
         foreach (PolicyStatement statement in statements)
         {
             if (statement.Effect > effect && !(ignoresPublic && statement.IsPublic)

@@ -118,7 +118,7 @@ internal static class ConditionKeys
         request.Operation is "CopyObject" or "UploadPartCopy" ? CopySource.Of(request.Head)?.Path : null;
 
     private static string? CreatesObject(AccessQuestion question) =>
-        question.Wanted.Right != Right.WriteKey ? null
+        !question.Wanted.ChangesObject ? null
         : question.Request.Step is UploadSteps.Start or UploadSteps.Part ? "false"
         : question.Request.Operation is "PutObject" or "CopyObject" or "CompleteMultipartUpload" ? "true"
         : null;

@@ -85,5 +85,5 @@ internal static class AbsentSettings
     private static S3Operation Write(
         string verb, string name, string subresource, string action, Func<ApiCall, ValueTask> serve) => new(
         $"{verb}Bucket{name}", $"{verb.ToUpperInvariant()} /bucket?{subresource}",
-        new S3Action($"s3:{action}", Right.WriteBucket, null), serve);
+        new S3Action($"s3:{action}", Right.ManageBucket, null), serve);
 }

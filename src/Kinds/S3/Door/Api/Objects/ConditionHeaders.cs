@@ -20,8 +20,8 @@ internal static class ConditionHeaders
     public static Conditions OfWrite(HttpRequest request) =>
         Unchanged(request) with { IfNoneMatch = request.Header("if-none-match") };
 
-    /// <summary>True if an If-Match of a write tests the object's content, which needs the right to read it.</summary>
-    public static bool NamesETag(string? ifMatch) => ifMatch is not (null or "*");
+    /// <summary>True if a condition of a write tests the object's content, which needs the right to read it.</summary>
+    public static bool NamesETag(string? condition) => condition is not (null or "*");
 
     /// <summary>Returns the conditions on the source of a copy.</summary>
     public static Conditions OfSource(HttpRequest request) => new(

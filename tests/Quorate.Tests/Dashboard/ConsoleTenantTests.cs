@@ -1,0 +1,122 @@
+using System.Net;
+using System.Text;
+using System.Text.Json.Nodes;
+using Quorate.Amqp.Door.Wire;
+using Quorate.Amqp.Simulation;
+using Quorate.Client.Calls;
+using Quorate.Tests.Amqp;
+using Quorate.Tests.DynamoDb;
+using Quorate.Tests.Kinds;
+using Quorate.Tests.S3;
+using Xunit;
+
+namespace Quorate.Tests.Dashboard;
+
+/// <summary>What the console of a real server shows to a user whose grants cover a part of the cluster.</summary>
+[Trait("Category", "Long")]
+public sealed class ConsoleTenantTests
+{
+    private static readonly KindSample[] Kinds = [.. KindSample.All];
+
+    // Root gets a name of another tenant from each of them.
+    private static readonly (string Route, string? Body)[] Reads =
+    [
+        ("state", null),
+        ("live", null),
+        ("security", null),
+        ("keys/keyspaces", null),
+        ("users/list", "{}"),
+        ("streams", """{"keyspace":"kafka"}"""),
+        ("objects/read", """{"keyspace":"s3"}"""),
+        ("tables/read", """{"keyspace":"dynamodb","operation":"ListTables","request":{}}"""),
+        ("access-keys/list", """{"keyspace":"s3","kind":"s3"}"""),
+        ("queues/list", """{"keyspace":"amqp"}"""),
+        ("queues/show", """{"keyspace":"amqp","vhost":"/","queue":"list"}"""),
+    ];
+
+    private static CancellationToken Stop => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task No_route_names_another_tenant()
+    {
+        await using RightsCluster rights = await RightsCluster.StartAsync(Kinds);
+        UserLogin user =
+            await rights.AddUserAsync(Kinds.Select(kind => $"read {kind.Name} --prefix {kind.ListPrefix}"));
+        string[] commands =
+        [
+            "keyspace create rival-events --kind kafka", "keyspace create rival-keys", "user add rival:secret",
+            "user grant-role rival root",
+        ];
+        await rights.Cluster.RunAsync([.. commands.Select(static command => command + RightsCluster.AsRoot)]);
+        var rival = new UserLogin("rival", "secret");
+        using KindConnection objects = await rights.LoginAsync(RightsCluster.Sample("s3"), rival);
+        using KindConnection tables = await rights.LoginAsync(RightsCluster.Sample("dynamodb"), rival);
+        using KindConnection queues = await rights.LoginAsync(RightsCluster.Sample("amqp"), rival);
+        await objects.SucceedAsync("PUT /rival-bucket");
+        await tables.DemandAsync("CreateTable", $"{{'TableName':'rival-table',{DynamoDbSample.Schema}}}");
+        await queues.BeginAsync(
+            SampleCalls.Encode(Method.QueueDeclare, SimFrames.Ticket, "rival-queue", (byte)2, new SimTable()),
+            SampleCalls.Encode(Method.BasicConsume, SimFrames.Ticket, "list", "rival-tag", (byte)0, new SimTable()));
+        await queues.ExpectAsync(Method.BasicConsumeOk);
+        using HttpClient root = await LoginAsync(rights, RightsCluster.Root);
+        await AskAsync(root, "streams/create-topic", """{"keyspace":"kafka","topic":"rival-topic","partitions":1}""");
+
+        using HttpClient tenant = await LoginAsync(rights, user);
+        foreach ((string route, string? body) in Reads)
+        {
+            await Eventually.HoldsAsync(async () =>
+                Assert.Contains("rival", (await AskAsync(root, route, body)).Text, StringComparison.Ordinal));
+            (HttpStatusCode status, string text) = await AskAsync(tenant, route, body);
+            Assert.Equal((route, route is not ("security" or "users/list")), (route, status == HttpStatusCode.OK));
+            Assert.DoesNotContain("rival", text, StringComparison.Ordinal);
+        }
+
+        JsonObject state = await StateAsync();
+        Assert.Equal(["from", "summary", "attention", "nodes", "groups", "links", "can"], state.Select(one => one.Key));
+        Assert.Equal(
+            Kinds.Select(static kind => kind.Name).Append("default").Order(),
+            state["groups"]!.AsObject().Select(static group => (string)group.Value!["keyspace"]!).Distinct().Order());
+        Assert.Equal(await ProbeAsync("rival-keys"), await ProbeAsync("rival-events"));
+        Assert.Equal(await ProbeAsync("rival-keys"), await ProbeAsync("missing"));
+
+        // A new grant applies to the open session, and to no other user's.
+        using HttpClient other = await LoginAsync(rights, await rights.AddUserAsync());
+        await rights.Cluster.RunAsync($"role grant-keyspace {user.Name} write rival-keys{RightsCluster.AsRoot}");
+        Assert.Contains("rival-keys", (await StateAsync()).ToJsonString(), StringComparison.Ordinal);
+        Assert.DoesNotMatch("rival|redis", (await AskAsync(other, "live", null)).Text);
+
+        async Task<JsonObject> StateAsync() => JsonNode.Parse((await AskAsync(tenant, "state", null)).Text)!.AsObject();
+
+        async Task<string> ProbeAsync(string name) =>
+            $"{await AskAsync(tenant, "keys/list", $$"""{"keyspace":"{{name}}"}""")}"
+                .Replace(name, "NAME", StringComparison.Ordinal);
+    }
+
+    private static async Task<HttpClient> LoginAsync(RightsCluster rights, UserLogin user)
+    {
+        var http = new HttpClient { BaseAddress = new($"{rights.ConsoleUrl}/api/"), Timeout = Eventually.Deadline };
+        http.DefaultRequestHeaders.Add("Origin", rights.ConsoleUrl);
+        http.DefaultRequestHeaders.Add("X-Quorate", "1");
+        string login = $$"""{"name":"{{user.Name}}","password":"{{user.Password}}"}""";
+        Assert.Equal(HttpStatusCode.OK, (await AskAsync(http, "login", login)).Status);
+        return http;
+    }
+
+    // Of the live stream, it returns the first state.
+    private static async Task<(HttpStatusCode Status, string Text)> AskAsync(
+        HttpClient http, string route, string? body)
+    {
+        using var request = new HttpRequestMessage(body is null ? HttpMethod.Get : HttpMethod.Post, route);
+        request.Content = body is null ? null : new StringContent(body, Encoding.UTF8, "application/json");
+        using HttpResponseMessage response =
+            await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, Stop);
+        using var reader = new StreamReader(await response.Content.ReadAsStreamAsync(Stop));
+        var text = new StringBuilder();
+        while (await reader.ReadLineAsync(Stop) is { } line && !(route == "live" && line.Length == 0))
+        {
+            text.Append(line);
+        }
+
+        return (response.StatusCode, text.ToString());
+    }
+}

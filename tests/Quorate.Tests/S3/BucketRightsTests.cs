@@ -1,0 +1,100 @@
+using System.Text;
+using Quorate.Tests.Kinds;
+using Xunit;
+
+namespace Quorate.Tests.S3;
+
+/// <summary>Which right of the cluster's users each S3 operation needs.</summary>
+[Trait("Category", "Long")]
+public sealed class BucketRightsTests
+{
+    private static readonly KindSample Kind = RightsCluster.Sample("s3");
+
+    [Fact]
+    public async Task Writing_changes_only_objects_and_managing_only_the_bucket()
+    {
+        await using RightsCluster rights = await RightsCluster.StartAsync([Kind]);
+        string[] byReader = await AllowedAsync("read");
+        string[] byWriter = await AllowedAsync("write");
+        string[] byManager = await AllowedAsync("manage");
+        string[] byAll = [.. byReader.Intersect(byWriter).Intersect(byManager)];
+
+        // CreateBucket tells any user of the bucket that it exists. The two others check rights after their body.
+        Assert.Equal(
+            ["ListBuckets", "CreateBucket", "HeadBucket", "PutObjectRetention", "PutObjectLegalHold"],
+            byAll.Where(static name => !name.StartsWith("Get", StringComparison.Ordinal) && name != "Preflight"));
+        Assert.DoesNotContain(byAll, static name => name is "GetObject" or "GetObjectAttributes" or "GetObjectTagging");
+        Assert.All(byReader.Except(byAll), static name => Assert.Matches("^(Get|Head|List)", name));
+
+        // PostObject is missing because the sample does not sign its form.
+        Assert.Equal(
+            [
+                "PutObject", "DeleteObject", "DeleteObjects", "CreateMultipartUpload", "UploadPart",
+                "CompleteMultipartUpload", "AbortMultipartUpload", "ListParts", "PutObjectTagging",
+                "DeleteObjectTagging", "PutObjectAcl",
+            ],
+            byWriter.Except(byAll).Except(["UploadPartCopy"])); // It looks for its upload before its source.
+        Assert.All(
+            byManager.Except(byAll),
+            static name => Assert.Matches("^(Get|Put|Delete)(Bucket|PublicAccess|ObjectLockConfiguration)", name));
+        Assert.Contains("DeleteBucket", byManager);
+        Assert.Contains("PutBucketLifecycleConfiguration", byManager);
+        Assert.Contains("GetBucketLifecycleConfiguration", byManager);
+        Assert.DoesNotContain("PutBucketPolicy", byManager);
+        Assert.DoesNotContain("PutBucketNotificationConfiguration", byManager);
+        Assert.Contains("PutBucketNotificationConfiguration", await AllowedAsync("read,manage"));
+
+        async Task<string[]> AllowedAsync(string right)
+        {
+            using KindConnection client = await LoginAsync(rights, $"{right} s3 --exact list");
+            List<string> names = [];
+            foreach (Verb verb in Kind.Verbs)
+            {
+                if (!await Kind.IsDeniedAsync(client, verb)) { names.Add(verb.Name); }
+            }
+
+            return [.. names];
+        }
+    }
+
+    [Fact]
+    public async Task A_writer_can_neither_lift_a_legal_hold_nor_test_an_object_nor_reach_a_longer_name()
+    {
+        await using RightsCluster rights = await RightsCluster.StartAsync([Kind]);
+        using KindConnection root = await rights.LoginAsync(Kind, RightsCluster.Root);
+        using KindConnection manager = await LoginAsync(rights, "manage s3 --exact held");
+        using KindConnection writer = await LoginAsync(rights, "write s3 --exact held");
+        using KindConnection single = await LoginAsync(rights, "read s3 --exact held/k");
+        await manager.SucceedAsync("PUT /held", null, ("x-amz-bucket-object-lock-enabled", "true"));
+        await root.SucceedAsync("PUT /held-secret");
+        string version = (await writer.SucceedAsync("PUT /held/k", [1])).Headers["x-amz-version-id"];
+        await writer.SucceedAsync("PUT /held/k2", [1], ("if-none-match", "*"));
+        await manager.SucceedAsync("PUT /held/k?legal-hold", Hold("ON"));
+        await single.SucceedAsync("GET /held/k");
+        Assert.Equal(["held"], (await writer.SucceedAsync("GET /")).All("Name"));
+
+        await DeniedAsync(single, "GET /held/k2");
+        await DeniedAsync(manager, "GET /held/k");
+        await DeniedAsync(manager, "PUT /held-other");
+        await DeniedAsync(writer, "PUT /held-secret/k");
+        await DeniedAsync(writer, "PUT /held/k?legal-hold", Hold("OFF"));
+        await DeniedAsync(writer, "PUT /held/k?retention", [.. "<Retention/>"u8]);
+        await DeniedAsync(writer, "PUT /held/k", null, ("x-amz-object-lock-legal-hold", "ON"));
+        await DeniedAsync(writer, "PUT /held/k", null, ("if-match", "\"0\""));
+        await DeniedAsync(writer, "PUT /held/k", null, ("if-none-match", "\"0\""));
+        await DeniedAsync(writer, "PUT /held/copy", null, ("x-amz-copy-source", "/held/k"));
+        await DeniedAsync(writer, $"DELETE /held/k?versionId={version}");
+        await manager.SucceedAsync("PUT /held/k?legal-hold", Hold("OFF"));
+        await writer.SucceedAsync($"DELETE /held/k?versionId={version}");
+
+        static byte[] Hold(string status) =>
+            Encoding.UTF8.GetBytes($"<LegalHold><Status>{status}</Status></LegalHold>");
+
+        static async Task DeniedAsync(
+            KindConnection client, string line, byte[]? body = null, params (string, string)[] headers) =>
+            Assert.Equal((line, 403), (line, (await client.InsistAsync(line, body, headers)).Status));
+    }
+
+    private static async Task<KindConnection> LoginAsync(RightsCluster rights, string grant) =>
+        await rights.LoginAsync(Kind, await rights.AddUserAsync(grant));
+}
