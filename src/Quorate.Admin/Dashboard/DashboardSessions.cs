@@ -14,9 +14,6 @@ namespace Quorate.FrontDoors.Dashboard;
 /// <param name="users">Checks the passwords of users; null where there are none.</param>
 internal sealed class DashboardSessions(Func<string?> token, Func<ClusterLogins?> users)
 {
-    /// <summary>What a login form shows in place of etcd's error text.</summary>
-    public const string WrongPassword = "The user name or password is wrong.";
-
     private const int Most = 1000;
     private static readonly TimeSpan LongestRest = TimeSpan.FromHours(12); // Of a user; a working day.
 
@@ -36,7 +33,7 @@ internal sealed class DashboardSessions(Func<string?> token, Func<ClusterLogins?
         if (users() is not { } logins) { return (null, "Authentication is not enabled."); }
         (UserRights? rights, EtcdError? error) = await logins.LoginAsync(name, password, stop).ConfigureAwait(false);
         return rights is null
-            ? (null, error == EtcdErrors.AuthFailed ? WrongPassword : error!.Message)
+            ? (null, error == EtcdErrors.AuthFailed ? DashboardAnswer.WrongPassword : error!.Message)
             : (Add(name, rights.PasswordRevision, Encoding.UTF8.GetBytes(password)), null);
     }
 

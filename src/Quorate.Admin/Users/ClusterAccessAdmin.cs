@@ -15,6 +15,9 @@ namespace Quorate.FrontDoors.Admin;
 /// <param name="users">Replicates the changes.</param>
 internal sealed class ClusterAccessAdmin(ServedKeyspace served, UserAdmin users)
 {
+    /// <summary>The prefix of a request that revokes an exact grant. No grant can have it.</summary>
+    public const string NoPrefix = " ";
+
     private const int MaxListed = 1000;
 
     private readonly INodeClient _node = served.Node;
@@ -89,7 +92,16 @@ internal sealed class ClusterAccessAdmin(ServedKeyspace served, UserAdmin users)
     public async ValueTask<EtcdResult> Revoke(KeyspaceRevokeRequest request, EtcdCall call)
     {
         if (await ObjectionAsync(call).ConfigureAwait(false) is { } objection) { return objection; }
-        var none = new KeyspaceGrant(request.Keyspace, KeyspaceRight.None, request.Prefix) { IsExact = request.Exact };
+        bool isExact = request.ExactName.Length > 0;
+        if (isExact && request.Prefix != NoPrefix)
+        {
+            return EtcdErrors.InvalidGrant("with 'exact_name', the field 'prefix' must be one space");
+        }
+
+        var none = new KeyspaceGrant(request.Keyspace, KeyspaceRight.None, isExact ? request.ExactName : request.Prefix)
+        {
+            IsExact = isExact,
+        };
         return await SetGrantAsync(request.Role, none, call).ConfigureAwait(false);
     }
 

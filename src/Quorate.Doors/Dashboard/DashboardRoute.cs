@@ -61,6 +61,9 @@ public sealed record DashboardRequest(DashboardSession Session, IQueryCollection
 /// <param name="FileName">The browser is to keep it as a file of this name; null: the page reads it.</param>
 public sealed record DashboardAnswer(int Status, string ContentType, ReadOnlyMemory<byte> Body, string? FileName = null)
 {
+    /// <summary>The text for a failed login. It is the same for every kind, so it shows no keyspace's kind.</summary>
+    public const string WrongPassword = "The user name or password is wrong.";
+
     /// <summary>What an action has come to, for the log; null: it says nothing.</summary>
     public string? Outcome { get; init; }
 

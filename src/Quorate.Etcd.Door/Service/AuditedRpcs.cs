@@ -72,9 +72,9 @@ internal static class AuditedRpcs
     // A text that is not listed may be a secret. The key and its range end are those of a permission.
     private static readonly FrozenSet<string> ShownTexts =
     [
-        "attempt", "bucket", "command", "decision", "key", "keyspace", "keyspaces", "kind", "label", "location",
-        "max_memory_policy", "mode", "name", "peerURLs", "prefix", "range_end", "region", "regions", "right", "rights",
-        "role", "user",
+        "attempt", "bucket", "command", "decision", "exact_name", "key", "keyspace", "keyspaces", "kind", "label",
+        "location", "max_memory_policy", "mode", "name", "peerURLs", "prefix", "range_end", "region", "regions",
+        "right", "rights", "role", "user",
     ];
 
     /// <summary>Returns the name of the event for a request; null if the request only reads.</summary>

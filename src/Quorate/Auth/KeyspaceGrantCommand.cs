@@ -73,14 +73,13 @@ internal static class KeyspaceGrantCommand
             parsed =>
             {
                 (string prefix, bool isExact) = scope.Of(parsed);
-                var request = new KeyspaceRevokeRequest
+                return new KeyspaceRevokeRequest
                 {
                     Role = parsed.GetValue(role)!,
                     Keyspace = parsed.GetValue(keyspace)!,
-                    Prefix = prefix,
+                    Prefix = isExact ? ClusterAccessAdmin.NoPrefix : prefix,
+                    ExactName = isExact ? prefix : "",
                 };
-                if (isExact) { request.Exact = true; }
-                return request;
             },
             (output, parsed, _) => output.WriteLine($"Role {parsed.GetValue(role)} updated"));
     }
@@ -134,8 +133,9 @@ internal static class KeyspaceGrantCommand
             verb.Add(_exact);
             verb.Validators.Add(result =>
             {
-                if (result.GetResult(_prefix) is null || result.GetResult(_exact) is null) { return; }
-                result.AddError("Use either --prefix or --exact.");
+                if (result.GetResult(_exact) is not { } exact) { return; }
+                if (result.GetResult(_prefix) is not null) { result.AddError("Use either --prefix or --exact."); }
+                else if (exact.Tokens is [{ Value: "" }]) { result.AddError("The name for --exact cannot be empty."); }
             });
         }
 

@@ -67,7 +67,7 @@ internal sealed class KeyRelay : IDisposable
         bool isAnonymous = session.Status == StatusCodes.Status200OK
             && JsonNode.Parse(session.Body.Span) is { } who && !(bool)who["isRoot"]! && (string?)who["user"] is "";
         if (!isAnonymous) { return answer; }
-        string wrong = request.Login is null ? "" : $"{DashboardSessions.WrongPassword} ";
+        string wrong = request.Login is null ? "" : $"{DashboardAnswer.WrongPassword} ";
         return DashboardAnswer.AskForLogin(
             RequestBody.Text(request.Body, "keyspace") is { Length: > 0 } keyspace ? keyspace : usualKeyspace,
             $"{wrong}Log in as a user of the cluster.");

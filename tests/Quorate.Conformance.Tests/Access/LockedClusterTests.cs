@@ -170,6 +170,15 @@ public sealed class LockedClusterTests : IDisposable
             ("maintenance/compact", "team"),
         ];
         foreach ((string route, string keyspace) in denied) { Assert.Empty(await AskAsync(route, keyspace)); }
+
+        // A member without the replica does not show that a keyspace without a grant exists.
+        foreach (HttpClient console in (HttpClient[])[first, second])
+        {
+            using HttpResponseMessage hidden =
+                await console.PostAsJsonAsync("keys/list", new { keyspace = "late-team" });
+            Assert.Equal(HttpStatusCode.Forbidden, hidden.StatusCode);
+        }
+
         using HttpResponseMessage security = await first.GetAsync(new Uri("security", UriKind.Relative));
         Assert.Equal(HttpStatusCode.Forbidden, security.StatusCode);
         Assert.True(Shows(await MetricsAsync("ann:of-ann"), Topic));

@@ -17,7 +17,7 @@ public sealed class QueueRightsTests
     private const ushort Ticket = SimFrames.Ticket;
 
     private static readonly KindSample Kind = RightsCluster.Sample("amqp");
-    private static readonly string[] Rights = ["read", "write", "read,write", "manage", "read,manage"];
+    private static readonly string[] Rights = ["read", "write", "read,write", "manage", "read,manage", "write,manage"];
 
     // Every user has all rights on the queue and the exchange "own", and the tested right on those named "list".
     [Fact]
@@ -35,7 +35,8 @@ public sealed class QueueRightsTests
             ("read", Encode(Method.QueueBind, Ticket, "own", "list", "", NoBits, none)),
             ("write", Publish("", "list", "value")),
             ("write", Publish("list", "", "value")),
-            ("manage", Encode(Method.QueueBind, Ticket, "list", "own", "", NoBits, none)),
+            ("write,manage", Encode(Method.QueueBind, Ticket, "list", "own", "", NoBits, none)),
+            ("write,manage", Encode(Method.ExchangeBind, Ticket, "list", "own", "", NoBits, none)),
             ("manage", Encode(Method.QueueUnbind, Ticket, "list", "own", "", none)),
             ("manage", Encode(Method.QueuePurge, Ticket, "list", NoBits)),
             ("manage", [.. Delete(Method.QueueDelete), .. Queue("list", none)]),

@@ -45,7 +45,7 @@ public sealed class ConsoleTenantTests
         string[] commands =
         [
             "keyspace create rival-events --kind kafka", "keyspace create rival-keys", "user add rival:secret",
-            "user grant-role rival root",
+            "user grant-role rival root", "keyspace create rival-cache --kind redis",
         ];
         await rights.Cluster.RunAsync([.. commands.Select(static command => command + RightsCluster.AsRoot)]);
         var rival = new UserLogin("rival", "secret");
@@ -78,6 +78,13 @@ public sealed class ConsoleTenantTests
             state["groups"]!.AsObject().Select(static group => (string)group.Value!["keyspace"]!).Distinct().Order());
         Assert.Equal(await ProbeAsync("rival-keys"), await ProbeAsync("rival-events"));
         Assert.Equal(await ProbeAsync("rival-keys"), await ProbeAsync("missing"));
+        Assert.Equal(await ProbeAsync("missing", "keys/show"), await ProbeAsync("rival-keys", "keys/show"));
+        Assert.Equal(
+            await ProbeAsync("missing", "keys/versions"), await ProbeAsync("rival-cache", "keys/versions", "aw=="));
+        tenant.DefaultRequestHeaders.Add("X-Quorate-Login", Convert.ToBase64String("rival:wrong"u8));
+        Assert.Equal(await ProbeAsync("missing"), await ProbeAsync("rival-keys"));
+        Assert.Equal(await ProbeAsync("missing"), await ProbeAsync("rival-cache"));
+        tenant.DefaultRequestHeaders.Remove("X-Quorate-Login");
 
         // A new grant applies to the open session, and to no other user's.
         using HttpClient other = await LoginAsync(rights, await rights.AddUserAsync());
@@ -87,8 +94,8 @@ public sealed class ConsoleTenantTests
 
         async Task<JsonObject> StateAsync() => JsonNode.Parse((await AskAsync(tenant, "state", null)).Text)!.AsObject();
 
-        async Task<string> ProbeAsync(string name) =>
-            $"{await AskAsync(tenant, "keys/list", $$"""{"keyspace":"{{name}}"}""")}"
+        async Task<string> ProbeAsync(string name, string path = "keys/list", string key = "") =>
+            $"{await AskAsync(tenant, path, $$"""{"keyspace":"{{name}}","key64":"{{key}}"}""")}"
                 .Replace(name, "NAME", StringComparison.Ordinal);
     }
 

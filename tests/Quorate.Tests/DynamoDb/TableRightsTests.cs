@@ -12,6 +12,7 @@ public sealed class TableRightsTests
     private const string Key = "'Key':{'p':{'S':'p'},'s':{'S':'s'}}";
     private const string Item = "'Item':{'p':{'S':'p'},'s':{'S':'s'}}";
     private const string Condition = "'ConditionExpression':'attribute_exists(v)'";
+    private const string One = "'ExpressionAttributeValues':{':x':{'N':'1'}}";
     private const string Arn = "'ResourceArn':'arn:aws:dynamodb:us-east-1:000000000000:table/list'";
 
     private static readonly (string Needs, string Operation, string Fields)[] Requests =
@@ -27,12 +28,18 @@ public sealed class TableRightsTests
         ("read", "TransactWriteItems", "'TransactItems':[{'ConditionCheck':{" + $"{Table},{Key},{Condition}" + "}}]"),
         ("write", "PutItem", $"{Table},{Item}"),
         ("write", "UpdateItem", $"{Table},{Key},'UpdateExpression':'REMOVE v'"),
+        ("write", "UpdateItem", $"{Table},{Key},'UpdateExpression':'SET n = :x',{One}"),
         ("write", "DeleteItem", $"{Table},{Key}"),
         ("write", "BatchWriteItem", "'RequestItems':{'list':[{'PutRequest':{" + Item + "}}]}"),
         ("write", "TransactWriteItems", "'TransactItems':[{'Put':{" + $"{Table},{Item}" + "}}]"),
         ("read,write", "PutItem", $"{Table},{Item},{Condition}"),
         ("read,write", "PutItem", $"{Table},{Item}," + "'Expected':{'v':{'Exists':false}}"),
         ("read,write", "UpdateItem", $"{Table},{Key},'ReturnValues':'ALL_NEW'"),
+        ("read,write", "UpdateItem", $"{Table},{Key},'UpdateExpression':'SET m = n + :x',{One}"),
+        ("read,write", "UpdateItem", $"{Table},{Key},'UpdateExpression':'ADD n :x',{One}"),
+        ("read,write", "UpdateItem", $"{Table},{Key}," + "'AttributeUpdates':{'n':{'Action':'ADD','Value':{'N':'1'}}}"),
+        ("read,write", "TransactWriteItems",
+            "'TransactItems':[{'Update':{" + $"{Table},{Key},'UpdateExpression':'ADD n :x',{One}" + "}}]"),
         ("read,write", "DeleteItem", $"{Table},{Key},'ReturnValues':'ALL_OLD'"),
         ("read,write", "TransactWriteItems", "'TransactItems':[{'Put':{" + $"{Table},{Item},{Condition}" + "}}]"),
         ("manage", "UpdateTable", $"{Table},'DeletionProtectionEnabled':false"),
@@ -68,6 +75,9 @@ public sealed class TableRightsTests
 
             const string Get = """["get",{"TableName":"list","Key":{"p":{"S":"p"},"s":{"S":"s"}}}]""";
             Assert.Equal(right.StartsWith('r'), await rights.CommitsAsync(user, kind.Name, Get));
+            string add = ("['update',{" + $"{Table},{Key},'UpdateExpression':'ADD n :x',{One}" + "}]")
+                .Replace('\'', '"');
+            Assert.Equal(right == "read,write", await rights.CommitsAsync(user, kind.Name, add));
         }
     }
 }

@@ -26,7 +26,7 @@ public sealed class NarrowGrantTests
         Assert.Equal(["manage a (prefix orders)", "readwrite b", "write a (exact x)"], await ListAsync());
 
         await RefusedAsync("role revoke-keyspace user1 a --prefix x", "not granted");
-        await RefusedAsync("role revoke-keyspace user1 a --exact ", "not granted");
+        await RefusedAsync("role revoke-keyspace user1 a --exact ", "cannot be empty");
         await RefusedAsync("role grant-keyspace user1 read a --exact ", "cannot be empty");
         await RefusedAsync("role grant-keyspace user1 read a --exact x --prefix y", "either --prefix or --exact");
         await RefusedAsync("role grant-keyspace user1 admin a --exact x", "omit the name");
@@ -37,6 +37,13 @@ public sealed class NarrowGrantTests
         var mixed = new GrantedRight { Keyspace = "a", Right = "read", Prefix = "x", Exact = true };
         await Assert.ThrowsAsync<RpcFailure>(
             () => root.CallAsync(Rpcs.KeyspaceGrant, new() { Role = "user1", Grant = mixed }, Eventually.Deadline));
+
+        // It would also ignore "exact_name", and then must find no grant for the prefix that the command sends.
+        var unguarded = new KeyspaceRevokeRequest { Role = "user1", Keyspace = "a", ExactName = "x" };
+        var asSeenEarlier = new KeyspaceRevokeRequest { Role = "user1", Keyspace = "a", Prefix = " " };
+        await Assert.ThrowsAsync<RpcFailure>(() => root.CallAsync(Rpcs.KeyspaceRevoke, unguarded, Eventually.Deadline));
+        await Assert.ThrowsAsync<RpcFailure>(
+            () => root.CallAsync(Rpcs.KeyspaceRevoke, asSeenEarlier, Eventually.Deadline));
         KeyspaceGrantsResponse listed =
             await root.CallAsync(Rpcs.KeyspaceGrants, new() { Role = "user1" }, Eventually.Deadline);
         Assert.Equal(["", "readwrite", ""], listed.Grants.Select(static grant => grant.Right));

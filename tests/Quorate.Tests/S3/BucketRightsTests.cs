@@ -79,7 +79,6 @@ public sealed class BucketRightsTests
         await DeniedAsync(writer, "PUT /held-secret/k");
         await DeniedAsync(writer, "PUT /held/k?legal-hold", Hold("OFF"));
         await DeniedAsync(writer, "PUT /held/k?retention", [.. "<Retention/>"u8]);
-        await DeniedAsync(writer, "PUT /held/k", null, ("x-amz-object-lock-legal-hold", "ON"));
         await DeniedAsync(writer, "PUT /held/k", null, ("if-match", "\"0\""));
         await DeniedAsync(writer, "PUT /held/k", null, ("if-none-match", "\"0\""));
         await DeniedAsync(writer, "PUT /held/copy", null, ("x-amz-copy-source", "/held/k"));
@@ -87,12 +86,36 @@ public sealed class BucketRightsTests
         await manager.SucceedAsync("PUT /held/k?legal-hold", Hold("OFF"));
         await writer.SucceedAsync($"DELETE /held/k?versionId={version}");
 
+        // A writer can lock a new version, but cannot unlock it.
+        await writer.SucceedAsync(
+            "PUT /held/locked", [], ("content-md5", "1B2M2Y8AsgTpgAmY7PhCfg=="), ("x-amz-object-lock-legal-hold", "ON"),
+            ("x-amz-object-lock-mode", "GOVERNANCE"), ("x-amz-object-lock-retain-until-date", "2099-01-01T00:00:00Z"));
+        await DeniedAsync(writer, "PUT /held/locked?legal-hold", Hold("OFF"));
+        Assert.Equal("ON", (await root.SucceedAsync("GET /held/locked")).Headers["x-amz-object-lock-legal-hold"]);
+
         static byte[] Hold(string status) =>
             Encoding.UTF8.GetBytes($"<LegalHold><Status>{status}</Status></LegalHold>");
 
         static async Task DeniedAsync(
             KindConnection client, string line, byte[]? body = null, params (string, string)[] headers) =>
             Assert.Equal((line, 403), (line, (await client.InsistAsync(line, body, headers)).Status));
+    }
+
+    [Fact]
+    public async Task A_writer_of_the_keyspace_itself_can_send_an_ETag_in_If_None_Match()
+    {
+        const string Where = "--keyspace s3";
+        await using var cluster = new KindCluster([Kind], "a");
+        await cluster.CreateAsync();
+        using KindConnection client = cluster.Connect(Kind, "a");
+        await client.SucceedAsync("PUT /box");
+        await cluster.RunAsync(
+            $"user add root:pw {Where}", $"user grant-role root root {Where}", $"role add writers {Where}",
+            $"role grant-permission writers write --prefix box/ {Where}", $"user add alice:pw {Where}",
+            $"user grant-role alice writers {Where}", $"auth enable {Where}");
+        Assert.True(await Kind.CreateAccessKeyAsync(client, new("alice", "pw")));
+        await client.SucceedAsync("PUT /box/k", [1], ("if-none-match", "\"0\""));
+        Assert.Equal(403, (await client.InsistAsync("PUT /box/k", [1], ("if-match", "\"0\""))).Status);
     }
 
     private static async Task<KindConnection> LoginAsync(RightsCluster rights, string grant) =>

@@ -25,7 +25,7 @@ internal static class EtcdCaller
             await logins.Recognize(login.Name, login.Password, request.Stop).ConfigureAwait(false);
         if (error == EtcdErrors.AuthFailed)
         {
-            return (call, DashboardAnswer.AskForLogin(keyspace, DashboardSessions.WrongPassword));
+            return (call, DashboardAnswer.AskForLogin(keyspace, DashboardAnswer.WrongPassword));
         }
 
         return error is null ? (call with { CertificateUser = login.Name }, null) : (call, DashboardAnswer.AskForLogin(keyspace, error.Message));

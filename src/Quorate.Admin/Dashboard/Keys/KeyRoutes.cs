@@ -46,16 +46,13 @@ public static class KeyRoutes
         (KeyQuestion? question, DashboardAnswer? refusal) = KeyQuestion.Read(request.Body);
         if (question is null) { return refusal!; }
         Keyspace? keyspace = node.Keyspaces.Find(question.Keyspace);
+
+        // A protected keyspace gives the same answer, so it does not show which names exist.
+        DashboardAnswer? hidden = request.Session.Sees(question.Keyspace) ? null : DashboardAnswer.AskForLogin(
+            question.Keyspace, request.Login is null ? null : DashboardAnswer.WrongPassword);
         if (Find(host, node, kinds, keyspace, question.Keyspace) is not { } keys)
         {
-            // This is also the answer of a protected keyspace, so it does not show which names exist.
-            if (!request.Session.Sees(question.Keyspace))
-            {
-                return DashboardAnswer.AskForLogin(
-                    question.Keyspace, request.Login is null ? null : DashboardSessions.WrongPassword);
-            }
-
-            return DashboardAnswer.Refuse(
+            return hidden ?? DashboardAnswer.Refuse(
                 StatusCodes.Status404NotFound,
                 keyspace is null
                     ? $"The keyspace '{question.Keyspace}' does not exist."
@@ -66,12 +63,15 @@ public static class KeyRoutes
         bool hasKey = question.Key.Length > 0 || (keys is not EtcdKeys && request.Body.TryGetProperty("key64", out _));
         if (!hasKey && path != "keys/list")
         {
-            return DashboardAnswer.Refuse(StatusCodes.Status400BadRequest, "'key64' must name a key, in base64.");
+            return hidden
+                ?? DashboardAnswer.Refuse(StatusCodes.Status400BadRequest, "'key64' must name a key, in base64.");
         }
 
+        // Each kind refuses one route without asking for a login.
+        if (hidden is not null && path == (keys is EtcdKeys ? "keys/edit" : "keys/versions")) { return hidden; }
         request = request.For(question.Keyspace);
         ShardId first = keyspace?.Shard ?? ShardId.First;
-        if (!node.Shows(first)) { return NotHere(node, question.Keyspace, first); }
+        if (!node.Shows(first)) { return hidden ?? NotHere(node, question.Keyspace, first); }
         try
         {
             DashboardAnswer answer = path switch

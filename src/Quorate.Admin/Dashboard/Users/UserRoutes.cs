@@ -82,7 +82,7 @@ internal static class UserRoutes
     {
         if (error == EtcdErrors.AuthFailed || error == EtcdErrors.NoPasswordUser)
         {
-            return DashboardAnswer.AskForLogin(keyspace, DashboardSessions.WrongPassword);
+            return DashboardAnswer.AskForLogin(keyspace, DashboardAnswer.WrongPassword);
         }
 
         if (error == EtcdErrors.PasswordTooLong)

@@ -17,6 +17,8 @@ public sealed class GrantTests
     [InlineData("readwrite", AclResource.Topic, Everything)]
     [InlineData("read", AclResource.Group, "Read Describe DescribeConfigs")]
     [InlineData("write", AclResource.Group, "Write")]
+    [InlineData("manage", AclResource.Group, "Create Delete Alter Describe DescribeConfigs AlterConfigs")]
+    [InlineData("read,manage", AclResource.Topic, "Read Create Delete Alter Describe DescribeConfigs AlterConfigs")]
     [InlineData("readwrite", AclResource.Group, Everything)]
     [InlineData("write", AclResource.TransactionalId, "Write Describe DescribeConfigs")]
     [InlineData("manage", AclResource.Cluster, "DescribeConfigs")]

@@ -151,7 +151,8 @@ public static class ExchangeOperations
         bool repeats = adds && current is not null;
         Need need = repeats ? Need.Any : Need.Manage;
         OpResult? refusal = Guards.CheckExchange(state, wanted.Source, repeats ? Need.Any : Need.Read)
-            ?? (isToExchange ? Guards.CheckExchange(state, name, need) : Guards.CheckQueue(state, name, need))
+            ?? CheckDestination(need)
+            ?? (adds && !repeats ? CheckDestination(Need.Write) : null) // A publish checks only its first exchange.
             ?? (source is null ? Refusals.NoExchange(state, wanted.Source)
                 : !isToExchange ? Guards.FindQueue(state, name, need, out _)
                 : state.Host.Exchanges.ContainsKey(name) ? null : Refusals.NoExchange(state, name));
@@ -169,6 +170,9 @@ public static class ExchangeOperations
         if (Guards.CheckSpace(state, wanted.Weight) is { } shortage) { return shortage; }
         state.Topology.Add(wanted with { Id = state.NextId(), VirtualHost = state.Host.Name });
         return default;
+
+        OpResult? CheckDestination(Need right) =>
+            isToExchange ? Guards.CheckExchange(state, name, right) : Guards.CheckQueue(state, name, right);
     }
 
     private static OpResult? FindInvalid(QueueState state, ExchangeDefinition wanted)

@@ -154,6 +154,13 @@ internal sealed class TablePartPlanner : IPartPlanner
                 throw new PartRefusedException(
                     $"The user may not {(reads ? "read" : "write")} the table '{name}'.", TransactionStatus.Denied);
             }
+
+            if (access.OfCluster is not null && write.Update is { ReadsValues: true } && !access.MayRead(key, []))
+            {
+                throw new PartRefusedException(
+                    $"The update uses a stored value, but the user may not read the table '{name}'.",
+                    TransactionStatus.Denied);
+            }
         }
 
         TableDefinition table =

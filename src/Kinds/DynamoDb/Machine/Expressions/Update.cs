@@ -22,6 +22,10 @@ public sealed record Update(ImmutableArray<UpdateAction> Actions, bool IsLegacy 
     public bool Creates =>
         Actions.IsEmpty || Actions.Any(static action => action.Kind is UpdateKind.Set or UpdateKind.Add);
 
+    /// <summary>True if it uses a stored value as an operand. An overflow can reveal that value.</summary>
+    public bool ReadsValues => Actions.Any(static action =>
+        action is { Kind: UpdateKind.Add, Value.Type: AttributeType.N } || action.Operand?.Paths.Any() == true);
+
     /// <summary>Reads an update. Malformed bytes make the reader fail.</summary>
     public static Update Read(ref ByteReader from) =>
         new(ExpressionFormat.Begin(ref from).ReadList(ref from, UpdateAction.Read), from.Bool());

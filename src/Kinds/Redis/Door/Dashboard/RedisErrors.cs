@@ -34,5 +34,5 @@ internal static class RedisErrors
 
     /// <summary>Asks for another login.</summary>
     public static DashboardAnswer WrongPassword(string keyspace) =>
-        DashboardAnswer.AskForLogin(keyspace, "The user name or password is wrong, or the user is disabled.");
+        DashboardAnswer.AskForLogin(keyspace, DashboardAnswer.WrongPassword);
 }

@@ -262,7 +262,8 @@ internal sealed class ApiCall
         if (!(_operation.ChecksLater ? Access.MayAllowSomething : Allows(action))) { throw Access.Denial(action); }
         if ((action == S3Action.PutObject || action == S3Action.DeleteObject) && !_operation.ChecksLater
             && (ConditionHeaders.NamesETag(Request.Header("if-match"))
-                || ConditionHeaders.NamesETag(Request.Header("if-none-match"))))
+                || (Exchange.Caller.Access?.OfCluster is not null
+                    && ConditionHeaders.NamesETag(Request.Header("if-none-match")))))
         {
             Require(S3Action.GetObject);
         }

@@ -29,7 +29,9 @@ internal static class ItemRequests
         ExpressionKinds update = action == WriteAction.Update ? ExpressionKinds.Update : default;
         var expressions = RequestExpressions.Parse(request.Json, ExpressionKinds.Condition | update);
         if (action != WriteAction.Check) { call.RequireWrite(table); }
-        if (expressions.Condition is not null || returns != ReturnValues.None) { call.RequireRead(table); }
+        bool reads = expressions.Condition is not null || returns != ReturnValues.None
+            || (call.Caller.Access?.OfCluster is not null && expressions.Update is { ReadsValues: true });
+        if (reads) { call.RequireRead(table); }
         var write = new ItemWrite(TableId: 0, action, item)
         {
             Condition = expressions.Condition,

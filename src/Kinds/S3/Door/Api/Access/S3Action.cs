@@ -17,7 +17,7 @@ internal enum Right
     /// <summary>Writing the key.</summary>
     WriteKey,
 
-    /// <summary>Managing the key, which means its retention and its legal hold.</summary>
+    /// <summary>Managing the key, which means the retention and the legal hold of its stored versions.</summary>
     ManageKey,
 
     /// <summary>Reading all keys with the prefix of a listing.</summary>
@@ -87,6 +87,8 @@ internal sealed record S3Action(string Name, Right Right, string? VersionName)
     public static readonly S3Action PutObjectRetention = Of(Right.ManageKey, "s3:PutObjectRetention");
     public static readonly S3Action GetObjectLegalHold = Of(Right.ReadKey, "s3:GetObjectLegalHold");
     public static readonly S3Action PutObjectLegalHold = Of(Right.ManageKey, "s3:PutObjectLegalHold");
+    public static readonly S3Action RetainNewVersion = PutObjectRetention with { Right = Right.WriteKey };
+    public static readonly S3Action HoldNewVersion = PutObjectLegalHold with { Right = Right.WriteKey };
     public static readonly S3Action BypassGovernanceRetention = Of(Right.Administer);
     public static readonly S3Action AbortMultipartUpload = Of(Right.WriteKey);
     public static readonly S3Action ListMultipartUploadParts = Of(Right.WriteKey);

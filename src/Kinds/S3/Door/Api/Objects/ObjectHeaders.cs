@@ -39,8 +39,8 @@ internal static class ObjectHeaders
         }
 
         if (AclHeaders.AreIn(call.Request)) { call.Require(S3Action.PutObjectAcl, tags); }
-        if (settings.Lock.Mode != RetentionMode.None) { call.Require(S3Action.PutObjectRetention, tags); }
-        if (settings.Lock.LegalHold != LegalHold.None) { call.Require(S3Action.PutObjectLegalHold, tags); }
+        if (settings.Lock.Mode != RetentionMode.None) { call.Require(S3Action.RetainNewVersion, tags); }
+        if (settings.Lock.LegalHold != LegalHold.None) { call.Require(S3Action.HoldNewVersion, tags); }
         return settings;
     }
 
