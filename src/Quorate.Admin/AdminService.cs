@@ -19,7 +19,8 @@ internal sealed class AdminService : IAdminService
     private readonly LocalLogins _localLogins;
 
     private AdminService(
-        ServedKeyspace served, ExposureSurvey? survey, Func<S3Folder, CancellationToken, Task<string?>> checkLocation)
+        ServedKeyspace served, ExposureSurvey? survey, Func<S3Folder, CancellationToken, Task<string?>> checkLocation,
+        bool hasBackupKey)
     {
         _served = served;
         var records = new ClusterRecords(served);
@@ -39,7 +40,7 @@ internal sealed class AdminService : IAdminService
         Exposure = new ExposureAdmin(served, survey);
         Shards = new ShardAdmin(served, records);
         Recovery = new RecoveryAdmin(served);
-        Schedule = new ScheduleAdmin(served, checkLocation);
+        Schedule = new ScheduleAdmin(served, checkLocation, hasBackupKey);
         Users = new UserAdmin(served, Passwords, spreader);
         Logins = new Logins(served, Passwords, Users, spreader);
         _localLogins = new LocalLogins(served, Logins);
@@ -115,11 +116,13 @@ internal sealed class AdminService : IAdminService
     /// <summary>Describes the administration to the etcd door.</summary>
     /// <param name="survey">Asks all members for their ports. Default: no member is asked.</param>
     /// <param name="checkLocation">Says why backups cannot go to a location. Default: it refuses all.</param>
+    /// <param name="hasBackupKey">True if this member encrypts its backups.</param>
     public static Administration Describe(
-        ExposureSurvey? survey = null, Func<S3Folder, CancellationToken, Task<string?>>? checkLocation = null)
+        ExposureSurvey? survey = null, Func<S3Folder, CancellationToken, Task<string?>>? checkLocation = null,
+        bool hasBackupKey = false)
     {
         checkLocation ??= static (_, _) => Task.FromResult<string?>("this server takes no scheduled backups");
-        return new(AdminRpcs.Table, served => new AdminService(served, survey, checkLocation));
+        return new(AdminRpcs.Table, served => new AdminService(served, survey, checkLocation, hasBackupKey));
     }
 
     /// <summary>Returns the administration of a service's keyspace.</summary>

@@ -9,6 +9,12 @@ internal interface IBackupStore : IDisposable
     /// <summary>The place as the operator named it, without secrets.</summary>
     string Place { get; }
 
+    /// <summary>True if <see cref="Place"/> is a local path.</summary>
+    bool IsDirectory => false;
+
+    /// <summary>The keys with which the files are encrypted and decrypted.</summary>
+    BackupKeys Keys => BackupKeys.None;
+
     /// <summary>True if the storage finds and repairs damage itself, and reads are expensive.</summary>
     bool ChecksItsFiles => false;
 

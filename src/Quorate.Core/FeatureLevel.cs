@@ -167,6 +167,9 @@ public static class FeatureLevel
     /// <summary>A grant can have an exact name, and can separate reading, writing and managing.</summary>
     public const int NarrowGrants = 22;
 
+    /// <summary>A backup schedule can be limited to the members that have a backup key.</summary>
+    public const int EncryptedSchedules = 23;
+
     /// <summary>This build's.</summary>
-    public const int Newest = NarrowGrants;
+    public const int Newest = EncryptedSchedules;
 }

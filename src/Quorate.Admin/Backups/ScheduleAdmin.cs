@@ -10,8 +10,9 @@ namespace Quorate.FrontDoors.Admin;
 /// <summary>Serves schedulepb.BackupSchedule. It only changes the schedule; the members watch it and act.</summary>
 /// <param name="served">The keyspace that is called.</param>
 /// <param name="checkLocation">Says why this member cannot take backups to a location; null if it can.</param>
+/// <param name="hasBackupKey">True if this member encrypts its backups.</param>
 internal sealed class ScheduleAdmin(
-    ServedKeyspace served, Func<S3Folder, CancellationToken, Task<string?>> checkLocation)
+    ServedKeyspace served, Func<S3Folder, CancellationToken, Task<string?>> checkLocation, bool hasBackupKey)
 {
     private static readonly EtcdError BadLocation = new(GrpcStatus.InvalidArgument, $"the location {S3Folder.Form}");
 
@@ -37,7 +38,10 @@ internal sealed class ScheduleAdmin(
             return new EtcdError(GrpcStatus.FailedPrecondition, $"the schedule was not changed: {problem}");
         }
 
-        var step = new ScheduleStep.Configure(location.ToString(), request.IntervalMs, request.Keep, Now);
+        var step = new ScheduleStep.Configure(location.ToString(), request.IntervalMs, request.Keep, Now)
+        {
+            Encrypts = hasBackupKey && _node.Level >= FeatureLevel.EncryptedSchedules,
+        };
         return await Propose(step, call).ConfigureAwait(false);
     }
 
@@ -94,6 +98,7 @@ internal sealed class ScheduleAdmin(
             LastFailure = Describe(state.LastFailure),
             Retained = { state.Retained },
             Inconsistency = state.Inconsistency,
+            Encrypted = state.IsEncrypted,
         });
 
     private static ScheduledBackup? Describe(BackupAttempt? attempt) => attempt is null ? null : new()

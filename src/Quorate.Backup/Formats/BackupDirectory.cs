@@ -29,8 +29,11 @@ internal sealed class BackupDirectory
     private const string TimeFormat = "yyyy-MM-ddTHH:mm:ssZ";
     private const string Extension = ".dump";
 
-    private BackupDirectory(RealFileSystem files, ImmutableArray<BackupEntry> entries) =>
-        (Files, Entries) = (files, entries);
+    private BackupDirectory(RealFileSystem files, ImmutableArray<BackupEntry> entries, BackupKeys keys) =>
+        (Files, Entries, Keys) = (files, entries, keys);
+
+    /// <summary>The keys that decrypt its dumps.</summary>
+    public BackupKeys Keys { get; }
 
     /// <summary>In the order in which they were taken.</summary>
     public ImmutableArray<BackupEntry> Entries { get; private set; }
@@ -43,11 +46,13 @@ internal sealed class BackupDirectory
 
     /// <summary>Reads the catalogue; a directory without one has no backups.</summary>
     /// <exception cref="CorruptFileException">The catalogue is damaged. Nothing is changed then, ever.</exception>
-    public static BackupDirectory Read(string path)
+    public static BackupDirectory Read(string path, BackupKeys? keys = null)
     {
         var files = new RealFileSystem(path);
         string catalogue = Path.Combine(files.Root, CatalogueName);
-        return new BackupDirectory(files, files.Exists(CatalogueName) ? Parse(File.ReadAllText(catalogue), catalogue) : []);
+        return new BackupDirectory(
+            files, files.Exists(CatalogueName) ? Parse(File.ReadAllText(catalogue), catalogue) : [],
+            keys ?? BackupKeys.None);
     }
 
     /// <summary>Where an entry's file is.</summary>
@@ -103,7 +108,7 @@ internal sealed class BackupDirectory
             if (sha256 != entry.Sha256) { throw new CorruptFileException(path, 0, $"its sha256 is {sha256}, and was {entry.Sha256}"); }
         }
 
-        DumpSummary found = DumpFile.Verify(path, catalog: catalog);
+        DumpSummary found = DumpFile.Verify(path, catalog: catalog, keys: Keys);
         return found.Header == entry.Header
             ? found
             : throw new CorruptFileException(path, 0, "it does not match its entry in the catalogue");

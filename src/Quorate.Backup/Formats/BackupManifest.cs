@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Quorate.Core;
+using Quorate.Node.Encryption;
 using Quorate.StateMachines.Cluster;
 
 namespace Quorate.Backup;
@@ -67,6 +68,9 @@ internal sealed record BackupManifest(
     /// <summary>True if all shards are from one moment.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool Together { get; init; }
+
+    /// <summary>The key with which all files of the backup are encrypted; null if they are not.</summary>
+    internal MasterKey? Key { get; init; }
 
     /// <summary>The total length of the backup's files, without the manifest.</summary>
     [JsonIgnore]

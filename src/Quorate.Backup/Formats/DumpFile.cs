@@ -34,14 +34,25 @@ internal sealed class DumpFile : IDisposable
     /// <summary>Opens a file and compares its SHA-256.</summary>
     /// <param name="path">The file.</param>
     /// <param name="skipHash">True: it may have none, or another one. The dump's own checksums are compared all the same.</param>
+    /// <param name="keys">Decrypt the file, whose hash is then compared at its end. Default: none.</param>
+    /// <exception cref="BackupKeyException">The keys do not fit the file.</exception>
     /// <exception cref="CliException">There is no such file, or it has no hash.</exception>
     /// <exception cref="CorruptFileException">The hash disagrees, or this is no dump.</exception>
-    public static DumpFile Open(string path, bool skipHash = false)
+    public static DumpFile Open(string path, bool skipHash = false, BackupKeys? keys = null)
     {
         if (!File.Exists(path)) { throw new CliException(ExitCode.Precondition, $"there is no file {path}"); }
         FileStream file = File.OpenRead(path);
         try
         {
+            byte[] start = BackupReader.ReadStart(file);
+            if ((keys ?? BackupKeys.None).KeyFor(start, path) is { } key)
+            {
+                // A file that is too short for a dump fails at the first read.
+                long length = Math.Max(SHA256.HashSizeInBytes + 1, BackupCipher.PlaintextLength(file.Length));
+                var plaintext = new BackupReader(file, start, key, context: "", path);
+                return Open(plaintext, length, sha256: null, path, static _ => { });
+            }
+
             long dumpBytes = LengthBeforeHash(file);
             if (!skipHash && dumpBytes == file.Length)
             {
@@ -64,10 +75,14 @@ internal sealed class DumpFile : IDisposable
     /// <param name="path">The file, for messages.</param>
     /// <param name="progress">Gets the number of bytes read so far.</param>
     /// <exception cref="CorruptFileException">It is no dump.</exception>
-    public static DumpFile Open(Stream file, BackupFile expected, string path, Action<long> progress)
+    public static DumpFile Open(Stream file, BackupFile expected, string path, Action<long> progress) =>
+        Open(file, expected.Bytes, expected.Sha256, path, progress);
+
+    // Without the SHA-256 of the whole file, this compares the one that ends it.
+    private static DumpFile Open(Stream file, long length, string? sha256, string path, Action<long> progress)
     {
         var sha = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        long dumpBytes = expected.Bytes - SHA256.HashSizeInBytes;
+        long dumpBytes = length - SHA256.HashSizeInBytes;
         long position = 0;
         try
         {
@@ -89,10 +104,18 @@ internal sealed class DumpFile : IDisposable
 
             // One more byte than the trailing hash, so that a file that is too long is detected.
             Span<byte> rest = stackalloc byte[SHA256.HashSizeInBytes + 1];
-            sha.AppendData(rest[..file.ReadAtLeast(rest, rest.Length, throwOnEndOfStream: false)]);
+            rest = rest[..file.ReadAtLeast(rest, rest.Length, throwOnEndOfStream: false)];
             using (sha)
             {
-                return Convert.ToHexStringLower(sha.GetHashAndReset()) == expected.Sha256
+                if (sha256 is null)
+                {
+                    return rest.SequenceEqual(sha.GetHashAndReset())
+                        ? count
+                        : throw new CorruptFileException(path, dumpBytes, "its SHA-256 does not match");
+                }
+
+                sha.AppendData(rest);
+                return Convert.ToHexStringLower(sha.GetHashAndReset()) == sha256
                     ? count
                     : throw new CorruptFileException(path, 0, "its SHA-256 does not match the manifest");
             }
@@ -100,10 +123,25 @@ internal sealed class DumpFile : IDisposable
     }
 
     /// <summary>Reads all of a file and checks it.</summary>
-    public static DumpSummary Verify(string path, bool skipHash = false, Catalog? catalog = null)
+    public static DumpSummary Verify(
+        string path, bool skipHash = false, Catalog? catalog = null, BackupKeys? keys = null)
     {
-        using DumpFile file = Open(path, skipHash);
+        using DumpFile file = Open(path, skipHash, keys);
         return file.ReadToEnd(catalog);
+    }
+
+    /// <summary>The id of the key that a file is encrypted with; null if it is plaintext or unreadable.</summary>
+    public static ulong? KeyIdOf(string path)
+    {
+        try
+        {
+            using FileStream file = File.OpenRead(path);
+            return BackupCipher.KeyIdIn(BackupReader.ReadStart(file), path);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return null;
+        }
     }
 
     /// <summary>Reads and checks all of a dump that was just opened.</summary>

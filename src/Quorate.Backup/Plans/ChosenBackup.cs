@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Quorate.Cli;
 using Quorate.Core;
+using Quorate.Node.Encryption;
 using Quorate.StateMachines;
 
 namespace Quorate.Backup;
@@ -77,7 +78,7 @@ internal sealed class ChosenBackup(IBackupStore store, BackupManifest manifest) 
 
     private static async Task<BackupManifest?> ChooseAsync(IBackupStore store, string? id, CancellationToken stop)
     {
-        bool isLocal = store is DirectoryBackupStore;
+        bool isLocal = store.IsDirectory;
         if (isLocal && id is null && BackupDirectory.IsAt(store.Place)) { return null; }
         if (isLocal && id is not null && File.Exists(Path.Combine(store.Place, BackupShelf.ManifestOf(id))))
         {
@@ -133,16 +134,17 @@ internal sealed class ChosenBackup(IBackupStore store, BackupManifest manifest) 
         {
             return await BackupShelf.ReadAsync(store, id, stop);
         }
-        catch (CorruptFileException)
+        catch (IOException e) when (e is CorruptFileException or BackupKeyException)
         {
-            return null; // A damaged older backup must not block the restore of a good one.
+            return null; // An older backup that is damaged or has a retired key must not block the restore.
         }
     }
 
     // The readers of dumps are synchronous. The command has a thread to spare for the wait.
     private DumpFile Open(
-        KeyspaceBackup keyspace, string action, Func<ExternalChunk, Memory<byte>, CancellationToken, Task> readChunk,
-        IProgressLine progress, CancellationToken stop)
+        KeyspaceBackup keyspace, string action,
+        Func<ExternalChunk, MasterKey?, Memory<byte>, CancellationToken, Task> readChunk, IProgressLine progress,
+        CancellationToken stop)
     {
         string name = BackupShelf.DumpOf(manifest.Id, keyspace.Settings.Name);
         Stream file = BackupShelf.OpenAsync(store, name, stop).GetAwaiter().GetResult();
@@ -152,7 +154,7 @@ internal sealed class ChosenBackup(IBackupStore store, BackupManifest manifest) 
         if (keyspace.Chunks is null) { return dump; }
         dump.Dump.ChunkSource = (chunk, bytes) =>
         {
-            readChunk(chunk, bytes, stop).GetAwaiter().GetResult();
+            readChunk(chunk, manifest.Key, bytes, stop).GetAwaiter().GetResult();
             Show(dumpBytes + (chunkBytes += chunk.Length));
         };
         return dump;

@@ -21,13 +21,15 @@ internal abstract record RestorePlan(long Revision, long Compacted)
     /// <param name="revision">0: the newest.</param>
     /// <param name="skipHash">See above.</param>
     /// <param name="catalog">The kinds of keyspace.</param>
+    /// <param name="keys">Decrypt the files. Default: none.</param>
+    /// <exception cref="BackupKeyException">The keys do not fit a file.</exception>
     /// <exception cref="CliException">The source does not have that revision.</exception>
     /// <exception cref="CorruptFileException">A file is damaged.</exception>
-    public static RestorePlan Of(string source, string keyspace, long revision, bool skipHash, Catalog catalog) =>
-        Directory.Exists(source) ? OfDirectory(source, keyspace, origin: null, revision, catalog)
-        : OriginIn(source) is var (directory, origin) ? OfDirectory(directory, keyspace, origin, revision, catalog)
-        : File.Exists(source) && EtcdSnapshotFile.Claims(source) ? EtcdRestorePlan.Of(source, revision, skipHash)
-        : OfFile(source, revision, skipHash, catalog);
+    public static RestorePlan Of(
+        string source, string keyspace, long revision, bool skipHash, Catalog catalog, BackupKeys? keys = null) =>
+        Directory.Exists(source) ? OfDirectory(source, keyspace, origin: null, revision, catalog, keys)
+        : OriginIn(source) is var (path, origin) ? OfDirectory(path, keyspace, origin, revision, catalog, keys)
+        : OfFile(source, revision, skipHash, catalog, keys);
 
     /// <summary>Plans the restore of one full dump.</summary>
     /// <param name="name">The dump, for messages.</param>
@@ -135,8 +137,17 @@ internal abstract record RestorePlan(long Revision, long Compacted)
         throw new CliException(ExitCode.Precondition, $"{source} has {has}, and not {revision}.");
     }
 
-    private static RestorePlan OfFile(string path, long revision, bool skipHash, Catalog catalog) => OfDump(
-        path, DumpFile.Verify(path, skipHash, catalog), revision, () => DumpFile.Open(path, skipHash), catalog);
+    private static RestorePlan OfFile(string path, long revision, bool skipHash, Catalog catalog, BackupKeys? keys)
+    {
+        if (File.Exists(path) && DumpFile.KeyIdOf(path) is null && EtcdSnapshotFile.Claims(path))
+        {
+            keys?.AdmitPlaintext(path);
+            return EtcdRestorePlan.Of(path, revision, skipHash);
+        }
+
+        DumpSummary found = DumpFile.Verify(path, skipHash, catalog, keys);
+        return OfDump(path, found, revision, () => DumpFile.Open(path, skipHash, keys), catalog);
+    }
 
     private static (string Directory, int Origin)? OriginIn(string source) =>
         !File.Exists(source) && source.LastIndexOf('@') is > 0 and int at && Directory.Exists(source[..at])
@@ -144,9 +155,10 @@ internal abstract record RestorePlan(long Revision, long Compacted)
             ? (source[..at], origin)
             : null;
 
-    private static DumpRestorePlan OfDirectory(string path, string keyspace, int? origin, long revision, Catalog catalog)
+    private static DumpRestorePlan OfDirectory(
+        string path, string keyspace, int? origin, long revision, Catalog catalog, BackupKeys? keys)
     {
-        BackupDirectory directory = BackupDirectory.Read(path);
+        BackupDirectory directory = BackupDirectory.Read(path, keys);
         ImmutableArray<BackupEntry> entries = directory.Entries;
         if (entries.IsEmpty) { throw new CliException(ExitCode.Precondition, $"{path} has no backups."); }
         entries = BackupOrigin.Choose(path, entries, keyspace, origin, catalog);
@@ -167,7 +179,8 @@ internal abstract record RestorePlan(long Revision, long Compacted)
             ImmutableArray<DumpHeader> groups = [];
             foreach (BackupEntry entry in chain) { groups = directory.Verify(entry, catalog).Groups; }
             var plan = new DumpRestorePlan(
-                [.. chain.Select(entry => (Func<DumpFile>)(() => DumpFile.Open(directory.PathOf(entry))))], revision,
+                [.. chain.Select(entry => (Func<DumpFile>)(() => DumpFile.Open(directory.PathOf(entry), keys: keys)))],
+                revision,
                 chain.Select(entry => entry.Header.Compacted).Where(compacted => compacted <= revision).Max());
             return plan with
             {

@@ -66,7 +66,7 @@ internal static class BackupHistory
         }
     }
 
-    // Null if a file of the last chain is missing or damaged. That must not stop new backups.
+    // Null if a file of the last chain is missing, is damaged or has a retired key. That must not stop new backups.
     private static uint? HashOf(BackupDirectory directory, long compacted)
     {
         BackupEntry? full = directory.Entries.LastOrDefault(static entry => !entry.Header.IsIncrement);
@@ -77,10 +77,10 @@ internal static class BackupHistory
             if (!File.Exists(directory.PathOf(entry))) { return null; }
             try
             {
-                using DumpFile file = DumpFile.Open(directory.PathOf(entry), skipHash: true);
+                using DumpFile file = DumpFile.Open(directory.PathOf(entry), skipHash: true, directory.Keys);
                 hash.Add(file.Dump);
             }
-            catch (CorruptFileException)
+            catch (IOException e) when (e is CorruptFileException or BackupKeyException)
             {
                 return null;
             }

@@ -22,14 +22,18 @@ internal sealed class BackupRun(RpcClient client, DumpDownload download, Catalog
     public async Task<BackupEntry> OnceAsync(string path, CancellationToken stop)
     {
         using FileStream held = Hold(path);
-        BackupDirectory directory = BackupDirectory.Read(path);
+        BackupDirectory directory = BackupDirectory.Read(path, download.Keys);
         AddForgotten(directory);
+        ulong? lastKey = directory.Entries is [.., var newest] ? DumpFile.KeyIdOf(directory.PathOf(newest)) : null;
+        if (lastKey is { } needed && download.Keys.Current is null) { throw BackupKeys.Forgotten(path, needed); }
         string name = directory.NextName();
 
         // A snapshot is one member's own state, which may lag. This linearizable read tells how far it must be.
         long least = (await client.CallAsync(Rpcs.AuthStatus, new AuthStatusRequest(), CallTime, stop)).Header.Revision;
         DumpHeader? last = directory.Entries.LastOrDefault()?.Header;
-        long since = last?.Revision ?? 0;
+
+        // A new key begins a new chain, so that a restore does not need the old key.
+        long since = lastKey == download.Keys.Current?.Id ? last?.Revision ?? 0 : 0;
         DumpHeader header;
         try
         {
@@ -101,12 +105,12 @@ internal sealed class BackupRun(RpcClient client, DumpDownload download, Catalog
             string path = Path.Combine(directory.Files.Root, name);
             try
             {
-                (DumpHeader header, _) = DumpFile.Verify(path);
+                (DumpHeader header, _) = DumpFile.Verify(path, keys: directory.Keys);
                 if (directory.Continues(header)) { directory.Add(name, header, File.GetLastWriteTimeUtc(path)); }
             }
-            catch (CorruptFileException)
+            catch (IOException e) when (e is CorruptFileException or BackupKeyException)
             {
-                // Not ours, or damaged: it stays as it is, and out of the catalogue.
+                // A foreign, damaged or undecryptable file stays as it is, and out of the catalogue.
             }
         }
     }

@@ -1,4 +1,3 @@
-using Google.Protobuf;
 using Quorate.Cli;
 using Quorate.Client.Calls;
 using Quorate.Core;
@@ -17,6 +16,9 @@ internal sealed class DumpDownload(RpcClient client, Func<RpcClient> connectDefa
 {
     /// <summary>True if a dump from a member without a quorum only causes a warning. Default: it is refused.</summary>
     public bool AcceptsStale { get; init; }
+
+    /// <summary>The keys. With one, no plaintext reaches the disk.</summary>
+    public required BackupKeys Keys { get; init; }
 
     /// <summary>What a file is called until <see cref="Keep"/> gives it its name.</summary>
     public static string PartOf(string name) => name + ".part";
@@ -98,7 +100,7 @@ internal sealed class DumpDownload(RpcClient client, Func<RpcClient> connectDefa
             try
             {
                 SnapshotResponse last = await ReceiveAsync(endpoint, files, part, request, stop);
-                return (DumpFile.Verify(Path.Combine(files.Root, part)).Header, last);
+                return (DumpFile.Verify(Path.Combine(files.Root, part), keys: Keys).Header, last);
             }
             catch (RpcFailure e) when (endpoint + 1 < client.Endpoints && e.Status == StatusCode.Unavailable)
             {
@@ -121,15 +123,23 @@ internal sealed class DumpDownload(RpcClient client, Func<RpcClient> connectDefa
         await stream.CompleteAsync();
         long bytes = 0;
         var last = new SnapshotResponse();
-        while (await stream.ReadAsync() is { } response)
+        await using var output = new CallbackStream((piece, _) =>
         {
-            ByteString blob = response.Blob;
-            file.Write(bytes, blob.Span);
-            bytes += blob.Length;
-            last = response;
-        }
-
+            file.Write(bytes, piece.Span);
+            bytes += piece.Length;
+            return ValueTask.CompletedTask;
+        });
+        await BackupCipher.WriteAsync(output, Keys.Current, context: "", CopyAsync, stop);
         file.Sync();
         return last;
+
+        async Task CopyAsync(Stream to)
+        {
+            while (await stream.ReadAsync() is { } response)
+            {
+                await to.WriteAsync(response.Blob.Memory, stop);
+                last = response;
+            }
+        }
     }
 }

@@ -11,7 +11,9 @@ namespace Quorate.Backup;
 /// <param name="member">The member's name, for messages.</param>
 /// <param name="allowed">The value of --backup-locations.</param>
 /// <param name="open">Opens a location; null if the program has no S3 client.</param>
-internal sealed class BackupLocations(string member, IEnumerable<string> allowed, Func<S3Folder, IBackupStore>? open)
+/// <param name="keys">The member's backup keys.</param>
+internal sealed class BackupLocations(
+    string member, IEnumerable<string> allowed, Func<S3Folder, IBackupStore>? open, BackupKeys keys)
 {
     private static readonly TimeSpan CheckTimeout = TimeSpan.FromSeconds(15);
 
@@ -21,6 +23,9 @@ internal sealed class BackupLocations(string member, IEnumerable<string> allowed
     /// <summary>True if this member takes no scheduled backups.</summary>
     public bool IsEmpty => open is null || _allowed.IsEmpty;
 
+    /// <summary>True if this member encrypts its backups.</summary>
+    public bool Encrypts => keys.Current is not null;
+
     /// <summary>The location of a schedule, or null if this member may not write there.</summary>
     public S3Folder? Find(string text) =>
         !IsEmpty && S3Folder.TryParse(text, out S3Folder? location) && _allowed.Any(one => one.Contains(location))
@@ -28,7 +33,7 @@ internal sealed class BackupLocations(string member, IEnumerable<string> allowed
             : null;
 
     /// <summary>Opens a location that <see cref="Find"/> has returned.</summary>
-    public IBackupStore Open(S3Folder location) => open!(location);
+    public IBackupStore Open(S3Folder location) => new EncryptedBackupStore(open!(location), keys);
 
     /// <summary>Says why this member cannot use a location, or returns null if it can list it.</summary>
     public async Task<string?> CheckAsync(S3Folder location, ClusterId cluster, CancellationToken stop)

@@ -40,11 +40,15 @@ internal sealed class ScheduleRunner(
             if (state.Since != since) { (since, seenAt) = (state.Since, Environment.TickCount64); }
             var estimate = new EntryTime(Now, since.Shard + Environment.TickCount64 - seenAt);
             if (!state.IsDue(estimate) || locations.Find(state.Location) is not { } location) { continue; }
+            if (state.IsEncrypted && !locations.Encrypts) { continue; }
 
             // The cause of a failure may be local, so the other members get the first chance.
             if (hasFailed) { await Task.Delay(3 * PollInterval, stop); }
             string id = BackupShelf.NewId(at: node.AgreedTime);
-            var claim = new ScheduleStep.Claim(state.Location, id, name, (long)_lease.TotalMilliseconds, Now);
+            var claim = new ScheduleStep.Claim(state.Location, id, name, (long)_lease.TotalMilliseconds, Now)
+            {
+                Encrypts = state.IsEncrypted || (locations.Encrypts && node.Level >= FeatureLevel.EncryptedSchedules),
+            };
             ScheduleState? after = await ProposeAsync(claim, stop);
             if (after?.Running?.Id == id) { hasFailed = !await TakeAsync(location, id, stop); }
             else if (after is null || after.Since == since) { await Task.Delay(4 * PollInterval, stop); }

@@ -36,9 +36,15 @@ internal static class BackupShelf
     /// Creates an id that sorts after those of a place, so that the newest backup comes last even if this machine's
     /// clock is behind, or an earlier backup was dated ahead.
     /// </summary>
+    /// <exception cref="BackupKeyException">The store has no key, but its newest backup is encrypted.</exception>
     public static async Task<string> NextIdAsync(IBackupStore store, CancellationToken stop)
     {
         IReadOnlyList<StoredBackup> stored = await ListAsync(store, stop);
+        if (store.Keys.Current is null && stored.LastOrDefault(static one => one.IsComplete) is { } newest)
+        {
+            await DemandPlaintextAsync(store, newest.Id, stop);
+        }
+
         string id = NewId();
         return stored is [.., var last] && string.CompareOrdinal(last.Id, id) >= 0
             && last.Started.Year < DateTime.MaxValue.Year
@@ -96,7 +102,8 @@ internal static class BackupShelf
             if (content.Length > MaxManifestBytes) { throw new CorruptFileException(path, 0, "it is too long"); }
         }
 
-        return BackupManifest.Decode(content.ToArray(), path) with { Id = id }; // The folder may have been renamed.
+        // The folder may have been renamed.
+        return BackupManifest.Decode(content.ToArray(), path) with { Id = id, Key = (file as BackupReader)?.Key };
     }
 
     /// <summary>Opens a file that a backup must have.</summary>
@@ -120,6 +127,22 @@ internal static class BackupShelf
         foreach (string name in backup.Files.Remove(manifest).Prepend(manifest))
         {
             await store.DeleteAsync(name, stop);
+        }
+    }
+
+    private static async Task DemandPlaintextAsync(IBackupStore store, string id, CancellationToken stop)
+    {
+        try
+        {
+            await (await store.OpenAsync(ManifestOf(id), stop)).DisposeAsync();
+        }
+        catch (BackupKeyException e) when (e.KeyId is { } key)
+        {
+            throw BackupKeys.Forgotten(store.Place, key);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // An older backup that is unreadable must not prevent a new one.
         }
     }
 }

@@ -36,25 +36,30 @@ internal static class ChunkList
         await file.WriteAsync(buffer.WrittenMemory, stop);
     }
 
-    /// <summary>Reads a list. Its checksum is compared after the last chunk.</summary>
+    /// <summary>Reads a list, with each chunk's key in the pool. The checksum is compared after the last.</summary>
     /// <exception cref="CorruptFileException">The file is damaged or missing.</exception>
-    public static async IAsyncEnumerable<ExternalChunk> ReadAsync(
+    public static async IAsyncEnumerable<(ExternalChunk Chunk, UInt128 Key)> ReadAsync(
         IBackupStore store, string name, [EnumeratorCancellation] CancellationToken stop)
     {
-        await using var file = new BufferedStream(await BackupShelf.OpenAsync(store, name, stop), BufferBytes);
+        Stream stored = await BackupShelf.OpenAsync(store, name, stop);
+        await using var file = new BufferedStream(stored, BufferBytes);
         using var sha = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         byte[] buffer = new byte[byte.MaxValue];
         while ((await NextAsync(1)).Span[0] is > 0 and byte length)
         {
             Memory<byte> entry = await NextAsync(length);
             sha.AppendData(entry.Span);
-            yield return ExternalChunk.Decode(entry.Span) ?? throw Damaged("an entry is malformed");
+            ExternalChunk chunk = ExternalChunk.Decode(entry.Span) ?? throw Damaged("an entry is malformed");
+            yield return (chunk, PooledFile.KeyOf(chunk, (stored as BackupReader)?.Key));
         }
 
         if (!(await NextAsync(SHA256.HashSizeInBytes)).Span.SequenceEqual(sha.GetHashAndReset()))
         {
             throw Damaged("the checksum does not match");
         }
+
+        // An encrypted file may end with an empty segment, which only this read verifies.
+        if (await file.ReadAsync(buffer, stop) > 0) { throw Damaged("it continues after its checksum"); }
 
         async ValueTask<Memory<byte>> NextAsync(int count) =>
             await file.ReadAtLeastAsync(buffer.AsMemory(0, count), count, throwOnEndOfStream: false, stop) == count

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Security.Cryptography;
 using Quorate.Core;
+using Quorate.Node.Encryption;
 using Quorate.StateMachines;
 
 namespace Quorate.Backup;
@@ -31,9 +32,9 @@ internal sealed class ChunkPool(IBackupStore store)
         var writes = new Queue<Task>();
         try
         {
-            await foreach (ExternalChunk chunk in ChunkList.ReadAsync(store, list, stop))
+            await foreach ((ExternalChunk chunk, UInt128 key) in ChunkList.ReadAsync(store, list, stop))
             {
-                var file = new PooledFile(PooledFile.KeyOf(chunk), writer);
+                var file = new PooledFile(key, writer);
                 bool isChecked =
                     !store.ChecksItsFiles || RandomNumberGenerator.GetInt32(present.Count + 1) <= SampledChunks;
                 if (!present.TryGetValue(file.Key, out ulong earlier)
@@ -57,11 +58,15 @@ internal sealed class ChunkPool(IBackupStore store)
     }
 
     /// <summary>Reads a chunk into a buffer of its length, and verifies it.</summary>
+    /// <param name="chunk">The chunk.</param>
+    /// <param name="backupKey">The key of the backup that refers to it; null if that is not encrypted.</param>
+    /// <param name="bytes">The buffer.</param>
+    /// <param name="stop">Cancels the read.</param>
     /// <exception cref="CorruptFileException">The chunk is damaged or missing.</exception>
-    public async Task ReadAsync(ExternalChunk chunk, Memory<byte> bytes, CancellationToken stop)
+    public async Task ReadAsync(ExternalChunk chunk, MasterKey? backupKey, Memory<byte> bytes, CancellationToken stop)
     {
         _writers ??= await ListAsync(withCondemned: true, stop);
-        UInt128 key = PooledFile.KeyOf(chunk);
+        UInt128 key = PooledFile.KeyOf(chunk, backupKey);
         if (!_writers.TryGetValue(key, out ulong writer))
         {
             throw new CorruptFileException(
@@ -69,29 +74,38 @@ internal sealed class ChunkPool(IBackupStore store)
                 $"the chunk {key:x32} is missing; a backup needs this folder beside its own");
         }
 
-        await ReadFileAsync(new PooledFile(key, writer).Name, chunk, bytes, stop);
+        await ReadFileAsync(new PooledFile(key, writer).Name, chunk, backupKey, bytes, stop);
     }
 
     /// <summary>Verifies a chunk, unless this object has done so for another backup.</summary>
     /// <inheritdoc cref="ReadAsync"/>
-    public async Task VerifyAsync(ExternalChunk chunk, Memory<byte> bytes, CancellationToken stop)
+    public async Task VerifyAsync(ExternalChunk chunk, MasterKey? backupKey, Memory<byte> bytes, CancellationToken stop)
     {
-        UInt128 key = PooledFile.KeyOf(chunk);
+        UInt128 key = PooledFile.KeyOf(chunk, backupKey);
         if (_verified.Contains(key)) { return; }
-        await ReadAsync(chunk, bytes, stop);
+        await ReadAsync(chunk, backupKey, bytes, stop);
         _verified.Add(key);
     }
 
-    private async Task ReadFileAsync(string name, ExternalChunk chunk, Memory<byte> bytes, CancellationToken stop)
+    private async Task ReadFileAsync(
+        string name, ExternalChunk chunk, MasterKey? backupKey, Memory<byte> bytes, CancellationToken stop)
     {
-        await using Stream file = await BackupShelf.OpenAsync(store, name, stop);
+        string path = BackupShelf.PathOf(store, name);
+        await using Stream stored = await BackupShelf.OpenAsync(store, name, stop);
+        byte[] header = backupKey is null ? [] : await BackupReader.ReadStartAsync(stored, stop);
+        if (BackupCipher.KeyIdIn(header, path) != backupKey?.Id)
+        {
+            throw new CorruptFileException(path, 0, "it is not encrypted with the key of its backup");
+        }
+
+        await using var file = new BackupReader(stored, header, backupKey, context: name, path);
         byte[] end = new byte[SHA256.HashSizeInBytes + 1];
         await file.ReadAtLeastAsync(bytes, bytes.Length, throwOnEndOfStream: false, stop);
         int count = await file.ReadAtLeastAsync(end, end.Length, throwOnEndOfStream: false, stop);
         if (!end.AsSpan(0, count).SequenceEqual(SHA256.HashData(bytes.Span)) || !chunk.Matches(bytes.Span))
         {
             throw new CorruptFileException(
-                BackupShelf.PathOf(store, name), 0,
+                path, 0,
                 "the checksum does not match; delete this file, so that the next backup copies the chunk again");
         }
     }
@@ -102,7 +116,7 @@ internal sealed class ChunkPool(IBackupStore store)
         using IMemoryOwner<byte> buffer = MemoryPool<byte>.Shared.Rent(chunk.Length);
         try
         {
-            await ReadFileAsync(file.Name, chunk, buffer.Memory[..chunk.Length], stop);
+            await ReadFileAsync(file.Name, chunk, store.Keys.Current, buffer.Memory[..chunk.Length], stop);
             return true;
         }
         catch (CorruptFileException)
@@ -136,7 +150,10 @@ internal sealed class ChunkPool(IBackupStore store)
         using IMemoryOwner<byte> buffer = MemoryPool<byte>.Shared.Rent(bytes.Length);
         bytes.CopyTo(buffer.Memory);
         bytes = buffer.Memory[..bytes.Length];
-        await Task.Run(() => store.WriteAsync(file.Name, WriteContentAsync, stop), stop);
+        await Task.Run(() => store.WriteAsync(file.Name, EncryptAsync, stop), stop);
+
+        Task EncryptAsync(Stream to) =>
+            BackupCipher.WriteAsync(to, store.Keys.Current, context: file.Name, WriteContentAsync, stop);
 
         async Task WriteContentAsync(Stream to)
         {

@@ -1,7 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
 using Quorate.Core;
-using Quorate.StateMachines;
 
 namespace Quorate.Backup;
 
@@ -13,6 +12,7 @@ internal static class ChunkPruning
 
     /// <summary>Prunes the pool of a place, and returns the number of deleted files.</summary>
     /// <exception cref="CorruptFileException">A list of chunks is damaged or missing.</exception>
+    /// <exception cref="BackupKeyException">A backup's key is missing, so its chunks are unknown.</exception>
     public static async Task<long> RunAsync(IBackupStore store, CancellationToken stop)
     {
         long deleted = 0;
@@ -101,10 +101,7 @@ internal static class ChunkPruning
         HashSet<UInt128> needed = [];
         foreach (string list in lists)
         {
-            await foreach (ExternalChunk chunk in ChunkList.ReadAsync(store, list, stop))
-            {
-                needed.Add(PooledFile.KeyOf(chunk));
-            }
+            await foreach ((_, UInt128 key) in ChunkList.ReadAsync(store, list, stop)) { needed.Add(key); }
         }
 
         return needed;

@@ -13,6 +13,9 @@ internal sealed class DirectoryBackupStore(string path) : IBackupStore
     public string Place => path;
 
     /// <inheritdoc/>
+    public bool IsDirectory => true;
+
+    /// <inheritdoc/>
     public Task<IReadOnlyList<string>> ListAsync(CancellationToken stop)
     {
         List<string> names = [];

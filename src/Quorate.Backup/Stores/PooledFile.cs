@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Globalization;
 using System.Security.Cryptography;
+using Quorate.Node.Encryption;
 using Quorate.StateMachines;
 
 namespace Quorate.Backup;
@@ -17,9 +18,11 @@ internal readonly record struct PooledFile(UInt128 Key, ulong Writer)
     public string Name =>
         string.Create(CultureInfo.InvariantCulture, $"{ChunkPool.Folder}/{Key >> 120:x2}/{Key:x32}-{Writer:x16}");
 
-    /// <summary>Computes the key of a chunk.</summary>
-    public static UInt128 KeyOf(ExternalChunk chunk) =>
-        BinaryPrimitives.ReadUInt128BigEndian(SHA256.HashData(chunk.Encode()));
+    /// <summary>Computes the key of a chunk. It differs for each backup key, and for none.</summary>
+    public static UInt128 KeyOf(ExternalChunk chunk, MasterKey? backupKey) => BinaryPrimitives.ReadUInt128BigEndian(
+        backupKey is null
+            ? SHA256.HashData(chunk.Encode())
+            : HMACSHA256.HashData(backupKey.Bytes, [.. "quorate chunk name "u8, .. chunk.Encode()]));
 
     /// <summary>Parses a <see cref="Name"/>. Returns null for any other text.</summary>
     public static PooledFile? Parse(string name)

@@ -93,6 +93,7 @@ internal sealed class ClusterBackup
             $"quorate {BuildInfo.Version}", origin, started, DateTime.UtcNow, [.. notes], [.. keyspaces])
         {
             Together = _source.IsOneMoment,
+            Key = _store.Keys.Current,
         };
         await WriteFileAsync(BackupShelf.ManifestOf(_id), to => to.WriteAsync(manifest.Encode(), stop).AsTask(), stop);
         return manifest;

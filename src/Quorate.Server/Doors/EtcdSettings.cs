@@ -15,7 +15,8 @@ internal static class EtcdSettings
     public static EtcdServer Make(DoorStart start) => new(Options(start), Admin(start), start.Host, start.Log);
 
     private static Administration Admin(DoorStart start) => AdminService.Describe(
-        start.Dashboard.Survey, (location, stop) => start.Backups.CheckAsync(location, start.Node.Cluster, stop));
+        start.Dashboard.Survey, (location, stop) => start.Backups.CheckAsync(location, start.Node.Cluster, stop),
+        start.Backups.Encrypts);
 
     private static EtcdServerOptions Options(DoorStart start)
     {

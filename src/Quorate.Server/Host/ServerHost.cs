@@ -37,6 +37,7 @@ internal static class ServerHost
         FeatureLevelPoller levels;
         IdentityWatch identity;
         PeerOptions peer;
+        BackupLocations locations;
         bool isForced;
         NodeReport? report = null;
         var events = new EventLog(log);
@@ -52,6 +53,9 @@ internal static class ServerHost
                 ServerThreads.Prepare(log);
             }
 
+            locations = new(
+                settings.Name, settings.BackupLocations, surroundings.OpenBackupStore,
+                BackupKeys.Load(settings.BackupKeyFile, settings.BackupKeyCommand));
             if (ForeignData.Objection(settings.DataDir) is { } foreign) { throw new ClusterStartException(foreign); } // Before anything is made there.
             MasterKeys? masterKeys = ServerEncryption.LoadKeys(settings); // Before the cluster adds this member.
             settings = settings.StatefulSetReplicas > 0
@@ -125,7 +129,7 @@ internal static class ServerHost
             await using RequestTraces? traces = ServerTraces.Start(settings, node, report, peer.Streams, exporter);
             return await ServeAsync(
                 settings, start, node, kinds, table, levels, identity.Doubt, source, traces, tls,
-                isForced, log, surroundings, stop);
+                locations, isForced, log, surroundings, stop);
         }
     }
 
@@ -214,13 +218,12 @@ internal static class ServerHost
     private static async Task<ExitCode> ServeAsync(
         ServerSettings settings, ClusterStart start, NodeRuntime node, DoorKinds kinds, PeerTable table,
         FeatureLevelPoller levels, Task<string> doubt, NodeSource source, RequestTraces? traces, ServerCertificates tls,
-        bool isForced, INodeLog log, ServerSurroundings surroundings, CancellationToken stop)
+        BackupLocations locations, bool isForced, INodeLog log, ServerSurroundings surroundings, CancellationToken stop)
     {
         ServiceManager manager = surroundings.IsGuest ? ServiceManager.None : ServiceManager.OfThisProcess;
         node.IsCatchingUp = true;
         node.IsJoining = !settings.Join.IsEmpty;
         node.StartObjection = Readiness.CatchingUp;
-        var locations = new BackupLocations(settings.Name, settings.BackupLocations, surroundings.OpenBackupStore);
         DoorHost doors;
         try
         {

@@ -110,6 +110,12 @@ internal sealed record ServerSettings
     /// <summary>The S3 locations to which this member may write scheduled backups.</summary>
     public ImmutableArray<string> BackupLocations { get; init; } = [];
 
+    /// <summary>The file with the keys for scheduled backups; empty if there is none.</summary>
+    public string BackupKeyFile { get; init; } = "";
+
+    /// <summary>The command that prints those keys; empty if there is none.</summary>
+    public string BackupKeyCommand { get; init; } = "";
+
     /// <summary>Milliseconds between heartbeats.</summary>
     public int HeartbeatMilliseconds { get; init; } = 100; // etcd's default.
 

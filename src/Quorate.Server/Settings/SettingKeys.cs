@@ -216,6 +216,16 @@ internal static class SettingKeys
         "The S3 locations, separated by commas, to which this member may write scheduled backups, for example "
         + "`s3://backups/quorate`. A schedule can name one of them or a folder below it.");
 
+    public static readonly SettingKey BackupKeyFile = new(
+        "backup-key-file", "path", "none",
+        "A file with the keys for scheduled backups: 32 bytes in base64, one key on each line. The first key encrypts, "
+        + "and all keys decrypt. The member reads the file when it starts.");
+
+    public static readonly SettingKey BackupKeyCommand = new(
+        "backup-key-command", "command", "none",
+        "A program, with its arguments, that prints the same text as `--backup-key-file` holds. It runs without a "
+        + "shell, for 30 s at most.");
+
     public static readonly SettingKey BlockCacheBytes = new(
         "block-cache-bytes", "size", "a quarter of the available memory above 128MiB, between 16MiB and 1GiB",
         "The size of the cache for table blocks.")
@@ -588,7 +598,7 @@ internal static class SettingKeys
             ListenPeerUrls, AdvertisePeerUrls, InitialCluster, InitialClusterToken, InitialClusterState, Join,
             StatefulSetReplicas, StatefulSetFormerReplicas, HeartbeatInterval, ElectionTimeout),
         new("Replica placement", Zone, Labels, MemberWeight, ReplaceAfter, MoveBytesPerSecond),
-        new("Backups", BackupLocations),
+        new("Backups", BackupLocations, BackupKeyFile, BackupKeyCommand),
         new("Processors", Loops),
         new("Memory", BlockCacheBytes, KeyCacheBytes, RequestMemoryBytes, MemTableBytes),
         new("Storage", SnapshotCount, WalSegmentBytes, MergeSyncTarget, SlowedWriteBytes),

@@ -138,6 +138,8 @@ internal sealed class SettingsBuilder
             ReplaceAfter = _read.Duration(SettingKeys.ReplaceAfter, plain.ReplaceAfter),
             MoveBytesPerSecond = _read.Number(SettingKeys.MoveBytesPerSecond, plain.MoveBytesPerSecond),
             BackupLocations = _read.List(SettingKeys.BackupLocations),
+            BackupKeyFile = _read.Text(SettingKeys.BackupKeyFile, ""),
+            BackupKeyCommand = _read.Text(SettingKeys.BackupKeyCommand, ""),
             HeartbeatMilliseconds = _read.Units(SettingKeys.HeartbeatInterval, plain.HeartbeatMilliseconds),
             ElectionMilliseconds = _read.Units(SettingKeys.ElectionTimeout, plain.ElectionMilliseconds),
             WatchProgressInterval = _read.Duration(SettingKeys.WatchProgressInterval, plain.WatchProgressInterval),

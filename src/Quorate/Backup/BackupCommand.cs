@@ -50,6 +50,7 @@ internal static class BackupCommand
             HelpName = "keyspace",
         };
         var logins = new KeyspaceLoginOption();
+        var keyOptions = new BackupKeyOptions();
         EndpointsOption endpoints = Common.Endpoints();
         var verb = new Verb(
             "backup",
@@ -59,7 +60,7 @@ internal static class BackupCommand
             "quorate backup --all --to ./backups", "quorate backup --to ./backups-default --every 10m",
             "quorate backup list ./backups", "quorate backup verify ./backups")
         {
-            to, all, together, every, only, exclude, logins, endpoints, List(), Verify(), Prune(), Export(),
+            to, all, together, every, only, exclude, logins, keyOptions, endpoints, List(), Verify(), Prune(), Export(),
             ScheduleCommand.Create(),
         };
         verb.SetAction(async (parsed, stop) =>
@@ -81,10 +82,12 @@ internal static class BackupCommand
                     ExitCode.Usage, "--exclude needs --all, and cannot name default, which has the cluster's users.");
             }
 
+            BackupKeys keys = keyOptions.Read(parsed);
             if (!isCluster)
             {
                 await DemandOneKeyspaceAsync(parsed, place, logins, stop);
-                return (int)await RepeatAsync(parsed, pause, () => KeyspaceAsync(parsed, endpoints, place, stop), stop);
+                return (int)await RepeatAsync(
+                    parsed, pause, () => KeyspaceAsync(parsed, endpoints, place, keys, stop), stop);
             }
 
             if (endpoints.NamesKeyspace(parsed))
@@ -96,7 +99,7 @@ internal static class BackupCommand
                         : "--all backs up every keyspace. Leave out --keyspace or --all.");
             }
 
-            using IBackupStore store = OpenForCluster(place);
+            using IBackupStore store = OpenForCluster(place, keys);
             Func<string, EndpointAccess> access = logins.Access(parsed, endpoints);
             return await Interruptible.RunAsync(signal => RepeatAsync(
                 parsed, pause, () => ClusterAsync(parsed, Source(), parsed.GetValue(together), store, signal), signal));
@@ -147,14 +150,18 @@ internal static class BackupCommand
 
     // Each run has a new client, because certificates are renewed while the command runs.
     private static async Task KeyspaceAsync(
-        ParseResult parsed, EndpointsOption endpoints, string directory, CancellationToken stop)
+        ParseResult parsed, EndpointsOption endpoints, string directory, BackupKeys keys, CancellationToken stop)
     {
         using RpcClient client = Common.Client(parsed, endpoints);
         InvocationConfiguration console = parsed.InvocationConfiguration;
         var download = new DumpDownload(
-            client, () => Common.Client(parsed, endpoints, KeyspaceRules.DefaultName), console.Error);
+            client, () => Common.Client(parsed, endpoints, KeyspaceRules.DefaultName), console.Error)
+        {
+            Keys = keys,
+        };
         var run = new BackupRun(client, download, DoorTable.Kinds.Catalog);
-        console.Output.WriteLine(Text(await Calls.RunAsync(() => run.OnceAsync(directory, stop))));
+        BackupEntry entry = await Calls.RunAsync(() => run.OnceAsync(directory, stop));
+        console.Output.WriteLine(Text(entry, keys.Current?.Id));
     }
 
     private static async Task ClusterAsync(
@@ -206,16 +213,17 @@ internal static class BackupCommand
             ExitCode.Precondition, $"{place} holds cluster backups. Add --all, or give another directory with --to.");
     }
 
-    private static IBackupStore OpenForCluster(string place) =>
+    private static IBackupStore OpenForCluster(string place, BackupKeys keys) =>
         !Places.IsRemote(place) && BackupDirectory.IsAt(place)
             ? throw new CliException(
                 ExitCode.Precondition, $"{place} holds the backups of one keyspace. Give another directory with --to.")
-            : Places.Open(place);
+            : Places.Open(place, keys);
 
     private static Verb Export()
     {
         var directory = new Argument<string>("directory") { Description = "The data directory of a stopped member." };
         Option<string?> to = To();
+        var keyOptions = new BackupKeyOptions();
         var keys = new EncryptionKeyOptions();
         var verb = new Verb(
             "export",
@@ -224,7 +232,7 @@ internal static class BackupCommand
             + "running, 12 if its files are damaged.",
             "quorate backup export ./default.quorate --to ./backups")
         {
-            directory, to, keys.File, keys.Command,
+            directory, to, keys.File, keys.Command, keyOptions,
         };
         verb.SetAction((parsed, _) => Interruptible.RunAsync(async stop =>
         {
@@ -236,7 +244,7 @@ internal static class BackupCommand
             }
 
             MasterKeys? masters = keys.Load(parsed);
-            using IBackupStore store = OpenForCluster(place);
+            using IBackupStore store = OpenForCluster(place, keyOptions.Read(parsed));
             Catalog catalog = DoorTable.Kinds.Catalog;
             await WriteAsync(
                 parsed, progress => StoppedMemberSource.ExportAsync(from, masters, store, catalog, progress, stop));
@@ -251,20 +259,24 @@ internal static class BackupCommand
     {
         var path = new Argument<string>("directory") { Description = "The place that holds the backups." };
         Option<string> format = Common.Format();
+        var keyOptions = new BackupKeyOptions();
         var verb = new Verb("list", "List the backups in a place, oldest first.", "quorate backup list ./backups")
         {
-            path, format,
+            path, format, keyOptions,
         };
         verb.SetAction(async (parsed, stop) =>
         {
             (string place, string? id) = Places.Locate(parsed.GetValue(path)!, id: null);
             (TextWriter output, bool asJson) = (parsed.InvocationConfiguration.Output, Common.IsJson(parsed, format));
-            foreach (BackupEntry entry in Existing(place, id)?.Entries ?? [])
+            BackupKeys keys = keyOptions.Read(parsed);
+            BackupDirectory? directory = Existing(place, id, keys);
+            foreach (BackupEntry entry in directory?.Entries ?? [])
             {
-                output.WriteLine(asJson ? Json(entry).ToJsonString() : Text(entry));
+                ulong? keyId = DumpFile.KeyIdOf(directory!.PathOf(entry));
+                output.WriteLine(asJson ? Json(entry, keyId).ToJsonString() : Text(entry, keyId));
             }
 
-            using IBackupStore store = Places.Open(place);
+            using IBackupStore store = Places.Open(place, keys);
             IEnumerable<StoredBackup> backups = await FindAsync(store, id, stop);
             bool isGood = await ClusterBackupListing.ListAsync(store, backups, asJson, output, stop);
             return (int)(isGood ? ExitCode.Ok : ExitCode.Integrity);
@@ -276,29 +288,31 @@ internal static class BackupCommand
     {
         var path = new Argument<string>("directory") { Description = "The place that holds the backups." };
         Option<string?> only = Places.IdOption("all backups");
+        var keyOptions = new BackupKeyOptions();
         var verb = new Verb(
             "verify",
-            "Read every backup in full and verify its checksums. Exit code 3 if the place has no complete backup, 12 "
-            + "if a file is damaged or missing.",
+            "Read every backup in full and verify its checksums. Exit code 3 if the place has no complete backup or "
+            + "a backup's key is missing, 12 if a file is damaged or missing.",
             "quorate backup verify ./backups")
         {
-            path, only,
+            path, only, keyOptions,
         };
         verb.SetAction(async (parsed, stop) =>
         {
             (string place, string? id) = Places.Locate(parsed.GetValue(path)!, parsed.GetValue(only));
             InvocationConfiguration console = parsed.InvocationConfiguration;
-            BackupDirectory? directory = Existing(place, id);
-            bool isGood = directory is null || Verify(directory, console.Output);
-            using IBackupStore store = Places.Open(place);
+            BackupKeys keys = keyOptions.Read(parsed);
+            BackupDirectory? directory = Existing(place, id, keys);
+            ExitCode own = directory is null ? ExitCode.Ok : Verify(directory, console.Output);
+            using IBackupStore store = Places.Open(place, keys);
             IReadOnlyList<StoredBackup> backups = await FindAsync(store, id, stop);
-            isGood &= await ClusterBackupListing.VerifyAsync(store, backups, console.Output, console.Error, stop);
+            ExitCode code = await ClusterBackupListing.VerifyAsync(store, backups, console.Output, console.Error, stop);
             if (directory is not { Entries.IsEmpty: false } && !backups.Any(static one => one.IsComplete))
             {
                 throw new CliException(ExitCode.Precondition, $"{store.Place} has no complete backup.");
             }
 
-            return (int)(isGood ? ExitCode.Ok : ExitCode.Integrity);
+            return Math.Max((int)own, (int)code);
         });
         return verb;
     }
@@ -306,19 +320,22 @@ internal static class BackupCommand
     private static Verb Prune()
     {
         var path = new Argument<string>("directory") { Description = "The place that holds the backups." };
+        var keyOptions = new BackupKeyOptions();
         var verb = new Verb(
             "prune",
             "Delete the chunks of large objects that no backup in a place needs. Run it after you delete backups. "
-            + "Other backups may run meanwhile. Exit code 12 if a backup's manifest or list of chunks is damaged.",
+            + "Other backups may run meanwhile. Exit code 3 if a backup's key is missing, 12 if its manifest or list "
+            + "of chunks is damaged.",
             "quorate backup prune ./backups")
         {
-            path,
+            path, keyOptions,
         };
         verb.SetAction(async (parsed, stop) =>
         {
             string place = parsed.GetValue(path)!;
-            _ = Existing(place, id: null);
-            using IBackupStore store = Places.Open(place);
+            BackupKeys keys = keyOptions.Read(parsed);
+            _ = Existing(place, id: null, keys);
+            using IBackupStore store = Places.Open(place, keys);
             long count = await ChunkPruning.RunAsync(store, stop);
             parsed.InvocationConfiguration.Output.WriteLine($"Deleted {count} unused chunk{(count == 1 ? "" : "s")}.");
             return (int)ExitCode.Ok;
@@ -326,9 +343,9 @@ internal static class BackupCommand
         return verb;
     }
 
-    private static bool Verify(BackupDirectory directory, TextWriter output)
+    private static ExitCode Verify(BackupDirectory directory, TextWriter output)
     {
-        bool isGood = true;
+        ExitCode code = ExitCode.Ok;
         foreach (BackupEntry entry in directory.Entries)
         {
             try
@@ -338,12 +355,17 @@ internal static class BackupCommand
             }
             catch (CorruptFileException e)
             {
-                isGood = false;
+                code = ExitCode.Integrity;
                 output.WriteLine($"{entry.Name} damaged: {e.Message}");
+            }
+            catch (BackupKeyException e)
+            {
+                if (code == ExitCode.Ok) { code = ExitCode.Precondition; }
+                output.WriteLine($"{entry.Name} not verified: {e.Message}");
             }
         }
 
-        return isGood;
+        return code;
     }
 
     private static async Task<IReadOnlyList<StoredBackup>> FindAsync(
@@ -362,9 +384,9 @@ internal static class BackupCommand
             : throw new CliException(ExitCode.Usage, "--to is missing; give the backup directory.");
 
     // The backups of one keyspace in a place; null if it is remote, or if a cluster backup was named.
-    private static BackupDirectory? Existing(string place, string? id) =>
+    private static BackupDirectory? Existing(string place, string? id, BackupKeys keys) =>
         Places.IsRemote(place) || id is not null ? null
-        : Directory.Exists(place) ? BackupDirectory.Read(place)
+        : Directory.Exists(place) ? BackupDirectory.Read(place, keys)
         : throw new CliException(ExitCode.Precondition, $"there is no directory {place}");
 
     private static TimeSpan Pause(string text) =>
@@ -374,7 +396,7 @@ internal static class BackupCommand
                 ExitCode.Usage,
                 $"--every is '{text}'; it must be a duration from 100ms to 365d, such as 10m or 1h30m.");
 
-    private static string Text(BackupEntry entry)
+    private static string Text(BackupEntry entry, ulong? keyId)
     {
         DumpHeader header = entry.Header;
         string unit = header.Machine == Catalog.KeyValue.Id
@@ -386,10 +408,11 @@ internal static class BackupCommand
         return string.Create(
             CultureInfo.InvariantCulture,
             $"{entry.Name}  {content}{(header.Group == default ? "" : $" in {header.Group.Count} shards")}, "
-            + $"{entry.Bytes} bytes, {entry.Taken:u}, of {BackupOrigin.Describe(header, DoorTable.Kinds.Catalog)}");
+            + $"{entry.Bytes} bytes, {entry.Taken:u}, of {BackupOrigin.Describe(header, DoorTable.Kinds.Catalog)}"
+            + $"{ClusterBackupListing.Encryption(keyId)}");
     }
 
-    private static JsonObject Json(BackupEntry entry) => new()
+    private static JsonObject Json(BackupEntry entry, ulong? keyId) => new()
     {
         ["file"] = entry.Name,
         ["keyspace"] = entry.Header.Keyspace,
@@ -402,5 +425,6 @@ internal static class BackupCommand
         ["bytes"] = entry.Bytes,
         ["sha256"] = entry.Sha256,
         ["taken"] = entry.Taken.ToString("u", CultureInfo.InvariantCulture),
+        ["keyId"] = keyId is { } key ? MasterKey.Format(key) : null,
     };
 }

@@ -4,6 +4,7 @@ using Quorate.Cli;
 using Quorate.Core;
 using Quorate.Doors;
 using Quorate.Keyspaces;
+using Quorate.Node.Encryption;
 
 namespace Quorate.Backup;
 
@@ -41,7 +42,12 @@ internal static class ClusterBackupListing
         CultureInfo.InvariantCulture,
         $"{backup.Keyspaces.Length} keyspace{(backup.Keyspaces.Length == 1 ? "" : "s")}"
         + $"{(backup.Together ? " as of one moment" : " NOT as of one moment")}, "
-        + $"{Table.Size(backup.Bytes)}, {backup.Started:u}, cluster {TerminalText.Clean(backup.Cluster)}");
+        + $"{Table.Size(backup.Bytes)}, {backup.Started:u}, cluster {TerminalText.Clean(backup.Cluster)}"
+        + $"{Encryption(backup.Key?.Id)}");
+
+    /// <summary>The end of a line that describes a backup with this key; empty if it has none.</summary>
+    public static string Encryption(ulong? keyId) =>
+        keyId is { } id ? $", encrypted with key {MasterKey.Format(id)}" : "";
 
     /// <summary>Prints one line for each backup. Returns false if a manifest is damaged.</summary>
     public static async Task<bool> ListAsync(
@@ -51,6 +57,7 @@ internal static class ClusterBackupListing
         foreach (StoredBackup stored in backups)
         {
             (BackupManifest? backup, string state) = (null, "incomplete");
+            ulong? keyId = null;
             try
             {
                 if (stored.IsComplete) { backup = await BackupShelf.ReadAsync(store, stored.Id, stop); }
@@ -59,13 +66,18 @@ internal static class ClusterBackupListing
             {
                 (isGood, state) = (false, "damaged");
             }
+            catch (BackupKeyException e)
+            {
+                (keyId, state) = (e.KeyId, "key missing");
+            }
 
             if (asJson)
             {
                 JsonObject json = backup is null ? new() { ["id"] = stored.Id, ["state"] = state } : Json(backup);
+                json["keyId"] = (keyId ?? backup?.Key?.Id) is { } key ? MasterKey.Format(key) : null;
                 output.WriteLine(json.ToJsonString());
             }
-            else if (backup is null) { output.WriteLine($"{stored.Id}  {state}"); }
+            else if (backup is null) { output.WriteLine($"{stored.Id}  {state}{Encryption(keyId)}"); }
             else
             {
                 output.WriteLine($"{backup.Id}  {TerminalText.Clean(backup.Origin)}, {Summary(backup)}");
@@ -76,26 +88,44 @@ internal static class ClusterBackupListing
         return isGood;
     }
 
-    /// <summary>Reads backups in full. Returns false if one is damaged.</summary>
-    public static async Task<bool> VerifyAsync(
+    /// <summary>Reads backups in full. Damage decides the exit code before a missing key does.</summary>
+    public static async Task<ExitCode> VerifyAsync(
         IBackupStore store, IEnumerable<StoredBackup> backups, TextWriter output, TextWriter error,
         CancellationToken stop)
     {
         using var progress = new ProgressLine(error);
         var pool = new ChunkPool(store);
-        bool isGood = true;
+        (bool isGood, bool lacksKey) = (true, false);
         foreach (StoredBackup stored in backups)
         {
-            (BackupManifest? backup, List<string> damage) =
-                stored.IsComplete ? await FindDamageAsync(store, pool, stored.Id, progress, stop) : (null, []);
+            BackupManifest? backup;
+            List<string> damage;
+            try
+            {
+                (backup, damage) =
+                    stored.IsComplete ? await FindDamageAsync(store, pool, stored.Id, progress, stop) : (null, []);
+            }
+            catch (BackupKeyException e)
+            {
+                progress.Clear();
+                output.WriteLine($"{stored.Id} not verified: {e.Message}");
+                lacksKey = true;
+                continue;
+            }
+
             progress.Clear();
             foreach (string defect in damage) { output.WriteLine($"{stored.Id} damaged: {defect}"); }
             if (damage.Count == 0) { output.WriteLine($"{stored.Id} {(stored.IsComplete ? "good" : "incomplete")}"); }
             foreach (string line in backup is null ? [] : Remarks(backup)) { error.WriteLine($"  {line}"); }
+            if (backup is { Key: null } && store.Keys.Current is not null)
+            {
+                error.WriteLine("  Warning: This backup is not encrypted.");
+            }
+
             isGood &= damage.Count == 0;
         }
 
-        return isGood;
+        return !isGood ? ExitCode.Integrity : lacksKey ? ExitCode.Precondition : ExitCode.Ok;
     }
 
     // The manifests of earlier releases get the warning too.

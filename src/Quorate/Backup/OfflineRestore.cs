@@ -85,7 +85,7 @@ internal sealed class OfflineRestore
         // A keyspace of --keyspace-from takes the place of the backup's keyspace of that name.
         foreach ((string name, string source) in target.Named)
         {
-            plans[name] = RestorePlan.Of(source, name, revision: 0, request.SkipHash, catalog);
+            plans[name] = RestorePlan.Of(source, name, revision: 0, request.SkipHash, catalog, request.Keys);
         }
 
         foreach (KeyspaceBackup keyspace in backup?.Manifest.Keyspaces ?? [])
@@ -214,7 +214,8 @@ internal sealed class OfflineRestore
     private RestorePlan PlanDefault(ParseResult parsed, RestoreRequest request, Catalog catalog)
     {
         string source = request.Source!;
-        var plan = RestorePlan.Of(source, KeyspaceRules.DefaultName, request.Revision, request.SkipHash, catalog);
+        var plan = RestorePlan.Of(
+            source, KeyspaceRules.DefaultName, request.Revision, request.SkipHash, catalog, request.Keys);
         if (plan.Kind != Catalog.KeyValue)
         {
             throw new CliException(

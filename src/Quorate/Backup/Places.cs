@@ -13,9 +13,11 @@ internal static class Places
 
     /// <summary>Opens a place, without reading or creating anything.</summary>
     /// <exception cref="CliException">The place is invalid.</exception>
-    public static IBackupStore Open(string place) => !IsRemote(place) ? new DirectoryBackupStore(place)
+    public static IBackupStore Open(string place, BackupKeys keys) => new EncryptedBackupStore(
+        !IsRemote(place) ? new DirectoryBackupStore(place)
         : S3Folder.TryParse(place, out S3Folder? folder) ? S3BackupStore.Open(folder)
-        : throw new CliException(ExitCode.Usage, $"A URL for backups {S3Folder.Form}.");
+        : throw new CliException(ExitCode.Usage, $"A URL for backups {S3Folder.Form}."),
+        keys);
 
     /// <summary><c>--backup ID</c>.</summary>
     public static Option<string?> IdOption(string byDefault) => new("--backup")

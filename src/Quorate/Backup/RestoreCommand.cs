@@ -75,6 +75,12 @@ internal sealed class RestoreCommand
         Description = "Do not tie the restored keyspaces to the labels that they have in the source.",
     };
 
+    private readonly Option<bool> _allowPlaintext = new("--allow-unencrypted")
+    {
+        Description = "Accept a backup that is not encrypted, although a backup key is given.",
+    };
+
+    private readonly BackupKeyOptions _keys = new();
     private readonly EndpointsOption _endpoints = Common.ClusterEndpoints();
     private readonly EncryptionKeyOptions _encryption = new();
     private readonly OfflineRestore _offline = new();
@@ -90,10 +96,10 @@ internal sealed class RestoreCommand
     private static Option? FirstGiven(ParseResult parsed, IEnumerable<Option> options) =>
         options.FirstOrDefault(option => parsed.GetResult(option) is { Implicit: false });
 
-    private static Task<ChosenBackup?> OpenAsync(string source, string? id, CancellationToken stop)
+    private static Task<ChosenBackup?> OpenAsync(string source, string? id, BackupKeys keys, CancellationToken stop)
     {
         (string place, id) = Places.Locate(source, id);
-        return ChosenBackup.OpenAsync(Places.Open(place), id, stop);
+        return ChosenBackup.OpenAsync(Places.Open(place, keys), id, stop);
     }
 
     private Verb Build()
@@ -113,7 +119,7 @@ internal sealed class RestoreCommand
             + "--data-dir ./a",
             "quorate restore ./backups --keyspace-from team-a=./team-a --data-dir ./restored")
         {
-            _source, _id, _revision, _skipHash, _bump, _mark, _ignoreClock, _noLabel,
+            _source, _id, _revision, _skipHash, _bump, _mark, _ignoreClock, _noLabel, _keys, _allowPlaintext,
         };
         verb.AddGroup("Options for a running cluster", OnlineOptions);
         verb.AddGroup("Options for a data directory", _offline.Options);
@@ -127,9 +133,11 @@ internal sealed class RestoreCommand
     {
         Option? online = FirstGiven(parsed, [_endpoints, .. OnlineOptions, .. _endpoints.Companions]);
         List<string> problems = [.. Problems(parsed, online)];
+        BackupKeys keys = _keys.Read(parsed);
+        keys = keys with { RefusesPlaintext = keys.Current is not null && !parsed.GetValue(_allowPlaintext) };
         var request = new RestoreRequest(
             parsed.GetValue(_source), parsed.GetValue(_revision), parsed.GetValue(_skipHash), parsed.GetValue(_bump),
-            parsed.GetValue(_ignoreClock), parsed.GetValue(_noLabel));
+            parsed.GetValue(_ignoreClock), parsed.GetValue(_noLabel), keys);
         OfflineRestore.Target? target = online is null ? _offline.Read(parsed, request, problems) : null;
         if (problems.Count > 0) { throw new CliException(ExitCode.Usage, string.Join(Environment.NewLine, problems)); }
 
@@ -151,7 +159,7 @@ internal sealed class RestoreCommand
             using ChosenBackup? backup =
                 export is not null ? await ExportAsync(request.Source!, masters, export.FullName, progress, stop)
                 : request.Source is null ? null
-                : await OpenAsync(request.Source, parsed.GetValue(_id), stop);
+                : await OpenAsync(request.Source, parsed.GetValue(_id), keys, stop);
             progress.Clear();
             if (backup is not null) { ClusterBackupListing.PrintNotes(backup.Manifest, error); }
             if (target is null) { await RestoreOnlineAsync(parsed, request, backup, progress, stop); }
@@ -188,7 +196,7 @@ internal sealed class RestoreCommand
     private async Task<ChosenBackup> ExportAsync(
         string directory, MasterKeys? masters, string place, ProgressLine progress, CancellationToken stop)
     {
-        var store = new DirectoryBackupStore(place);
+        var store = new EncryptedBackupStore(new DirectoryBackupStore(place), BackupKeys.Temporary());
         return new(store, await StoppedMemberSource.ExportAsync(directory, masters, store, _catalog, progress, stop));
     }
 
@@ -242,7 +250,8 @@ internal sealed class RestoreCommand
     {
         progress.Show($"Verifying {request.Source}");
         RestorePlan plan = RestorePlan.Of(
-            request.Source!, keyspace ?? KeyspaceRules.DefaultName, request.Revision, request.SkipHash, _catalog);
+            request.Source!, keyspace ?? KeyspaceRules.DefaultName, request.Revision, request.SkipHash, _catalog,
+            request.Keys);
         string? recorded = plan.Newest is { } dump ? dump.Keyspace : keyspace ?? KeyspaceRules.DefaultName;
         if (keyspace is not null && recorded is not null && recorded != keyspace)
         {
@@ -264,5 +273,7 @@ internal sealed class RestoreCommand
 /// <param name="BumpRevision">The revisions to skip. If it is above 0, the history is marked as compacted.</param>
 /// <param name="IgnoresClock">True to restore even if the clock is earlier than the source.</param>
 /// <param name="DropsLabels">True to restore keyspaces without their ties to labels.</param>
+/// <param name="Keys">The keys that decrypt the sources.</param>
 internal sealed record RestoreRequest(
-    string? Source, long Revision, bool SkipHash, long BumpRevision, bool IgnoresClock, bool DropsLabels);
+    string? Source, long Revision, bool SkipHash, long BumpRevision, bool IgnoresClock, bool DropsLabels,
+    BackupKeys Keys);

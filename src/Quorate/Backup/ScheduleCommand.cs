@@ -13,7 +13,6 @@ namespace Quorate.Backup;
 internal static class ScheduleCommand
 {
     private const string SetExample = "quorate backup schedule set --to s3://backups/quorate --every 6h --keep 28";
-    private const string NoMember = "no running member lists the location in --backup-locations";
 
     // How long a backup may be due before it is clear that no member takes it.
     private const long OverdueMilliseconds = 60_000;
@@ -125,7 +124,8 @@ internal static class ScheduleCommand
             string? failure = schedule.IntervalMs == 0 ? "The schedule was cleared before the backup was complete."
                 : schedule.LastFailure is { } last && last.Attempt > earlier
                     ? $"Backup {last.Id} failed on member {last.Member}: {TerminalText.Clean(last.Error)}"
-                : Environment.TickCount64 - idleSince > OverdueMilliseconds ? $"The backup has not begun: {NoMember}."
+                : Environment.TickCount64 - idleSince > OverdueMilliseconds
+                    ? $"The backup has not begun: {NoMember(schedule)}."
                 : null;
             if (failure is not null) { throw new CliException(ExitCode.Failed, failure); }
             await Task.Delay(PollInterval, stop);
@@ -151,6 +151,9 @@ internal static class ScheduleCommand
 
         yield return $"Location:      {schedule.Location}";
         yield return $"Interval:      {DurationText.Format(TimeSpan.FromMilliseconds(schedule.IntervalMs))}";
+        yield return schedule.Encrypted
+            ? "Encryption:    required; only members with a backup key take backups"
+            : "Encryption:    not required";
         yield return schedule.Keep == 0
             ? "Retention:     all backups"
             : $"Retention:     the last {schedule.Keep} good backups ({schedule.Retained.Count} so far)";
@@ -166,9 +169,13 @@ internal static class ScheduleCommand
         }
 
         yield return schedule.Running is { } running ? $"Running:       {Describe(running)}"
-            : IsOverdue(schedule) ? $"Next backup:   overdue since {Time(schedule.NextUnixMs)}: {NoMember}"
+            : IsOverdue(schedule) ? $"Next backup:   overdue since {Time(schedule.NextUnixMs)}: {NoMember(schedule)}"
             : $"Next backup:   {Time(schedule.NextUnixMs)}";
     }
+
+    private static string NoMember(ScheduleResponse schedule) =>
+        $"no running member {(schedule.Encrypted ? "has a backup key and " : "")}lists the location in "
+        + "--backup-locations";
 
     private static string[] Warning(ScheduleResponse schedule) => schedule.Inconsistency.Length == 0
         ? []

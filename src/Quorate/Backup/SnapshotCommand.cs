@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using Quorate.Cli;
 using Quorate.Client.Calls;
 using Quorate.Doors;
+using Quorate.Node.Encryption;
 using Quorate.Node.Files;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Cluster;
@@ -27,11 +28,12 @@ internal static class SnapshotCommand
     {
         var path = new Argument<string>("file") { Description = "The file to create. It must not exist." };
         EndpointsOption endpoints = Common.Endpoints();
+        var keyOptions = new BackupKeyOptions();
         var verb = new Verb(
             "save", "Save a snapshot from a running server. The file is verified before it gets its final name.",
             "quorate snapshot save backup.db")
         {
-            path, endpoints,
+            path, keyOptions, endpoints,
         };
         verb.SetAction(async (parsed, stop) =>
         {
@@ -56,10 +58,13 @@ internal static class SnapshotCommand
                 parsed.InvocationConfiguration.Error)
             {
                 AcceptsStale = true,
+                Keys = keyOptions.Read(parsed),
             };
             DumpHeader header = await Calls.RunAsync(() => download.FetchAsync(files, name, since: 0, stop));
             DumpDownload.Keep(files, name);
-            parsed.InvocationConfiguration.Output.WriteLine($"Snapshot of revision {header.Revision} saved at {parsed.GetValue(path)}");
+            parsed.InvocationConfiguration.Output.WriteLine(
+                $"Snapshot of revision {header.Revision} saved at {parsed.GetValue(path)}"
+                + ClusterBackupListing.Encryption(download.Keys.Current?.Id));
             return (int)ExitCode.Ok;
         });
         return verb;
@@ -69,16 +74,18 @@ internal static class SnapshotCommand
     {
         var path = new Argument<string>("file") { Description = "The snapshot file." };
         Option<string> format = Common.Format();
+        var keyOptions = new BackupKeyOptions();
         var verb = new Verb(
             "status", "Verify a snapshot file and print a summary. Exit code 12 if it is damaged.",
             "quorate snapshot status backup.db", "quorate snapshot status backup.db --format json")
         {
-            path, format,
+            path, format, keyOptions,
         };
         verb.SetAction(parsed =>
         {
             string file = parsed.GetValue(path)!;
-            (DumpHeader header, ulong records) = DumpFile.Verify(file);
+            (DumpHeader header, ulong records) = DumpFile.Verify(file, keys: keyOptions.Read(parsed));
+            string? key = DumpFile.KeyIdOf(file) is { } id ? MasterKey.Format(id) : null;
             long bytes = new FileInfo(file).Length;
             TextWriter output = parsed.InvocationConfiguration.Output;
             string cluster = header.Cluster.ToString("x16", CultureInfo.InvariantCulture);
@@ -95,6 +102,7 @@ internal static class SnapshotCommand
                     ["records"] = records,
                     ["bytes"] = bytes,
                     ["program"] = header.Program,
+                    ["keyId"] = key,
                 }.ToJsonString());
                 return (int)ExitCode.Ok;
             }
@@ -107,6 +115,7 @@ internal static class SnapshotCommand
             output.WriteLine($"records    {records}");
             output.WriteLine($"bytes      {bytes}");
             output.WriteLine($"written by {header.Program}");
+            if (key is not null) { output.WriteLine($"key id     {key}"); }
             return (int)ExitCode.Ok;
         });
         return verb;

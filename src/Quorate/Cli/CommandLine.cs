@@ -208,6 +208,11 @@ internal static class CommandLine
             error.WriteLine($"Line {e.Line} of the input is not valid {e.EncodingName}. Save it as UTF-8.");
             return (int)ExitCode.Usage;
         }
+        catch (IOException e) when (e is BackupKeyException or Node.Encryption.MasterKeyException)
+        {
+            error.WriteLine(e.Message);
+            return (int)ExitCode.Precondition;
+        }
         catch (Quorate.Core.CorruptFileException e)
         {
             error.WriteLine(e.Message);

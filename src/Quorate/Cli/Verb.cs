@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Quorate.Backup;
 
 namespace Quorate.Cli;
 
@@ -19,6 +20,9 @@ internal sealed class Verb : Command
 
     /// <summary>Adds the endpoints together with the options that belong to them.</summary>
     public void Add(EndpointsOption endpoints) => AddGroup("Connection options", [endpoints, .. endpoints.Companions]);
+
+    /// <summary>Adds the options that name the backup keys.</summary>
+    public void Add(BackupKeyOptions keys) => AddGroup("Encryption options", keys.Options);
 
     /// <summary>Adds options that the help lists under a heading of their own.</summary>
     public void AddGroup(string heading, params Option[] options)

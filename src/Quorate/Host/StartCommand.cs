@@ -76,6 +76,7 @@ internal static class StartCommand
 
             if (parsed.GetValue(check))
             {
+                BackupKeyOptions.Check(settings);
                 SettingsCheck.Write(settings, parsed.InvocationConfiguration.Output, error);
                 _ = ServerEncryption.LoadKeys(settings);
                 return (int)ExitCode.Ok;

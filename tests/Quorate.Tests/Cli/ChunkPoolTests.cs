@@ -123,7 +123,10 @@ public sealed class ChunkPoolTests : IDisposable
 
     private async Task ReadAsync(params byte[] chunks)
     {
-        foreach (byte only in chunks) { await new ChunkPool(_store).ReadAsync(Chunk(only), new byte[1], Stop); }
+        foreach (byte only in chunks)
+        {
+            await new ChunkPool(_store).ReadAsync(Chunk(only), backupKey: null, new byte[1], Stop);
+        }
     }
 
     private ValueTask<List<string>> FilesAsync() => _store.ListAsync(ChunkPool.Folder, Stop).ToListAsync(Stop);

@@ -45,6 +45,30 @@ public sealed class BackupScheduleTests
         Assert.Equal(["a"], state.Obsolete);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void After_a_member_with_a_key_has_acted_only_such_members_get_the_claim(bool isSetWithKey)
+    {
+        var set = new ScheduleStep.Configure(Place, Hour, 1, _now.Wall) { Encrypts = true };
+        var claim = new ScheduleStep.Claim(Place, "a", "n1", Lease, _now.Wall) { Encrypts = true };
+        Assert.False(Apply(set).IsSet); // Below the level, older members would not know the command.
+        AtLevel(set with { Encrypts = isSetWithKey });
+        if (isSetWithKey) { Assert.Null(Claim("plain").Running); }
+        Assert.Equal("a", AtLevel(claim).Running!.Id);
+        Apply(new ScheduleStep.Succeed("a", 1));
+        Assert.True(Configure(keep: 2).IsEncrypted);
+        Assert.Null(Claim("plain", after: Hour).Running);
+        Assert.True(Apply(new ScheduleStep.Configure(Place + "/b", Hour, 1, _now.Wall)).IsEncrypted);
+
+        Apply(new ScheduleStep.Clear());
+        Configure(keep: 1);
+        Assert.Equal("plain", Claim("plain").Running!.Id);
+
+        ScheduleState AtLevel(ScheduleStep step) =>
+            Apply(ScheduleBook.Encode(step).Span, FeatureLevel.EncryptedSchedules);
+    }
+
     [Fact]
     public void A_backup_that_is_not_as_of_one_moment_is_recorded_from_level_18_until_the_next_one()
     {

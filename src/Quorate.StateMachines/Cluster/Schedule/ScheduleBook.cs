@@ -55,6 +55,7 @@ public static class ScheduleBook
             Retained = ReadIds(ref reader),
             Obsolete = ReadIds(ref reader),
             Inconsistency = reader.Remaining > 0 ? reader.Text() : "",
+            IsEncrypted = reader.Remaining > 0 && reader.Bool(),
         };
         Invariant.Holds(reader.AtEnd && format == Format, $"the schedule has {bytes.Length} bytes, format {format}");
         return state;
@@ -73,6 +74,7 @@ public static class ScheduleBook
                 writer.VarInt(set.Interval);
                 writer.VarUInt((ulong)set.Keep);
                 writer.VarInt(set.Time);
+                if (set.Encrypts) { writer.Bool(true); }
                 break;
             case ScheduleStep.Clear:
                 Begin(StepKind.Clear, "");
@@ -86,6 +88,7 @@ public static class ScheduleBook
                 writer.Text(claim.Member);
                 writer.VarInt(claim.Lease);
                 writer.VarInt(claim.Time);
+                if (claim.Encrypts) { writer.Bool(true); }
                 break;
             case ScheduleStep.Renew renew:
                 Begin(StepKind.Renew, renew.Id);
@@ -139,14 +142,21 @@ public static class ScheduleBook
     {
         var reader = new ByteReader(body);
         (var kind, string subject) = ((StepKind)reader.U8(), reader.Text());
+        bool knowsKeys = level >= FeatureLevel.EncryptedSchedules;
         ScheduleStep? step = kind switch
         {
             StepKind.Configure => new ScheduleStep.Configure(
-                subject, reader.VarInt(), reader.Count(ScheduleRules.MaxBackups), reader.VarInt()),
+                subject, reader.VarInt(), reader.Count(ScheduleRules.MaxBackups), reader.VarInt())
+            {
+                Encrypts = knowsKeys && reader.Remaining > 0 && reader.Bool(),
+            },
             StepKind.Clear => new ScheduleStep.Clear(),
             StepKind.Request => new ScheduleStep.Request(),
             StepKind.Claim => new ScheduleStep.Claim(
-                subject, reader.Text(), reader.Text(), reader.VarInt(), reader.VarInt()),
+                subject, reader.Text(), reader.Text(), reader.VarInt(), reader.VarInt())
+            {
+                Encrypts = knowsKeys && reader.Remaining > 0 && reader.Bool(),
+            },
             StepKind.Renew => new ScheduleStep.Renew(subject),
             StepKind.Succeed => new ScheduleStep.Succeed(subject, reader.VarInt())
             {
@@ -177,7 +187,8 @@ public static class ScheduleBook
         WriteAttempt(writer, state.LastFailure);
         writer.Texts(state.Retained);
         writer.Texts(state.Obsolete);
-        if (state.Inconsistency.Length > 0) { writer.Text(state.Inconsistency); }
+        if (state.Inconsistency.Length > 0 || state.IsEncrypted) { writer.Text(state.Inconsistency); }
+        if (state.IsEncrypted) { writer.Bool(true); }
     }
 
     private static void WriteAttempt(ByteWriter writer, BackupAttempt? attempt)

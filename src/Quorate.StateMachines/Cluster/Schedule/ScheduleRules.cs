@@ -29,9 +29,12 @@ public static class ScheduleRules
         BackupAttempt? running = state.Running;
         return step switch
         {
-            ScheduleStep.Configure set when IsValid(set.Interval, set.Keep) => Configure(state, set, now),
-            ScheduleStep.Clear => Abandon(state) with { Interval = 0, IsRequested = false, Failures = 0 },
+            ScheduleStep.Configure set when IsValid(set.Interval, set.Keep) =>
+                Configure(state, set, now) with { IsEncrypted = state.IsEncrypted || set.Encrypts },
+            ScheduleStep.Clear =>
+                Abandon(state) with { Interval = 0, IsRequested = false, Failures = 0, IsEncrypted = false },
             ScheduleStep.Request when state.IsSet => state with { IsRequested = true },
+            ScheduleStep.Claim { Encrypts: false } when state.IsEncrypted => state,
             ScheduleStep.Claim claim when claim.Location == state.Location && state.IsDue(now) => running is null
                 ? Claim(state, claim, now)
                 : Fail(state, "the member stopped reporting before the backup was complete", claim.Time, now),
@@ -61,6 +64,7 @@ public static class ScheduleRules
         Running = new(state.Attempts + 1, claim.Id, claim.Member, now, claim.Time),
         Attempts = state.Attempts + 1,
         IsRequested = false,
+        IsEncrypted = claim.Encrypts,
         Since = now,
         Wait = claim.Lease,
     };

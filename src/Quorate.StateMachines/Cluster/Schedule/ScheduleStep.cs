@@ -14,7 +14,11 @@ public abstract record ScheduleStep
     /// <param name="Interval">See <see cref="ScheduleState.Interval"/>.</param>
     /// <param name="Keep">See <see cref="ScheduleState.Keep"/>.</param>
     /// <param name="Time">The proposer's Unix time.</param>
-    public sealed record Configure(string Location, long Interval, int Keep, long Time) : ScheduleStep;
+    public sealed record Configure(string Location, long Interval, int Keep, long Time) : ScheduleStep
+    {
+        /// <summary>True if the proposer has a backup key. It needs its feature level.</summary>
+        public bool Encrypts { get; init; }
+    }
 
     /// <summary>An operator ends the schedule.</summary>
     public sealed record Clear : ScheduleStep;
@@ -28,7 +32,11 @@ public abstract record ScheduleStep
     /// <param name="Member">The member's name.</param>
     /// <param name="Lease">How long the claim lasts without a renewal.</param>
     /// <param name="Time">The member's Unix time.</param>
-    public sealed record Claim(string Location, string Id, string Member, long Lease, long Time) : ScheduleStep;
+    public sealed record Claim(string Location, string Id, string Member, long Lease, long Time) : ScheduleStep
+    {
+        /// <inheritdoc cref="Configure.Encrypts"/>
+        public bool Encrypts { get; init; }
+    }
 
     /// <summary>The member is still working on its attempt.</summary>
     /// <param name="Id">The backup.</param>

@@ -2,7 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Amazon;
 using Amazon.Runtime;
-using Amazon.RuntimeDependencies;
+using Amazon.Runtime.CredentialManagement;
 using Amazon.S3;
 
 namespace Quorate.Backup;
@@ -34,16 +34,24 @@ internal sealed class S3Bucket(AmazonS3Client client, string name) : IDisposable
     {
         try
         {
-            var config = new AmazonS3Config();
+            var named = new NamedCredentials(
+                Environment.GetEnvironmentVariable, new CredentialProfileStoreChain(), TimeProvider.System);
+
+            // The mode "auto" would ask the instance metadata.
+            var config = new AmazonS3Config { DefaultConfigurationMode = DefaultConfigurationMode.Standard };
             string? endpoint = config.ServiceURL;
 
             // Only Amazon's own S3 can be in the region that the instance metadata names.
-            RegionEndpoint region =
-                FallbackRegionFactory.GetRegionEndpoint(includeInstanceMetadata: endpoint is null)
-                ?? RegionEndpoint.USEast1;
+            RegionEndpoint region = FallbackRegionFactory.GetRegionEndpoint(
+                includeInstanceMetadata: endpoint is null && named.NamesInstanceMetadata) ?? RegionEndpoint.USEast1;
             if (endpoint is null) { config.RegionEndpoint = region; }
             else { (config.ServiceURL, config.AuthenticationRegion) = (endpoint, region.SystemName); }
-            return new(new AmazonS3Client(Compatible(config)), name);
+            Compatible(config);
+            return new(named.Choose() is { } credentials ? new(credentials, config) : new AmazonS3Client(config), name);
+        }
+        catch (CredentialsException e)
+        {
+            throw new IOException($"Cannot use the bucket {name}: {e.Message}.", e);
         }
         catch (Exception e) when (e is AmazonClientException or ArgumentException or InvalidOperationException
             or FormatException or InvalidDataException)
@@ -68,6 +76,7 @@ internal sealed class S3Bucket(AmazonS3Client client, string name) : IDisposable
     /// <summary>True if a failure may pass, so that the same request may succeed later.</summary>
     public static bool IsTransient(Exception e) => e switch
     {
+        CredentialsException failure => failure.IsTransient,
         AmazonServiceException { StatusCode: not 0 and not HttpStatusCode.OK } refusal =>
             refusal.StatusCode is >= HttpStatusCode.InternalServerError or HttpStatusCode.TooManyRequests
             || refusal.ErrorCode == "RequestTimeout",
@@ -96,7 +105,8 @@ internal sealed class S3Bucket(AmazonS3Client client, string name) : IDisposable
                 _hasAnswered = true;
                 return response;
             }
-            catch (Exception e) when (e is AmazonServiceException or AmazonClientException || IsTransient(e))
+            catch (Exception e) when (e is AmazonServiceException or AmazonClientException
+                or ProcessAWSCredentialException || IsTransient(e))
             {
                 stop.ThrowIfCancellationRequested();
 
@@ -113,14 +123,15 @@ internal sealed class S3Bucket(AmazonS3Client client, string name) : IDisposable
     {
         string reason = e switch
         {
+            CredentialsException => e.Message,
+
+            // The SDK's message can quote the output of the program.
+            ProcessAWSCredentialException => "the credential_process of the AWS profile failed. Run it to see why",
             AmazonServiceException { ErrorCode: { Length: > 0 } code } refusal => Refusal(code, refusal),
             OperationCanceledException or TimeoutException => $"{Server} did not respond in time",
             _ when IsTransient(e) => $"the connection to {Server} failed: {e.GetBaseException().Message.TrimEnd('.')}",
-            MissingRuntimeDependencyException =>
-                "credentials from AWS STS or IAM Identity Center are not supported. Use an access key, or the role of "
-                + "the instance or container",
             AmazonClientException =>
-                "no usable AWS credentials were found. Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE",
+                "no usable AWS credentials were found. Check the role of the instance or container",
             _ => $"{Server} does not respond like an S3 server. Check AWS_ENDPOINT_URL",
         };
         string message = $"Cannot {action}: {reason}.";
@@ -138,6 +149,7 @@ internal sealed class S3Bucket(AmazonS3Client client, string name) : IDisposable
         "NoSuchKey" => "the object does not exist",
         "InvalidAccessKeyId" => $"{Server} does not know the access key. Check AWS_ACCESS_KEY_ID",
         "SignatureDoesNotMatch" => $"{Server} rejects the secret key. Check AWS_SECRET_ACCESS_KEY",
+        "ExpiredToken" => "the session token has expired. Use a source that renews it, such as web identity",
         "AccessDenied" => $"{Server} denies access. Check the permissions of the credentials",
         "PermanentRedirect" or "AuthorizationHeaderMalformed" or "InvalidRegion" =>
             $"the bucket is in another region. Set AWS_REGION ({code}: {e.Message.TrimEnd('.')})",

@@ -81,7 +81,8 @@ public sealed class ObjectBackupTests
         string first = Assert.Single(Directory.GetDirectories(place, "2*"));
         await PutAsync(client, "replaced", 300_000);
         await cluster.RunAsync($"backup --all --to {place}");
-        using ChosenBackup? second = await ChosenBackup.OpenAsync(Places.Open(place), id: null, Stop);
+        using ChosenBackup? second = await ChosenBackup.OpenAsync(
+            Places.Open(place, BackupKeys.None), id: null, Stop);
         Assert.Equal(new(400_000, 300_000), second!.Find("s3").Chunks);
         await ExpectAsync(ExitCode.Ok, "Deleted 0 ", $"backup prune {place}");
         string target = $"--as other --endpoints {cluster.ClientUrl("a")}";

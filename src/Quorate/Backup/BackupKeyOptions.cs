@@ -1,0 +1,55 @@
+using System.CommandLine;
+using Quorate.Cli;
+using Quorate.Node.Encryption;
+using Quorate.Settings;
+
+namespace Quorate.Backup;
+
+/// <summary><c>--backup-key-file</c> and <c>--backup-key-command</c> of the commands that handle backups.</summary>
+internal sealed class BackupKeyOptions
+{
+    private readonly Option<string?> _file = new("--backup-key-file")
+    {
+        Description = "A file with backup keys: 32 bytes in base64, one key on each line. The first key encrypts, and "
+            + "all keys decrypt. Default: QUORATE_BACKUP_KEY_FILE, or no encryption.",
+        HelpName = "path",
+    };
+
+    private readonly Option<string?> _command = new("--backup-key-command")
+    {
+        Description = "A program, with its arguments, that prints the backup keys. It runs without a shell, for 30 s "
+            + "at most. Default: QUORATE_BACKUP_KEY_COMMAND.",
+        HelpName = "command",
+    };
+
+    /// <summary>The two options.</summary>
+    public Option[] Options => [_file, _command];
+
+    /// <summary>Reads the keys that a server's settings name, only to check them.</summary>
+    /// <exception cref="CliException">They cannot be read.</exception>
+    public static void Check(ServerSettings settings)
+    {
+        try
+        {
+            _ = BackupKeys.Load(settings.BackupKeyFile, settings.BackupKeyCommand);
+        }
+        catch (MasterKeyException e)
+        {
+            throw new CliException(ExitCode.Usage, e.Message, e);
+        }
+    }
+
+    /// <summary>Reads the keys that the flags name, or else those that the environment names.</summary>
+    /// <exception cref="MasterKeyException">They cannot be read.</exception>
+    public BackupKeys Read(ParseResult parsed) => (parsed.GetValue(_file), parsed.GetValue(_command)) switch
+    {
+        (null, null) => BackupKeys.Load(
+            Environment.GetEnvironmentVariable(SettingKeys.BackupKeyFile.Variable),
+            Environment.GetEnvironmentVariable(SettingKeys.BackupKeyCommand.Variable)),
+
+        // A script with an unset variable must not write plaintext.
+        ("", _) => throw new CliException(ExitCode.Usage, $"{_file.Name} is empty. Give the path of the key file."),
+        (_, "") => throw new CliException(ExitCode.Usage, $"{_command.Name} is empty. Give a program."),
+        var (file, command) => BackupKeys.Load(file, command),
+    };
+}
