@@ -69,13 +69,37 @@ public sealed class ChartValueTests
             objects.OfType<V1Service>().Single(static s => s.Name() == "no").Spec.Ports.Select(static p => p.Port));
     }
 
+    [Fact]
+    public void The_variables_name_the_mounted_keys_and_the_token()
+    {
+        List<object> objects = DeployFileTests.Render(
+            "tlsSecret=certs,encryptionKeySecret=of-disks,backupKeySecret=of-backups,webIdentity.roleArn=role,"
+            + "webIdentity.stsEndpoint=https://sts");
+        V1PodSpec pod = objects.OfType<V1StatefulSet>().Single().Spec.Template.Spec;
+        Dictionary<string, string> variables = DeployFileTests.VariablesOf("no-0", objects);
+        Assert.Equal("certs", VolumeOf("QUORATE_CERT_FILE", "tls.crt").Secret.SecretName);
+        Assert.Equal("of-disks", VolumeOf("QUORATE_ENCRYPTION_KEY_FILE", "keys").Secret.SecretName);
+        Assert.Equal("of-backups", VolumeOf("QUORATE_BACKUP_KEY_FILE", "keys").Secret.SecretName);
+        V1ServiceAccountTokenProjection token =
+            VolumeOf("AWS_WEB_IDENTITY_TOKEN_FILE", "token").Projected.Sources.Single().ServiceAccountToken;
+        Assert.Equal(("token", "sts.amazonaws.com"), (token.Path, token.Audience));
+        Assert.Equal(("role", "https://sts"), (variables["AWS_ROLE_ARN"], variables["AWS_ENDPOINT_URL_STS"]));
+        Assert.Contains(
+            "needs webIdentity.stsEndpoint", DeployFileTests.Template("webIdentity.roleArn=role").Error,
+            StringComparison.Ordinal);
+
+        V1Volume VolumeOf(string variable, string file) => pod.Volumes.Single(volume => volume.Name
+            == pod.Containers[0].VolumeMounts.Single(mount => $"{mount.MountPath}/{file}" == variables[variable]).Name);
+    }
+
     // "helm upgrade --reuse-values" passes none of the values that the installed chart did not have.
     [Fact]
     public void Absent_values_and_those_of_a_parent_chart_are_accepted() => Assert.Equal(
         "kubernetes.io/hostname",
         DeployFileTests.Render(
             "serviceAccount=null,affinity=null,podLabels=null,commonLabels=null,topologySpreadConstraints=null,"
-            + "tolerations=null,image.digest=null,environment=null,global.domain=example,enabled=true")
+            + "tolerations=null,image.digest=null,environment=null,global.domain=example,enabled=true,"
+            + "encryptionKeySecret=null,backupKeySecret=null,webIdentity=null")
             .OfType<V1StatefulSet>().Single().Spec.Template.Spec.TopologySpreadConstraints.Single().TopologyKey);
 
     [Theory]

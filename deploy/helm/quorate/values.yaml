@@ -30,6 +30,19 @@ tlsSecret: ""
 # to add, replace and remove members. Setting it does not enable authentication.
 rootSecret: ""
 
+# A Secret whose key "keys" holds the master keys for encryption at rest: base64, one on each line. Set it at the
+# installation, because a volume is encrypted from its creation or never.
+encryptionKeySecret: ""
+
+# A Secret whose key "keys" holds the keys for backups: base64, one on each line. The first key encrypts.
+backupKeySecret: ""
+
+# Temporary credentials for backups to S3. The members exchange a token of their service account for them.
+webIdentity:
+  roleArn: ""          # Such as arn:aws:iam::123456789012:role/backups. Empty: web identity is off.
+  stsEndpoint: ""      # Required with roleArn, such as https://sts.eu-west-1.amazonaws.com.
+  audience: sts.amazonaws.com
+
 # More settings, by their variables, such as QUORATE_QUOTA_BACKEND_BYTES: "8GB" or QUORATE_LABELS: "fast,ssd".
 # The Service gets the ports of QUORATE_KEYSPACE_LISTEN, such as "big=redis://0.0.0.0:6380".
 environment: {}

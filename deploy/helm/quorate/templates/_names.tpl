@@ -59,6 +59,14 @@ imagePullPolicy: {{ .Values.image.pullPolicy }}
 {{- end }}
 {{- end }}
 
+{{- /* The volume of a Secret with keys. The mode is 0440, and the pod's fsGroup gives the server access. */ -}}
+{{- define "quorate.keyVolume" -}}
+secret:
+  secretName: {{ . | quote }}
+  defaultMode: 288
+  items: [{key: keys, path: keys}]
+{{- end }}
+
 {{- /* The ports of QUORATE_KEYSPACE_LISTEN that other pods can reach, as a YAML map. */ -}}
 {{- define "quorate.keyspacePorts" -}}
 {{- $usual := dict

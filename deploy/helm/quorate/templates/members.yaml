@@ -27,7 +27,27 @@
 {{- with $ports.dashboard }}
 {{- $_ := set $variables "QUORATE_LISTEN_ADMIN_URLS" (print $scheme "://0.0.0.0:" .) }}
 {{- end }}
+{{- /* The read-only volumes by name. Each is mounted at /NAME. */}}
+{{- $volumes := dict }}
+{{- with .Values.encryptionKeySecret }}
+{{- $_ := set $volumes "encryption-keys" (include "quorate.keyVolume" . | fromYaml) }}
+{{- $_ := set $variables "QUORATE_ENCRYPTION_KEY_FILE" "/encryption-keys/keys" }}
+{{- end }}
+{{- with .Values.backupKeySecret }}
+{{- $_ := set $volumes "backup-keys" (include "quorate.keyVolume" . | fromYaml) }}
+{{- $_ := set $variables "QUORATE_BACKUP_KEY_FILE" "/backup-keys/keys" }}
+{{- end }}
+{{- $identity := .Values.webIdentity | default dict }}
+{{- if or $identity.roleArn $identity.stsEndpoint }}
+{{- $token := dict "path" "token" "audience" ($identity.audience | default "sts.amazonaws.com") }}
+{{- $_ := set $volumes "web-identity" (dict "projected" (dict "sources" (list (dict "serviceAccountToken" $token)))) }}
+{{- $variables = merge $variables (dict
+  "AWS_WEB_IDENTITY_TOKEN_FILE" "/web-identity/token"
+  "AWS_ROLE_ARN" (required "webIdentity.stsEndpoint needs webIdentity.roleArn" $identity.roleArn)
+  "AWS_ENDPOINT_URL_STS" (required "webIdentity.roleArn needs webIdentity.stsEndpoint" $identity.stsEndpoint)) }}
+{{- end }}
 {{- if .Values.tlsSecret }}
+{{- $_ := set $volumes "tls" (dict "secret" (dict "secretName" .Values.tlsSecret)) }}
 {{- /* Members recognize each other by the certificate authority. Clients log in as users. */}}
 {{- $variables = merge $variables (dict
   "QUORATE_CERT_FILE" "/tls/tls.crt"
@@ -150,16 +170,17 @@ spec:
           volumeMounts:
             - name: data
               mountPath: /data
-            {{- if .Values.tlsSecret }}
-            - name: tls
-              mountPath: /tls
+            {{- range $name, $_ := $volumes }}
+            - name: {{ $name }}
+              mountPath: /{{ $name }}
               readOnly: true
             {{- end }}
-      {{- if .Values.tlsSecret }}
+      {{- if $volumes }}
       volumes:
-        - name: tls
-          secret:
-            secretName: {{ .Values.tlsSecret | quote }}
+        {{- range $name, $source := $volumes }}
+        - name: {{ $name }}
+          {{- toYaml $source | nindent 10 }}
+        {{- end }}
       {{- end }}
   volumeClaimTemplates:
     - metadata:
