@@ -63,6 +63,20 @@ internal sealed class BackupCipher : IDisposable
             : throw new CorruptFileException(path, 0, defect);
     }
 
+    /// <summary>Checks that a file without a key id is not an encrypted file that has lost its first bytes.</summary>
+    /// <exception cref="CorruptFileException">It is too short, or only the magic of its header is wrong.</exception>
+    public static void DemandIntactStart(ReadOnlySpan<byte> start, string path)
+    {
+        if (start.Length < Magic.Length) { throw new CorruptFileException(path, start.Length, "it is truncated"); }
+        if (start.Length < HeaderBytes) { return; }
+        byte[] repaired = start[..CheckedBytes].ToArray();
+        Magic.CopyTo(repaired);
+        if (BinaryPrimitives.ReadUInt32LittleEndian(start[CheckedBytes..]) == Crc32C.Compute(repaired))
+        {
+            throw new CorruptFileException(path, 0, "the first bytes of its encryption header are wrong");
+        }
+    }
+
     /// <summary>The length of the plaintext in a complete file of this length.</summary>
     public static long PlaintextLength(long fileBytes) =>
         fileBytes - HeaderBytes - (TagBytes * (((fileBytes - HeaderBytes) / (SegmentBytes + TagBytes)) + 1));

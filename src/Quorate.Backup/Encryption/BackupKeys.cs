@@ -49,7 +49,7 @@ internal sealed record BackupKeys(MasterKeys? All, bool RefusesPlaintext = false
         if (!RefusesPlaintext) { return; }
         throw new BackupKeyException(
             $"{path} is not encrypted, so the backup key cannot prove where it came from. Nothing was restored. If "
-            + "you trust this backup, add --allow-unencrypted.",
+            + "you trust this backup, add --allow-unencrypted. If it was written with a key, it is damaged.",
             keyId: null);
     }
 
@@ -60,6 +60,8 @@ internal sealed record BackupKeys(MasterKeys? All, bool RefusesPlaintext = false
     {
         if (BackupCipher.KeyIdIn(start, path) is not { } id)
         {
+            // Otherwise the reader of the plaintext reports the damage.
+            if (RefusesPlaintext) { BackupCipher.DemandIntactStart(start, path); }
             AdmitPlaintext(path);
             return null;
         }

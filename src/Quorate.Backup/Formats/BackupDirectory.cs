@@ -58,6 +58,28 @@ internal sealed class BackupDirectory
     /// <summary>Where an entry's file is.</summary>
     public string PathOf(BackupEntry entry) => Path.Combine(Files.Root, entry.Name);
 
+    /// <summary>Refuses a backup without a key if the newest file with an intact start is encrypted.</summary>
+    /// <exception cref="BackupKeyException">The key is missing.</exception>
+    public void DemandKey()
+    {
+        if (Keys.Current is not null) { return; }
+        foreach (string path in Entries.Reverse().Select(PathOf))
+        {
+            try
+            {
+                using FileStream file = File.OpenRead(path);
+                byte[] start = BackupReader.ReadStart(file);
+                if (BackupCipher.KeyIdIn(start, path) is { } key) { throw BackupKeys.Forgotten(Files.Root, key); }
+                BackupCipher.DemandIntactStart(start, path);
+                return;
+            }
+            catch (IOException e) when (e is CorruptFileException or FileNotFoundException)
+            {
+                // The file before it decides.
+            }
+        }
+    }
+
     /// <summary>A name for the next file, above all that are there, whole or not.</summary>
     public string NextName()
     {

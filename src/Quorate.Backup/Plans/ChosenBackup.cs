@@ -97,9 +97,12 @@ internal sealed class ChosenBackup(IBackupStore store, BackupManifest manifest) 
         }
 
         BackupManifest chosen = await BackupShelf.ReadAsync(store, newest.Id, stop);
+
+        // An older manifest can only cause a refusal, so it need not be authentic.
+        IBackupStore lenient = store is EncryptedBackupStore encrypted ? encrypted.AcceptingPlaintext() : store;
         foreach (StoredBackup backup in older)
         {
-            if (await TryReadAsync(store, backup.Id, stop) is not { } other) { continue; }
+            if (await TryReadAsync(lenient, backup.Id, stop) is not { } other) { continue; }
             string? doubt = other.Cluster != chosen.Cluster ? $"{store.Place} has backups of several clusters"
                 : IsAhead(other, chosen) ? $"Backup {chosen.Id} has the latest date, but {other.Id} has later writes"
                 : null;

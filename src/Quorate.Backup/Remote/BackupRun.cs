@@ -24,8 +24,8 @@ internal sealed class BackupRun(RpcClient client, DumpDownload download, Catalog
         using FileStream held = Hold(path);
         BackupDirectory directory = BackupDirectory.Read(path, download.Keys);
         AddForgotten(directory);
+        directory.DemandKey();
         ulong? lastKey = directory.Entries is [.., var newest] ? DumpFile.KeyIdOf(directory.PathOf(newest)) : null;
-        if (lastKey is { } needed && download.Keys.Current is null) { throw BackupKeys.Forgotten(path, needed); }
         string name = directory.NextName();
 
         // A snapshot is one member's own state, which may lag. This linearizable read tells how far it must be.

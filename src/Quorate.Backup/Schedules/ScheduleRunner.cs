@@ -118,6 +118,7 @@ internal sealed class ScheduleRunner(
         try
         {
             using IBackupStore store = locations.Open(location);
+            await BackupShelf.DemandKeyAsync(store, claim.Token);
             return await MomentSource.WriteOrFallBackAsync(
                 source, store, id, BackupManifest.Scheduled, progress: null, claim.Token);
         }

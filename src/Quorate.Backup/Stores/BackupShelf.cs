@@ -39,12 +39,8 @@ internal static class BackupShelf
     /// <exception cref="BackupKeyException">The store has no key, but its newest backup is encrypted.</exception>
     public static async Task<string> NextIdAsync(IBackupStore store, CancellationToken stop)
     {
+        await DemandKeyAsync(store, stop);
         IReadOnlyList<StoredBackup> stored = await ListAsync(store, stop);
-        if (store.Keys.Current is null && stored.LastOrDefault(static one => one.IsComplete) is { } newest)
-        {
-            await DemandPlaintextAsync(store, newest.Id, stop);
-        }
-
         string id = NewId();
         return stored is [.., var last] && string.CompareOrdinal(last.Id, id) >= 0
             && last.Started.Year < DateTime.MaxValue.Year
@@ -130,19 +126,27 @@ internal static class BackupShelf
         }
     }
 
-    private static async Task DemandPlaintextAsync(IBackupStore store, string id, CancellationToken stop)
+    /// <summary>Refuses a store without a key if its newest undamaged backup is encrypted.</summary>
+    /// <exception cref="BackupKeyException">The key is missing.</exception>
+    /// <exception cref="IOException">A read has failed, so it is unknown whether the place needs a key.</exception>
+    public static async Task DemandKeyAsync(IBackupStore store, CancellationToken stop)
     {
-        try
+        if (store.Keys.Current is not null) { return; }
+        foreach (StoredBackup backup in (await ListAsync(store, stop)).Where(static one => one.IsComplete).Reverse())
         {
-            await (await store.OpenAsync(ManifestOf(id), stop)).DisposeAsync();
-        }
-        catch (BackupKeyException e) when (e.KeyId is { } key)
-        {
-            throw BackupKeys.Forgotten(store.Place, key);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            // An older backup that is unreadable must not prevent a new one.
+            try
+            {
+                _ = await ReadAsync(store, backup.Id, stop);
+                return;
+            }
+            catch (BackupKeyException e) when (e.KeyId is { } key)
+            {
+                throw BackupKeys.Forgotten(store.Place, key);
+            }
+            catch (CorruptFileException)
+            {
+                // A damaged backup must not prevent a new one, so the backup before it decides.
+            }
         }
     }
 }

@@ -101,7 +101,16 @@ internal static class ChunkPruning
         HashSet<UInt128> needed = [];
         foreach (string list in lists)
         {
-            await foreach ((_, UInt128 key) in ChunkList.ReadAsync(store, list, stop)) { needed.Add(key); }
+            try
+            {
+                await foreach ((_, UInt128 key) in ChunkList.ReadAsync(store, list, stop)) { needed.Add(key); }
+            }
+            catch (BackupKeyException e)
+            {
+                throw new BackupKeyException(
+                    $"{e.Message} If that backup is incomplete and no longer running, delete its folder instead.",
+                    e.KeyId);
+            }
         }
 
         return needed;

@@ -62,5 +62,8 @@ internal sealed class EncryptedBackupStore(IBackupStore store, BackupKeys keys) 
     /// <inheritdoc/>
     public void Dispose() => store.Dispose();
 
+    /// <summary>A view that also reads plaintext. It shares the store, so the caller must not dispose of it.</summary>
+    public EncryptedBackupStore AcceptingPlaintext() => new(store, keys with { RefusesPlaintext = false });
+
     private static bool IsInPool(string name) => name.StartsWith(ChunkPool.Folder + "/", StringComparison.Ordinal);
 }

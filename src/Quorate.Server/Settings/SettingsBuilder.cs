@@ -59,6 +59,11 @@ internal sealed class SettingsBuilder
 
         ServerSettings settings = new SettingsBuilder(given, problems).Settings(defaults);
         problems.AddRange(settings.Problems());
+
+        // A script with an unset variable must not turn encryption off.
+        problems.AddRange(given.Values
+            .Where(static raw => raw.Value.Length == 0 && NamesKeys(raw.Key))
+            .Select(static raw => $"{raw.WrittenAs} is empty. Give it a value, or remove it."));
         return problems.Count == 0 ? FreePorts.Choose(settings) : settings;
     }
 
@@ -217,6 +222,10 @@ internal sealed class SettingsBuilder
         LogFormat = _read.Choice(SettingKeys.LogFormat, defaults.LogFormat),
         AuditLog = _read.Text(SettingKeys.AuditLog, "") is var audit and not "none" ? audit : "",
     };
+
+    private static bool NamesKeys(SettingKey key) =>
+        key == SettingKeys.EncryptionKeyFile || key == SettingKeys.EncryptionKeyCommand
+        || key == SettingKeys.BackupKeyFile || key == SettingKeys.BackupKeyCommand;
 
     private TlsSettings Tls(TlsSettingKeys keys) => new()
     {

@@ -303,7 +303,7 @@ internal static class BackupCommand
             InvocationConfiguration console = parsed.InvocationConfiguration;
             BackupKeys keys = keyOptions.Read(parsed);
             BackupDirectory? directory = Existing(place, id, keys);
-            ExitCode own = directory is null ? ExitCode.Ok : Verify(directory, console.Output);
+            ExitCode own = directory is null ? ExitCode.Ok : Verify(directory, console.Output, console.Error);
             using IBackupStore store = Places.Open(place, keys);
             IReadOnlyList<StoredBackup> backups = await FindAsync(store, id, stop);
             ExitCode code = await ClusterBackupListing.VerifyAsync(store, backups, console.Output, console.Error, stop);
@@ -343,7 +343,7 @@ internal static class BackupCommand
         return verb;
     }
 
-    private static ExitCode Verify(BackupDirectory directory, TextWriter output)
+    private static ExitCode Verify(BackupDirectory directory, TextWriter output, TextWriter error)
     {
         ExitCode code = ExitCode.Ok;
         foreach (BackupEntry entry in directory.Entries)
@@ -352,6 +352,10 @@ internal static class BackupCommand
             {
                 directory.Verify(entry, DoorTable.Kinds.Catalog);
                 output.WriteLine($"{entry.Name} good");
+                if (directory.Keys.Current is not null && DumpFile.KeyIdOf(directory.PathOf(entry)) is null)
+                {
+                    error.WriteLine($"  {ClusterBackupListing.PlaintextWarning}");
+                }
             }
             catch (CorruptFileException e)
             {

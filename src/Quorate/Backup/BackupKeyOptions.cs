@@ -41,15 +41,7 @@ internal sealed class BackupKeyOptions
 
     /// <summary>Reads the keys that the flags name, or else those that the environment names.</summary>
     /// <exception cref="MasterKeyException">They cannot be read.</exception>
-    public BackupKeys Read(ParseResult parsed) => (parsed.GetValue(_file), parsed.GetValue(_command)) switch
-    {
-        (null, null) => BackupKeys.Load(
-            Environment.GetEnvironmentVariable(SettingKeys.BackupKeyFile.Variable),
-            Environment.GetEnvironmentVariable(SettingKeys.BackupKeyCommand.Variable)),
-
-        // A script with an unset variable must not write plaintext.
-        ("", _) => throw new CliException(ExitCode.Usage, $"{_file.Name} is empty. Give the path of the key file."),
-        (_, "") => throw new CliException(ExitCode.Usage, $"{_command.Name} is empty. Give a program."),
-        var (file, command) => BackupKeys.Load(file, command),
-    };
+    public BackupKeys Read(ParseResult parsed) => new(KeySource.Load(
+        BackupKeys.Flag, (SettingKeys.BackupKeyFile, parsed.GetValue(_file)),
+        (SettingKeys.BackupKeyCommand, parsed.GetValue(_command))));
 }

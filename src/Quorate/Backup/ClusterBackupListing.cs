@@ -11,6 +11,9 @@ namespace Quorate.Backup;
 /// <summary>Prints, lists and verifies cluster backups.</summary>
 internal static class ClusterBackupListing
 {
+    /// <summary>The warning for a plaintext backup that a command has read with a key.</summary>
+    public const string PlaintextWarning = "Warning: This backup is not encrypted.";
+
     /// <summary>Prints a backup that was just written.</summary>
     public static void Print(BackupManifest backup, TextWriter output, TextWriter error)
     {
@@ -119,7 +122,7 @@ internal static class ClusterBackupListing
             foreach (string line in backup is null ? [] : Remarks(backup)) { error.WriteLine($"  {line}"); }
             if (backup is { Key: null } && store.Keys.Current is not null)
             {
-                error.WriteLine("  Warning: This backup is not encrypted.");
+                error.WriteLine($"  {PlaintextWarning}");
             }
 
             isGood &= damage.Count == 0;

@@ -145,13 +145,14 @@ internal sealed class RestoreCommand
         using var progress = new ProgressLine(error);
         bool isMember = request.Source is not null && StoppedMemberSource.IsDataDirectory(request.Source);
         if (isMember) { target?.DemandUsable(); }
-        MasterKeys? masters = _encryption.Load(parsed);
-        if (masters is not null && target is null && !isMember)
+        bool usesDirectory = target is not null || isMember;
+        if (!usesDirectory && FirstGiven(parsed, [_encryption.File, _encryption.Command]) is not null)
         {
             throw new CliException(
                 ExitCode.Usage, $"{KeysFile.Flag}-file and {KeysFile.Flag}-command apply only to data directories.");
         }
 
+        MasterKeys? masters = usesDirectory ? _encryption.Load(parsed) : null;
         target = target is null ? null : target with { EncryptionKeys = masters };
         DirectoryInfo? export = isMember ? Directory.CreateTempSubdirectory("quorate-restore-") : null;
         try

@@ -84,8 +84,14 @@ internal static class SnapshotCommand
         verb.SetAction(parsed =>
         {
             string file = parsed.GetValue(path)!;
-            (DumpHeader header, ulong records) = DumpFile.Verify(file, keys: keyOptions.Read(parsed));
+            BackupKeys keys = keyOptions.Read(parsed);
+            (DumpHeader header, ulong records) = DumpFile.Verify(file, keys: keys);
             string? key = DumpFile.KeyIdOf(file) is { } id ? MasterKey.Format(id) : null;
+            if (key is null && keys.Current is not null)
+            {
+                parsed.InvocationConfiguration.Error.WriteLine(ClusterBackupListing.PlaintextWarning);
+            }
+
             long bytes = new FileInfo(file).Length;
             TextWriter output = parsed.InvocationConfiguration.Output;
             string cluster = header.Cluster.ToString("x16", CultureInfo.InvariantCulture);

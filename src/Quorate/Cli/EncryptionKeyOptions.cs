@@ -21,8 +21,9 @@ internal sealed class EncryptionKeyOptions
         HelpName = "command",
     };
 
-    /// <summary>Reads the keys. Returns null if neither flag is given.</summary>
+    /// <summary>Reads the keys that the flags or else the environment name. Returns null if there are none.</summary>
     /// <exception cref="MasterKeyException">The keys cannot be read.</exception>
-    public MasterKeys? Load(ParseResult parsed) =>
-        MasterKeys.Load(KeysFile.Flag, parsed.GetValue(File), parsed.GetValue(Command));
+    public MasterKeys? Load(ParseResult parsed) => KeySource.Load(
+        KeysFile.Flag, (SettingKeys.EncryptionKeyFile, parsed.GetValue(File)),
+        (SettingKeys.EncryptionKeyCommand, parsed.GetValue(Command)));
 }

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Invocation;
 using System.CommandLine.Parsing;
+using Quorate.Backup;
 
 namespace Quorate.Cli;
 
@@ -18,7 +19,7 @@ internal static class UsageErrors
 
         // A wrong option causes most other errors. Its value is not shown, because it may be a password.
         string[] words = [.. args.TakeWhile(static word => word != "--")];
-        string[] problems = [.. UnknownOptions(parsed, words), .. MisplacedValues(parsed, words)];
+        string[] problems = [.. UnknownOptions(parsed, words), .. MisplacedValues(parsed, words), .. EarlyKeys(parsed)];
         if (problems.Length > 0) { return problems; }
         if (parsed.UnmatchedTokens is not [string word, ..]) { return [.. parsed.Errors.Select(Explain)]; }
         return command.Subcommands.Count > 0
@@ -128,6 +129,23 @@ internal static class UsageErrors
             {
                 // An unset variable, as in --keyspace=$NAME, would make the next word the value.
                 yield return $"{flag} has no value after '='.";
+            }
+        }
+    }
+
+    // The parser gives the key in "backup --backup-key-file k export" to "backup", so "export" would write plaintext.
+    private static IEnumerable<string> EarlyKeys(ParseResult parsed)
+    {
+        Command command = parsed.CommandResult.Command;
+        for (SymbolResult? above = parsed.CommandResult.Parent; above is CommandResult parent; above = parent.Parent)
+        {
+            foreach (OptionResult given in parent.Children.OfType<OptionResult>())
+            {
+                string flag = given.Option.Name;
+                if (given.Implicit || !flag.StartsWith(BackupKeys.Flag, StringComparison.Ordinal)) { continue; }
+                yield return OptionsOf(command).Contains(flag)
+                    ? $"{flag} must follow the command '{command.Name}'."
+                    : $"The command '{command.Name}' does not take {flag}. For a schedule, give it to the members.";
             }
         }
     }

@@ -71,32 +71,18 @@ public sealed class CredentialTests : IDisposable
         Assert.Equal("/ role jwt-one", Assert.Single(aws.Requests));
     }
 
-    [Fact]
-    public void A_profile_is_read_again_when_a_program_has_replaced_its_credentials()
-    {
-        const string Profile = "[default]\naws_access_key_id=a\naws_secret_access_key=b\naws_session_token=";
-        File.WriteAllText(Profiles, Profile + "one\n");
-        AWSCredentials credentials = Choose()!;
-        Assert.Equal("one", credentials.GetCredentials().Token);
-        File.WriteAllText(Profiles, Profile + "two\n");
-        _time.Advance(TimeSpan.FromMinutes(1));
-        Assert.Equal("two", credentials.GetCredentials().Token);
-    }
-
     // Choosing sends no request, so this test contacts nothing even if it fails.
     [Fact]
-    public void No_source_has_a_default_address()
+    public void Every_source_but_web_identity_is_left_to_the_SDK()
     {
-        File.WriteAllText(Profiles, "[instance]\nrole_arn=role\ncredential_source=Ec2InstanceMetadata\n");
-        Assert.Contains("set AWS_EC2_METADATA_SERVICE_ENDPOINT", Refusal());
-        Assert.Contains("Set AWS_ENDPOINT_URL_STS", Refusal(Identity));
-        Assert.Contains("Set AWS_ROLE_ARN", Refusal(Identity[0]));
-        Assert.Contains("no such profile", Refusal("AWS_PROFILE=absent"));
-        Assert.Contains("needs AssumeRole", Refusal("AWS_PROFILE=instance"));
-        Assert.Null(Choose("AWS_EC2_METADATA_SERVICE_ENDPOINT=http://127.0.0.1:1"));
-
-        string Refusal(params string[] variables) =>
-            Assert.Throws<CredentialsException>(() => Choose(variables)).Message;
+        File.WriteAllText(Profiles, "[fixed]\naws_access_key_id=a\naws_secret_access_key=b\n");
+        Assert.Null(Choose());
+        Assert.Null(Choose("AWS_PROFILE=fixed"));
+        Assert.Null(Choose(Identity[0]));
+        Assert.Null(Choose([.. Identity, "AWS_ACCESS_KEY_ID=a", "AWS_SECRET_ACCESS_KEY=b"]));
+        Assert.Contains(
+            "Set AWS_ENDPOINT_URL_STS", Assert.Throws<CredentialsException>(() => Choose(Identity)).Message,
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -113,13 +99,14 @@ public sealed class CredentialTests : IDisposable
         string sts = $"AWS_ENDPOINT_URL_STS={aws.Url}/sts";
         Assert.Equal("/sts role jwt-one, /box key1 session1", List([.. Identity, sts]));
         Assert.Equal("/sts other jwt-one, /box key2 session2", List("AWS_PROFILE=web", sts));
+        Assert.Equal("/box tool of-tool", List("AWS_PROFILE=tool", "AWS_ACCESS_KEY_ID=incomplete", Identity[0]));
         Assert.Equal("/box tool of-tool", List("AWS_PROFILE=tool"));
         Assert.Equal("container, /box pod of-pod", List($"AWS_CONTAINER_CREDENTIALS_FULL_URI={aws.Url}/container"));
         Assert.Equal("/box a c", List("AWS_ACCESS_KEY_ID=a", "AWS_SECRET_ACCESS_KEY=b", "AWS_SESSION_TOKEN=c"));
         Assert.Equal(
             "1 Cannot list s3://box: the credential_process of the AWS profile failed. Run it to see why.\n",
             List("AWS_PROFILE=broken"));
-        Assert.StartsWith("1 Cannot use the bucket box: no usable AWS credentials", List(), StringComparison.Ordinal);
+        Assert.StartsWith("1 Cannot list s3://box: no usable AWS credentials", List(), StringComparison.Ordinal);
         Assert.Empty(aws.Requests);
 
         string List(params string[] variables)
@@ -140,7 +127,7 @@ public sealed class CredentialTests : IDisposable
         }
     }
 
-    private AWSCredentials? Choose(params string[] variables) => new NamedCredentials(
+    private AWSCredentials? Choose(params string[] variables) => new WebIdentitySettings(
         name => variables.Select(static one => one.Split('=', 2)).FirstOrDefault(pair => pair[0] == name)?[1],
-        new CredentialProfileStoreChain(Profiles), _time).Choose();
+        new CredentialProfileStoreChain(Profiles), _time).Find();
 }

@@ -67,6 +67,12 @@ public sealed class EncryptedBackupTests : IDisposable
             await ExpectAsync(0, "full backup", [.. increment, OldKey]);
             await ExpectAsync(3, "Nothing was backed up", increment);
             await ExpectAsync(0, "full backup", [.. increment, BothKeys]);
+            File.Move(In("safe/increments/000002.dump"), In("moved"));
+            await ExpectAsync(3, "Nothing was backed up", increment);
+            File.Move(In("moved"), In("safe/increments/000002.dump"));
+            await ExpectAsync(0, "full backup", "backup", "--to", In("open"), endpoints);
+            await ExpectAsync(0, "is not encrypted", "backup", "verify", In("open"), OldKey);
+            await ExpectAsync(0, "is not encrypted", "snapshot", "status", In("open/000001.dump"), OldKey);
             await ExpectAsync(0, "OK", "kv", "put", "later", $"{Marker}-etcd-value", endpoints);
             await ExpectAsync(0, "revisions", [.. increment, NewKey]);
             cluster.Servers[0].Stop();
@@ -94,6 +100,14 @@ public sealed class EncryptedBackupTests : IDisposable
         await ExpectAsync(
             0, "Restored", "restore", In("plain"), OldKey, "--allow-unencrypted", $"--data-dir={In("allowed")}");
 
+        // The variables act as the flags do.
+        Tool.Result empty = With("QUORATE_BACKUP_KEY_FILE=", "backup", "list", In("plain"));
+        Assert.Contains("QUORATE_BACKUP_KEY_FILE is empty", empty.Error, StringComparison.Ordinal);
+        With($"QUORATE_ENCRYPTION_KEY_FILE={In("new.key")}", "restore", In("plain"), $"--data-dir={In("at-rest")}")
+            .Succeeded();
+        Assert.NotEmpty(Found("allowed"));
+        Assert.Empty(Found("at-rest"));
+
         // An offline restore, followed by online restores of single keyspaces.
         using (ClusterProcesses cluster = New())
         {
@@ -108,7 +122,14 @@ public sealed class EncryptedBackupTests : IDisposable
             await ExpectAsync(0, "Restored", "restore", In("safe/s3.db"), "--as=objects", OldKey, endpoints);
             await ExpectAsync(0, "Restored", "restore", In("safe/increments"), "--as=before", NewKey, endpoints);
             await ExpectAsync(0, Marker, "kv", "get", "later", "--keyspace=before", endpoints);
+
+            // An older plaintext backup counts in the choice of a backup, although the restore has a key.
+            await ExpectAsync(0, "is complete", "backup", "--all", "--to", In("plain"), NewKey, endpoints);
+            await ExpectAsync(3, "Choose one with --backup", "restore", In("plain"), NewKey, never);
         }
+
+        static Tool.Result With(string variable, params string[] arguments) =>
+            Tool.Run(Tool.Find("env"), [variable, ServerProcess.Binary, .. arguments]);
     }
 
     [Fact]
@@ -135,6 +156,12 @@ public sealed class EncryptedBackupTests : IDisposable
             cluster.StartAll();
             await ExpectAsync(
                 0, "Encryption:    required", "backup", "schedule", "set", "--every=1s", "--to", Place, endpoints);
+
+            // A new schedule does not require a key, but the location does.
+            await ExpectAsync(0, "", "backup", "schedule", "delete", endpoints);
+            await ExpectAsync(0, "", "backup", "schedule", "set", "--every=1h", "--to", Place, endpoints);
+            await Eventually.TrueAsync(() => minio.Quorate("backup", "schedule", "describe", endpoints).Output
+                .Contains("no backup key was given", StringComparison.Ordinal));
         }
 
         string[] names = await minio.KeysAsync();

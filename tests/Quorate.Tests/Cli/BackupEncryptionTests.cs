@@ -3,6 +3,7 @@ using System.Text;
 using Quorate.Backup;
 using Quorate.Core;
 using Quorate.Node.Encryption;
+using Quorate.Settings;
 using Quorate.StateMachines;
 using Xunit;
 
@@ -111,7 +112,9 @@ public sealed class BackupEncryptionTests : IDisposable
         Assert.Equal(0, await BackUpAsync("d", KeysOf(1)));
         Assert.Equal(bytes.Length, await BackUpAsync("e", KeysOf(2, 1)));
 
-        await Assert.ThrowsAsync<BackupKeyException>(() => ChunkPruning.RunAsync(Open(KeysOf(2)), Stop));
+        BackupKeyException retired =
+            await Assert.ThrowsAsync<BackupKeyException>(() => ChunkPruning.RunAsync(Open(KeysOf(2)), Stop));
+        Assert.Contains("delete its folder", retired.Message, StringComparison.Ordinal);
         await Assert.ThrowsAsync<BackupKeyException>(() => ChunkPruning.RunAsync(Open(BackupKeys.None), Stop));
         Assert.Equal(0, await ChunkPruning.RunAsync(Open(KeysOf(2, 1)), Stop));
         Directory.Delete(Path.Combine(_path, "c"), recursive: true);
@@ -141,6 +144,52 @@ public sealed class BackupEncryptionTests : IDisposable
             await using var source = new Source(bytes);
             return (await new ChunkPool(store).FillAsync(list, source, static _ => { }, Stop)).CopiedBytes;
         }
+    }
+
+    [Fact]
+    public async Task Damage_in_the_first_bytes_is_not_mistaken_for_plaintext()
+    {
+        BackupKeys keys = KeysOf(1) with { RefusesPlaintext = true };
+        byte[] file = await EncryptAsync([7], keys, "", new Random(0));
+        foreach (int at in Enumerable.Range(0, 7))
+        {
+            byte[] flipped = [.. file];
+            flipped[at] ^= 1;
+            Assert.Throws<CorruptFileException>(() => keys.KeyFor(flipped, "file"));
+            Assert.Throws<CorruptFileException>(() => keys.KeyFor(file.AsSpan(0, at), "file"));
+        }
+
+        Assert.Throws<BackupKeyException>(() => keys.KeyFor(new byte[Header], "file"));
+    }
+
+    [Fact]
+    public async Task A_damaged_newest_backup_does_not_hide_a_forgotten_key()
+    {
+        await WriteAsync("20260101T000000Z-a", KeysOf(1));
+        await WriteAsync("20260102T000000Z-b", BackupKeys.None);
+        using var store = new EncryptedBackupStore(new DirectoryBackupStore(_path), BackupKeys.None);
+        await Assert.ThrowsAsync<BackupKeyException>(() => BackupShelf.NextIdAsync(store, Stop));
+
+        async Task WriteAsync(string id, BackupKeys keys)
+        {
+            using var place = new EncryptedBackupStore(new DirectoryBackupStore(_path), keys);
+            await place.WriteAsync(
+                BackupShelf.ManifestOf(id), static to => to.WriteAsync(new byte[Header], Stop).AsTask(), Stop);
+        }
+    }
+
+    [Theory]
+    [InlineData("QUORATE_BACKUP_KEY_FILE")]
+    [InlineData("QUORATE_BACKUP_KEY_COMMAND")]
+    [InlineData("QUORATE_ENCRYPTION_KEY_FILE")]
+    [InlineData("QUORATE_ENCRYPTION_KEY_COMMAND")]
+    public void A_member_refuses_an_empty_key_setting(string variable)
+    {
+        List<string> problems = [];
+        List<RawSetting> given =
+            SettingsBuilder.FromEnvironment(new Dictionary<string, string> { [variable] = "" }, problems);
+        _ = SettingsBuilder.Build(SettingsDefaults.Start, problems, given);
+        Assert.Equal($"{variable} is empty. Give it a value, or remove it.", Assert.Single(problems));
     }
 
     private static BackupKeys KeysOf(params byte[] fillers) => new(MasterKeys.Parse(

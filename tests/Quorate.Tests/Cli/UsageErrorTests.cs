@@ -12,6 +12,10 @@ public sealed class UsageErrorTests
     [InlineData("status --endpoint a", "Unknown option '--endpoint'. Did you mean --endpoints?")]
     [InlineData("--endpoints 2379 kv get a", "--endpoints must follow the command 'get'.")]
     [InlineData("kv -e 2379 get a", "-e must follow the command 'get'.")]
+    [InlineData("backup --backup-key-file k export a --to b", "--backup-key-file must follow the command 'export'.")]
+    [InlineData(
+        "backup --backup-key-file k schedule describe",
+        "The command 'describe' does not take --backup-key-file. For a schedule, give it to the members.")]
     [InlineData("start --data /x", "Unknown option '--data'. Did you mean --data-dir?")]
     [InlineData("status --usre=root:secret", "Unknown option '--usre'. Did you mean --user?")]
     [InlineData("status --password secret", "Unknown option '--password'.")]

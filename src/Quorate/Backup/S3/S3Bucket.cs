@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using Amazon;
 using Amazon.Runtime;
 using Amazon.Runtime.CredentialManagement;
+using Amazon.RuntimeDependencies;
 using Amazon.S3;
 
 namespace Quorate.Backup;
@@ -34,20 +35,19 @@ internal sealed class S3Bucket(AmazonS3Client client, string name) : IDisposable
     {
         try
         {
-            var named = new NamedCredentials(
-                Environment.GetEnvironmentVariable, new CredentialProfileStoreChain(), TimeProvider.System);
-
-            // The mode "auto" would ask the instance metadata.
-            var config = new AmazonS3Config { DefaultConfigurationMode = DefaultConfigurationMode.Standard };
+            var config = new AmazonS3Config();
             string? endpoint = config.ServiceURL;
 
             // Only Amazon's own S3 can be in the region that the instance metadata names.
-            RegionEndpoint region = FallbackRegionFactory.GetRegionEndpoint(
-                includeInstanceMetadata: endpoint is null && named.NamesInstanceMetadata) ?? RegionEndpoint.USEast1;
+            RegionEndpoint region =
+                FallbackRegionFactory.GetRegionEndpoint(includeInstanceMetadata: endpoint is null)
+                ?? RegionEndpoint.USEast1;
             if (endpoint is null) { config.RegionEndpoint = region; }
             else { (config.ServiceURL, config.AuthenticationRegion) = (endpoint, region.SystemName); }
             Compatible(config);
-            return new(named.Choose() is { } credentials ? new(credentials, config) : new AmazonS3Client(config), name);
+            AWSCredentials? identity = new WebIdentitySettings(
+                Environment.GetEnvironmentVariable, new CredentialProfileStoreChain(), TimeProvider.System).Find();
+            return new(identity is null ? new AmazonS3Client(config) : new AmazonS3Client(identity, config), name);
         }
         catch (CredentialsException e)
         {
@@ -130,8 +130,11 @@ internal sealed class S3Bucket(AmazonS3Client client, string name) : IDisposable
             AmazonServiceException { ErrorCode: { Length: > 0 } code } refusal => Refusal(code, refusal),
             OperationCanceledException or TimeoutException => $"{Server} did not respond in time",
             _ when IsTransient(e) => $"the connection to {Server} failed: {e.GetBaseException().Message.TrimEnd('.')}",
+            MissingRuntimeDependencyException =>
+                "AssumeRole and IAM Identity Center are not supported directly. Use a profile with "
+                + "'credential_process = aws configure export-credentials --profile NAME'",
             AmazonClientException =>
-                "no usable AWS credentials were found. Check the role of the instance or container",
+                "no usable AWS credentials were found. Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE",
             _ => $"{Server} does not respond like an S3 server. Check AWS_ENDPOINT_URL",
         };
         string message = $"Cannot {action}: {reason}.";

@@ -1,0 +1,31 @@
+using Quorate.Node.Encryption;
+using Quorate.Settings;
+
+namespace Quorate.Cli;
+
+/// <summary>Reads the keys that a command's flags name, or else those that the environment names.</summary>
+internal static class KeySource
+{
+    /// <summary>Returns null if no flag is given and no variable is set.</summary>
+    /// <param name="flag">The two flags without their last word.</param>
+    /// <param name="file">The setting for a key file, and the value of its flag.</param>
+    /// <param name="command">The setting for a key command, and the value of its flag.</param>
+    /// <exception cref="CliException">A value is empty.</exception>
+    /// <exception cref="MasterKeyException">The keys cannot be read.</exception>
+    public static MasterKeys? Load(
+        string flag, (SettingKey Key, string? Value) file, (SettingKey Key, string? Value) command)
+    {
+        bool hasFlag = (file.Value ?? command.Value) is not null;
+        return MasterKeys.Load(flag, Read(file.Key, file.Value), Read(command.Key, command.Value));
+
+        // A script with an unset variable must not write plaintext.
+        string? Read(SettingKey key, string? given)
+        {
+            string? value = hasFlag ? given : Environment.GetEnvironmentVariable(key.Variable);
+            string name = hasFlag ? $"--{key.Flag}" : key.Variable;
+            return value is ""
+                ? throw new CliException(ExitCode.Usage, $"{name} is empty. Give it a value, or remove it.")
+                : value;
+        }
+    }
+}
