@@ -126,9 +126,8 @@ internal static class BackupShelf
         }
     }
 
-    /// <summary>Refuses a store without a key if its newest undamaged backup is encrypted.</summary>
+    /// <summary>Refuses a store without a key if its newest readable backup is encrypted.</summary>
     /// <exception cref="BackupKeyException">The key is missing.</exception>
-    /// <exception cref="IOException">A read has failed, so it is unknown whether the place needs a key.</exception>
     public static async Task DemandKeyAsync(IBackupStore store, CancellationToken stop)
     {
         if (store.Keys.Current is not null) { return; }
@@ -143,9 +142,9 @@ internal static class BackupShelf
             {
                 throw BackupKeys.Forgotten(store.Place, key);
             }
-            catch (CorruptFileException)
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                // A damaged backup must not prevent a new one, so the backup before it decides.
+                // A damaged or archived backup must not prevent a new one, so the backup before it decides.
             }
         }
     }
