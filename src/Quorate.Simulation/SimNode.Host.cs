@@ -22,6 +22,7 @@ public sealed partial class SimNode
     private long _tickMicros;
     private long _stalledUntil;
     private bool _hasSlowJobs = true;
+    private long _slowJobsEnd;
 
     /// <summary>The loops of its current life, or of the last one.</summary>
     internal ImmutableArray<SimLoop> Loops { get; private set; } = [];
@@ -58,6 +59,9 @@ public sealed partial class SimNode
 
     /// <summary>How many times longer than usual its syncs and jobs take. Default: 1.</summary>
     public int DiskSlowness { get; set; } = 1;
+
+    /// <summary>True until the last job that a fault has slowed is due. It may outlast the faults.</summary>
+    public bool HasSlowedJob => _cluster.Now < _slowJobsEnd;
 
     /// <summary>Until then (simulated microseconds) no sync and no job ends.</summary>
     public void StallDisk(long until) => _stalledUntil = Math.Max(_stalledUntil, until);
@@ -339,7 +343,9 @@ public sealed partial class SimNode
         SimOptions options = _cluster.Options;
         bool isSlow = _hasSlowJobs && options.SlowJobMicros > options.MaxJobMicros && _random.Chance(1, 10);
         long micros = _random.Between(50, isSlow ? options.SlowJobMicros : options.MaxJobMicros) * DiskSlowness;
-        return Math.Min(micros, LongestJobMicros);
+        micros = Math.Min(micros, LongestJobMicros);
+        if (micros > options.MaxJobMicros) { _slowJobsEnd = Math.Max(_slowJobsEnd, _cluster.Now + micros); }
+        return micros;
     }
 
     // Once a second, as SpaceWatch: a tenth of the disk is kept free, and a quarter more is needed to go back.

@@ -50,6 +50,7 @@ internal static class Seeds
         ("silent", 3100005), // A snapshot carried a silent change to a quorum, which the guarantee excludes.
         ("operators", 3100031), // A removed member answered MemberAdd with a list that lacked the new member.
         ("slots", 43), // During an upgrade, a transaction that met a busy replica got an empty error.
+        ("slots", 3200007), // A flush that a fault had slowed was still running when every command had to succeed.
         ("queues", 5079), // Slow flushes went on after the faults, so the consumers could not finish.
     ];
 

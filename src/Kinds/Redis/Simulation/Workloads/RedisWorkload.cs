@@ -115,6 +115,8 @@ public abstract record RedisWorkload : SimWorkload
     /// <summary>Runs the clients on a healed cluster, where every command must succeed.</summary>
     private protected void RunCalmly(SimCluster cluster)
     {
+        // A replica refuses writes while its flush is far behind.
+        cluster.RunUntil(static c => !c.Nodes.Any(static node => node.HasSlowedJob), TimeSpan.FromMinutes(2));
         _calmNodes = PositionsIn(cluster);
         cluster.Run(CalmSpan, this);
         _calmNodes = null;
