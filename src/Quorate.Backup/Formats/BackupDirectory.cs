@@ -58,7 +58,7 @@ internal sealed class BackupDirectory
     /// <summary>Where an entry's file is.</summary>
     public string PathOf(BackupEntry entry) => Path.Combine(Files.Root, entry.Name);
 
-    /// <summary>Refuses a backup without a key if the newest file with an intact start is encrypted.</summary>
+    /// <summary>Refuses a backup without a key if the newest readable file is encrypted.</summary>
     /// <exception cref="BackupKeyException">The key is missing.</exception>
     public void DemandKey()
     {
@@ -73,7 +73,7 @@ internal sealed class BackupDirectory
                 BackupCipher.DemandIntactStart(start, path);
                 return;
             }
-            catch (IOException e) when (e is CorruptFileException or FileNotFoundException)
+            catch (Exception e) when (e is (IOException and not BackupKeyException) or UnauthorizedAccessException)
             {
                 // The file before it decides.
             }

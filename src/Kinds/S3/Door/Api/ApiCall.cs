@@ -262,7 +262,7 @@ internal sealed class ApiCall
         if (!(_operation.ChecksLater ? Access.MayAllowSomething : Allows(action))) { throw Access.Denial(action); }
         if ((action == S3Action.PutObject || action == S3Action.DeleteObject) && !_operation.ChecksLater
             && (ConditionHeaders.NamesETag(Request.Header("if-match"))
-                || (Exchange.Caller.Access?.OfCluster is not null
+                || (Exchange.Caller.Access?.OfCluster?.Grants.Any(static grant => grant.IsNarrow) == true
                     && ConditionHeaders.NamesETag(Request.Header("if-none-match")))))
         {
             Require(S3Action.GetObject);
