@@ -348,3 +348,26 @@ tests:
             exp_annotations:
               summary: the keyspace carts stays at its limit of bytes
               description: Reduce the load of its clients, or raise the limit with quorate keyspace update.
+  - interval: 1m
+    input_series:
+      - series: 'quorate_standby_lag_seconds{job="quorate", instance="d"}'
+        values: '45x10'
+      - series: 'quorate_standby_lag_seconds{job="quorate", instance="e"}'
+        values: '1x10'
+      - series: 'quorate_s3_standby_lag_seconds{job="quorate", instance="e"}'
+        values: '40x10'
+      - series: 'quorate_standby_lag_seconds{job="quorate", instance="f"}'
+        values: '1x10'
+    alert_rule_test:
+      - {eval_time: 4m, alertname: QuorateStandbyLags}
+      - eval_time: 6m
+        alertname: QuorateStandbyLags
+        exp_alerts:
+          - exp_labels: {severity: warning, job: quorate, instance: d}
+            exp_annotations:
+              summary: the standby member d is 45s behind
+              description: The loss of the first region would lose that much. Check the link and the member's disk.
+          - exp_labels: {severity: warning, job: quorate, instance: e}
+            exp_annotations:
+              summary: the standby member e is 40s behind
+              description: The loss of the first region would lose that much. Check the link and the member's disk.

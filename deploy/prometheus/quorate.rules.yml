@@ -202,6 +202,13 @@ groups:
         annotations:
           summary: "events are missing from the audit log of {{ $labels.instance }}"
           description: Its destination fails or is too slow, or clients cause thousands of different refusals.
+      - alert: QuorateStandbyLags
+        expr: quorate_standby_lag_seconds > 30 or quorate_s3_standby_lag_seconds > 30
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "the standby member {{ $labels.instance }} is {{ $value | humanizeDuration }} behind"
+          description: The loss of the first region would lose that much. Check the link and the member's disk.
       # Both rules use the member with the newest state. The age counts from the schedule's start until a backup succeeds.
       - alert: QuorateBackupTooOld
         expr: min by (job) (quorate_backup_age_seconds and quorate_backup_interval_seconds > 0) > 2 * max by (job) (quorate_backup_interval_seconds)

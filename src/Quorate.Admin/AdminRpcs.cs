@@ -47,6 +47,8 @@ internal static class AdminRpcs
             static (s, r, c) => s.Placement.SetMemberMode(r, c)),
         Unary("/placementpb.Placements/Move", "/v3/placement/move", EtcdAccess.Root, ShardMoveRequest.Parser,
             static (s, r, c) => s.Placement.Move(r, c)),
+        Unary("/placementpb.Placements/Switch", "/v3/placement/switch", EtcdAccess.Root, SwitchRequest.Parser,
+            static (s, r, c) => s.Placement.Switch(r, c)),
         Unary("/recoverypb.Recovery/Plan", "/v3/recovery/plan", EtcdAccess.Root, RecoveryPlanRequest.Parser,
             static (s, r, c) => s.Recovery.Plan(r, c)) with { NeedsNoQuorum = true, OnlyReads = true },
         Unary("/recoverypb.Recovery/Step", "/v3/recovery/step", EtcdAccess.Root, RecoveryStepRequest.Parser,

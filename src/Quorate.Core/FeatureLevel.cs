@@ -170,6 +170,9 @@ public static class FeatureLevel
     /// <summary>A backup schedule can be limited to the members that have a backup key.</summary>
     public const int EncryptedSchedules = 23;
 
+    /// <summary>A learner can be a standby member, which holds a non-voting replica of every shard.</summary>
+    public const int StandbyMembers = 24;
+
     /// <summary>This build's.</summary>
-    public const int Newest = EncryptedSchedules;
+    public const int Newest = StandbyMembers;
 }

@@ -25,6 +25,13 @@ public readonly record struct TransactionCounts(int Prepared, int Locks, long Re
     public long Mismatches { get; init; }
 }
 
+/// <summary>A standby member's replicas of the other shards.</summary>
+public interface IOtherShards
+{
+    /// <summary>True if a shard's replica shows the fact, or if there is no point in waiting for that.</summary>
+    bool Shows(ShardId shard, Func<IReadView, bool> fact);
+}
+
 /// <summary>What the host of a state machine needs to know about the machine's transactions.</summary>
 public interface IShardTransactions
 {
@@ -42,6 +49,12 @@ public interface IShardTransactions
 
     /// <summary>True if a Prepare or a Decide may add data, so that a quota refuses it. Reads no state.</summary>
     bool NeedsQuota(ReadOnlySpan<byte> command);
+
+    /// <summary>False if the command follows a step of its transaction that another shard has yet to apply.</summary>
+    /// <param name="command">Any committed command that is about to be applied.</param>
+    /// <param name="store">The shard's state before the command's entry.</param>
+    /// <param name="others">The other shards.</param>
+    bool IsInTurn(ReadOnlySpan<byte> command, IStoreReader store, IOtherShards others);
 
     /// <summary>Refuses new parts for 2 s, unless a part is stale: then the locks would not drain anyway.</summary>
     void BeginDrain(long clock, IStoreWriter store);

@@ -58,6 +58,22 @@ public enum MemberMode : byte
     Leaving = 2,
 }
 
+/// <summary>A member's part in a standby region. The numbers are stored.</summary>
+public enum StandbyRole : byte
+{
+    /// <summary>It is a full member or an ordinary learner.</summary>
+    None = 0,
+
+    /// <summary>It is a learner with a non-voting replica of every shard.</summary>
+    Standby = 1,
+
+    /// <summary>It is a standby member that a planned switch is about to promote.</summary>
+    Promoting = 2,
+
+    /// <summary>It is a full member that a planned switch is about to turn into a standby member.</summary>
+    Demoting = 3,
+}
+
 /// <summary>What the cluster's map knows of a member beside its part in the cluster's own group.</summary>
 /// <param name="Node">The member.</param>
 /// <param name="Zone">Where it stands, as <c>region/rack</c>, with as many levels as there are: members whose zones begin alike may fail together. Empty: not said.</param>
@@ -69,6 +85,12 @@ public sealed record MemberTraits(NodeId Node, string Zone, long Weight)
 
     /// <summary>The labels with which it was last started.</summary>
     public MemberLabels Labels { get; init; }
+
+    /// <summary>Its part in a standby region.</summary>
+    public StandbyRole Standby { get; init; }
+
+    /// <summary>True if it is a standby member now.</summary>
+    public bool IsStandby => Standby is StandbyRole.Standby or StandbyRole.Promoting;
 
     /// <summary>What an operator has said of it.</summary>
     public MemberMode Mode { get; init; }
@@ -128,6 +150,28 @@ public sealed class PlacementTable
     /// <summary>What is known of a shard, or null.</summary>
     public ShardPlacements? Find(ShardId shard) => _byShard.GetValueOrDefault(shard);
 
+    /// <summary>The standby members, in order of id.</summary>
+    public IEnumerable<NodeId> StandbyMembers =>
+        Traits.Values.Where(static member => member.IsStandby).Select(static member => member.Node);
+
+    /// <summary>
+    /// The table without the non-voting replicas of standby members. They do not count toward a replication factor, so
+    /// the planner and its reports use this table.
+    /// </summary>
+    public PlacementTable Serving => !StandbyMembers.Any() ? this
+        : new(_byShard.SetItems(All.Select(shard => KeyValuePair.Create(shard.Shard, ServingOf(shard)))), _changes)
+        {
+            Next = Next,
+            Traits = Traits,
+            IsChosen = IsChosen,
+        };
+
+    /// <summary>True for a standby member.</summary>
+    public bool IsStandby(NodeId node) => Traits.GetValueOrDefault(node)?.IsStandby == true;
+
+    /// <summary>One shard of <see cref="Serving"/>, or null.</summary>
+    public ShardPlacements? FindServing(ShardId shard) => Find(shard) is { } found ? ServingOf(found) : null;
+
     /// <summary>The table with a shard, or with something else of one that it has.</summary>
     public PlacementTable With(ShardPlacements shard)
     {
@@ -170,8 +214,8 @@ public sealed class PlacementTable
     public IEnumerable<NodeId> OtherSites(Keyspace keyspace, ShardId except)
     {
         ArgumentNullException.ThrowIfNull(keyspace);
-        return keyspace.RedundantShards.Where(shard => shard != except).SelectMany(shard => Find(shard)?.Wanted ?? [])
-            .Select(static placement => placement.Node);
+        return keyspace.RedundantShards.Where(shard => shard != except)
+            .SelectMany(shard => FindServing(shard)?.Wanted ?? []).Select(static placement => placement.Node);
     }
 
     /// <summary>True if a site of the region may be on the member. Any will do if the region has no members.</summary>
@@ -200,6 +244,15 @@ public sealed class PlacementTable
     {
         ArgumentNullException.ThrowIfNull(earlier);
         return _changes.Since(earlier._changes);
+    }
+
+    private ShardPlacements ServingOf(ShardPlacements shard)
+    {
+        return shard.Wanted.Any(StandsBy) || shard.Members.Any(StandsBy)
+            ? shard with { Wanted = shard.Wanted.RemoveAll(StandsBy), Members = shard.Members.RemoveAll(StandsBy) }
+            : shard;
+
+        bool StandsBy(Placement replica) => replica.Part == ReplicaPart.Learner && IsStandby(replica.Node);
     }
 }
 
@@ -284,6 +337,14 @@ public abstract record PlacementChange
         /// <summary>The members of its replacement. Default: none, which means its own.</summary>
         public ImmutableArray<NodeId> Members { get; init; } = [];
     }
+
+    /// <summary>A learner becomes a standby member. This has no effect on a full member.</summary>
+    /// <param name="Node">The learner.</param>
+    public sealed record StandBy(NodeId Node) : PlacementChange;
+
+    /// <summary>Begins a planned switch, in which the standby members and the full members exchange roles.</summary>
+    /// <param name="To">One of the standby members. Once it is a full member, a repetition has no effect.</param>
+    public sealed record Switch(NodeId To) : PlacementChange;
 
     /// <summary>The map may have lost its newest entries, so it skips the replica ids that they assigned.</summary>
     public sealed record SkipIds : PlacementChange;

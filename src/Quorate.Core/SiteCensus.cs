@@ -20,7 +20,7 @@ public sealed class SiteCensus(Keyspace keyspace, PlacementTable table, IReadOnl
     public IEnumerable<NodeId> HoldersOf(KeyspaceSite site)
     {
         ArgumentNullException.ThrowIfNull(site);
-        return table.Find(site.Shard) is not { } placed ? []
+        return table.FindServing(site.Shard) is not { } placed ? []
             : placed.Wanted.Concat(placed.Members).Select(static one => one.Node).Where(members.ContainsKey).Distinct();
     }
 
@@ -33,7 +33,7 @@ public sealed class SiteCensus(Keyspace keyspace, PlacementTable table, IReadOnl
     /// <summary>True if the site has all data and a quorum.</summary>
     public bool Serves(KeyspaceSite site)
     {
-        if (site is not { IsFilling: false } || table.Find(site.Shard) is not { } placed) { return false; }
+        if (site is not { IsFilling: false } || table.FindServing(site.Shard) is not { } placed) { return false; }
         NodeId[] voters =
         [
             .. (placed.Members.IsEmpty ? placed.Wanted : placed.Members)

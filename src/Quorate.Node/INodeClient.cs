@@ -177,6 +177,12 @@ public interface INodeClient
     /// <summary>Asks that a copy moves. If that is done, <see cref="PlacementsAsync"/> shows whether it has begun.</summary>
     ValueTask<RequestOutcome> MoveAsync(PlacementChange.Move move) => new(RequestOutcome.NoShard);
 
+    /// <summary>See <see cref="NodeCore.StandbyLag"/>.</summary>
+    TimeSpan? StandbyLag => null;
+
+    /// <summary>Begins a planned switch; see <see cref="PlacementChange.Switch"/>.</summary>
+    ValueTask<RequestOutcome> SwitchAsync(NodeId standby) => new(RequestOutcome.NoShard);
+
     /// <summary>What this node knows about volumes.</summary>
     INodeVolumes Volumes => throw new NotSupportedException("This member cannot hold volumes.");
 

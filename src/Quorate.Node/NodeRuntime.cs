@@ -329,7 +329,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     public AccessMark? AccessOf(ShardId shard) => _core.AccessOf(shard);
 
     /// <inheritdoc/>
-    public IReadOnlyList<NodeId> HoldersOf(ShardId shard) => _core.Map.HoldersOf(shard);
+    public IReadOnlyList<NodeId> HoldersOf(ShardId shard) => _core.HoldersOf(shard);
 
     /// <inheritdoc/>
     public bool IsToHold(ShardId shard) => _core.Map.Wants(Node, shard);
@@ -363,6 +363,13 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     /// <inheritdoc/>
     public ValueTask<RequestOutcome> MoveAsync(PlacementChange.Move move) =>
         ChangeMapAsync((core, completed) => core.Move(move, completed));
+
+    /// <inheritdoc/>
+    public TimeSpan? StandbyLag => _core.StandbyLag;
+
+    /// <inheritdoc/>
+    public ValueTask<RequestOutcome> SwitchAsync(NodeId standby) =>
+        ChangeMapAsync((core, completed) => core.Switch(standby, completed));
 
     /// <inheritdoc/>
     public ValueTask<RequestOutcome> ReplaceSiteAsync(ShardId site) =>
@@ -419,7 +426,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     /// <inheritdoc/>
     public bool IsJoining
     {
-        get => Volatile.Read(ref field) && StatusOf(ClusterShard) is { IsLearner: true };
+        get => Volatile.Read(ref field) && StatusOf(ClusterShard) is { IsLearner: true } && !this.IsStandby();
         set => Volatile.Write(ref field, value);
     }
 

@@ -13,6 +13,13 @@ public static class ShardLocation
         return node.IsCatchingUp ? default : node.ClusterShard;
     }
 
+    /// <summary>True if this member is a standby member, by its own map.</summary>
+    public static bool IsStandby(this INodeClient node)
+    {
+        ArgumentNullException.ThrowIfNull(node);
+        return node.PlacementMap?.IsStandby(node.Node) == true;
+    }
+
     /// <summary>True if other members hold the shard and this one does not, as far as it knows.</summary>
     public static bool SeemsElsewhere(this INodeClient node, ShardId shard)
     {

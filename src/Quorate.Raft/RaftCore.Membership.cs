@@ -44,6 +44,21 @@ public sealed partial class RaftCore
         return true;
     }
 
+    /// <summary>
+    /// Drops all entries that are not applied, even committed ones. Only a learner whose voters are lost for good may
+    /// do this, before a forced change. The host truncates the log on its disk.
+    /// </summary>
+    /// <returns>The last applied entry; null if it is compacted.</returns>
+    public LogEntry? DropUnapplied()
+    {
+        Invariant.Holds(_role == Role.Follower && !HasReady, $"{_id} drops entries while it is busy");
+        _log.TruncateAfter(_applied);
+        _persists.CutAfter(_applied);
+        _commit = _handedOut = _applied;
+        _savedHardState = CurrentHardState;
+        return _applied > _log.Compacted.Index ? _log.At(_applied) : null;
+    }
+
     /// <summary>The changes in the log that are not applied yet, each with the resulting membership.</summary>
     public IEnumerable<(LogIndex Index, MembershipChange Change, Membership Result)> UnappliedChanges()
     {

@@ -23,6 +23,10 @@ internal static partial class HostCommand
     // From FeatureLevel.AvailableKeyspaces on.
     private const byte SiteKind = 18;
 
+    // From FeatureLevel.StandbyMembers on.
+    private const byte StandByKind = 21;
+    private const byte SwitchKind = 22;
+
     /// <summary>From here on the map says where replicas are. No body.</summary>
     public static readonly ReadOnlyMemory<byte> BeginPlacements = Begin(BeginPlacementsKind).WrittenMemory;
 
@@ -38,7 +42,8 @@ internal static partial class HostCommand
 
     /// <summary>True if nothing may change the members of the cluster between this command and its entry: they are judged by where replicas are to be.</summary>
     public static bool IsPlacement(ReadOnlySpan<byte> command) =>
-        command is [0, PlaceKind or MoveKind or AddVolumeKind or SiteKind or BeginSplitKind, ..];
+        command is [0, PlaceKind or MoveKind or AddVolumeKind or SiteKind or BeginSplitKind or StandByKind
+            or SwitchKind, ..];
 
     /// <summary>Body: shard varuint | what was known to be wanted varuint | entry varuint | members, as placements.</summary>
     public static ReadOnlyMemory<byte> ReportMembers(PlacementChange.Report report)
@@ -109,6 +114,12 @@ internal static partial class HostCommand
         return command.WrittenMemory;
     }
 
+    /// <summary>Body: node u64.</summary>
+    public static ReadOnlyMemory<byte> StandBy(NodeId learner) => WithNode(StandByKind, learner);
+
+    /// <summary>Body: node u64.</summary>
+    public static ReadOnlyMemory<byte> Switch(NodeId to) => WithNode(SwitchKind, to);
+
     /// <summary>What the command asks for; null if it is none of these, or cannot be read: a peer may send anything.</summary>
     /// <param name="command">The command.</param>
     /// <param name="cluster">The members of the cluster's own group, as of its entry.</param>
@@ -128,6 +139,7 @@ internal static partial class HostCommand
         if (command is [0, AddVolumeKind, ..] && level >= FeatureLevel.ObjectKeyspaces) { return ReadVolume(command); }
         if (command is [0, BeginSplitKind, ..]) { return ReadBeginSplit(command, level); }
         if (command is [0, SiteKind, ..]) { return ReadSite(command, level); }
+        if (command is [0, StandByKind or SwitchKind, ..]) { return ReadStandby(command, level); }
         if (command is [0, ReinstateKind, ..]) { return ReadReinstate(command); }
         if (command is not [0, PlaceKind or ReportMembersKind, ..]) { return null; }
         var reader = new ByteReader(command[2..]);
@@ -137,6 +149,22 @@ internal static partial class HostCommand
             : new PlacementChange.Report(shard, WantedAt: new(reader.VarUInt()), At: new(reader.VarUInt()), Members: Placement.ReadAll(ref reader));
         bool isKnown = change is PlacementChange.Place { Part: <= ReplicaPart.Voter } || (change is PlacementChange.Report report && report.Members.All(static member => member.Part <= ReplicaPart.Voter));
         return reader.AtEnd && isKnown ? change : null;
+    }
+
+    private static ReadOnlyMemory<byte> WithNode(byte kind, NodeId node)
+    {
+        ByteWriter command = Begin(kind);
+        command.U64(node.Value);
+        return command.WrittenMemory;
+    }
+
+    private static PlacementChange? ReadStandby(ReadOnlySpan<byte> command, int level)
+    {
+        var reader = new ByteReader(command[2..]);
+        var node = new NodeId(reader.U64());
+        return !reader.AtEnd || level < FeatureLevel.StandbyMembers ? null
+            : command[1] == StandByKind ? new PlacementChange.StandBy(node)
+            : new PlacementChange.Switch(node);
     }
 
     private static PlacementChange.Site? ReadSite(ReadOnlySpan<byte> command, int level)

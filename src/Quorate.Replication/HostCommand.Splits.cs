@@ -72,8 +72,10 @@ internal static partial class HostCommand
         return reader.AtEnd && split.Slot > 0 && level >= FeatureLevel.AutomaticSplits ? split : null;
     }
 
-    private static PlacementChange.Split? ReadTold(ReadOnlySpan<byte> command)
+    /// <summary>Reads what <see cref="TellSplit"/> wrote; null for any other command.</summary>
+    public static PlacementChange.Split? ReadTold(ReadOnlySpan<byte> command)
     {
+        if (command is not [0, TellSplitKind, ..]) { return null; }
         var reader = new ByteReader(command[2..]);
         var told = new PlacementChange.Split(new(reader.VarUInt()), (SplitStage)reader.U8());
         return reader.AtEnd && told.Stage is > SplitStage.Begun and <= SplitStage.Refused ? told : null;

@@ -56,6 +56,7 @@ public sealed partial class NodeCore
         {
             // The shards that are there first: opening the log begins a segment, and a node that is damaged and started again and
             // again must not fill its disk with them. New shards after it: see CheckHasLog.
+            node.Standby.Open();
             node.StartWait.Begin();
             opened = WriteAheadLog.Open(files, WalDirectory, options, node.OpenReplicas);
             node.StartWait.Opened();

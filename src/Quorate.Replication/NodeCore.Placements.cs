@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Quorate.Core;
 
 namespace Quorate.Replication;
@@ -12,6 +13,15 @@ public sealed partial class NodeCore
 
     /// <summary>True while files of replicas that have left this node are yet to be deleted. Any thread.</summary>
     public bool GivesBack => Reconciler.IsBusy;
+
+    /// <summary>The age of this standby member's oldest replica; null on any other member. Any thread.</summary>
+    public TimeSpan? StandbyLag => Standby.Lag;
+
+    /// <summary>See <see cref="ShardMap.HoldersOf"/>. Only a standby member counts its like. Any thread.</summary>
+    public ImmutableArray<NodeId> HoldersOf(ShardId shard) => Map.HoldersOf(shard, Map.IsStandby(Config.Node));
+
+    /// <summary>Begins a planned switch; see <see cref="PlacementChange.Switch"/>.</summary>
+    public void Switch(NodeId to, Action<RequestOutcome> completed) => ChangeMap(HostCommand.Switch(to), completed);
 
     /// <summary>True if this node's replica of the shard was removed from its group. Any thread.</summary>
     public bool IsRemovedFrom(ShardId shard) => _replicas.TryGetValue(shard, out Replica? replica) && replica.IsTombstoned;

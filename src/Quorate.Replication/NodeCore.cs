@@ -44,6 +44,7 @@ public sealed partial class NodeCore : IDisposable
         _stalls = new(this, Runner);
         _sites = new(this, Runner);
         Recovery = new(this);
+        Standby = new(this);
         StartWait = new(this);
         Clock = new(this, config.TickMilliseconds, config.Raft.ElectionTicks);
         Quotas = new(this);
@@ -147,6 +148,8 @@ public sealed partial class NodeCore : IDisposable
     internal PlacementRunner? Runner { get; }
 
     internal MemberRecovery Recovery { get; }
+
+    internal StandbyWatch Standby { get; }
 
     internal StartWait StartWait { get; }
 
@@ -273,6 +276,7 @@ public sealed partial class NodeCore : IDisposable
         _move.Tick();
         _stalls.Tick();
         _sites.Tick();
+        Standby.Tick();
         Quotas.Tick();
         Runner?.Tick();
         if (Now % Config.Raft.ElectionTicks == 0) { Peers.GreetStrangers(); }

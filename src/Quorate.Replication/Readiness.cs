@@ -81,7 +81,7 @@ public sealed class Readiness(bool isJoining, ImmutableArray<ConfiguredKeyspace>
 
     private bool IsDone(ReadinessFacts facts) => Step switch
     {
-        ReadinessStep.Promotion => !facts.IsLearner,
+        ReadinessStep.Promotion => !facts.IsLearner || facts.IsStandby,
         ReadinessStep.Levels => KnowsLevel(facts),
         ReadinessStep.Shard when facts.Keyspaces.Find(Shard) is null => true, // It was deleted meanwhile.
         ReadinessStep.Shard when facts.IsShardElsewhere => !LacksQuorum(facts),

@@ -52,6 +52,9 @@ public sealed record ReadinessFacts
     /// <summary>True if the member has no vote in the cluster.</summary>
     public bool IsLearner { get; init; }
 
+    /// <summary>True if it is a standby member, which stays a learner.</summary>
+    public bool IsStandby { get; init; }
+
     /// <summary>The feature level that all members have, as far as this one knows.</summary>
     public int Level { get; init; }
 

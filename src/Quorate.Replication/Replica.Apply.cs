@@ -12,6 +12,9 @@ internal sealed partial class Replica
     private int _level; // The highest of all entries applied.
     private LogPosition _unpublished; // The last entry before an unfinished one, unless it is published.
 
+    /// <summary>Holds committed entries back on a standby member.</summary>
+    public StandbyGate Gate { get; }
+
     /// <summary>Lets the disk begin with what the entries that are on their way to the log will look up.</summary>
     public void PrefetchFor()
     {
@@ -56,7 +59,7 @@ internal sealed partial class Replica
             return;
         }
 
-        while (budget > 0 && _committed.TryPeek(out LogEntry entry))
+        while (budget > 0 && _committed.TryPeek(out LogEntry entry) && Gate.Admits(entry))
         {
             Invariant.Holds(
                 entry.Index == (position == default ? _engine.Applied.Index : position.Index).Next,
@@ -155,7 +158,11 @@ internal sealed partial class Replica
         _loop.Host.Applied(Shard, position.Index);
         _reads.Serve();
         _loop.Host.Published(Shard);
+        _loop.ReopenGates();
     }
+
+    /// <summary>Stops the snapshot that this replica receives.</summary>
+    public void AbandonSnapshot() => _snapshots.AbandonReceiver();
 
     /// <summary>The <see cref="IStateMachine.Access"/> of the published state. Any thread.</summary>
     public AccessMark Access { get; private set; } = AccessMark.None;

@@ -257,7 +257,7 @@ internal sealed partial class Replica
             Promised = _raft.Promises,
             Memberships = [.. memberships],
             Places = [.. known.Select(replica => new ReplicaPlace(replica, places.GetValueOrDefault(replica)))],
-            LastStamp = _clock.LastStamp,
+            LastStamp = Gate.IsOn && _raft.LastIndex > Applied ? _applying.Stamp : _clock.LastStamp,
             Revision = IsBlank || IsTombstoned ? 0 : Revision,
             States = Flag(IsTombstoned, ReplicaStates.Removed) | Flag(IsHalted, ReplicaStates.Halted) |
                 Flag(IsBlank, ReplicaStates.Wiped) | Flag(CanChangeMembers, ReplicaStates.Leading) |

@@ -26,6 +26,13 @@ internal sealed partial class Replica
     public bool HasHalfOf(ShardId child) =>
         _split is { IsOpen: true } split && split.Child == child && _engine.Flushed.Index >= split.At.Index && !IsBlank && !IsHalted && !IsTombstoned;
 
+    /// <summary>True if it has made the split and still has the new shard's half, or has yet to reach it.</summary>
+    public bool MayGiveHalfOf(ShardId child) =>
+        !KnowsNoMembers && !IsHalted && (HasSplitOff(child) || LastSplit.Value < child.Value);
+
+    /// <summary>True if it has made the split, and still has the new shard's half.</summary>
+    public bool HasSplitOff(ShardId child) => _split is { IsOpen: true } split && split.Child == child;
+
     /// <summary>What a replica of the new group on this node is made of; null if this one does not have it, or not yet.</summary>
     public ShardHalf? OpenHalf(ShardId child) => HasHalfOf(child) ? new(_split!, _engine.OpenCheckpoint(), _engine.OpenReadView(), _level) : null;
 

@@ -30,6 +30,10 @@ internal sealed partial class Replica
     {
         if (!KeepsMap) { return; }
         ImmutableSortedSet<ReplicaId> standbys = [.. _raft.Membership.Learners.Where(replica => _standbys.Contains(replica) || before.IsVoter(replica))];
+
+        // The exception is a planned switch, which turns full members into learners of the standby region.
+        standbys = standbys.Except(standbys.Where(replica =>
+            _cluster!.Placements?.TraitsOf(PlaceOf(replica)).Standby == StandbyRole.Demoting));
         if (standbys.SetEquals(_standbys)) { return; }
         _standbys = standbys;
         if (standbys.IsEmpty)

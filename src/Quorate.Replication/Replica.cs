@@ -121,6 +121,7 @@ internal sealed partial class Replica
         }
 
         _steps = new(loop, this);
+        Gate = new(loop, this, _raft, _committed);
         _jobs = new(loop, this);
         _log = new(loop, _raft);
         _reports = new(loop, this, _raft, _machine, _check);
@@ -334,7 +335,7 @@ internal sealed partial class Replica
             return;
         }
 
-        _raft.Step(message);
+        if (message is not AppendEntries || !Gate.IsFull) { _raft.Step(message); }
         MarkDirty();
     }
 
@@ -345,6 +346,7 @@ internal sealed partial class Replica
             _raft.Tick();
             _isHeartbeatDue |= Now % Config.Raft.HeartbeatTicks == 0;
             _steps.Tick();
+            Gate.Tick();
             _proposals.Tick();
             _reads.Tick();
             if (_snapshots.TryEndCatchUp()) { ForgetLog(); } // The next flush may be far away.
@@ -404,7 +406,7 @@ internal sealed partial class Replica
 
             _isHeartbeatDue &= !hasSentHeartbeat;
             if (ready.PersistToken != 0) { Log.Open.Then(this, ready.PersistToken, ready.MessagesAfterPersist); }
-            foreach (LogEntry entry in ready.Committed) { _committed.Enqueue(entry); }
+            foreach (LogEntry entry in ready.Committed) { Gate.Enqueue(entry); }
             _reads.TakeReadStates(ready);
             _raft.ReleaseReady();
         }
@@ -444,7 +446,7 @@ internal sealed partial class Replica
     }
 
     /// <summary>True if committed entries wait to be applied.</summary>
-    public bool HasCommitted => _committed.Count > 0 && !IsHalted;
+    public bool HasCommitted => _committed.Count > 0 && !IsHalted && !Gate.IsClosed;
 
     public void MarkDirty()
     {

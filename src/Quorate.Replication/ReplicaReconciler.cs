@@ -108,7 +108,15 @@ internal sealed class ReplicaReconciler(NodeCore node)
     private bool HasBeginning(ShardId shard, ReplicaId self) => SplitFor(shard, self) is not { } split || node.Find(split.Parent)?.HasHalfOf(shard) == true;
 
     // Once most voters have it, who has lost the other group meanwhile learns like any that comes later.
-    private GroupSplit? SplitFor(ShardId shard, ReplicaId self) =>
+    private GroupSplit? SplitFor(ShardId shard, ReplicaId self) => StandbySplitFor(shard) ?? VoterSplitFor(shard, self);
+
+    // A standby member begins with the half too. If it waited for a snapshot, it would lack these slots meanwhile.
+    // The map forgets the initial voters later, and only a snapshot can then bring the membership.
+    private GroupSplit? StandbySplitFor(ShardId shard) =>
+        node.View.Standby != StandbyState.None && Find(shard)?.SplitInto(shard) is { Voters.IsEmpty: false } split
+        && node.Find(split.Parent)?.MayGiveHalfOf(shard) == true ? split : null;
+
+    private GroupSplit? VoterSplitFor(ShardId shard, ReplicaId self) =>
         Find(shard)?.SplitInto(shard) is { } split && split.Voters.Contains(new(self, node.Config.Node)) && (split.Stage == SplitStage.Begun || node.Find(split.Parent) is not null) ? split : null;
 
     // The map may have placed it elsewhere meanwhile.
@@ -145,7 +153,8 @@ internal sealed class ReplicaReconciler(NodeCore node)
         ImmutableArray<ReplicaPlace> voters =
             split?.Voters ?? (keyspace.SplitInto(shard) is null ? keyspace.VotersOf(shard) : []);
         bool isFirst = voters.Contains(new(self, node.Config.Node));
-        var descriptor = new ShardDescriptor(shard, keyspace.MachineOf(shard), isFirst ? voters : [])
+        if (!isFirst && split is null) { voters = []; }
+        var descriptor = new ShardDescriptor(shard, keyspace.MachineOf(shard), voters)
         {
             Slots = keyspace.FirstSlotsOf(shard),
         };

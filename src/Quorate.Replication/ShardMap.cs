@@ -37,9 +37,16 @@ public sealed record ShardMap(ShardId Keeper, KeyspaceList Keyspaces, PlacementT
     }
 
     /// <summary>The nodes that hold the shard, as far as the map has been told: first those that are to keep it.</summary>
-    public ImmutableArray<NodeId> HoldersOf(ShardId shard)
+    /// <param name="shard">The shard.</param>
+    /// <param name="withStandbys">True to include the non-voting replicas of standby members.</param>
+    public ImmutableArray<NodeId> HoldersOf(ShardId shard, bool withStandbys = false)
     {
-        if (Placements?.Find(shard) is not { } placed) { return Places(shard) ? [] : [.. Members.Select(static member => member.Node)]; }
+        if ((withStandbys ? Placements?.Find(shard) : Placements?.FindServing(shard)) is not { } placed)
+        {
+            return Places(shard) ? []
+                : [.. Members.Select(static member => member.Node).Where(node => withStandbys || !IsStandby(node))];
+        }
+
         ImmutableArray<Placement> members = placed.Members.IsEmpty ? placed.Wanted : placed.Members;
         return
         [
@@ -47,6 +54,9 @@ public sealed record ShardMap(ShardId Keeper, KeyspaceList Keyspaces, PlacementT
                 .ThenBy(member => placed.PartOf(member.Replica) is null or ReplicaPart.None).Select(static member => member.Node),
         ];
     }
+
+    /// <summary>True for a standby member.</summary>
+    public bool IsStandby(NodeId node) => Placements?.IsStandby(node) == true;
 
     /// <summary>True if the node is to have a replica of the shard. Among the holders it is only once its group has told of that: when the replica is filled.</summary>
     public bool Wants(NodeId node, ShardId shard) => WantedOf(shard) is { IsDefault: false } wanted && wanted.Any(placement => placement.Node == node && placement.Part != ReplicaPart.None);

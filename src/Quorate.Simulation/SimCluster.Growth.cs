@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.Raft;
 using Quorate.Replication;
@@ -26,6 +27,20 @@ public sealed partial class SimCluster
         // In the cluster's own group a replica has the number of its node.
         void Change(MembershipStep step, Func<ShardMap, bool> isDone) => AskUntil(isDone, within, core => core.ChangeMembership(
             ShardId.Cluster, new([.. joining.Select(node => (step, new ReplicaId(node.Id.Value)))], JointTransition.Auto, default), [.. joining.Select(static node => new ReplicaPlace(new(node.Id.Value), node.Id))]));
+    }
+
+    /// <summary>Adds all spares as learners, and waits until they are standby members.</summary>
+    internal void AddStandby(TimeSpan within)
+    {
+        ImmutableArray<ReplicaPlace> places =
+            [.. Nodes.Skip(Options.Nodes).Select(static node => new ReplicaPlace(new(node.Id.Value), node.Id))];
+        var change = new MembershipChange(
+            [.. places.Select(static place => (MembershipStep.AddLearner, place.Replica))], JointTransition.Auto,
+            default);
+        AskUntil(
+            map => map.Members.Length == Nodes.Length, within,
+            core => core.ChangeMembership(ShardId.Cluster, change, places));
+        RunUntil(c => places.All(place => c.LeaderOf(Keeper)?.Core?.Map.IsStandby(place.Node) == true), within);
     }
 
     // Whoever leads the cluster's own group is asked until its map is as it should be.

@@ -52,6 +52,9 @@ public sealed record SimOptions
     /// </summary>
     public int Joining { get; init; }
 
+    /// <summary>True if all spares are standby members. It needs <see cref="PlacesCopies"/>.</summary>
+    public bool HasStandby { get; init; }
+
     /// <summary>So many of them, the last ones, have an etcd service that behaves as if they held none of the data: others serve what their clients ask. Default: 0.</summary>
     public int Askers { get; init; }
 
@@ -272,6 +275,7 @@ public sealed record SimOptions
             {
                 Zone = ZoneOf(node),
                 Labels = LabelsOf(node),
+                StandsBy = HasStandby && node.Value > (ulong)Nodes,
                 Weight = AreAlike ? 50 : 50 + (10 * (long)(node.Value % 4)),
                 ReplaceAfter = 2_500,
                 VoteAfter = 1_500,

@@ -41,6 +41,7 @@ public sealed partial class DeployTests
             Assert.True(page.Contains("quorate_dynamodb_site_lag_seconds{", StringComparison.Ordinal), $"{created}");
         });
 
+        page += await StandbyPageAsync(cluster, http);
         string[] expressions = [.. await Expressions()];
         Assert.True(expressions.Length > 30, $"{expressions.Length} expressions were found");
         foreach (string expression in expressions)
@@ -62,6 +63,29 @@ public sealed partial class DeployTests
                 () => (told = Tool.Run(Tool.Find("kcat"), ["-b", broker, .. arguments], input)).ExitCode == 0,
                 detail: () => $"{told}");
         }
+    }
+
+    private static async Task<string> StandbyPageAsync(ClusterProcesses cluster, HttpClient http)
+    {
+        int[] ports = ServerProcess.FreePorts(3);
+        (string client, string peer) = ($"http://127.0.0.1:{ports[0]}", $"http://127.0.0.1:{ports[1]}");
+        DirectoryInfo directory = Directory.CreateTempSubdirectory("quorate-standby-");
+        string page = "";
+        using (var standby = new ServerProcess(
+            "standby", ports[0], ports[1], "start", "--name", "standby", "--data-dir", directory.FullName, "--standby",
+            "--join", cluster.Endpoints, "--listen-client-urls", client, "--advertise-client-urls", client,
+            "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--s3-listen", $"127.0.0.1:{ports[2]}"))
+        {
+            ServerProcess.StartAll([standby]);
+            await Eventually.HoldsAsync(async () =>
+            {
+                page = await http.GetStringAsync(new Uri($"{client}/metrics"), TestContext.Current.CancellationToken);
+                Assert.Contains("quorate_standby_lag_seconds", page, StringComparison.Ordinal);
+            });
+        }
+
+        directory.Delete(recursive: true);
+        return page;
     }
 
     // Goal: Prometheus takes the rules, and they fire when they should.

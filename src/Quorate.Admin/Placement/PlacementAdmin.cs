@@ -92,6 +92,11 @@ internal sealed class PlacementAdmin(ServedKeyspace served, ClusterRecords recor
             return EtcdErrors.NotEverywhere("draining and maintenance", FeatureLevel.Copies, _node.MemberLevels);
         }
 
+        if (mode == MemberMode.Leaving && _node.PlacementMap?.IsStandby(new(request.Id)) == true)
+        {
+            return EtcdErrors.CannotLeave("a standby member needs no drain; remove it with quorate member remove");
+        }
+
         if (mode == MemberMode.Leaving)
         {
             if (await _node.PlacementsAsync().ConfigureAwait(false) is not { } report)
@@ -151,6 +156,35 @@ internal sealed class PlacementAdmin(ServedKeyspace served, ClusterRecords recor
             : EtcdErrors.CannotMove(
                 "the shard's placement or the cluster's members changed during the request, and nothing was moved; "
                 + "check quorate cluster status, and try again");
+    }
+
+    public async ValueTask<EtcdResult> Switch(SwitchRequest request, EtcdCall call)
+    {
+        if (!served.IsDefault) { return EtcdErrors.OnlyInDefaultKeyspace; }
+        if (_node.Level < FeatureLevel.StandbyMembers)
+        {
+            return EtcdErrors.NotEverywhere("standby members", FeatureLevel.StandbyMembers, _node.MemberLevels);
+        }
+
+        EtcdError? denied = await served.RequireRoot(call, allowedOnLearner: false).ConfigureAwait(false);
+        if (denied is not null) { return denied; }
+        ReadResult read =
+            await _node.ReadAsync(_node.ClusterShard, ReadLevel.Linearizable, call.Stop).ConfigureAwait(false);
+        if (read.View is null) { return EtcdErrors.Of(read.Outcome); }
+        Dictionary<NodeId, string> names = NamesIn(read);
+        if (await _node.PlacementsAsync().ConfigureAwait(false) is not { } report)
+        {
+            return EtcdErrors.ClusterRecordsMove;
+        }
+
+        var to = new NodeId(request.To);
+        string? objection = SwitchRules.Objection(
+            report, to, _node.IsConnectedTo, node => names.GetValueOrDefault(node, $"{node.Value:x}"));
+        if (objection is not null) { return new EtcdError(GrpcStatus.FailedPrecondition, objection); }
+        Term term = served.BeginProposal();
+        return served.FailureOf(await _node.SwitchAsync(to).ConfigureAwait(false), term) is { } error
+            ? error
+            : EtcdResult.Of(new SwitchResponse { Header = served.ClusterHeader() });
     }
 
     // Ends the read.

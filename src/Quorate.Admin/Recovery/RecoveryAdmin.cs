@@ -49,6 +49,8 @@ internal sealed class RecoveryAdmin(ServedKeyspace served)
             LostSites = { plan.LostSites.Select(site => DescribeSite(site, plan)) },
             HealthyShards = plan.HealthyShards - volumes.Length,
             IsDone = plan.IsDone,
+            IsTakeover = plan.IsTakeover,
+            KeepsTransactions = plan.KeepsTransactions,
             IsBegun = !plan.GivenUp.IsEmpty && _driver.IsBegun(plan),
         });
     }

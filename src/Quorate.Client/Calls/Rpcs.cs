@@ -167,6 +167,10 @@ internal static class Rpcs
     public static Rpc<ShardMoveRequest, ShardMoveResponse> ShardMove { get; } =
         new("placementpb.Placements", "Move", ShardMoveResponse.Parser);
 
+    /// <summary>Begins a planned switch to the standby members.</summary>
+    public static Rpc<SwitchRequest, SwitchResponse> Switch { get; } =
+        new("placementpb.Placements", "Switch", SwitchResponse.Parser);
+
     /// <summary>Deletes a keyspace and all it holds.</summary>
     public static Rpc<KeyspaceDeleteRequest, KeyspaceResponse> KeyspaceDelete { get; } =
         new("keyspacepb.Keyspaces", "Delete", KeyspaceResponse.Parser);

@@ -172,7 +172,8 @@ internal sealed class KeyspaceDoors : IHttp2Server, IAsyncDisposable
 
     // For other members, which ask the next one otherwise: a call is sent on once.
     private KeyspaceDoor? FindShown(string? name) =>
-        Find(name, out _) is { } door && _options.Node.Shows(door.Service.Shard) && !door.Service.Served.IsLearner
+        Find(name, out _) is { } door && _options.Node.Shows(door.Service.Shard)
+        && !door.Service.Served.RefusesAsLearner
             ? door
             : null;
 

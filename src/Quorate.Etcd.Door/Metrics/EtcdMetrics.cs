@@ -92,6 +92,13 @@ internal sealed class EtcdMetrics
     // A loop that is busy is not waited for: then the page comes without them.
     private void WritePlacements(MetricsText page)
     {
+        if (_options.Node.StandbyLag is { } lag)
+        {
+            page.One(
+                "quorate_standby_lag_seconds", "gauge",
+                "This standby member has applied all writes that are older than this.", lag.TotalSeconds);
+        }
+
         Task<PlacementReport?> asking = _options.Node.PlacementsAsync().AsTask();
         if (!asking.Wait(Patience) || asking.Result is not { } report) { return; }
         PlacedGroup[] groups = [.. report.Groups()];

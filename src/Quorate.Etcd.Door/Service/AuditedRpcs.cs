@@ -40,6 +40,7 @@ internal static class AuditedRpcs
         ["/etcdserverpb.Cluster/MemberRemove"] = "member-remove",
         ["/placementpb.Placements/SetMode"] = "member-mode",
         ["/placementpb.Placements/Move"] = "shard-move",
+        ["/placementpb.Placements/Switch"] = "cluster-switch",
         ["/recoverypb.Recovery/Plan"] = "recover-plan",
         ["/recoverypb.Recovery/Step"] = "recover-step",
         ["/keyspacepb.Keyspaces/Split"] = "shard-split",

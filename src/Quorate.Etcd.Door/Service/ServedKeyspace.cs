@@ -87,6 +87,9 @@ internal sealed class ServedKeyspace
     public bool IsLearner =>
         Node.StatusOf(Node.ClusterShard == ShardId.First ? Shard : Node.ClusterShard) is { IsLearner: true };
 
+    /// <summary>True for a learner, as in etcd. A standby member instead passes requests on to the leaders.</summary>
+    public bool RefusesAsLearner => IsLearner && !Node.IsStandby();
+
     /// <summary>True if other members hold a shard, and serve it for this one.</summary>
     public bool IsWithOthers(ShardId shard) => Node.StatusOf(shard) is null && Node.SeemsElsewhere(shard);
 
@@ -110,7 +113,7 @@ internal sealed class ServedKeyspace
     {
         if (!call.RequireLeader && allowedOnLearner) { return null; }
         if (Node.StatusOf(Shard) is not { } status) { return null; }
-        if (!allowedOnLearner && IsLearner) { return EtcdErrors.NotSupportedForLearner; }
+        if (!allowedOnLearner && RefusesAsLearner) { return EtcdErrors.NotSupportedForLearner; }
         return call.RequireLeader && status.Leader.IsNone ? EtcdErrors.NoLeader : null;
     }
 

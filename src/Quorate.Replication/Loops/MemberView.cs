@@ -23,6 +23,9 @@ internal sealed record MemberView(GivenUpFile GivenUp, ImmutableSortedDictionary
     /// <inheritdoc cref="NodeCore.IsHeldBack"/>
     public bool IsHeldBack { get; init; }
 
+    /// <summary>What the member's <see cref="StandbyFile"/> says.</summary>
+    public StandbyState Standby { get; init; }
+
     /// <inheritdoc cref="NodeCore.DiskNearlyFull"/>
     public bool DiskNearlyFull { get; init; }
 

@@ -98,6 +98,18 @@ public sealed partial class ShardLoop
     /// <summary>Asks for <see cref="NodeCore.Reclaim"/> of a shard that may be on another loop.</summary>
     internal void Reclaim(ShardId shard) => Note(() => _member.Reclaim(shard));
 
+    /// <summary>The replica's <see cref="StandbyGate"/> waits until another shard has applied more.</summary>
+    internal void AwaitOthers(ShardId shard) => Note(() => _member.Standby.Await(shard));
+
+    /// <summary>A replica has applied more, which the gates of a standby member may wait for.</summary>
+    internal void ReopenGates()
+    {
+        if (View.Standby != StandbyState.None) { Note(_member.Standby.ReopenGates); }
+    }
+
+    /// <inheritdoc cref="NodeCore.Peek"/>
+    internal Replica? Peek(ShardId shard) => _member.Peek(shard);
+
     /// <inheritdoc cref="PlacementRunner.ReportLoadNow"/>
     internal void ReportLoadNow() => Note(() => _member.Runner?.ReportLoadNow());
 

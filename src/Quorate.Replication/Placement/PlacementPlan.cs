@@ -27,6 +27,7 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
         KeyspaceList? keyspaces = null)
     {
         ArgumentNullException.ThrowIfNull(table);
+        (table, nodes) = (table.Serving, nodes.RemoveAll(static node => node.Traits.IsStandby));
         bool isOutage = IsOutageOf(table, nodes);
         var draft = new PlanDraft(
             table, isOutage ? [.. nodes.Select(static node => node with { IsLost = false })] : nodes, limits,

@@ -30,6 +30,9 @@ public sealed record PlacedGroup(ShardPlacements Shard, ImmutableArray<NodeId> V
 /// <param name="Nodes">All members.</param>
 public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFacts> Nodes)
 {
+    /// <summary>The map; see <see cref="PlacementTable.Serving"/>.</summary>
+    public PlacementTable Table { get; init; } = Table.Serving;
+
     /// <summary>
     /// What is to be done next. Who leads the cluster's group does it; the others know the loads of all, too, and come to the same. Made by whoever asks for it, not by the node's loop: it
     /// is dear with thousands of groups.
@@ -89,7 +92,10 @@ public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFa
             var group = new PlacedGroup(
                 shard, [.. voters],
                 [.. shard.Wanted.Where(placement => placement.Part != ReplicaPart.None && !members.Contains(placement)).Select(static placement => placement.Node)],
-                [.. shard.Wanted.Where(static placement => placement.Part == ReplicaPart.None).Select(static placement => placement.Node)],
+                [
+                    .. shard.Wanted.Where(static one => one.Part == ReplicaPart.None).Select(static one => one.Node),
+                    .. voters.Where(voter => Table.IsStandby(voter) && shard.Wanted.All(one => one.Node != voter)),
+                ],
                 HasMajority: 2 * heard > voters.Length, IsShort: heard < (shard.Copies == 0 ? full : shard.Copies))
             {
                 WithoutLabel = shard.Label.Length == 0 ? [] : [.. members.Select(static member => member.Node)
@@ -171,7 +177,11 @@ public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFa
 
     private NodeLoad? CurrentLoadOf(NodeFacts member) => member.Load is not { } load ? null : load with
     {
-        Shards = [.. load.Shards.Where(held => MayHold(member.Node, Table.Find(held.Shard))).Select(held => held with { IsLeader = held.IsLeader && member.IsHeard })],
+        Shards =
+        [
+            .. load.Shards.Where(held => member.Traits.IsStandby || MayHold(member.Node, Table.Find(held.Shard)))
+                .Select(held => held with { IsLeader = held.IsLeader && member.IsHeard }),
+        ],
         Sent = member.IsHeard ? load.Sent : [],
     };
 

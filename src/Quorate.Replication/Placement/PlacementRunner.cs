@@ -60,6 +60,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         Describe(table);
         HandOver(table);
         if (!isLeading) { return; }
+        if (RegionSwitch.TryPropose(keeper!, table)) { return; }
         ShareVotes(keeper!, table, with: NodeId.None, without: NodeId.None);
         if (!IsPlanning) { return; }
         Plan(table, keeper!);
@@ -317,7 +318,8 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
 
         // Who lacks what all members hold gets it once its disk and its load allow that.
         int full = facts.Count(static member => member is { IsVoter: true, Mode: not MemberMode.Leaving });
-        bool hasChoice = node.Map.Placements!.IsChosen || node.Map.Placements.All.Any(shard => shard.Wanted.Length < full);
+        bool hasChoice = node.Map.Placements!.IsChosen
+            || node.Map.Placements.Serving.All.Any(shard => shard.Wanted.Length < full);
         return hasChoice ? unchecked((state * 31) + (ulong)_toldTick) : state;
     }
 }

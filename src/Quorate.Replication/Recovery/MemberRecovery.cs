@@ -67,6 +67,7 @@ internal sealed class MemberRecovery(NodeCore node)
         if (node.IsStopping) { return $"{self} is stopping"; }
         if (order.GiveUp.Contains(self)) { return $"{self} cannot give itself up"; }
         if (GiveUp(order.GiveUp) is { } refusal) { return refusal; }
+        if (order.Seals) { node.Standby.Seal(); }
         foreach (ShardId shard in order.Waive) { node.Find(shard)?.WaivePromises(); }
         foreach (ForcedElection election in order.Elections)
         {

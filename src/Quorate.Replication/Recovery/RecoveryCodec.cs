@@ -6,7 +6,7 @@ namespace Quorate.Replication;
 
 /// <summary>
 /// The bytes of surveys and orders: a format byte, and then the fields in the order in which they are written here. A
-/// list is a count and its items. Neither is ever stored.
+/// list is a count and its items. Neither is ever stored. Only those of standby members have their last field.
 /// </summary>
 internal static class RecoveryCodec
 {
@@ -33,6 +33,7 @@ internal static class RecoveryCodec
         HostRecords.WritePlaces(writer, survey.Heirs);
         WriteList(writer, survey.Map, Write);
         WriteList(writer, survey.Replicas, Write);
+        if (survey.Standby != StandbyState.None) { writer.U8((byte)survey.Standby); }
         return writer.ToArray();
     }
 
@@ -50,6 +51,7 @@ internal static class RecoveryCodec
             Heirs = ReadPlaces(ref reader),
             Map = ReadList(ref reader, ReadShard),
             Replicas = ReadList(ref reader, ReadReplica),
+            Standby = reader.Remaining > 0 ? (StandbyState)reader.Count((int)StandbyState.Sealed) : StandbyState.None,
         };
         bool isValid = survey.Replicas.All(replica =>
             replica.Place.Node == survey.Member && replica.Term.Value < MaxTerm && !replica.Memberships.IsEmpty);
@@ -66,6 +68,7 @@ internal static class RecoveryCodec
         WriteList(writer, order.Elections, Write);
         WriteList(writer, order.Reinstate, Write);
         Write(writer, order.Expel);
+        if (order.Seals) { writer.Bool(true); }
         return writer.ToArray();
     }
 
@@ -80,6 +83,7 @@ internal static class RecoveryCodec
             Elections = ReadList(ref reader, ReadElection),
             Reinstate = ReadList(ref reader, ReadReinstate),
             Expel = ReadNodes(ref reader),
+            Seals = reader.Remaining > 0 && reader.Bool(),
         };
         return reader.AtEnd && !order.GiveUp.Contains(NodeId.None) && order.Elections.All(IsValid) ? order : null;
     }

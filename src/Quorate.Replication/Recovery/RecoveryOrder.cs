@@ -10,6 +10,9 @@ public sealed record RecoveryOrder(NodeId Member)
     /// <summary>The members that it is to record as given up.</summary>
     internal ImmutableArray<NodeId> GiveUp { get; init; } = [];
 
+    /// <summary>True if this standby member is to drop the entries that it has not applied.</summary>
+    internal bool Seals { get; init; }
+
     /// <summary>The shards whose replicas are to stop waiting for what only lost replicas knew.</summary>
     internal ImmutableArray<ShardId> Waive { get; init; } = [];
 

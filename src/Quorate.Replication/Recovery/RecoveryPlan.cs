@@ -62,6 +62,12 @@ public sealed record RecoveryPlan
     /// <summary>The sites without a surviving replica that other sites of their keyspace can fill again.</summary>
     public ImmutableArray<ShardRecovery> LostSites { get; init; } = [];
 
+    /// <summary>True if all survivors are standby members, which then become the full members.</summary>
+    public bool IsTakeover { get; init; }
+
+    /// <summary>True if the takeover leaves no transaction half applied.</summary>
+    public bool KeepsTransactions { get; init; }
+
     /// <summary>The number of the other shards.</summary>
     public int HealthyShards { get; init; }
 

@@ -11,6 +11,7 @@ internal sealed class RecoveryPlanner
     private readonly SortedSet<NodeId> _survivors;
     private readonly SortedDictionary<ShardId, SurvivingShard> _shards = [];
     private readonly SurvivingShard _keeper;
+    private readonly bool _isTakeover;
     private readonly SortedSet<NodeId> _members;
     private readonly SurvivingShard[] _lostSites;
     private readonly List<(NodeId Member, ShardId Shard)> _waivers = [];
@@ -21,6 +22,7 @@ internal sealed class RecoveryPlanner
     {
         _surveys = surveys;
         _request = request;
+        _isTakeover = surveys.All(static survey => survey.Standby != StandbyState.None);
         _survivors = [.. surveys.Select(static survey => survey.Member)];
         RecoverySurvey newest = surveys.MaxBy(static survey => (survey.Keeper == ShardId.Cluster, survey.MapApplied))!;
         ILookup<ShardId, ReplicaSurvey> replicas =
@@ -34,7 +36,17 @@ internal sealed class RecoveryPlanner
 
         foreach (MappedShard shard in map)
         {
-            _shards[shard.Shard] = new(shard, replicas[shard.Shard].Where(replica => !IsDropped(shard, replica)));
+            _shards[shard.Shard] = new(shard, replicas[shard.Shard].Where(replica => !IsDropped(shard, replica)))
+            {
+                IsTakeover = _isTakeover,
+            };
+        }
+
+        // The old shard still has these slots. It rejects the split, because its voters change.
+        foreach (MappedShard shard in _isTakeover ? map : [])
+        {
+            bool isUnborn = shard.Parent != default && shard.MembersAt == LogIndex.Zero && !replicas[shard.Shard].Any();
+            if (isUnborn) { _shards.Remove(shard.Shard); }
         }
 
         _keeper = _shards[newest.Keeper == ShardId.Cluster ? ShardId.Cluster : ShardId.First];
@@ -77,6 +89,8 @@ internal sealed class RecoveryPlanner
             Shards = [.. broken.Select(static shard => shard.Describe())],
             LostSites = [.. _lostSites.Select(static site => site.Describe())],
             HealthyShards = _shards.Count - broken.Length,
+            IsTakeover = _isTakeover,
+            KeepsTransactions = _surveys.All(static survey => survey.Standby == StandbyState.Consistent),
         };
         bool isInterrupted = recorded.Overlaps(givenUp);
         if (_request is null && broken.Length == 0 && !isInterrupted) { return plan with { IsDone = true }; }
@@ -160,6 +174,16 @@ internal sealed class RecoveryPlanner
         if (fences.Length > 0)
         {
             return plan with { Orders = [.. fences], Waiting = "the survivors record the given-up members" };
+        }
+
+        RecoveryOrder[] seals =
+        [
+            .. _surveys.Where(survey => _isTakeover && survey.Standby != StandbyState.Sealed)
+                .Select(static survey => new RecoveryOrder(survey.Member) { Seals = true }),
+        ];
+        if (seals.Length > 0)
+        {
+            return plan with { Orders = [.. seals], Waiting = "the standby members drop incomplete transactions" };
         }
 
         if ((RecoverRecords() ?? RecoverShards()) is { } waiting)

@@ -32,6 +32,9 @@ public sealed record RecoverySurvey(NodeId Member)
     /// <summary>Its replicas.</summary>
     internal ImmutableArray<ReplicaSurvey> Replicas { get; init; } = [];
 
+    /// <summary>Its state as a standby member.</summary>
+    internal StandbyState Standby { get; init; }
+
     /// <summary>Reads what <see cref="Encode"/> wrote; null if the bytes are anything else.</summary>
     public static RecoverySurvey? Decode(ReadOnlySpan<byte> bytes) => RecoveryCodec.DecodeSurvey(bytes);
 
@@ -48,6 +51,7 @@ public sealed record RecoverySurvey(NodeId Member)
         return new(node.Config.Node)
         {
             Hears = hears,
+            Standby = node.Standby.Survey(),
             GivenUp = [.. node.GivenUpMembers],
             Keeper = map.Keeper,
             MapApplied = node.FindAny(map.Keeper)?.Applied ?? LogIndex.Zero,

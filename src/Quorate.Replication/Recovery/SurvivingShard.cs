@@ -45,6 +45,9 @@ internal sealed class SurvivingShard
     /// <summary>True if an initial voter on a survivor is yet to be created, so that no verdict is possible.</summary>
     public bool IsBeingCreated { get; set; }
 
+    /// <inheritdoc cref="RecoveryPlan.IsTakeover"/>
+    public bool IsTakeover { get; init; }
+
     /// <summary>The nodes of all replicas that belong to the group, now or later in the best log.</summary>
     public IEnumerable<NodeId> Nodes =>
         (Best?.Places ?? []).Select(static place => place.Node).Where(static node => node != NodeId.None);
@@ -61,13 +64,17 @@ internal sealed class SurvivingShard
     public ImmutableArray<ReplicaSurvey> Electorate =>
         [.. _logs.Where(replica => replica == Best || Best!.Memberships.Any(known => known.Contains(replica.Id)))];
 
-    /// <summary>The voters after a forced change: the surviving voters, or else the best learner.</summary>
+    /// <summary>
+    /// The voters after a forced change: the surviving voters, or else the best learner. A takeover gives all standby
+    /// members a vote in the cluster group. The map then does the same for the other shards.
+    /// </summary>
     public ImmutableArray<ReplicaPlace> NewVoters
     {
         get
         {
             Membership last = Best!.Memberships[^1];
-            ReplicaSurvey[] voters = [.. _logs.Where(replica => last.IsVoter(replica.Id))];
+            bool allVote = IsTakeover && Shard == ShardId.Cluster;
+            ReplicaSurvey[] voters = [.. _logs.Where(one => allVote ? last.Contains(one.Id) : last.IsVoter(one.Id))];
             if (voters.Length == 0) { voters = [_logs.FirstOrDefault(replica => last.Contains(replica.Id), Best)]; }
             return [.. voters.Select(static voter => voter.Place)];
         }
@@ -89,7 +96,9 @@ internal sealed class SurvivingShard
         {
             Source = Best.Place.Node,
             Voters = now.All.Count(now.IsVoter),
-            SurvivingVoters = _logs.Count(replica => now.IsVoter(replica.Id)),
+            SurvivingVoters = IsTakeover
+                ? Math.Min(_logs.Length, now.All.Count(now.IsVoter))
+                : _logs.Count(replica => now.IsVoter(replica.Id)),
             LastIndex = Best.Last.Index,
             Commit = Best.Commit,
             LastWriteUnixMilliseconds = Best.LastStamp.UnixMilliseconds,

@@ -72,11 +72,11 @@ internal static class ClusterJoin
     /// <summary>Sees to it that this member gets its vote, if it has joined in this way.</summary>
     public static async Task PromoteAsync(ServerSettings settings, NodeRuntime node, INodeLog log, CancellationToken stop)
     {
-        if (settings.Join.IsEmpty) { return; }
+        if (settings.Join.IsEmpty || settings.Standby) { return; }
 
         // A new replica of the cluster's records first replays memberships from before this member joined.
         while (OwnStatus(node) is null) { await Task.Delay(Poll, stop); }
-        if (!IsLearner(node)) { return; }
+        if (!IsLearner(node) || node.IsStandby()) { return; } // A planned switch has made it a standby member.
         using RpcClient client = Connect(settings);
         long said = Stopwatch.GetTimestamp(); // Mostly it is in sync in a moment.
         while (IsLearner(node))

@@ -172,6 +172,7 @@ internal static class ServerHost
             {
                 Zone = settings.Zone,
                 Labels = settings.Labels,
+                StandsBy = settings.Standby,
                 Weight = settings.MemberWeight,
                 ReplaceAfter = (long)settings.ReplaceAfter.TotalMilliseconds,
                 MoveBytesPerSecond = settings.MoveBytesPerSecond,

@@ -13,6 +13,12 @@ internal static class ClusterRules
                 + "Use the first to join a running cluster, or the second to found one.";
         }
 
+        if (settings.Standby && settings.Join.IsEmpty)
+        {
+            yield return $"{settings.Written(SettingKeys.Standby)} needs --join, because a standby member joins a "
+                + "running cluster. Add --join with the client URL of a member.";
+        }
+
         foreach (string problem in StatefulSetProblems(settings)) { yield return problem; }
         foreach (IGrouping<string, InitialMember> same in settings.InitialCluster.GroupBy(m => m.PeerUrl.Text).Where(g => g.Count() > 1))
         {

@@ -95,6 +95,9 @@ internal sealed record ServerSettings
     /// <summary>Where this member stands.</summary>
     public string Zone { get; init; } = "";
 
+    /// <summary>True if it joins as a standby member.</summary>
+    public bool Standby { get; init; }
+
     /// <summary>The labels of this member.</summary>
     public MemberLabels Labels { get; init; }
 

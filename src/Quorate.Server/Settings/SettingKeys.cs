@@ -181,6 +181,11 @@ internal static class SettingKeys
         "zone", "region/rack", "none",
         "The failure domain of this member, with any number of levels. Replicas are spread across zones.");
 
+    public static readonly SettingKey Standby = new(
+        "standby", "bool", "false",
+        "With `--join`, join as a standby member, which holds a non-voting replica of every shard. The setting has no "
+        + "effect once a switch or a recovery has made the member a full member.");
+
     public static readonly SettingKey Labels = new(
         "labels", "labels", "none",
         "Comma-separated labels of this member, such as `fast,ssd`. A keyspace that is tied to a label is placed on "
@@ -597,7 +602,7 @@ internal static class SettingKeys
             "Cluster",
             ListenPeerUrls, AdvertisePeerUrls, InitialCluster, InitialClusterToken, InitialClusterState, Join,
             StatefulSetReplicas, StatefulSetFormerReplicas, HeartbeatInterval, ElectionTimeout),
-        new("Replica placement", Zone, Labels, MemberWeight, ReplaceAfter, MoveBytesPerSecond),
+        new("Replica placement", Zone, Standby, Labels, MemberWeight, ReplaceAfter, MoveBytesPerSecond),
         new("Backups", BackupLocations, BackupKeyFile, BackupKeyCommand),
         new("Processors", Loops),
         new("Memory", BlockCacheBytes, KeyCacheBytes, RequestMemoryBytes, MemTableBytes),

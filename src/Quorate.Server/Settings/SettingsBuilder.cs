@@ -136,6 +136,7 @@ internal sealed class SettingsBuilder
             ConfirmIdentity = _read.Text(SettingKeys.ConfirmIdentity, ""),
             ForceNewCluster = _read.Switch(SettingKeys.ForceNewCluster, plain.ForceNewCluster),
             Zone = _read.Text(SettingKeys.Zone, ""),
+            Standby = _read.Switch(SettingKeys.Standby, plain.Standby),
             Labels = new(_read.CheckedList(
                 SettingKeys.Labels, "",
                 static label => MemberLabels.IsLabel(label) ? null : $"but {MemberLabels.Form}.")),

@@ -94,7 +94,10 @@ internal sealed class SimDoorNode(SimCluster cluster, SimNode node, Prng random)
     public bool Shows(ShardId shard) => node.Core?.Shows(shard) == true;
 
     /// <inheritdoc/>
-    public IReadOnlyList<NodeId> HoldersOf(ShardId shard) => node.Core?.Map.HoldersOf(shard) ?? [];
+    public IReadOnlyList<NodeId> HoldersOf(ShardId shard) => node.Core?.HoldersOf(shard) ?? [];
+
+    /// <inheritdoc/>
+    public PlacementTable? PlacementMap => cluster.Options.HasStandby ? node.Core?.Map.Placements : null;
 
     /// <inheritdoc/>
     public INodeVolumes Volumes => node.Core!.Volumes;

@@ -95,10 +95,14 @@ internal sealed class SimNodeClient : INodeClient
     public ShardId ClusterShard => _node.Core?.Map.Keeper ?? ShardId.First;
 
     /// <inheritdoc/>
-    public bool Shows(ShardId shard) => _node.Core!.Shows(shard) && _node.Index < _cluster.Options.Nodes - _cluster.Options.Askers;
+    public bool Shows(ShardId shard) => _node.Core!.Shows(shard)
+        && (_cluster.Options.HasStandby || _node.Index < _cluster.Options.Nodes - _cluster.Options.Askers);
 
     /// <inheritdoc/>
-    public IReadOnlyList<NodeId> HoldersOf(ShardId shard) => _node.Core?.Map.HoldersOf(shard) ?? [];
+    public PlacementTable? PlacementMap => _cluster.Options.HasStandby ? _node.Core?.Map.Placements : null;
+
+    /// <inheritdoc/>
+    public IReadOnlyList<NodeId> HoldersOf(ShardId shard) => _node.Core?.HoldersOf(shard) ?? [];
 
     /// <inheritdoc/>
     public void Reclaim(ShardId shard)

@@ -28,6 +28,9 @@ public sealed record QuorumLoss : SimFault
     /// </summary>
     public bool LosesWrites { get; init; }
 
+    /// <summary>With a standby region, the bank whose transfers must be whole after the takeover.</summary>
+    internal BankWorkload? Bank { get; init; }
+
     /// <inheritdoc/>
     public override ImmutableArray<string> Rows => ["O8"];
 
@@ -58,6 +61,7 @@ public sealed record QuorumLoss : SimFault
     internal override void Finish(SimCluster cluster)
     {
         if (_operator is null) { return; }
+        if (!cluster.Recovery!.MayTearTransactions) { Bank?.CheckState(cluster, cluster, "after the takeover", 0); }
         NodeCore leader = cluster.LeaderOf(cluster.Keeper)!.Core!;
         using IReadView view = leader.OpenLocalView(cluster.Keeper)!;
         foreach (SimNode node in cluster.Nodes.Where(node => leader.GivenUpMembers.Contains(node.Id)))
@@ -75,7 +79,7 @@ public sealed record QuorumLoss : SimFault
         List<SimNode> left = [.. members.Select(member => cluster.Nodes[(int)member.Node.Value - 1])];
         int count = 1 + random.Below(Math.Max(1, left.Count - 2));
         while (left.Count > count) { left.RemoveAt(random.Below(left.Count)); }
-        SimNode[] survivors = [.. left];
+        SimNode[] survivors = cluster.Options.HasStandby ? [.. cluster.Nodes.Skip(cluster.Options.Nodes)] : [.. left];
 
         // Each link is cut at its own time, so the survivors lag differently, and differently in each shard.
         long lag = LosesWrites ? AnySpan(random, 10_000, TimeSpan.FromSeconds(2)) : 0;
@@ -101,7 +105,8 @@ public sealed record QuorumLoss : SimFault
         if (survivors.Length == 0 || survivors.Any(static node => node.Core?.IsStopping != false)) { return false; }
         RecoverySurvey[] surveys = [.. survivors.Select(static node => node.Core!.Survey() with { Hears = [] })];
         var plan = RecoveryPlan.Make(surveys);
-        return !plan.IsDone && plan.Objection is null &&
+        return !plan.IsDone && plan.Objection is null && plan.KeepsTransactions == cluster.Options.HasStandby &&
+            (!cluster.Options.HasStandby || plan.Shards.All(static shard => !shard.IsLost)) &&
             RecoveryPlan.Make(surveys, new(plan.GivenUp) { StartsEmpty = true }).Objection is null &&
             surveys.Any(survey => cluster.Shards.All(shard => survey.Map.Any(known => known.Shard == shard))) &&
             (LosesWrites || cluster.Recovery!.HoldEverything(survivors));

@@ -46,6 +46,7 @@ internal sealed class RecoveryOperator(SimCluster cluster, Prng random, SimNode[
     {
         if (random.Chance(1, 20)) { _request = null; }
         var plan = RecoveryPlan.Make(surveys, _request);
+        cluster.Recovery?.Surveyed(surveys);
         State = plan.Objection ?? plan.Waiting ?? "";
         cluster.Note(-1, $"recovery: {State}; {string.Join(' ', plan.Shards)}");
         if (plan.Objection is not null)

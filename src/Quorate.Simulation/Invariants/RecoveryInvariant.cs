@@ -19,6 +19,13 @@ internal sealed class RecoveryInvariant(SimCluster cluster, bool losesWrites)
     /// <summary>True once acknowledged writes may have been lost.</summary>
     public bool HasLostWrites => _isLost && losesWrites;
 
+    /// <summary>True if a standby member has reported before its takeover that it is still catching up.</summary>
+    public bool MayTearTransactions { get; private set; }
+
+    /// <summary>The operator has surveyed the survivors.</summary>
+    public void Surveyed(List<RecoverySurvey> surveys) =>
+        MayTearTransactions |= surveys.Exists(static survey => survey.Standby == StandbyState.CatchingUp);
+
     /// <summary>A replica's log has advanced.</summary>
     public void Progressed(int node, ShardId shard, LogIndex durable, LogIndex commit)
     {
@@ -61,6 +68,11 @@ internal sealed class RecoveryInvariant(SimCluster cluster, bool losesWrites)
         {
             case "replica-removed" or "replica-left" or "keyspace-deleted":
                 _replicas.Remove((node, change.Shard));
+                break;
+            case "entries-dropped":
+                LogIndex applied = cluster.Nodes[node].Core!.StatusOf(change.Shard)!.Applied;
+                _replicas[(node, change.Shard)] = (applied, applied);
+                cluster.Wire.EntriesDropped(change.Shard);
                 break;
             case "shard-forced" when losesWrites:
                 LogIndex kept = KeptOf(change.Shard);

@@ -52,6 +52,15 @@ internal sealed class WireInvariant(SimCluster cluster)
         _entries.Clear();
     }
 
+    /// <summary>A standby member has dropped entries that it had acknowledged to a lost leader.</summary>
+    public void EntriesDropped(ShardId shard)
+    {
+        foreach ((ShardId Shard, ReplicaId, ulong) replica in _promises.Keys.ToArray())
+        {
+            if (replica.Shard == shard) { _promises[replica] = _promises[replica] with { Index = LogIndex.Zero }; }
+        }
+    }
+
     private void Said(RaftMessage message, ulong directory)
     {
         switch (message)

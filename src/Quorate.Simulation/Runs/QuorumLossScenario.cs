@@ -25,7 +25,11 @@ internal static class QuorumLossScenario
         return Plan(seed, Scenarios.All.Single(scenario => scenario.Name == name).Plan);
     }
 
-    /// <summary>The same for one given scenario.</summary>
+    /// <summary>A server's wait after a start, plus the time that a connection needs to return.</summary>
+    public static long StartWaitTicks(SimOptions options) =>
+        (5L * options.Raft.ElectionTicks) + (ReconnectMilliseconds / options.TickMilliseconds);
+
+    /// <summary>The plan of a quorum loss in one given scenario.</summary>
     public static SimPlan Plan(ulong seed, Func<ulong, SimPlan> scenario, bool mayLoseWrites = true)
     {
         var random = new Prng(seed ^ 0x9105E);
@@ -47,8 +51,7 @@ internal static class QuorumLossScenario
             Options = plan.Options with
             {
                 Nodes = Math.Max(3, plan.Options.Nodes),
-                StartWaitTicks = (5L * plan.Options.Raft.ElectionTicks)
-                    + (ReconnectMilliseconds / plan.Options.TickMilliseconds),
+                StartWaitTicks = StartWaitTicks(plan.Options),
             },
             Workloads = losesWrites ? tolerant : plan.Workloads,
             Faults = [new QuorumLoss { Before = before, LosesWrites = losesWrites }],

@@ -69,6 +69,7 @@ public static class SimRun
         if (plan.Options.Keyspaces > 0) { cluster.CreateKeyspaces(plan.SetUpWithin); }
         if (!plan.Options.Layout.IsEmpty) { cluster.CreateLayout(plan.SetUpWithin); }
         if (plan.Options.Joining > 0) { cluster.Grow(plan.SetUpWithin); }
+        if (plan.Options.HasStandby) { cluster.AddStandby(plan.SetUpWithin); }
         cluster.Run(plan.Span, plan.Workloads, [.. plan.Faults, Comparison(plan.Span)]);
         acknowledged = plan.Workloads.Sum(workload => workload.History.Operations.Count(asked => asked.Outcome == HistoryOutcome.Ok));
         cluster.Note(-1, $"faults end; all is healed");

@@ -107,7 +107,8 @@ internal sealed record BankWorkload : TransactionWorkload, ISimLedger
         session.Commit(request, answer =>
         {
             long sum = answer.Results.Sum(static part => part.Sum(Number));
-            session.Cluster.Demand(sum == 0, SimCheck.Histories, $"the accounts have a sum of {sum}");
+            bool isRight = sum == 0 || session.Cluster.Recovery is { MayTearTransactions: true };
+            session.Cluster.Demand(isRight, SimCheck.Histories, $"the accounts have a sum of {sum}");
             session.End(operation, answer.Fate);
         });
     }

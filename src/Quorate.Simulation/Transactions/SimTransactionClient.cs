@@ -25,7 +25,8 @@ internal sealed class SimTransactionClient(SimCluster cluster, Prng random, long
 
     private void Send(SimTransaction request, Action<SimCommit> done)
     {
-        SimNode node = cluster.Nodes[random.Below(cluster.Options.Nodes)];
+        int members = cluster.Options.HasStandby ? cluster.Nodes.Length : cluster.Options.Nodes;
+        SimNode node = cluster.Nodes[random.Below(members)];
         if (node.Core is null)
         {
             cluster.After(Delay(), () => done(new(CommitFate.Refused)));

@@ -28,7 +28,8 @@ internal sealed class TransactionInvariant(SimCluster cluster)
         ShardId shard, IStateMachine machine, (LogIndex Index, int Position) at, ReadOnlySpan<byte> payload,
         ByteWriter replies, int start)
     {
-        if (!Is(payload)) { return; }
+        // It cannot follow logs that have lost their ends. The bank's final check judges those runs.
+        if (!Is(payload) || cluster.Recovery is { HasLostWrites: true }) { return; }
         Demand(machine.Transactions!.Counts.Mismatches == 0, shard, "a part gave other results than its trial run");
         (LogIndex index, int position) = _applied.GetValueOrDefault(shard);
         if (at.Index < index || (at.Index == index && at.Position <= position)) { return; }

@@ -234,10 +234,17 @@ public sealed class ClusterMachine(Catalog? catalog = null) : IStateMachine, ICl
     public MemberVerdict? JudgeMembers(ReadOnlySpan<byte> command, ImmutableArray<MemberFact> members, NodeId fresh, IStoreReader store)
     {
         if (!KvCommand.TryDecode(KvCommand.Unwrap(command, out _).ToArray(), out KvCommand? decoded)) { return null; }
+
+        // Standby members do not count toward the maximum number of learners.
+        if (decoded is KvCommand.MemberAdd && Placements is { } table)
+        {
+            members = members.RemoveAll(member => table.IsStandby(member.Node));
+        }
+
         MemberVerdict? verdict = MemberJudge.Judge(decoded, KvRefusal.None, members, fresh, store);
         if (verdict is not { Steps.IsEmpty: false } || decoded is not KvCommand.MemberRemove remove) { return verdict; }
         var node = new NodeId(remove.Id);
-        KvRefusal refusal = RemovalRules.Against(node, Keyspaces, Placements, members);
+        KvRefusal refusal = RemovalRules.Against(node, Keyspaces, Placements?.Serving, members);
         return refusal == KvRefusal.None ? verdict : MemberJudge.Judge(decoded, refusal, members, fresh, store);
     }
 

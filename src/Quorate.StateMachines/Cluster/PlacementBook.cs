@@ -62,7 +62,9 @@ internal sealed class PlacementBook
                 if (cluster.Begins) { Begin(cluster.All, keyspaces, at, store); }
                 break;
             case PlacementChange.Cluster cluster:
+                ImmutableArray<Placement> before = _cluster;
                 Follow(cluster.All, at, store);
+                Assign(StandbyRoles.After(Table!, before, _cluster), at, store);
                 ResizeVolumes(keyspaces.All.Concat(keyspaces.Restoring), store);
                 break;
             case PlacementChange.Place place when Table?.Find(place.Shard) is { } shard && MayChange(shard, place):
@@ -95,6 +97,7 @@ internal sealed class PlacementBook
                 // Whoever leads the group later knows what is wanted, too: it does not take back who is dropped here. Placements.md.
                 ImmutableArray<Placement> listed = [.. shard.Wanted.Where(placement => placement.Part != ReplicaPart.None || report.Members.Any(member => member.Replica == placement.Replica))];
                 ImmutableArray<Placement> kept = listed.Length < shard.Wanted.Length ? WithCalledBack(listed, report.Members, shard.Copies) : listed;
+                kept = WithStandbys(kept, store);
                 Write(shard with { Wanted = kept, WantedAt = kept == listed ? shard.WantedAt : at, Members = report.Members, MembersAt = report.At }, store);
                 break;
             case PlacementChange.Reinstate found when Table?.Find(found.Shard) is { } shard:
@@ -103,6 +106,13 @@ internal sealed class PlacementBook
             case PlacementChange.SkipIds when Table is not null:
                 _next += SkippedIds;
                 WriteCluster(store);
+                Assign(StandbyRoles.WithoutSwitch(Table), at, store); // A recovery calls a planned switch off.
+                break;
+            case PlacementChange.StandBy learner when Table is not null:
+                Assign(StandbyRoles.Enroll(Table, _cluster, learner.Node), at, store);
+                break;
+            case PlacementChange.Switch planned when Table is not null:
+                Assign(StandbyRoles.Switch(Table, _cluster, planned.To), at, store);
                 break;
             default: break;
         }
@@ -246,6 +256,7 @@ internal sealed class PlacementBook
                     wanted = With(wanted, member.Node, member.Part, store);
                 }
 
+                wanted = WithStandbys(wanted, store);
                 string label = own == 0 ? "" : Table.LabelOf(keyspace);
                 Write(new(shard, wanted, at, [], LogIndex.Zero) { Copies = own, Label = label }, store);
                 WriteCluster(store);
@@ -294,6 +305,19 @@ internal sealed class PlacementBook
 
         WriteCluster(store);
     }
+
+    private void Assign(MemberTraits[] members, LogIndex at, IStoreWriter store)
+    {
+        if (members.Length == 0) { return; }
+        foreach (MemberTraits member in members) { Know(member, store); }
+        foreach (ShardPlacements shard in Table!.All) { Want(shard, WithStandbys(shard.Wanted, store), at, store); }
+        WriteCluster(store);
+    }
+
+    // A standby member has a replica of every shard. One that votes there after a recovery keeps its vote.
+    private ImmutableArray<Placement> WithStandbys(ImmutableArray<Placement> wanted, IStoreReader store) =>
+        Table!.StandbyMembers.Where(member => !wanted.Any(one => one.Node == member && one.Part != ReplicaPart.None))
+            .Aggregate(wanted, (all, member) => With(all, member, ReplicaPart.Learner, store));
 
     private bool IsLeaving(NodeId node) => Table!.TraitsOf(node).Mode == MemberMode.Leaving;
 

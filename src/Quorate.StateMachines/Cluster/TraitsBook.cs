@@ -5,12 +5,16 @@ using Quorate.Core;
 namespace Quorate.StateMachines.Cluster;
 
 /// <summary>What the map knows of members: kind u8 (0x14) | node u64, big-endian; format u8 (1) | zone text | weight varuint | mode u8 | end of a maintenance varuint.</summary>
-/// <remarks>A member with labels has format 2, which appends them as one text, separated by commas.</remarks>
+/// <remarks>
+/// A member with labels has format 2, which appends them as one text, separated by commas. A member with a
+/// <see cref="StandbyRole"/> has format 3, which appends that to format 2 as u8.
+/// </remarks>
 internal static class TraitsBook
 {
     private const byte Kind = 0x14;
     private const byte Format = 1;
     private const byte FormatWithLabels = 2;
+    private const byte FormatWithRole = 3;
 
     /// <summary>Reads all.</summary>
     public static ImmutableSortedDictionary<NodeId, MemberTraits> ReadAll(IStoreReader store)
@@ -22,9 +26,10 @@ internal static class TraitsBook
             var reader = new ByteReader(cursor.Value);
             byte format = reader.U8();
             var traits = new MemberTraits(new(BinaryPrimitives.ReadUInt64BigEndian(cursor.Key[1..])), reader.Text(), (long)reader.VarUInt()) { Mode = (MemberMode)reader.U8(), Until = (long)reader.VarUInt() };
-            if (format == FormatWithLabels) { traits = traits with { Labels = MemberLabels.Parse(reader.Text()) }; }
+            if (format >= FormatWithLabels) { traits = traits with { Labels = MemberLabels.Parse(reader.Text()) }; }
+            if (format == FormatWithRole) { traits = traits with { Standby = (StandbyRole)reader.U8() }; }
             Invariant.Holds(
-                reader.AtEnd && format is Format or FormatWithLabels,
+                reader.AtEnd && format is >= Format and <= FormatWithRole,
                 $"what is known of {traits.Node} has {cursor.Value.Length} bytes, format {format}");
             all.Add(traits.Node, traits);
         }
@@ -36,12 +41,15 @@ internal static class TraitsBook
     public static void Write(MemberTraits traits, IStoreWriter store)
     {
         var value = new ByteWriter(32);
-        value.U8(traits.Labels.IsEmpty ? Format : FormatWithLabels);
+        byte format = traits.Standby != StandbyRole.None ? FormatWithRole
+            : traits.Labels.IsEmpty ? Format : FormatWithLabels;
+        value.U8(format);
         value.Text(traits.Zone);
         value.VarUInt((ulong)traits.Weight);
         value.U8((byte)traits.Mode);
         value.VarUInt((ulong)traits.Until);
-        if (!traits.Labels.IsEmpty) { value.Text(traits.Labels.ToString()); }
+        if (format >= FormatWithLabels) { value.Text(traits.Labels.ToString()); }
+        if (format == FormatWithRole) { value.U8((byte)traits.Standby); }
         store.Put(KeyOf(traits.Node), value.Written);
     }
 

@@ -121,6 +121,10 @@ public sealed class TransactionBook : IShardTransactions
     };
 
     /// <inheritdoc/>
+    public bool IsInTurn(ReadOnlySpan<byte> command, IStoreReader store, IOtherShards others) =>
+        StepOrder.IsInTurn(Decode(command), store, others);
+
+    /// <inheritdoc/>
     public void NoteWrite(LogIndex entry, IStoreWriter store)
     {
         _head = _head with

@@ -7,7 +7,7 @@ using Quorate.Recovery;
 
 namespace Quorate.Placements;
 
-/// <summary><c>quorate cluster status|plan</c>.</summary>
+/// <summary><c>quorate cluster status|plan|switch</c>.</summary>
 internal static class ClusterCommand
 {
     /// <summary>Creates the verb.</summary>
@@ -26,6 +26,7 @@ internal static class ClusterCommand
         Show(
             "plan", "Show the next placement steps and their reasons. This changes nothing.", PlacementTables.WritePlan,
             static _ => ExitCode.Ok),
+        SwitchCommand.Create(),
     };
 
     private static Verb Show(string name, string help, Action<TextWriter, PlacementStatusResponse> write, Func<PlacementStatusResponse, ExitCode> codeOf)

@@ -187,7 +187,7 @@ internal static class PlacementTables
         {
             "leaving" => member.Copies == 0 ? "empty, may be removed" : "draining",
             "maintenance" => $"maintenance, {Span(member.ModeMilliseconds)} left",
-            _ => member.IsLearner ? "learner" : "",
+            _ => member.IsStandby ? "standby" : member.IsLearner ? "learner" : "",
         };
         string silence = member.SilenceMilliseconds switch
         {

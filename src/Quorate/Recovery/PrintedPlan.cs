@@ -62,7 +62,9 @@ internal sealed record PrintedPlan(RecoveryPlanResponse Plan, bool StartsEmpty)
 
         output.WriteLine();
         if (Plan.HealthyShards > 0) { output.WriteLine($"Shards with a quorum keep their data: {Plan.HealthyShards}"); }
-        if (Plan.Shards.Count > 0)
+        if (Plan.IsTakeover) { output.WriteLine("The standby members become the full members."); }
+        if (Plan.KeepsTransactions) { output.WriteLine("Each transaction is kept or lost as a whole."); }
+        else if (Plan.Shards.Count > 0)
         {
             output.WriteLine(
                 "If a shard loses writes, its transactions can be half applied. That includes Redis commands across "
@@ -123,6 +125,8 @@ internal sealed record PrintedPlan(RecoveryPlanResponse Plan, bool StartsEmpty)
         ["survivors"] = ToJson(Plan.Survivors),
         ["givenUp"] = ToJson(Plan.GivenUp),
         ["startEmpty"] = Empties,
+        ["takeover"] = Plan.IsTakeover,
+        ["keepsTransactions"] = Plan.KeepsTransactions,
         ["healthyShards"] = Plan.HealthyShards,
         ["shards"] = new JsonArray([.. Plan.Shards.Select(shard => new JsonObject
         {

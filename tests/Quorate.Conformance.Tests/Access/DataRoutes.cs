@@ -116,6 +116,7 @@ internal static class DataRoutes
         ["Placements/Status"] = (Need.ClusterRoot, "{}"),
         ["Placements/SetMode"] = (Need.ClusterRoot, "{}"),
         ["Placements/Move"] = (Need.ClusterRoot, "{}"),
+        ["Placements/Switch"] = (Need.ClusterRoot, "{}"),
         ["Recovery/Plan"] = (Need.ClusterRoot, "{}"),
         ["Recovery/Step"] = (Need.ClusterRoot, "{}"),
         ["Health/Check"] = (Need.Nothing, "{}"),

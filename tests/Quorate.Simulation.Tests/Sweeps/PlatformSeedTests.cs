@@ -9,6 +9,7 @@ public sealed class PlatformSeedTests
     [InlineData("placements", 6)]
     [InlineData("planner", 4)]
     [InlineData("quorum-loss", 9)]
+    [InlineData("standby", 3)]
     [InlineData("sleep", 8)]
     [InlineData("routing", 4)]
     [InlineData("transactions", 8)]

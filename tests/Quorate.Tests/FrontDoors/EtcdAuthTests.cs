@@ -74,6 +74,7 @@ public class EtcdAuthTests
         ["Placements/Status"] = "denied",
         ["Placements/SetMode"] = "denied",
         ["Placements/Move"] = "denied",
+        ["Placements/Switch"] = "denied",
         ["Recovery/Plan"] = "denied",
         ["Recovery/Step"] = "denied",
         ["Maintenance/Status"] = "user",

@@ -366,6 +366,63 @@ public sealed class PlacementBookTests
         Assert.Equal(KvRefusal.None, Removal(2, all: [1, 2], heard: [1, 2]));
     }
 
+    [Fact]
+    public void A_standby_member_gets_a_learner_of_every_shard_which_no_factor_counts()
+    {
+        BeginStandby();
+        Change(new PlacementChange.StandBy(new(1))); // A full member stays one.
+        Apply(new KvCommand.KeyspaceCreate("later", 0) { Copies = 1, Places = [new(2)] }, Cluster(1, 2));
+        PlacementTable table = _machine.Placements!;
+        Assert.Equal([new(3), new(4)], table.StandbyMembers);
+        Assert.Equal(3, table.All.Count());
+        Assert.All(table.All, static shard => Assert.Equal([3UL, 4], NodesOf(shard, ReplicaPart.Learner)));
+        Assert.All(table.Serving.All, static shard => Assert.Empty(NodesOf(shard, ReplicaPart.Learner)));
+        ExpectSameAfterOpening();
+        Assert.Equal([new(3), new(4)], _machine.Placements!.StandbyMembers);
+    }
+
+    [Fact]
+    public void A_switch_exchanges_the_roles_once_however_often_it_is_requested()
+    {
+        BeginStandby();
+        Change(new PlacementChange.Switch(new(3)));
+        Change(new PlacementChange.Cluster(Cluster(1, 2, 3, 4), Begins: false)); // The joint membership.
+        Change(new PlacementChange.Cluster([.. Learners(1, 2), .. Cluster(3, 4)], Begins: false));
+        Change(new PlacementChange.Switch(new(3)));
+        Assert.Equal([StandbyRole.Standby, StandbyRole.Standby, StandbyRole.None, StandbyRole.None], Roles(1, 2, 3, 4));
+        Assert.Equal([1UL, 2], NodesOf(Shard(2), ReplicaPart.Learner));
+        Assert.Equal([3UL, 4], NodesOf(Shard(2), ReplicaPart.Voter));
+    }
+
+    // Goal: a standby member that dies after the request does not leave the switch waiting for ever.
+    [Fact]
+    public void The_removal_of_a_member_calls_a_switch_off()
+    {
+        BeginStandby();
+        Change(new PlacementChange.Switch(new(3)));
+        Assert.Equal([StandbyRole.Demoting, StandbyRole.Promoting], Roles(1, 3));
+        Change(new PlacementChange.Cluster([.. Cluster(1, 2), .. Learners(3)], Begins: false));
+        Assert.Equal([StandbyRole.None, StandbyRole.Standby], Roles(1, 3));
+    }
+
+    private static IEnumerable<Placement> Learners(params ulong[] nodes) =>
+        Cluster(nodes).Select(static member => member with { Part = ReplicaPart.Learner });
+
+    private static IEnumerable<ulong> NodesOf(ShardPlacements shard, ReplicaPart part) =>
+        shard.Wanted.Where(one => one.Part == part).Select(static one => one.Node.Value).Order();
+
+    private IEnumerable<StandbyRole> Roles(params ulong[] nodes) =>
+        nodes.Select(node => _machine.Placements!.TraitsOf(new(node)).Standby);
+
+    // Shard 2 has one replica, on member 1. Members 3 and 4 stand by.
+    private void BeginStandby()
+    {
+        Change(new PlacementChange.Cluster([.. Cluster(1, 2), .. Learners(3, 4)], Begins: true));
+        Apply(new KvCommand.KeyspaceCreate("a", 0) { Copies = 1, Places = [new(1)] }, Cluster(1, 2));
+        Change(new PlacementChange.StandBy(new(3)));
+        Change(new PlacementChange.StandBy(new(4)));
+    }
+
     // In a cluster of five.
     private void BeginMove(ulong[] holders, ulong to, ulong from)
     {

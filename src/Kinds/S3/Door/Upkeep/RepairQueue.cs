@@ -20,6 +20,9 @@ internal sealed class RepairQueue(int capacity)
     /// <summary>True if a scan should fetch the chunks that it had to forget.</summary>
     public bool NeedsRefill => HasOverflowed && Count <= capacity / 2;
 
+    /// <summary>The earliest time at which one of its chunks was first due; null if it is empty.</summary>
+    public TimeSpan? Oldest => _byId.Values.Min(static entry => (TimeSpan?)entry.FirstDueAt);
+
     public bool Contains(ChunkId id) => _byId.ContainsKey(id);
 
     /// <summary>Adds a chunk. One that is queued already keeps its time.</summary>
@@ -61,5 +64,8 @@ internal sealed class RepairQueue(int capacity)
         _ordered.Add(entry);
     }
 
-    private sealed record Entry(ChunkId Id, int Spare, long Order, TimeSpan DueAt, TimeSpan Pause = default);
+    private sealed record Entry(ChunkId Id, int Spare, long Order, TimeSpan DueAt, TimeSpan Pause = default)
+    {
+        public TimeSpan FirstDueAt { get; } = DueAt;
+    }
 }

@@ -11,6 +11,7 @@ internal static class SpacePressure
         ? SpaceLevel.Scarce
         : keyspace.Volumes
             .SelectMany(volume => volumes.PlacementsOf(volume.Shard)?.Wanted ?? [])
+            .Where(static replica => replica.Part != ReplicaPart.Learner) // A standby member must not slow uploads.
             .Select(place => OfDisk(volumes.DiskOf(place.Node)))
             .Append(OfQuota(volumes, keyspace))
             .Max();

@@ -1,5 +1,6 @@
 using Quorate.Core;
 using Quorate.FrontDoors.Metrics;
+using Quorate.Node;
 using Quorate.Raft;
 
 namespace Quorate.S3.Door.Upkeep;
@@ -42,6 +43,14 @@ internal static class StorageMetrics
             {
                 page.Sample(name, led[keyspace.Shard].OfType<VolumeStatus>().Sum(read), ("keyspace", keyspace.Name));
             }
+        }
+
+        if (context.Node.IsStandby())
+        {
+            page.One(
+                "quorate_s3_standby_lag_seconds", "gauge",
+                "How long the oldest chunk that this standby member lacks has waited.",
+                keepers.All.Select(static keeper => keeper.Standby.Lag).DefaultIfEmpty().Max().TotalSeconds);
         }
 
         foreach ((string name, string help, UpkeepCount count) in Counters)

@@ -30,6 +30,7 @@ internal sealed class VolumeKeeper : IDisposable
     {
         (Volume, _context) = (volume, volume.Context);
         (_repair, _strays, Suspects) = (new(volume), new(volume), new(volume));
+        Standby = new(volume, _repair.Queue);
         _subscription = _context.Node.Subscribe(volume.Shard, () => _hasNews = true);
     }
 
@@ -37,6 +38,9 @@ internal sealed class VolumeKeeper : IDisposable
 
     /// <summary>Takes the files that a read or the scrub has found damaged. Any thread.</summary>
     public SuspectFiles Suspects { get; }
+
+    /// <summary>Takes the place of the repair while this is a standby member.</summary>
+    public StandbyCopies Standby { get; }
 
     /// <summary>The volume as of the last comparison; null while the replica has no state. Any thread.</summary>
     public VolumeStatus? Status => _status;
@@ -52,7 +56,7 @@ internal sealed class VolumeKeeper : IDisposable
         ? null
         : _repair.Queue.Due(_context.Now).Select(static one => (int?)one.Spare).FirstOrDefault();
 
-    private bool NeedsScan => _status is not { } status || _repair.Queue.NeedsRefill
+    private bool NeedsScan => _status is not { } status || _repair.Queue.NeedsRefill || Standby.IsOutdated
         || !status.Replicas.SequenceEqual(VolumeStatus.ReplicasOf(_context.Node, Volume.Shard));
 
     /// <inheritdoc/>
@@ -84,6 +88,7 @@ internal sealed class VolumeKeeper : IDisposable
         finally
         {
             ComparedAt = _context.Now;
+            Standby.NoteLag();
         }
     }
 
@@ -91,7 +96,9 @@ internal sealed class VolumeKeeper : IDisposable
     public async Task RepairAsync(CancellationToken stop)
     {
         if (NeedsComparison) { await CompareAsync(stop).ConfigureAwait(false); }
-        if (_status is { } status) { await _repair.RunAsync(status, stop).ConfigureAwait(false); }
+        if (_status is not { } status) { return; }
+        Task round = Standby.Fragment is null ? _repair.RunAsync(status, stop) : Standby.RunAsync(status, stop);
+        await round.ConfigureAwait(false);
     }
 
     private static ulong Fingerprint(List<ChunkId> files) => files.Aggregate(0UL, static (sum, id) =>
@@ -113,7 +120,7 @@ internal sealed class VolumeKeeper : IDisposable
         {
             if (LedgerQueries.Find(ledger, id) is { } row)
             {
-                Consider(row, status, mayHaveFile: true);
+                Consider(row, status, hasFile: null);
                 continue;
             }
 
@@ -137,6 +144,7 @@ internal sealed class VolumeKeeper : IDisposable
         // The view is older than the listing, so the listing has every file that the view knows of.
         if (await _context.Chunks.Files.ListAsync(Volume.Shard).ConfigureAwait(false) is not { } files) { return; }
         await _context.PauseAsync(TimeSpan.Zero, stop).ConfigureAwait(false);
+        await Standby.FollowAsync(files, stop).ConfigureAwait(false);
         ulong fingerprint = Fingerprint(files);
         if (fingerprint != _settledFiles)
         {
@@ -171,11 +179,17 @@ internal sealed class VolumeKeeper : IDisposable
         }
     }
 
-    private void Consider(LedgerRow row, VolumeStatus status, bool mayHaveFile)
+    private void Consider(LedgerRow row, VolumeStatus status, bool? hasFile)
     {
+        if (Standby.Fragment is not null)
+        {
+            Standby.Consider(row, status, hasFile == true);
+            return;
+        }
+
         // A report whose outcome was unknown has taken effect, and may be out of date.
         if (_repair.Queue.Contains(row.Id) && row.Set.FragmentOf(Volume.Replica) is not null) { Suspects.Add(row.Id); }
-        _repair.Consider(row, status, mayHaveFile, _context.Now + _context.WithinEpoch(ArrivalTime));
+        _repair.Consider(row, status, hasFile != false, _context.Now + _context.WithinEpoch(ArrivalTime));
     }
 
     private VolumeStatus? Refresh(IReadView ledger)

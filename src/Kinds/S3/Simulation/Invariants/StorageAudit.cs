@@ -63,13 +63,15 @@ internal sealed class StorageAudit(SimCluster cluster, ShardId index, ChunkInvar
 
     private IEnumerable<string> Problems(IReadView ledger, ShardStatus status, HashSet<ChunkId> listed)
     {
-        SimNode[] voters = [.. Running.Where(node => status.Members.Any(member => member.Node == node.Id))];
+        SimNode[] members = [.. Running.Where(node => status.Members.Any(member => member.Node == node.Id))];
+        SimNode[] standbys = [.. members.Where(static node => node.Core!.Map.IsStandby(node.Id))];
+        SimNode[] voters = [.. members.Except(standbys)];
         foreach (LedgerRow row in LedgerQueries.Rows(ledger).Where(row => !listed.Contains(row.Id)))
         {
             yield return $"the ledger of {status.Shard} keeps chunk {row.Id}, which the index does not list";
         }
 
-        foreach (SimNode node in voters)
+        foreach (SimNode node in members)
         {
             foreach (string name in node.Disk.List(SimChunk.DirectoryOf(status.Shard)))
             {
@@ -84,6 +86,11 @@ internal sealed class StorageAudit(SimCluster cluster, ShardId index, ChunkInvar
             if (cluster.Recovery is { HasLostWrites: true } && chunk.CountOn(Running) < chunk.Needed) { continue; }
             int count = chunk.CountOn(voters);
             if (count < voters.Length) { yield return $"{chunk} has {count} of {voters.Length} files"; }
+            if (chunk.CountOn(standbys) < Math.Min(standbys.Length, voters.Length))
+            {
+                yield return $"{chunk} has {chunk.CountOn(standbys)} files on {standbys.Length} standby members";
+            }
+
             HolderSet? holders = LedgerQueries.Find(ledger, chunk.Id)?.Set;
             foreach (SimNode node in voters)
             {

@@ -1,0 +1,40 @@
+using Quorate.Core;
+using Quorate.Replication;
+
+namespace Quorate.FrontDoors.Admin;
+
+/// <summary>Checks an operator's request for a planned switch to the standby members.</summary>
+internal static class SwitchRules
+{
+    /// <summary>Why the switch must not begin; null if it may, or if the member is a full member already.</summary>
+    /// <param name="report">The cluster.</param>
+    /// <param name="to">The member that the operator has named.</param>
+    /// <param name="isConnected">True for a member that answers.</param>
+    /// <param name="nameOf">The name of a member.</param>
+    public static string? Objection(
+        PlacementReport report, NodeId to, Func<NodeId, bool> isConnected, Func<NodeId, string> nameOf)
+    {
+        NodeFacts? target = report.Nodes.FirstOrDefault(member => member.Node == to);
+        if (target is { IsVoter: true }) { return null; }
+        if (target is not { Traits.IsStandby: true })
+        {
+            return $"{nameOf(to)} is not a standby member; quorate cluster status lists the members";
+        }
+
+        NodeId[] standbys = [.. report.Table.StandbyMembers];
+        if (standbys.FirstOrDefault(member => !isConnected(member)) is { Value: > 0 } silent)
+        {
+            return $"the standby member {nameOf(silent)} is unreachable; start it, or remove it";
+        }
+
+        foreach (ShardPlacements shard in report.Table.All.Where(shard => shard.Copies > standbys.Length))
+        {
+            // The other volumes follow the size of the cluster.
+            if (report.Keyspaces.RoleOf(shard.Shard).Replicas == ReplicaRule.Elastic) { continue; }
+            return $"keyspace {report.Keyspaces.Find(shard.Shard)?.Name ?? "default"} needs {shard.Copies} members, "
+                + $"but the standby region has {standbys.Length}; add standby members";
+        }
+
+        return null;
+    }
+}

@@ -1,0 +1,197 @@
+using Quorate.Core;
+using Quorate.Raft;
+
+namespace Quorate.Replication;
+
+/// <summary>
+/// On a standby member, holds a committed entry back until the member's other shards have applied what the entry
+/// depends on. On any other member it admits everything. See Standby.md.
+/// </summary>
+/// <param name="loop">The replica's loop.</param>
+/// <param name="replica">The replica.</param>
+/// <param name="raft">Its Raft core.</param>
+/// <param name="committed">Its entries that wait to be applied.</param>
+internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft, Queue<LogEntry> committed)
+    : IOtherShards
+{
+    // For so many election timeouts, the map waits for the new shard of a split.
+    private const int SplitTimeouts = 10;
+
+    private LogIndex _newest; // The last entry that was enqueued.
+    private LogIndex _saved = raft.Commit; // The commit index on the disk.
+    private LogIndex _admitted; // Entries up to here pass.
+    private (LogIndex Through, long Since) _wait; // These entries were committed before that time.
+    private long _queuedBytes; // Counted from the moment at which the queue was last empty.
+    private long _admittedBytes;
+    private bool _isSaving;
+
+    /// <summary>True if it holds entries back.</summary>
+    public bool IsOn => loop.View.Standby is StandbyState.CatchingUp or StandbyState.Consistent && !replica.IsVoter;
+
+    /// <summary>True if the next entry waits, and nothing has happened since that was decided.</summary>
+    public bool IsClosed { get; private set; }
+
+    /// <summary>True if the replica must accept no more entries. The leader repeats them or sends a snapshot.</summary>
+    public bool IsFull => IsOverdue && _queuedBytes - _admittedBytes > loop.Config.LogRetainBytes;
+
+    /// <summary>True if an entry has waited for another shard for longer than an election timeout.</summary>
+    public bool IsOverdue => IsOn && committed.TryPeek(out LogEntry next) && next.Index <= _wait.Through
+        && loop.Milliseconds - _wait.Since > Timeout;
+
+    /// <summary>True if the replica has applied all that it can apply without news from a leader.</summary>
+    public bool IsAtRest => !replica.IsUnfinished && !raft.HasReady && replica.ReceivingJobs == 0
+        && (!committed.TryPeek(out LogEntry next) || (next.Index <= _saved && !IsInTurn(next)));
+
+    private long Timeout => (long)loop.Config.Raft.ElectionTicks * loop.Config.TickMilliseconds;
+
+    /// <summary>Takes a committed entry.</summary>
+    public void Enqueue(in LogEntry entry)
+    {
+        if (committed.Count == 0) { (_queuedBytes, _admittedBytes) = (0, 0); }
+        committed.Enqueue(entry);
+        _newest = entry.Index;
+        _queuedBytes += entry.Payload.Length;
+    }
+
+    /// <summary>True if the replica may apply its next entry. Otherwise the gate closes.</summary>
+    public bool Admits(in LogEntry entry)
+    {
+        if (entry.Index <= _admitted) { return true; }
+        if (IsOn && !(IsSaved(entry) && Follows(entry)))
+        {
+            IsClosed = true;
+            return false;
+        }
+
+        _admitted = entry.Index;
+        _admittedBytes += entry.Payload.Length;
+        return true;
+    }
+
+    /// <summary>Makes the replica try its next entry again.</summary>
+    public void Reopen()
+    {
+        if (!IsClosed || replica.IsTombstoned) { return; }
+        IsClosed = false;
+        replica.MarkDirty();
+    }
+
+    /// <summary>Tries again. A forced change ends the wait, because the awaited entries may be lost.</summary>
+    public void Tick()
+    {
+        if (!IsClosed) { return; }
+        bool isDue = IsOverdue && loop.Now % loop.Config.Raft.HeartbeatTicks == 0;
+        foreach ((LogIndex index, MembershipChange change, _) in isDue ? raft.UnappliedChanges() : [])
+        {
+            if (change.Transition == JointTransition.Forced && index <= _newest) { _admitted = index; }
+        }
+
+        Reopen();
+    }
+
+    /// <summary>Drops the entries that are not applied. It needs <see cref="IsAtRest"/>.</summary>
+    /// <param name="durable">Runs on the replica's loop once the disk has dropped them too.</param>
+    public void Rewind(Action durable)
+    {
+        replica.AbandonSnapshot();
+        LogPosition applied = replica.Engine.Applied;
+        long dropped = raft.LastIndex - applied.Index;
+        LogBatch batch = replica.Log.Open;
+        if (dropped > 0)
+        {
+            // Writing an entry again drops all later ones from the log.
+            LogEntry? last = raft.DropUnapplied();
+            batch.Records.AddHardState(replica.Shard, new(raft.Term, raft.Vote, applied.Index));
+            if (applied.Index > replica.Engine.Flushed.Index) { batch.Records.AddEntry(replica.Shard, last!.Value); }
+            else { batch.Records.AddReset(replica.Shard, applied); }
+            committed.Clear();
+            (_newest, _saved, _admitted, _wait) = (applied.Index, applied.Index, applied.Index, default);
+            IsClosed = false;
+            loop.Report(replica.Shard, "entries-dropped", $"after={applied.Index} count={dropped}");
+        }
+
+        batch.Then(durable);
+        replica.MarkDirty();
+    }
+
+    /// <inheritdoc/>
+    public bool Shows(ShardId shard, Func<IReadView, bool> fact)
+    {
+        if (shard == replica.Shard || loop.Keyspaces.IsDeleted(shard)) { return true; }
+        if (loop.Peek(shard) is not { IsBlank: false } other) { return false; }
+
+        // It has caught up since the wait began, so the step was lost in a recovery or an operator has overruled it.
+        bool isWaiting = committed.Peek().Index <= _wait.Through;
+        if (isWaiting && other.LastServedRound?.AskedAt > _wait.Since + Timeout) { return true; }
+        try
+        {
+            using IReadView view = other.Engine.OpenReadView();
+            return fact(view);
+        }
+        catch (Exception failure) when (failure is ObjectDisposedException or CorruptFileException or DiskException)
+        {
+            return false; // A snapshot has replaced its files, or its own reads will report the failure.
+        }
+    }
+
+    // A restart must apply at least as much again, because other shards may have relied on it.
+    private bool IsSaved(in LogEntry entry)
+    {
+        if (!_isSaving && _newest > _saved)
+        {
+            LogIndex commit = _newest;
+            _isSaving = true;
+            replica.Log.Open.Records.AddHardState(replica.Shard, new(raft.Term, raft.Vote, commit));
+            replica.Log.Open.Then(() =>
+            {
+                (_isSaving, _saved) = (false, LogIndex.Min(commit, _newest));
+                Reopen();
+            });
+        }
+
+        return entry.Index <= _saved;
+    }
+
+    private bool Follows(in LogEntry entry)
+    {
+        if (IsInTurn(entry)) { return true; }
+        if (entry.Index > _wait.Through) { _wait = (_newest, loop.Milliseconds); }
+        loop.AwaitOthers(replica.Shard);
+        return false;
+    }
+
+    private bool IsInTurn(in LogEntry entry)
+    {
+        if (entry.Kind != EntryKind.Command || entry.Index <= _admitted) { return true; }
+        var reader = new EntryPayload.Reader(entry.Payload.Span);
+        while (reader.TryNext(out _, out _, out _, out ReadOnlySpan<byte> command))
+        {
+            bool isInTurn = HostCommand.Is(command)
+                ? IsSplitInTurn(command, entry.Index)
+                : replica.Machine.Transactions?.IsInTurn(command, replica.Engine, this) != false;
+            if (!isInTurn) { return false; }
+        }
+
+        return true;
+    }
+
+    // The order is: the map begins the split, the old shard makes it, the member creates the new replica, the rest.
+    private bool IsSplitInTurn(ReadOnlySpan<byte> command, LogIndex index)
+    {
+        if (HostCommand.ReadTold(command) is { Stage: not SplitStage.Refused } told)
+        {
+            // The keyspace may have been deleted since, which only a later entry of the map shows.
+            return !Lacks(told.Child) || (index <= _wait.Through
+                && loop.Milliseconds - _wait.Since > SplitTimeouts * Timeout && replica.HearsLeader);
+        }
+
+        return HostCommand.ReadSplit(command) switch
+        {
+            { Kind: SplitStepKind.Split } step => loop.Keyspaces.Next.Value > step.Child.Value,
+            { Kind: SplitStepKind.Trim } step => !replica.HasSplitOff(step.Child) || !Lacks(step.Child),
+            _ => true,
+        };
+    }
+
+    private bool Lacks(ShardId child) => loop.Map.Wants(loop.Config.Node, child) && loop.Peek(child) is null;
+}

@@ -1,0 +1,183 @@
+using Quorate.Core;
+
+namespace Quorate.Replication;
+
+/// <summary>
+/// A standby member's duties. It enrolls the member, measures its lag, finds out when its replicas are consistent, and
+/// seals them for a takeover. See Standby.md.
+/// </summary>
+internal sealed class StandbyWatch(NodeCore node)
+{
+    // A replica that applies nothing is asked about so seldom that its shard can fall asleep.
+    private const int IdleTimeouts = 5;
+
+    private readonly SortedSet<ShardId> _waiting = [];
+    private SortedDictionary<ShardId, (long FreshAt, LogIndex Applied)> _shards = [];
+    private (ulong Generations, long? Since) _verifying;
+    private StandbyFile _file;
+    private long? _startedAt;
+    private long _freshAt = long.MaxValue;
+    private int _rewinding;
+    private bool _isEnrolling;
+
+    /// <inheritdoc cref="NodeCore.StandbyLag"/>
+    public TimeSpan? Lag => node.View.Standby == StandbyState.None ? null
+        : TimeSpan.FromMilliseconds(Math.Max(0, node.Milliseconds - _freshAt));
+
+    private NodeId Self => node.Config.Node;
+
+    private IEnumerable<Replica> Replicas => node.Replicas.Where(static replica => !replica.IsTombstoned);
+
+    /// <summary>Reads the member's file, before its replicas open.</summary>
+    public void Open()
+    {
+        _file = StandbyFile.Read(node.Files);
+        node.Publish(node.View with { Standby = _file.State });
+    }
+
+    /// <summary>A tick has passed.</summary>
+    public void Tick()
+    {
+        if (node.IsStopping || node.Now % Math.Max(1, node.Config.Raft.ElectionTicks / 2) != 0) { return; }
+        if (_file.State != StandbyState.None || node.Map.IsStandby(Self)) { node.Control(Look); }
+        else if (node.Config.Placement is { StandsBy: true }) { Enroll(); }
+    }
+
+    /// <summary>A replica's gate waits for another shard.</summary>
+    public void Await(ShardId shard) => _waiting.Add(shard);
+
+    /// <summary>A replica has applied more.</summary>
+    public void ReopenGates()
+    {
+        while (_waiting.Count > 0)
+        {
+            ShardId shard = _waiting.Min;
+            _waiting.Remove(shard);
+            node.SendTo(shard, static replica => replica.Gate.Reopen());
+        }
+    }
+
+    /// <summary>The state that a recovery can rely on. It needs a control turn.</summary>
+    public StandbyState Survey() =>
+        _file.State == StandbyState.Consistent && (_file.Generations != Generations() || Replicas.Any(IsUnfit))
+            ? StandbyState.CatchingUp
+            : _file.State;
+
+    /// <summary>Drops all entries that are not applied, unless some can still be. It needs a control turn.</summary>
+    public void Seal()
+    {
+        if (_file.State is StandbyState.None or StandbyState.Sealed || _rewinding > 0 || !ListsGivenUp()) { return; }
+        Replica[] replicas = [.. Replicas.Where(replica => !IsUnfit(replica))];
+        bool awaitsHalf = replicas.Any(replica => replica.HasSplitOff(replica.LastSplit)
+            && node.Map.Wants(Self, replica.LastSplit) && !node.Has(replica.LastSplit));
+        if (awaitsHalf || !replicas.All(static replica => replica.Gate.IsAtRest)) { return; }
+        _rewinding = replicas.Length + 1;
+        foreach (Replica replica in replicas) { replica.Gate.Rewind(() => replica.Loop.Note(Rewound)); }
+        Rewound();
+    }
+
+    private void Rewound()
+    {
+        if (--_rewinding == 0) { Record(new(StandbyState.Sealed)); }
+    }
+
+    // A shard may still have its voters here, shortly after a planned switch.
+    private bool IsUnfit(Replica replica) =>
+        replica.IsHalted || replica.IsVoter || replica.NodesOfVoters.Any(node.Map.IsStandby);
+
+    private bool ListsGivenUp() => node.Map.Members.Any(member => node.GivenUpMembers.Contains(member.Node));
+
+    private bool Is(ReplicaPart part) => node.Map.Members.Any(member => member.Node == Self && member.Part == part);
+
+    private void Enroll()
+    {
+        if (_isEnrolling || node.Level < FeatureLevel.StandbyMembers || !Is(ReplicaPart.Learner)) { return; }
+        _isEnrolling = true;
+        node.ChangeMap(HostCommand.StandBy(Self), _ => _isEnrolling = false);
+    }
+
+    private void Look()
+    {
+        // While the member replays the map, that may show an earlier role.
+        if (node.Find(ShardId.Cluster) is { } keeper && keeper.Status() is var map && map.Applied >= map.Commit)
+        {
+            bool isLeftOut = _file.State == StandbyState.Sealed && keeper.HearsLeader && !ListsGivenUp();
+            if (Is(ReplicaPart.Voter)) { Record(default); }
+            else if (_file.State == StandbyState.None || isLeftOut) { Record(new(StandbyState.CatchingUp)); }
+        }
+
+        if (_file.State is StandbyState.None or StandbyState.Sealed || _rewinding > 0) { return; }
+        ShardId[] shards = [ShardId.Cluster, ShardId.First, .. node.Keyspaces.Shards];
+        Measure(shards, asksAll: !Verify(shards) || Replicas.Any(static replica => replica.Gate.IsOverdue));
+    }
+
+    // A read that was requested at some time proves that the replica lacks nothing from before that time.
+    private void Measure(ShardId[] shards, bool asksAll)
+    {
+        long now = node.Milliseconds;
+        long idle = (long)IdleTimeouts * node.Config.Raft.ElectionTicks * node.Config.TickMilliseconds;
+        long unknown = _shards.TryGetValue(ShardId.Cluster, out (long FreshAt, LogIndex) map) ? map.FreshAt
+            : _startedAt ??= now;
+        SortedDictionary<ShardId, (long FreshAt, LogIndex Applied)> next = [];
+        foreach (ShardId shard in shards)
+        {
+            (long freshAt, LogIndex applied) = _shards.GetValueOrDefault(shard, (unknown, LogIndex.Zero));
+            if (node.Find(shard) is not { } replica)
+            {
+                next[shard] = (freshAt, applied);
+                node.Reconciler.Note(shard); // It may wait for a split that a snapshot has overtaken.
+                continue;
+            }
+
+            freshAt = replica.IsAsleep ? now : Math.Max(freshAt, replica.LastServedRound?.AskedAt ?? freshAt);
+            next[shard] = (freshAt, replica.Applied);
+            if (asksAll || (!replica.IsAsleep && (replica.Applied != applied || now - freshAt > idle)))
+            {
+                replica.Renew();
+            }
+        }
+
+        _shards = next;
+        _freshAt = next.Values.Min(static shard => shard.FreshAt);
+    }
+
+    // A snapshot skips the gate. What its entries depend on is here once all shards have caught up since.
+    private bool Verify(ShardId[] shards)
+    {
+        var consistent = new StandbyFile(StandbyState.Consistent, Generations());
+        if (_file == consistent) { return true; }
+        bool isSame = _verifying.Generations == consistent.Generations && !Replicas.Any(IsUnfit);
+        _verifying = (consistent.Generations, isSame ? _verifying.Since ?? node.Milliseconds : null);
+        if (shards.All(shard => node.Find(shard) is { } replica
+            && (replica.Volume is not null || replica.LastServedRound?.AskedAt > _verifying.Since)))
+        {
+            Record(consistent);
+        }
+
+        return _file == consistent;
+    }
+
+    // Volumes take no part in transactions.
+    private ulong Generations() => Replicas.Where(static replica => replica is { Volume: null, KnowsNoMembers: false })
+        .Aggregate(1UL, static (sum, one) =>
+            unchecked(sum + PlanDraft.Chance(one.Shard, new((one.Id.Value << 20) + (ulong)one.Generation))));
+
+    // If the disk refuses, the next look or order tries again.
+    private void Record(StandbyFile file)
+    {
+        if (file == _file) { return; }
+        try
+        {
+            file.Write(node.Files);
+        }
+        catch (DiskException refusal) when (FileJob.IsSurvivable(refusal))
+        {
+            return;
+        }
+
+        if (file.State != StandbyState.Consistent) { (_shards, _startedAt, _verifying) = ([], null, default); }
+        _file = file;
+        node.Publish(node.View with { Standby = file.State });
+        node.Report(default, "standby-state", $"state={file.State.ToString().ToLowerInvariant()}");
+    }
+}

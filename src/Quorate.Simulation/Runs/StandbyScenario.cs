@@ -1,0 +1,113 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+using Quorate.Simulation.Disk;
+using Quorate.StateMachines;
+
+namespace Quorate.Simulation;
+
+/// <summary>
+/// A cluster with a standby region. Two of three runs lose the first region under load, and no transfer of the bank may
+/// be half applied afterwards. In the others the regions switch roles, which must lose nothing.
+/// </summary>
+internal static class StandbyScenario
+{
+    public static SimPlan Plan(ulong seed) =>
+        seed % 12 == 0 ? OfAllKinds(seed) : seed % 3 == 0 ? WithSwitches(seed) : WithLoss(seed);
+
+    private static SimPlan OfAllKinds(ulong seed)
+    {
+        SimPlan plan = EverythingScenario.Plan(seed);
+        return plan with
+        {
+            Options = plan.Options with { Spares = plan.Options.Nodes, HasStandby = true },
+            Faults = [.. plan.Faults.Where(static fault => fault is not VolumeMoves), new RegionSwitches()],
+        };
+    }
+
+    private static SimPlan WithSwitches(ulong seed)
+    {
+        SimPlan plan = Bank(seed, standbys: 3);
+        return plan with
+        {
+            Workloads =
+            [
+                .. plan.Workloads,
+                new ListTransactionWorkload { Keyspaces = ((BankWorkload)plan.Workloads[0]).Keyspaces, Clients = 2 },
+            ],
+            Faults = [.. plan.Faults, new RegionSwitches()],
+            EndsAsleep = true,
+        };
+    }
+
+    private static SimPlan WithLoss(ulong seed)
+    {
+        SimPlan plan = Bank(seed, standbys: 1 + (int)(seed / 3 % 3));
+        var bank = (BankWorkload)plan.Workloads[0];
+        return plan with
+        {
+            Options = plan.Options with { StartWaitTicks = QuorumLossScenario.StartWaitTicks(plan.Options) },
+            Faults = [new QuorumLoss { Before = plan.Faults, LosesWrites = true, Bank = bank }],
+            Span = TimeSpan.FromSeconds(12),
+            LosesWrites = true,
+        };
+    }
+
+    private static SimPlan Bank(ulong seed, int standbys)
+    {
+        var random = new Prng(seed ^ 0x57A9DB);
+        ImmutableArray<SimKeyspace> layout =
+        [
+            new("red", Catalog.KeyValue) { Replicas = 1 + random.Below(3) },
+            new("green", Catalog.KeyValue) { Replicas = random.Chance(1, 2) ? 0 : 3 },
+            TransactionScenario.KeyspaceOf<ISimValues>() with { Shards = 2 },
+        ];
+        SimFault[] faults =
+        [
+            new CrashNodes { Interval = Millis(2_000), Down = Millis(1_000), Outcome = SimCrash.Mixed },
+            new CrashInIo { Interval = Millis(2_500), WithinChanges = 1 + random.Below(100) },
+            new CrashInTransactions { Interval = Millis(2_000), Down = Millis(700) },
+            new Partitions { Interval = Millis(2_000), For = Millis(1_500) },
+            new Pauses { Interval = Millis(1_500), For = Millis(1_500) },
+            new DiskErrors { Interval = Millis(2_500) },
+            new SlowDisks { Interval = Millis(1_500), Stall = Millis(1_500) },
+            new SlowLinks(),
+            new TransactionMessages { PerMille = 10, RepeatPerMille = 10, Longest = Millis(1_500) },
+            new GroupSplits { Interval = Millis(1_500) },
+        ];
+        var options = new SimOptions();
+        return new()
+        {
+            Seed = seed,
+            Options = options with
+            {
+                Spares = standbys,
+                HasStandby = true,
+                Layout = layout,
+                ClusterGroup = true,
+                PlacesCopies = true,
+                Transactions = true,
+                Streams = random.Chance(3, 4),
+                Buggify = random.Chance(1, 4),
+                TickMilliseconds = 20,
+                Raft = options.Raft with { HeartbeatTicks = 5, ElectionTicks = 30 },
+                LogRetainBytes = random.Chance(1, 3) ? 4_000 : 64_000,
+            },
+            Workloads =
+            [
+                new BankWorkload
+                {
+                    Keyspaces = [.. layout.Select(static keyspace => keyspace.Name)],
+                    Clients = 4,
+                    Keys = 12,
+                    ThinkMillis = 60,
+                    Timeout = Millis(2_000),
+                },
+            ],
+            Faults = [.. faults.OrderBy(_ => random.Next()).Take(1 + random.Below(3))],
+            Span = TimeSpan.FromSeconds(6),
+            HealWithin = TimeSpan.FromSeconds(90),
+        };
+    }
+
+    private static TimeSpan Millis(long millis) => TimeSpan.FromMilliseconds(millis);
+}

@@ -1,0 +1,53 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+
+namespace Quorate.StateMachines.Cluster;
+
+/// <summary>The changes of <see cref="StandbyRole"/>. Each method returns the members whose role changes.</summary>
+internal static class StandbyRoles
+{
+    /// <summary>See <see cref="PlacementChange.StandBy"/>.</summary>
+    public static MemberTraits[] Enroll(PlacementTable table, ImmutableArray<Placement> members, NodeId node) =>
+        PartOf(node, members) == ReplicaPart.Learner && !table.IsStandby(node)
+            ? [table.TraitsOf(node) with { Standby = StandbyRole.Standby }]
+            : [];
+
+    /// <summary>See <see cref="PlacementChange.Switch"/>. It has no effect while another switch is under way.</summary>
+    public static MemberTraits[] Switch(PlacementTable table, ImmutableArray<Placement> members, NodeId to) =>
+        !table.IsStandby(to) || table.Traits.Values.Any(IsSwitching) ? [] :
+        [
+            .. members.Where(member => member.Part == ReplicaPart.Voter || table.IsStandby(member.Node))
+                .Select(member => table.TraitsOf(member.Node) with
+                {
+                    Standby = member.Part == ReplicaPart.Voter ? StandbyRole.Demoting : StandbyRole.Promoting,
+                }),
+        ];
+
+    /// <summary>Calls a planned switch off.</summary>
+    public static MemberTraits[] WithoutSwitch(PlacementTable table) =>
+    [
+        .. table.Traits.Values.Where(IsSwitching).Select(static member =>
+            member with { Standby = member.IsStandby ? StandbyRole.Standby : StandbyRole.None }),
+    ];
+
+    /// <summary>Follows a change of the cluster's members. The removal of a member calls a switch off.</summary>
+    public static MemberTraits[] After(
+        PlacementTable table, ImmutableArray<Placement> before, ImmutableArray<Placement> members)
+    {
+        if (members.Length < before.Length) { return WithoutSwitch(table); }
+        return [.. table.Traits.Values.Select(Changed).OfType<MemberTraits>()];
+
+        MemberTraits? Changed(MemberTraits member) => (member, PartOf(member.Node, members)) switch
+        {
+            ({ IsStandby: true }, ReplicaPart.Voter) => member with { Standby = StandbyRole.None },
+            ({ Standby: StandbyRole.Demoting }, ReplicaPart.Learner) => member with { Standby = StandbyRole.Standby },
+            _ => null,
+        };
+    }
+
+    private static bool IsSwitching(MemberTraits member) =>
+        member.Standby is StandbyRole.Promoting or StandbyRole.Demoting;
+
+    private static ReplicaPart PartOf(NodeId node, ImmutableArray<Placement> members) =>
+        members.FirstOrDefault(member => member.Node == node).Part;
+}

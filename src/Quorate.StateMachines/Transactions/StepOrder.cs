@@ -1,0 +1,34 @@
+using Quorate.Core;
+using static Quorate.StateMachines.Transactions.TransactionCommand;
+
+namespace Quorate.StateMachines.Transactions;
+
+/// <summary>
+/// The order in which a standby member applies the steps of a transaction across its shards: Prepare, Decide, Settle,
+/// Forget. If the logs end after any of them, <see cref="TransactionRecovery"/> commits all parts or none.
+/// </summary>
+internal static class StepOrder
+{
+    /// <inheritdoc cref="IShardTransactions.IsInTurn"/>
+    public static bool IsInTurn(TransactionCommand? command, IStoreReader store, IOtherShards others) => command switch
+    {
+        Decide decide => decide.Participants.All(
+            one => others.Shows(one.Shard, view => view.AppliedIndex >= one.PreparedIn)),
+        Settle settle => settle.Attempts.All(one => IsDecided(one, store, others)),
+        Forget forget => forget.Attempts.All(attempt => IsSettled(attempt, store, others)),
+        _ => true,
+    };
+
+    // A Settle that discards its part needs no decision. A Decide cannot commit behind its driver's forgotten number.
+    private static bool IsDecided(Settlement settlement, IStoreReader store, IOtherShards others)
+    {
+        AttemptId attempt = settlement.Attempt;
+        return StoredPart.Find(store, attempt)?.Header is not { } part || part.PreparedIn != settlement.PreparedIn
+            || others.Shows(part.Coordinator, view => CommitRecord.Find(view, attempt) is not null
+                || Fence.Of(view, attempt.Driver).Forgotten >= attempt.Sequence);
+    }
+
+    private static bool IsSettled(AttemptId attempt, IStoreReader store, IOtherShards others) =>
+        CommitRecord.Find(store, attempt) is not { } record || record.Reply.Participants.All(one =>
+            others.Shows(one.Shard, view => StoredPart.Find(view, attempt)?.Header.PreparedIn != one.PreparedIn));
+}
