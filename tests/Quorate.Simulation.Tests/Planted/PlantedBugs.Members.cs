@@ -15,6 +15,10 @@ internal static partial class PlantedBugs
         {
             Scenario = "quorum-loss",
         },
+        new("standby-decides-before-the-prepare", 0, "StepOrder.IsInTurn",
+            "view.AppliedIndex >= one.PreparedIn", "true") { Scenario = "standby" },
+        new("standby-settles-before-the-decision", 0, "StepOrder.IsInTurn",
+            "IsDecided(one, store, others)", "true") { Scenario = "standby" },
     ];
 
     private static ImmutableArray<PlantedBug> InMembers =>
