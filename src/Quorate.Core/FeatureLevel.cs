@@ -173,6 +173,9 @@ public static class FeatureLevel
     /// <summary>A learner can be a standby member, which holds a non-voting replica of every shard.</summary>
     public const int StandbyMembers = 24;
 
+    /// <summary>A cluster whose members all encrypt at rest requires that of new ones, and serves SSE.</summary>
+    public const int RequiredEncryption = 25;
+
     /// <summary>This build's.</summary>
-    public const int Newest = StandbyMembers;
+    public const int Newest = RequiredEncryption;
 }

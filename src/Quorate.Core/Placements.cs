@@ -164,6 +164,7 @@ public sealed class PlacementTable
             Next = Next,
             Traits = Traits,
             IsChosen = IsChosen,
+            Encryption = Encryption,
         };
 
     /// <summary>True for a standby member.</summary>
@@ -176,17 +177,49 @@ public sealed class PlacementTable
     public PlacementTable With(ShardPlacements shard)
     {
         ArgumentNullException.ThrowIfNull(shard);
-        return new(_byShard.SetItem(shard.Shard, shard), _changes.With(shard.Shard)) { Next = Next, Traits = Traits, IsChosen = IsChosen || shard.Copies > 0 };
+        return new(_byShard.SetItem(shard.Shard, shard), _changes.With(shard.Shard))
+        {
+            Next = Next,
+            Traits = Traits,
+            IsChosen = IsChosen || shard.Copies > 0,
+            Encryption = Encryption,
+        };
     }
 
     /// <summary>The table without a shard.</summary>
-    public PlacementTable Without(ShardId shard) => new(_byShard.Remove(shard), _changes.With(shard)) { Next = Next, Traits = Traits, IsChosen = IsChosen };
+    public PlacementTable Without(ShardId shard) => new(_byShard.Remove(shard), _changes.With(shard))
+    {
+        Next = Next,
+        Traits = Traits,
+        IsChosen = IsChosen,
+        Encryption = Encryption,
+    };
 
     /// <summary>The table that gives another id next.</summary>
-    public PlacementTable WithNext(ReplicaId next) => next == Next ? this : new(_byShard, _changes) { Next = next, Traits = Traits, IsChosen = IsChosen };
+    public PlacementTable WithNext(ReplicaId next) => next == Next ? this : new(_byShard, _changes)
+    {
+        Next = next,
+        Traits = Traits,
+        IsChosen = IsChosen,
+        Encryption = Encryption,
+    };
 
     /// <summary>The table that knows something else of members.</summary>
-    public PlacementTable WithTraits(ImmutableSortedDictionary<NodeId, MemberTraits> traits) => new(_byShard, _changes) { Next = Next, Traits = traits, IsChosen = IsChosen };
+    public PlacementTable WithTraits(ImmutableSortedDictionary<NodeId, MemberTraits> traits) => new(_byShard, _changes)
+    {
+        Next = Next,
+        Traits = traits,
+        IsChosen = IsChosen,
+        Encryption = Encryption,
+    };
+
+    /// <summary>Which members encrypt at rest, and whether all must.</summary>
+    public ClusterEncryption Encryption { get; private init; } = ClusterEncryption.None;
+
+    /// <summary>The table with another state of encryption.</summary>
+    public PlacementTable WithEncryption(ClusterEncryption encryption) => ReferenceEquals(encryption, Encryption)
+        ? this
+        : new(_byShard, _changes) { Next = Next, Traits = Traits, IsChosen = IsChosen, Encryption = encryption };
 
     /// <summary>True if some shard has, or once had, a number of copies: then somebody has to choose who holds it.</summary>
     public bool IsChosen { get; private init; }
@@ -345,6 +378,9 @@ public abstract record PlacementChange
     /// <summary>Begins a planned switch, in which the standby members and the full members exchange roles.</summary>
     /// <param name="To">One of the standby members. Once it is a full member, a repetition has no effect.</param>
     public sealed record Switch(NodeId To) : PlacementChange;
+
+    /// <summary>A member reports that it encrypts its data directory, which it does for as long as it exists.</summary>
+    public sealed record Encrypts(NodeId Node) : PlacementChange;
 
     /// <summary>The map may have lost its newest entries, so it skips the replica ids that they assigned.</summary>
     public sealed record SkipIds : PlacementChange;

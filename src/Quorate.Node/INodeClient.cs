@@ -171,6 +171,9 @@ public interface INodeClient
     /// <summary>The placement map as this node has applied it; null if there is none yet.</summary>
     PlacementTable? PlacementMap => null;
 
+    /// <summary>True if all members encrypt at rest, and all future members must.</summary>
+    bool RequiresEncryption => PlacementMap?.Encryption.IsRequired == true;
+
     /// <summary>Where copies are, and what is done about it; null as long as the cluster has no map of it, or this node knows none.</summary>
     ValueTask<PlacementReport?> PlacementsAsync() => default;
 

@@ -27,6 +27,9 @@ internal static partial class HostCommand
     private const byte StandByKind = 21;
     private const byte SwitchKind = 22;
 
+    // From FeatureLevel.RequiredEncryption on.
+    private const byte EncryptsKind = 24;
+
     /// <summary>From here on the map says where replicas are. No body.</summary>
     public static readonly ReadOnlyMemory<byte> BeginPlacements = Begin(BeginPlacementsKind).WrittenMemory;
 
@@ -120,6 +123,9 @@ internal static partial class HostCommand
     /// <summary>Body: node u64.</summary>
     public static ReadOnlyMemory<byte> Switch(NodeId to) => WithNode(SwitchKind, to);
 
+    /// <summary>Body: node u64.</summary>
+    public static ReadOnlyMemory<byte> Encrypts(NodeId member) => WithNode(EncryptsKind, member);
+
     /// <summary>What the command asks for; null if it is none of these, or cannot be read: a peer may send anything.</summary>
     /// <param name="command">The command.</param>
     /// <param name="cluster">The members of the cluster's own group, as of its entry.</param>
@@ -133,6 +139,11 @@ internal static partial class HostCommand
             return read is PlacementChange.Move move && level >= FeatureLevel.SiteQuorums
                 ? move with { MayLeaveRegion = true }
                 : read;
+        }
+
+        if (command is [0, EncryptsKind, .. { Length: sizeof(ulong) } id] && level >= FeatureLevel.RequiredEncryption)
+        {
+            return new PlacementChange.Encrypts(new(new ByteReader(id).U64()));
         }
 
         if (command is [0, TellSplitKind, ..] && level >= FeatureLevel.Splits) { return ReadTold(command); }

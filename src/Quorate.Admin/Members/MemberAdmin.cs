@@ -30,7 +30,11 @@ internal sealed class MemberAdmin(ServedKeyspace served, ClusterRecords records)
         if (view is null) { return error!; }
         using (view)
         {
-            var response = new MemberListResponse { Header = served.ClusterHeader() };
+            var response = new MemberListResponse
+            {
+                Header = served.ClusterHeader(),
+                RequiresEncryption = EncryptionBook.Read(view).IsRequired,
+            };
             AddMembers(response.Members, view);
             return EtcdResult.Of(response);
         }

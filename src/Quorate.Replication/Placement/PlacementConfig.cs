@@ -12,6 +12,9 @@ public sealed record PlacementConfig
     /// <summary>True if it becomes a standby member while it is a learner. Default: false.</summary>
     public bool StandsBy { get; init; }
 
+    /// <summary>True if it encrypts its data directory.</summary>
+    public bool Encrypts { get; init; }
+
     /// <summary>How much it is to hold beside the others. Default: 0, the size of its disk in GiB.</summary>
     public long Weight { get; init; }
 

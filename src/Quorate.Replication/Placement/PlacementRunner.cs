@@ -22,6 +22,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
     private long _leadingSince;
     private int _underWay;
     private bool _isDescribing;
+    private bool _isReportingEncryption;
     private bool _isOutage;
     private bool _isLeading;
 
@@ -46,6 +47,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         if (node.Level < FeatureLevel.Copies || node.IsStopping || node.Map.Placements is not { } table) { return; }
         if (node.Now % node.Config.Raft.HeartbeatTicks == 0) { NoteHeard(); }
         if (_toldTick == 0 || node.Now - _toldTick >= config.LoadTicks) { node.Control(TellLoad); }
+        if (config.Encrypts && !table.Encryption.Includes(node.Config.Node)) { ReportEncryption(); }
         if (node.Now % config.PlanTicks != 0) { return; }
         Replica? keeper = node.Find(node.Map.Keeper);
         bool isLeading = keeper is { Role: Role.Leader };
@@ -210,6 +212,23 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         _isDescribing = true;
         var described = new PlacementChange.Describe(self, config.Zone, weight) { Labels = labels };
         keeper.Propose(new HostRequest(_ => _isDescribing = false) { Shard = keeper.Shard, Command = HostCommand.Describe(described) });
+    }
+
+    private void ReportEncryption()
+    {
+        NodeId self = node.Config.Node;
+        if (_isReportingEncryption || node.Level < FeatureLevel.RequiredEncryption
+            || node.Map.Members.All(member => member.Node != self) || node.Find(node.Map.Keeper) is not { } keeper)
+        {
+            return;
+        }
+
+        _isReportingEncryption = true;
+        keeper.Propose(new HostRequest(_ => _isReportingEncryption = false)
+        {
+            Shard = keeper.Shard,
+            Command = HostCommand.Encrypts(self),
+        });
     }
 
     // While an operator wants it off, or away, the others lead.

@@ -135,7 +135,9 @@ internal static class ClusterJoin
     private static async Task<ImmutableArray<InitialMember>> EnterAsync(RpcClient client, ServerSettings settings, INodeLog log, CancellationToken stop)
     {
         string[] own = [.. settings.AdvertisePeerUrls.Select(static url => url.Text)];
-        IEnumerable<Member> members = await ListAsync(client, stop);
+        MemberListResponse list = await ListAsync(client, stop);
+        ServerEncryption.CheckJoin(settings, list.RequiresEncryption); // Before the cluster adds or removes a member.
+        IEnumerable<Member> members = list.Members;
         Member? self = members.FirstOrDefault(member => member.PeerURLs.Intersect(own).Any());
         if (settings.StatefulSetReplicas > 0)
         {
@@ -176,12 +178,12 @@ internal static class ClusterJoin
             : new InitialMember(member.PeerURLs.Intersect(own).Any() ? settings.Name : $"{member.ID:x}", place!, new NodeId(member.ID));
     }
 
-    private static async Task<IEnumerable<Member>> ListAsync(RpcClient client, CancellationToken stop)
+    private static async Task<MemberListResponse> ListAsync(RpcClient client, CancellationToken stop)
     {
         try
         {
             var request = new MemberListRequest { Linearizable = true };
-            return (await client.CallAsync(Rpcs.MemberList, request, CallTimeout, stop)).Members;
+            return await client.CallAsync(Rpcs.MemberList, request, CallTimeout, stop);
         }
         catch (RpcFailure e) when (e.Status is StatusCode.Unavailable or StatusCode.DeadlineExceeded)
         {

@@ -40,7 +40,7 @@ internal sealed record ClusterStart(
         if (settings.InitialClusterState == "existing") { return Join(settings, streams, log, stop); }
         ClusterStart founder = Founding(settings);
         return FounderCheck.Judge(founder, AskFounders(settings, founder, streams)) is var (roster, self)
-            ? Joined(roster, self)
+            ? Joined(settings, roster, self)
             : founder;
     }
 
@@ -106,12 +106,16 @@ internal sealed record ClusterStart(
             }
         }
 
-        return Joined(roster, Match(settings, roster).Record);
+        return Joined(settings, roster, Match(settings, roster).Record);
     }
 
-    private static ClusterStart Joined(Roster roster, MemberRecord self) => new(
-        roster.Cluster, new NodeId(self.Id), Joining, [],
-        [.. roster.Members.Where(m => m.Record.Id != self.Id).Select(m => AddressOf(m.Record)).OfType<PeerAddress>()]);
+    private static ClusterStart Joined(ServerSettings settings, Roster roster, MemberRecord self)
+    {
+        ServerEncryption.CheckJoin(settings, roster.RequiresEncryption);
+        IEnumerable<PeerAddress?> peers =
+            roster.Members.Where(m => m.Record.Id != self.Id).Select(m => AddressOf(m.Record));
+        return new(roster.Cluster, new NodeId(self.Id), Joining, [], [.. peers.OfType<PeerAddress>()]);
+    }
 
     private static bool Knows(Roster roster, ServerSettings settings) =>
         settings.InitialCluster.Any(m => m.Name == settings.Name && roster.Members.Any(r => r.Record.PeerUrls.Contains(m.PeerUrl.Text)));

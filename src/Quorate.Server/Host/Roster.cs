@@ -16,7 +16,8 @@ internal sealed record RosterMember(MemberRecord Record, bool IsLearner);
 /// Who belongs to a cluster, asked over the peer port by nodes that join or have lost touch. Question: version u8 (1) | the asker's
 /// node id u64, 0 if it knows none; or version u8 (2) | the same | where the asker's peers reach it, a varuint count and texts. Answer: version u8 (1) |
 /// cluster u64 | asker was removed u8 | count varuint | members: id u64, learner u8, name text, peer URLs, client URLs, each list as above. It is
-/// empty where nothing is known yet, or the question's version is not.
+/// empty where nothing is known yet, or the question's version is not. A cluster that requires encryption appends 01,
+/// which earlier builds refuse as malformed.
 /// </summary>
 /// <param name="Cluster">The cluster.</param>
 /// <param name="AskerWasRemoved">The node that asks was a member and was removed.</param>
@@ -30,6 +31,9 @@ internal sealed record Roster(ClusterId Cluster, bool AskerWasRemoved, Immutable
 
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(2);
 
+    /// <summary>True if only a member that encrypts at rest may join.</summary>
+    public bool RequiresEncryption { get; init; }
+
     /// <summary>Reads it out of a view.</summary>
     /// <param name="cluster">The view's cluster.</param>
     /// <param name="view">The state.</param>
@@ -39,7 +43,10 @@ internal sealed record Roster(ClusterId Cluster, bool AskerWasRemoved, Immutable
         [
             .. ShardMembers.Read(view).Select(member => new RosterMember(
                 MemberQueries.Find(view, member.Node) ?? new MemberRecord(member.Node.Value, "", [], []), member.IsLearner)),
-        ]);
+        ])
+    {
+        RequiresEncryption = EncryptionBook.Read(view).IsRequired,
+    };
 
     /// <summary>True if the cluster has had a leader, or needs no other member to elect one.</summary>
     public bool HasServed => Members.Length == 1 || Members.Any(static member => !member.Record.ClientUrls.IsEmpty);
@@ -133,6 +140,7 @@ internal sealed record Roster(ClusterId Cluster, bool AskerWasRemoved, Immutable
             writer.Texts(member.Record.ClientUrls);
         }
 
+        if (RequiresEncryption) { writer.Bool(true); }
         return writer.ToArray();
     }
 
@@ -153,7 +161,10 @@ internal sealed record Roster(ClusterId Cluster, bool AskerWasRemoved, Immutable
             members.Add(new RosterMember(new MemberRecord(id, name, peerUrls, ReadTexts(ref reader)), isLearner));
         }
 
-        return version == Version && reader.AtEnd ? new Roster(cluster, wasRemoved, members.DrainToImmutable()) : null;
+        bool encrypts = reader.Remaining == 1 && answer[^1] == 1 && reader.Bool();
+        return version == Version && reader.AtEnd
+            ? new Roster(cluster, wasRemoved, members.DrainToImmutable()) { RequiresEncryption = encrypts }
+            : null;
     }
 
     private static ImmutableArray<string> ReadTexts(ref ByteReader reader)

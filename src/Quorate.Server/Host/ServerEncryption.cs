@@ -1,3 +1,5 @@
+using Quorate.Core;
+using Quorate.Node;
 using Quorate.Node.Encryption;
 using Quorate.Node.Logging;
 using Quorate.Settings;
@@ -7,6 +9,10 @@ namespace Quorate.Host;
 /// <summary>Turns a server's settings for encryption at rest into keys.</summary>
 internal static class ServerEncryption
 {
+    private const string Required =
+        "the cluster requires encryption at rest, because all its members encrypt. Start this member with an empty "
+        + $"data directory and with {KeysFile.Flag}-file or {KeysFile.Flag}-command";
+
     /// <summary>Reads the key file, or runs the key command. Returns null if neither is set.</summary>
     /// <exception cref="MasterKeyException">The keys cannot be read.</exception>
     public static MasterKeys? LoadKeys(ServerSettings settings)
@@ -17,6 +23,32 @@ internal static class ServerEncryption
                 $"{KeysFile.Flag}-file {file} is inside the data directory, so every copy of the data would include "
                 + "its key. Keep the key on another disk.")
             : MasterKeys.Load(KeysFile.Flag, file.Length > 0 ? file : null, command.Length > 0 ? command : null);
+    }
+
+    /// <summary>Refuses to join a cluster that requires encryption without a key, before any data arrives.</summary>
+    /// <exception cref="ClusterStartException">The member has no key.</exception>
+    public static void CheckJoin(ServerSettings settings, bool isRequired)
+    {
+        if (isRequired && !settings.EncryptsAtRest) { throw new ClusterStartException(Required); }
+    }
+
+    /// <summary>
+    /// Stops a member without a key once it learns that the cluster relies on it to encrypt. That takes a member that
+    /// has lost its encrypted directory, and has started again under the same id.
+    /// </summary>
+    public static IDisposable? Watch(ServerSettings settings, INodeClient node, INodeLog log, TaskCompletionSource stop)
+    {
+        if (settings.EncryptsAtRest) { return null; }
+        IDisposable subscription = node.Subscribe(ShardId.Cluster, Check);
+        Check();
+        return subscription;
+
+        void Check()
+        {
+            if (stop.Task.IsCompleted || node.PlacementMap?.Encryption.Includes(node.Node) != true) { return; }
+            log.Write(LogSeverity.Error, "start-failed", new LogField("reason", Required));
+            stop.TrySetResult();
+        }
     }
 
     /// <summary>Warns if a member encrypts its disk, but sends the same data to its peers in the clear.</summary>

@@ -173,6 +173,7 @@ internal static class ServerHost
                 Zone = settings.Zone,
                 Labels = settings.Labels,
                 StandsBy = settings.Standby,
+                Encrypts = settings.EncryptsAtRest,
                 Weight = settings.MemberWeight,
                 ReplaceAfter = (long)settings.ReplaceAfter.TotalMilliseconds,
                 MoveBytesPerSecond = settings.MoveBytesPerSecond,
@@ -256,6 +257,7 @@ internal static class ServerHost
             surroundings.Listening?.Invoke(node);
             using var ready = CancellationTokenSource.CreateLinkedTokenSource(stop);
             var misplaced = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            using IDisposable? unencrypted = ServerEncryption.Watch(settings, node, log, misplaced);
             Task announcing = node.Supervisor.RunAsync(
                 "readiness",
                 () => AnnounceReadyAsync(settings, start, node, levels, log, misplaced, Ready, ready.Token),
@@ -382,7 +384,7 @@ internal static class ServerHost
         catch (ClusterStartException e)
         {
             log.Write(LogSeverity.Error, "start-failed", new LogField("reason", e.Message));
-            misplaced.SetResult();
+            misplaced.TrySetResult();
         }
     }
 }

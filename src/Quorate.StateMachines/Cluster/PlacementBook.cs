@@ -50,7 +50,7 @@ internal sealed class PlacementBook
         Table = PlacementTable.Empty.WithNext(new(_next));
         using ICursor cursor = store.OpenCursor([ShardKind], [ShardKind + 1]);
         for (bool isValid = cursor.SeekFirst(); isValid; isValid = cursor.Next()) { Table = Table.With(Read(cursor.Key, cursor.Value)); }
-        Table = Table.WithTraits(TraitsBook.ReadAll(store));
+        Table = Table.WithTraits(TraitsBook.ReadAll(store)).WithEncryption(EncryptionBook.Read(store));
     }
 
     /// <summary>As <see cref="IClusterMachine.ChangePlacements"/>.</summary>
@@ -116,6 +116,8 @@ internal sealed class PlacementBook
                 break;
             default: break;
         }
+
+        UpdateEncryption(change is PlacementChange.Encrypts one ? one.Node : NodeId.None, store);
     }
 
     /// <summary>Ties a keyspace's shards to a label, or unties them. The planner then moves their replicas.</summary>
@@ -262,7 +264,12 @@ internal sealed class PlacementBook
                 WriteCluster(store);
             }
         }
+
+        UpdateEncryption(NodeId.None, store);
     }
+
+    private void UpdateEncryption(NodeId reporter, IStoreWriter store) =>
+        Table = Table?.WithEncryption(EncryptionBook.Update(Table, _cluster, reporter, store));
 
     // Replicas that are there have the number of their node.
     private void Begin(ImmutableArray<Placement> cluster, KeyspaceList keyspaces, LogIndex at, IStoreWriter store)

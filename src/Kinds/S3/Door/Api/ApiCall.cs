@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.FrontDoors.Http1;
 using Quorate.S3.Door.Api.Access;
+using Quorate.S3.Door.Api.Handlers;
 using Quorate.S3.Door.Api.Objects;
 using Quorate.S3.Door.Api.Xml;
 using Quorate.S3.Door.Lifecycle;
@@ -68,12 +69,20 @@ internal sealed class ApiCall
     /// <summary>True if all members understand what <see cref="FeatureLevel.BucketSettings"/> stores.</summary>
     public bool IsUpgraded => Exchange.Keyspace.Node.Level >= FeatureLevel.BucketSettings;
 
+    /// <summary>True if every object is encrypted at rest.</summary>
+    public bool IsEncrypted => Exchange.Keyspace.Node.RequiresEncryption;
+
     /// <summary>Authorizes a request by its open view, before any of its body is read.</summary>
     public static ApiCall Begin(S3Exchange exchange, S3Operation operation)
     {
         var call = new ApiCall(exchange, operation);
         call.Authorize();
-        UnservedHeaders.Check(exchange.Request, call.Access.Rules.Block);
+        UnservedHeaders.Check(exchange.Request, call.Access.Rules.Block, call.IsEncrypted);
+        if (operation.ReportsEncryption && call.IsEncrypted)
+        {
+            call.Response.Header(BucketEncryption.Header, BucketEncryption.Algorithm);
+        }
+
         return call;
     }
 

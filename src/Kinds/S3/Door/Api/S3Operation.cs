@@ -21,6 +21,10 @@ internal sealed record S3Operation(string Name, string Route, S3Action? Action, 
     /// <summary>The parameter that selects it, or an empty string.</summary>
     public string Subresource { get; } = Route.Split('?') is [_, var name] ? name : "";
 
+    /// <summary>True if it stores or returns an object's bytes, so that its response names the encryption.</summary>
+    public bool ReportsEncryption { get; } = Name is "PutObject" or "GetObject" or "HeadObject" or "CopyObject"
+        or "CreateMultipartUpload" or "UploadPart" or "UploadPartCopy" or "CompleteMultipartUpload";
+
     /// <summary>True if the header x-amz-copy-source selects it.</summary>
     public bool IsCopy { get; init; }
 

@@ -15,7 +15,10 @@ internal static class CreateTableCall
     /// <summary>Creates a table.</summary>
     public static async ValueTask ServeAsync(TableCall call)
     {
-        TableDefinition table = Read(new Parameters(call.Request)) with { Seed = call.Keyspace.Scheduler.NextRandom() };
+        TableDefinition table = Read(new Parameters(call.Request), call.Keyspace.Node.RequiresEncryption) with
+        {
+            Seed = call.Keyspace.Scheduler.NextRandom(),
+        };
         call.RequireManage(table.Name);
         Invocation? invocation = Invocation.Of(call.Caller.Name, call.InvocationId, call.Body.Span);
         var creator = new Tag(Creator, $"{invocation?.Request:x}");
@@ -37,7 +40,7 @@ internal static class CreateTableCall
         new TableDescription(call, reply.Table!).Write("TableDescription");
     }
 
-    private static TableDefinition Read(Parameters request)
+    private static TableDefinition Read(Parameters request, bool encrypts)
     {
         if (!request.Has("TableName"))
         {
@@ -66,7 +69,7 @@ internal static class CreateTableCall
         Billing.CheckIndexes(table);
         table = Capacity.Read(request).ApplyTo(table);
         foreach (Parameters index in globals) { table = Capacity.Read(index).ApplyTo(table, index.Name("IndexName")!); }
-        return new TableFeatures(request).ApplyTo(table with { Counters = CountersOf(table) });
+        return new TableFeatures(request, encrypts).ApplyTo(table with { Counters = CountersOf(table) });
     }
 
     private static Parameters[] ReadIndexes(Parameters request, string name) =>

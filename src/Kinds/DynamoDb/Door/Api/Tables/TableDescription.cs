@@ -84,6 +84,16 @@ internal sealed class TableDescription(
             Json.WriteEndObject();
         }
 
+        // The table may have been restored into a cluster that does not encrypt.
+        if (call.Keyspace.Node.RequiresEncryption
+            && TableTags.Find(table.Settings, TableFeatures.Encryption) is { } type)
+        {
+            Json.WriteStartObject("SSEDescription");
+            Json.WriteString("Status", "ENABLED");
+            Json.WriteString("SSEType", type);
+            Json.WriteEndObject();
+        }
+
         if (TableTags.Find(table.Settings, TableFeatures.TableClass) is not { } tableClass) { return; }
         Json.WriteStartObject("TableClassSummary");
         Json.WriteString("TableClass", tableClass);

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Quorate.DynamoDb.Machine;
 using Quorate.DynamoDb.Machine.Tables;
 
@@ -8,6 +9,9 @@ internal sealed class TableFeatures
 {
     /// <summary>The name of the table class, as a parameter and as a stored setting.</summary>
     public const string TableClass = "TableClass";
+
+    /// <summary>The stored setting of a table for which the client has enabled encryption.</summary>
+    public const string Encryption = "SSESpecification";
 
     private const string UseRegions = "Create a keyspace with --regions instead.";
     private const string OmitIt = "Omit the parameter.";
@@ -22,11 +26,14 @@ internal sealed class TableFeatures
 
     private readonly string? _class;
     private readonly bool? _isProtected;
+    private readonly bool? _isEncrypted;
     private readonly bool? _hasStream;
     private readonly string? _viewType;
 
     /// <summary>Reads them.</summary>
-    public TableFeatures(Parameters request)
+    /// <param name="request">The request.</param>
+    /// <param name="encrypts">True if the cluster requires encryption at rest.</param>
+    public TableFeatures(Parameters request, bool encrypts)
     {
         Parameters? stream = request.Object("StreamSpecification")?.Require("StreamEnabled");
         _hasStream = stream?.Bool("StreamEnabled");
@@ -40,11 +47,18 @@ internal sealed class TableFeatures
         }
 
         // A client must not believe that it has got a feature that Quorate lacks.
-        Parameters? encryption = request.Object("SSESpecification");
-        if (encryption is not null
-            && (encryption.Bool("Enabled") == true || encryption.Has("SSEType") || encryption.Has("KMSMasterKeyId")))
+        Parameters? encryption = request.Object(Encryption);
+        string? type = encryption?.Choice("SSEType", "AES256", "KMS");
+        _isEncrypted = encryption?.Bool("Enabled") ?? (type is null ? null : true);
+        request.Check();
+        if (type == "KMS" || encryption?.Has("KMSMasterKeyId") == true)
         {
-            throw Unsupported("SSESpecification", "Encrypt the disks instead.");
+            throw Unsupported($"KMS in {Encryption}", "Omit SSEType and KMSMasterKeyId.");
+        }
+
+        if (!encrypts && (_isEncrypted == true || type is not null))
+        {
+            throw Unsupported($"{Encryption} unless all members encrypt at rest", OmitIt);
         }
 
         foreach ((string name, string advice) in Refused)
@@ -57,7 +71,7 @@ internal sealed class TableFeatures
     public TableDefinition ApplyTo(TableDefinition table) => table with
     {
         IsProtected = _isProtected ?? table.IsProtected,
-        Settings = _class is null ? table.Settings : TableTags.Merge(table.Settings, [new(TableClass, _class)]),
+        Settings = SettingsAfter(table.Settings),
         Stream = (_hasStream, table.Stream) switch
         {
             (true, { IsEnabled: true }) =>
@@ -69,6 +83,17 @@ internal sealed class TableFeatures
             _ => table.Stream,
         },
     };
+
+    private ImmutableArray<Tag> SettingsAfter(ImmutableArray<Tag> settings)
+    {
+        if (_class is not null) { settings = TableTags.Merge(settings, [new(TableClass, _class)]); }
+        return _isEncrypted switch
+        {
+            true => TableTags.Merge(settings, [new(Encryption, "AES256")]),
+            false => settings.RemoveAll(static setting => setting.Key == Encryption),
+            null => settings,
+        };
+    }
 
     private static DynamoDbException Unsupported(string name, string advice) =>
         DynamoDbException.Validation($"Quorate does not support {name}. {advice}");

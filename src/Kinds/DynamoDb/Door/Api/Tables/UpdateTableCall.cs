@@ -23,7 +23,7 @@ internal static class UpdateTableCall
         var billing = new Billing(request);
         Parameters[] updates = request.Objects("GlobalSecondaryIndexUpdates", 0, SchemaReader.MaxListLength);
         var schema = new SchemaReader(request);
-        var features = new TableFeatures(request);
+        var features = new TableFeatures(request, call.Keyspace.Node.RequiresEncryption);
         var capacity = Capacity.Read(request);
         CheckActions(request, updates);
         call.RequireManage(name);

@@ -18,9 +18,10 @@ internal static class AbsentSettings
             "RequestPaymentConfiguration", ("Payer", "BucketOwner")),
         .. Constant("Abac", "abac", "BucketAbac", "access control by tags", "AbacStatus", ("Status", "Disabled")),
 
-        .. Missing(
-            "Encryption", "encryption", "EncryptionConfiguration",
-            S3Error.ServerSideEncryptionConfigurationNotFoundError),
+        Read("Encryption", "encryption", "EncryptionConfiguration", BucketEncryption.GetAsync),
+        Write("Put", "Encryption", "encryption", "PutEncryptionConfiguration", BucketEncryption.PutAsync),
+        Write("Delete", "Encryption", "encryption", "PutEncryptionConfiguration", DeleteAsync),
+
         .. Missing(
             "Replication", "replication", "ReplicationConfiguration", S3Error.ReplicationConfigurationNotFoundError),
         .. Missing("Website", "website", "BucketWebsite", S3Error.NoSuchWebsiteConfiguration, "Delete"),
