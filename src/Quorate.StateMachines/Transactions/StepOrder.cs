@@ -29,6 +29,11 @@ internal static class StepOrder
     }
 
     private static bool IsSettled(AttemptId attempt, IStoreReader store, IOtherShards others) =>
-        CommitRecord.Find(store, attempt) is not { } record || record.Reply.Participants.All(one =>
-            others.Shows(one.Shard, view => StoredPart.Find(view, attempt)?.Header.PreparedIn != one.PreparedIn));
+        CommitRecord.Find(store, attempt) is not { } record || record.Reply.Participants.All(
+            one => others.Shows(one.Shard, view => HasSettled(view, attempt, one.PreparedIn)));
+
+    // After a restart, the part is also absent until the participant has replayed its Prepare.
+    private static bool HasSettled(IReadView participant, AttemptId attempt, LogIndex preparedIn) =>
+        participant.AppliedIndex >= preparedIn
+        && StoredPart.Find(participant, attempt)?.Header.PreparedIn != preparedIn;
 }
