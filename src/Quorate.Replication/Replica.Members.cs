@@ -206,7 +206,7 @@ internal sealed partial class Replica
         Membership before = _raft.Membership;
         _raft.Applied(entry.Index);
         NotePromoted(before);
-        NoteStandbys(before);
+        NoteStandbys(before, change.Transition);
         (_voters, _placements) = (default, default);
         (_changedAt, _changedTick) = ((_raft.Term, _raft.LastIndex), Now);
         Membership membership = _raft.Membership;

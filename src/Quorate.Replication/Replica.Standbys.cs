@@ -26,14 +26,18 @@ internal sealed partial class Replica
     }
 
     // Nobody takes a promotion back: whoever loses its vote here stands by, until it gets it again or is removed.
-    private void NoteStandbys(Membership before)
+    private void NoteStandbys(Membership before, JointTransition transition)
     {
         if (!KeepsMap) { return; }
         ImmutableSortedSet<ReplicaId> standbys = [.. _raft.Membership.Learners.Where(replica => _standbys.Contains(replica) || before.IsVoter(replica))];
 
         // The exception is a planned switch, which turns full members into learners of the standby region.
-        standbys = standbys.Except(standbys.Where(replica =>
-            _cluster!.Placements?.TraitsOf(PlaceOf(replica)).Standby == StandbyRole.Demoting));
+        if (transition != JointTransition.Forced && _cluster!.Placements is { } table && !AwaitsPromotion(table))
+        {
+            standbys = standbys.Except(
+                standbys.Where(replica => table.TraitsOf(PlaceOf(replica)).Standby == StandbyRole.Demoting));
+        }
+
         if (standbys.SetEquals(_standbys)) { return; }
         _standbys = standbys;
         if (standbys.IsEmpty)
@@ -46,6 +50,10 @@ internal sealed partial class Replica
         HostRecords.WriteStandbys(_scratch, standbys);
         _engine.Put(HostRecords.StandbysKey, _scratch.Written);
     }
+
+    // False from the switch's own change on. The entry that ends its joint membership finds nobody left to promote.
+    private bool AwaitsPromotion(PlacementTable table) => table.Traits.Values.Any(
+        member => member.Standby == StandbyRole.Promoting && !_raft.Membership.IsVoter(ReplicaOn(member.Node)));
 
     // Before a voter is removed, its vote goes to one that stands by; if none can take it yet, the others must be a majority without it.
     private bool IsHeirDue(NodeId leaving)

@@ -1,0 +1,51 @@
+using Quorate.Core;
+using Quorate.Raft;
+using Quorate.Simulation.Disk;
+using Xunit;
+
+namespace Quorate.Simulation.Tests;
+
+/// <summary>Cases of a standby region that the scenario standby does not meet, or does not judge.</summary>
+public sealed class StandbyTests
+{
+    private static readonly TimeSpan Within = TimeSpan.FromSeconds(60);
+
+    [Fact]
+    public void A_switch_that_is_called_off_demotes_no_full_member_without_a_vote()
+    {
+        using SimCluster cluster = Start(fullMembers: 7);
+        cluster.RunUntil(
+            static c => c.LeaderOf(ShardId.Cluster)?.Core?.StatusOf(ShardId.Cluster)?.Standbys.Length == 2, Within);
+        SimNode standby = cluster.Nodes[^1];
+        standby.Crash(SimCrash.LoseUnsynced);
+        Pass(cluster, seconds: 3);
+        cluster.AskUntil(
+            map => map.Placements!.TraitsOf(standby.Id).Standby == StandbyRole.Promoting, Within,
+            core => core.Switch(standby.Id, static _ => { }));
+
+        var id = new ReplicaId(standby.Id.Value);
+        var removal = new MembershipChange([(MembershipStep.Remove, id)], JointTransition.Auto, default);
+        cluster.AskUntil(
+            static map => map.Members.Length == 7, Within, core => core.ChangeMembership(ShardId.Cluster, removal, []));
+        Assert.All(
+            cluster.LeaderOf(ShardId.Cluster)!.Core!.Map.Members,
+            static member => Assert.Equal(ReplicaPart.Voter, member.Part));
+    }
+
+    // The last node is the only standby member.
+    private static SimCluster Start(int fullMembers)
+    {
+        var cluster = SimCluster.Start(
+            1, new() { Nodes = fullMembers, Spares = 1, HasStandby = true, ClusterGroup = true, PlacesCopies = true });
+        cluster.RunUntil(static c => c.ReplicasAgree(), Within);
+        cluster.AddStandby(Within);
+        cluster.RunUntil(static c => c.ReplicasAgree(), Within);
+        return cluster;
+    }
+
+    private static void Pass(SimCluster cluster, int seconds)
+    {
+        long until = cluster.Now + (seconds * 1_000_000L);
+        cluster.RunUntil(c => c.Now >= until, Within);
+    }
+}
