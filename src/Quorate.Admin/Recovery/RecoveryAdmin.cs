@@ -51,6 +51,8 @@ internal sealed class RecoveryAdmin(ServedKeyspace served)
             IsDone = plan.IsDone,
             IsTakeover = plan.IsTakeover,
             KeepsTransactions = plan.KeepsTransactions,
+            MayLackChunks =
+                plan.IsTakeover && plan.Shards.Any(shard => served.Node.Keyspaces.RoleOf(shard.Shard).KeepsFiles),
             IsBegun = !plan.GivenUp.IsEmpty && _driver.IsBegun(plan),
         });
     }

@@ -71,6 +71,13 @@ internal sealed record PrintedPlan(RecoveryPlanResponse Plan, bool StartsEmpty)
                 + "slots.");
         }
 
+        if (Plan.MayLackChunks)
+        {
+            output.WriteLine(
+                "Older S3 objects may be lost too, because their chunks are copied separately. To see how far that "
+                + "was behind, read quorate_s3_standby_lag_seconds on each surviving member before you confirm.");
+        }
+
         if (Plan.LostSites.Count > 0) { output.WriteLine("Lost sites are rebuilt from the surviving ones."); }
         if (Lost.Length > 0)
         {
@@ -127,6 +134,7 @@ internal sealed record PrintedPlan(RecoveryPlanResponse Plan, bool StartsEmpty)
         ["startEmpty"] = Empties,
         ["takeover"] = Plan.IsTakeover,
         ["keepsTransactions"] = Plan.KeepsTransactions,
+        ["mayLackChunks"] = Plan.MayLackChunks,
         ["healthyShards"] = Plan.HealthyShards,
         ["shards"] = new JsonArray([.. Plan.Shards.Select(shard => new JsonObject
         {

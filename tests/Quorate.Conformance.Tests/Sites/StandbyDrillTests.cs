@@ -62,7 +62,7 @@ public sealed class StandbyDrillTests(ITestOutputHelper output) : IDisposable
         long lostAt = Stopwatch.GetTimestamp();
         foreach (ServerProcess server in east) { server.Kill(); }
         await load.StopAsync();
-        await RecoverAsync();
+        Assert.Contains("Older S3 objects may be lost too", await RecoverAsync(), StringComparison.Ordinal);
         await Eventually.HoldsAsync(() => StandbyLoad.CommitAsync(_http, UrlOf(West[0], 2379), "first", 1));
         Print($"first commit {Stopwatch.GetElapsedTime(lostAt).TotalSeconds:F1} s after the loss");
         (long lost, TimeSpan window) = await load.LossAsync(UrlOf(West[1], 2379));
@@ -97,7 +97,8 @@ public sealed class StandbyDrillTests(ITestOutputHelper output) : IDisposable
     private static byte[] Content(int number) =>
         [.. Enumerable.Range(0, 2 << 20).Select(place => (byte)((place * number) % 251))];
 
-    private async Task RecoverAsync()
+    // Returns the plan as the operator reads it.
+    private async Task<string> RecoverAsync()
     {
         // The command refuses until the survivors have noticed the silence.
         Tool.Result plan = new(1, "", "");
@@ -110,6 +111,7 @@ public sealed class StandbyDrillTests(ITestOutputHelper output) : IDisposable
         string result = Run(West, "recover", "--yes", (string)JsonNode.Parse(plan.Output)!["code"]!);
         Assert.Contains("all shards serve again", result, StringComparison.Ordinal);
         await Eventually.HoldsAsync(() => Run(West, "cluster", "status"));
+        return plan.Error;
     }
 
     // Each member must have a file for each chunk that the leaders count.

@@ -142,6 +142,16 @@ public sealed class VolumePlacesTests
         Assert.DoesNotContain("all shards serve", output.ToString());
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_takeover_plan_warns_of_chunks_that_have_not_arrived(bool mayLackChunks)
+    {
+        using var output = new StringWriter();
+        new PrintedPlan(new() { IsTakeover = true, MayLackChunks = mayLackChunks }, StartsEmpty: false).Write(output);
+        Assert.Equal(mayLackChunks, output.ToString().Contains("Older S3 objects", StringComparison.Ordinal));
+    }
+
     // Seven of eleven replicas are a quorum, so the volume itself needs no recovery.
     [Theory]
     [InlineData(3, 0)]
