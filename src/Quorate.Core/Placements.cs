@@ -251,9 +251,9 @@ public sealed class PlacementTable
             .SelectMany(shard => FindServing(shard)?.Wanted ?? []).Select(static placement => placement.Node);
     }
 
-    /// <summary>True if a site of the region may be on the member. Any will do if the region has no members.</summary>
+    /// <summary>True if a site of the region may be on the member. Any will do if it has no full members.</summary>
     public bool RegionAdmits(string region, NodeId member) =>
-        TraitsOf(member).IsIn(region) || !Traits.Values.Any(other => other.IsIn(region));
+        TraitsOf(member).IsIn(region) || !Traits.Values.Any(other => !other.IsStandby && other.IsIn(region));
 
     /// <summary>False if the shard is a site, and the member is not in its region or is another site's.</summary>
     /// <param name="keyspaces">Shows which shards are sites.</param>

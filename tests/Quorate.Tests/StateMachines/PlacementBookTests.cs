@@ -405,6 +405,17 @@ public sealed class PlacementBookTests
         Assert.Equal([StandbyRole.None, StandbyRole.Standby], Roles(1, 3));
     }
 
+    [Fact]
+    public void A_region_with_only_standby_members_admits_its_sites_elsewhere()
+    {
+        BeginStandby();
+        Change(new PlacementChange.Describe(new(1), "west/1", 1));
+        Change(new PlacementChange.Describe(new(3), "east/1", 1));
+        Assert.True(_machine.Placements!.RegionAdmits("east", new(1)));
+        Change(new PlacementChange.Describe(new(2), "east/2", 1));
+        Assert.False(_machine.Placements!.RegionAdmits("east", new(1)));
+    }
+
     private static IEnumerable<Placement> Learners(params ulong[] nodes) =>
         Cluster(nodes).Select(static member => member with { Part = ReplicaPart.Learner });
 
