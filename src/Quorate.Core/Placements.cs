@@ -89,6 +89,9 @@ public sealed record MemberTraits(NodeId Node, string Zone, long Weight)
     /// <summary>Its part in a standby region.</summary>
     public StandbyRole Standby { get; init; }
 
+    /// <summary>Its number among the standby members, from 1 and without gaps; 0 for any other member.</summary>
+    public int StandbyNumber { get; init; }
+
     /// <summary>True if it is a standby member now.</summary>
     public bool IsStandby => Standby is StandbyRole.Standby or StandbyRole.Promoting;
 

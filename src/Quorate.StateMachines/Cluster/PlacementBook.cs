@@ -315,8 +315,9 @@ internal sealed class PlacementBook
 
     private void Assign(MemberTraits[] members, LogIndex at, IStoreWriter store)
     {
-        if (members.Length == 0) { return; }
         foreach (MemberTraits member in members) { Know(member, store); }
+        foreach (MemberTraits member in StandbyRoles.Renumber(Table!)) { Know(member, store); }
+        if (members.Length == 0) { return; }
         foreach (ShardPlacements shard in Table!.All) { Want(shard, WithStandbys(shard.Wanted, store), at, store); }
         WriteCluster(store);
     }

@@ -3,7 +3,7 @@ using Quorate.Core;
 
 namespace Quorate.StateMachines.Cluster;
 
-/// <summary>The changes of <see cref="StandbyRole"/>. Each method returns the members whose role changes.</summary>
+/// <summary>The changes of <see cref="StandbyRole"/>. Each method returns the members that change.</summary>
 internal static class StandbyRoles
 {
     /// <summary>See <see cref="PlacementChange.StandBy"/>.</summary>
@@ -39,10 +39,25 @@ internal static class StandbyRoles
 
         MemberTraits? Changed(MemberTraits member) => (member, PartOf(member.Node, members)) switch
         {
-            ({ IsStandby: true }, ReplicaPart.Voter) => member with { Standby = StandbyRole.None },
+            ({ IsStandby: true }, ReplicaPart.Voter) => member with { Standby = StandbyRole.None, StandbyNumber = 0 },
             ({ Standby: StandbyRole.Demoting }, ReplicaPart.Learner) => member with { Standby = StandbyRole.Standby },
             _ => null,
         };
+    }
+
+    /// <summary>
+    /// Numbers new standby members, and moves the last one into a gap. The number selects a member's fragment of each
+    /// erasure-coded chunk, so no member may take over a number that another one has just had.
+    /// </summary>
+    public static MemberTraits[] Renumber(PlacementTable table)
+    {
+        MemberTraits[] all = [.. table.Traits.Values.Where(static member => member.IsStandby)];
+        IEnumerable<int> free = Enumerable.Range(1, all.Length).Except(all.Select(static one => one.StandbyNumber));
+        return
+        [
+            .. all.Where(member => member.StandbyNumber == 0 || member.StandbyNumber > all.Length)
+                .Zip(free, static (member, number) => member with { StandbyNumber = number }),
+        ];
     }
 
     private static bool IsSwitching(MemberTraits member) =>

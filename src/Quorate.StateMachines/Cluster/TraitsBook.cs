@@ -7,7 +7,7 @@ namespace Quorate.StateMachines.Cluster;
 /// <summary>What the map knows of members: kind u8 (0x14) | node u64, big-endian; format u8 (1) | zone text | weight varuint | mode u8 | end of a maintenance varuint.</summary>
 /// <remarks>
 /// A member with labels has format 2, which appends them as one text, separated by commas. A member with a
-/// <see cref="StandbyRole"/> has format 3, which appends that to format 2 as u8.
+/// <see cref="StandbyRole"/> has format 3, which appends to format 2: role u8 | standby number varuint.
 /// </remarks>
 internal static class TraitsBook
 {
@@ -27,7 +27,11 @@ internal static class TraitsBook
             byte format = reader.U8();
             var traits = new MemberTraits(new(BinaryPrimitives.ReadUInt64BigEndian(cursor.Key[1..])), reader.Text(), (long)reader.VarUInt()) { Mode = (MemberMode)reader.U8(), Until = (long)reader.VarUInt() };
             if (format >= FormatWithLabels) { traits = traits with { Labels = MemberLabels.Parse(reader.Text()) }; }
-            if (format == FormatWithRole) { traits = traits with { Standby = (StandbyRole)reader.U8() }; }
+            if (format == FormatWithRole)
+            {
+                traits = traits with { Standby = (StandbyRole)reader.U8(), StandbyNumber = reader.Count(int.MaxValue) };
+            }
+
             Invariant.Holds(
                 reader.AtEnd && format is >= Format and <= FormatWithRole,
                 $"what is known of {traits.Node} has {cursor.Value.Length} bytes, format {format}");
@@ -49,7 +53,12 @@ internal static class TraitsBook
         value.U8((byte)traits.Mode);
         value.VarUInt((ulong)traits.Until);
         if (format >= FormatWithLabels) { value.Text(traits.Labels.ToString()); }
-        if (format == FormatWithRole) { value.U8((byte)traits.Standby); }
+        if (format == FormatWithRole)
+        {
+            value.U8((byte)traits.Standby);
+            value.VarUInt((ulong)traits.StandbyNumber);
+        }
+
         store.Put(KeyOf(traits.Node), value.Written);
     }
 

@@ -416,6 +416,22 @@ public sealed class PlacementBookTests
         Assert.False(_machine.Placements!.RegionAdmits("east", new(1)));
     }
 
+    [Fact]
+    public void A_change_of_the_standby_members_renumbers_at_most_the_last_one()
+    {
+        Change(new PlacementChange.Cluster([.. Cluster(1), .. Learners(2, 3, 4, 5)], Begins: true));
+        foreach (ulong node in (ulong[])[3, 4, 5, 2]) { Change(new PlacementChange.StandBy(new(node))); }
+        Assert.Equal([4, 1, 2, 3], Numbers());
+        Change(new PlacementChange.Cluster([.. Cluster(1), .. Learners(2, 4, 5)], Begins: false));
+        Assert.Equal([1, 2, 3], Numbers());
+        Change(new PlacementChange.Cluster([.. Cluster(1), .. Learners(4, 5)], Begins: false));
+        Assert.Equal([2, 1], Numbers());
+        ExpectSameAfterOpening();
+
+        IEnumerable<int> Numbers() => _machine.Placements!.Traits.Values.Where(static member => member.IsStandby)
+            .Select(static member => member.StandbyNumber);
+    }
+
     private static IEnumerable<Placement> Learners(params ulong[] nodes) =>
         Cluster(nodes).Select(static member => member with { Part = ReplicaPart.Learner });
 

@@ -87,7 +87,7 @@ internal sealed class StandbyCopies(LocalVolume volume, RepairQueue queue)
     private int? WantedFragment() =>
         _context.Node.PlacementMap is { } map && map.IsStandby(_context.Node.Node)
         && _context.Node.StatusOf(volume.Shard) is { IsLearner: true }
-            ? map.StandbyMembers.Count(other => other.Value < _context.Node.Node.Value)
+            ? (map.TraitsOf(_context.Node.Node).StandbyNumber - 1)
                 % (volume.Volume.Erasure.IsNone ? 1 : volume.Volume.Erasure.Fragments)
             : null;
 
