@@ -61,6 +61,10 @@ internal static class EtcdErrors
     public static readonly EtcdError LearnerNotReady =
         Of(GrpcStatus.FailedPrecondition, "can only promote a learner member which is in sync with leader");
 
+    public static readonly EtcdError StandbyMember = Of(
+        GrpcStatus.FailedPrecondition,
+        "a standby member cannot be promoted alone; to promote its region, run quorate cluster switch");
+
     // etcd 3.4 forgets to give this one a code, and clients see Unknown.
     public static readonly EtcdError NotEnoughStarted =
         Of(GrpcStatus.Unknown, "re-configuration failed due to not enough started members");
@@ -443,6 +447,7 @@ internal static class EtcdErrors
         KvRefusal.TooManyLearners => TooManyLearners,
         KvRefusal.NotLearner => NotLearner,
         KvRefusal.LearnerNotReady => LearnerNotReady,
+        KvRefusal.StandbyMember => StandbyMember,
 
         KvRefusal.KeyspaceName => KeyspaceName,
         KvRefusal.KeyspaceExists => KeyspaceExists,

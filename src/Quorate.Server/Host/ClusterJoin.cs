@@ -81,6 +81,7 @@ internal static class ClusterJoin
         long said = Stopwatch.GetTimestamp(); // Mostly it is in sync in a moment.
         while (IsLearner(node))
         {
+            if (node.IsStandby()) { return; } // It has replayed the switch only now.
             try
             {
                 await client.CallAsync(Rpcs.MemberPromote, new MemberPromoteRequest { ID = node.Node.Value }, CallTimeout, stop);

@@ -241,6 +241,11 @@ public sealed class ClusterMachine(Catalog? catalog = null) : IStateMachine, ICl
             members = members.RemoveAll(member => table.IsStandby(member.Node));
         }
 
+        if (decoded is KvCommand.MemberPromote promote && Placements?.IsStandby(new(promote.Id)) == true)
+        {
+            return MemberJudge.Judge(decoded, KvRefusal.StandbyMember, members, fresh, store);
+        }
+
         MemberVerdict? verdict = MemberJudge.Judge(decoded, KvRefusal.None, members, fresh, store);
         if (verdict is not { Steps.IsEmpty: false } || decoded is not KvCommand.MemberRemove remove) { return verdict; }
         var node = new NodeId(remove.Id);

@@ -200,6 +200,9 @@ public enum KvRefusal : byte
     /// <summary>A keyspace cannot be both on all members and tied to a label.</summary>
     LabelNeedsReplicas = 117,
 
+    /// <summary>Only a planned switch or a recovery promotes a standby member.</summary>
+    StandbyMember = 118,
+
     /// <summary>Members and keyspaces are kept by the cluster's own group, or on their way there.</summary>
     KeptElsewhere = 97,
 }

@@ -432,6 +432,28 @@ public sealed class PlacementBookTests
             .Select(static member => member.StandbyNumber);
     }
 
+    [Theory]
+    [InlineData(3UL, KvRefusal.StandbyMember)]
+    [InlineData(4UL, KvRefusal.None)]
+    public void Only_an_ordinary_learner_can_be_promoted(ulong id, KvRefusal refusal)
+    {
+        Change(new PlacementChange.Cluster([.. Cluster(1), .. Learners(3, 4)], Begins: true));
+        Apply(new KvCommand.MemberSeed([new MemberRecord(1, "n", ["http://n:1"], [])]), Cluster(1));
+        Apply(new KvCommand.MemberPublish(1, "n1", []), Cluster(1));
+        Change(new PlacementChange.StandBy(new(3)));
+        var bytes = new ByteWriter();
+        new KvCommand.MemberPromote(id, KvRefusal.NotJudged).Encode(bytes);
+        ImmutableArray<MemberFact> members =
+        [
+            new(new(1), IsLearner: false, IsHeard: true, IsInSync: true, IsLeader: true),
+            new(new(id), IsLearner: true, IsHeard: true, IsInSync: true, IsLeader: false),
+        ];
+        MemberVerdict verdict = _machine.JudgeMembers(bytes.Written, members, new(9), _store)!;
+        Assert.True(KvCommand.TryDecode(verdict.Command, out KvCommand? judged));
+        Assert.Equal(refusal, ((KvCommand.MemberPromote)judged).Refusal);
+        Assert.Equal(refusal != KvRefusal.None, verdict.Steps.IsEmpty);
+    }
+
     private static IEnumerable<Placement> Learners(params ulong[] nodes) =>
         Cluster(nodes).Select(static member => member with { Part = ReplicaPart.Learner });
 
