@@ -14,7 +14,10 @@ public sealed partial class NodeCore
     /// <summary>True while files of replicas that have left this node are yet to be deleted. Any thread.</summary>
     public bool GivesBack => Reconciler.IsBusy;
 
-    /// <summary>The age of this standby member's oldest replica; null on any other member. Any thread.</summary>
+    /// <summary>
+    /// The age of this standby member's oldest replica; null on any other member. It is
+    /// <see cref="TimeSpan.MaxValue"/> until every replica has caught up once since the start. Any thread.
+    /// </summary>
     public TimeSpan? StandbyLag => Standby.Lag;
 
     /// <summary>See <see cref="ShardMap.HoldersOf"/>. Only a standby member counts its like. Any thread.</summary>

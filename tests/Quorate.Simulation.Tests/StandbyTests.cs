@@ -32,6 +32,24 @@ public sealed class StandbyTests
             static member => Assert.Equal(ReplicaPart.Voter, member.Part));
     }
 
+    [Fact]
+    public void The_lag_counts_from_the_last_contact_and_is_unknown_after_a_restart()
+    {
+        using SimCluster cluster = Start(fullMembers: 3);
+        SimNode standby = cluster.Nodes[^1];
+        cluster.RunUntil(c => c.AllRest() && standby.Core!.StandbyLag < TimeSpan.FromSeconds(1), Within);
+        cluster.Network.Partition(new HashSet<int> { standby.Index });
+        Pass(cluster, seconds: 3);
+        Assert.InRange(standby.Core!.StandbyLag.GetValueOrDefault().TotalSeconds, 2.9, 10);
+
+        standby.Crash(SimCrash.LoseUnsynced);
+        standby.Start();
+        Pass(cluster, seconds: 3);
+        Assert.Equal(TimeSpan.MaxValue, standby.Core!.StandbyLag);
+        cluster.Network.MendCuts();
+        cluster.RunUntil(_ => standby.Core!.StandbyLag < TimeSpan.FromSeconds(10), Within);
+    }
+
     // The last node is the only standby member.
     private static SimCluster Start(int fullMembers)
     {

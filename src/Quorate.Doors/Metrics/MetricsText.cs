@@ -62,7 +62,8 @@ public sealed class MetricsText
     /// <summary>The page.</summary>
     public override string ToString() => _text.ToString();
 
-    private static string Number(double value) => value.ToString("R", CultureInfo.InvariantCulture);
+    private static string Number(double value) =>
+        double.IsPositiveInfinity(value) ? "+Inf" : value.ToString("R", CultureInfo.InvariantCulture);
 
     private void Labels(ReadOnlySpan<(string Name, string Value)> labels, string? bound)
     {

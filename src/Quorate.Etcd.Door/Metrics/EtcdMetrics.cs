@@ -96,7 +96,8 @@ internal sealed class EtcdMetrics
         {
             page.One(
                 "quorate_standby_lag_seconds", "gauge",
-                "This standby member has applied all writes that are older than this.", lag.TotalSeconds);
+                "This standby member has applied all writes that are older than this.",
+                lag == TimeSpan.MaxValue ? double.PositiveInfinity : lag.TotalSeconds);
         }
 
         Task<PlacementReport?> asking = _options.Node.PlacementsAsync().AsTask();

@@ -11,18 +11,20 @@ internal sealed class StandbyWatch(NodeCore node)
     // A replica that applies nothing is asked about so seldom that its shard can fall asleep.
     private const int IdleTimeouts = 5;
 
+    // The time of a replica that has not caught up since the member started.
+    private const long Never = long.MinValue;
+
     private readonly SortedSet<ShardId> _waiting = [];
     private SortedDictionary<ShardId, (long FreshAt, LogIndex Applied)> _shards = [];
     private (ulong Generations, long? Since) _verifying;
     private StandbyFile _file;
-    private long? _startedAt;
-    private long _freshAt = long.MaxValue;
+    private long _freshAt = Never;
     private int _rewinding;
     private bool _isEnrolling;
 
     /// <inheritdoc cref="NodeCore.StandbyLag"/>
     public TimeSpan? Lag => node.View.Standby == StandbyState.None ? null
-        : TimeSpan.FromMilliseconds(Math.Max(0, node.Milliseconds - _freshAt));
+        : AgeOf(_freshAt);
 
     private NodeId Self => node.Config.Node;
 
@@ -76,6 +78,9 @@ internal sealed class StandbyWatch(NodeCore node)
         Rewound();
     }
 
+    private TimeSpan AgeOf(long time) =>
+        time == Never ? TimeSpan.MaxValue : TimeSpan.FromMilliseconds(Math.Max(0, node.Milliseconds - time));
+
     private void Rewound()
     {
         if (--_rewinding == 0) { Record(new(StandbyState.Sealed)); }
@@ -116,8 +121,7 @@ internal sealed class StandbyWatch(NodeCore node)
     {
         long now = node.Milliseconds;
         long idle = (long)IdleTimeouts * node.Config.Raft.ElectionTicks * node.Config.TickMilliseconds;
-        long unknown = _shards.TryGetValue(ShardId.Cluster, out (long FreshAt, LogIndex) map) ? map.FreshAt
-            : _startedAt ??= now;
+        long unknown = _shards.TryGetValue(ShardId.Cluster, out (long FreshAt, LogIndex) map) ? map.FreshAt : Never;
         SortedDictionary<ShardId, (long FreshAt, LogIndex Applied)> next = [];
         foreach (ShardId shard in shards)
         {
@@ -129,9 +133,13 @@ internal sealed class StandbyWatch(NodeCore node)
                 continue;
             }
 
-            freshAt = replica.IsAsleep ? now : Math.Max(freshAt, replica.LastServedRound?.AskedAt ?? freshAt);
+            // A leader wakes its replicas before it writes, so a sleeping one is as fresh as that node's last frame.
+            long? provenAt = replica.IsAsleep
+                ? now - node.SystemLoop.Hearing.SilenceOf(replica.PlaceOf(replica.Leader))
+                : replica.LastServedRound?.AskedAt;
+            freshAt = Math.Max(freshAt, provenAt ?? Never);
             next[shard] = (freshAt, replica.Applied);
-            if (asksAll || (!replica.IsAsleep && (replica.Applied != applied || now - freshAt > idle)))
+            if (asksAll || (!replica.IsAsleep && (replica.Applied != applied || freshAt < now - idle)))
             {
                 replica.Renew();
             }
@@ -175,7 +183,7 @@ internal sealed class StandbyWatch(NodeCore node)
             return;
         }
 
-        if (file.State != StandbyState.Consistent) { (_shards, _startedAt, _verifying) = ([], null, default); }
+        if (file.State != StandbyState.Consistent) { (_shards, _verifying) = ([], default); }
         _file = file;
         node.Publish(node.View with { Standby = file.State });
         node.Report(default, "standby-state", $"state={file.State.ToString().ToLowerInvariant()}");

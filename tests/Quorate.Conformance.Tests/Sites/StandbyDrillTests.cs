@@ -124,6 +124,7 @@ public sealed class StandbyDrillTests(ITestOutputHelper output) : IDisposable
             string state = server.Log.Split('\n').LastOrDefault(
                 static line => line.Contains("standby-state", StringComparison.Ordinal), "");
             Assert.Contains("consistent", state, StringComparison.Ordinal);
+            Assert.InRange(await MetricAsync(member, "quorate_standby_lag_seconds"), 0, 30);
             Assert.Equal(0, await MetricAsync(member, "quorate_s3_standby_lag_seconds"));
             string directory = server.Arguments.SkipWhile(static word => word != "--data-dir").ElementAt(1);
             Assert.Equal(
@@ -147,7 +148,8 @@ public sealed class StandbyDrillTests(ITestOutputHelper output) : IDisposable
         string page = await _http.GetStringAsync(new Uri($"{UrlOf(member, 2379)}/metrics"), Stop);
         string[] samples = [.. page.Split('\n').Where(line => line.Split(' ', '{')[0] == name)];
         Assert.NotEmpty(samples);
-        return samples.Sum(static line => double.Parse(line.Split(' ')[^1], CultureInfo.InvariantCulture));
+        return samples.Select(static line => line.Split(' ')[^1]).Sum(static text =>
+            text == "+Inf" ? double.PositiveInfinity : double.Parse(text, CultureInfo.InvariantCulture));
     }
 
     private async Task PutAsync(int member, string key, byte[] body)
