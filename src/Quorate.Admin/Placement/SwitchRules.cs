@@ -27,12 +27,21 @@ internal static class SwitchRules
             return $"the standby member {nameOf(silent)} is unreachable; start it, or remove it";
         }
 
-        foreach (ShardPlacements shard in report.Table.All.Where(shard => shard.Copies > standbys.Length))
+        if (report.Nodes.FirstOrDefault(static member => member.Mode == MemberMode.Leaving) is { } leaving)
+        {
+            return $"{nameOf(leaving.Node)} is being drained; remove it or end the drain first";
+        }
+
+        foreach (ShardPlacements shard in report.Table.All)
         {
             // The other volumes follow the size of the cluster.
             if (report.Keyspaces.RoleOf(shard.Shard).Replicas == ReplicaRule.Elastic) { continue; }
-            return $"keyspace {report.Keyspaces.Find(shard.Shard)?.Name ?? "default"} needs {shard.Copies} members, "
-                + $"but the standby region has {standbys.Length}; add standby members";
+            int fitting = standbys.Count(member => report.Table.TraitsOf(member).Labels.Satisfies(shard.Label));
+            if (shard.Copies <= fitting) { continue; }
+            string name = report.Keyspaces.Find(shard.Shard)?.Name ?? "default";
+            string which = shard.Label.Length == 0 ? "" : $" with the label {shard.Label}";
+            return $"keyspace {name} needs {shard.Copies} members{which}, but the standby region has {fitting}; "
+                + $"add standby members{which}";
         }
 
         return null;

@@ -40,7 +40,13 @@ internal static class StandbyRoles
         MemberTraits? Changed(MemberTraits member) => (member, PartOf(member.Node, members)) switch
         {
             ({ IsStandby: true }, ReplicaPart.Voter) => member with { Standby = StandbyRole.None, StandbyNumber = 0 },
-            ({ Standby: StandbyRole.Demoting }, ReplicaPart.Learner) => member with { Standby = StandbyRole.Standby },
+            ({ Standby: StandbyRole.Demoting }, ReplicaPart.Learner) => member with
+            {
+                Standby = StandbyRole.Standby,
+
+                // A drain may have begun during the switch, but a standby member keeps all its replicas.
+                Mode = member.Mode == MemberMode.Leaving ? MemberMode.Full : member.Mode,
+            },
             _ => null,
         };
     }

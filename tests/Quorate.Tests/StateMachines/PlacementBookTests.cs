@@ -454,6 +454,18 @@ public sealed class PlacementBookTests
         Assert.Equal(refusal != KvRefusal.None, verdict.Steps.IsEmpty);
     }
 
+    [Fact]
+    public void A_switch_ends_a_drain_that_began_during_it()
+    {
+        BeginStandby();
+        Change(new PlacementChange.Switch(new(3)));
+        Apply(new KvCommand.MemberSeed([new MemberRecord(2, "n", ["http://n:1"], [])]), Cluster(1, 2));
+        Apply(new KvCommand.MemberSetMode(2, MemberMode.Leaving, 0), Cluster(1, 2));
+        Assert.Equal(MemberMode.Leaving, _machine.Placements!.TraitsOf(new(2)).Mode);
+        Change(new PlacementChange.Cluster([.. Learners(1, 2), .. Cluster(3, 4)], Begins: false));
+        Assert.Equal(MemberMode.Full, _machine.Placements!.TraitsOf(new(2)).Mode);
+    }
+
     private static IEnumerable<Placement> Learners(params ulong[] nodes) =>
         Cluster(nodes).Select(static member => member with { Part = ReplicaPart.Learner });
 

@@ -1,0 +1,40 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+using Quorate.FrontDoors.Admin;
+using Quorate.Replication;
+using Xunit;
+
+namespace Quorate.Tests.FrontDoors;
+
+/// <summary>When an operator may switch to the standby region.</summary>
+public sealed class SwitchRulesTests
+{
+    [Fact]
+    public void A_tied_keyspace_needs_its_label_in_the_standby_region()
+    {
+        Assert.Null(Objection("fast", MemberMode.Full));
+        Assert.Contains("with the label fast", Objection("slow", MemberMode.Full), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_drain_must_end_first() =>
+        Assert.Contains("n1 is being drained", Objection("fast", MemberMode.Leaving), StringComparison.Ordinal);
+
+    // Member 1 holds a shard that is tied to the label "fast". Member 2 stands by.
+    private static string? Objection(string standbyLabel, MemberMode mode)
+    {
+        var full = new MemberTraits(new(1), "", 1) { Labels = MemberLabels.Parse("fast") };
+        var standby = new MemberTraits(new(2), "", 1)
+        {
+            Labels = MemberLabels.Parse(standbyLabel),
+            Standby = StandbyRole.Standby,
+        };
+        ImmutableArray<Placement> replicas = [new(new(1), full.Node, ReplicaPart.Voter)];
+        PlacementTable table = PlacementTable.Empty
+            .With(new(ShardId.First, replicas, new(1), replicas, new(1)) { Copies = 1, Label = "fast" })
+            .WithTraits(PlacementTable.Empty.Traits.Add(full.Node, full).Add(standby.Node, standby));
+        var report = new PlacementReport(
+            table, [new NodeFacts(full) { IsVoter = true, Mode = mode }, new NodeFacts(standby)]);
+        return SwitchRules.Objection(report, standby.Node, static _ => true, static node => $"n{node.Value}");
+    }
+}
