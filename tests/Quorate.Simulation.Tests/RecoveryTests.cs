@@ -96,6 +96,36 @@ public sealed class RecoveryTests
         Assert.Equal([new(id, learner.Id, ReplicaPart.Voter)], learner.Core!.Map.Members.AsEnumerable());
     }
 
+    // Goal: only a takeover skips the unborn shard of a split, so all its rounds must count as one.
+    [Fact]
+    public void A_takeover_stays_one_after_the_standby_member_has_got_its_vote()
+    {
+        using SimCluster cluster =
+            Start(new() { Spares = 1, HasStandby = true, ClusterGroup = true, PlacesCopies = true });
+        cluster.AddStandby(Within);
+        SimNode standby = cluster.Nodes[3];
+        cluster.RunUntil(c => c.ReplicasAgree() && standby.Core!.Survey().Standby == StandbyState.Consistent, Within);
+        SimNode[] survivors = Destroy(cluster, [.. cluster.Nodes[..3]]);
+        var request = new RecoveryRequest(RecoveryPlan.Make(Surveys(survivors)).GivenUp);
+        cluster.RunUntil(
+            _ =>
+            {
+                if (!standby.Core!.Map.IsStandby(standby.Id)) { return true; }
+                foreach (RecoveryOrder order in RecoveryPlan.Make(Surveys(survivors), request).Orders)
+                {
+                    standby.Do(core => Assert.Null(core.Recover(order)));
+                }
+
+                return false;
+            },
+            Within);
+        Pass(cluster, seconds: 3);
+        Assert.True(RecoveryPlan.Make(Surveys(survivors), request).IsTakeover);
+
+        Recover(cluster, survivors);
+        cluster.RunUntil(_ => standby.Core!.Survey().Standby == StandbyState.None, Within);
+    }
+
     [Fact]
     public void A_member_that_is_added_after_the_last_step_is_not_given_up()
     {

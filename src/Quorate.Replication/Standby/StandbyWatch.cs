@@ -106,7 +106,9 @@ internal sealed class StandbyWatch(NodeCore node)
         // While the member replays the map, that may show an earlier role.
         if (node.Find(ShardId.Cluster) is { } keeper && keeper.Status() is var map && map.Applied >= map.Commit)
         {
-            bool isLeftOut = _file.State == StandbyState.Sealed && keeper.HearsLeader && !ListsGivenUp();
+            // The planner recognizes a takeover by the seals, so they stay until its last step.
+            if (_file.State == StandbyState.Sealed && ListsGivenUp()) { return; }
+            bool isLeftOut = _file.State == StandbyState.Sealed && keeper.HearsLeader;
             if (Is(ReplicaPart.Voter)) { Record(default); }
             else if (_file.State == StandbyState.None || isLeftOut) { Record(new(StandbyState.CatchingUp)); }
         }
