@@ -184,7 +184,10 @@ internal sealed class IdentityWatch(
         foreach (MemberRecord peer in peers)
         {
             var id = new NodeId(peer.Id);
-            if (connected.Contains(id) ? _upToDate.ContainsKey(id) : !looksForAbsent) { continue; }
+
+            // An absent standby member may have taken over, and this may be the only member that can reach it.
+            bool isSought = looksForAbsent || node.PlacementMap?.IsStandby(id) == true;
+            if (connected.Contains(id) ? _upToDate.ContainsKey(id) : !isSought) { continue; }
             foreach (PeerAddress address in ClusterStart.AddressOf(peer)?.All ?? [])
             {
                 if (await AskAsync(peer, address, peers) is { } doubt) { return doubt; }

@@ -94,6 +94,42 @@ public sealed class StandbyDrillTests(ITestOutputHelper output) : IDisposable
         await ExpectAsync(East[1], "/before", "/after", "/west");
     }
 
+    // Goal: the old region stops even if only a follower reaches the new one, and the survivors refuse its links.
+    [Fact]
+    public async Task The_old_region_stops_once_any_of_its_members_reaches_a_survivor()
+    {
+        ServerProcess[] east = Start(East, "first", joins: null);
+        ServerProcess[] west = Start(West, "first", joins: East);
+        foreach (ServerProcess server in west) { server.WaitForLog("consistent"); }
+        LinkLayer[][] cuts = [.. East.Select(member => Between([member], West, new() { IsCut = true }))];
+        foreach (ServerProcess server in east) { server.Kill(); }
+        await RecoverAsync();
+        foreach (ServerProcess server in west)
+        {
+            Eventually.True(() => server.Log.Split("peer-removed").Length > RegionMembers);
+        }
+
+        ServerProcess.StartAll(east);
+        int follower = 0;
+        await Eventually.HoldsAsync(async () =>
+        {
+            using var request = new StringContent("{}");
+            using HttpResponseMessage response =
+                await _http.PostAsync(new Uri($"{UrlOf(East[0], 2379)}/v3/placement/status"), request, Stop);
+            JsonNode status = JsonNode.Parse(await response.Content.ReadAsStringAsync(Stop))!;
+            Assert.NotNull(status["leader"]);
+            JsonNode? leader = Assert.Single(
+                status["members"]!.AsArray(), member => JsonNode.DeepEquals(member!["id"], status["leader"]));
+            follower = (string?)leader!["name"] == "n0" ? 1 : 0;
+        });
+        foreach (LinkLayer cut in cuts[follower]) { cut.Dispose(); }
+        foreach (ServerProcess server in east)
+        {
+            Assert.Equal(3, server.WaitForExit());
+            Assert.Contains("given up", server.Log, StringComparison.Ordinal);
+        }
+    }
+
     private static byte[] Content(int number) =>
         [.. Enumerable.Range(0, 2 << 20).Select(place => (byte)((place * number) % 251))];
 
@@ -183,10 +219,12 @@ public sealed class StandbyDrillTests(ITestOutputHelper output) : IDisposable
     private string Run(int[] region, params string[] arguments) =>
         Tool.Quorate([.. arguments, "--timeout", "90", "--endpoints", EndpointsOf(region)]).Succeeded();
 
-    private LinkLayer[] BetweenRegions(LinkPolicy policy) =>
+    private LinkLayer[] BetweenRegions(LinkPolicy policy) => Between(East, West, policy);
+
+    private LinkLayer[] Between(int[] east, int[] west, LinkPolicy policy) =>
     [
-        .. East.SelectMany(
-            _ => West, (one, other) => new[] { _lab.Hub.Apply(one, other, policy), _lab.Hub.Apply(other, one, policy) })
+        .. east.SelectMany(
+            _ => west, (one, other) => new[] { _lab.Hub.Apply(one, other, policy), _lab.Hub.Apply(other, one, policy) })
             .SelectMany(static both => both),
     ];
 
