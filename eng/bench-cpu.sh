@@ -1,15 +1,15 @@
 #!/usr/bin/env bash
 # Measures how a member uses processors, and prints the tables of docs/benchmarks/cpu.md. It needs redis-benchmark,
 # redis-cli, python3, a C compiler and the .NET SDK. Let nothing else run meanwhile.
-#   eng/bench-cpu.sh [seconds a round: 2] [rounds: 3] [parts: idle shares slow isolation cost]
-# OLD_BINARY names a build without --loops, which the parts isolation and cost then measure too. MEMBERS ("1 3") has
-# the cluster sizes of the part shares, and SETTLE (15) the seconds before an idle member is measured. CLIENTS
-# and COLD_KEYS make the parts slow and isolation smaller.
+#   eng/bench-cpu.sh [seconds a round: 2] [rounds: 3] [parts: idle shares slow isolation cost encryption]
+# OLD_BINARY names an older build, which the last three parts then measure too. MEMBERS ("1 3") has the cluster sizes
+# of the part shares, and SETTLE (15) the seconds before an idle member is measured. CLIENTS and COLD_KEYS make the
+# parts slow, isolation and encryption smaller.
 set -euo pipefail
 shopt -s inherit_errexit
 cd "$(dirname "$0")/.."
 seconds=${1:-2} rounds=${2:-3} parts=${*:3}
-all_parts="idle shares slow isolation cost"
+all_parts="idle shares slow isolation cost encryption"
 for part in ${parts:=$all_parts}; do
   [[ " $all_parts " == *" $part "* ]] || { echo "unknown part '$part'; the parts are: $all_parts" >&2; exit 2; }
 done
@@ -28,6 +28,8 @@ declare -A names=(
   [get]="Redis GET, 16 pipelined" [lua]="Lua script with 200 calls" [records]="Kafka produce, single records"
   [batches]="Kafka produce, batches" [items]="DynamoDB PutItem" [objects]="S3 PUT, 4 KiB, 8 keyspaces"
   [messages]="AMQP publish, 8 keyspaces" [one_put]="etcd put, one client" [one_set]="Redis SET, one client"
+  [read]="etcd get" [one_get]="Redis GET" [table_read]="etcd get, with a cache of 1 MiB" [get_4KiB]="S3 GET, 4 KiB"
+  [put_16MiB]="S3 PUT, 16 MiB" [get_16MiB]="S3 GET, 16 MiB"
   [none]="none" [cold]="slow reads, on a port of their own" [cold_shared]="slow reads, on the client port")
 
 figures() { python3 eng/load/cpu.py "$@"; }
@@ -91,10 +93,12 @@ redis_load() {
   cat "$work"/redis-* | awk '{ sum += $1 } END { print sum }'
 }
 
-put_load() {
-  quorate bench put --duration "$1" --warm-up 0 --endpoints "$(addresses 127.0.0.1: "$port" $2)" "${@:3}" -f json |
+etcd_load() {
+  quorate bench "$1" --duration "$2" --warm-up 0 --endpoints "$(addresses 127.0.0.1: "$port" $3)" "${@:4}" -f json |
     field requestsPerSecond
 }
+
+put_load() { etcd_load put "$@"; }
 
 s3_load() {
   local i clients=()
@@ -129,6 +133,11 @@ load() {
     items) quorate dynamodb bench put --clients 64 --duration "$2" --endpoints "$(addresses 127.0.0.1: $dynamodb $3)" \
       -f json | field per_second ;;
     objects) s3_load "$2" ;;
+    read) etcd_load get "$2" "$3" --clients 64 ;;
+    table_read) etcd_load get "$2" "$3" --clients 64 --keys "${COLD_KEYS:-40000}" ;;
+    one_get) redis_load "$2" "$3" get 1 ;;
+    *iB) quorate s3 bench "${1%_*}" --size "${1#*_}" --clients 4 --duration "$2" --endpoints "127.0.0.1:$((s3 + $3))" \
+      -f json | field per_second ;;
     none) echo 0 ;;
   esac
 }
@@ -313,6 +322,31 @@ part_cost() {
   header measure "older build" "1 loop" ratio
   printf %s "$comparison"
   figures row "idle, wake-ups/s" "1:${wakeups[2]}" "1:${wakeups[0]}" "${wakeups[0]}/${wakeups[2]}"
+}
+
+object_flags() { echo "--keyspace-listen objects=s3://127.0.0.1:$((s3 + $1))"; }
+
+# compare_encryption FLAGS_FUNCTION LOAD... starts a server without a key, one with a key, and the older build.
+compare_encryption() {
+  local i name older=()
+  start 0 "" $($1 0)
+  start 1 "" $($1 1) --encryption-key-file "$work/master.key"
+  [ -z "${OLD_BINARY:-}" ] || start_old 2 "" $($1 2)
+  for i in "${!pids[@]}"; do create_all "$i" 1; create "$i" objects --kind s3; done
+  for name in "${@:2}"; do
+    sync
+    measure "$name"
+    [ -z "${OLD_BINARY:-}" ] || older=("${rates[0]}/${rates[2]}")
+    figures row "${names[$name]}" "0:${rates[0]}" "0:${rates[1]}" "${rates[1]}/${rates[0]}" "${older[@]}"
+  done
+  stop
+}
+
+part_encryption() {
+  head -c 32 /dev/urandom | base64 >"$work/master.key"
+  header load "plaintext, /s" "encrypted, /s" ratio ${OLD_BINARY:+"plaintext, beside the older build"}
+  compare_encryption object_flags put read set one_get records batches get_4KiB get_16MiB put_16MiB
+  compare_encryption cold_flags table_read
 }
 
 for part in $parts; do "part_$part"; done

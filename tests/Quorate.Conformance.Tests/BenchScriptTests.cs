@@ -21,6 +21,7 @@ public sealed class BenchScriptTests
     [InlineData("bench-cpu.sh", "2 1 slow", "| Redis SET, 256 pipelined |", "| etcd put, 16 keyspaces |")]
     [InlineData("bench-cpu.sh", "2 1 isolation", "| none |", "| slow reads, on the client port |")]
     [InlineData("bench-cpu.sh", "2 1 cost", "| etcd put, one keyspace |", "| Redis SET, one client |")]
+    [InlineData("bench-cpu.sh", "1 1 encryption", "| etcd put, one keyspace |", "| etcd get, with a cache of 1 MiB |")]
     [InlineData("bench-queues.sh", "0.2 1  10000", "| publish the backlog |", "| 1,000 clients")] // No comparison.
     public void A_script_prints_its_table(string script, string arguments, string first, string last)
     {
