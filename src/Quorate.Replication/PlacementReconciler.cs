@@ -73,7 +73,7 @@ internal sealed class PlacementReconciler(NodeCore node)
     // This member may have been removed, and another leader may know that. A site must keep serving its partition.
     private void HandAllOver()
     {
-        foreach (Replica replica in Led())
+        foreach (Replica replica in Led().Concat(LedButUnlisted()))
         {
             if (!node.Keyspaces.RoleOf(replica.Shard).IsRedundant) { replica.TransferToBest(); }
         }
@@ -113,6 +113,12 @@ internal sealed class PlacementReconciler(NodeCore node)
     private IEnumerable<Replica> Led() =>
         node.Keyspaces.Shards.Prepend(ShardId.Cluster).Prepend(ShardId.First).Where(shard => shard != node.Map.Keeper)
             .Select(node.Find).OfType<Replica>().Where(replica => replica.Role == Role.Leader);
+
+    // After a restart the map can lack a keyspace whose replicas are here, until a leader confirms the keeper's log.
+    private IEnumerable<Replica> LedButUnlisted() => node.Shards
+        .Where(shard => shard != ShardId.First && shard != ShardId.Cluster && node.Keyspaces.Find(shard) is null)
+        .Where(shard => node.Config.Bootstrap.All(born => born.Shard != shard))
+        .Select(node.Find).OfType<Replica>().Where(static replica => replica.Role == Role.Leader);
 
     // Two leaders in turn, one of them with an old view, would add and remove the same replica for ever. A linearizable read of the
     // keeper's group tells that our view is as new as the question.

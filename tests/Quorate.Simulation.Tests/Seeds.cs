@@ -52,6 +52,7 @@ internal static class Seeds
         ("slots", 43), // During an upgrade, a transaction that met a busy replica got an empty error.
         ("slots", 3200007), // A flush that a fault had slowed was still running when every command had to succeed.
         ("queues", 5079), // Slow flushes went on after the faults, so the consumers could not finish.
+        ("slots", 3200085), // A removed member kept leading a shard that its map did not list after a restart.
     ];
 
     /// <summary>All of these, with their scenarios.</summary>
