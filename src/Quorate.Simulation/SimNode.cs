@@ -1,6 +1,8 @@
+using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.Replication;
 using Quorate.Simulation.Disk;
+using Quorate.StateMachines.Cluster;
 using Quorate.Storage.Wal;
 
 namespace Quorate.Simulation;
@@ -106,12 +108,25 @@ public sealed partial class SimNode
     /// <summary>True if it has a state of the shard to show.</summary>
     internal bool HasView(ShardId shard) => Look(shard, static _ => true);
 
-    private bool Look(ShardId shard, Func<IReadView, bool> look)
+    /// <summary>
+    /// The nodes to which its doors forward calls. A server drops a removed member some time after the last of its
+    /// Raft groups has (PeerTable). A simulated node does so once the cluster has healed.
+    /// </summary>
+    internal ImmutableArray<NodeId> Peers() =>
+        [.. _cluster.Nodes.Select(static node => node.Id).Where(peer => peer != Id && !HasDropped(peer))];
+
+    private bool HasDropped(NodeId peer) =>
+        _cluster.IsHealed && _core is { } core && !core.Map.Members.Any(member => member.Node == peer)
+        && !core.Shards.Any(shard => core.StatusOf(shard)?.Members.Any(member => member.Node == peer) == true)
+        && Look(core.Map.Keeper, view => MemberQueries.IsRemoved(view, peer));
+
+    /// <summary>Reads its state of a shard without disturbing the disk. Returns the default if it shows none.</summary>
+    internal T? Look<T>(ShardId shard, Func<IReadView, T> look)
     {
         using (Disk.Aside())
         {
             using IReadView? view = _core?.OpenLocalView(shard);
-            return view is not null && look(view);
+            return view is null ? default : look(view);
         }
     }
 

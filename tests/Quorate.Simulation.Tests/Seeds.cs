@@ -53,6 +53,7 @@ internal static class Seeds
         ("slots", 3200007), // A flush that a fault had slowed was still running when every command had to succeed.
         ("queues", 5079), // Slow flushes went on after the faults, so the consumers could not finish.
         ("slots", 3200085), // A removed member kept leading a shard that its map did not list after a restart.
+        ("splits", 3200135), // A simulated door forwarded calls to a removed member forever.
     ];
 
     /// <summary>All of these, with their scenarios.</summary>

@@ -24,7 +24,7 @@ internal sealed class SimShardCalls(
     private const long SilenceMicros = 5_000_000;
     private const long PauseMicros = 50_000;
 
-    private readonly HolderSearch _search = new(door, () => [.. cluster.Nodes.Where(other => other != asked).Select(static other => other.Id)]);
+    private readonly HolderSearch _search = new(door, asked.Peers);
 
     /// <inheritdoc/>
     public async ValueTask<ProposeResult?> AskAsync(ShardRequest question, CancellationToken cancellationToken = default)

@@ -75,7 +75,7 @@ internal sealed class SimEtcdServer
                 ReportBug,
                 () => new SimWakeSignal(_client, _client.Running ?? throw new InvariantException("nobody's call waits")));
             _serviceLife = _node.Lives;
-            _search = new HolderSearch(_client, () => [.. _cluster.Nodes.Where(node => node != _node).Select(static node => node.Id)]);
+            _search = new HolderSearch(_client, _node.Peers);
             _isToldSoon = false;
             Tell(ProgressMicros, _service.Watches.TellProgress, isRepeated: true);
             return _service;
