@@ -54,6 +54,7 @@ internal static class Seeds
         ("queues", 5079), // Slow flushes went on after the faults, so the consumers could not finish.
         ("slots", 3200085), // A removed member kept leading a shard that its map did not list after a restart.
         ("splits", 3200135), // A simulated door forwarded calls to a removed member forever.
+        ("queues", 3200114), // After the last restart, a timer without work stored its time.
     ];
 
     /// <summary>All of these, with their scenarios.</summary>
