@@ -55,6 +55,7 @@ internal static class Seeds
         ("slots", 3200085), // A removed member kept leading a shard that its map did not list after a restart.
         ("splits", 3200135), // A simulated door forwarded calls to a removed member forever.
         ("queues", 3200114), // After the last restart, a timer without work stored its time.
+        ("sleep", 3100143), // Six clients shared one random stream, and the faults failed all their requests.
     ];
 
     /// <summary>All of these, with their scenarios.</summary>

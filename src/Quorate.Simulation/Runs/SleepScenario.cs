@@ -45,7 +45,7 @@ internal static class SleepScenario
             Seed = seed,
             Options = options,
             Workloads = haveCopiesThatMove
-                ? [.. Enumerable.Range(2, Groups).Select(static shard => new RegisterWorkload { Shard = new((ulong)shard), Clients = 1, Keys = 2, ThinkMillis = 2_000, PaddingBytes = 100 })]
+                ? [.. Enumerable.Range(2, Groups).Select(shard => ClientOf(new((ulong)shard), seed))]
                 : [new RegisterWorkload { Clients = 4, Keys = Groups, ThinkMillis = 1_500, PaddingBytes = 100 }],
             Faults =
             [
@@ -57,6 +57,18 @@ internal static class SleepScenario
             EndsAsleep = true,
         };
     }
+
+    // With one stream, all clients ask the same node at the same few moments, and the faults can fail every request.
+    // The recorded seeds and those of planted bugs are smaller, and keep their runs.
+    private static RegisterWorkload ClientOf(ShardId shard, ulong seed) => new()
+    {
+        Shard = shard,
+        Clients = 1,
+        Keys = 2,
+        ThinkMillis = 2_000,
+        PaddingBytes = 100,
+        StreamName = seed >= 1_000_000 ? $"register of {shard}" : null,
+    };
 
     private static TimeSpan Millis(long millis) => TimeSpan.FromMilliseconds(millis);
 }

@@ -26,6 +26,9 @@ public sealed record RegisterWorkload : SimWorkload
 
     internal RegisterStore Store { get; init; } = new EtcdRegisters();
 
+    /// <summary>Names its random stream. Workloads that share one send the same requests at the same times.</summary>
+    internal string? StreamName { get; init; }
+
     private readonly Dictionary<int, List<long>> _asked = []; // By register: the values that may have been set.
     private long _lastValue;
     private int _busy;
@@ -52,7 +55,7 @@ public sealed record RegisterWorkload : SimWorkload
     /// <inheritdoc/>
     public override void Start(SimCluster cluster, long end)
     {
-        Prng random = cluster.StreamFor($"{Name} at {cluster.Now}");
+        Prng random = cluster.StreamFor($"{StreamName ?? Name} at {cluster.Now}");
         for (int i = 0; i < Clients; i++) { Next(cluster, end, cluster.ClientLinks.NextClient(), _processes++, random.Split((ulong)i)); }
     }
 
