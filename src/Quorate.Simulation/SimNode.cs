@@ -115,8 +115,9 @@ public sealed partial class SimNode
     internal ImmutableArray<NodeId> Peers() =>
         [.. _cluster.Nodes.Select(static node => node.Id).Where(peer => peer != Id && !HasDropped(peer))];
 
+    // The record of a removal could be unreadable on a damaged disk.
     private bool HasDropped(NodeId peer) =>
-        _cluster.IsHealed && _core is { } core && !core.Map.Members.Any(member => member.Node == peer)
+        _cluster.IsHealed && !IsDamaged && _core is { } core && !core.Map.Members.Any(member => member.Node == peer)
         && !core.Shards.Any(shard => core.StatusOf(shard)?.Members.Any(member => member.Node == peer) == true)
         && Look(core.Map.Keeper, view => MemberQueries.IsRemoved(view, peer));
 
