@@ -81,9 +81,11 @@ public sealed class ConsoleTenantTests
         Assert.Equal(await ProbeAsync("missing", "keys/show"), await ProbeAsync("rival-keys", "keys/show"));
         Assert.Equal(
             await ProbeAsync("missing", "keys/versions"), await ProbeAsync("rival-cache", "keys/versions", "aw=="));
+        Assert.Equal(await ProbeAsync("missing", "keys/edit"), await ProbeAsync("rival-cache", "keys/edit", "aw=="));
         tenant.DefaultRequestHeaders.Add("X-Quorate-Login", Convert.ToBase64String("rival:wrong"u8));
         Assert.Equal(await ProbeAsync("missing"), await ProbeAsync("rival-keys"));
         Assert.Equal(await ProbeAsync("missing"), await ProbeAsync("rival-cache"));
+        Assert.Equal(await ProbeAsync("missing", "keys/edit"), await ProbeAsync("rival-cache", "keys/edit", "aw=="));
         tenant.DefaultRequestHeaders.Remove("X-Quorate-Login");
 
         // A new grant applies to the open session, and to no other user's.
