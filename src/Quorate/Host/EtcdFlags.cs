@@ -18,7 +18,7 @@ internal sealed record EtcdFlagsResult(
 /// </summary>
 internal static class EtcdFlags
 {
-    /// <summary>etcd's flags that are settings of ours, under the same name; and those of the dashboard, for which etcd has no word.</summary>
+    /// <summary>etcd's flags that are settings of ours, under the same name; and those of the dashboard and of encryption, for which etcd has no word.</summary>
     public static readonly ImmutableArray<SettingKey> Supported =
     [
         SettingKeys.Name, SettingKeys.DataDir, SettingKeys.ListenClientUrls, SettingKeys.AdvertiseClientUrls,
@@ -42,6 +42,7 @@ internal static class EtcdFlags
         SettingKeys.LogLevel, SettingKeys.LogOutputs, SettingKeys.LogFormat, SettingKeys.AuditLog,
         SettingKeys.EnableTraces, SettingKeys.TraceAddress, SettingKeys.TraceServiceName, SettingKeys.TraceInstanceId,
         SettingKeys.TraceSamplingRate, SettingKeys.ListenAdminUrls, SettingKeys.AdminActions,
+        SettingKeys.EncryptionKeyFile, SettingKeys.EncryptionKeyCommand,
     ];
 
     /// <summary>Other names of etcd's for settings of ours: what was called "experimental" once, or is a feature gate by now.</summary>
@@ -212,7 +213,10 @@ internal static class EtcdFlags
 
         if (file.Length == 0 || result.Problems.Exists(IsOfTheLine)) { return result; }
         EtcdFlagsResult read = EtcdConfigFile.Read(file);
-        read.Warnings.AddRange(result.Settings.Select(
+
+        // To ignore a master key would store the data in plaintext.
+        read.Settings.InsertRange(0, result.Settings.Where(static raw => NamesMasterKey(raw.Key)));
+        read.Warnings.AddRange(result.Settings.Where(static raw => !NamesMasterKey(raw.Key)).Select(
             static raw => $"{raw.WrittenAs} has no effect: --config-file replaces flags and variables, as in etcd"));
         return read;
     }
@@ -252,16 +256,26 @@ internal static class EtcdFlags
 
     private static void ReadEnvironment(IReadOnlyDictionary<string, string> environment, EtcdFlagsResult result)
     {
+        // The offline commands read these variables, so an operator sets them for the member too.
+        foreach (SettingKey key in Supported.Where(NamesMasterKey))
+        {
+            if (environment.TryGetValue(key.Variable, out string? own)) { Take(key.Flag, own, key.Variable, result); }
+        }
+
         foreach ((string variable, string value) in environment.OrderBy(e => e.Key, StringComparer.Ordinal))
         {
-            if (!variable.StartsWith("ETCD_", StringComparison.Ordinal) || value.Length == 0) { continue; }
+            if (!variable.StartsWith("ETCD_", StringComparison.Ordinal)) { continue; }
             if (LinkVariables.IsLink(variable, environment)) { continue; }
             string flag = variable["ETCD_".Length..].ToLowerInvariant().Replace('_', '-');
+            if (value.Length == 0 && !NamesMasterKey(Setting(flag))) { continue; }
             if (flag is "unsupported-arch" or "config-file") { continue; }
             if (Knows(flag)) { Take(flag, value, variable, result); }
             else { result.Warnings.Add($"unrecognized environment variable {variable}"); } // Its value may be a password: images of others have ETCD_ROOT_PASSWORD.
         }
     }
+
+    private static bool NamesMasterKey(SettingKey? key) =>
+        key == SettingKeys.EncryptionKeyFile || key == SettingKeys.EncryptionKeyCommand;
 
     // Go's flag package has given up before any file is read.
     private static bool IsOfTheLine(string problem) =>

@@ -158,6 +158,35 @@ public class EtcdFlagsTests
         Assert.Equal(("flag", "/d"), (settings.Name, settings.DataDir));
     }
 
+    [Theory]
+    [InlineData("QUORATE_ENCRYPTION_KEY_FILE")]
+    [InlineData("QUORATE_ENCRYPTION_KEY_COMMAND")]
+    [InlineData("ETCD_ENCRYPTION_KEY_FILE")]
+    public void A_master_key_is_never_ignored(string variable)
+    {
+        var environment = new Dictionary<string, string> { [variable] = "k" };
+        Assert.True(Build([]).EncryptsAtRest);
+        string file = Path.GetTempFileName();
+        try
+        {
+            File.WriteAllText(file, "name: a\n");
+            Assert.True(Build([], "--config-file", file).EncryptsAtRest);
+            Assert.Equal("flag", Build([], "--config-file", file, "--encryption-key-file=flag").EncryptionKeyFile);
+        }
+        finally
+        {
+            File.Delete(file);
+        }
+
+        environment[variable] = "";
+        List<string> problems = [];
+        _ = Build(problems);
+        Assert.Equal($"{variable} is empty. Give it a value, or remove it.", Assert.Single(problems));
+
+        ServerSettings Build(List<string> found, params string[] args) =>
+            SettingsBuilder.Build(SettingsDefaults.Etcd, found, EtcdFlags.Parse(args, environment).Settings);
+    }
+
     // Goal: every flag that etcd 3.4, 3.5 or 3.6 takes for a member is judged on purpose: it works, or there is a reason why not.
     [Fact]
     public void Every_flag_of_etcd_is_in_exactly_one_table()
