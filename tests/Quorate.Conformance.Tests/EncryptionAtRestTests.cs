@@ -104,6 +104,9 @@ public sealed class EncryptionAtRestTests : IDisposable
         DemandKey("inspect", "manifest", FilesIn(directory, "MANIFEST")[0]);
         string table = FilesIn(directory, "*.sst").MaxBy(static path => new FileInfo(path).Length)!;
         DemandKey("inspect", "sst", table, "--records");
+        DemandDirectory("sst", table);
+        DemandDirectory("manifest", FilesIn(directory, "MANIFEST")[0]);
+        DemandDirectory("wal", FilesIn(directory, "*.wal").Min(StringComparer.Ordinal)!);
         byte[] bytes = File.ReadAllBytes(table);
         bytes[^1] ^= 1;
         File.WriteAllBytes(table, bytes);
@@ -137,6 +140,17 @@ public sealed class EncryptionAtRestTests : IDisposable
         Assert.Contains(reason, log, StringComparison.Ordinal);
         Assert.Equal(3, code);
         Assert.Equal(before, DirectoryImage.Of(directory));
+    }
+
+    // A file that was copied out of its data directory must not be reported as damaged.
+    private void DemandDirectory(string command, string file)
+    {
+        string folder = Directory.CreateDirectory(Path.Combine(_root, $"copied-{command}")).FullName;
+        string copy = Path.Combine(folder, Path.GetFileName(file));
+        File.Copy(file, copy);
+        Tool.Result refused = Tool.Quorate("inspect", command, command == "wal" ? folder : copy);
+        Assert.Contains("is encrypted, and is outside the data directory", refused.Error, StringComparison.Ordinal);
+        Assert.Equal(3, refused.ExitCode);
     }
 
     private void DemandKey(params string[] command)

@@ -36,7 +36,8 @@ internal static class InspectCommand
         {
             string directory = Existing(parsed.GetValue(path)!);
             if (Directory.Exists(Path.Combine(directory, "wal"))) { directory = Path.Combine(directory, "wal"); }
-            IFileSystem files = Open(Path.GetDirectoryName(directory)!, keys.Load(parsed));
+            IFileSystem files = Open(
+                Path.GetDirectoryName(directory)!, Directory.EnumerateFiles(directory, "*.wal"), keys.Load(parsed));
             using IDisposable? held = Hold(Path.GetDirectoryName(directory)!);
             var writer = new WalOutput(parsed.InvocationConfiguration.Output, Common.IsJson(parsed, format), parsed.GetValue(records));
             return (int)writer.Write(files, Path.GetFileName(directory));
@@ -118,12 +119,12 @@ internal static class InspectCommand
     {
         string full = Path.GetFullPath(path);
         return File.Exists(full)
-            ? (Open(Path.GetDirectoryName(full)!, masters), Path.GetFileName(full))
+            ? (Open(Path.GetDirectoryName(full)!, [full], masters), Path.GetFileName(full))
             : throw new CliException(ExitCode.Precondition, $"there is no file {path}");
     }
 
     // The data keys are in the nearest data directory at or above the files.
-    private static IFileSystem Open(string directory, MasterKeys? masters)
+    private static IFileSystem Open(string directory, IEnumerable<string> paths, MasterKeys? masters)
     {
         var files = new RealFileSystem(directory);
         string? root = directory;
@@ -132,9 +133,36 @@ internal static class InspectCommand
             root = Path.GetDirectoryName(root);
         }
 
-        if (root is not null) { return KeysFile.Read(new RealFileSystem(root), masters)?.Unlock(files) ?? files; }
-        return masters is null ? files : throw new CliException(
+        DataKeys? keys = root is null ? null : KeysFile.Read(new RealFileSystem(root), masters);
+        if (keys is not null) { return keys.Unlock(files); }
+        if (paths.FirstOrDefault(IsEncrypted) is { } encrypted)
+        {
+            throw new CliException(
+                ExitCode.Precondition,
+                $"{encrypted} is encrypted, and is outside the data directory that has its data keys. Inspect it in "
+                + $"that directory, or in a copy of the whole directory, with {KeysFile.Flag}-file or "
+                + $"{KeysFile.Flag}-command");
+        }
+
+        return root is not null || masters is null ? files : throw new CliException(
             ExitCode.Precondition, $"{directory} is not in a data directory, which has the data keys for its files");
+    }
+
+    // Recognizes a file of encrypted pages, and version 2 of a manifest or a log segment.
+    private static bool IsEncrypted(string path)
+    {
+        try
+        {
+            using FileStream file = File.Open(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite);
+            Span<byte> start = stackalloc byte[12];
+            start = start[..file.ReadAtLeast(start, start.Length, throwOnEndOfStream: false)];
+            return start.StartsWith("QRLMENC1"u8) || start.StartsWith("QRLMNFT1\u0002\0\0\0"u8)
+                || start.StartsWith("QWAL\u0002\0"u8);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return false; // The inspection reports it.
+        }
     }
 
     private static string Existing(string path)
