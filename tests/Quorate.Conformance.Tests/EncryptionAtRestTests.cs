@@ -100,6 +100,12 @@ public sealed class EncryptionAtRestTests : IDisposable
         DemandRefusal(directory, "cannot be read", KeyFlag, other + ".missing");
         DemandRefusal(directory, "is inside the data directory", KeyFlag, Path.Combine(directory, "master.key"));
 
+        // A pod sets the directory of a removed member aside, but only with the right key.
+        string[] pod = ["--stateful-set-replicas=1", "--initial-advertise-peer-urls=http://pod-0.localhost:2380"];
+        File.WriteAllBytes(Path.Combine(directory, "removed"), []);
+        DemandRefusal(directory, "no key was given", pod);
+        DemandRefusal(directory, "is not among the given keys", [.. pod, KeyFlag, other]);
+
         DemandKey("inspect", "wal", directory, "--records");
         DemandKey("inspect", "manifest", FilesIn(directory, "MANIFEST")[0]);
         string table = FilesIn(directory, "*.sst").MaxBy(static path => new FileInfo(path).Length)!;

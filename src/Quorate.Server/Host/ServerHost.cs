@@ -58,6 +58,9 @@ internal static class ServerHost
                 BackupKeys.Load(settings.BackupKeyFile, settings.BackupKeyCommand));
             if (ForeignData.Objection(settings.DataDir) is { } foreign) { throw new ClusterStartException(foreign); } // Before anything is made there.
             MasterKeys? masterKeys = ServerEncryption.LoadKeys(settings); // Before the cluster adds this member.
+
+            // A pod may set its directory aside. Without its key, it would then start a member in plaintext.
+            if (settings.StatefulSetReplicas > 0) { KeysFile.Read(new RealFileSystem(settings.DataDir), masterKeys); }
             settings = settings.StatefulSetReplicas > 0
                 ? await StatefulSetStart.EnterAsync(settings, log, stop)
                 : await ClusterJoin.EnterAsync(settings, log, stop);
