@@ -85,6 +85,42 @@ public sealed class RequiredEncryptionTests : IDisposable
         ServerProcess.StartAll([Member("added", ports, [Key, .. existing])]);
     }
 
+    // The manual's steps for an existing cluster.
+    [Fact]
+    public async Task A_plaintext_cluster_is_converted_by_replacing_one_member_after_another()
+    {
+        int[][] ports = [.. Enumerable.Range(0, 3).Select(static _ => ServerProcess.FreePorts(2))];
+        string all = $"--initial-cluster={string.Join(',', ports.Select(static (own, i) => $"n{i}={Url(own[1])}"))}";
+        ServerProcess[] members = [.. ports.Select((own, i) => Member($"n{i}", own, [all]))];
+        ServerProcess.StartAll(members);
+        using (var before = new KeyValues(members[0])) { await before.PutAsync("a", "marmalade"); }
+
+        for (int i = 0; i < members.Length; i++)
+        {
+            string name = $"n{i}";
+            string endpoints = $"--endpoints={members[(i + 1) % members.Length].Endpoint}";
+            await Eventually.TrueAsync(() => Tool.Quorate("cluster", "status", endpoints).ExitCode == 0);
+            members[i].Stop();
+            if (i == 0) { Assert.True(HasMark(Path.Combine(_path, name))); }
+            Directory.Delete(Path.Combine(_path, name), recursive: true);
+            Task<Tool.Result> replacing = Task.Run(() => Tool.Quorate("member", "replace", name, endpoints), Stop);
+            await Eventually.TrueAsync(() => replacing.IsCompleted
+                || Tool.Quorate("member", "list", endpoints).Output.Contains("unstarted", StringComparison.Ordinal));
+            if (replacing.IsCompleted) { (await replacing).Succeeded(); }
+            string[] s3 = i == 0 ? [$"--s3-listen={_ports[0]}"] : [];
+            members[i] = Member(name, ports[i], [Key, all, "--initial-cluster-state=existing", .. s3]);
+            ServerProcess.StartAll([members[i]]);
+            (await replacing).Succeeded();
+        }
+
+        using var after = new KeyValues(members[2]);
+        await Eventually.HoldsAsync(async () => Assert.Equal("marmalade", await after.GetAsync("a")));
+        await _s3.PutBucketAsync("box", Stop);
+        await WaitForSseAsync();
+        foreach (ServerProcess member in members) { member.Kill(); }
+        Assert.False(HasMark(_path));
+    }
+
     // No other member runs when it starts, so nobody can refuse it then.
     [Fact]
     public async Task A_founder_that_returns_without_its_disk_and_its_key_stops()
@@ -107,10 +143,11 @@ public sealed class RequiredEncryptionTests : IDisposable
         plain.WaitForLog("event=listening");
         ServerProcess.StartAll(founders[..2]);
         Assert.Equal(3, plain.WaitForExit());
-        Assert.DoesNotContain(
-            Directory.GetFiles(Path.Combine(_path, "n2"), "*", SearchOption.AllDirectories),
-            static file => File.ReadAllBytes(file).AsSpan().IndexOf("marmalade"u8) >= 0);
+        Assert.False(HasMark(Path.Combine(_path, "n2")));
     }
+
+    private static bool HasMark(string directory) => Directory.GetFiles(directory, "*", SearchOption.AllDirectories)
+        .Any(static file => File.ReadAllBytes(file).AsSpan().IndexOf("marmalade"u8) >= 0);
 
     private static string Url(int port) => $"http://127.0.0.1:{port}";
 
