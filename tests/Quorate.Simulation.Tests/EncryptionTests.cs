@@ -1,4 +1,6 @@
+using System.Text;
 using Quorate.Core;
+using Quorate.S3.Machine;
 using Quorate.Simulation.Disk;
 using Quorate.Simulation.Tests.Sweeps;
 using Xunit;
@@ -24,6 +26,30 @@ public sealed class EncryptionTests
         SimResult result = SimRun.Execute(plan with { Options = plan.Options with { EncryptsAtRest = true } });
         Assert.Null(result.Failure);
         Assert.True(result.Struck.ContainsKey("D9") || result.Struck.ContainsKey("D12"));
+    }
+
+    // The runs without encryption show that the marks can be found.
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public void The_marks_of_keys_reach_only_a_disk_without_encryption(bool isS3, bool encrypts)
+    {
+        var options = new SimOptions { FlushEntries = 10, EncryptsAtRest = encrypts };
+        using var cluster = SimCluster.Start(
+            1, isS3 ? options with { Keyspaces = 1, KeyspaceKind = S3Kind.Machine, ClusterGroup = true } : options);
+        bool isFound = false;
+        cluster.Nodes[0].Disk.Writing += (_, _, bytes) =>
+            isFound |= bytes.IndexOf(isS3 ? CiphertextInvariant.StoredMark : CiphertextInvariant.Mark) >= 0;
+        cluster.RunUntil(static c => c.Shards.All(shard => c.LeaderOf(shard) is not null), TimeSpan.FromSeconds(60));
+        if (isS3) { cluster.CreateKeyspaces(TimeSpan.FromSeconds(60)); }
+        SimWorkload workload = isS3
+            ? new S3.Simulation.S3RegisterWorkload { Mark = Encoding.ASCII.GetString(CiphertextInvariant.Mark) }
+            : new RegisterWorkload { Store = new EtcdRegisters { Mark = CiphertextInvariant.Mark.ToArray() } };
+        cluster.Run(TimeSpan.FromSeconds(4), workload);
+        Assert.True(workload.Acknowledged > 0);
+        Assert.Equal(!encrypts, isFound);
     }
 
     [Theory]

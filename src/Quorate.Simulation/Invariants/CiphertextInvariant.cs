@@ -17,11 +17,15 @@ internal sealed class CiphertextInvariant(SimCluster cluster, int node)
     /// <summary>What clients put into their keys and values.</summary>
     public static ReadOnlySpan<byte> Mark => "top-secret"u8;
 
+    /// <summary>The mark in an object's key, as the index stores it: with 1 added to each byte.</summary>
+    public static ReadOnlySpan<byte> StoredMark => "upq.tfdsfu"u8;
+
     /// <summary>Checks a write that is about to reach the disk.</summary>
     public void Writes(string path, long offset, ReadOnlySpan<byte> bytes)
     {
         cluster.Demand(
-            bytes.IndexOf(Mark) < 0, SimCheck.Invariants, $"member {node + 1} writes plaintext to {path} at {offset}");
+            bytes.IndexOf(Mark) < 0 && bytes.IndexOf(StoredMark) < 0, SimCheck.Invariants,
+            $"member {node + 1} writes plaintext to {path} at {offset}");
         string name = path[(path.LastIndexOf('/') + 1)..];
         int header = offset == 0 ? PageBytes : 0;
         if (name.EndsWith(".wal", StringComparison.Ordinal))

@@ -11,6 +11,9 @@ internal sealed class MarkedLoad(ServerProcess server, KindPorts ports)
 {
     private const string Secret = "secret-of-an-access-key";
 
+    // The log has "s3-large-key" as it was sent. The index of S3 adds 1 to each byte.
+    private const string StoredObjectKey = "t4.mbshf.lfz";
+
     private static readonly HttpClient Http = new(new SocketsHttpHandler { UseProxy = false });
 
     // An object of this size is stored in chunk files.
@@ -20,7 +23,7 @@ internal sealed class MarkedLoad(ServerProcess server, KindPorts ports)
     public static string[] Marks { get; } =
     [
         "dynamodb-key", "dynamodb-value", "etcd-key", "etcd-value", "kafka-value", "queue-value", "redis-key",
-        "redis-value", "s3-chunk", "s3-large-key", "s3-small-value", Secret,
+        "redis-value", "s3-chunk", "s3-large-key", "s3-small-value", Secret, StoredObjectKey,
     ];
 
     /// <summary>Ports for the keyspaces that it uses.</summary>

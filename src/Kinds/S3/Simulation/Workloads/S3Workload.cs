@@ -23,6 +23,9 @@ internal abstract partial record S3Workload : SimWorkload
     /// <summary>True if the bucket keeps versions, so that a deletion adds a delete marker.</summary>
     public bool IsVersioned { get; init; }
 
+    /// <summary>Text that ends each of the default keys. Default: none.</summary>
+    public string Mark { get; init; } = "";
+
     public override History History { get; } = new() { Model = Models.Register.Name };
 
     public override int Operations => History.Operations.Count(static o => o.Outcome != HistoryOutcome.Failed);
@@ -35,7 +38,7 @@ internal abstract partial record S3Workload : SimWorkload
     internal override bool ToleratesLostWrites => true;
 
     /// <summary>The keys that the clients use, in order.</summary>
-    protected virtual ImmutableArray<string> Names => [.. Enumerable.Range(0, Keys).Select(static key => $"k{key}")];
+    protected virtual ImmutableArray<string> Names => [.. Enumerable.Range(0, Keys).Select(key => $"k{key}{Mark}")];
 
     protected SimS3Door Door => _door!;
 
