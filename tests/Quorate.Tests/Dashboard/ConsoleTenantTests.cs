@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using Quorate.Amqp.Door.Wire;
 using Quorate.Amqp.Simulation;
 using Quorate.Client.Calls;
+using Quorate.Settings;
 using Quorate.Tests.Amqp;
 using Quorate.Tests.DynamoDb;
 using Quorate.Tests.Kinds;
@@ -101,10 +102,56 @@ public sealed class ConsoleTenantTests
                 .Replace(name, "NAME", StringComparison.Ordinal);
     }
 
-    private static async Task<HttpClient> LoginAsync(RightsCluster rights, UserLogin user)
+    [Fact]
+    public async Task A_member_without_a_replica_accepts_a_correct_second_login()
     {
-        var http = new HttpClient { BaseAddress = new($"{rights.ConsoleUrl}/api/"), Timeout = Eventually.Deadline };
-        http.DefaultRequestHeaders.Add("Origin", rights.ConsoleUrl);
+        KindSample redis = RightsCluster.Sample("redis");
+        string[] members = ["a", "b"];
+        await using var cluster = new KindCluster([redis], members);
+        await Task.WhenAll(members.Select(member =>
+        {
+            cluster.Settings = [(SettingKeys.ListenAdminUrls, cluster.ClientUrl($"console {member}"))];
+            return cluster.StartAsync([member]);
+        }));
+        await cluster.RunAsync(
+            "keyspace create redis --kind redis --replicas 1", "keyspace create own --replicas 1",
+            "user add root:own --keyspace own", "user grant-role root root --keyspace own",
+            "user add app:own --keyspace own", "user grant-role app root --keyspace own", "auth enable --keyspace own");
+        using (KindConnection client = cluster.Connect(redis, await cluster.OnlyHolderAsync(redis)))
+        {
+            await client.SendAsync("ACL SETUSER app on >own ~* +@read\r\nACL SETUSER default off\r\n"u8.ToArray());
+            Assert.Equal(("+OK", "+OK"), (await client.ReadLineAsync(), await client.ReadLineAsync()));
+        }
+
+        await cluster.RunAsync("user add root:x", "user grant-role root root", "user add tenant:x", "auth enable");
+        foreach (string keyspace in (string[])["redis", "own"])
+        {
+            await Eventually.HoldsAsync(async () => Assert.Equal("200 503", await StatusesAsync(keyspace, "app:own")));
+            Assert.Equal("403 403", await StatusesAsync(keyspace, "app:wrong"));
+        }
+
+        async Task<string> StatusesAsync(string keyspace, string login)
+        {
+            List<int> statuses = [];
+            foreach (string member in members)
+            {
+                using HttpClient http = await LoginAsync(cluster.ClientUrl($"console {member}"), new("tenant", "x"));
+                string header = Convert.ToBase64String(Encoding.UTF8.GetBytes(login));
+                http.DefaultRequestHeaders.Add("X-Quorate-Login", header);
+                statuses.Add((int)(await AskAsync(http, "keys/list", $$"""{"keyspace":"{{keyspace}}"}""")).Status);
+            }
+
+            return string.Join(' ', statuses.Order());
+        }
+    }
+
+    private static Task<HttpClient> LoginAsync(RightsCluster rights, UserLogin user) =>
+        LoginAsync(rights.ConsoleUrl, user);
+
+    private static async Task<HttpClient> LoginAsync(string console, UserLogin user)
+    {
+        var http = new HttpClient { BaseAddress = new($"{console}/api/"), Timeout = Eventually.Deadline };
+        http.DefaultRequestHeaders.Add("Origin", console);
         http.DefaultRequestHeaders.Add("X-Quorate", "1");
         string login = $$"""{"name":"{{user.Name}}","password":"{{user.Password}}"}""";
         Assert.Equal(HttpStatusCode.OK, (await AskAsync(http, "login", login)).Status);

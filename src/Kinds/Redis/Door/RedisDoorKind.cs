@@ -58,5 +58,5 @@ internal sealed class RedisDoorKind : DoorKind
         scheme != ClusterScheme || addresses.Any(address => ServingNodes.Find(keyspace, member) == address);
 
     public override IKeyBrowser KeysOf(DoorHost host, INodeClient node, Keyspace keyspace) =>
-        new RedisKeys(node, keyspace, host.Doors.OfType<RedisServer>().First().Served(keyspace.Name));
+        new RedisKeys(host, node, keyspace, host.Doors.OfType<RedisServer>().First().Served(keyspace.Name));
 }

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using Google.Protobuf;
 using Microsoft.AspNetCore.Http;
+using Quorate.FrontDoors.Dashboard.Users;
 using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.StateMachines.KeyValue;
@@ -9,7 +10,7 @@ using Quorate.StateMachines.KeyValue;
 namespace Quorate.FrontDoors.Dashboard.Keys;
 
 /// <summary>The keys of an etcd keyspace, as this node has them, with the rights that the user has there.</summary>
-internal sealed class EtcdKeys(EtcdService service, string keyspace) : IKeyBrowser
+internal sealed class EtcdKeys(EtcdServer door, EtcdService service, string keyspace) : IKeyBrowser
 {
     private const int MostVersions = 20;
     private const long MostListedBytes = 4 * 1024 * 1024; // Of keys and values that a list passes.
@@ -103,6 +104,21 @@ internal sealed class EtcdKeys(EtcdService service, string keyspace) : IKeyBrows
     /// <inheritdoc/>
     public ValueTask<DashboardAnswer> EditAsync(KeyQuestion question, DashboardRequest request) => new(
         DashboardAnswer.Refuse(StatusCodes.Status400BadRequest, "An etcd key has no elements. Use keys/put."));
+
+    /// <inheritdoc/>
+    public async ValueTask<bool> AcceptsAsync(DashboardLogin login, DashboardRequest request)
+    {
+        using var client = new AdminClient(door, keyspace, request);
+        try
+        {
+            await client.LoginAsync(login).ConfigureAwait(false);
+            return true;
+        }
+        catch (Exception e) when (e is RefusedException or HttpRequestException)
+        {
+            return false;
+        }
+    }
 
     private async ValueTask<DashboardAnswer> ChangeAsync(KeyQuestion question, DashboardRequest request, RequestOp change, string done)
     {

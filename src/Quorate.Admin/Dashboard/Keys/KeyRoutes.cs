@@ -71,7 +71,13 @@ public static class KeyRoutes
         if (hidden is not null && path == (keys is EtcdKeys ? "keys/edit" : "keys/versions")) { return hidden; }
         request = request.For(question.Keyspace);
         ShardId first = keyspace?.Shard ?? ShardId.First;
-        if (!node.Shows(first)) { return hidden ?? NotHere(node, question.Keyspace, first); }
+        if (!node.Shows(first))
+        {
+            bool isKnown = hidden is null
+                || (request.Login is { } login && await keys.AcceptsAsync(login, request).ConfigureAwait(false));
+            return isKnown ? NotHere(node, question.Keyspace, first) : hidden!;
+        }
+
         try
         {
             DashboardAnswer answer = path switch
@@ -127,6 +133,7 @@ public static class KeyRoutes
         }
 
         bool isEtcd = keyspace is null ? name == KeyspaceRules.DefaultName : keyspace.Machine == Catalog.KeyValue.Id;
-        return isEtcd && host.Doors.OfType<EtcdServer>().FirstOrDefault()?.ServiceOf(name) is { } service ? new EtcdKeys(service, name) : null;
+        EtcdServer? door = host.Doors.OfType<EtcdServer>().FirstOrDefault();
+        return isEtcd && door?.ServiceOf(name) is { } service ? new EtcdKeys(door, service, name) : null;
     }
 }

@@ -20,4 +20,7 @@ internal interface IKeyBrowser
 
     /// <summary>Changes an element or the TTL of a key, or creates a key of a given type.</summary>
     ValueTask<DashboardAnswer> EditAsync(KeyQuestion question, DashboardRequest request);
+
+    /// <summary>True if a member with a replica accepts a login. This member need not have one.</summary>
+    ValueTask<bool> AcceptsAsync(DashboardLogin login, DashboardRequest request);
 }

@@ -1,10 +1,12 @@
 using System.Globalization;
+using System.Net;
 using System.Text;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using Quorate.Core;
 using Quorate.FrontDoors.Dashboard;
 using Quorate.FrontDoors.Dashboard.Keys;
+using Quorate.FrontDoors.Host;
 using Quorate.Node;
 using Quorate.Redis.Machine;
 using Quorate.Replication;
@@ -16,7 +18,7 @@ namespace Quorate.Redis.Door;
 /// quorum; a key that has expired but is not yet removed shows a TTL of zero. Changes, and the reads of a member that
 /// lacks a shard, go through a <see cref="LocalClient"/>.
 /// </summary>
-internal sealed class RedisKeys(INodeClient node, Keyspace keyspace, RedisKeyspace served) : IKeyBrowser
+internal sealed class RedisKeys(DoorHost host, INodeClient node, Keyspace keyspace, RedisKeyspace served) : IKeyBrowser
 {
     private const int MaxSteps = 1000; // Of 100 keys each, if few of them have the prefix.
 
@@ -131,6 +133,31 @@ internal sealed class RedisKeys(INodeClient node, Keyspace keyspace, RedisKeyspa
             bool needsLogin = pong.IsError && pong.ToString().StartsWith("NOAUTH", StringComparison.Ordinal);
             return needsLogin ? DashboardAnswer.AskForLogin(keyspace.Name) : refusal!;
         });
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask<bool> AcceptsAsync(DashboardLogin login, DashboardRequest request)
+    {
+        // Unlike a LocalClient, a connection is passed on to a member that has the keyspace's users.
+        RedisServer door = host.Doors.OfType<RedisServer>().First();
+        string scheme = RedisDoorKind.Scheme.Clear;
+        var address = new IPEndPoint(IPAddress.None, 0);
+        var port = new DoorPort(scheme, address) { Keyspace = keyspace.Name, NameElsewhere = scheme };
+        using var stream = new DoorStream(connection => host.RouteAsync(connection, door, port), request.Session.From);
+        byte[] command = Encoding.UTF8.GetBytes($"*3\r\n{Bulk("AUTH")}{Bulk(login.Name)}{Bulk(login.Password)}");
+        byte[] reply = new byte[1];
+        try
+        {
+            await stream.WriteAsync(command, request.Stop).ConfigureAwait(false);
+            return await stream.ReadAsync(reply, request.Stop).ConfigureAwait(false) == 1 && reply[0] == '+';
+        }
+        catch (IOException)
+        {
+            return false;
+        }
+
+        static string Bulk(string word) =>
+            string.Create(CultureInfo.InvariantCulture, $"${Encoding.UTF8.GetByteCount(word)}\r\n{word}\r\n");
     }
 
     private ValueTask<DashboardAnswer> ReadKeyAsync(KeyQuestion question, DashboardRequest request) =>
