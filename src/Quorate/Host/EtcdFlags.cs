@@ -18,7 +18,7 @@ internal sealed record EtcdFlagsResult(
 /// </summary>
 internal static class EtcdFlags
 {
-    /// <summary>etcd's flags that are settings of ours, under the same name; and those of the dashboard and of encryption, for which etcd has no word.</summary>
+    /// <summary>etcd's flags that are settings of ours under the same name, and some that etcd lacks.</summary>
     public static readonly ImmutableArray<SettingKey> Supported =
     [
         SettingKeys.Name, SettingKeys.DataDir, SettingKeys.ListenClientUrls, SettingKeys.AdvertiseClientUrls,
