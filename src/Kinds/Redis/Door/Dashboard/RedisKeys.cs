@@ -121,18 +121,10 @@ internal sealed class RedisKeys(DoorHost host, INodeClient node, Keyspace keyspa
     public ValueTask<DashboardAnswer> EditAsync(KeyQuestion question, DashboardRequest request)
     {
         (KeyEdit? edit, DashboardAnswer? refusal) = KeyEdit.Read(question, request.Body);
-        return LocalClient.UseAsync(served, request, question.Database, async client =>
-        {
-            if (edit is not null)
-            {
-                return await new KeyEditor(client, edit, keyspace.Name).ApplyAsync().ConfigureAwait(false);
-            }
-
-            // The refusal shows that the keyspace exists, so the request for a login comes first.
-            RespReply pong = await client.AskAsync("PING").ConfigureAwait(false);
-            bool needsLogin = pong.IsError && pong.ToString().StartsWith("NOAUTH", StringComparison.Ordinal);
-            return needsLogin ? DashboardAnswer.AskForLogin(keyspace.Name) : refusal!;
-        });
+        return edit is null
+            ? new(refusal!)
+            : LocalClient.UseAsync(
+                served, request, question.Database, client => new KeyEditor(client, edit, keyspace.Name).ApplyAsync());
     }
 
     /// <inheritdoc/>
