@@ -119,6 +119,9 @@ public interface INodeClient
     /// <summary>What a server that has started still waits for before it is ready; null once it is.</summary>
     string? StartObjection => null;
 
+    /// <summary>Why the member refuses to serve after its start, and what to do; null if it does not refuse.</summary>
+    string? HoldReason => null;
+
     /// <summary>What is wrong with this member and its keyspaces now.</summary>
     IReadOnlyList<HealthProblem> Problems => [];
 

@@ -256,6 +256,24 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     /// <inheritdoc cref="NodeCore.IsHeldBack"/>
     public bool IsHeldBack => _core.IsHeldBack;
 
+    /// <inheritdoc cref="NodeCore.AwaitsStandby"/>
+    public bool AwaitsStandby => _core.AwaitsStandby;
+
+    /// <inheritdoc/>
+    public string? HoldReason
+    {
+        get => AwaitsStandby ? Volatile.Read(ref field) : null;
+        set => Volatile.Write(ref field, value);
+    }
+
+    /// <inheritdoc cref="NodeCore.RuleOutTakeover"/>
+    /// <exception cref="OperationCanceledException">The node stopped first.</exception>
+    public Task RuleOutTakeoverAsync() => CallSystemLoopAsync(static core =>
+    {
+        core.RuleOutTakeover();
+        return true;
+    });
+
     /// <inheritdoc/>
     public ValueTask<ProposeResult> ProposeAsync(
         ShardId shard, ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default) =>

@@ -46,6 +46,7 @@ public sealed partial class NodeCore : IDisposable
         Recovery = new(this);
         Standby = new(this);
         StartWait = new(this);
+        TakeoverWait = new(this);
         Clock = new(this, config.TickMilliseconds, config.Raft.ElectionTicks);
         Quotas = new(this);
         VolumeHost = new(this, Runner);
@@ -116,6 +117,12 @@ public sealed partial class NodeCore : IDisposable
     /// <summary>True while no replica may campaign, because the member may have been given up. Any thread.</summary>
     public bool IsHeldBack => View.IsHeldBack;
 
+    /// <summary>
+    /// True while it is held back beyond <see cref="NodeConfig.StartWaitTicks"/>, because the standby region may have
+    /// taken over. Any thread.
+    /// </summary>
+    public bool AwaitsStandby => View.AwaitsStandby;
+
     /// <summary>The number of sleeping replicas. Any thread.</summary>
     public int Sleepers => _replicas.Values.Count(static replica => replica.IsAsleep);
 
@@ -152,6 +159,8 @@ public sealed partial class NodeCore : IDisposable
     internal StandbyWatch Standby { get; }
 
     internal StartWait StartWait { get; }
+
+    internal TakeoverWait TakeoverWait { get; }
 
     internal QuotaWatch Quotas { get; }
 
@@ -237,6 +246,9 @@ public sealed partial class NodeCore : IDisposable
     /// <inheritdoc cref="MemberRecovery.LearnGivenUp"/>
     public void LearnGivenUp(NodeId by, ImmutableArray<NodeId> members) => Recovery.LearnGivenUp(by, members);
 
+    /// <summary>Takes the operator's word, for this run, that the standby region has not taken over.</summary>
+    public void RuleOutTakeover() => TakeoverWait.Clear();
+
     /// <summary>Completes all requests and closes the files. No loop may run. The host closes the log.</summary>
     public void Dispose()
     {
@@ -255,7 +267,11 @@ public sealed partial class NodeCore : IDisposable
     }
 
     /// <summary>The map has changed. This precedes the replies, so the creator of a keyspace finds it.</summary>
-    internal void MapPublished(ShardMap map) => Publish(View with { Map = map });
+    internal void MapPublished(ShardMap map)
+    {
+        TakeoverWait.MapChanges(map);
+        Publish(View with { Map = map });
+    }
 
     /// <summary>The part of a tick that precedes the ticks of the replicas.</summary>
     internal void BeginTick(long unixMilliseconds)
@@ -277,6 +293,7 @@ public sealed partial class NodeCore : IDisposable
         _stalls.Tick();
         _sites.Tick();
         Standby.Tick();
+        TakeoverWait.Tick();
         Quotas.Tick();
         Runner?.Tick();
         if (Now % Config.Raft.ElectionTicks == 0) { Peers.GreetStrangers(); }

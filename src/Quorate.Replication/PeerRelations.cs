@@ -101,6 +101,12 @@ internal sealed class PeerRelations(NodeCore node, PeerDirectories directories)
                 if (body[0] == 1) { PeerFrame.AddGreeting(node.FrameTo(from), wantsAnswer: false); }
                 return true;
 
+            case PeerItem.Clearance:
+                if (body is not [0 or 1]) { return false; }
+                if (body[0] == 1) { node.TakeoverWait.Answer(from); }
+                else { node.TakeoverWait.Clear(); }
+                return true;
+
             case PeerItem.Load:
                 if (NodeLoad.Read(body) is not { } load) { return false; }
                 node.Runner?.Heard(from, load);

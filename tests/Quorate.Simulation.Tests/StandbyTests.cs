@@ -8,6 +8,8 @@ namespace Quorate.Simulation.Tests;
 /// <summary>Cases of a standby region that the scenario standby does not meet, or does not judge.</summary>
 public sealed class StandbyTests
 {
+    private const long WaitTicks = 500;
+
     private static readonly TimeSpan Within = TimeSpan.FromSeconds(60);
 
     [Fact]
@@ -50,11 +52,49 @@ public sealed class StandbyTests
         cluster.RunUntil(_ => standby.Core!.StandbyLag < TimeSpan.FromSeconds(10), Within);
     }
 
-    // The last node is the only standby member.
-    private static SimCluster Start(int fullMembers)
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(3, false)]
+    [InlineData(3, true)]
+    public void A_restarted_region_waits_for_its_last_standby_member_or_the_operator(int fullMembers, bool isConfirmed)
     {
-        var cluster = SimCluster.Start(
-            1, new() { Nodes = fullMembers, Spares = 1, HasStandby = true, ClusterGroup = true, PlacesCopies = true });
+        using SimCluster cluster = Start(fullMembers, standbys: 3, WaitTicks);
+        Pass(cluster, seconds: 1);
+        SimNode[] full = [.. cluster.Nodes[..fullMembers]];
+        cluster.Nodes[^1].Kill();
+        foreach (SimNode node in full) { node.Crash(SimCrash.LoseUnsynced); }
+        foreach (SimNode node in full) { node.Start(); }
+        Pass(cluster, seconds: 20);
+        Assert.All(full, static node => Assert.True(node.Core!.AwaitsStandby));
+        Assert.Null(cluster.LeaderOf(ShardId.Cluster));
+        Assert.Null(cluster.LeaderOf(ShardId.First));
+
+        if (isConfirmed) { full[0].Do(static core => core.RuleOutTakeover()); }
+        else { cluster.Nodes[^1].Start(); }
+        cluster.RunUntil(
+            c => c.LeaderOf(ShardId.First) is not null && full.All(static node => !node.Core!.IsHeldBack), Within);
+    }
+
+    // Goal: the running member clears the restarted one, although these two of five can elect no leader.
+    [Fact]
+    public void A_full_member_that_has_not_restarted_ends_the_wait_of_another()
+    {
+        using SimCluster cluster = Start(fullMembers: 5, standbys: 1, WaitTicks);
+        Pass(cluster, seconds: 1);
+        foreach (SimNode node in cluster.Nodes[1..]) { node.Kill(); }
+        Pass(cluster, seconds: 5);
+        cluster.Nodes[1].Start();
+        Assert.True(cluster.Nodes[1].Core!.TakeoverWait.IsPending);
+        cluster.RunUntil(static c => !c.Nodes[1].Core!.IsHeldBack, Within);
+        Assert.Null(cluster.LeaderOf(ShardId.Cluster));
+    }
+
+    // The last nodes are the standby members.
+    private static SimCluster Start(int fullMembers, int standbys = 1, long waitTicks = 0)
+    {
+        var options = new SimOptions { HasStandby = true, ClusterGroup = true, PlacesCopies = true };
+        var cluster =
+            SimCluster.Start(1, options with { Nodes = fullMembers, Spares = standbys, StartWaitTicks = waitTicks });
         cluster.RunUntil(static c => c.ReplicasAgree(), Within);
         cluster.AddStandby(Within);
         cluster.RunUntil(static c => c.ReplicasAgree(), Within);

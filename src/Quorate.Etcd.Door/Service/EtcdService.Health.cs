@@ -144,6 +144,7 @@ internal sealed partial class EtcdService
     private async ValueTask<string?> Unhealthy(
         ReadLevel level, Func<KvAlarmType, bool> isAlarming, CancellationToken stop)
     {
+        if (level == ReadLevel.Linearizable && _node.HoldReason is { } held) { return held; }
         string? starting = level == ReadLevel.Linearizable ? _node.StartObjection : null;
 
         // Other members may hold the keyspace, and serve it for this one. How those are is theirs to say.

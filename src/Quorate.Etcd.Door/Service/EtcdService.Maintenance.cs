@@ -55,6 +55,7 @@ internal sealed partial class EtcdService
 
         if (response.Leader == 0) { response.Errors.Add(EtcdErrors.NoLeader.Message); }
         else if (_node.StartObjection is { } starting) { response.Errors.Add(starting); }
+        if (_node.HoldReason is { } held) { response.Errors.Add(held); }
         foreach (KvAlarm alarm in alarms) { response.Errors.Add(EtcdErrors.AlarmText(alarm)); }
         response.Errors.Add(Problems.Select(static problem => problem.Reason));
         if (ShardHealth.Objection(_node, _options.Keyspace) is { } missing) { response.Errors.Add(missing); }

@@ -23,6 +23,9 @@ internal sealed record MemberView(GivenUpFile GivenUp, ImmutableSortedDictionary
     /// <inheritdoc cref="NodeCore.IsHeldBack"/>
     public bool IsHeldBack { get; init; }
 
+    /// <inheritdoc cref="NodeCore.AwaitsStandby"/>
+    public bool AwaitsStandby { get; init; }
+
     /// <summary>What the member's <see cref="StandbyFile"/> says.</summary>
     public StandbyState Standby { get; init; }
 

@@ -45,6 +45,7 @@ internal sealed class StartWait(NodeCore node)
         EndIfDue();
         if (!IsWaiting || node.Now % node.Config.Raft.HeartbeatTicks != 0) { return; }
         foreach (NodeId member in _unheard) { PeerFrame.AddGreeting(node.FrameTo(member), wantsAnswer: true); }
+        if (node.TakeoverWait.IsPending) { node.TakeoverWait.Ask(); }
     }
 
     private void EndIfDue()
@@ -54,6 +55,9 @@ internal sealed class StartWait(NodeCore node)
         // A leader has ended its own wait, so a restart into a running cluster takes one round trip.
         bool hasLeader = node.Find(node.Map.Keeper) is { Leader.IsNone: false };
         if (node.IsStopping || (_unheard.Count > 0 && !hasLeader && node.Now < node.Config.StartWaitTicks)) { return; }
-        IsWaiting = false;
+        bool isInDoubt = !hasLeader && node.TakeoverWait.IsPending;
+        bool isOverdue = isInDoubt && node.Now >= node.Config.StartWaitTicks;
+        if (isInDoubt && isOverdue == node.View.AwaitsStandby) { return; }
+        node.Publish(node.View with { IsHeldBack = isInDoubt, AwaitsStandby = isOverdue });
     }
 }

@@ -53,6 +53,12 @@ internal enum PeerItem : byte
 
     /// <summary>Body: the question's time varint | wall clock varint | has agreed u8 | agreed time varint.</summary>
     ClockAnswer = 14,
+
+    /// <summary>
+    /// Only in a cluster with standby members. Body: 1 asks whether a takeover can be ruled out, and 0 says that it
+    /// can.
+    /// </summary>
+    Clearance = 15,
 }
 
 /// <summary>What the leader must know about a member that forwards ordered commands.</summary>
@@ -115,6 +121,13 @@ internal static class PeerFrame
     {
         int start = Begin(frame, PeerItem.Greeting);
         frame.U8(wantsAnswer ? (byte)1 : (byte)0);
+        End(frame, start);
+    }
+
+    public static void AddClearance(ByteWriter frame, bool isRequest)
+    {
+        int start = Begin(frame, PeerItem.Clearance);
+        frame.Bool(isRequest);
         End(frame, start);
     }
 

@@ -33,6 +33,15 @@ internal sealed class DirectoryCheck(
     /// <summary>True if the operator has overruled a doubt for this start.</summary>
     public bool IsConfirmed { get; private set; }
 
+    /// <summary>True if the operator has confirmed the <see cref="TakeoverDoubt"/> of the previous run.</summary>
+    public bool IsTakeoverRuledOut { get; private set; }
+
+    /// <summary>Says that the member waits for the standby members, and what to do.</summary>
+    public string TakeoverDoubt =>
+        "this member does not serve, because a standby member does not answer and the standby region may have taken "
+        + "over. Start all standby members, or restore the network to them. If you are sure that 'quorate recover' has "
+        + $"not run there, restart this member with --{SettingKeys.ConfirmIdentity.Flag} {TakeoverCode}";
+
     /// <summary>Where this server runs: what its settings say, or else the address of this machine.</summary>
     public ImmutableArray<string> OwnUrls { get; } = SelfDescription.Of(settings).PeerUrls is { IsEmpty: false } given
         ? given
@@ -42,6 +51,9 @@ internal sealed class DirectoryCheck(
     public ImmutableSortedSet<NodeId> GivenUpMembers { get; private set; } = [];
 
     private string DoubtPath => Path.Combine(settings.DataDir, DoubtFile);
+
+    // It depends on the last run, so it is valid for the next start only.
+    private string TakeoverCode => CodeOf($"takeover {start.Node.Value:x} {runs.Own.Number:x} {runs.Own.Token:x}");
 
     /// <summary>Says that a recovery has given up a member, and what to do.</summary>
     public static string GivenUp(NodeId member) =>
@@ -68,6 +80,7 @@ internal sealed class DirectoryCheck(
         string[] formerUrls = [.. runs.Own.PeerUrls.Union(told?.PeerUrls ?? [])];
         (string Url, RunAnswer Answer)[] answers = AskAll(formerUrls);
         RefuseIfGivenUp(files, answers.Select(static one => one.Answer));
+        IsTakeoverRuledOut = settings.ConfirmIdentity == TakeoverCode;
         bool hasPeers = HasMetPeers(settings.DataDir);
         string? twin =
             answers.Where(one => one.Answer.Node == start.Node).Select(one => Twin(one.Url)).FirstOrDefault();

@@ -94,10 +94,24 @@ internal sealed class IdentityWatch(
     // of RunAsync asks one address after the other, and could outlast the wait.
     private async Task AskWhileHeldBackAsync(NodeRuntime node)
     {
+        if (check.IsTakeoverRuledOut)
+        {
+            const string Overruled = "the standby region may have taken over";
+            log.Write(LogSeverity.Warning, "identity-confirmed", new LogField("overruled", Overruled));
+            await node.RuleOutTakeoverAsync();
+        }
+
+        string reported = "";
         while (true)
         {
             await Task.Delay(Period, _stop.Token);
             if (!node.IsHeldBack) { return; }
+            if (node.AwaitsStandby && check.TakeoverDoubt is var doubt && doubt != reported)
+            {
+                node.HoldReason = reported = doubt;
+                log.Write(LogSeverity.Error, "takeover-in-doubt", new LogField("reason", doubt));
+            }
+
             foreach (RunAnswer answer in await Task.Run(check.AskMembers).WaitAsync(_stop.Token))
             {
                 await LearnGivenUpAsync(answer);

@@ -32,8 +32,8 @@ internal static class SettingKeys
 
     public static readonly SettingKey ConfirmIdentity = new(
         "confirm-identity", "code", "none",
-        "Start on a data directory that was refused as a possible clone or outdated copy. The refusal prints the "
-        + "code.");
+        "Start on a data directory that was refused as a possible clone or outdated copy, or serve although a "
+        + "standby member does not answer. The refusal prints the code.");
 
     public static readonly SettingKey ForceNewCluster = new(
         "force-new-cluster", "bool", "false",

@@ -174,9 +174,20 @@ public sealed record QuorumLoss : SimFault
 
         // For a part of their wait, all that the survivors send them is lost.
         long electionMicros = 1000L * cluster.Options.TickMilliseconds * cluster.Options.Raft.ElectionTicks;
+        long longest = 5 * electionMicros / 2;
+
+        // Members that know of standby members wait without a limit.
+        if (cluster.Options.HasStandby && cluster.Nodes.Where(IsFenced).All(KnowsStandby))
+        {
+            longest = 3_000L * cluster.Options.TickMilliseconds * cluster.Options.StartWaitTicks;
+        }
+
         cluster.Network.Shape((from, to) => !cluster.Nodes[from].IsGivenUp && cluster.Nodes[to].IsGivenUp);
-        cluster.After(random.Between(1, 5 * electionMicros / 2), cluster.Network.MendCuts);
+        cluster.After(random.Between(1, longest), cluster.Network.MendCuts);
     });
+
+    private static bool KnowsStandby(SimNode node) =>
+        node.Core is not { } core || core.Map.Placements?.StandbyMembers.Any() == true;
 
     private bool IsFenced(SimNode node) => _survivors.All(one => one.Core!.GivenUpMembers.Contains(node.Id));
 

@@ -94,7 +94,8 @@ public sealed class StandbyDrillTests(ITestOutputHelper output) : IDisposable
         await ExpectAsync(East[1], "/before", "/after", "/west");
     }
 
-    // Goal: the old region stops even if only a follower reaches the new one, and the survivors refuse its links.
+    // Goal: a region that was only cut off stops even if only a follower reaches the new one, and the survivors refuse
+    // its links.
     [Fact]
     public async Task The_old_region_stops_once_any_of_its_members_reaches_a_survivor()
     {
@@ -102,14 +103,12 @@ public sealed class StandbyDrillTests(ITestOutputHelper output) : IDisposable
         ServerProcess[] west = Start(West, "first", joins: East);
         foreach (ServerProcess server in west) { server.WaitForLog("consistent"); }
         LinkLayer[][] cuts = [.. East.Select(member => Between([member], West, new() { IsCut = true }))];
-        foreach (ServerProcess server in east) { server.Kill(); }
         await RecoverAsync();
         foreach (ServerProcess server in west)
         {
             Eventually.True(() => server.Log.Split("peer-removed").Length > RegionMembers);
         }
 
-        ServerProcess.StartAll(east);
         int follower = 0;
         await Eventually.HoldsAsync(async () =>
         {
