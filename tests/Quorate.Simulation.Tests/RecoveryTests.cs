@@ -126,6 +126,47 @@ public sealed class RecoveryTests
         cluster.RunUntil(_ => standby.Core!.Survey().Standby == StandbyState.None, Within);
     }
 
+    // Goal: the given-up members can leave before the old shard has rejected its split. That causes no objection.
+    [Fact]
+    public void A_takeover_that_starts_shards_empty_outlasts_the_unborn_shard_of_a_split()
+    {
+        using SimCluster cluster =
+            Start(new() { Spares = 1, HasStandby = true, ClusterGroup = true, PlacesCopies = true });
+        cluster.AddStandby(Within);
+        SimNode standby = cluster.Nodes[3];
+        var create = new KvCommand.KeyspaceCreate("split", 0) { Groups = 2, Copies = 1 };
+        Ask(cluster, create, static core => core.Keyspaces.Find("split") is not null);
+        cluster.RunUntil(c => c.ReplicasAgree() && standby.Core!.Survey().Standby == StandbyState.Consistent, Within);
+        ShardId parent = standby.Core!.Keyspaces.Find("split")!.Groups[0].Shard;
+        cluster.RunUntil(c => c.LeaderOf(parent) is not null, Within);
+        cluster.LeaderOf(parent)!.Kill();
+        cluster.AskUntil(
+            _ => IsSplitting(), Within,
+            core => SimCluster.Propose(core, new KvCommand.ShardSplit(parent.Value, 0), static _ => { }));
+        SimNode[] survivors = Destroy(cluster, [.. cluster.Nodes[..3]]);
+
+        // Only the cluster group is forced at first, so the split stays in the map.
+        var request = new RecoveryRequest(RecoveryPlan.Make(Surveys(survivors)).GivenUp) { StartsEmpty = true };
+        cluster.RunUntil(
+            c =>
+            {
+                RecoveryOrder? order = c.LeaderOf(ShardId.Cluster) == standby
+                    ? new(standby.Id) { Expel = request.GivenUp }
+                    : RecoveryPlan.Make(Surveys(survivors), request).Orders.FirstOrDefault();
+                if (order is not null) { standby.Do(core => Assert.Null(core.Recover(order))); }
+                return standby.Core!.Map.Members.Length == 1;
+            },
+            Within);
+        Pass(cluster, seconds: 3);
+        Assert.True(IsSplitting());
+        Assert.Null(RecoveryPlan.Make(Surveys(survivors), request).Objection);
+
+        Recover(cluster, survivors, startsEmpty: true);
+        cluster.RunUntil(_ => !IsSplitting() && standby.Core!.Survey().Standby == StandbyState.None, Within);
+
+        bool IsSplitting() => standby.Core!.Keyspaces.Find("split")!.Splitting is not null;
+    }
+
     [Fact]
     public void A_member_that_is_added_after_the_last_step_is_not_given_up()
     {

@@ -92,6 +92,9 @@ internal sealed class StandbyWatch(NodeCore node)
 
     private bool ListsGivenUp() => node.Map.Members.Any(member => node.GivenUpMembers.Contains(member.Node));
 
+    private bool HasBegunSplit() =>
+        node.Keyspaces.All.Any(static keyspace => keyspace.Splitting is { Stage: SplitStage.Begun });
+
     private bool Is(ReplicaPart part) => node.Map.Members.Any(member => member.Node == Self && member.Part == part);
 
     private void Enroll()
@@ -106,8 +109,8 @@ internal sealed class StandbyWatch(NodeCore node)
         // While the member replays the map, that may show an earlier role.
         if (node.Find(ShardId.Cluster) is { } keeper && keeper.Status() is var map && map.Applied >= map.Commit)
         {
-            // The planner recognizes a takeover by the seals, so they stay until its last step.
-            if (_file.State == StandbyState.Sealed && ListsGivenUp()) { return; }
+            // The planner recognizes a takeover by the seals. Without them, it counts an unborn shard as lost.
+            if (_file.State == StandbyState.Sealed && (ListsGivenUp() || HasBegunSplit())) { return; }
             bool isLeftOut = _file.State == StandbyState.Sealed && keeper.HearsLeader;
             if (Is(ReplicaPart.Voter)) { Record(default); }
             else if (_file.State == StandbyState.None || isLeftOut) { Record(new(StandbyState.CatchingUp)); }
