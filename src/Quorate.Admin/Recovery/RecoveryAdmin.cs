@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Replication;
@@ -40,6 +41,7 @@ internal sealed class RecoveryAdmin(ServedKeyspace served)
         RecoveryPlan plan = await _driver.PlanAsync(call.Stop).ConfigureAwait(false);
         if (plan.Objection is { } objection) { return Refusal(members, objection); }
         ShardRecovery[] volumes = [.. ShortOfFragments(served.Node.Keyspaces, PlacesOf, plan)];
+        List<RecoveryChunks> chunks = plan.IsTakeover ? await CountChunksAsync(plan, call).ConfigureAwait(false) : [];
         return EtcdResult.Of(new RecoveryPlanResponse
         {
             Header = served.ClusterHeader(),
@@ -51,8 +53,7 @@ internal sealed class RecoveryAdmin(ServedKeyspace served)
             IsDone = plan.IsDone,
             IsTakeover = plan.IsTakeover,
             KeepsTransactions = plan.KeepsTransactions,
-            MayLackChunks =
-                plan.IsTakeover && plan.Shards.Any(shard => served.Node.Keyspaces.RoleOf(shard.Shard).KeepsFiles),
+            Chunks = { chunks },
             IsBegun = !plan.GivenUp.IsEmpty && _driver.IsBegun(plan),
         });
     }
@@ -84,6 +85,21 @@ internal sealed class RecoveryAdmin(ServedKeyspace served)
 
     private static EtcdError Refusal(RecoveryMembers members, string objection) =>
         new(GrpcStatus.FailedPrecondition, members.WithNames(objection));
+
+    // Standby members copy chunks apart from the logs, so the last writes of the shards do not cover them.
+    private async Task<List<RecoveryChunks>> CountChunksAsync(RecoveryPlan plan, EtcdCall call)
+    {
+        List<RecoveryChunks> all = [];
+        foreach (IChunkDoor door in served.Member.Kinds.All.Select(static kind => kind.Chunks).OfType<IChunkDoor>())
+        {
+            foreach (MissingChunks count in await door.CountMissingAsync(plan, call.Stop).ConfigureAwait(false))
+            {
+                all.Add(new() { Keyspace = count.Keyspace, Missing = count.Missing, NotChecked = count.Unchecked });
+            }
+        }
+
+        return all;
+    }
 
     private NodeId[] PlacesOf(ShardId volume) =>
         [.. (served.Node.Volumes.PlacementsOf(volume)?.Wanted ?? []).Select(static place => place.Node).Distinct()];

@@ -34,7 +34,16 @@ internal interface IChunkDoor
     /// <summary>Explains why the removal of a member could lose chunks. Returns null if it loses none.</summary>
     /// <exception cref="ChunkDoorException">A volume with a replica on the member does not answer.</exception>
     Task<string?> ObjectionToRemovalAsync(NodeId member, CancellationToken stop);
+
+    /// <summary>Counts the chunks of each keyspace that a takeover would lose, within a few seconds.</summary>
+    Task<List<MissingChunks>> CountMissingAsync(RecoveryPlan plan, CancellationToken stop);
 }
+
+/// <summary>The chunks of a keyspace that the survivors of a recovery cannot supply.</summary>
+/// <param name="Keyspace">The keyspace.</param>
+/// <param name="Missing">The chunks of which they have no copy, or too few distinct fragments.</param>
+/// <param name="Unchecked">The chunks that could not be checked in time.</param>
+internal readonly record struct MissingChunks(string Keyspace, long Missing, long Unchecked);
 
 /// <summary>The volumes cannot supply or take a chunk now.</summary>
 internal sealed class ChunkDoorException(RequestOutcome outcome, string message) : Exception(message)

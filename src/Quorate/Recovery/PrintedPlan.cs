@@ -71,11 +71,16 @@ internal sealed record PrintedPlan(RecoveryPlanResponse Plan, bool StartsEmpty)
                 + "slots.");
         }
 
-        if (Plan.MayLackChunks)
+        foreach (RecoveryChunks chunks in Plan.Chunks)
+        {
+            output.WriteLine($"Chunks of keyspace {chunks.Keyspace} that the survivors lack: {CountOf(chunks)}");
+        }
+
+        if (Plan.Chunks.Any(static chunks => chunks.Missing + chunks.NotChecked > 0))
         {
             output.WriteLine(
-                "Older S3 objects may be lost too, because their chunks are copied separately. To see how far that "
-                + "was behind, read quorate_s3_standby_lag_seconds on each surviving member before you confirm.");
+                "An object that lacks a chunk is lost, whatever its age. After the recovery, 'quorate s3 check' lists "
+                + "such objects.");
         }
 
         if (Plan.LostSites.Count > 0) { output.WriteLine("Lost sites are rebuilt from the surviving ones."); }
@@ -134,7 +139,12 @@ internal sealed record PrintedPlan(RecoveryPlanResponse Plan, bool StartsEmpty)
         ["startEmpty"] = Empties,
         ["takeover"] = Plan.IsTakeover,
         ["keepsTransactions"] = Plan.KeepsTransactions,
-        ["mayLackChunks"] = Plan.MayLackChunks,
+        ["chunks"] = new JsonArray([.. Plan.Chunks.Select(static chunks => new JsonObject
+        {
+            ["keyspace"] = chunks.Keyspace,
+            ["missing"] = chunks.Missing,
+            ["notChecked"] = chunks.NotChecked,
+        })]),
         ["healthyShards"] = Plan.HealthyShards,
         ["shards"] = new JsonArray([.. Plan.Shards.Select(shard => new JsonObject
         {
@@ -166,6 +176,11 @@ internal sealed record PrintedPlan(RecoveryPlanResponse Plan, bool StartsEmpty)
         ? null
         : DateTimeOffset.FromUnixTimeMilliseconds(shard.LastWriteUnixMilliseconds)
             .ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture);
+
+    private static string CountOf(RecoveryChunks chunks) =>
+        chunks.NotChecked > 0
+            ? $"at most {chunks.Missing + chunks.NotChecked} ({chunks.NotChecked} could not be checked in time)"
+            : chunks.Missing > 0 ? $"{chunks.Missing}" : "none";
 
     private static bool LacksFragments(RecoveryShard shard) => shard.SurvivingVoters < shard.NeededFragments;
 

@@ -143,13 +143,17 @@ public sealed class VolumePlacesTests
     }
 
     [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void A_takeover_plan_warns_of_chunks_that_have_not_arrived(bool mayLackChunks)
+    [InlineData(0, 0, "none")]
+    [InlineData(3, 0, "3")]
+    [InlineData(3, 4, "at most 7 (4 could not be checked in time)")]
+    public void A_takeover_plan_counts_the_chunks_that_have_not_arrived(int missing, int notChecked, string count)
     {
         using var output = new StringWriter();
-        new PrintedPlan(new() { IsTakeover = true, MayLackChunks = mayLackChunks }, StartsEmpty: false).Write(output);
-        Assert.Equal(mayLackChunks, output.ToString().Contains("Older S3 objects", StringComparison.Ordinal));
+        var plan = new PrintedPlan(new() { IsTakeover = true }, StartsEmpty: false);
+        plan.Plan.Chunks.Add(new RecoveryChunks { Keyspace = "photos", Missing = missing, NotChecked = notChecked });
+        plan.Write(output);
+        Assert.Contains($"Chunks of keyspace photos that the survivors lack: {count}{output.NewLine}", $"{output}");
+        Assert.Equal(missing > 0, output.ToString().Contains("quorate s3 check", StringComparison.Ordinal));
     }
 
     // Seven of eleven replicas are a quorum, so the volume itself needs no recovery.

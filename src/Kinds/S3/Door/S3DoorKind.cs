@@ -67,7 +67,7 @@ internal sealed class S3DoorKind : DoorKind
             AllowedHosts = context.AllowedHosts,
             Relay = context.Relay,
         });
-        Chunks = new BackupDoor(context.Node, _server.Chunks);
+        Chunks = new BackupDoor(context.Node, _server.Chunks, _server.Upkeep);
         return _server;
     }
 

@@ -37,7 +37,6 @@ internal sealed record S3ServerOptions : ConnectionDoorOptions
 internal sealed class S3Server : ConnectionDoor<S3Keyspace>, IShardDoor
 {
     private readonly S3ServerOptions _options;
-    private readonly StorageUpkeep _upkeep;
     private readonly NotificationRelay? _relay;
 
     /// <param name="options">The options.</param>
@@ -53,7 +52,7 @@ internal sealed class S3Server : ConnectionDoor<S3Keyspace>, IShardDoor
             Limits = options.Limits,
             Seed = NewSeed(),
         });
-        _upkeep = new(options.Node, Chunks, DoorScheduler.Pool, options.Limits, options.Log);
+        Upkeep = new(options.Node, Chunks, DoorScheduler.Pool, options.Limits, options.Log);
         _relay = options.Relay is null
             ? null
             : new(options.Node, DoorScheduler.Pool, options.Relay, options.Limits, options.Log);
@@ -64,6 +63,9 @@ internal sealed class S3Server : ConnectionDoor<S3Keyspace>, IShardDoor
 
     /// <summary>Stores and moves the chunks of all keyspaces.</summary>
     public ChunkService Chunks { get; }
+
+    /// <summary>Repairs, scrubs and collects them.</summary>
+    public StorageUpkeep Upkeep { get; }
 
     /// <inheritdoc/>
     public override ReadOnlyMemory<byte> FullAnswer { get; } = ErrorResponse.Unavailable(S3Error.SlowDown);
@@ -84,12 +86,12 @@ internal sealed class S3Server : ConnectionDoor<S3Keyspace>, IShardDoor
 
     /// <inheritdoc/>
     public ValueTask<ShardAnswer> AnswerAsync(ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop) =>
-        _upkeep.AnswerAsync(shard, question, stop);
+        Upkeep.AnswerAsync(shard, question, stop);
 
     /// <inheritdoc/>
     public override void WriteMetrics(MetricsText page, string? keyspace)
     {
-        _upkeep.WriteMetrics(page, keyspace);
+        Upkeep.WriteMetrics(page, keyspace);
         _relay?.WriteMetrics(page, keyspace);
     }
 
@@ -118,7 +120,7 @@ internal sealed class S3Server : ConnectionDoor<S3Keyspace>, IShardDoor
     /// <inheritdoc/>
     protected override IEnumerable<(string Name, Func<Task> Run)> Tasks() =>
     [
-        ("upkeep", () => _upkeep.RunAsync(Stops)),
+        ("upkeep", () => Upkeep.RunAsync(Stops)),
         ("notifications", () => _relay?.RunAsync(Stops) ?? Task.CompletedTask),
     ];
 

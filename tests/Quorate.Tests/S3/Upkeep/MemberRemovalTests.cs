@@ -58,7 +58,8 @@ public class MemberRemovalTests
 
     private sealed class Kind : DoorKind
     {
-        public Kind(UpkeepCluster cluster) => Chunks = new BackupDoor(cluster.Node, cluster[0].Service);
+        public Kind(UpkeepCluster cluster) =>
+            Chunks = new BackupDoor(cluster.Node, cluster[0].Service, cluster.Upkeeps[0]);
 
         public override MachineKind Machine => S3Kind.Machine;
 

@@ -1,4 +1,6 @@
+using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.FrontDoors.Host;
 using Quorate.Node;
 using Quorate.Node.Health;
 using Quorate.Raft;
@@ -24,19 +26,26 @@ internal sealed class UpkeepCluster : IDisposable
 
     private readonly CancellationTokenSource _stop = new();
     private readonly Task[] _running;
+    private ChunkMember[] _group;
+    private ChunkMember[] _standbys;
     private Action? _published;
     private LogIndex _applied;
 
-    public UpkeepCluster(ErasureScheme erasure = default)
+    public UpkeepCluster(ErasureScheme erasure = default, int standbys = 0)
     {
-        Chunks = new(Math.Max(3, erasure.Fragments), erasure, Limits);
-        Ledger.Voters = [.. Chunks.Members.Select(static member => member.Replica)];
+        int voters = Math.Max(3, erasure.Fragments);
+        Chunks = new(voters + standbys, erasure, Limits);
+        (_group, _standbys) = (Chunks.Members, Chunks.Members[voters..]);
+        Ledger.Voters = [.. Chunks.Members.Take(voters).Select(static member => member.Replica)];
         while (Ledger.Head.Epoch < ChunkCluster.Epoch) { Ledger.RaiseEpoch(); }
-        _running = [.. Chunks.Members.Select(member =>
-            new StorageUpkeep(new Member(this, member), member.Service, Chunks, Limits).RunAsync(_stop.Token))];
+        Upkeeps = [.. Chunks.Members.Select(member =>
+            new StorageUpkeep(new Member(this, member), member.Service, Chunks, Limits))];
+        _running = [.. Upkeeps.Select(upkeep => upkeep.RunAsync(_stop.Token))];
     }
 
     public ChunkCluster Chunks { get; }
+
+    public StorageUpkeep[] Upkeeps { get; }
 
     public LedgerHarness Ledger { get; } = new();
 
@@ -51,6 +60,9 @@ internal sealed class UpkeepCluster : IDisposable
     public bool HasLedgerState { get; set; } = true;
 
     public bool HasLedgerQuorum { get; set; } = true;
+
+    /// <summary>What the members report as the lag of their logs.</summary>
+    public TimeSpan? StandbyLag { get; set; }
 
     /// <summary>What reads of the index see unless they are linearizable. Null means the current state.</summary>
     public CheckedStore? StaleIndex { get; set; }
@@ -73,6 +85,19 @@ internal sealed class UpkeepCluster : IDisposable
     }
 
     public void Commit(string key, StoredBody body) => Index.Put(key, new(default, body, new('0', 32)));
+
+    /// <summary>Gives the votes to the standby members. The others stand by in turn, or leave the group.</summary>
+    public void Promote(bool isTakeover)
+    {
+        Ledger.Voters = [.. _standbys.Select(static member => member.Replica)];
+        if (isTakeover) { _group = _standbys; }
+        _standbys = [.. _group.Except(_standbys)];
+        foreach (KeyspaceVolume volume in Chunks.Keyspace.Volumes)
+        {
+            Chunks.Placements[volume.Shard] = [.. _group.Select(one => new Placement(
+                one.Replica, one.Node, _standbys.Contains(one) ? ReplicaPart.Learner : ReplicaPart.Voter))];
+        }
+    }
 
     public void Pass(double seconds)
     {
@@ -103,7 +128,7 @@ internal sealed class UpkeepCluster : IDisposable
         _published?.Invoke();
     }
 
-    private sealed class Member(UpkeepCluster cluster, ChunkMember member) : INodeClient
+    private sealed class Member(UpkeepCluster cluster, ChunkMember member) : INodeClient, IShardCalls
     {
         public ClusterId Cluster => default;
 
@@ -118,6 +143,31 @@ internal sealed class UpkeepCluster : IDisposable
                 Keyspace now = cluster.Chunks.Keyspace with { Restore = cluster.IsRestoring ? new(1, 1) : null };
                 return field = field?.Find(now.Shard) == now ? field : new(new(1000), [now]);
             }
+        }
+
+        public IShardCalls? ShardCalls
+        {
+            get => this;
+            set => throw new NotSupportedException();
+        }
+
+        public TimeSpan? StandbyLag => cluster.StandbyLag;
+
+        public PlacementTable? PlacementMap => cluster._standbys.Length == 0 ? null : PlacementTable.Empty.WithTraits(
+            cluster._standbys
+                .Select(static (one, i) =>
+                    new MemberTraits(one.Node, "", Weight: 1) { Standby = StandbyRole.Standby, StandbyNumber = i + 1 })
+                .ToImmutableSortedDictionary(static traits => traits.Node, static traits => traits));
+
+        public ValueTask<ProposeResult?> AskAsync(
+            ShardRequest question, CancellationToken cancellationToken = default) => throw new NotSupportedException();
+
+        public async ValueTask<ProposeResult> AskMemberAsync(
+            NodeId member, ShardRequest question, CancellationToken stop)
+        {
+            ShardAnswer answer =
+                await cluster.Upkeeps[(int)member.Value - 1].AnswerAsync(question.Shard, question.Body, stop);
+            return new(answer.Outcome, answer.Reply);
         }
 
         public void AddHealthCheck(Func<IEnumerable<HealthProblem>> check) => cluster.HealthChecks.Add(check);
@@ -156,8 +206,11 @@ internal sealed class UpkeepCluster : IDisposable
 
         public ShardStatus? StatusOf(ShardId shard) => new(
             shard, member.Replica, member == cluster[0] ? Role.Leader : Role.Follower, default, cluster[0].Replica,
-            cluster[0].Node, default, cluster._applied, default, false, 0,
-            [.. cluster.Chunks.Members.Select(static one => new ReplicaPlace(one.Replica, one.Node))]);
+            cluster[0].Node, default, cluster._applied, default, cluster._standbys.Contains(member), 0,
+            [.. cluster._group.Select(static one => new ReplicaPlace(one.Replica, one.Node))])
+        {
+            Learners = [.. cluster._standbys.Select(static one => one.Node)],
+        };
 
         public void Reclaim(ShardId shard) => throw new NotSupportedException();
 

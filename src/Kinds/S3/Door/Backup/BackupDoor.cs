@@ -12,7 +12,7 @@ using Quorate.StateMachines;
 namespace Quorate.S3.Door.Backup;
 
 /// <summary>Gives backups and restores the data path of clients. Only servers run it, not the simulator.</summary>
-internal sealed class BackupDoor(INodeClient node, ChunkService chunks) : IChunkDoor
+internal sealed class BackupDoor(INodeClient node, ChunkService chunks, StorageUpkeep upkeep) : IChunkDoor
 {
     // The writer takes a new number for each volume that it tries, and gives up before it has used this many.
     private const uint NumbersPerAttempt = (uint)((1L << 32) / IChunkDoor.MaxAttempts);
@@ -76,6 +76,14 @@ internal sealed class BackupDoor(INodeClient node, ChunkService chunks) : IChunk
         Task<string?> check = RemovalCheck.RunAsync(node, member, stop);
         await EndOnPoolAsync(check).ConfigureAwait(false);
         return await check.ConfigureAwait(false);
+    }
+
+    /// <inheritdoc/>
+    public async Task<List<MissingChunks>> CountMissingAsync(RecoveryPlan plan, CancellationToken stop)
+    {
+        Task<List<MissingChunks>> count = upkeep.CountMissingAsync(plan, stop);
+        await EndOnPoolAsync(count).ConfigureAwait(false);
+        return await count.ConfigureAwait(false);
     }
 
     // The work may end on a socket's, a disk's or the node's thread, and the callers hash and read files.

@@ -84,6 +84,17 @@ internal sealed class ChunkFiles(ChunkServiceOptions options, ChunkDisk disk, IC
         return report with { Header = header };
     }
 
+    /// <summary>Reads the header of a whole file, or returns null. It does not wait for other operations.</summary>
+    public async ValueTask<ChunkHeader?> ReadHeaderAsync(ShardId volume, ChunkId id)
+    {
+        if (options.Volumes.ReplicaOf(volume) is not { } replica) { return null; }
+        ChunkHeader? header = null;
+        string path = ChunkFile.PathOf(replica.Directory, id);
+        ChunkStatus status =
+            await disk.ReadAsync(() => Inspect(path, id, ChunkCheck.Header, out header)).ConfigureAwait(false);
+        return status == ChunkStatus.Ok ? header : null;
+    }
+
     /// <summary>Deletes a file. It may return after a power cut.</summary>
     public async ValueTask<ChunkStatus> UnlinkAsync(ShardId volume, ChunkId id) =>
         (await ClaimAsync(volume, id, (_, path) => DeleteAsync(path)).ConfigureAwait(false)).Status;

@@ -30,12 +30,24 @@ internal sealed class ChunkScrub(UpkeepContext context)
         {
             foreach (LedgerRow row in page)
             {
-                if (row.Set.FragmentOf(volume.Replica) is not { } fragment) { continue; }
+                int? listed = row.Set.FragmentOf(volume.Replica);
+                if ((listed ?? keeper.Standby.Fragment) is not { } fragment) { continue; }
                 ChunkReport file = await volume.InspectAsync(row.Id, ChunkCheck.Content).ConfigureAwait(false);
                 if (file.Status == ChunkStatus.NoReplica) { return; }
+
+                // A standby member has yet to fetch this chunk, or is doing so.
+                if (listed is null && file.Status is ChunkStatus.Missing or ChunkStatus.Busy) { continue; }
                 int bytes = row.Shape.StoredBytes;
-                if (volume.FragmentIn(file, row.Shape) != fragment) { keeper.Suspects.Add(row.Id); }
-                else { context.Counters.Add(UpkeepCount.ScrubbedBytes, bytes); }
+                int? found = volume.FragmentIn(file, row.Shape);
+                if (found == fragment) { context.Counters.Add(UpkeepCount.ScrubbedBytes, bytes); }
+                else if (listed is not null) { keeper.Suspects.Add(row.Id); }
+                else if (found is not null) { keeper.Standby.Doubt(row.Id, isDamaged: false); }
+                else
+                {
+                    context.Counters.Add(UpkeepCount.DamagedFiles, 1);
+                    keeper.Standby.Doubt(row.Id, isDamaged: true);
+                }
+
                 TimeSpan wait = _rate.Book(bytes, context.Node.Volumes.ScrubBytesPerSecond, context.Now);
                 await context.PauseAsync(wait, stop).ConfigureAwait(false);
             }

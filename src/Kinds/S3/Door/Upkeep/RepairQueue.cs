@@ -23,6 +23,9 @@ internal sealed class RepairQueue(int capacity)
     /// <summary>The earliest time at which one of its chunks was first due; null if it is empty.</summary>
     public TimeSpan? Oldest => _byId.Values.Min(static entry => (TimeSpan?)entry.FirstDueAt);
 
+    /// <summary>True if it has a chunk of which the ledger lists too few reachable holders for a read.</summary>
+    public bool HasUnreadable => _ordered.Min?.Spare < 0;
+
     public bool Contains(ChunkId id) => _byId.ContainsKey(id);
 
     /// <summary>Adds a chunk. One that is queued already keeps its time.</summary>

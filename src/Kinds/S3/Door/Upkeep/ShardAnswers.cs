@@ -16,6 +16,9 @@ internal enum ShardQuestion : byte
     VolumeStatus = 0x20,
     FindRows = 0x21,
     ListRows = 0x22,
+    Fragments = 0x23,
+    Progress = 0x24,
+    Shortfall = 0x25,
     Verdicts = 0x30,
 }
 

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Quorate.Core;
 using Quorate.S3.Door.Chunks;
 using Quorate.S3.Machine.Bodies;
@@ -16,80 +17,132 @@ internal sealed class StandbyCopies(LocalVolume volume, RepairQueue queue)
 {
     private const int ParallelChunks = 8;
 
+    // The age of the missing chunks until the member has caught up once. The ledger does not record their times.
+    private const long Unknown = long.MinValue;
+
     private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(5);
 
     private readonly UpkeepContext _context = volume.Context;
-    private readonly HashSet<ChunkId> _misplaced = []; // Their files have another fragment than this member's.
-    private int? _checkedFragment;
-    private long _behindSince = long.MaxValue;
+    private readonly int _fragments = Math.Max(1, volume.Volume.Erasure.Fragments);
+    private readonly ConcurrentQueue<(ChunkId Id, bool IsDamaged)> _doubts = new();
+    private readonly Dictionary<ChunkId, ChunkCheck> _doubtful = []; // Files that may be damaged or duplicates.
+    private (NodeId Node, int Number)[] _members = []; // The reachable standby members, as of the last scan.
+    private long _behindSince = Unknown;
+    private long _copiedAt = ReplicaProgress.NotYet;
     private bool _isBacklogged;
+    private bool _hasScannedAll;
 
-    /// <summary>The fragment that it keeps, as of the last scan; null unless this is a standby member.</summary>
+    /// <summary>The fragment that it prefers, as of the last scan; null unless this is a standby member.</summary>
     public int? Fragment { get; private set; }
 
-    /// <summary>True if the member's role or its fragment has changed since <see cref="FollowAsync"/>.</summary>
-    public bool IsOutdated => Fragment != WantedFragment();
+    /// <summary>True once the member has applied all that was committed before it started.</summary>
+    public bool HasCurrentLedger => _context.Node.StandbyLag != TimeSpan.MaxValue;
 
-    /// <summary>How long the oldest chunk that it lacks has waited. Any thread.</summary>
-    public TimeSpan Lag => TimeSpan.FromTicks(Math.Max(0, _context.Now.Ticks - Volatile.Read(ref _behindSince)));
+    /// <summary>True if a scan is due, because the standby members have changed or the ledger has caught up.</summary>
+    public bool IsOutdated =>
+        !_members.SequenceEqual(FindMembers()) || (Fragment is not null && !_hasScannedAll && HasCurrentLedger);
 
-    /// <summary>Takes the member's current role, and finds the files that have the wrong fragment for it.</summary>
-    public async Task FollowAsync(List<ChunkId> files, CancellationToken stop)
+    /// <summary>True if <see cref="TakeDoubts"/> has work.</summary>
+    public bool HasDoubts => !_doubts.IsEmpty;
+
+    /// <summary>The seconds that the oldest missing chunk has waited; infinity if unknown. Any thread.</summary>
+    public double LagSeconds => Volatile.Read(ref _behindSince) switch
     {
-        Fragment = WantedFragment();
-        if (Fragment == _checkedFragment) { return; }
-        _checkedFragment = null;
-        _misplaced.Clear();
-        foreach (ChunkId id in Fragment is null || volume.Volume.Erasure.IsNone ? [] : files)
+        Unknown => double.PositiveInfinity,
+        long since => TimeSpan.FromTicks(Math.Max(0, _context.Now.Ticks - since)).TotalSeconds,
+    };
+
+    /// <summary>See <see cref="ReplicaProgress.CopiedAt"/>. Any thread.</summary>
+    public long CopiedAt => Volatile.Read(ref _copiedAt);
+
+    /// <summary>Takes the member's current role. Returns true if the whole ledger must be compared again.</summary>
+    /// <param name="files">The files of a scan.</param>
+    /// <param name="hasCurrentLedger"><see cref="HasCurrentLedger"/>, read before the scan opened its view.</param>
+    /// <param name="stop">Cancels the work.</param>
+    public async Task<bool> FollowAsync(List<ChunkId> files, bool hasCurrentLedger, CancellationToken stop)
+    {
+        (NodeId Node, int Number)[] members = FindMembers();
+        int? fragment = members.Where(one => one.Node == _context.Node.Node)
+            .Select(one => (int?)StandbyFragments.OwnOf(one.Number, _fragments)).FirstOrDefault();
+        bool hasChanged = fragment != Fragment || (_fragments > 1 && members.Except(_members).Any());
+        if (hasChanged)
         {
-            stop.ThrowIfCancellationRequested();
-            ChunkReport file = await volume.InspectAsync(id, ChunkCheck.Header).ConfigureAwait(false);
-            if (file.Header?.Fragment != Fragment) { _misplaced.Add(id); }
+            Volatile.Write(ref _copiedAt, ReplicaProgress.NotYet);
+            if (fragment is null) { _doubtful.Clear(); }
+            foreach (ChunkId id in fragment is null || _fragments == 1 ? [] : files)
+            {
+                stop.ThrowIfCancellationRequested();
+                ChunkHeader? header =
+                    await _context.Chunks.Files.ReadHeaderAsync(volume.Shard, id).ConfigureAwait(false);
+                if (header?.Fragment != fragment) { _doubtful.TryAdd(id, ChunkCheck.Header); }
+            }
         }
 
-        _checkedFragment = Fragment;
+        (Fragment, _members, _hasScannedAll) = (fragment, members, hasCurrentLedger);
+        return hasChanged;
+    }
+
+    /// <summary>Notes a file that is damaged, or that another standby member may have too. Any thread.</summary>
+    public void Doubt(ChunkId id, bool isDamaged) => _doubts.Enqueue((id, isDamaged));
+
+    /// <summary>Queues the files that were noted.</summary>
+    public void TakeDoubts()
+    {
+        while (_doubts.TryDequeue(out (ChunkId Id, bool IsDamaged) doubt))
+        {
+            if (Fragment is null) { continue; }
+            _doubtful[doubt.Id] = doubt.IsDamaged ? ChunkCheck.Content : ChunkCheck.Header;
+            queue.Add(doubt.Id, doubt.IsDamaged ? 0 : 1, _context.Now);
+        }
     }
 
     /// <summary>Queues a chunk unless the member has it, or the ledger still counts on its file.</summary>
     public void Consider(LedgerRow row, VolumeStatus status, bool hasFile)
     {
-        if ((!hasFile || _misplaced.Contains(row.Id)) && IsWanted(row, status)) { queue.Add(row.Id, 0, _context.Now); }
-        else { queue.Remove(row.Id); }
+        if ((hasFile && !_doubtful.ContainsKey(row.Id)) || !IsWanted(row, status)) { queue.Remove(row.Id); }
+        else { queue.Add(row.Id, hasFile ? 1 : 0, _context.Now); }
     }
 
     /// <summary>Fetches the next few chunks.</summary>
     public async Task RunAsync(VolumeStatus status, CancellationToken stop)
     {
-        if (Fragment is not { } fragment) { return; }
         for (TimeSpan end = _context.Now + UpkeepContext.Tick; _context.Now < end;)
         {
             if (TakeRows(status) is not { Count: > 0 } rows) { break; }
-            bool[] got = await Task.WhenAll(rows.Select(row => ObtainAsync(row, fragment, stop))).ConfigureAwait(false);
-            foreach ((LedgerRow row, bool isThere) in rows.Zip(got))
+            bool[] done = await Task.WhenAll(rows.Select(row => ObtainAsync(row, stop))).ConfigureAwait(false);
+            foreach ((LedgerRow row, bool isDone) in rows.Zip(done))
             {
-                if (isThere) { Forget(row.Id); }
-                else { queue.Postpone(row.Id, _context.Now, _context.WithinEpoch(MaxPause)); }
+                if (isDone)
+                {
+                    Forget(row.Id);
+                    continue;
+                }
+
+                _doubtful.TryAdd(row.Id, ChunkCheck.Header);
+                queue.Postpone(row.Id, _context.Now, _context.WithinEpoch(MaxPause));
             }
         }
-
-        NoteLag();
     }
 
-    /// <summary>Updates <see cref="Lag"/>. If the queue has overflowed, the lag grows until it is empty.</summary>
-    public void NoteLag()
+    /// <summary>Updates the lag. If the queue has overflowed, the lag grows until it is empty.</summary>
+    /// <param name="sequence">The queue has all that is missing as of this sequence of the ledger.</param>
+    public void NoteProgress(long sequence)
     {
-        long oldest = Fragment is null ? long.MaxValue : queue.Oldest?.Ticks ?? long.MaxValue;
-        _isBacklogged = Fragment is not null && (queue.HasOverflowed || (_isBacklogged && queue.Count > 0));
-        Volatile.Write(ref _behindSince, _isBacklogged ? Math.Min(_behindSince, oldest) : oldest);
+        bool isComplete = Fragment is not null && queue.Count == 0 && !queue.HasOverflowed;
+        if (isComplete) { Volatile.Write(ref _copiedAt, sequence); }
+        long oldest = queue.Oldest?.Ticks ?? long.MaxValue;
+        _isBacklogged = queue.HasOverflowed || (_isBacklogged && queue.Count > 0);
+        bool isUnknown = Fragment is null || (_behindSince == Unknown && !(isComplete && _hasScannedAll));
+        Volatile.Write(ref _behindSince, isUnknown ? Unknown : _isBacklogged ? Math.Min(_behindSince, oldest) : oldest);
     }
 
-    // The standby members keep different fragments, as far as the code has that many.
-    private int? WantedFragment() =>
+    // It is empty unless this replica stands by.
+    private (NodeId Node, int Number)[] FindMembers() =>
         _context.Node.PlacementMap is { } map && map.IsStandby(_context.Node.Node)
         && _context.Node.StatusOf(volume.Shard) is { IsLearner: true }
-            ? (map.TraitsOf(_context.Node.Node).StandbyNumber - 1)
-                % (volume.Volume.Erasure.IsNone ? 1 : volume.Volume.Erasure.Fragments)
-            : null;
+            ? [.. map.StandbyMembers.Where(id => id == _context.Node.Node || _context.Node.IsConnectedTo(id))
+                .Select(id => (id, map.TraitsOf(id).StandbyNumber))]
+            : [];
 
     private bool IsWanted(LedgerRow row, VolumeStatus status) =>
         row.Set.FragmentOf(volume.Replica) is null && status.HealthOf(row.Set) != ChunkHealth.Lost;
@@ -97,7 +150,7 @@ internal sealed class StandbyCopies(LocalVolume volume, RepairQueue queue)
     private void Forget(ChunkId id)
     {
         queue.Remove(id);
-        _misplaced.Remove(id);
+        _doubtful.Remove(id);
     }
 
     private List<LedgerRow> TakeRows(VolumeStatus status)
@@ -113,14 +166,35 @@ internal sealed class StandbyCopies(LocalVolume volume, RepairQueue queue)
         return rows;
     }
 
-    private async Task<bool> ObtainAsync(LedgerRow row, int fragment, CancellationToken stop)
+    // Returns true if the member has a file that it can keep, whatever the other standby members still fetch.
+    private async Task<bool> ObtainAsync(LedgerRow row, CancellationToken stop)
     {
-        ChunkReport file = await volume.InspectAsync(row.Id, ChunkCheck.Header).ConfigureAwait(false);
-        if (volume.FragmentIn(file, row.Shape) == fragment) { return true; }
+        ChunkCheck check = _doubtful.GetValueOrDefault(row.Id, ChunkCheck.Header);
+        ChunkReport file = await volume.InspectAsync(row.Id, check).ConfigureAwait(false);
+        if (file.Status is not (ChunkStatus.Ok or ChunkStatus.Missing or ChunkStatus.Damaged)) { return false; }
+        int? held = volume.FragmentIn(file, row.Shape);
+        if (held == Fragment) { return true; }
+        int wanted = 0;
+        if (_fragments > 1)
+        {
+            StandbyHolder[] all = await Task.WhenAll(_members.Select(AskAsync)).ConfigureAwait(false);
+            StandbyHolder self = all[Array.FindIndex(_members, one => one.Node == _context.Node.Node)];
+            wanted = StandbyFragments.Choose(self, all, _fragments);
+            if (wanted == held) { return StandbyFragments.IsSettled(all, _fragments); }
+        }
+
         TimeSpan wait = _context.RepairRate.Book(
             row.Shape.StoredBytes, _context.Node.Volumes.MoveBytesPerSecond, _context.Now);
         await _context.PauseAsync(wait, stop).ConfigureAwait(false);
-        file = await _context.Chunks.RepairAsync(volume.Shard, row.Id, row.Shape, fragment, stop).ConfigureAwait(false);
-        return volume.FragmentIn(file, row.Shape) == fragment;
+        file = await _context.Chunks.RepairAsync(volume.Shard, row.Id, row.Shape, wanted, stop).ConfigureAwait(false);
+        return volume.FragmentIn(file, row.Shape) == Fragment;
+
+        async Task<StandbyHolder> AskAsync((NodeId Node, int Number) member)
+        {
+            if (member.Node == _context.Node.Node) { return new(member.Number, held); }
+            int?[]? found =
+                await _context.Replicas.FragmentsAsync(member.Node, volume.Shard, [row.Id], stop).ConfigureAwait(false);
+            return new(member.Number, found?[0]);
+        }
     }
 }

@@ -50,7 +50,9 @@ internal static class StorageMetrics
             page.One(
                 "quorate_s3_standby_lag_seconds", "gauge",
                 "How long the oldest chunk that this standby member lacks has waited.",
-                keepers.All.Select(static keeper => keeper.Standby.Lag).DefaultIfEmpty().Max().TotalSeconds);
+                keyspaces.SelectMany(static keyspace => keyspace.Volumes)
+                    .Select(volume => keepers.Find(volume.Shard)?.Standby.LagSeconds ?? double.PositiveInfinity)
+                    .DefaultIfEmpty().Max());
         }
 
         foreach ((string name, string help, UpkeepCount count) in Counters)

@@ -5,6 +5,7 @@ using Quorate.FrontDoors.Metrics;
 using Quorate.Node;
 using Quorate.Node.Health;
 using Quorate.Node.Logging;
+using Quorate.Replication;
 using Quorate.S3.Door.Chunks;
 using Quorate.S3.Door.Lifecycle;
 using Quorate.S3.Machine;
@@ -21,6 +22,7 @@ internal sealed class StorageUpkeep
 
     private readonly UpkeepContext _context;
     private readonly KeeperSet _keepers;
+    private readonly ReplicaAnswers _answers;
     private volatile Selection _selection = new(KeyspaceList.Empty, []);
 
     public StorageUpkeep(
@@ -28,6 +30,7 @@ internal sealed class StorageUpkeep
     {
         _context = new(node, chunks, scheduler, limits, log ?? NoLog.Instance);
         _keepers = new(_context);
+        _answers = new(_context, _keepers);
         chunks.Files.Damaged = (volume, id) => _keepers.Find(volume)?.Suspects.Add(id);
         node.AddHealthCheck(Problems);
     }
@@ -68,7 +71,13 @@ internal sealed class StorageUpkeep
 
     /// <inheritdoc cref="IShardDoor.AnswerAsync"/>
     public ValueTask<ShardAnswer> AnswerAsync(ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop) =>
-        ShardAnswers.AnswerAsync(_context.Node, shard, question, stop);
+        ReplicaAnswers.Takes(question.Span)
+            ? _answers.AnswerAsync(shard, question, stop)
+            : ShardAnswers.AnswerAsync(_context.Node, shard, question, stop);
+
+    /// <inheritdoc cref="IChunkDoor.CountMissingAsync"/>
+    public Task<List<MissingChunks>> CountMissingAsync(RecoveryPlan plan, CancellationToken stop) =>
+        new ChunkCensus(_context, new(_context.Node, _answers)).CountAsync(Keyspaces, plan, stop);
 
     /// <inheritdoc cref="IFrontDoor.WriteMetrics"/>
     public void WriteMetrics(MetricsText page, string? keyspace) => StorageMetrics.Write(

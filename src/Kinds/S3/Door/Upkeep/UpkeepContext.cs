@@ -29,6 +29,9 @@ internal sealed class UpkeepContext(
 
     public VolumeClient Volumes { get; } = new(node);
 
+    /// <summary>Asks the other members.</summary>
+    public ReplicaClient Replicas { get; } = new(node);
+
     public IndexClient Index { get; } = new(node);
 
     public UpkeepCounters Counters { get; } = new();

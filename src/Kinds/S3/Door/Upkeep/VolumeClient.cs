@@ -52,11 +52,21 @@ internal sealed class VolumeClient(INodeClient node)
     }
 
     /// <summary>The totals and the replicas of a volume.</summary>
-    public ValueTask<VolumeStatus?> StatusAsync(ShardId volume, CancellationToken stop = default) =>
-        ShardAnswers.AskAsync(
-            node, volume, ShardAnswers.Begin(ShardQuestion.VolumeStatus, isFresh: false), VolumeStatus.Read, stop);
+    public async ValueTask<VolumeStatus?> StatusAsync(ShardId volume, CancellationToken stop = default)
+    {
+        ByteWriter question = ShardAnswers.Begin(ShardQuestion.VolumeStatus, isFresh: false);
+        VolumeStatus? status =
+            await ShardAnswers.AskAsync(node, volume, question, VolumeStatus.Read, stop).ConfigureAwait(false);
+        if (status is not { HasOrphans: true }) { return status; }
+        ReplicaProgress[] voters =
+            await new ReplicaClient(node).AskVotersAsync(volume, status, stop).ConfigureAwait(false);
+        return status with
+        {
+            IsVerifying = voters.Any(one => one.AwaitsVoters || one.IsVerifyingAt(status.Head.Sequence)),
+        };
+    }
 
-    /// <summary>The same from a linearizable view.</summary>
+    /// <summary>The same from a linearizable view, and by the ledger alone.</summary>
     public ValueTask<VolumeStatus?> FreshStatusAsync(ShardId volume, CancellationToken stop) => ShardAnswers.AskAsync(
         node, volume, ShardAnswers.Begin(ShardQuestion.VolumeStatus, isFresh: true), VolumeStatus.Read, stop);
 

@@ -22,6 +22,7 @@ internal sealed class VolumeKeeper : IDisposable
     private volatile VolumeStatus? _status;
     private volatile bool _hasNews;
     private TimeSpan _scanAt;
+    private long _verifiedAt = ReplicaProgress.NotYet;
 
     // Identifies the files of the last scan, if that left nothing to do and the ledger has not changed since.
     private ulong? _settledFiles;
@@ -45,16 +46,24 @@ internal sealed class VolumeKeeper : IDisposable
     /// <summary>The volume as of the last comparison; null while the replica has no state. Any thread.</summary>
     public VolumeStatus? Status => _status;
 
+    /// <summary>How far the replica has come with its files. Any thread.</summary>
+    public ReplicaProgress Progress =>
+        new(Volatile.Read(ref _verifiedAt), Standby.CopiedAt, _status is { IsVerifying: true });
+
     /// <summary>When the last comparison ended.</summary>
     public TimeSpan ComparedAt { get; private set; }
 
     public bool NeedsComparison => _context.Now >= ComparedAt + (UpkeepContext.Tick / 2)
-        && (_hasNews || !Suspects.IsEmpty || _context.Now >= _scanAt || NeedsScan);
+        && (_hasNews || !Suspects.IsEmpty || Standby.HasDoubts || _status is { IsVerifying: true }
+            || _context.Now >= _scanAt || NeedsScan);
 
     /// <summary>How many holders the most endangered chunk can still lose; null if no repair is due.</summary>
     public int? RepairUrgency => _repair.Queue.Count == 0 || _status is null || !Volume.HasLeader
         ? null
         : _repair.Queue.Due(_context.Now).Select(static one => (int?)one.Spare).FirstOrDefault();
+
+    // False until a scan that has become necessary has succeeded.
+    private bool IsQueueCurrent => _scanAt != default;
 
     private bool NeedsScan => _status is not { } status || _repair.Queue.NeedsRefill || Standby.IsOutdated
         || !status.Replicas.SequenceEqual(VolumeStatus.ReplicasOf(_context.Node, Volume.Shard));
@@ -73,6 +82,9 @@ internal sealed class VolumeKeeper : IDisposable
 
             // A replica without a state cannot tell which files are needed.
             if (_status is not { } status) { return; }
+            Standby.TakeDoubts();
+            if (IsQueueCurrent) { NoteProgress(status, hasScanned: found.Strays is not null); }
+            if (status.IsVerifying) { await AwaitVotersAsync(status, stop).ConfigureAwait(false); }
             foreach (ChunkId id in found.Dropped.Distinct())
             {
                 stop.ThrowIfCancellationRequested();
@@ -88,7 +100,6 @@ internal sealed class VolumeKeeper : IDisposable
         finally
         {
             ComparedAt = _context.Now;
-            Standby.NoteLag();
         }
     }
 
@@ -99,10 +110,36 @@ internal sealed class VolumeKeeper : IDisposable
         if (_status is not { } status) { return; }
         Task round = Standby.Fragment is null ? _repair.RunAsync(status, stop) : Standby.RunAsync(status, stop);
         await round.ConfigureAwait(false);
+        if (IsQueueCurrent) { Standby.NoteProgress(status.Head.Sequence); }
     }
 
     private static ulong Fingerprint(List<ChunkId> files) => files.Aggregate(0UL, static (sum, id) =>
         unchecked(sum + ((id.Body.Run ^ (id.Body.Counter * 0x9E3779B97F4A7C15)) * ((2UL * id.Number) + 1)) + 1));
+
+    private void NoteProgress(VolumeStatus status, bool hasScanned)
+    {
+        Standby.NoteProgress(status.Head.Sequence);
+        if (Standby.Fragment is not null)
+        {
+            Volatile.Write(ref _verifiedAt, ReplicaProgress.NotYet);
+        }
+        else if (_verifiedAt == ReplicaProgress.NotYet && !_repair.Queue.HasUnreadable
+            && (hasScanned || !_repair.Queue.HasOverflowed))
+        {
+            using IReadView? ledger = _context.ReadLocal(Volume.Shard);
+            if (ledger is not null) { Volatile.Write(ref _verifiedAt, LedgerQueries.Head(ledger).Sequence); }
+        }
+    }
+
+    // Orphans are lost once the status includes the reports of all voters that answer.
+    private async Task AwaitVotersAsync(VolumeStatus status, CancellationToken stop)
+    {
+        long sequence = status.Head.Sequence;
+        if (status.Voters.Contains(Volume.Replica) && Progress.IsVerifyingAt(sequence)) { return; }
+        ReplicaProgress[] others =
+            await _context.Replicas.AskVotersAsync(Volume.Shard, status, stop).ConfigureAwait(false);
+        if (!others.Any(one => one.IsVerifyingAt(sequence))) { Publish(status with { IsVerifying = false }); }
+    }
 
     // Returns false if only a scan can tell what has changed.
     private bool TryFollowChanges(Differences found)
@@ -134,6 +171,7 @@ internal sealed class VolumeKeeper : IDisposable
 
     private async Task ScanAsync(Differences found, CancellationToken stop)
     {
+        bool isCurrent = Standby.HasCurrentLedger;
         using IReadView? ledger = _context.ReadLocal(Volume.Shard);
         if (ledger is null)
         {
@@ -144,7 +182,7 @@ internal sealed class VolumeKeeper : IDisposable
         // The view is older than the listing, so the listing has every file that the view knows of.
         if (await _context.Chunks.Files.ListAsync(Volume.Shard).ConfigureAwait(false) is not { } files) { return; }
         await _context.PauseAsync(TimeSpan.Zero, stop).ConfigureAwait(false);
-        await Standby.FollowAsync(files, stop).ConfigureAwait(false);
+        if (await Standby.FollowAsync(files, isCurrent, stop).ConfigureAwait(false)) { _settledFiles = null; }
         ulong fingerprint = Fingerprint(files);
         if (fingerprint != _settledFiles)
         {
@@ -194,11 +232,24 @@ internal sealed class VolumeKeeper : IDisposable
 
     private VolumeStatus? Refresh(IReadView ledger)
     {
+        VolumeStatus? status = VolumeStatus.Of(_context.Node, Volume.Shard, ledger);
+        if (status is { HasOrphans: true } && _context.Node.Level >= FeatureLevel.StandbyMembers)
+        {
+            bool isKnown = _status is { IsVerifying: false, HasOrphans: true } before
+                && before.Members.SequenceEqual(status.Members);
+            status = status with { IsVerifying = !isKnown };
+        }
+
+        Publish(status);
+        return status;
+    }
+
+    private void Publish(VolumeStatus? status)
+    {
         long before = _status?.Count(ChunkHealth.Lost) ?? 0;
-        _status = VolumeStatus.Of(_context.Node, Volume.Shard, ledger);
-        long lost = _status?.Count(ChunkHealth.Lost) ?? 0;
+        _status = status;
+        long lost = status?.Count(ChunkHealth.Lost) ?? 0;
         if (lost > before) { Volume.Log(LogSeverity.Error, "chunks-lost", lost); }
-        return _status;
     }
 
     private sealed class Differences

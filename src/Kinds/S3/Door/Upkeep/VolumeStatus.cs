@@ -43,6 +43,15 @@ internal sealed record VolumeStatus(
     public ImmutableArray<ReplicaId> Reachable { get; } =
         [.. Replicas.Where(static one => one.IsReachable).Select(static one => one.Replica)];
 
+    /// <summary>
+    /// True while a voter may have files that it has not reported, as after a takeover by standby members. Orphans
+    /// count as degraded meanwhile. Members do not send this to each other.
+    /// </summary>
+    public bool IsVerifying { get; init; }
+
+    /// <summary>True if some chunk has too few holders, and had others that have left the group.</summary>
+    public bool HasOrphans => Sets.Any(one => one.Set.CountAmong(Members) < one.Set.Needed && HasLeavers(one.Set));
+
     /// <summary>Reads the status of this member's replica; null if it does not know its group.</summary>
     public static VolumeStatus? Of(INodeClient node, ShardId volume, IStoreReader ledger) =>
         ReplicasOf(node, volume).ToImmutableArray() is { IsEmpty: false } replicas
@@ -62,7 +71,11 @@ internal sealed record VolumeStatus(
 
     public ChunkHealth HealthOf(HolderSet set)
     {
-        if (set.CountAmong(Members) < set.Needed) { return ChunkHealth.Lost; }
+        if (set.CountAmong(Members) < set.Needed)
+        {
+            return IsVerifying && HasLeavers(set) ? ChunkHealth.Degraded : ChunkHealth.Lost;
+        }
+
         int reachable = set.CountAmong(Reachable);
         if (reachable < set.Needed) { return ChunkHealth.Unavailable; }
         int wanted = set.Erasure.IsNone ? Voters.Length : set.Erasure.Fragments;
@@ -100,4 +113,6 @@ internal sealed record VolumeStatus(
             to.VarInt(one.Chunks);
         });
     }
+
+    private bool HasLeavers(HolderSet set) => set.Holders.Any(holder => !Members.Contains(holder.Replica));
 }
