@@ -62,7 +62,9 @@ public sealed class StandbyDrillTests(ITestOutputHelper output) : IDisposable
         long lostAt = Stopwatch.GetTimestamp();
         foreach (ServerProcess server in east) { server.Kill(); }
         await load.StopAsync();
-        Assert.Contains("Older S3 objects may be lost too", await RecoverAsync(), StringComparison.Ordinal);
+        string plan = await RecoverAsync();
+        Assert.Contains("Chunks of keyspace plain that the survivors lack: none", plan, StringComparison.Ordinal);
+        Assert.Contains("Chunks of keyspace coded that the survivors lack: none", plan, StringComparison.Ordinal);
         await Eventually.HoldsAsync(() => StandbyLoad.CommitAsync(_http, UrlOf(West[0], 2379), "first", 1));
         Print($"first commit {Stopwatch.GetElapsedTime(lostAt).TotalSeconds:F1} s after the loss");
         (long lost, TimeSpan window) = await load.LossAsync(UrlOf(West[1], 2379));
