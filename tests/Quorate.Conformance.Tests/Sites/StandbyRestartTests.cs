@@ -95,7 +95,7 @@ public sealed partial class StandbyRestartTests : IDisposable
     private static string Url(int port) => $"http://127.0.0.1:{port}";
 
     private static string Run(ServerProcess server, params string[] arguments) =>
-        Tool.Quorate([.. arguments, "--timeout=60", $"--endpoints={server.Endpoint}"]).Succeeded();
+        Tool.Quorate([.. arguments, "--timeout", "60", $"--endpoints={server.Endpoint}"]).Succeeded();
 
     [GeneratedRegex("--confirm-identity ([0-9a-f]{8})")]
     private static partial Regex Advice();
@@ -124,7 +124,7 @@ public sealed partial class StandbyRestartTests : IDisposable
         using HttpResponseMessage readiness = await _http.GetAsync(new Uri(server.Endpoint, "/readyz"), Stop);
         Assert.Equal(HttpStatusCode.ServiceUnavailable, readiness.StatusCode);
         Assert.Contains(advice.Value, await readiness.Content.ReadAsStringAsync(Stop), StringComparison.Ordinal);
-        Tool.Result write = Tool.Quorate("kv", "put", "k", "v", "--timeout=1", $"--endpoints={server.Endpoint}");
+        Tool.Result write = Tool.Quorate("kv", "put", "k", "v", "--timeout", "1", $"--endpoints={server.Endpoint}");
         Assert.NotEqual(0, write.ExitCode);
         Assert.DoesNotContain("became-leader", server.Log[from..], StringComparison.Ordinal);
         return advice.Groups[1].Value;

@@ -30,6 +30,9 @@ internal sealed class ChunkCluster : DoorScheduler, IChunkLedger, IDisposable
 
     public ChunkMember[] Members { get; }
 
+    /// <summary>How many of the last members begin as standby members, for which writers add no volumes.</summary>
+    public int Standbys { get; init; }
+
     public Keyspace Keyspace { get; private set; }
 
     public Dictionary<ShardId, ImmutableArray<Placement>> Placements { get; } = [];
@@ -131,7 +134,7 @@ internal sealed class ChunkCluster : DoorScheduler, IChunkLedger, IDisposable
         if (seen.Volumes.Length < Keyspace.Volumes.Length) { return RequestOutcome.Done; }
         var shard = new ShardId(3 + (ulong)Keyspace.Volumes.Length);
         ChunkMember[] voters = [.. Members.Take(isCoded ? Keyspace.Erasure.Fragments : 3)];
-        foreach (ChunkMember voter in voters) { voter.CreateDirectory(shard); }
+        foreach (ChunkMember member in Members) { member.CreateDirectory(shard); }
         Placements[shard] = [.. voters.Select(static one => new Placement(one.Replica, one.Node, ReplicaPart.Voter))];
         var volume = new KeyspaceVolume(
             shard, 6, [.. voters.Select(static one => new ReplicaPlace(one.Replica, one.Node))],

@@ -104,7 +104,8 @@ internal sealed class ChunkMember : INodeClient, INodeVolumes, IChunkTransport, 
 
     public bool IsConnectedTo(NodeId member) => !_cluster[(int)member.Value - 1].IsDown;
 
-    public IReadOnlyList<NodeId> HoldersOf(ShardId shard) => [.. _cluster.Members.Select(static one => one.Node)];
+    public IReadOnlyList<NodeId> HoldersOf(ShardId shard) =>
+        [.. _cluster.Members.SkipLast(_cluster.Standbys).Select(static one => one.Node)];
 
     public ValueTask<RequestOutcome> AddVolumeAsync(Keyspace seen, bool isCoded) =>
         new(_cluster.AddVolume(seen, isCoded));

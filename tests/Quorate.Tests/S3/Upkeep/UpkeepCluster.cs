@@ -34,7 +34,7 @@ internal sealed class UpkeepCluster : IDisposable
     public UpkeepCluster(ErasureScheme erasure = default, int standbys = 0)
     {
         int voters = Math.Max(3, erasure.Fragments);
-        Chunks = new(voters + standbys, erasure, Limits);
+        Chunks = new(voters + standbys, erasure, Limits) { Standbys = standbys };
         (_group, _standbys) = (Chunks.Members, Chunks.Members[voters..]);
         Ledger.Voters = [.. Chunks.Members.Take(voters).Select(static member => member.Replica)];
         while (Ledger.Head.Epoch < ChunkCluster.Epoch) { Ledger.RaiseEpoch(); }
