@@ -174,6 +174,9 @@ public interface INodeClient
     /// <summary>The placement map as this node has applied it; null if there is none yet.</summary>
     PlacementTable? PlacementMap => null;
 
+    /// <summary>The id of this member's current master key; null if it does not encrypt at rest.</summary>
+    string? MasterKeyId => null;
+
     /// <summary>True if all members encrypt at rest, and all future members must.</summary>
     bool RequiresEncryption => PlacementMap?.Encryption.IsRequired == true;
 

@@ -359,6 +359,9 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     public PlacementTable? PlacementMap => _core.Map.Placements;
 
     /// <inheritdoc/>
+    public string? MasterKeyId => _options.EncryptionKeys?.Current.ToString();
+
+    /// <inheritdoc/>
     public async ValueTask<PlacementReport?> PlacementsAsync()
     {
         try

@@ -76,7 +76,8 @@ public sealed class EncryptionAtRestTests : IDisposable
         Assert.Contains("no key was given", Tool.Quorate(doctor).Output, StringComparison.Ordinal);
         Assert.Contains("are intact", Tool.Quorate([.. doctor, KeyFlag, KeyFile]).Output, StringComparison.Ordinal);
         string backup = Path.Combine(_root, "backup");
-        DemandKey("backup", "export", encrypted, "--to", backup);
+        DemandBackupKey("backup", "export", encrypted, "--to", backup, KeyFlag, KeyFile);
+        DemandKey("backup", "export", encrypted, "--to", backup, "--allow-unencrypted");
         Assert.Contains("s3-chunk", MarkedLoad.FindIn(backup));
     }
 
@@ -90,6 +91,25 @@ public sealed class EncryptionAtRestTests : IDisposable
             using var client = new KeyValues(server);
             await client.PutManyAsync("key", 1, 20);
             await Eventually.TrueAsync(() => FilesIn(directory, "*.sst").Length > 0);
+            string endpoints = $"--endpoints=http://127.0.0.1:{server.ClientPort}";
+            string[][] copies =
+            [
+                ["snapshot", "save", Path.Combine(_root, "snapshot.db"), endpoints],
+                ["backup", "--to", Path.Combine(_root, "one"), endpoints],
+                ["backup", "--all", "--to", Path.Combine(_root, "all"), endpoints],
+            ];
+            foreach (string[] copy in copies)
+            {
+                DemandBackupKey(copy);
+                Tool.Quorate([.. copy, "--allow-unencrypted"]).Succeeded();
+            }
+
+            DemandBackupKey("backup", "schedule", "set", "--to=s3://backups/quorate", "--every=1h", endpoints);
+            using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+            Assert.Matches(
+                "quorate_encryption_at_rest\\{master_key=\"[0-9a-f]{16}\"\\} 1",
+                await http.GetStringAsync(
+                    new Uri($"http://127.0.0.1:{server.ClientPort}/metrics"), TestContext.Current.CancellationToken));
             server.Stop();
         }
 
@@ -146,6 +166,13 @@ public sealed class EncryptionAtRestTests : IDisposable
         Assert.Contains(reason, log, StringComparison.Ordinal);
         Assert.Equal(3, code);
         Assert.Equal(before, DirectoryImage.Of(directory));
+    }
+
+    private static void DemandBackupKey(params string[] command)
+    {
+        Tool.Result refused = Tool.Quorate(command);
+        Assert.Contains("or add --allow-unencrypted", refused.Error, StringComparison.Ordinal);
+        Assert.Equal(3, refused.ExitCode);
     }
 
     // A file that was copied out of its data directory must not be reported as damaged.

@@ -256,7 +256,7 @@ internal sealed class BackupAdmin(ServedKeyspace served)
         }
     }
 
-    private static async ValueTask Send(
+    private async ValueTask Send(
         IEtcdStream stream, ReadOnlyMemory<byte> piece, long left, IncrementalHash sha, EtcdCall call)
     {
         sha.AppendData(piece.Span);
@@ -265,6 +265,7 @@ internal sealed class BackupAdmin(ServedKeyspace served)
             Blob = ByteString.CopyFrom(piece.Span),
             RemainingBytes = (ulong)left,
             Version = SnapshotVersion,
+            EncryptedAtRest = _node.MasterKeyId is not null,
         };
         await stream.WriteAsync(response, call.Stop).ConfigureAwait(false);
         await stream.FlushAsync(call.Stop).ConfigureAwait(false);

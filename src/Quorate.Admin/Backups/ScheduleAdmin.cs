@@ -23,6 +23,12 @@ internal sealed class ScheduleAdmin(
     private static readonly EtcdError NoSchedule = new(
         GrpcStatus.FailedPrecondition, "the cluster has no backup schedule; set one with quorate backup schedule set");
 
+    private static readonly EtcdError NoBackupKey = new(
+        GrpcStatus.FailedPrecondition,
+        "the schedule was not changed: this member encrypts its data at rest but has no backup key, so its backups "
+        + "would be plaintext; start the members with --backup-key-file or --backup-key-command, or add "
+        + "--allow-unencrypted");
+
     private readonly INodeClient _node = served.Node;
 
     private long Now => _node.AgreedTime.ToUnixTimeMilliseconds();
@@ -33,6 +39,7 @@ internal sealed class ScheduleAdmin(
         if (!S3Folder.TryParse(request.Location, out S3Folder? location)) { return BadLocation; }
         if (!ScheduleRules.IsValid(request.IntervalMs, request.Keep)) { return BadNumbers; }
         if (await Objection(call).ConfigureAwait(false) is { } error) { return error; }
+        if (_node.MasterKeyId is not null && !hasBackupKey && !request.AllowUnencrypted) { return NoBackupKey; }
         if (await checkLocation(location, call.Stop).ConfigureAwait(false) is { } problem)
         {
             return new EtcdError(GrpcStatus.FailedPrecondition, $"the schedule was not changed: {problem}");

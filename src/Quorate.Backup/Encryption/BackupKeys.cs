@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using Quorate.Cli;
 using Quorate.Node.Encryption;
 
 namespace Quorate.Backup;
@@ -41,6 +42,12 @@ internal sealed record BackupKeys(MasterKeys? All, bool RefusesPlaintext = false
         $"The newest backup in {place} is encrypted with key {MasterKey.Format(keyId)}, but no backup key was given. "
         + $"Nothing was backed up. Pass {Flag}-file or {Flag}-command, or use another place for unencrypted backups.",
         keyId);
+
+    /// <summary>Refuses a backup without a key of a source that is encrypted at rest.</summary>
+    public static CliException Unprotected() => new(
+        ExitCode.Precondition,
+        "The data is encrypted at rest, but no backup key was given, so the copy would be plaintext. Nothing was "
+        + $"backed up. Pass {Flag}-file or {Flag}-command, or add --allow-unencrypted.");
 
     /// <summary>Checks that a file which is not encrypted may be read.</summary>
     /// <exception cref="BackupKeyException">Plaintext is refused.</exception>

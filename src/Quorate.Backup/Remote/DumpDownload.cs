@@ -20,6 +20,9 @@ internal sealed class DumpDownload(RpcClient client, Func<RpcClient> connectDefa
     /// <summary>The keys. With one, no plaintext reaches the disk.</summary>
     public required BackupKeys Keys { get; init; }
 
+    /// <summary>True if data that is encrypted at rest may be saved without a key. Default: it is refused.</summary>
+    public bool AllowsUnencrypted { get; init; }
+
     /// <summary>What a file is called until <see cref="Keep"/> gives it its name.</summary>
     public static string PartOf(string name) => name + ".part";
 
@@ -39,7 +42,7 @@ internal sealed class DumpDownload(RpcClient client, Func<RpcClient> connectDefa
     /// <exception cref="RpcFailure">The server refused, or broke off.</exception>
     /// <exception cref="CorruptFileException">What came is not what was sent.</exception>
     /// <exception cref="DiskException">The disk refused.</exception>
-    /// <exception cref="CliException">The member has no quorum.</exception>
+    /// <exception cref="CliException">The member has no quorum, or its data needs a backup key.</exception>
     public async Task<DumpHeader> FetchAsync(RealFileSystem files, string name, long since, CancellationToken stop)
     {
         Invariant.Holds(!files.Exists(name), $"{name} exists");
@@ -106,6 +109,11 @@ internal sealed class DumpDownload(RpcClient client, Func<RpcClient> connectDefa
             {
                 // The next one.
             }
+            catch (CliException)
+            {
+                files.Delete(part);
+                throw;
+            }
         }
     }
 
@@ -137,6 +145,11 @@ internal sealed class DumpDownload(RpcClient client, Func<RpcClient> connectDefa
         {
             while (await stream.ReadAsync() is { } response)
             {
+                if (response.EncryptedAtRest && Keys.Current is null && !AllowsUnencrypted)
+                {
+                    throw BackupKeys.Unprotected();
+                }
+
                 await to.WriteAsync(response.Blob.Memory, stop);
                 last = response;
             }

@@ -25,6 +25,9 @@ internal sealed class RpcBackupSource(
 
     private int _endpoint;
 
+    /// <summary>True to refuse data that is encrypted at rest, because the backup would be plaintext.</summary>
+    public bool RefusesEncrypted { get; init; }
+
     /// <inheritdoc/>
     public async Task<ClusterContents> DescribeAsync(CancellationToken stop)
     {
@@ -154,14 +157,16 @@ internal sealed class RpcBackupSource(
     }
 
     // The last message is the SHA-256 of all others, so each message is written only when the next one has arrived.
-    private static async Task ReceiveAsync(
+    private async Task ReceiveAsync(
         RpcClient client, SnapshotRequest request, long minRevision, Stream to, CancellationToken stop)
     {
         await using RpcStream<SnapshotRequest, SnapshotResponse> stream =
             client.OpenStream(Rpcs.Snapshot, endpoint: 0, requireLeader: false, stop);
         await stream.WriteAsync(request);
         await stream.CompleteAsync();
-        ByteString last = (await stream.ReadAsync())?.Blob ?? ByteString.Empty;
+        SnapshotResponse? first = await stream.ReadAsync();
+        if (RefusesEncrypted && first is { EncryptedAtRest: true }) { throw BackupKeys.Unprotected(); }
+        ByteString last = first?.Blob ?? ByteString.Empty;
         long revision = RevisionOf(last);
         if (revision < minRevision)
         {

@@ -33,6 +33,7 @@ internal sealed class ScheduleRunner(
     {
         (EntryTime since, long seenAt) = (default, Environment.TickCount64);
         bool hasFailed = false;
+        bool hasWarned = false;
         while (!locations.IsEmpty)
         {
             await Task.Delay(PollInterval, stop);
@@ -40,7 +41,12 @@ internal sealed class ScheduleRunner(
             if (state.Since != since) { (since, seenAt) = (state.Since, Environment.TickCount64); }
             var estimate = new EntryTime(Now, since.Shard + Environment.TickCount64 - seenAt);
             if (!state.IsDue(estimate) || locations.Find(state.Location) is not { } location) { continue; }
-            if (state.IsEncrypted && !locations.Encrypts) { continue; }
+            if (state.IsEncrypted && !locations.Encrypts)
+            {
+                if (!hasWarned) { WarnOfKey("backup-key-missing", "this member takes no scheduled backups"); }
+                hasWarned = true;
+                continue;
+            }
 
             // The cause of a failure may be local, so the other members get the first chance.
             if (hasFailed) { await Task.Delay(3 * PollInterval, stop); }
@@ -67,6 +73,11 @@ internal sealed class ScheduleRunner(
     private async Task<bool> TakeAsync(S3Folder location, string id, CancellationToken stop)
     {
         log.Write(LogSeverity.Info, "backup-started", new("backup", id), new("location", location.ToString()));
+        if (node.MasterKeyId is not null && !locations.Encrypts)
+        {
+            WarnOfKey("backup-unencrypted", "this member encrypts its data at rest, but writes a plaintext backup");
+        }
+
         BackupManifest manifest;
         try
         {
@@ -181,6 +192,13 @@ internal sealed class ScheduleRunner(
             return (gone, Summary(e));
         }
     }
+
+    private void WarnOfKey(string warning, string effect) => log.Write(
+        LogSeverity.Warning, warning,
+        new LogField(
+            "message",
+            $"{effect}, because it has no backup key; start it with {BackupKeys.Flag}-file or "
+            + $"{BackupKeys.Flag}-command"));
 
     private void LogFailure(S3Folder location, string id, string member, string reason) => log.Write(
         LogSeverity.Error, "backup-failed", new("backup", id), new("location", location.ToString()),

@@ -146,6 +146,9 @@ internal class RoutedNodeClient(INodeClient node, string door) : INodeClient
     public PlacementTable? PlacementMap => node.PlacementMap;
 
     /// <inheritdoc/>
+    public string? MasterKeyId => node.MasterKeyId;
+
+    /// <inheritdoc/>
     public ValueTask<PlacementReport?> PlacementsAsync() => node.PlacementsAsync();
 
     /// <inheritdoc/>

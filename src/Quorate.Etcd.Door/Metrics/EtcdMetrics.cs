@@ -282,6 +282,11 @@ internal sealed class EtcdMetrics
         page.One(
             "quorate_disk_nearly_full", "gauge",
             "1 while writes are refused because the disk is nearly full.", counters.DiskNearlyFull ? 1 : 0);
+        string? master = _options.Node.MasterKeyId;
+        page.One(
+            "quorate_encryption_at_rest", "gauge",
+            "1 if this member encrypts its data directory. The label is the id of its current master key.",
+            master is null ? 0 : 1, ("master_key", master ?? ""));
     }
 
     private static void Latency(MetricsText page, string name, LatencySummary times, params ReadOnlySpan<(string Name, string Value)> labels)

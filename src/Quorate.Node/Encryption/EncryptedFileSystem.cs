@@ -23,6 +23,6 @@ internal sealed class EncryptedFileSystem(IFileSystem files, DataKeys keys) : Fo
         bool encryptsRecords = name.EndsWith(".wal") || name is "next.tmp" or "MANIFEST" or "MANIFEST.new";
         if (name.EndsWith(".tmp")) { name = name[..^4]; }
         bool hasNoUserData = name is "identity" or "peers" or "given-up" or "descriptor" or "damaged";
-        return !encryptsRecords && !hasNoUserData && name is not NodeCore.KeysFileName;
+        return !encryptsRecords && !hasNoUserData && name is not (NodeCore.KeysFileName or NewestKeyFile.Name);
     }
 }

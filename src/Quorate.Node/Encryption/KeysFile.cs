@@ -20,7 +20,7 @@ public static class KeysFile
     private const string Role = "quorate data keys";
 
     /// <summary>Reads the data keys, and changes nothing. Returns null if the directory is not encrypted.</summary>
-    /// <exception cref="WrongDataDirectoryException">The master key is missing or wrong.</exception>
+    /// <exception cref="WrongDataDirectoryException">The master key or the file does not fit.</exception>
     /// <exception cref="CorruptFileException">The file is damaged or missing.</exception>
     public static DataKeys? Read(IFileSystem directory, MasterKeys? masters) =>
         NodeCore.IsEncrypted(directory) ? new(Unwrap(directory, masters, out _), RandomNumberGenerator.Fill) : null;
@@ -69,6 +69,7 @@ public static class KeysFile
 
         // An earlier process may have ended after it renamed the file, and before the new name was durable.
         directory.SyncDirectory("");
+        NewestKeyFile.Update(directory, keys);
         return new(keys, random);
     }
 
@@ -86,6 +87,7 @@ public static class KeysFile
         using FileKey wrapper = DataKeys.Derive(master.Bytes, [], Role);
         wrapper.Encrypt(nonce, plain, [], stored);
         CheckedText.Write(directory, Name, [Format, MasterKey.Format(master.Id), Convert.ToHexStringLower(stored)]);
+        NewestKeyFile.Update(directory, keys);
         return keys;
     }
 
@@ -105,9 +107,14 @@ public static class KeysFile
             + $"line to {Flag}-file, or to the output of {Flag}-command");
         byte[] plain = new byte[stored.Length - FileKey.Overhead];
         using FileKey wrapper = DataKeys.Derive(master.Bytes, [], Role);
-        return wrapper.TryDecrypt(stored, [], plain)
-            ? [.. plain.Chunk(DataKeys.KeyBytes)]
-            : throw new CorruptFileException(Name, 0, "the data keys fail authentication");
+        if (!wrapper.TryDecrypt(stored, [], plain))
+        {
+            throw new CorruptFileException(Name, 0, "the data keys fail authentication");
+        }
+
+        ImmutableArray<byte[]> keys = [.. plain.Chunk(DataKeys.KeyBytes)];
+        NewestKeyFile.Check(directory, keys);
+        return keys;
     }
 
     private static byte[] ReadStored(IFileSystem directory, out ulong master)

@@ -41,9 +41,12 @@ public sealed partial class MasterKeyException : IOException
 {
     /// <summary>Creates the exception, and removes from the message whatever looks like a key.</summary>
     public MasterKeyException(string message)
-        : base(KeyText().Replace(message, "(key not shown)"))
+        : base(HideKeys(message))
     {
     }
+
+    /// <summary>Removes from a text whatever looks like a key.</summary>
+    internal static string HideKeys(string text) => KeyText().Replace(text, "(key not shown)");
 
     // An operator may pass a key in place of a path, and a failing program may print one.
     [GeneratedRegex("[A-Za-z0-9+/]{43}=")]

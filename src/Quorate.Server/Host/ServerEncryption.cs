@@ -1,3 +1,4 @@
+using Quorate.Backup;
 using Quorate.Core;
 using Quorate.Node;
 using Quorate.Node.Encryption;
@@ -18,11 +19,16 @@ internal static class ServerEncryption
     public static MasterKeys? LoadKeys(ServerSettings settings)
     {
         (string file, string command) = (settings.EncryptionKeyFile, settings.EncryptionKeyCommand);
-        return file.Length > 0 && IsInside(file, settings.DataDir)
-            ? throw new MasterKeyException(
-                $"{KeysFile.Flag}-file {file} is inside the data directory, so every copy of the data would include "
-                + "its key. Keep the key on another disk.")
-            : MasterKeys.Load(KeysFile.Flag, file.Length > 0 ? file : null, command.Length > 0 ? command : null);
+        KeyLocation.DemandOutside(KeysFile.Flag, file, settings.DataDir);
+        return MasterKeys.Load(KeysFile.Flag, file.Length > 0 ? file : null, command.Length > 0 ? command : null);
+    }
+
+    /// <summary>The same as <see cref="LoadKeys"/>, for the keys of scheduled backups.</summary>
+    /// <exception cref="MasterKeyException">The keys cannot be read.</exception>
+    public static BackupKeys LoadBackupKeys(ServerSettings settings)
+    {
+        KeyLocation.DemandOutside(BackupKeys.Flag, settings.BackupKeyFile, settings.DataDir);
+        return BackupKeys.Load(settings.BackupKeyFile, settings.BackupKeyCommand);
     }
 
     /// <summary>Refuses to join a cluster that requires encryption without a key, before any data arrives.</summary>
@@ -58,7 +64,4 @@ internal static class ServerEncryption
         const string Message = "data is encrypted at rest, but not between members; use https peer URLs";
         log.Write(LogSeverity.Warning, "peers-without-tls", new LogField("message", Message));
     }
-
-    private static bool IsInside(string file, string directory) => Path.GetFullPath(file).StartsWith(
-        Path.GetFullPath(directory + Path.DirectorySeparatorChar), StringComparison.Ordinal);
 }

@@ -55,7 +55,7 @@ internal static class ServerHost
 
             locations = new(
                 settings.Name, settings.BackupLocations, surroundings.OpenBackupStore,
-                BackupKeys.Load(settings.BackupKeyFile, settings.BackupKeyCommand));
+                ServerEncryption.LoadBackupKeys(settings));
             if (ForeignData.Objection(settings.DataDir) is { } foreign) { throw new ClusterStartException(foreign); } // Before anything is made there.
             MasterKeys? masterKeys = ServerEncryption.LoadKeys(settings); // Before the cluster adds this member.
 

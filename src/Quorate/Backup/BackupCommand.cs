@@ -7,6 +7,7 @@ using Quorate.Client.Calls;
 using Quorate.Core;
 using Quorate.Doors;
 using Quorate.Node.Encryption;
+using Quorate.Node.Files;
 using Quorate.Recovery;
 using Quorate.Settings;
 using Quorate.StateMachines;
@@ -51,6 +52,7 @@ internal static class BackupCommand
         };
         var logins = new KeyspaceLoginOption();
         var keyOptions = new BackupKeyOptions();
+        Option<bool> unencrypted = BackupKeyOptions.AllowUnencrypted();
         EndpointsOption endpoints = Common.Endpoints();
         var verb = new Verb(
             "backup",
@@ -60,8 +62,8 @@ internal static class BackupCommand
             "quorate backup --all --to ./backups", "quorate backup --to ./backups-default --every 10m",
             "quorate backup list ./backups", "quorate backup verify ./backups")
         {
-            to, all, together, every, only, exclude, logins, keyOptions, endpoints, List(), Verify(), Prune(), Export(),
-            ScheduleCommand.Create(),
+            to, all, together, every, only, exclude, logins, keyOptions, unencrypted, endpoints, List(), Verify(),
+            Prune(), Export(), ScheduleCommand.Create(),
         };
         verb.SetAction(async (parsed, stop) =>
         {
@@ -82,12 +84,13 @@ internal static class BackupCommand
                     ExitCode.Usage, "--exclude needs --all, and cannot name default, which has the cluster's users.");
             }
 
-            BackupKeys keys = keyOptions.Read(parsed);
+            BackupKeys keys = keyOptions.Read(parsed, Places.IsRemote(place) ? null : place);
+            bool allowsUnencrypted = parsed.GetValue(unencrypted);
             if (!isCluster)
             {
                 await DemandOneKeyspaceAsync(parsed, place, logins, stop);
                 return (int)await RepeatAsync(
-                    parsed, pause, () => KeyspaceAsync(parsed, endpoints, place, keys, stop), stop);
+                    parsed, pause, () => KeyspaceAsync(parsed, endpoints, place, keys, allowsUnencrypted, stop), stop);
             }
 
             if (endpoints.NamesKeyspace(parsed))
@@ -110,7 +113,10 @@ internal static class BackupCommand
                 Uri[] members = Common.EndpointUris(parsed, endpoints);
                 return new(
                     members, keyspace => access(keyspace) with { Tls = renewed }, DoorTable.Kinds.Catalog,
-                    QuorumAdvice.FindLossAsync, excluded, named);
+                    QuorumAdvice.FindLossAsync, excluded, named)
+                {
+                    RefusesEncrypted = keys.Current is null && !allowsUnencrypted,
+                };
             }
         });
         return verb;
@@ -150,7 +156,8 @@ internal static class BackupCommand
 
     // Each run has a new client, because certificates are renewed while the command runs.
     private static async Task KeyspaceAsync(
-        ParseResult parsed, EndpointsOption endpoints, string directory, BackupKeys keys, CancellationToken stop)
+        ParseResult parsed, EndpointsOption endpoints, string directory, BackupKeys keys, bool allowsUnencrypted,
+        CancellationToken stop)
     {
         using RpcClient client = Common.Client(parsed, endpoints);
         InvocationConfiguration console = parsed.InvocationConfiguration;
@@ -158,6 +165,7 @@ internal static class BackupCommand
             client, () => Common.Client(parsed, endpoints, KeyspaceRules.DefaultName), console.Error)
         {
             Keys = keys,
+            AllowsUnencrypted = allowsUnencrypted,
         };
         var run = new BackupRun(client, download, DoorTable.Kinds.Catalog);
         BackupEntry entry = await Calls.RunAsync(() => run.OnceAsync(directory, stop));
@@ -225,6 +233,7 @@ internal static class BackupCommand
         Option<string?> to = To();
         var keyOptions = new BackupKeyOptions();
         var keys = new EncryptionKeyOptions();
+        Option<bool> unencrypted = BackupKeyOptions.AllowUnencrypted();
         var verb = new Verb(
             "export",
             "Write the data of a stopped member as a cluster backup. The command applies the member's whole log, names "
@@ -232,7 +241,7 @@ internal static class BackupCommand
             + "running, 12 if its files are damaged.",
             "quorate backup export ./default.quorate --to ./backups")
         {
-            directory, to, keys.File, keys.Command, keyOptions,
+            directory, to, keys.File, keys.Command, keyOptions, unencrypted,
         };
         verb.SetAction((parsed, _) => Interruptible.RunAsync(async stop =>
         {
@@ -244,7 +253,14 @@ internal static class BackupCommand
             }
 
             MasterKeys? masters = keys.Load(parsed);
-            using IBackupStore store = OpenForCluster(place, keyOptions.Read(parsed));
+            BackupKeys backupKeys = keyOptions.Read(parsed, Places.IsRemote(place) ? null : place);
+            if (backupKeys.Current is null && !parsed.GetValue(unencrypted) && StoppedMemberSource.IsDataDirectory(from)
+                && KeysFile.Read(new RealFileSystem(from), masters) is not null)
+            {
+                throw BackupKeys.Unprotected();
+            }
+
+            using IBackupStore store = OpenForCluster(place, backupKeys);
             Catalog catalog = DoorTable.Kinds.Catalog;
             await WriteAsync(
                 parsed, progress => StoppedMemberSource.ExportAsync(from, masters, store, catalog, progress, stop));

@@ -25,23 +25,17 @@ internal sealed class BackupKeyOptions
     /// <summary>The two options.</summary>
     public Option[] Options => [_file, _command];
 
-    /// <summary>Reads the keys that a server's settings name, only to check them.</summary>
-    /// <exception cref="CliException">They cannot be read.</exception>
-    public static void Check(ServerSettings settings)
+    /// <summary><c>--allow-unencrypted</c> of the commands that write a backup.</summary>
+    public static Option<bool> AllowUnencrypted() => new("--allow-unencrypted")
     {
-        try
-        {
-            _ = BackupKeys.Load(settings.BackupKeyFile, settings.BackupKeyCommand);
-        }
-        catch (MasterKeyException e)
-        {
-            throw new CliException(ExitCode.Usage, e.Message, e);
-        }
-    }
+        Description = "Write plaintext without a backup key, although the source is encrypted at rest.",
+    };
 
     /// <summary>Reads the keys that the flags name, or else those that the environment names.</summary>
+    /// <param name="parsed">The command line.</param>
+    /// <param name="target">The directory that the command writes. It must not contain the keys.</param>
     /// <exception cref="MasterKeyException">They cannot be read.</exception>
-    public BackupKeys Read(ParseResult parsed) => new(KeySource.Load(
+    public BackupKeys Read(ParseResult parsed, string? target = null) => new(KeySource.Load(
         BackupKeys.Flag, (SettingKeys.BackupKeyFile, parsed.GetValue(_file)),
-        (SettingKeys.BackupKeyCommand, parsed.GetValue(_command))));
+        (SettingKeys.BackupKeyCommand, parsed.GetValue(_command)), (target, $"the target directory {target}")));
 }

@@ -46,6 +46,10 @@ internal sealed class OfflineRestore
     /// <summary>The options that only this form has.</summary>
     public Option[] Options => [.. _flags.Select(static flag => flag.Option), _others, _asDefault];
 
+    /// <summary>The value of <c>--data-dir</c>; null if it was not given.</summary>
+    public string? DataDirectory(ParseResult parsed) =>
+        parsed.GetValue(_flags.Single(static flag => flag.Key == SettingKeys.DataDir).Option);
+
     /// <summary>Reads those options, and adds what is wrong with them to the problems.</summary>
     public Target Read(ParseResult parsed, RestoreRequest request, List<string> problems)
     {

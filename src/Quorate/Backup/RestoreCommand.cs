@@ -77,7 +77,8 @@ internal sealed class RestoreCommand
 
     private readonly Option<bool> _allowPlaintext = new("--allow-unencrypted")
     {
-        Description = "Accept a backup that is not encrypted, although a backup key is given.",
+        Description = "Although a backup key is given, accept a backup that is not encrypted, and create a data "
+            + "directory without a master key.",
     };
 
     private readonly BackupKeyOptions _keys = new();
@@ -133,7 +134,8 @@ internal sealed class RestoreCommand
     {
         Option? online = FirstGiven(parsed, [_endpoints, .. OnlineOptions, .. _endpoints.Companions]);
         List<string> problems = [.. Problems(parsed, online)];
-        BackupKeys keys = _keys.Read(parsed);
+        string? dataDirectory = _offline.DataDirectory(parsed);
+        BackupKeys keys = _keys.Read(parsed, dataDirectory);
         keys = keys with { RefusesPlaintext = keys.Current is not null && !parsed.GetValue(_allowPlaintext) };
         var request = new RestoreRequest(
             parsed.GetValue(_source), parsed.GetValue(_revision), parsed.GetValue(_skipHash), parsed.GetValue(_bump),
@@ -152,7 +154,18 @@ internal sealed class RestoreCommand
                 ExitCode.Usage, $"{KeysFile.Flag}-file and {KeysFile.Flag}-command apply only to data directories.");
         }
 
-        MasterKeys? masters = usesDirectory ? _encryption.Load(parsed) : null;
+        MasterKeys? masters = usesDirectory ? _encryption.Load(parsed, target?.Settings.DataDir) : null;
+
+        // While plaintext is refused, every source that is a backup must be encrypted.
+        if (keys.RefusesPlaintext && masters is null && target is not null && (!isMember || !target.Named.IsEmpty))
+        {
+            throw new CliException(
+                ExitCode.Precondition,
+                "A backup key was given, but no master key, so the new data directory would be plaintext. Nothing was "
+                + $"restored. Pass {KeysFile.Flag}-file or {KeysFile.Flag}-command, or add --allow-unencrypted. This "
+                + "command does not read a member's settings file.");
+        }
+
         target = target is null ? null : target with { EncryptionKeys = masters };
         DirectoryInfo? export = isMember ? Directory.CreateTempSubdirectory("quorate-restore-") : null;
         try

@@ -56,6 +56,7 @@ internal static class ScheduleCommand
             Description = "How many good backups to retain. Older backups of this schedule are deleted. Default: all.",
             HelpName = "count",
         };
+        Option<bool> unencrypted = BackupKeyOptions.AllowUnencrypted();
         return Subcommand(
             "set",
             "Set or change the schedule. The first backup starts at once. The members use the AWS credentials, region "
@@ -64,12 +65,13 @@ internal static class ScheduleCommand
             {
                 ScheduleSetRequest request =
                     RequestOf(parsed.GetValue(to)!, parsed.GetValue(every)!, parsed.GetValue(keep));
+                request.AllowUnencrypted = parsed.GetValue(unencrypted);
                 ScheduleResponse schedule = await VerbCalls.CallAsync(
                     cluster.Client, Rpcs.ScheduleSet, request, cluster.Timeout, isWrite: true, stop);
                 cluster.Print(schedule, Lines(schedule));
                 return ExitCode.Ok;
             },
-            SetExample, to, every, keep);
+            SetExample, to, every, keep, unencrypted);
     }
 
     private static ScheduleSetRequest RequestOf(string to, string every, int? keep)

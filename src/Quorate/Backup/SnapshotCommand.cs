@@ -28,12 +28,13 @@ internal static class SnapshotCommand
     {
         var path = new Argument<string>("file") { Description = "The file to create. It must not exist." };
         EndpointsOption endpoints = Common.Endpoints();
+        Option<bool> unencrypted = BackupKeyOptions.AllowUnencrypted();
         var keyOptions = new BackupKeyOptions();
         var verb = new Verb(
             "save", "Save a snapshot from a running server. The file is verified before it gets its final name.",
             "quorate snapshot save backup.db")
         {
-            path, keyOptions, endpoints,
+            path, keyOptions, unencrypted, endpoints,
         };
         verb.SetAction(async (parsed, stop) =>
         {
@@ -58,6 +59,7 @@ internal static class SnapshotCommand
                 parsed.InvocationConfiguration.Error)
             {
                 AcceptsStale = true,
+                AllowsUnencrypted = parsed.GetValue(unencrypted),
                 Keys = keyOptions.Read(parsed),
             };
             DumpHeader header = await Calls.RunAsync(() => download.FetchAsync(files, name, since: 0, stop));

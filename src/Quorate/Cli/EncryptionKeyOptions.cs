@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Quorate.Host;
 using Quorate.Node.Encryption;
 using Quorate.Settings;
 
@@ -22,8 +23,10 @@ internal sealed class EncryptionKeyOptions
     };
 
     /// <summary>Reads the keys that the flags or else the environment name. Returns null if there are none.</summary>
+    /// <param name="parsed">The command line.</param>
+    /// <param name="dataDirectory">The data directory that the command creates. It must not contain the keys.</param>
     /// <exception cref="MasterKeyException">The keys cannot be read.</exception>
-    public MasterKeys? Load(ParseResult parsed) => KeySource.Load(
+    public MasterKeys? Load(ParseResult parsed, string? dataDirectory = null) => KeySource.Load(
         KeysFile.Flag, (SettingKeys.EncryptionKeyFile, parsed.GetValue(File)),
-        (SettingKeys.EncryptionKeyCommand, parsed.GetValue(Command)));
+        (SettingKeys.EncryptionKeyCommand, parsed.GetValue(Command)), (dataDirectory, KeyLocation.DataDirectory));
 }

@@ -1,3 +1,4 @@
+using Quorate.Host;
 using Quorate.Node.Encryption;
 using Quorate.Settings;
 
@@ -10,13 +11,18 @@ internal static class KeySource
     /// <param name="flag">The two flags without their last word.</param>
     /// <param name="file">The setting for a key file, and the value of its flag.</param>
     /// <param name="command">The setting for a key command, and the value of its flag.</param>
-    /// <exception cref="CliException">A value is empty.</exception>
+    /// <param name="target">The directory that the command writes, and its name for messages.</param>
+    /// <exception cref="CliException">A value is empty, or the name of a variable is mistyped.</exception>
     /// <exception cref="MasterKeyException">The keys cannot be read.</exception>
     public static MasterKeys? Load(
-        string flag, (SettingKey Key, string? Value) file, (SettingKey Key, string? Value) command)
+        string flag, (SettingKey Key, string? Value) file, (SettingKey Key, string? Value) command,
+        (string? Path, string Name) target)
     {
+        DemandKnownVariables();
         bool hasFlag = (file.Value ?? command.Value) is not null;
-        return MasterKeys.Load(flag, Read(file.Key, file.Value), Read(command.Key, command.Value));
+        string? path = Read(file.Key, file.Value);
+        KeyLocation.DemandOutside(flag, path, target.Path, target.Name);
+        return MasterKeys.Load(flag, path, Read(command.Key, command.Value));
 
         // A script with an unset variable must not write plaintext.
         string? Read(SettingKey key, string? given)
@@ -27,5 +33,17 @@ internal static class KeySource
                 ? throw new CliException(ExitCode.Usage, $"{name} is empty. Give it a value, or remove it.")
                 : value;
         }
+    }
+
+    // A mistyped name must not turn encryption off.
+    private static void DemandKnownVariables()
+    {
+        Dictionary<string, string> variables = StartCommand.EnvironmentNow()
+            .Where(static one => one.Key.StartsWith("QUORATE_BACKUP_KEY", StringComparison.Ordinal)
+                || one.Key.StartsWith("QUORATE_ENCRYPTION_", StringComparison.Ordinal))
+            .ToDictionary(StringComparer.Ordinal);
+        List<string> problems = [];
+        _ = SettingsBuilder.FromEnvironment(variables, problems);
+        if (problems.Count > 0) { throw new CliException(ExitCode.Usage, string.Join(Environment.NewLine, problems)); }
     }
 }

@@ -159,7 +159,8 @@ internal static class UsageErrors
         };
 
     private static bool MayBePassword(ParseResult parsed) =>
-        parsed.Tokens.Any(static token => token.Value is "user" or "--user");
+        parsed.Tokens.Any(static token => token.Value is "user" or "--user"
+            || token.Value.EndsWith("-key-command", StringComparison.Ordinal));
 
     // A value may follow a short option directly, as in -pSECRET.
     private static string FlagOf(string word) => word is ['-', not '-', ..] ? word[..2] : word.Split('=')[0];

@@ -1,4 +1,5 @@
 using Quorate.Cli;
+using Quorate.Node.Encryption;
 using Quorate.Settings;
 
 namespace Quorate.Host;
@@ -19,7 +20,16 @@ internal static class SettingsCheck
 
             // The query of a collector's URL may hold an API key.
             if (key == SettingKeys.TraceAddress && value.Split('?') is [var url, _, ..]) { value = $"{url}?(hidden)"; }
-            if (value.Length > 0) { rows.Add([key.Flag, SourceOf(settings, key), value]); }
+            if (value.Length == 0) { continue; }
+
+            // The arguments of a key command may hold tokens.
+            if ((key == SettingKeys.EncryptionKeyCommand || key == SettingKeys.BackupKeyCommand)
+                && KeyCommand.Split($"--{key.Flag}", value) is [var program, _, ..])
+            {
+                value = $"{program} (arguments hidden)";
+            }
+
+            rows.Add([key.Flag, SourceOf(settings, key), MasterKeyException.HideKeys(value)]);
         }
 
         Table.Write(output, rows);

@@ -2,8 +2,12 @@ using System.Collections;
 using System.CommandLine;
 using Quorate.Backup;
 using Quorate.Cli;
+using Quorate.Core;
 using Quorate.Lab.Processes;
+using Quorate.Node.Encryption;
+using Quorate.Node.Files;
 using Quorate.Node.Logging;
+using Quorate.Replication;
 using Quorate.Settings;
 
 namespace Quorate.Host;
@@ -67,6 +71,7 @@ internal static class StartCommand
             ServerSettings settings = options.Read(parsed, problems, out bool isComplete);
             bool isRunning = parsed.GetValue(check) && MachineProbe.IsInUse(settings.DataDir);
             if (isComplete) { problems.AddRange(MachineProbe.Problems(settings, allowsTakenPorts: isRunning)); }
+            if (problems.Count == 0 && parsed.GetValue(check) && KeyProblem(settings) is { } key) { problems.Add(key); }
             if (problems.Count > 0)
             {
                 error.WriteLine($"The settings have {problems.Count} {(problems.Count == 1 ? "error" : "errors")}:");
@@ -76,9 +81,7 @@ internal static class StartCommand
 
             if (parsed.GetValue(check))
             {
-                BackupKeyOptions.Check(settings);
                 SettingsCheck.Write(settings, parsed.InvocationConfiguration.Output, error);
-                _ = ServerEncryption.LoadKeys(settings);
                 return (int)ExitCode.Ok;
             }
 
@@ -123,4 +126,20 @@ internal static class StartCommand
     public static IReadOnlyDictionary<string, string> EnvironmentNow() =>
         Environment.GetEnvironmentVariables().Cast<DictionaryEntry>()
             .ToDictionary(e => (string)e.Key, e => (string?)e.Value ?? "", StringComparer.Ordinal);
+
+    // Reads all keys, and tries the master keys on the data directory, as a start would.
+    private static string? KeyProblem(ServerSettings settings)
+    {
+        try
+        {
+            _ = ServerEncryption.LoadBackupKeys(settings);
+            MasterKeys? masters = ServerEncryption.LoadKeys(settings);
+            if (Directory.Exists(settings.DataDir)) { KeysFile.Check(new RealFileSystem(settings.DataDir), masters); }
+            return null;
+        }
+        catch (IOException e) when (e is MasterKeyException or WrongDataDirectoryException or CorruptFileException)
+        {
+            return e.Message;
+        }
+    }
 }

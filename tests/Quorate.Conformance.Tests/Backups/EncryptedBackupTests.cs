@@ -63,6 +63,7 @@ public sealed class EncryptedBackupTests : IDisposable
             await ExpectAsync(3, "Nothing was backed up", "backup", "--all", "--to", In("safe/all"), endpoints);
             await ExpectAsync(
                 0, "encrypted with key", "snapshot", "save", In("safe/s3.db"), "--keyspace=s3", OldKey, endpoints);
+            await ExpectAsync(3, "is inside the target directory", "backup", "--all", "--to", _path, OldKey, endpoints);
             string[] increment = ["backup", "--to", In("safe/increments"), endpoints];
             await ExpectAsync(0, "full backup", [.. increment, OldKey]);
             await ExpectAsync(3, "Nothing was backed up", increment);
@@ -95,7 +96,10 @@ public sealed class EncryptedBackupTests : IDisposable
 
         string never = $"--data-dir={In("never")}";
         await ExpectAsync(3, "but no backup key was given", "restore", In("safe/all"), never);
-        await ExpectAsync(3, "add --allow-unencrypted", "restore", In("plain"), OldKey, never);
+        string master = $"--encryption-key-file={In("new.key")}";
+        await ExpectAsync(3, "If you trust this backup", "restore", In("plain"), OldKey, master, never);
+        await ExpectAsync(3, "but no master key", "restore", In("safe/all"), OldKey, never);
+        await ExpectAsync(3, "is inside the data directory", "restore", In("plain"), master, $"--data-dir={_path}");
         Assert.False(Directory.Exists(In("never")));
         await ExpectAsync(
             0, "Restored", "restore", In("plain"), OldKey, "--allow-unencrypted", $"--data-dir={In("allowed")}");
@@ -103,6 +107,8 @@ public sealed class EncryptedBackupTests : IDisposable
         // The variables act as the flags do.
         Tool.Result empty = With("QUORATE_BACKUP_KEY_FILE=", "backup", "list", In("plain"));
         Assert.Contains("QUORATE_BACKUP_KEY_FILE is empty", empty.Error, StringComparison.Ordinal);
+        Tool.Result mistyped = With("QUORATE_BACKUP_KEYFILE=key", "backup", "list", In("plain"));
+        Assert.Contains("QUORATE_BACKUP_KEYFILE is not a setting", mistyped.Error, StringComparison.Ordinal);
         With($"QUORATE_ENCRYPTION_KEY_FILE={In("new.key")}", "restore", In("plain"), $"--data-dir={In("at-rest")}")
             .Succeeded();
         Assert.NotEmpty(Found("allowed"));
@@ -113,7 +119,7 @@ public sealed class EncryptedBackupTests : IDisposable
         {
             ServerProcess member = cluster.Servers[0];
             await ExpectAsync(
-                0, "Restored", "restore", In("safe/export"), NewKey, "--name=n0",
+                0, "Restored", "restore", In("safe/export"), NewKey, "--allow-unencrypted", "--name=n0",
                 $"--data-dir={cluster.DataDirectoryOf(0)}", $"--initial-cluster=n0=http://127.0.0.1:{member.PeerPort}",
                 $"--initial-advertise-peer-urls=http://127.0.0.1:{member.PeerPort}");
             cluster.StartAll();
@@ -125,7 +131,7 @@ public sealed class EncryptedBackupTests : IDisposable
 
             // An older plaintext backup counts in the choice of a backup, although the restore has a key.
             await ExpectAsync(0, "is complete", "backup", "--all", "--to", In("plain"), NewKey, endpoints);
-            await ExpectAsync(3, "Choose one with --backup", "restore", In("plain"), NewKey, never);
+            await ExpectAsync(3, "Choose one with --backup", "restore", In("plain"), NewKey, master, never);
         }
 
         static Tool.Result With(string variable, params string[] arguments) =>
@@ -156,6 +162,7 @@ public sealed class EncryptedBackupTests : IDisposable
             cluster.StartAll();
             await ExpectAsync(
                 0, "Encryption:    required", "backup", "schedule", "set", "--every=1s", "--to", Place, endpoints);
+            member.WaitForLog("event=backup-key-missing");
 
             // A new schedule does not require a key, but the location does.
             await ExpectAsync(0, "", "backup", "schedule", "delete", endpoints);

@@ -1,9 +1,12 @@
 using System.Net;
 using System.Net.Sockets;
 using Quorate.Cli;
+using Quorate.Node.Encryption;
 using Quorate.Node.Files;
+using Quorate.Replication;
 using Quorate.Settings;
 using Quorate.Tests.Node;
+using Quorate.Tests.Storage;
 using Xunit;
 
 namespace Quorate.Tests.Cli;
@@ -82,6 +85,38 @@ public sealed class StartCommandTests : IDisposable
     {
         (_, _, string error) = await CheckAsync("0", "--merge-sync-target", "soon");
         Assert.Contains("--merge-sync-target is 'soon'", error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Check_tries_the_keys_first_and_prints_no_secret()
+    {
+        Assert.SkipWhen(Platform.IsWindows, "The test needs echo and symbolic links.");
+        var disk = new RealFileSystem(_directory.Path);
+        MasterKeys masters = EncryptedDisk.Masters(1);
+        NodeIdentity.Create(KeysFile.Open(disk, masters)!.Unlock(disk), new(1), new(1), directory: 1);
+        string key = Convert.ToBase64String(masters.Current.Bytes);
+        string wrong = Convert.ToBase64String(new byte[MasterKey.Length]);
+        using var outside = new TempDirectory();
+        string link = Path.Combine(outside.Path, "link");
+        Directory.CreateSymbolicLink(link, _directory.Path);
+        await DemandErrorAsync("no key was given");
+        await DemandErrorAsync("is not among the given keys", $"--encryption-key-command=echo {wrong}");
+        await DemandErrorAsync("is not a key of 32 bytes", "--encryption-key-command=echo short");
+        await DemandErrorAsync("cannot be read", $"--encryption-key-file={key}");
+        await DemandErrorAsync("is inside the data directory", $"--encryption-key-file={link}/master.key");
+        await DemandErrorAsync("is inside the data directory", $"--backup-key-file={link}/backup.key");
+
+        (int status, string shown, _) = await CheckAsync("0", $"--encryption-key-command=echo {key}");
+        Assert.Equal(0, status);
+        Assert.Contains("echo (arguments hidden)", shown, StringComparison.Ordinal);
+
+        async Task DemandErrorAsync(string reason, params string[] flags)
+        {
+            (int code, string output, string error) = await CheckAsync("0", flags);
+            Assert.Equal(((int)ExitCode.Usage, ""), (code, output));
+            Assert.Contains(reason, error, StringComparison.Ordinal);
+            Assert.DoesNotContain(key, error, StringComparison.Ordinal);
+        }
     }
 
     private Task<(int Code, string Output, string Error)> CheckAsync(string clientPort, params string[] flags) =>

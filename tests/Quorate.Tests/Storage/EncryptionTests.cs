@@ -182,6 +182,31 @@ public sealed class EncryptionTests
     }
 
     [Fact]
+    public void An_outdated_or_foreign_file_of_keys_is_refused_and_changes_nothing()
+    {
+        byte[] content = CreateDirectory();
+        var other = new SimDisk();
+        KeysFile.Open(other, EncryptedDisk.Masters(1));
+        byte[][] wrong = [_disk.ReadAll("keys"), other.ReadAll("keys")];
+        MasterKeys masters = EncryptedDisk.Masters(2, 1);
+        KeysFile.Open(_disk, masters);
+        byte[] current = _disk.ReadAll("keys");
+        foreach (byte[] copy in wrong)
+        {
+            _disk.Put("keys", copy);
+            long changes = _disk.Changes;
+            var refusal = Assert.Throws<WrongDataDirectoryException>(() => KeysFile.Open(_disk, masters));
+            Assert.Contains("is older than the data", refusal.Message, StringComparison.Ordinal);
+            Assert.Equal(changes, _disk.Changes);
+        }
+
+        _disk.Put("keys", current);
+        _disk.Lose(NewestKeyFile.Name);
+        Assert.Equal(content, ReadAll(KeysFile.Open(_disk, masters)!.Unlock(_disk), "d/a.sst"));
+        Assert.True(_disk.Exists(NewestKeyFile.Name));
+    }
+
+    [Fact]
     public void A_new_directory_does_not_replace_a_foreign_file_of_the_same_name()
     {
         _disk.Put("keys", "the operator's keys"u8);

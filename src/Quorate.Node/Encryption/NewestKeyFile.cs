@@ -1,0 +1,40 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+using Quorate.Replication;
+
+namespace Quorate.Node.Encryption;
+
+/// <summary>
+/// The file "newest-key", with the id of the newest data key that may have encrypted anything. It reveals an outdated
+/// or foreign file "keys", with which intact data would look damaged.
+/// </summary>
+internal static class NewestKeyFile
+{
+    public const string Name = "newest-key";
+
+    /// <summary>Checks that these keys include the newest one. A missing or damaged file objects to nothing.</summary>
+    /// <exception cref="WrongDataDirectoryException">They do not.</exception>
+    public static void Check(IFileSystem directory, ImmutableArray<byte[]> keys)
+    {
+        if (Read(directory) is not { } id || keys.Any(key => IdOf(key) == id)) { return; }
+        throw new WrongDataDirectoryException(
+            $"the file '{NodeCore.KeysFileName}' is older than the data, or belongs to another data directory: it "
+            + $"lacks data key {id}. Nothing was changed. Put back the copy of that file from after this member's "
+            + "last key rotation");
+    }
+
+    /// <summary>Records the last of these keys, which must already be durable.</summary>
+    public static void Update(IFileSystem directory, ImmutableArray<byte[]> keys)
+    {
+        string id = IdOf(keys[^1]);
+        if (Read(directory) != id) { CheckedText.Write(directory, Name, [id]); }
+    }
+
+    private static string IdOf(byte[] key) => new MasterKey(key).ToString();
+
+    private static string? Read(IFileSystem directory)
+    {
+        try { return directory.Exists(Name) ? CheckedText.Read(directory, Name)[0] : null; }
+        catch (CorruptFileException) { return null; }
+    }
+}
