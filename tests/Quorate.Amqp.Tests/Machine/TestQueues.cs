@@ -29,6 +29,8 @@ internal sealed class TestQueues
     /// <summary>False to let the leases run out while time passes.</summary>
     public bool RenewsLeases { get; set; } = true;
 
+    public int Level { get; set; } = FeatureLevel.Newest;
+
     public static FieldTable Table(params (string Name, object Value)[] fields) =>
         FieldTable.Of(fields.Select(static field => (field.Name, ValueOf(field.Value))));
 
@@ -55,7 +57,7 @@ internal sealed class TestQueues
     {
         var reply = new ByteWriter();
         var stamp = HybridTime.FromUnixMilliseconds(Origin + Clock);
-        Machine.Apply(new(new(++_index), stamp, command, Clock), Store, reply);
+        Machine.Apply(new(new(++_index), stamp, command, Clock) { Level = Level }, Store, reply);
         if (finishes) { Machine.Finish(Store); }
         return reply.ToArray();
     }
@@ -109,7 +111,7 @@ internal sealed class TestQueues
 
     public void Timer()
     {
-        Machine.NoteTime(Clock, HybridTime.FromUnixMilliseconds(Origin + Clock), FeatureLevel.Newest, Store);
+        Machine.NoteTime(Clock, HybridTime.FromUnixMilliseconds(Origin + Clock), Level, Store);
         Machine.ApplyTimer(new(++_index), Clock, Store);
         Machine.Finish(Store);
     }

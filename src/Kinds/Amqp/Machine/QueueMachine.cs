@@ -8,8 +8,11 @@ namespace Quorate.Amqp.Machine;
 /// <summary>A queue keyspace: exchanges, queues, their messages, and the consumers that receive them.</summary>
 public sealed class QueueMachine : KindMachine, IStateMachine
 {
+    // Marks the state of the users, so that reaching the feature level checks the existing queues once.
+    private const long ServerNamesChecked = 1L << 48;
+
     private QueueState _state = null!;
-    private (long Clock, long Now) _entry;
+    private (long Clock, long Now, int Level) _entry;
 
     /// <inheritdoc/>
     protected override long? OwnDeadline =>
@@ -39,7 +42,7 @@ public sealed class QueueMachine : KindMachine, IStateMachine
 
     /// <inheritdoc/>
     public void NoteTime(long clock, HybridTime stamp, int level, IStoreWriter store) =>
-        _entry = (clock, stamp.UnixMilliseconds);
+        _entry = (clock, stamp.UnixMilliseconds, level);
 
     /// <inheritdoc/>
     public void Finish(IStoreWriter store) => _state.Finish(store);
@@ -75,7 +78,7 @@ public sealed class QueueMachine : KindMachine, IStateMachine
     /// <inheritdoc/>
     protected override void ClusterUsersChanged(in CommittedCommand command, IStoreWriter store, bool isNewlyLocked)
     {
-        Begin(command, store);
+        Begin(command, store, mayPublish: false);
         _state.Dispatcher.Run();
     }
 
@@ -86,13 +89,14 @@ public sealed class QueueMachine : KindMachine, IStateMachine
     /// <inheritdoc/>
     protected override void ApplyOwnTimer(LogIndex index, long due, IStoreWriter store)
     {
-        _state.Begin(store, Math.Max(due, _entry.Clock), _entry.Now);
+        _state.Begin(store, Math.Max(due, _entry.Clock), _entry.Now, _entry.Level);
         Timers.Run(_state, due);
     }
 
-    private void Begin(in CommittedCommand command, IStoreWriter store)
+    private void Begin(in CommittedCommand command, IStoreWriter store, bool mayPublish = true)
     {
-        _state.Begin(store, command.Clock, command.StampedAt.UnixMilliseconds);
-        _state.Sessions.FollowUsers(Users.IsEnabled ? Users.Revision + 1 : 0);
+        _state.Begin(store, command.Clock, command.StampedAt.UnixMilliseconds, command.Level);
+        long access = Users.Revision + 1 + (_state.ChecksServerNames ? ServerNamesChecked : 0);
+        _state.Sessions.FollowUsers(Users.IsEnabled ? access : 0, mayPublish);
     }
 }

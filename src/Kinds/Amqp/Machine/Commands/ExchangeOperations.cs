@@ -159,6 +159,12 @@ public static class ExchangeOperations
         if (refusal is { } failure) { return !adds && failure.Code == ReplyCode.NotFound ? default : failure; }
         if (!adds && current is not null) { state.Topology.Unbind([current]); }
         if (!adds || repeats) { return default; }
+        if (!isToExchange
+            && ServerNamedQueues.CheckSource(state, state.Host.Queues[name].Definition, wanted.Source) is { } denial)
+        {
+            return denial;
+        }
+
         if (source!.Type == "headers" && !HeaderPattern.IsValid(wanted.Arguments))
         {
             return new(

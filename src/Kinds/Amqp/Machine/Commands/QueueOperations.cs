@@ -80,6 +80,11 @@ public static class QueueOperations
         {
             return Refusals.Reserved("queue", name);
         }
+        else if (ServerNamedQueues.NeedsDeclarer(state, wanted))
+        {
+            if (ServerNamedQueues.CheckLasting(state, name) is { } denial) { return denial; }
+            wanted = wanted with { Declarer = state.Rights.User };
+        }
 
         OpResult? refusal = Guards.CheckQueue(state, name, Need.Manage)
             ?? CheckDeadLetterRight(state, wanted.Settings())

@@ -24,6 +24,7 @@ internal sealed class QueueState
     private readonly List<CachedRow> _changed = [];
     private readonly ByteWriter _scratch = new();
     private readonly KvAccessCache _users = new();
+    private readonly Dictionary<(Privileges Privileges, string Host), bool> _mayChangeSome = [];
     private readonly HistoryEpoch _epoch;
 
     public QueueState(IStoreReader store)
@@ -66,6 +67,9 @@ internal sealed class QueueState
     /// <summary>The Unix time in milliseconds. Users see it, and no deadline depends on it.</summary>
     public long Now { get; private set; }
 
+    /// <summary>True if the feature level has the rules of <see cref="ServerNamedQueues"/>.</summary>
+    public bool ChecksServerNames { get; private set; }
+
     /// <summary>How much work this step may still do before it leaves the rest to a timer, in rows.</summary>
     public int Budget { get; set; }
 
@@ -98,8 +102,10 @@ internal sealed class QueueState
     }
 
     /// <summary>Begins a command or a timer. Call <c>Dispatcher.Run</c> at its end.</summary>
-    public void Begin(IStoreWriter store, long clock, long now)
+    public void Begin(IStoreWriter store, long clock, long now, int level)
     {
+        ChecksServerNames = level >= ServerNamedQueues.Level;
+        _mayChangeSome.Clear();
         (Store, Clock, Now, Budget) = (store, clock, now, BudgetPerStep);
         (Connection, Channel, Rights, IsShort) = (null, 0, default, false);
         Dispatcher.Begin();
@@ -108,6 +114,16 @@ internal sealed class QueueState
     }
 
     public QueueRights RightsOf(in KvCaller caller) => QueueRights.Of(Store, caller, _users);
+
+    public QueueRights RightsOfUser(string name) => QueueRights.OfUser(Store, name, _users);
+
+    /// <summary>True if the command's sender may write or manage something in the virtual host.</summary>
+    public bool MayChangeSome(Privileges privileges, string host)
+    {
+        // The answer takes a pass over the user's grants, and a command can have many messages.
+        if (_mayChangeSome.TryGetValue((privileges, host), out bool may)) { return may; }
+        return _mayChangeSome[(privileges, host)] = Rights.MayChangeSome(Store, privileges, host);
+    }
 
     /// <summary>Returns an id that nothing has had, even before a restore.</summary>
     public long NextId() => Change(Head).LastId = _epoch.NextId(Head.LastId);

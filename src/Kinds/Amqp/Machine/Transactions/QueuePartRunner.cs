@@ -77,7 +77,8 @@ internal sealed class QueuePartRunner(QueuePartRunner.Beginning begin) : ITransa
             bool isDirect = message.Exchange.IsEmpty;
             string name = Text(isDirect ? message.RoutingKey : message.Exchange);
             return _state.Rights.MayWrite(publish.VirtualHost, name)
-                || (isDirect && Guards.IsReserved(name) && _state.Rights.MayEnter(publish.VirtualHost))
+                || (isDirect && _state.Rights.MayEnter(publish.VirtualHost)
+                    && ServerNamedQueues.MayReply(_state, publish.VirtualHost, name))
                 ? null
                 : $"The user may not publish to '{name}' in the virtual host '{publish.VirtualHost}'.";
         }

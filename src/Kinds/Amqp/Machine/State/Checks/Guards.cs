@@ -21,12 +21,11 @@ internal static class Guards
 
     public static bool IsReserved(string name) => name.StartsWith("amq.", StringComparison.Ordinal);
 
-    /// <summary>A client that knows the name of a server-named queue needs no grant for it.</summary>
-    public static bool MayRead(in QueueRights rights, QueueDefinition queue) =>
-        IsReserved(queue.Name) || rights.MayRead(queue.VirtualHost, queue.Name);
+    public static bool MayRead(QueueState state, in QueueRights rights, QueueDefinition queue) =>
+        ServerNamedQueues.BelongsTo(state, queue, rights) || rights.MayRead(queue.VirtualHost, queue.Name);
 
     public static OpResult? CheckQueue(QueueState state, string name, Need need) =>
-        IsReserved(name) ? null : Check(state, name, need, Refusals.Queue);
+        ServerNamedQueues.Allows(state, name, need) ? null : Check(state, name, need, Refusals.Queue);
 
     public static OpResult? CheckExchange(QueueState state, string name, Need need) =>
         Check(state, name, need, Refusals.Exchange);

@@ -18,8 +18,9 @@ internal static class Refusals
     public static OpResult NoExchange(QueueState state, string name) =>
         new(ReplyCode.NotFound, $"no {Exchange(state, name)}");
 
-    public static OpResult Denied(QueueState state, string right, string what) => new(
-        ReplyCode.AccessRefused, $"{right} access to {what} refused for user '{state.Caller.User.TrimStart('\0')}'");
+    public static OpResult Denied(QueueState state, string right, string what, string advice = "") => new(
+        ReplyCode.AccessRefused,
+        $"{right} access to {what} refused for user '{state.Caller.User.TrimStart('\0')}'{advice}");
 
     public static OpResult Reserved(string sort, string name) =>
         new(ReplyCode.AccessRefused, $"{sort} name '{name}' contains reserved prefix 'amq.*'");

@@ -153,9 +153,8 @@ internal sealed class Publisher(QueueState state)
             Properties = message.Properties.With(message.Properties.Headers.Without("BCC")),
         };
 
-    // A client that knows the name of a server-named queue may send replies to it.
     private bool IsDenied(string queue) =>
-        !queue.StartsWith("amq.", StringComparison.Ordinal) && !state.Rights.MayWrite(state.Host.Name, queue);
+        !ServerNamedQueues.MayReply(state, state.Host.Name, queue) && !state.Rights.MayWrite(state.Host.Name, queue);
 
     // Nothing that this calls routes a message, so the router's targets stay as they are.
     private bool Distribute(

@@ -61,11 +61,14 @@ internal sealed class SessionBook
         foreach (Lease lease in _leases.FindAll(one => one.Deadline <= due)) { End(lease); }
     }
 
-    /// <summary>Ends the connections and consumers that have lost their rights, if the users have changed.</summary>
-    public void FollowUsers(long access)
+    /// <summary>Ends the connections, consumers and bindings that have lost their rights.</summary>
+    /// <param name="access">The state of the users. Nothing happens unless it has changed.</param>
+    /// <param name="mayPublish">True for a client's command, which a shard refuses while a restore fills it.</param>
+    public void FollowUsers(long access, bool mayPublish)
     {
         // A shard that a restore is filling has no connections, and its rows must stay as they are.
-        if (_connections.Count == 0 || _state.Head.Access == access) { return; }
+        bool isInUse = _connections.Count > 0 || (mayPublish && _state.ChecksServerNames);
+        if (!isInUse || _state.Head.Access == access) { return; }
         _state.Change(_state.Head).Access = access;
         Evict(connection => !_state.RightsOf(connection.Caller).MayEnter(connection.VirtualHost));
         foreach (Connection connection in Sorted(static _ => true))
@@ -73,9 +76,12 @@ internal sealed class SessionBook
             QueueRights rights = _state.RightsOf(connection.Caller);
             foreach (Consumer consumer in ConsumersOf(connection.Channels.Values))
             {
-                if (!consumer.IsRemoved && !Guards.MayRead(rights, consumer.Source.Definition)) { Dismiss(consumer); }
+                if (consumer.IsRemoved || Guards.MayRead(_state, rights, consumer.Source.Definition)) { continue; }
+                Dismiss(consumer);
             }
         }
+
+        ServerNamedQueues.RemoveForbiddenBindings(_state);
     }
 
     /// <summary>Ends connections whose doors have not asked for it.</summary>

@@ -68,8 +68,8 @@ public static class MoveTasks
     {
         MoveTask task = tasks[0];
         LiveQueue? target = queue.Host.Queues.GetValueOrDefault(task.Target);
-        bool isAllowed =
-            Guards.MayRead(state.Rights, queue.Definition) && (target is not null || task.Target.Length == 0);
+        bool isAllowed = Guards.MayRead(state, state.Rights, queue.Definition)
+            && (target is not null || task.Target.Length == 0);
         (long moved, MoveStatus status) = (task.Moved, isAllowed ? MoveStatus.Running : MoveStatus.Failed);
         var front = new List<Entry>();
         while (status == MoveStatus.Running)

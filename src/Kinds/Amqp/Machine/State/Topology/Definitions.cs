@@ -78,6 +78,10 @@ public sealed record QueueDefinition(
     long Id, string VirtualHost, string Name, Traits Traits, long Owner, long Created, FieldTable Arguments,
     FieldTable Policy)
 {
+    /// <summary>The user that declared a server-named queue that is not exclusive; otherwise null.</summary>
+    /// <remarks>It is optional in the encoding, so a definition must come last in its row.</remarks>
+    internal string? Declarer { get; init; }
+
     internal byte[] Key => Rows.Named(RowKind.Queue, VirtualHost, Name);
 
     internal long Weight => 1000 + (3 * (Name.Length + Arguments.Bytes.Length + Policy.Bytes.Length));
@@ -85,9 +89,13 @@ public sealed record QueueDefinition(
     /// <summary>Returns the settings that the arguments and the policy give together.</summary>
     public QueueSettings Settings() => new(Arguments, Policy);
 
-    internal static QueueDefinition Read(ref ByteReader from) => new(
-        from.VarInt(), from.Text(), from.Text(), (Traits)from.U8(), from.VarInt(), from.VarInt(), from.Table(),
-        from.Table());
+    internal static QueueDefinition Read(ref ByteReader from)
+    {
+        var queue = new QueueDefinition(
+            from.VarInt(), from.Text(), from.Text(), (Traits)from.U8(), from.VarInt(), from.VarInt(), from.Table(),
+            from.Table());
+        return from.Remaining > 0 ? queue with { Declarer = from.Text() } : queue;
+    }
 
     internal void Write(ByteWriter to)
     {
@@ -98,6 +106,7 @@ public sealed record QueueDefinition(
         to.Numbers(Owner, Created);
         to.Table(Arguments);
         to.Table(Policy);
+        if (Declarer is not null) { to.Text(Declarer); }
     }
 }
 
