@@ -59,6 +59,41 @@ public sealed class GrantRulesTests
     public void Clients_cannot_use_the_rule_of_such_grants() =>
         Assert.Equal("Syntax error", AccessUser.New("app", made: 1, hasAllChannels: false).Apply("(strict ~* +@all)"));
 
+    [Fact]
+    public void The_work_for_a_user_grows_linearly_with_the_grants()
+    {
+        long few = AllocatedFor(500);
+        Assert.InRange(AllocatedFor(5000), few, 20 * few);
+
+        static long AllocatedFor(int count)
+        {
+            string grants = string.Join(';', Enumerable.Range(10_000, count).Select(static i => $"read,write k{i}"));
+            long before = GC.GetAllocatedBytesForCurrentThread();
+            AccessUser user = UserOf(grants);
+            long bytes = GC.GetAllocatedBytesForCurrentThread() - before;
+            Assert.Equal((true, false), (Allows(user, "INCR k10499"), Allows(user, "INCR k104990")));
+            return bytes;
+        }
+    }
+
+    [Fact]
+    public void Exact_names_are_not_scanned_and_match_as_patterns_do()
+    {
+        string[] texts = ["", "a", "*", "a*", "?", "[a]", "]", @"\", @"\a", @"a\", @"\*", @"\\", @"\\*", @"\[a\]"];
+        var exact = new AccessPatterns();
+        foreach (string text in texts)
+        {
+            exact.Add(AccessPatterns.Escape(text));
+            var one = new AccessPatterns();
+            byte[] pattern = one.Add(text).Bytes;
+            Assert.All(
+                texts.Select(static name => Encoding.Latin1.GetBytes(name)),
+                name => Assert.Equal(Glob.Matches(pattern, name), one.Match(name)));
+        }
+
+        Assert.Equal((texts.Length, 0), (exact.All.Count, exact.ScannedCount));
+    }
+
     private static AccessUser UserOf(string grants)
     {
         IEnumerable<KeyspaceGrant> all = grants.Split(';').Select(static grant => grant.Split(' ')).Select(

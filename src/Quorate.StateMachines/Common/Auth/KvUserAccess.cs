@@ -24,6 +24,7 @@ public sealed class KvUserAccess
         _read = KeysWith(KvPermissionType.Read, Privileges.Read);
         _write = KeysWith(KvPermissionType.Write, Privileges.Write);
         _manage = KeysWith(KvPermissionType.Write, Privileges.Manage);
+        PrefixGrants = grants.RemoveAll(static grant => grant.IsExact);
         foreach (KeyspaceGrant grant in grants.Where(static grant => grant.IsExact))
         {
             _exact[grant.Prefix] = _exact.GetValueOrDefault(grant.Prefix) | grant.Privileges;
@@ -42,6 +43,9 @@ public sealed class KvUserAccess
 
     /// <summary>The user of the cluster that this stands for; null for a user of the keyspace itself.</summary>
     public ClusterUser? OfCluster { get; init; }
+
+    /// <summary>The user's grants that are not exact.</summary>
+    public ImmutableArray<KeyspaceGrant> PrefixGrants { get; }
 
     /// <summary>The names of the user's exact grants.</summary>
     public IEnumerable<string> ExactNames => _exact.Keys;

@@ -48,5 +48,6 @@ public sealed class GrantTests
     }
 
     private static bool Allows(KeyspaceGrant grant, AclOperation operation, AclResource resource, string name) =>
-        AccessBook.IsGranted(new("app", default, default, [grant]), operation, resource, name);
+        AccessBook.IsGranted(
+            new(new ClusterUser("app", default, default, [grant]).AsUser, [], grant), operation, resource, name);
 }

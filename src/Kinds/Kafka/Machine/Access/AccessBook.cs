@@ -55,7 +55,7 @@ public sealed class AccessBook
         if (user.IsRoot) { return true; }
 
         // The keyspace's ACLs neither extend nor limit the rights of the cluster's users.
-        if (user.OfCluster is { } copied) { return IsGranted(copied, operation, resource, name); }
+        if (user.OfCluster is not null) { return IsGranted(user, operation, resource, name); }
         if (_state != state)
         {
             _state = state;
@@ -81,7 +81,7 @@ public sealed class AccessBook
     }
 
     /// <summary>True if a grant of a user of the cluster allows an operation.</summary>
-    internal static bool IsGranted(ClusterUser user, AclOperation operation, AclResource resource, string name)
+    internal static bool IsGranted(KvUserAccess user, AclOperation operation, AclResource resource, string name)
     {
         Privileges needed = (operation, resource) switch
         {
@@ -94,26 +94,23 @@ public sealed class AccessBook
             (AclOperation.Describe or AclOperation.DescribeConfigs, _) => Privileges.All,
             _ => Privileges.Manage,
         };
-        foreach (KeyspaceGrant grant in user.Grants)
+        foreach (KeyspaceGrant grant in user.PrefixGrants)
         {
             if ((grant.Privileges & needed) != 0 && Covers(grant, operation, resource, name)) { return true; }
         }
 
-        return false;
+        // An exact name without a type is a topic's, and no topic has a slash in its name.
+        return resource != AclResource.Cluster
+            && ((resource == AclResource.Topic && user.HasAnyByName(needed, name))
+                || user.HasAnyByName(needed, KeyOf(resource, name)));
     }
 
-    // A prefix applies to topics, groups and transactional ids alike. An exact name without a type is a topic's, and
-    // no topic has a slash in its name. The cluster is for administrators.
+    // A prefix applies to topics, groups and transactional ids alike. The cluster is for administrators.
     private static bool Covers(KeyspaceGrant grant, AclOperation operation, AclResource resource, string name)
     {
         if (resource == AclResource.Cluster)
         {
             return operation == AclOperation.DescribeConfigs && grant.Prefix.Length == 0;
-        }
-
-        if (grant.IsExact)
-        {
-            return (resource == AclResource.Topic && grant.Prefix == name) || grant.Prefix == KeyOf(resource, name);
         }
 
         // A change topic has the data of another keyspace, so a grant must name it or cover all keyspaces.

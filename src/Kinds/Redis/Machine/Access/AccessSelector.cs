@@ -11,8 +11,8 @@ internal sealed class AccessSelector
     private const string Syntax = "Syntax error";
 
     private readonly CommandRights _commands = new();
-    private readonly List<KeyPattern> _keys = [];
-    private readonly List<byte[]> _channels = [];
+    private readonly AccessPatterns _keys = new();
+    private readonly AccessPatterns _channels = new();
     private bool _hasAllKeys;
     private bool _hasAllChannels;
 
@@ -35,10 +35,11 @@ internal sealed class AccessSelector
     public string Commands => _commands.ToString();
 
     /// <summary>The rules about keys.</summary>
-    public string Keys => _hasAllKeys ? "~*" : string.Join(' ', _keys);
+    public string Keys => _hasAllKeys ? "~*" : string.Join(' ', _keys.All.Select(RuleOf));
 
     /// <summary>The rules about channels.</summary>
-    public string Channels => _hasAllChannels ? "&*" : string.Join(' ', _channels.Select(static channel => "&" + Encoding.Latin1.GetString(channel)));
+    public string Channels =>
+        _hasAllChannels ? "&*" : string.Join(' ', _channels.All.Select(static channel => "&" + channel.Text));
 
     /// <summary>All of them.</summary>
     public override string ToString() => string.Join(
@@ -88,7 +89,7 @@ internal sealed class AccessSelector
             {
                 bool isAllowed = IsStrict
                     ? AllowsStrictly(spec, words, words[place], keys)
-                    : AllowsKey(words[place], keys.IsRead, keys.IsWritten);
+                    : _keys.Match(words[place], keys.IsRead, keys.IsWritten);
                 if (!isAllowed) { return new(AccessReason.Key, Encoding.Latin1.GetString(words[place]), place); }
             }
         }
@@ -110,37 +111,19 @@ internal sealed class AccessSelector
     }
 
     /// <summary>True if it allows to read every key.</summary>
-    public bool AllowsReadingAll => _hasAllKeys || _keys.Exists(static pattern => pattern.IsRead && pattern.Text is [(byte)'*']);
+    public bool AllowsReadingAll => _hasAllKeys || _keys.Find("*") is { IsRead: true };
 
     /// <summary>True if it allows a channel, or a pattern of channels: that has to be named by the very rule.</summary>
-    public bool AllowsChannel(ReadOnlySpan<byte> channel, bool isPattern)
-    {
-        if (_hasAllChannels) { return true; }
-        foreach (byte[] allowed in _channels)
-        {
-            if (isPattern ? channel.SequenceEqual(allowed) : Glob.Matches(allowed, channel)) { return true; }
-        }
-
-        return false;
-    }
+    public bool AllowsChannel(ReadOnlySpan<byte> channel, bool isPattern) => _hasAllChannels
+        || (isPattern ? _channels.Find(Encoding.Latin1.GetString(channel)) is not null : _channels.Match(channel));
 
     // The rights to read and to write a key may come from different grants. XREADGROUP changes its group.
     private bool AllowsStrictly(CommandSpec spec, Arguments words, ReadOnlySpan<byte> key, KeyPlaces keys)
     {
         bool reads = keys.IsRead || !keys.IsWritten || RevealingWrites.Contains(spec, words);
         bool writes = keys.IsWritten || spec.Name == "xreadgroup";
-        return (!reads || AllowsKey(key, isRead: true, isWritten: false))
-            && (!writes || AllowsKey(key, isRead: false, isWritten: true));
-    }
-
-    private bool AllowsKey(ReadOnlySpan<byte> key, bool isRead, bool isWritten)
-    {
-        foreach (KeyPattern pattern in _keys)
-        {
-            if ((pattern.IsRead || !isRead) && (pattern.IsWritten || !isWritten) && Glob.Matches(pattern.Text, key)) { return true; }
-        }
-
-        return false;
+        return (!reads || _keys.Match(key, isRead: true))
+            && (!writes || _keys.Match(key, isWritten: true));
     }
 
     private void ResetKeys(bool toAll)
@@ -171,12 +154,8 @@ internal sealed class AccessSelector
         }
 
         if (AccessUser.IsParted(pattern)) { return Syntax; }
-        byte[] text = Encoding.Latin1.GetBytes(pattern);
-        int known = _keys.FindIndex(other => other.Text.AsSpan().SequenceEqual(text));
-        KeyPattern now = known < 0 ? new(text, isRead, isWritten) : new(text, isRead || _keys[known].IsRead, isWritten || _keys[known].IsWritten);
-        if (now is { Text: [(byte)'*'], IsRead: true, IsWritten: true }) { ResetKeys(toAll: true); }
-        else if (known < 0) { _keys.Add(now); }
-        else { _keys[known] = now; }
+        AccessPatterns.Pattern added = _keys.Add(pattern, isRead, isWritten);
+        if (added is { Text: "*", IsRead: true, IsWritten: true }) { ResetKeys(toAll: true); }
         return null;
     }
 
@@ -188,13 +167,10 @@ internal sealed class AccessSelector
         }
 
         if (AccessUser.IsParted(pattern)) { return Syntax; }
-        byte[] text = Encoding.Latin1.GetBytes(pattern);
-        if (!_channels.Exists(other => other.AsSpan().SequenceEqual(text))) { _channels.Add(text); }
+        _channels.Add(pattern);
         return null;
     }
 
-    private readonly record struct KeyPattern(byte[] Text, bool IsRead, bool IsWritten)
-    {
-        public override string ToString() => (IsRead && IsWritten ? "~" : IsRead ? "%R~" : "%W~") + Encoding.Latin1.GetString(Text);
-    }
+    private static string RuleOf(AccessPatterns.Pattern keys) =>
+        (keys.IsRead && keys.IsWritten ? "~" : keys.IsRead ? "%R~" : "%W~") + keys.Text;
 }

@@ -154,19 +154,19 @@ public sealed class AccessUser
     internal static List<string> Join(IEnumerable<string> words, out string? unclosed)
     {
         var rules = new List<string>();
+        var parts = new List<string>();
         unclosed = null;
         foreach (string word in words)
         {
-            if (unclosed is not null) { rules[^1] += " " + word; }
-            else
-            {
-                rules.Add(word);
-                if (word.StartsWith('(')) { unclosed = word; }
-            }
-
+            parts.Add(word);
             if (word.EndsWith(')')) { unclosed = null; }
+            else if (word.StartsWith('(')) { unclosed ??= word; }
+            if (unclosed is not null) { continue; }
+            rules.Add(string.Join(' ', parts));
+            parts.Clear();
         }
 
+        if (parts.Count > 0) { rules.Add(string.Join(' ', parts)); }
         return rules;
     }
 

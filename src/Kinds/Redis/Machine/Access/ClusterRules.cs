@@ -61,13 +61,10 @@ internal static class ClusterRules
         string[] patterns =
         [
             .. grants.Where(grant => grant.Privileges.HasFlag(privileges))
-                .Select(static grant => Escaped(grant.Prefix) + (grant.IsExact ? "" : "*")),
+                .Select(static grant => AccessPatterns.Escape(Latin1(grant.Prefix)) + (grant.IsExact ? "" : "*")),
         ];
         return patterns.Contains("*") ? ["*"] : patterns;
     }
-
-    private static string Escaped(string prefix) =>
-        string.Concat(Latin1(prefix).Select(static c => c is '*' or '?' or '[' or ']' or '\\' ? $"\\{c}" : $"{c}"));
 
     private static string Each(string rule, string[] patterns) =>
         string.Join(' ', patterns.Select(pattern => rule + pattern));
