@@ -95,10 +95,40 @@ public sealed class BucketRightsTests
 
         static byte[] Hold(string status) =>
             Encoding.UTF8.GetBytes($"<LegalHold><Status>{status}</Status></LegalHold>");
+    }
 
-        static async Task DeniedAsync(
-            KindConnection client, string line, byte[]? body = null, params (string, string)[] headers) =>
-            Assert.Equal((line, 403), (line, (await client.InsistAsync(line, body, headers)).Status));
+    [Fact]
+    public async Task A_writer_can_neither_replace_a_default_retention_nor_use_the_upload_of_another_user()
+    {
+        const string Rule =
+            "<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled><Rule><DefaultRetention>"
+            + "<Mode>COMPLIANCE</Mode><Days>1</Days></DefaultRetention></Rule></ObjectLockConfiguration>";
+        (string, string)[] locked =
+        [
+            ("x-amz-object-lock-mode", "GOVERNANCE"), ("x-amz-object-lock-retain-until-date", "2099-01-01T00:00:00Z"),
+        ];
+        await using RightsCluster rights = await RightsCluster.StartAsync([Kind]);
+        using KindConnection owner = await LoginAsync(rights, "readwrite s3 --prefix held/");
+        using KindConnection writer = await LoginAsync(rights, "write s3 --exact held");
+        await owner.SucceedAsync("PUT /held", null, ("x-amz-bucket-object-lock-enabled", "true"));
+        await owner.SucceedAsync("PUT /held?object-lock", Encoding.UTF8.GetBytes(Rule));
+        await DeniedAsync(writer, "PUT /held/k", [], [("content-md5", "1B2M2Y8AsgTpgAmY7PhCfg=="), .. locked]);
+        await DeniedAsync(writer, "POST /held/k?uploads", null, locked);
+
+        string other = (await owner.SucceedAsync("POST /held/k?uploads", null, locked)).All("UploadId")[0];
+        foreach (string method in "GET PUT POST DELETE".Split(' '))
+        {
+            await DeniedAsync(writer, $"{method} /held/k?{(method == "PUT" ? "partNumber=1&" : "")}uploadId={other}");
+        }
+
+        string own = (await writer.SucceedAsync("POST /held/k?uploads")).All("UploadId")[0];
+        await owner.SucceedAsync($"GET /held/k?uploadId={own}");
+        await writer.SucceedAsync($"GET /held/k?uploadId={own}");
+        await writer.SucceedAsync($"DELETE /held/k?uploadId={own}");
+        await DeniedAsync(writer, "GET /held?uploads");
+        Assert.Contains(
+            "s3:DeleteObjectVersion", (await writer.InsistAsync("DELETE /other/k?versionId=null")).Text,
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -117,6 +147,10 @@ public sealed class BucketRightsTests
         await client.SucceedAsync("PUT /box/k", [1], ("if-none-match", "\"0\""));
         Assert.Equal(403, (await client.InsistAsync("PUT /box/k", [1], ("if-match", "\"0\""))).Status);
     }
+
+    private static async Task DeniedAsync(
+        KindConnection client, string line, byte[]? body = null, params (string, string)[] headers) =>
+        Assert.Equal((line, 403), (line, (await client.InsistAsync(line, body, headers)).Status));
 
     private static async Task<KindConnection> LoginAsync(RightsCluster rights, string grant) =>
         await rights.LoginAsync(Kind, await rights.AddUserAsync(grant));

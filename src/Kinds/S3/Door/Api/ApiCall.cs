@@ -268,11 +268,21 @@ internal sealed class ApiCall
             ? Exchange.Keyspace.Lifecycles.Find(Exchange, bucket)
             : null;
         if (action == S3Action.PutObject) { ReadSettingsOfWrite(); }
-        if (!(_operation.ChecksLater ? Access.MayAllowSomething : Allows(action))) { throw Access.Denial(action); }
+        if (!(_operation.ChecksLater ? Access.MayAllowSomething : Allows(action)))
+        {
+            throw Access.Denial(action, Version);
+        }
+
+        if (action.Right == Right.WriteKey && Request.Query("uploadId") is { } text
+            && UploadId.TryParse(text, out UploadId upload))
+        {
+            Access.RequireUseOfUpload(View, upload, action, _target with { NewTags = NewTags });
+        }
+
         if ((action == S3Action.PutObject || action == S3Action.DeleteObject) && !_operation.ChecksLater
             && (ConditionHeaders.NamesETag(Request.Header("if-match"))
-                || (Exchange.Caller.Access?.OfCluster?.Grants.Any(static grant => grant.IsNarrow) == true
-                    && ConditionHeaders.NamesETag(Request.Header("if-none-match")))))
+                || (ConditionHeaders.NamesETag(Request.Header("if-none-match"))
+                    && Exchange.Caller.Access?.OfCluster?.Grants.Any(static grant => grant.IsNarrow) == true)))
         {
             Require(S3Action.GetObject);
         }

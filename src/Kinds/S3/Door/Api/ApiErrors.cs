@@ -17,8 +17,8 @@ internal static class ApiErrors
         new(S3Error.NotImplemented, $"This server does not implement {feature}. Nothing was changed.");
 
     /// <summary>Returns the error for a missing permission.</summary>
-    public static S3Exception Denied(S3Action action) =>
-        new(S3Error.AccessDenied, $"Access Denied. The request needs the permission {action.Name}.");
+    public static S3Exception Denied(S3Action action, VersionId? version = null) =>
+        new(S3Error.AccessDenied, $"Access Denied. The request needs the permission {action.NameFor(version)}.");
 
     /// <summary>Translates a refusal of the index.</summary>
     public static S3Exception Of(IndexStatus status) => status switch

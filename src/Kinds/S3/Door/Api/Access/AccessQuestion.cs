@@ -75,7 +75,7 @@ internal sealed record AccessQuestion(
     string? User, S3Action Wanted, string Bucket, AccessTarget Target, RequestFacts Request)
 {
     /// <summary>The name of the action.</summary>
-    public string Action => Target.Version is null ? Wanted.Name : Wanted.VersionName ?? Wanted.Name;
+    public string Action => Wanted.NameFor(Target.Version);
 
     /// <summary>True for a delete that can destroy an object, because the bucket keeps no versions.</summary>
     public bool DeletesUnversioned { get; init; }

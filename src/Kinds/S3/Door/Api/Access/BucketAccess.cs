@@ -100,14 +100,43 @@ internal sealed class BucketAccess
     /// <summary>Throws unless the action is allowed.</summary>
     public void Require(S3Action action, in AccessTarget target)
     {
-        if (!Allows(action, target)) { throw Denial(action); }
+        if (!Allows(action, target)) { throw Denial(action, target.Version); }
+    }
+
+    /// <summary>Throws if the caller may not use an upload, although the action is allowed on its key.</summary>
+    /// <remarks>
+    /// The steps of an upload show or test the ETags of its parts. So a grant to write without one to read covers only
+    /// the user's own uploads.
+    /// </remarks>
+    public void RequireUseOfUpload(IStoreReader view, UploadId id, S3Action action, in AccessTarget target)
+    {
+        if (_caller.Access?.OfCluster is null || Bucket is not { } bucket
+            || Has(_caller, Right.ReadKey, _name, target.Key) || PolicyAllows(action, target) == true)
+        {
+            return;
+        }
+
+        if (ObjectQueries.FindUpload(view, bucket, target.Key, id) is { } upload)
+        {
+            if (upload.Owner == _caller.Name) { return; }
+            throw new S3Exception(
+                S3Error.AccessDenied, "Access Denied. Using another user's upload needs the right to read its key.");
+        }
+
+        // A completed upload keeps its parts. Another user's new upload could get any other id before the commit.
+        if (ObjectQueries.PartsOf(view, ObjectQueries.ContentOf(bucket, id), after: 0, max: 1).Count == 0)
+        {
+            throw new S3Exception(S3Error.NoSuchUpload);
+        }
     }
 
     /// <summary>Returns the error for an action that is not allowed. It does not show if the bucket exists.</summary>
-    public S3Exception Denial(S3Action action) => !IsLockedOut ? ApiErrors.Denied(action) : new(
-        S3Error.AccessDenied,
-        "Access Denied. The cluster is locked, so requests must be signed. An administrator can exempt a bucket with "
-        + "'quorate auth allow-public'.");
+    public S3Exception Denial(S3Action action, VersionId? version) => !IsLockedOut
+        ? ApiErrors.Denied(action, version)
+        : new(
+            S3Error.AccessDenied,
+            "Access Denied. The cluster is locked, so requests must be signed. An administrator can exempt a bucket "
+            + "with 'quorate auth allow-public'.");
 
     /// <summary>Returns the bucket or throws. It follows the access check, so it reveals no name to others.</summary>
     public Bucket RequireBucket() => Bucket ?? throw new S3Exception(S3Error.NoSuchBucket).With("BucketName", _name);

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Quorate.S3.Machine.Index;
 
 namespace Quorate.S3.Door.Api.Access;
 
@@ -101,6 +102,9 @@ internal sealed record S3Action(string Name, Right Right, string? VersionName)
 
     /// <summary>True if no policy can deny it to an administrator, who could otherwise be locked out.</summary>
     public bool ManagesPolicy => Name.EndsWith("BucketPolicy", StringComparison.Ordinal);
+
+    /// <summary>The name in policies for a request that names this version, or none.</summary>
+    public string NameFor(VersionId? version) => version is null ? Name : VersionName ?? Name;
 
     private static S3Action Of(Right right, string? versionName = null, [CallerMemberName] string name = "") =>
         new($"s3:{name}", right, versionName);

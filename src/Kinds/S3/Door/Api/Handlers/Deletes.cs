@@ -53,7 +53,8 @@ internal static class Deletes
         foreach ((Item item, DeleteTarget? target) in items.Zip(targets))
         {
             DeleteResult result = target is null ? default : reply.Deleted[next++];
-            S3Exception? error = target is null ? item.Problem ?? ApiErrors.Denied(S3Action.DeleteObject)
+            S3Exception? error = target is null
+                ? item.Problem ?? ApiErrors.Denied(S3Action.DeleteObject, item.Target.Version)
                 : result.Status == IndexStatus.Ok ? null
                 : ApiErrors.Of(result.Status);
             if (error is null && isQuiet) { continue; }

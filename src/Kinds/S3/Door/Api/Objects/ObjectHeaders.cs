@@ -39,7 +39,13 @@ internal static class ObjectHeaders
         }
 
         if (AclHeaders.AreIn(call.Request)) { call.Require(S3Action.PutObjectAcl, tags); }
-        if (settings.Lock.Mode != RetentionMode.None) { call.Require(S3Action.RetainNewVersion, tags); }
+        if (settings.Lock.Mode != RetentionMode.None)
+        {
+            // The request's retention replaces the bucket's default, and may be weaker.
+            bool hasDefault = call.Bucket.DefaultRetention.Mode != RetentionMode.None;
+            call.Require(hasDefault ? S3Action.PutObjectRetention : S3Action.RetainNewVersion, tags);
+        }
+
         if (settings.Lock.LegalHold != LegalHold.None) { call.Require(S3Action.HoldNewVersion, tags); }
         return settings;
     }
