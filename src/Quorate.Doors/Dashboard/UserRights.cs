@@ -40,6 +40,10 @@ internal sealed record UserRights(long PasswordRevision, bool IsRoot, ImmutableA
     /// <summary>True if the console shows a keyspace to the user. Every user belongs to the default one.</summary>
     public bool Sees(string keyspace) => IsRoot || keyspace == KeyspaceRules.DefaultName || HasGrant(keyspace);
 
+    /// <summary>True if the user has the right admin in a keyspace.</summary>
+    public bool Administers(string keyspace) =>
+        Grants.Any(grant => grant.Right == KeyspaceRight.Admin && grant.Covers(keyspace));
+
     /// <summary>True if the user may read all of a keyspace.</summary>
     public bool ReadsAll(string keyspace) => Grants.Any(
         grant => grant.Privileges.HasFlag(Privileges.Read) && grant.Prefix.Length == 0 && grant.Covers(keyspace));

@@ -6,6 +6,7 @@ using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Dashboard;
 using Quorate.Kafka.Door.Client;
 using Quorate.Kafka.Door.Dashboard;
+using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Kafka.Machine.Partitions;
 using Quorate.Kafka.Machine.Records;
@@ -177,6 +178,32 @@ public sealed class StreamPageTests : IAsyncLifetime
     public async Task A_wrong_reset_is_explained(string question, string expected) => Assert.Contains(
         expected, (await Assert.ThrowsAsync<StreamException>(() => ResetAsync(question))).Message,
         StringComparison.Ordinal);
+
+    [Fact]
+    public async Task Only_an_administrator_sees_who_the_members_of_a_group_are()
+    {
+        var join = new ConsumerGroupHeartbeatRequest
+        {
+            GroupId = "g",
+            MemberId = "m",
+            RebalanceTimeoutMs = 60_000,
+            TopicNames = ["orders"],
+        };
+        KafkaApi api = KafkaApi.Find(join.ApiKey)!;
+        KafkaWire wire = _door.Connect();
+        await wire.CallAsync(api.Key, api.Most, to => to.Message(join, api.Most), api.Most >= api.Flexible);
+        Assert.StartsWith(
+            """[{"id":"#1","client":"(hidden)","host":"(hidden)",""", await MembersAsync(isAdministrator: false),
+            StringComparison.Ordinal);
+        Assert.StartsWith("""[{"id":"m",""", await MembersAsync(isAdministrator: true), StringComparison.Ordinal);
+
+        async Task<string> MembersAsync(bool isAdministrator)
+        {
+            JsonNode page = await AskAsync(
+                call => StreamOverview.ReadAsync(call with { IsAdministrator = isAdministrator }), """{"group":"g"}""");
+            return page["group"]!["members"]!.ToJsonString();
+        }
+    }
 
     [Fact]
     public async Task Users_and_ACLs_apply_as_for_a_Kafka_client()

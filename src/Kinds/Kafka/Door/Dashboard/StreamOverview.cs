@@ -17,6 +17,7 @@ namespace Quorate.Kafka.Door.Dashboard;
 /// <param name="sizes">The sizes that the server has reported.</param>
 internal sealed class StreamOverview(Offsets starts, Offsets ends, Offsets sizes)
 {
+    private const string Hidden = "(hidden)";
     private const int MaxRows = 200;
     private const int MaxDetails = 1000;
     private const int MaxRankedGroups = 1000; // The lag of each group costs one request.
@@ -145,11 +146,13 @@ internal sealed class StreamOverview(Offsets starts, Offsets ends, Offsets sizes
         {
             ["name"] = group.Name,
             ["protocol"] = group.Protocol,
-            ["members"] = new JsonArray([.. group.Members.Take(MaxDetails).Select(static member => new JsonObject
+
+            // A group does not record the users of its members. A member id usually begins with the client id.
+            ["members"] = new JsonArray([.. group.Members.Take(MaxDetails).Select((member, i) => new JsonObject
             {
-                ["id"] = member.Id,
-                ["client"] = member.Client,
-                ["host"] = member.Host,
+                ["id"] = call.IsAdministrator ? member.Id : $"#{i + 1}",
+                ["client"] = call.IsAdministrator ? member.Client : Hidden,
+                ["host"] = call.IsAdministrator ? member.Host : Hidden,
                 ["partitions"] = member.Partitions.Count,
             })]),
             ["places"] = new JsonArray([.. PlacesOf(committed).Take(MaxDetails).Select(one => new JsonObject

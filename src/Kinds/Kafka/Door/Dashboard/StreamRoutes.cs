@@ -28,6 +28,9 @@ internal sealed record StreamCall(
 {
     /// <summary>The names of the Kafka keyspaces that the user may choose.</summary>
     public string[] Choices { get; init; } = [];
+
+    /// <summary>True if the user is root or administers the keyspace.</summary>
+    public bool IsAdministrator { get; init; }
 }
 
 /// <summary>The routes of the Streams page. Each is a Kafka client of this member's door.</summary>
@@ -107,7 +110,11 @@ internal static class StreamRoutes
             }
 
             mayHaveChanged = isAction;
-            var call = new StreamCall(client, question, keyspace, node, door.Memory, time.Token) { Choices = usable };
+            var call = new StreamCall(client, question, keyspace, node, door.Memory, time.Token)
+            {
+                Choices = usable,
+                IsAdministrator = session.IsRoot || session.Rights?.Administers(keyspace) == true,
+            };
             return await serve(call).ConfigureAwait(false);
         }
         catch (StreamException e)
