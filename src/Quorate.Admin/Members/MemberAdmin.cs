@@ -25,6 +25,7 @@ internal sealed class MemberAdmin(ServedKeyspace served, ClusterRecords records)
 
     public async ValueTask<EtcdResult> List(MemberListRequest request, EtcdCall call)
     {
+        bool showsLabels = await MaySeeLabels(call).ConfigureAwait(false);
         ReadLevel level = request.Linearizable ? ReadLevel.Linearizable : ReadLevel.Local;
         (IReadView? view, EtcdError? error) = await ReadMembers(level, call).ConfigureAwait(false);
         if (view is null) { return error!; }
@@ -35,7 +36,7 @@ internal sealed class MemberAdmin(ServedKeyspace served, ClusterRecords records)
                 Header = served.ClusterHeader(),
                 RequiresEncryption = EncryptionBook.Read(view).IsRequired,
             };
-            AddMembers(response.Members, view);
+            AddMembers(response.Members, view, showsLabels);
             return EtcdResult.Of(response);
         }
     }
@@ -178,11 +179,23 @@ internal sealed class MemberAdmin(ServedKeyspace served, ClusterRecords records)
     {
         ReadResult read = await _node.ReadAsync(records.Shard, ReadLevel.Local, call.Stop).ConfigureAwait(false);
         if (read.View is not { } view) { return; }
-        using (view) { AddMembers(members, view); }
+        using (view) { AddMembers(members, view, showsLabels: true); }
+    }
+
+    // The list must work without a quorum, so only this member's state decides. Without the users of the default
+    // keyspace, nobody is known to be root, and the lock decides.
+    private async ValueTask<bool> MaySeeLabels(EtcdCall call)
+    {
+        using IReadView? users = served.IsDefault
+            ? (await _node.ReadAsync(_shard, ReadLevel.Local, call.Stop).ConfigureAwait(false)).View
+            : null;
+        return users is null
+            ? !_node.Keyspaces.IsLocked
+            : served.Access.Gate.Check(users, call, KvNeeds.Root) == KvRefusal.None;
     }
 
     // Who belongs to the group is said by Raft's membership, the rest by the records; both are of one view.
-    private void AddMembers(RepeatedField<Member> members, IReadView view)
+    private void AddMembers(RepeatedField<Member> members, IReadView view, bool showsLabels)
     {
         IEnumerable<ShardMember> places = ShardMembers.Read(view);
         if (!places.Any() && _node.StatusOf(records.Shard) is { } status)
@@ -201,7 +214,7 @@ internal sealed class MemberAdmin(ServedKeyspace served, ClusterRecords records)
             var member = new Member { ID = place.Node.Value, Name = known.Name, IsLearner = place.IsLearner };
             member.PeerURLs.AddRange(known.PeerUrls);
             member.ClientURLs.AddRange(ClientUrls(place.Node, known));
-            member.Labels.AddRange(_node.PlacementMap?.TraitsOf(place.Node).Labels.All ?? []);
+            if (showsLabels) { member.Labels.AddRange(_node.PlacementMap?.TraitsOf(place.Node).Labels.All ?? []); }
             members.Add(member);
         }
     }

@@ -68,6 +68,19 @@ public sealed class KindLabelTests
         Assert.Empty(node.PlacementMap!.LabelOf(node.Keyspaces.Find("untied")!));
     }
 
+    [Fact]
+    public async Task A_locked_cluster_lists_labels_only_for_root()
+    {
+        await using var cluster = new KindCluster([RightsCluster.Sample("redis")], "a");
+        cluster.Settings = [(SettingKeys.Labels, "fast")];
+        await cluster.CreateAsync();
+        await cluster.RunAsync("user add root:pw", "user grant-role root root", "user add app:pw", "auth lock");
+        await Eventually.HoldsAsync(async () => Assert.Contains(
+            "fast", await cluster.RunAsync("member list --user root:pw"), StringComparison.Ordinal));
+        Assert.DoesNotContain("fast", await cluster.RunAsync("member list"), StringComparison.Ordinal);
+        Assert.DoesNotContain("fast", await cluster.RunAsync("member list --user app:pw"), StringComparison.Ordinal);
+    }
+
     private static Task RestartAsync(KindCluster cluster, string labels)
     {
         cluster.Settings = [(SettingKeys.Labels, labels)];
