@@ -79,6 +79,14 @@ internal static class KeyCommand
         }
 
         if (quote != '\0') { throw new MasterKeyException($"{flag} has a quote that is not closed."); }
+
+        // Messages show the first word, and the value of a variable may be a token.
+        if (words is [var first, ..] && first.Split('/', '\\')[0].Contains('=', StringComparison.Ordinal))
+        {
+            throw new MasterKeyException(
+                $"{flag} cannot begin with NAME=VALUE, because no shell runs it. Write 'env NAME=VALUE PROGRAM'.");
+        }
+
         return words is [{ Length: > 0 }, ..] ? words : throw new MasterKeyException($"{flag} names no program.");
     }
 

@@ -180,7 +180,7 @@ internal static class EtcdFlags
             {
                 result.Problems.Add(arg is "gateway" or "grpc-proxy"
                     ? $"'etcd {arg}' is not supported: connect clients directly to the members"
-                    : $"'{arg}' is not a valid flag");
+                    : HiddenProblem(args, i) ?? $"'{arg}' is not a valid flag");
                 return result;
             }
 
@@ -192,7 +192,7 @@ internal static class EtcdFlags
             if (!Knows(name))
             {
                 // The rest cannot be told apart from values any more; Go's flag package stops here too.
-                result.Problems.Add($"flag provided but not defined: -{name}");
+                result.Problems.Add(HiddenProblem(args, i) ?? $"flag provided but not defined: -{name}");
                 return result;
             }
 
@@ -276,6 +276,13 @@ internal static class EtcdFlags
 
     private static bool NamesMasterKey(SettingKey? key) =>
         key == SettingKeys.EncryptionKeyFile || key == SettingKeys.EncryptionKeyCommand;
+
+    // The rest of an unquoted key command may hold a token.
+    private static string? HiddenProblem(IReadOnlyList<string> args, int index) =>
+        args.Take(index).Any(static arg => arg.Split('=')[0].EndsWith("-key-command", StringComparison.Ordinal))
+            ? $"flag or argument {index + 1} is not valid. It is not shown, because it may be part of a key command; "
+                + "put that command in quotes"
+            : null;
 
     // Go's flag package has given up before any file is read.
     private static bool IsOfTheLine(string problem) =>

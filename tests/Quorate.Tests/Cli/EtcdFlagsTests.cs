@@ -91,6 +91,8 @@ public class EtcdFlagsTests
     [InlineData("flag provided but not defined: -bogus", "-bogus=1")]
     [InlineData("flag needs an argument: -name", "--name")]
     [InlineData("'foo' is not a valid flag", "foo")]
+    [InlineData("flag or argument 3 is not valid. It is not shown", "--encryption-key-command", "vault", "secret")]
+    [InlineData("flag or argument 2 is not valid. It is not shown", "--encryption-key-command=vault", "-tsecret")]
     [InlineData("--ca-file is not supported: use --trusted-ca-file", "--ca-file", "x")]
     [InlineData("--unsafe-no-fsync is not supported", "--unsafe-no-fsync")]
     [InlineData("--feature-gates: unrecognized feature gate: Bogus", "--feature-gates", "Bogus=true")]

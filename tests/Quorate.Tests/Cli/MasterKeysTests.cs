@@ -39,6 +39,7 @@ public sealed class MasterKeysTests : IDisposable
     [InlineData("/dev/zero", null, "is larger than 65536 bytes")]
     [InlineData("/dev/null", "true", "cannot be combined")]
     [InlineData(null, " ", "names no program")]
+    [InlineData(null, "TOKEN=a/b vault", "--key-command cannot begin with NAME=VALUE")]
     [InlineData(null, "echo 'a", "quote that is not closed")]
     [InlineData(null, "/absent " + First, "'/absent' cannot be started")]
     [InlineData(null, "echo " + First + Second, "line 1 is not a key of 32 bytes")]
