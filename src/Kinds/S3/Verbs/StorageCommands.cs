@@ -150,8 +150,10 @@ internal static class StorageCommands
         .. States.Select(state => $"{number(state)}"), TerminalText.Clean(members),
     ];
 
-    private static string Member(JsonNode replica, long? chunks) => $"{replica["name"] ?? replica["member"]}" + (
+    /// <summary>Returns the name of a replica's member, with its state.</summary>
+    internal static string Member(JsonNode replica, long? chunks) => $"{replica["name"] ?? replica["member"]}" + (
         (bool?)replica["reachable"] == false ? " (unreachable)"
+        : (bool?)replica["standby"] == true ? " (standby)"
         : (bool?)replica["voter"] == false ? " (moving)"
         : chunks - (long?)replica["chunks"] is > 0 and var missing ? $" (lacks {missing})"
         : "");

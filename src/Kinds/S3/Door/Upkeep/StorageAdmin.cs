@@ -63,11 +63,12 @@ internal static class StorageAdmin
         var next = new ByteWriter();
         next.VarUInt((ulong)first + PageVolumes);
         return new(
-            [.. volumes.Zip(statuses, (volume, status) => Describe(volume, status, members))], volumes.Length,
-            volumes.Length == PageVolumes ? next : null);
+            [.. volumes.Zip(statuses, (volume, status) => Describe(request.Node, volume, status, members))],
+            volumes.Length, volumes.Length == PageVolumes ? next : null);
     }
 
-    private static JsonObject Describe(KeyspaceVolume volume, VolumeStatus? status, IReadView? members) => new()
+    private static JsonObject Describe(
+        INodeClient node, KeyspaceVolume volume, VolumeStatus? status, IReadView? members) => new()
     {
         ["volume"] = volume.Shard.Value,
         ["erasure"] = volume.Erasure.IsNone ? null : volume.Erasure.ToString(),
@@ -81,6 +82,7 @@ internal static class StorageAdmin
             ["member"] = $"{replica.Node.Value:x}",
             ["name"] = members is null ? null : MemberQueries.Find(members, replica.Node)?.Name,
             ["voter"] = replica.IsVoter,
+            ["standby"] = node.PlacementMap?.IsStandby(replica.Node) == true,
             ["reachable"] = replica.IsReachable,
             ["chunks"] = status.HeldBy(replica.Replica),
         })]),
