@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using Quorate.Core;
 using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Dashboard;
+using Quorate.Kafka.Door;
 using Quorate.Kafka.Door.Client;
 using Quorate.Kafka.Door.Dashboard;
 using Quorate.Kafka.Door.Messages;
