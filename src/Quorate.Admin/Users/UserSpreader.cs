@@ -28,6 +28,8 @@ internal sealed class UserSpreader(INodeClient node)
     private static readonly TimeSpan MaxAttempt = TimeSpan.FromSeconds(1.5);
     private static readonly TimeSpan FirstAttempt = TimeSpan.FromMilliseconds(100);
 
+    private SharedPasses? _shared;
+
     /// <summary>True if this member leads the default keyspace.</summary>
     public bool LeadsDefault => node.StatusOf(ShardId.First)?.LeaderNode == node.Node;
 
@@ -38,16 +40,17 @@ internal sealed class UserSpreader(INodeClient node)
     {
         if (!await IsInUseAsync(stop).ConfigureAwait(false)) { return null; }
         long progressed = Stopwatch.GetTimestamp();
-        int fewest = int.MaxValue;
+        var progress = new SpreadProgress();
         for (TimeSpan patience = FirstAttempt; ; patience = patience * 2 < MaxAttempt ? patience * 2 : MaxAttempt)
         {
-            List<string> late = await PassAsync(only, patience, stop).ConfigureAwait(false);
-            if (late.Count == 0) { return null; }
-            if (late.Count < fewest && fewest != int.MaxValue) { progressed = Stopwatch.GetTimestamp(); }
-            fewest = Math.Min(fewest, late.Count);
+            SpreadPass pass = only is null
+                ? await JoinAsync(patience, progress, stop).ConfigureAwait(false)
+                : await PassAsync(only, patience, stop).ConfigureAwait(false);
+            if (progress.Add(pass)) { progressed = Stopwatch.GetTimestamp(); }
+            if (progress.Late.Count == 0) { return null; }
             if (stop.IsCancellationRequested || Stopwatch.GetElapsedTime(progressed) > MaxWithoutProgress)
             {
-                return EtcdErrors.UsersNotCopied(late);
+                return EtcdErrors.UsersNotCopied(progress.Late);
             }
 
             await Task.Delay(ClusterRecords.BetweenAttempts, CancellationToken.None).ConfigureAwait(false);
@@ -56,7 +59,8 @@ internal sealed class UserSpreader(INodeClient node)
 
     /// <summary>Makes one attempt for each keyspace. Returns true if all are up to date.</summary>
     public async ValueTask<bool> TrySpreadAsync(CancellationToken stop) =>
-        (await PassAsync(only: null, MaxAttempt, stop).ConfigureAwait(false)).Count == 0;
+        await PassAsync(only: null, MaxAttempt, stop).ConfigureAwait(false) is { Obstacles.Count: 0 } pass
+        && pass.Copies.All(static copy => copy.IsDone);
 
     /// <summary>True once this member knows that an operator has granted a keyspace or locked the cluster.</summary>
     public async ValueTask<bool> IsInUseAsync(CancellationToken stop) =>
@@ -69,13 +73,33 @@ internal sealed class UserSpreader(INodeClient node)
         return view is null ? null : AuthQueries.State(view);
     }
 
-    // Returns the names of the keyspaces that are not known to be up to date.
-    private async ValueTask<List<string>> PassAsync(string? only, TimeSpan patience, CancellationToken stop)
+    private static SpreadPass Blocked(IReadOnlyList<string> names) => new([], IsLocked: false, names);
+
+    // Passes that ran at the same time would refuse each other's copies. A pass outlives a request that gives up.
+    private async ValueTask<SpreadPass> JoinAsync(TimeSpan patience, SpreadProgress progress, CancellationToken stop)
     {
-        bool isCurrent = await WithinAsync(MaxAttempt, CatchUpAsync, stop).ConfigureAwait(false);
+        SharedPasses shared = LazyInitializer.EnsureInitialized(
+            ref _shared, () => new SharedPasses(timeout => PassAsync(only: null, timeout, CancellationToken.None)));
+        try
+        {
+            return await shared.JoinAsync(patience).WaitAsync(stop).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (stop.IsCancellationRequested)
+        {
+            return Blocked(progress.Late.Count > 0 ? progress.Late : ["any that have not answered"]);
+        }
+    }
+
+    private async ValueTask<SpreadPass> PassAsync(string? only, TimeSpan patience, CancellationToken stop)
+    {
+        bool isCurrent = await WithinAsync(MaxAttempt, attempt => CatchUpAsync(node.ClusterShard, attempt), stop)
+            .ConfigureAwait(false);
         KeyspaceList list = node.Keyspaces;
         Keyspace[] keyspaces = only is null ? [.. list.All] : list.Find(only) is { } one ? [one] : [];
-        if (node.Level < FeatureLevel.ClusterUsers) { return [.. keyspaces.Select(static each => each.Name)]; }
+        if (node.Level < FeatureLevel.ClusterUsers)
+        {
+            return Blocked([.. keyspaces.Select(static each => each.Name)]);
+        }
 
         // The marks are read before the source, so that a copy is never older than the one that it replaces.
         var marks = new ConcurrentDictionary<ShardId, AccessMark?>();
@@ -91,13 +115,13 @@ internal sealed class UserSpreader(INodeClient node)
         {
             // No operator has unlocked the cluster. The default keyspace was restored or recovered to an older state.
             if (isCurrent) { await WithinAsync(MaxAttempt, LockDefaultAsync, stop).ConfigureAwait(false); }
-            return [KeyspaceRules.DefaultName];
+            return Blocked([KeyspaceRules.DefaultName]);
         }
 
         // A restored data directory can have grants before all members have reported the level that they need.
         if (source is null || (source.HasNarrowGrants && node.Level < FeatureLevel.NarrowGrants))
         {
-            return [KeyspaceRules.DefaultName, .. keyspaces.Select(static each => each.Name)];
+            return Blocked([KeyspaceRules.DefaultName, .. keyspaces.Select(static each => each.Name)]);
         }
 
         // The cluster's records say "locked" only while the keyspaces do, or those would not be served.
@@ -108,7 +132,7 @@ internal sealed class UserSpreader(INodeClient node)
         }
 
         isLocked |= node.Keyspaces.IsLocked && list.IsLocked;
-        List<string> late = await CopyAsync(keyspaces, marks, source, isLocked, stop).ConfigureAwait(false);
+        CopyResult[] copies = await CopyAsync(keyspaces, marks, source, isLocked, stop).ConfigureAwait(false);
         if (source.State.IsLocked && !list.IsLocked && only is null)
         {
             // A keyspace that was created meanwhile lacks its copy, and needs another pass.
@@ -116,11 +140,10 @@ internal sealed class UserSpreader(INodeClient node)
                 && node.Keyspaces.Next == list.Next;
         }
 
-        return late.Count == 0 && !isCurrent ? ["any that were just created"] : late;
+        return new(copies, isLocked, isCurrent ? [] : ["any that were just created"]);
     }
 
-    // Returns the names of the keyspaces that did not confirm their copy.
-    private async ValueTask<List<string>> CopyAsync(
+    private async ValueTask<CopyResult[]> CopyAsync(
         Keyspace[] keyspaces, ConcurrentDictionary<ShardId, AccessMark?> marks, UserSource source, bool isLocked,
         CancellationToken stop)
     {
@@ -137,21 +160,27 @@ internal sealed class UserSpreader(INodeClient node)
             }
         }
 
-        var late = new ConcurrentBag<string>();
+        var copies = new ConcurrentBag<CopyResult>();
         await ForEachAsync(keyspaces, (int)Math.Clamp(MaxBytesInFlight / largest, 1, MaxParallel), async keyspace =>
         {
             ShardId shard = keyspace.Shard;
             bool isDone = marks[shard] is { } mark && (wanted[shard].After(mark) is not { } copy || await WithinAsync(
                 MaxAttempt, attempt => AccessQuestions.CopyAsync(node, shard, copy, attempt), stop)
                 .ConfigureAwait(false));
-            if (!isDone) { late.Add(keyspace.Name); }
+            AccessMark? rival = !isDone && node.AccessOf(shard)?.Sequence > marks[shard]?.Sequence
+                ? await WithinAsync(MaxAttempt, attempt => CurrentMarkAsync(shard, attempt), stop).ConfigureAwait(false)
+                : null;
+            copies.Add(new(keyspace.Name, shard, marks[shard], isDone, rival));
         }).ConfigureAwait(false);
-        return [.. late.Order(StringComparer.Ordinal)];
+        return [.. copies];
     }
 
-    private async ValueTask<bool> CatchUpAsync(CancellationToken stop)
+    private async ValueTask<AccessMark?> CurrentMarkAsync(ShardId shard, CancellationToken stop) =>
+        await CatchUpAsync(shard, stop).ConfigureAwait(false) ? node.AccessOf(shard) : null;
+
+    private async ValueTask<bool> CatchUpAsync(ShardId shard, CancellationToken stop)
     {
-        ReadResult read = await node.ReadAsync(node.ClusterShard, ReadLevel.Linearizable, stop).ConfigureAwait(false);
+        ReadResult read = await node.ReadAsync(shard, ReadLevel.Linearizable, stop).ConfigureAwait(false);
         read.View?.Dispose();
         return read.View is not null;
     }
