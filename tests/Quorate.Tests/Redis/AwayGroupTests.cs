@@ -225,6 +225,39 @@ public sealed class AwayGroupTests
         Assert.Equal("-NOPERM this user has no permissions to access one of the keys used as arguments", await late.Do("BLPOP {a}2 0"));
     }
 
+    // The members share their machines but hear of no change, like a member whose replica of the first shard lags.
+    [Theory]
+    [InlineData("ACL SETUSER app resetkeys", "-NOPERM", "GET a")]
+    [InlineData("ACL SETUSER app resetkeys", "-NOPERM", "SET a 2")]
+    [InlineData("ACL SETUSER app resetkeys", "-NOPERM", "SET c 2")]
+    [InlineData("ACL SETUSER app resetkeys", "-NOPERM", "MSET a 2 c 2")]
+    [InlineData("ACL DELUSER app", "-NOAUTH", "SET a 2")]
+    public async Task A_revocation_applies_at_a_member_that_has_not_heard_of_it(
+        string change, string error, string line)
+    {
+        (DoorClient owner, DoorClient app) = (new(_other), new(_keyspace));
+        await owner.DoTogether("MSET a 1 c 1", "ACL SETUSER app on >secret ~* +@all");
+        Assert.Equal("+OK $1 1", await app.DoTogether("AUTH app secret", "GET a"));
+        await owner.Do(change);
+        Assert.StartsWith(error, await app.Do(line), StringComparison.Ordinal);
+        Assert.Equal("*2 $1 1 $1 1", await owner.Do("MGET a c"));
+    }
+
+    [Fact]
+    public async Task A_client_that_waits_at_another_member_pops_nothing_after_a_revocation()
+    {
+        (DoorClient owner, DoorClient app) = (new(_other), new(_keyspace));
+        await owner.DoTogether("DEL a", "ACL SETUSER app on >secret ~* +@all");
+        Assert.Equal("+OK", await app.Do("AUTH app secret"));
+        Task<string> popped = app.Do("BLPOP a 0");
+        await Eventually.TrueAsync(() => _other.Blocked.HasAny);
+        await owner.Do("ACL SETUSER app resetkeys");
+        Assert.Equal(":1", await owner.Do("RPUSH a x"));
+        _other.Changed(0, "a"u8, EventKind.List, "rpush"u8);
+        Assert.StartsWith("-NOPERM", await popped, StringComparison.Ordinal);
+        Assert.Equal(":1", await owner.Do("LLEN a"));
+    }
+
     [Fact]
     public async Task Clients_of_a_cluster_are_told_how_many_keys_a_slot_has()
     {

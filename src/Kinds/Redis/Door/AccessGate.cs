@@ -10,10 +10,19 @@ namespace Quorate.Redis.Door;
 internal sealed class AccessGate(RedisKeyspace keyspace)
 {
     private readonly Lock _gate = new();
-    private AccessUser _default = AccessUser.Open; // Until more is known. Who comes in by it is a newcomer, whom the log asks again.
+
+    // Open until the users are read. A client that it admits is new, so the log checks that client again.
+    private volatile AccessUser _default = AccessUser.Open;
 
     /// <summary>What was refused here lately.</summary>
     public AccessLog Log { get; } = new();
+
+    /// <summary>True if clients need no authentication, as far as this member knows.</summary>
+    public bool IsOpen => IsAnonymous(_default);
+
+    /// <summary>True for a default user that needs no password and may do everything.</summary>
+    public static bool IsAnonymous(AccessUser user) =>
+        user is { IsUnlimited: true, IsOpen: true, Name: AccessUser.Default };
 
     /// <summary>Lets a client in who has said nothing yet, unless he has to show a password first. From then on he is to be among the keyspace's sessions.</summary>
     public void Admit(RedisSession session)
@@ -46,8 +55,14 @@ internal sealed class AccessGate(RedisKeyspace keyspace)
             {
                 if (session.User is not { } old || old.Version >= state.UsersVersion) { continue; }
                 if (!users.TryGetValue(old.Name, out AccessUser? user)) { users[old.Name] = user = state.FindUser(old.Name); }
-                if (user?.Made != old.Made || LosesFeed(session, old, user)) { ended.Add(session); }
-                else { session.Access.User = session.Access.IsNew && !user.IsOpen ? null : user; }
+                if (user?.Made != old.Made)
+                {
+                    ended.Add(session);
+                    continue;
+                }
+
+                if (LosesFeed(session, old, user)) { ended.Add(session); }
+                session.Access.User = session.Access.IsNew && !user.IsOpen ? null : user;
             }
         }
 

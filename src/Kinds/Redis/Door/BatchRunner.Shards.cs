@@ -16,6 +16,7 @@ internal sealed partial class BatchRunner
     {
         if (await session.Access.ObjectionToUserAsync(first).ConfigureAwait(false) is { } refused)
         {
+            if (refused == ErrorOf(RequestOutcome.NoShard)) { return (LeaveOrFail(RequestOutcome.NoShard), first); }
             RefuseAll(refused, Batch.Count);
             return (true, first);
         }

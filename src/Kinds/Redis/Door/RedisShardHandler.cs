@@ -117,12 +117,13 @@ internal static class RedisShardHandler
     {
         if (!TryReadWait(body, out long left, out int database, out int protocol, out Arguments words, out int length)) { return new(RequestOutcome.NoShard, default); }
         CommandSpec spec = CommandTable.Resolve(words)!;
+        (string Name, ulong Made) sender = CommandBatch.SenderOf(body.Span[length..]);
         long begun = keyspace.Scheduler.GetTimestamp();
         using BlockedClients.Waiter waiter = keyspace.Blocked.Add(database, spec, words);
         for (bool isFirst = true; ; isFirst = false)
         {
-            ProposeResult result = await RunAsync(node, keyspace, group, body[length..], waiter.ExpectsWork)
-                .ConfigureAwait(false);
+            ProposeResult result = await RefusalAsync(node, keyspace, sender, database, words).ConfigureAwait(false)
+                ?? await RunAsync(node, keyspace, group, body[length..], waiter.ExpectsWork).ConfigureAwait(false);
             if (result.Outcome != RequestOutcome.Done || result.Reply.Length < 2) { return result; }
             ReadOnlyMemory<byte> reply = result.Reply[1..];
             if (reply.Span[0] == (byte)'-') { waiter.PassOn(); }
@@ -138,6 +139,42 @@ internal static class RedisShardHandler
             if (reason.Length > 0) { reply = System.Text.Encoding.ASCII.GetBytes($"-{reason}\r\n"); }
             return new(RequestOutcome.Done, (byte[])[result.Reply.Span[0], .. reply.Span]);
         }
+    }
+
+    // A waiting command carries the permissions from its start, so the first shard must confirm each attempt.
+    private static async ValueTask<ProposeResult?> RefusalAsync(
+        INodeClient node, RedisKeyspace keyspace, (string Name, ulong Made) sender, int database, Arguments words)
+    {
+        await keyspace.LookAsync().ConfigureAwait(false);
+        if (sender.Name == AccessUser.Default && keyspace.Access.IsOpen) { return null; }
+        if (!keyspace.TryFind(out ShardId first, out _)) { return new ProposeResult(RequestOutcome.NoShard, default); }
+        ReadResult read = await node.ReadAsync(first, ReadLevel.Linearizable).ConfigureAwait(false);
+        using IReadView? view = read.View;
+        if (view is null)
+        {
+            bool hasError = BatchRunner.ErrorOf(read.Outcome) is not null;
+            return new ProposeResult(hasError ? read.Outcome : RequestOutcome.NoLeader, default);
+        }
+
+        AccessUser? user;
+        try
+        {
+            user = new StructureReader(view, read.Clock, unixTime: 0, seed: 0).FindUser(sender.Name);
+        }
+        catch (CorruptFileException damage)
+        {
+            node.Damaged(first, damage);
+            return new ProposeResult(RequestOutcome.NoShard, default);
+        }
+
+        AccessDenial? denial = user?.Made == sender.Made
+            ? user.Judge(CommandTable.Resolve(words)!, words)
+            : new AccessDenial(AccessReason.User, "");
+        if (denial is null) { return null; }
+        var reply = new ByteWriter();
+        reply.U8((byte)database);
+        new ReplyWriter(reply).Error(denial.Error);
+        return new ProposeResult(RequestOutcome.Done, reply.WrittenMemory);
     }
 
     private static (long ClientId, int Length) ReadClientId(ReadOnlySpan<byte> body)

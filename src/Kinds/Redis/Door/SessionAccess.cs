@@ -147,24 +147,37 @@ internal sealed class SessionAccess(RedisSession session)
         return denial.Error;
     }
 
-    /// <summary>Returns null if the client may use groups that do not know the users.</summary>
-    /// <param name="first">The group that knows them. It may require a password of a new client by now.</param>
+    /// <summary>
+    /// Brings the client's permissions up to date, because the other shards trust the permissions that this member
+    /// sends. Returns an error, or null if the client may use those shards.
+    /// </summary>
+    /// <param name="first">The shard that stores the users. This member's replica of it may lag.</param>
     public async ValueTask<string?> ObjectionToUserAsync(ShardId first)
     {
-        if (!_isNew) { return null; }
+        if (!_isNew && AccessGate.IsAnonymous(Caller)) { return null; }
         ReadResult read = await _keyspace.Node.ReadAsync(first, ReadLevel.Linearizable).ConfigureAwait(false);
         if (read.View is not { } view)
         {
             return BatchRunner.ErrorOf(read.Outcome) ?? BatchRunner.ErrorOf(RequestOutcome.NoLeader);
         }
 
-        using (view)
+        try
         {
-            var reader = new StructureReader(view, read.Clock, unixTime: 0, seed: 0, Caller, _isNew);
+            AccessUser caller = Caller;
+            var reader = new StructureReader(view, read.Clock, unixTime: 0, seed: 0, caller, _isNew);
             if (reader.IsNobody) { return new AccessDenial(AccessReason.User, "").Error; }
+            _isNew = false;
+            if (reader.UsersVersion > caller.Version) { _keyspace.Access.Renew(reader); }
+            return null;
         }
-
-        _isNew = false;
-        return null;
+        catch (CorruptFileException damage)
+        {
+            _keyspace.Node.Damaged(first, damage);
+            return BatchRunner.ErrorOf(RequestOutcome.NoShard);
+        }
+        finally
+        {
+            view.Dispose();
+        }
     }
 }

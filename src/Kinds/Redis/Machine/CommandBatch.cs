@@ -197,6 +197,19 @@ public sealed class CommandBatch
         to.Raw(_commands.Written);
     }
 
+    /// <summary>Reads the name and the <see cref="AccessUser.Made"/> of the user of a command of the log.</summary>
+    public static (string Name, ulong Made) SenderOf(ReadOnlySpan<byte> command)
+    {
+        var reader = new ByteReader(command);
+        reader.U8();
+        int flags = reader.U8();
+        if ((flags & Named) == 0) { return (AccessUser.Default, 0); }
+        reader.U8();
+        if ((flags & HasOrigin) != 0) { reader.VarUInt(); }
+        if ((flags & HasLast) != 0) { reader.VarUInt(); }
+        return (Encoding.Latin1.GetString(reader.Bytes()), reader.VarUInt());
+    }
+
     /// <summary>False if a command of the log only removes, or takes next to nothing.</summary>
     internal static bool TakesSpace(ReadOnlySpan<byte> command)
     {
