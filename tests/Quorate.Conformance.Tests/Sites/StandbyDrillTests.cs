@@ -105,7 +105,11 @@ public sealed class StandbyDrillTests(ITestOutputHelper output) : IDisposable
         ServerProcess[] west = Start(West, "first", joins: East);
         foreach (ServerProcess server in west) { server.WaitForLog("consistent"); }
         LinkLayer[][] cuts = [.. East.Select(member => Between([member], West, new() { IsCut = true }))];
+
+        // The command refuses while it reaches an old member itself.
+        foreach (ServerProcess server in east) { server.Signal("STOP"); }
         await RecoverAsync();
+        foreach (ServerProcess server in east) { server.Signal("CONT"); }
         foreach (ServerProcess server in west)
         {
             Eventually.True(() => server.Log.Split("peer-removed").Length > RegionMembers);

@@ -157,7 +157,7 @@ public static class ExchangeOperations
                 : !isToExchange ? Guards.FindQueue(state, name, need, out _)
                 : state.Host.Exchanges.ContainsKey(name) ? null : Refusals.NoExchange(state, name));
         if (refusal is { } failure) { return !adds && failure.Code == ReplyCode.NotFound ? default : failure; }
-        if (!adds && current is not null) { state.Topology.Unbind([current]); }
+        if (!adds && current is not null) { state.Topology.RemoveBindings([current]); }
         if (!adds || repeats) { return default; }
         if (!isToExchange
             && ServerNamedQueues.CheckSource(state, state.Host.Queues[name].Definition, wanted.Source) is { } denial)

@@ -54,7 +54,7 @@ internal static class ServerNamedQueues
             List<Binding> forbidden =
                 [.. queue.Incoming.Where(one => !MayReceive(state, queue.Definition, one.Definition.Source))];
             if (forbidden.Count == 0) { continue; }
-            state.Topology.Unbind(forbidden);
+            state.Topology.RemoveBindings(forbidden);
             while (queue.Consumers is [.., Consumer last]) { state.Sessions.Dismiss(last); }
         }
     }

@@ -55,7 +55,7 @@ internal sealed class TopologyBook
         foreach (LiveQueue queue in host.Queues.Values.OrderBy(static one => one.Id).ToList()) { Delete(queue); }
         foreach (Exchange exchange in host.Exchanges.Values.OrderBy(static one => one.Id).ToList())
         {
-            if (exchange.Id == 0) { Unbind(exchange.Bindings.Values); }
+            if (exchange.Id == 0) { RemoveBindings(exchange.Bindings.Values); }
             else if (Find(exchange.Id) is not null) { Delete(exchange); }
         }
 
@@ -81,7 +81,7 @@ internal sealed class TopologyBook
     public void Delete(Exchange exchange)
     {
         Unlink(exchange);
-        Unbind(exchange.Bindings.Values.Union(exchange.Incoming));
+        RemoveBindings(exchange.Bindings.Values.Union(exchange.Incoming));
     }
 
     public LiveQueue Add(QueueDefinition definition)
@@ -119,7 +119,7 @@ internal sealed class TopologyBook
         _state.Sessions.Connection(queue.Definition.Owner)?.Queues.Remove(queue.Id);
         while (queue.Consumers is [.., Consumer last]) { _state.Sessions.Dismiss(last); }
         StopExpiryTimer(queue);
-        Unbind(queue.Incoming);
+        RemoveBindings(queue.Incoming);
         _state.Backlog.Clear(queue, includesHidden: true);
         queue.Counts.Remove(_state.Store);
         _state.Store.Delete(Rows.Key(RowKind.Moves, queue.Id));
@@ -151,7 +151,7 @@ internal sealed class TopologyBook
     }
 
     /// <summary>Removes bindings, and then the auto-delete exchanges that have lost their last one.</summary>
-    public void Unbind(IEnumerable<Binding> bindings)
+    public void RemoveBindings(IEnumerable<Binding> bindings)
     {
         var pending = new Queue<Binding>(bindings.OrderBy(static one => one.Definition.Id));
         while (pending.TryDequeue(out Binding? binding))
