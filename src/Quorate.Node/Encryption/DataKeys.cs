@@ -18,6 +18,8 @@ public sealed class DataKeys
     /// <summary>The length of what names a file key: the number of its data key, and a salt.</summary>
     internal const int ReferenceBytes = sizeof(uint) + 32;
 
+    private readonly FileKey?[] _shared = new FileKey?[byte.MaxValue + 1]; // By the last byte of their salts.
+
     internal DataKeys(ImmutableArray<byte[]> all, RandomBytes random) => (All, Random) = (all, random);
 
     /// <summary>The master key that a rotation has just replaced; null if there was no rotation.</summary>
@@ -46,6 +48,19 @@ public sealed class DataKeys
     {
         uint number = BinaryPrimitives.ReadUInt32LittleEndian(reference);
         return number < All.Length ? Derive(All[(int)number], reference, role) : null;
+    }
+
+    /// <summary>
+    /// Is like <see cref="Find"/>, but remembers recent keys, because a download opens its chunk again for each window.
+    /// All callers must give the same role, and need not dispose of the key.
+    /// </summary>
+    internal FileKey? FindShared(ReadOnlySpan<byte> reference, string role)
+    {
+        ref FileKey? slot = ref _shared[reference[^1]];
+        if (Volatile.Read(ref slot) is { } known && known.Reference.SequenceEqual(reference)) { return known; }
+        FileKey? key = Find(reference, role);
+        Interlocked.Exchange(ref slot, key)?.Dispose();
+        return key;
     }
 
     /// <summary>Derives a key with HKDF. The reference is the salt.</summary>

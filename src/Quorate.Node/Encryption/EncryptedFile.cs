@@ -11,14 +11,19 @@ namespace Quorate.Node.Encryption;
 /// A read that meets a damaged page throws <see cref="CorruptFileException"/> with the offset of that page's plaintext.
 /// The buffer then has the bytes before that offset.
 /// </remarks>
-internal sealed class EncryptedFile(IFile file, DataKeys keys, OpenMode mode) : IFile
+/// <param name="file">The stored file.</param>
+/// <param name="keys">The directory's keys.</param>
+/// <param name="mode">How the file was opened.</param>
+/// <param name="hasLargePages">Is used for a new file. An existing file's header overrides it at the first read.</param>
+internal sealed class EncryptedFile(IFile file, DataKeys keys, OpenMode mode, bool hasLargePages) : IFile
 {
-    private const int PageBytes = 4096;
-    private const int DataBytes = PageBytes - FileKey.Overhead;
-    private const int ChecksumOffset = PageBytes - sizeof(uint);
-    private const int PagesPerCall = 63; // With the header, they fill a pooled buffer of 256 KiB.
+    private const int HeaderBytes = 4096;
+    private const int LargePagesOffset = 8 + DataKeys.ReferenceBytes;
+    private const int ChecksumOffset = HeaderBytes - sizeof(uint);
+    private const int BufferBytes = 256 * 1024;
     private const string Role = "quorate pages";
 
+    private bool _hasLargePages = hasLargePages;
     private FileKey? _key;
     private byte[]? _lastPage; // The writer's plaintext of the page that is not full yet.
     private long _written;
@@ -26,9 +31,15 @@ internal sealed class EncryptedFile(IFile file, DataKeys keys, OpenMode mode) : 
 
     public string Path => file.Path;
 
-    public long Length => PlainBytes(Math.Max(0, file.Length - PageBytes));
+    public long Length => PlainBytes(Math.Max(0, file.Length - HeaderBytes));
 
     private static ReadOnlySpan<byte> Magic => "QRLMENC1"u8;
+
+    private int PageBytes => _hasLargePages ? 16 * 1024 : 4096;
+
+    private int DataBytes => PageBytes - FileKey.Overhead;
+
+    private int PagesPerCall => (BufferBytes - HeaderBytes) / PageBytes;
 
     public int Read(long offset, Span<byte> buffer)
     {
@@ -78,7 +89,7 @@ internal sealed class EncryptedFile(IFile file, DataKeys keys, OpenMode mode) : 
         Invariant.Holds(!_isSynced, $"{Path} is written after its sync");
         _lastPage ??= BeginWriting(offset);
         Invariant.Holds(offset == _written, $"{Path} has {_written} bytes and is written at {offset}");
-        byte[] stored = ArrayPool<byte>.Shared.Rent((PagesPerCall + 1) * PageBytes);
+        byte[] stored = ArrayPool<byte>.Shared.Rent(BufferBytes);
         try
         {
             while (!bytes.IsEmpty)
@@ -105,24 +116,25 @@ internal sealed class EncryptedFile(IFile file, DataKeys keys, OpenMode mode) : 
     public void Dispose()
     {
         file.Dispose();
-        _key?.Dispose();
+        if (_lastPage is not null) { _key?.Dispose(); } // Readers share their keys.
     }
 
-    private static long StartOf(long page) => (page + 1) * PageBytes;
-
-    private static long EndOf(long plainEnd) => StartOf((plainEnd + DataBytes - 1) / DataBytes);
-
-    private static long PlainBytes(long stored) =>
-        (stored / PageBytes * DataBytes) + Math.Max(0, (stored % PageBytes) - FileKey.Overhead);
-
-    private static bool IsHeader(ReadOnlySpan<byte> page) => page.Length == PageBytes && page.StartsWith(Magic)
+    private static bool IsHeader(ReadOnlySpan<byte> page) => page.Length == HeaderBytes && page.StartsWith(Magic)
         && BinaryPrimitives.ReadUInt32LittleEndian(page[ChecksumOffset..]) == Crc32C.Compute(page[..ChecksumOffset]);
 
-    private static void WriteHeader(Span<byte> page, FileKey key)
+    private long StartOf(long page) => HeaderBytes + (page * PageBytes);
+
+    private long EndOf(long plainEnd) => StartOf((plainEnd + DataBytes - 1) / DataBytes);
+
+    private long PlainBytes(long stored) =>
+        (stored / PageBytes * DataBytes) + Math.Max(0, (stored % PageBytes) - FileKey.Overhead);
+
+    private void WriteHeader(Span<byte> page, FileKey key)
     {
         page.Clear();
         Magic.CopyTo(page);
         key.Reference.CopyTo(page[Magic.Length..]);
+        page[LargePagesOffset] = (byte)(_hasLargePages ? 1 : 0);
         BinaryPrimitives.WriteUInt32LittleEndian(page[ChecksumOffset..], Crc32C.Compute(page[..ChecksumOffset]));
     }
 
@@ -162,12 +174,12 @@ internal sealed class EncryptedFile(IFile file, DataKeys keys, OpenMode mode) : 
     // Returns null for an empty file, which has no header yet.
     private FileKey? ReadHeader()
     {
-        Span<byte> page = stackalloc byte[PageBytes];
+        Span<byte> page = stackalloc byte[HeaderBytes];
         int count = file.Read(0, page);
         if (count == 0) { return null; }
         if (!IsHeader(page[..count]))
         {
-            file.ForgetCached(0, PageBytes);
+            file.ForgetCached(0, HeaderBytes);
             if (!IsHeader(page[..file.Read(0, page)]))
             {
                 throw new CorruptFileException(Path, 0, "its encryption header is missing or damaged");
@@ -175,7 +187,8 @@ internal sealed class EncryptedFile(IFile file, DataKeys keys, OpenMode mode) : 
         }
 
         if (Volatile.Read(ref _key) is { } known) { return known; }
-        FileKey key = keys.Find(page.Slice(Magic.Length, DataKeys.ReferenceBytes), Role)
+        _hasLargePages = page[LargePagesOffset] == 1;
+        FileKey key = keys.FindShared(page.Slice(Magic.Length, DataKeys.ReferenceBytes), Role)
             ?? throw new CorruptFileException(Path, 0, "its data key is not in the file 'keys'");
         return Interlocked.CompareExchange(ref _key, key, null) ?? key;
     }
@@ -204,8 +217,8 @@ internal sealed class EncryptedFile(IFile file, DataKeys keys, OpenMode mode) : 
     {
         long page = _written / DataBytes;
         int kept = (int)(_written % DataBytes);
-        (long start, int length) = _written == 0 ? (0, PageBytes) : (StartOf(page), 0);
-        if (_written == 0) { WriteHeader(stored[..PageBytes], _key!); }
+        (long start, int length) = _written == 0 ? (0, HeaderBytes) : (StartOf(page), 0);
+        if (_written == 0) { WriteHeader(stored[..HeaderBytes], _key!); }
         Span<byte> context = stackalloc byte[sizeof(long)];
         Span<byte> nonces = stackalloc byte[(kept + bytes.Length + DataBytes - 1) / DataBytes * FileKey.NonceBytes];
         keys.Random(nonces);

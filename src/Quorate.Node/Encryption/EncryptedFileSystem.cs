@@ -14,8 +14,11 @@ internal sealed class EncryptedFileSystem(IFileSystem files, DataKeys keys) : Fo
 
     public override IRecordCipher NewCipher(RecordFile file) => new RecordCipher(keys, file);
 
-    public override IFile Open(string path, OpenMode mode) =>
-        HasPages(path) ? new EncryptedFile(base.Open(path, mode), keys, mode) : base.Open(path, mode);
+    public override IFile Open(string path, OpenMode mode) => HasPages(path)
+        ? new EncryptedFile(base.Open(path, mode), keys, mode, IsChunk(path))
+        : base.Open(path, mode);
+
+    private static bool IsChunk(string path) => path.Contains($"/{ChunkDirectory.Name}/", StringComparison.Ordinal);
 
     private static bool HasPages(ReadOnlySpan<char> path)
     {

@@ -46,6 +46,7 @@ internal sealed class FileKey(byte[] reference, byte[] secret) : IDisposable
         }
     }
 
+    /// <summary>Frees the idle ciphers. The key stays usable, because open files may share it.</summary>
     public void Dispose()
     {
         lock (_gate)

@@ -41,7 +41,8 @@ internal sealed class CiphertextInvariant(SimCluster cluster, int node)
             cluster.Demand(
                 offset == 0 ? bytes.StartsWith("QRLMENC1"u8) : offset % PageBytes == 0, SimCheck.Invariants,
                 $"member {node + 1} writes no encrypted pages to {path} at {offset}");
-            for (int at = header; at < bytes.Length; at += PageBytes) { Add(path, bytes[at..]); }
+            int page = path.Contains("/chunks/", StringComparison.Ordinal) ? 4 * PageBytes : PageBytes;
+            for (int at = header; at < bytes.Length; at += page) { Add(path, bytes[at..]); }
         }
     }
 

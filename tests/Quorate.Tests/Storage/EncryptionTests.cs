@@ -14,21 +14,25 @@ public sealed class EncryptionTests
 {
     private const int Page = 4096;
     private const int PageData = 4068;
+    private const int LargePageData = 16_356;
 
     private readonly SimDisk _disk = new();
     private readonly IFileSystem _files;
 
     public EncryptionTests() => _files = EncryptedDisk.Of(_disk);
 
-    [Fact]
-    public void Any_part_of_a_file_reads_as_it_was_appended()
+    [Theory]
+    [InlineData("", PageData, 63)]
+    [InlineData("1/chunks/", LargePageData, 15)]
+    public void Any_part_of_a_file_reads_as_it_was_appended(string directory, int data, int pagesPerCall)
     {
         var random = new Prng(1);
-        int[] lengths = [0, 1, PageData - 1, PageData, PageData + 1, 63 * PageData, 64 * PageData, 700_001];
+        _files.CreateDirectory("1/chunks");
+        int[] lengths = [0, 1, data - 1, data, data + 1, pagesPerCall * data, (pagesPerCall + 1) * data, 700_001];
         foreach (int length in lengths)
         {
             byte[] content = Content(length);
-            string name = $"{length}.sst";
+            string name = $"{directory}{length}.sst";
             IFile writer = _files.Open(name, OpenMode.Create);
             for (int at = 0, count; at < length; at += count)
             {
@@ -39,7 +43,7 @@ public sealed class EncryptionTests
                 }
 
                 int most = random.Chance(1, 3) ? 400_000 : 5_000;
-                count = Math.Min(length - at, random.Chance(1, 4) ? PageData - (at % PageData) : random.Below(most));
+                count = Math.Min(length - at, random.Chance(1, 4) ? data - (at % data) : random.Below(most));
                 writer.Write(at, content.AsSpan(at, count));
             }
 
@@ -54,6 +58,29 @@ public sealed class EncryptionTests
                 Assert.Equal(content.Skip(from).Take(part.Length).ToArray(), part[..file.Read(from, part)]);
             }
         }
+    }
+
+    [Theory]
+    [InlineData("1/chunks/a", "b", 4)]
+    [InlineData("a", "1/chunks/b", 17)]
+    public void A_chunk_has_large_pages_and_a_moved_file_keeps_its_own(string name, string moved, int pages)
+    {
+        _files.CreateDirectory("1/chunks");
+        byte[] content = Write(_files, name, 4 * LargePageData);
+        Assert.Equal(Page + content.Length + (pages * (Page - PageData)), _disk.ReadAll(name).Length);
+        _files.Rename(name, moved);
+        using IFile file = _files.Open(moved, OpenMode.Read);
+        byte[] end = new byte[20_000];
+        Assert.Equal(content[50_000..], end[..file.Read(50_000, end)]);
+        Assert.Equal(content.Length, file.Length);
+    }
+
+    [Fact]
+    public void Readers_of_a_file_share_its_key()
+    {
+        DataKeys keys = KeysFile.Open(new SimDisk(), EncryptedDisk.Masters(1), new Prng(1).Fill)!;
+        using FileKey written = keys.NewKey("pages");
+        Assert.Same(keys.FindShared(written.Reference, "pages"), keys.FindShared(written.Reference, "pages"));
     }
 
     [Fact]
