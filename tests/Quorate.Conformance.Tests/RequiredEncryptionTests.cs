@@ -180,6 +180,16 @@ public sealed class RequiredEncryptionTests : IDisposable
         Assert.Equal(aes, (await _s3.GetObjectMetadataAsync("box", "a", Stop)).ServerSideEncryptionMethod);
         Assert.Equal(aes, (await _s3.CopyObjectAsync("box", "a", "box", "b", Stop)).ServerSideEncryptionMethod);
         Assert.Equal(aes, (await _s3.InitiateMultipartUploadAsync("box", "c", Stop)).ServerSideEncryptionMethod);
+        var inPlace = new CopyObjectRequest
+        {
+            SourceBucket = "box",
+            SourceKey = "a",
+            DestinationBucket = "box",
+            DestinationKey = "a",
+            ServerSideEncryptionMethod = aes,
+        };
+        Assert.Equal(aes, (await _s3.CopyObjectAsync(inPlace, Stop)).ServerSideEncryptionMethod);
+        await DemandPolicyAsync();
         await EncryptBucketAsync(aes);
         await _s3.DeleteBucketEncryptionAsync(new() { BucketName = "box" }, Stop);
         GetBucketEncryptionResponse bucket = await _s3.GetBucketEncryptionAsync(new() { BucketName = "box" }, Stop);
@@ -199,6 +209,30 @@ public sealed class RequiredEncryptionTests : IDisposable
                 ServerSideEncryptionCustomerProvidedKey = Convert.ToBase64String(new byte[32]),
             },
             Stop));
+    }
+
+    // Only the first request of a multipart upload has the header.
+    private async Task DemandPolicyAsync()
+    {
+        const string Policy = """
+            {"Version":"2012-10-17","Statement":[{"Effect":"Deny","Principal":"*","Action":"s3:PutObject",
+            "Resource":"arn:aws:s3:::box/*",
+            "Condition":{"StringNotEquals":{"s3:x-amz-server-side-encryption":"AES256"}}}]}
+            """;
+        await _s3.PutBucketPolicyAsync("box", Policy, Stop);
+        AmazonS3Exception denied =
+            await Assert.ThrowsAnyAsync<AmazonS3Exception>(() => _s3.InitiateMultipartUploadAsync("box", "d", Stop));
+        Assert.Equal(HttpStatusCode.Forbidden, denied.StatusCode);
+        InitiateMultipartUploadResponse upload = await _s3.InitiateMultipartUploadAsync(
+            new() { BucketName = "box", Key = "d", ServerSideEncryptionMethod = ServerSideEncryptionMethod.AES256 },
+            Stop);
+        using var body = new MemoryStream(new byte[10]);
+        UploadPartResponse part = await _s3.UploadPartAsync(
+            new() { BucketName = "box", Key = "d", UploadId = upload.UploadId, PartNumber = 1, InputStream = body },
+            Stop);
+        await _s3.CompleteMultipartUploadAsync(
+            new() { BucketName = "box", Key = "d", UploadId = upload.UploadId, PartETags = [new(1, part.ETag)] }, Stop);
+        await _s3.DeleteBucketPolicyAsync("box", Stop);
     }
 
     private async Task DemandTablesAsync()

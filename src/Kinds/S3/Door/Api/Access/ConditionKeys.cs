@@ -55,11 +55,12 @@ internal static class ConditionKeys
             "aws:currenttime" => new(static question => $"{question.Request.Time.UtcDateTime:s}Z"),
             "aws:epochtime" => new(static question => $"{question.Request.Time.ToUnixTimeSeconds()}"),
             "aws:useragent" => new(static question => question.Request.Head.Header("user-agent")),
-            "aws:referer" or "s3:x-amz-server-side-encryption" => header,
+            "aws:referer" => header,
             "s3:versionid" => new(static question => question.Target.Version?.ToString()),
             "s3:prefix" or "s3:delimiter" or "s3:max-keys" => new(question => OfListing(question, name)),
             "s3:x-amz-content-sha256" => new(static question => PayloadOf(question.Request)),
-            "s3:x-amz-acl" or "s3:x-amz-storage-class" => header with { Steps = UploadSteps.Start },
+            "s3:x-amz-acl" or "s3:x-amz-storage-class" or "s3:x-amz-server-side-encryption" =>
+                header with { Steps = UploadSteps.Start },
             "s3:x-amz-copy-source" => new(static question => SourceOf(question.Request)) { Steps = UploadSteps.Part },
             "s3:x-amz-metadata-directive" =>
                 new(question => question.Request.Operation == "CopyObject" ? header.ValueIn(question) : null),

@@ -22,7 +22,8 @@ internal static class Copies
         ChecksumAlgorithm? chosen = StoredChecksums.Chosen(call);
         bool isInBucket = source.Name.Bucket == call.Bucket.Name;
         if (!CopySource.ReplacesHeaders(call.Request) && isInBucket && source.Name.Key == call.Key
-            && source.Name.Version is null && chosen is null && !ObjectSettings.OwnHeaders.Any(HasHeader))
+            && source.Name.Version is null && chosen is null && !ObjectSettings.OwnHeaders.Any(HasHeader)
+            && call.Request.Header(BucketEncryption.Header) != BucketEncryption.Algorithm)
         {
             throw ApiErrors.InvalidRequest("A copy of an object onto itself needs x-amz-metadata-directive: REPLACE.");
         }
