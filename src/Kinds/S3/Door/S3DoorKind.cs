@@ -46,7 +46,7 @@ internal sealed class S3DoorKind : DoorKind
     public override ImmutableArray<KindCommand> Commands =>
     [
         .. new IndexKeyAdmin().Commands,
-        .. StorageAdmin.Commands,
+        .. StorageAdmin.CommandsOf(() => _server?.Upkeep),
     ];
 
     /// <summary>The door of the running server.</summary>

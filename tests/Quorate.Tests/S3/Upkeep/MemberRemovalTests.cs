@@ -48,7 +48,7 @@ public class MemberRemovalTests
         Assert.Matches("^FailedPrecondition: .*give-up --keyspace objects", await RemoveAsync(cluster[2].Node));
         Assert.Equal(Proposed, await RemoveAsync(cluster[1].Node));
 
-        await StorageAdmin.Commands.Single(static one => one.Name == StorageAdmin.GiveUp)
+        await StorageAdmin.CommandsOf(static () => null).Single(static one => one.Name == StorageAdmin.GiveUp)
             .Serve(new(cluster.Node, cluster.Chunks.Keyspace, cluster.ViewOfIndex(), default, default));
         Assert.Equal(Proposed, await RemoveAsync(cluster[2].Node));
 

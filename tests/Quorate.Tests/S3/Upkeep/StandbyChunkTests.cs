@@ -72,6 +72,31 @@ public class StandbyChunkTests
     }
 
     [Fact]
+    public void No_chunk_counts_as_lost_after_a_single_standby_member_has_taken_over()
+    {
+        using var cluster = new UpkeepCluster(standbys: 1);
+        StoredBody body = cluster.Put("key");
+        cluster.Pass(10);
+        cluster.IsMapPromoted = true;
+        cluster.Pass(3);
+        cluster[3].DiskDelay = TimeSpan.FromSeconds(1);
+        TakeOver(cluster);
+        var client = new VolumeClient(cluster.NodeOf(3), cluster.Upkeeps[3]);
+        for (int step = 0; step < 100; step++)
+        {
+            VolumeStatus? status =
+                cluster.Chunks.Run(client.StatusAsync(body.Chunks[0].Volume, CancellationToken.None));
+            Assert.Equal(0, status!.Count(ChunkHealth.Lost));
+            Assert.Empty(cluster.HealthChecks[3]());
+            cluster.Pass(0.1);
+        }
+
+        cluster[3].DiskDelay = cluster[0].DiskDelay;
+        cluster.Pass(10);
+        Assert.Equal(1, cluster.StateOf(body).Held);
+    }
+
+    [Fact]
     public void The_old_voters_keep_their_fragments_after_a_switch_and_refill_a_gap_with_the_missing_one()
     {
         using var cluster = new UpkeepCluster(new(2, 1), standbys: 3);

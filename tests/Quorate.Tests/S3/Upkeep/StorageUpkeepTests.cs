@@ -230,7 +230,7 @@ public class StorageUpkeepTests
     // Returns the objects of all pages, and the sum of their counts.
     private static string Administer(UpkeepCluster cluster, string name)
     {
-        KindCommand command = StorageAdmin.Commands.Single(one => one.Name == name);
+        KindCommand command = StorageAdmin.CommandsOf(() => cluster.Upkeeps[0]).Single(one => one.Name == name);
         (string objects, long count) = ("", 0);
         for (string? next = ""; next is not null;)
         {

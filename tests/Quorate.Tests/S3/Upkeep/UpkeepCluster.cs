@@ -51,7 +51,7 @@ internal sealed class UpkeepCluster : IDisposable
 
     public IndexHarness Index { get; } = new();
 
-    public INodeClient Node => new Member(this, Chunks[0]);
+    public INodeClient Node => NodeOf(0);
 
     public List<Func<IEnumerable<HealthProblem>>> HealthChecks { get; } = [];
 
@@ -60,6 +60,9 @@ internal sealed class UpkeepCluster : IDisposable
     public bool HasLedgerState { get; set; } = true;
 
     public bool HasLedgerQuorum { get; set; } = true;
+
+    /// <summary>True if the map has promoted the standby members, although the volume may not have yet.</summary>
+    public bool IsMapPromoted { get; set; }
 
     /// <summary>What the members report as the lag of their logs.</summary>
     public TimeSpan? StandbyLag { get; set; }
@@ -71,6 +74,8 @@ internal sealed class UpkeepCluster : IDisposable
     public int Wakes { get; private set; }
 
     public ChunkMember this[int member] => Chunks[member];
+
+    public INodeClient NodeOf(int member) => new Member(this, Chunks[member]);
 
     /// <summary>Writes the files of a body, and goes on with the upload as far as the arguments say.</summary>
     public StoredBody Put(string? key, bool isAdded = true, int length = 9000)
@@ -153,8 +158,9 @@ internal sealed class UpkeepCluster : IDisposable
 
         public TimeSpan? StandbyLag => cluster.StandbyLag;
 
-        public PlacementTable? PlacementMap => cluster._standbys.Length == 0 ? null : PlacementTable.Empty.WithTraits(
-            cluster._standbys
+        public PlacementTable? PlacementMap => cluster._standbys.Length == 0 || cluster.IsMapPromoted
+            ? null
+            : PlacementTable.Empty.WithTraits(cluster._standbys
                 .Select(static (one, i) =>
                     new MemberTraits(one.Node, "", Weight: 1) { Standby = StandbyRole.Standby, StandbyNumber = i + 1 })
                 .ToImmutableSortedDictionary(static traits => traits.Node, static traits => traits));

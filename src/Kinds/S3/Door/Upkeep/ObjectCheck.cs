@@ -14,7 +14,7 @@ internal static class ObjectCheck
     private const int PageChunks = 16_384;
     private const int PageEntries = 1000;
 
-    public static async Task<AdminPage> RunAsync(KindRequest request)
+    public static async Task<AdminPage> RunAsync(KindRequest request, VolumeClient client)
     {
         Position start = StorageAdmin.PositionOf(request, new(""), Position.Read);
         List<Entry> entries = [];
@@ -28,7 +28,7 @@ internal static class ObjectCheck
         }
 
         IEnumerable<Task<ChunkLocation[]>> asked = chunks.GroupBy(static one => one.Volume, static one => one.Id)
-            .Select(ids => FindUnhealthyAsync(request, ids.Key, [.. ids.Distinct()]));
+            .Select(ids => FindUnhealthyAsync(request, client, ids.Key, [.. ids.Distinct()]));
         ILookup<ChunkId, ChunkHealth> unhealthy = (await Task.WhenAll(asked).ConfigureAwait(false))
             .SelectMany(static found => found).ToLookup(static one => one.Id, static one => one.Health);
         IEnumerable<JsonNode> affected = chunks.Where(one => unhealthy.Contains(one.Id)).GroupBy(
@@ -65,9 +65,9 @@ internal static class ObjectCheck
                 .Select(one => new Entry(At(one.Key, one.Sequence), $"{one.Version}", one.Content, one.IsMarker));
     }
 
-    private static async Task<ChunkLocation[]> FindUnhealthyAsync(KindRequest request, ShardId volume, ChunkId[] ids)
+    private static async Task<ChunkLocation[]> FindUnhealthyAsync(
+        KindRequest request, VolumeClient client, ShardId volume, ChunkId[] ids)
     {
-        var client = new VolumeClient(request.Node);
         bool isOwn = request.Node.Keyspaces.Find(volume)?.Shard == request.Keyspace.Shard;
         List<ChunkLocation> all = await LocateAsync(ids, isFresh: false).ConfigureAwait(false);
         List<ChunkLocation> found = all.FindAll(static one => one.Health != ChunkHealth.Lost);

@@ -26,8 +26,14 @@ internal static class StorageAdmin
 
     private const int PageVolumes = 64;
 
-    public static ImmutableArray<KindCommand> Commands { get; } =
-        [Paged(Status, StatusAsync), Paged(Check, ObjectCheck.RunAsync), Paged(GiveUp, GiveUpAsync)];
+    /// <summary>Returns the commands of a member.</summary>
+    /// <param name="upkeep">Returns the member's upkeep, or null while its door is not open.</param>
+    public static ImmutableArray<KindCommand> CommandsOf(Func<StorageUpkeep?> upkeep) =>
+    [
+        Paged(Status, request => StatusAsync(request, new(request.Node, upkeep()))),
+        Paged(Check, request => ObjectCheck.RunAsync(request, new(request.Node, upkeep()))),
+        Paged(GiveUp, request => GiveUpAsync(request, new(request.Node, upkeep()))),
+    ];
 
     /// <summary>Reads the position in a request. An empty payload means the start.</summary>
     public static T PositionOf<T>(KindRequest request, T start, ValueDecoder<T> read)
@@ -50,11 +56,10 @@ internal static class StorageAdmin
         return Encoding.UTF8.GetBytes(json.ToJsonString());
     });
 
-    private static async Task<AdminPage> StatusAsync(KindRequest request)
+    private static async Task<AdminPage> StatusAsync(KindRequest request, VolumeClient client)
     {
         int first = PositionOf(request, 0, static (ref from) => from.Count(int.MaxValue));
         KeyspaceVolume[] volumes = [.. request.Keyspace.Volumes.Skip(first).Take(PageVolumes)];
-        var client = new VolumeClient(request.Node);
         VolumeStatus?[] statuses = await Task.WhenAll(
             volumes.Select(volume => client.StatusAsync(volume.Shard, request.Stop).AsTask())).ConfigureAwait(false);
         ReadResult read = await request.Node.ReadAsync(request.Node.ClusterShard, ReadLevel.Local, request.Stop)
@@ -89,13 +94,12 @@ internal static class StorageAdmin
     };
 
     // Strikes unreachable replicas from the chunks that cannot be read without them. It deletes no file and no row.
-    private static async Task<AdminPage> GiveUpAsync(KindRequest request)
+    private static async Task<AdminPage> GiveUpAsync(KindRequest request, VolumeClient client)
     {
         (int place, ChunkId? after) = PositionOf<(int, ChunkId?)>(request, (0, null), static (ref from) =>
             (from.Count(int.MaxValue), from.Bool() ? ChunkId.Read(ref from) : null));
         if (place >= request.Keyspace.Volumes.Length) { return new([], 0, Next: null); }
         ShardId volume = request.Keyspace.Volumes[place].Shard;
-        var client = new VolumeClient(request.Node);
         VolumeStatus status = await client.StatusAsync(volume, request.Stop).ConfigureAwait(false)
             ?? throw NoQuorum(volume);
         ReplicaId[] dead = [.. status.Members.Except(status.Reachable)];

@@ -69,6 +69,9 @@ internal sealed class StorageUpkeep
         await first.ConfigureAwait(false);
     }
 
+    /// <summary>How far this member has come with its files of a volume; null if it has no replica.</summary>
+    public ReplicaProgress? ProgressOf(ShardId volume) => _keepers.Find(volume)?.Progress;
+
     /// <inheritdoc cref="IShardDoor.AnswerAsync"/>
     public ValueTask<ShardAnswer> AnswerAsync(ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop) =>
         ReplicaAnswers.Takes(question.Span)

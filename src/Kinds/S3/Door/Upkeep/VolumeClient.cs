@@ -23,7 +23,9 @@ internal sealed record ChunkLocation(
 /// <remarks>
 /// A query returns null if no replica answered. Unless it is fresh, it needs no quorum and lets the volume sleep.
 /// </remarks>
-internal sealed class VolumeClient(INodeClient node)
+/// <param name="node">This member.</param>
+/// <param name="upkeep">Knows whether this member still verifies its files. Without it, only the others count.</param>
+internal sealed class VolumeClient(INodeClient node, StorageUpkeep? upkeep = null)
 {
     /// <inheritdoc cref="LedgerCommands.Add"/>
     public ValueTask<LedgerResult> AddAsync(
@@ -58,6 +60,12 @@ internal sealed class VolumeClient(INodeClient node)
         VolumeStatus? status =
             await ShardAnswers.AskAsync(node, volume, question, VolumeStatus.Read, stop).ConfigureAwait(false);
         if (status is not { HasOrphans: true }) { return status; }
+        if (status.Replicas.Any(one => one.IsVoter && one.Node == node.Node)
+            && upkeep?.ProgressOf(volume)?.IsVerifyingAt(status.Head.Sequence) == true)
+        {
+            return status with { IsVerifying = true };
+        }
+
         ReplicaProgress[] voters =
             await new ReplicaClient(node).AskVotersAsync(volume, status, stop).ConfigureAwait(false);
         return status with

@@ -123,9 +123,10 @@ internal sealed class VolumeKeeper : IDisposable
         {
             Volatile.Write(ref _verifiedAt, ReplicaProgress.NotYet);
         }
-        else if (_verifiedAt == ReplicaProgress.NotYet && !_repair.Queue.HasUnreadable
-            && (hasScanned || !_repair.Queue.HasOverflowed))
+        else if (_verifiedAt == ReplicaProgress.NotYet && status.Voters.Contains(Volume.Replica)
+            && !_repair.Queue.HasUnreadable && (hasScanned || !_repair.Queue.HasOverflowed))
         {
+            // A takeover changes the map before the volume's voters. The queue is empty until this replica votes.
             using IReadView? ledger = _context.ReadLocal(Volume.Shard);
             if (ledger is not null) { Volatile.Write(ref _verifiedAt, LedgerQueries.Head(ledger).Sequence); }
         }
