@@ -27,6 +27,12 @@ internal static class SwitchRules
             return $"the standby member {nameOf(silent)} is unreachable; start it, or remove it";
         }
 
+        if (report.Nodes.FirstOrDefault(static member => member.Traits.IsStandby && member.RefusesWrites) is { } full)
+        {
+            return $"the standby member {nameOf(full.Node)} refuses writes, because its disk is nearly full or too "
+                + "slow; fix its disk, or remove the member";
+        }
+
         if (report.Nodes.FirstOrDefault(static member => member.Mode == MemberMode.Leaving) is { } leaving)
         {
             return $"{nameOf(leaving.Node)} is being drained; remove it or end the drain first";

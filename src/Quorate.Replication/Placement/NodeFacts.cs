@@ -159,6 +159,9 @@ public sealed record NodeFacts(MemberTraits Traits)
     /// <summary>It is there.</summary>
     public bool IsHeard => Silence == 0;
 
+    /// <summary>True if it has last reported that it takes no writes.</summary>
+    public bool RefusesWrites => Load is { Pressure: >= PlacementPlan.Refuses };
+
     /// <summary>True if it has the label. Every member has the empty label.</summary>
     public bool Has(string label) => Traits.Labels.Satisfies(label);
 }

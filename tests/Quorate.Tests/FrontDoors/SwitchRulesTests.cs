@@ -20,8 +20,12 @@ public sealed class SwitchRulesTests
     public void A_drain_must_end_first() =>
         Assert.Contains("n1 is being drained", Objection("fast", MemberMode.Leaving), StringComparison.Ordinal);
 
+    [Fact]
+    public void A_standby_member_with_a_full_disk_cannot_take_over() => Assert.Contains(
+        "n2 refuses writes", Objection("fast", MemberMode.Full, PlacementPlan.Refuses), StringComparison.Ordinal);
+
     // Member 1 holds a shard that is tied to the label "fast". Member 2 stands by.
-    private static string? Objection(string standbyLabel, MemberMode mode)
+    private static string? Objection(string standbyLabel, MemberMode mode, int standbyPressure = 0)
     {
         var full = new MemberTraits(new(1), "", 1) { Labels = MemberLabels.Parse("fast") };
         var standby = new MemberTraits(new(2), "", 1)
@@ -34,7 +38,11 @@ public sealed class SwitchRulesTests
             .With(new(ShardId.First, replicas, new(1), replicas, new(1)) { Copies = 1, Label = "fast" })
             .WithTraits(PlacementTable.Empty.Traits.Add(full.Node, full).Add(standby.Node, standby));
         var report = new PlacementReport(
-            table, [new NodeFacts(full) { IsVoter = true, Mode = mode }, new NodeFacts(standby)]);
+            table,
+            [
+                new NodeFacts(full) { IsVoter = true, Mode = mode },
+                new NodeFacts(standby) { Load = new(100, 1, standbyPressure, []) },
+            ]);
         return SwitchRules.Objection(report, standby.Node, static _ => true, static node => $"n{node.Value}");
     }
 }
