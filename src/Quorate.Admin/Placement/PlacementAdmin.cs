@@ -76,6 +76,17 @@ internal sealed class PlacementAdmin(ServedKeyspace served, ClusterRecords recor
             NamesIn(await _node.ReadAsync(_node.ClusterShard, ReadLevel.Local, call.Stop).ConfigureAwait(false));
         report = PlacementAnswer.WithLinks(report, _node.IsConnectedTo);
         PlacementAnswer.Fill(response, report, node => names.GetValueOrDefault(node, ""), NameOf, MostNotable);
+        if (_node.HoldReason is { } reason)
+        {
+            // The member has started only seconds ago, so it may not count anyone as silent yet.
+            response.HoldReason = reason;
+            foreach (MemberPlacement member in response.Members.Where(
+                one => one is { IsStandby: true, SilenceMilliseconds: 0 } && !_node.IsConnectedTo(new(one.Id))))
+            {
+                member.SilenceMilliseconds = 1;
+            }
+        }
+
         return EtcdResult.Of(response);
     }
 

@@ -22,7 +22,7 @@ public sealed record ShardRecovery(ShardId Shard, string Keyspace)
     /// <summary>True if no replica survives. The keyspace can be deleted, or the shard can start empty.</summary>
     public bool IsLost => Source == NodeId.None;
 
-    /// <summary>The number of its voters.</summary>
+    /// <summary>The number of its voters. In a takeover, the non-voting replicas count too.</summary>
     public int Voters { get; init; }
 
     /// <summary>The number of those that survive with their data.</summary>

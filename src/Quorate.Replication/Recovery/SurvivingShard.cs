@@ -95,10 +95,10 @@ internal sealed class SurvivingShard
         return lost with
         {
             Source = Best.Place.Node,
-            Voters = now.All.Count(now.IsVoter),
-            SurvivingVoters = IsTakeover
-                ? Math.Min(_logs.Length, now.All.Count(now.IsVoter))
-                : _logs.Count(replica => now.IsVoter(replica.Id)),
+            Voters = IsTakeover
+                ? now.All.Union(_logs.Select(static replica => replica.Id)).Count()
+                : now.All.Count(now.IsVoter),
+            SurvivingVoters = _logs.Count(replica => IsTakeover || now.IsVoter(replica.Id)),
             LastIndex = Best.Last.Index,
             Commit = Best.Commit,
             LastWriteUnixMilliseconds = Best.LastStamp.UnixMilliseconds,

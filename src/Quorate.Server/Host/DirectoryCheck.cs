@@ -20,6 +20,9 @@ namespace Quorate.Host;
 internal sealed class DirectoryCheck(
     ServerSettings settings, ClusterStart start, RunBook runs, PeerStreamFactory streams)
 {
+    /// <summary>How <see cref="TakeoverDoubt"/> begins. Commands find it by this among a member's errors.</summary>
+    public const string TakeoverDoubtStart = "this member does not serve, because a standby member does not answer";
+
     // Holds the reason for which a running member stopped itself.
     private const string DoubtFile = "in-doubt";
 
@@ -38,7 +41,7 @@ internal sealed class DirectoryCheck(
 
     /// <summary>Says that the member waits for the standby members, and what to do.</summary>
     public string TakeoverDoubt =>
-        "this member does not serve, because a standby member does not answer and the standby region may have taken "
+        $"{TakeoverDoubtStart} and the standby region may have taken "
         + "over. Start all standby members, or restore the network to them. If you are sure that 'quorate recover' has "
         + $"not run there, restart this member with --{SettingKeys.ConfirmIdentity.Flag} {TakeoverCode}";
 

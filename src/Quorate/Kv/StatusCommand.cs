@@ -149,6 +149,7 @@ internal static class StatusCommand
 
         // Only root may ask for the placement, and only in the keyspace default.
         return loss ?? (answered.All(static e => e.Status!.Leader == 0 || QuorumAdvice.IsNotHeld(e.Health))
+            && answered.All(static e => StandbyAdvice.Hold(e.Status!) is null)
             ? "No endpoint knows a leader of the keyspace, so it has probably lost its quorum."
             : null);
     }

@@ -3,6 +3,7 @@ using Quorate.Cli;
 using Quorate.Client;
 using Quorate.Client.Calls;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Recovery;
 
 namespace Quorate.Kv;
 
@@ -33,8 +34,13 @@ internal static class VerbCalls
         {
             bool isSilence = e.WasSent && e.Status is StatusCode.DeadlineExceeded or StatusCode.Unavailable;
             if (!isWrite && isSilence && request is not StatusRequest
-                && await HasNoLeaderAsync(client, cancellationToken))
+                && await FindStatusAsync(client, cancellationToken) is { Leader: 0 } status)
             {
+                if (StandbyAdvice.Hold(status) is { } hold)
+                {
+                    throw new CliException(CliException.CodeOf(e, isWrite), $"{e.Message}. {hold}", e);
+                }
+
                 throw new CliException(
                     CliException.CodeOf(e, isWrite),
                     $"{e.Message} (the member has no leader: it is cut off, or the cluster has lost its quorum; "
@@ -67,15 +73,15 @@ internal static class VerbCalls
     public static string WithoutPrefix(string text) => text.Replace("etcdserver: ", "", StringComparison.Ordinal);
 
     // A member reports its status without a quorum.
-    private static async Task<bool> HasNoLeaderAsync(RpcClient client, CancellationToken stop)
+    private static async Task<StatusResponse?> FindStatusAsync(RpcClient client, CancellationToken stop)
     {
         try
         {
-            return (await client.CallAsync(Rpcs.Status, new StatusRequest(), StatusTime, stop)).Leader == 0;
+            return await client.CallAsync(Rpcs.Status, new StatusRequest(), StatusTime, stop);
         }
         catch (RpcFailure)
         {
-            return false;
+            return null;
         }
     }
 }

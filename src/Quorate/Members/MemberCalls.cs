@@ -3,6 +3,7 @@ using Quorate.Cli;
 using Quorate.Client.Calls;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Kv;
+using Quorate.Recovery;
 
 namespace Quorate.Members;
 
@@ -13,6 +14,13 @@ internal static class MemberCalls
     /// <exception cref="CliException">Any outcome but an answer.</exception>
     public static Task<MemberListResponse> ListAsync(RpcClient client, TimeSpan timeout, CancellationToken cancellationToken) =>
         VerbCalls.CallAsync(client, Rpcs.MemberList, new MemberListRequest { Linearizable = true }, timeout, isWrite: false, cancellationToken);
+
+    /// <summary>The ids of the standby members, which the member list shows as learners.</summary>
+    public static async Task<ulong[]> StandbysAsync(RpcClient client, CancellationToken cancellationToken)
+    {
+        PlacementStatusResponse status = await QuorumAdvice.FindStatusAsync(client, cancellationToken) ?? new();
+        return [.. status.Members.Where(static member => member.IsStandby).Select(static member => member.Id)];
+    }
 
     /// <summary>Adds a member.</summary>
     /// <exception cref="CliException">Any outcome but an answer.</exception>

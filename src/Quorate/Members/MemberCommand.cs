@@ -37,7 +37,14 @@ internal static class MemberCommand
             MemberListResponse response = await MemberCalls.ListAsync(client, Common.TimeoutOf(parsed, timeout), cancellationToken);
             TextWriter output = parsed.InvocationConfiguration.Output;
             if (Common.IsJson(parsed, format)) { KvOutput.Json(output, response); }
-            else { WriteTable(output, response.Members); }
+            else
+            {
+                ulong[] standbys = response.Members.Any(static member => member.IsLearner)
+                    ? await MemberCalls.StandbysAsync(client, cancellationToken)
+                    : [];
+                WriteTable(output, response.Members, standbys);
+            }
+
             return (int)ExitCode.Ok;
         });
         return verb;
@@ -175,7 +182,8 @@ internal static class MemberCommand
             "replace",
             "Replace a member that has lost its disk. The command removes the member, adds a learner with a new ID at "
             + "the same peer URL, prints the flags to start it with, and promotes it when it has caught up. If it is "
-            + "interrupted, run it again. Exit code 5 if the outcome is unknown.",
+            + "interrupted, run it again. For a standby member, it only removes the member and prints the flags to "
+            + "join again. Exit code 5 if the outcome is unknown.",
             "quorate member replace b", "quorate member replace b --no-wait")
         {
             member, noWait, endpoints, timeout,
@@ -184,8 +192,12 @@ internal static class MemberCommand
         {
             using RpcClient client = Common.Client(parsed, endpoints);
             var replacement = new MemberReplacement(client, parsed.InvocationConfiguration.Output);
-            ulong id = await replacement.StartAsync(parsed.GetValue(member)!, cancellationToken);
-            if (!parsed.GetValue(noWait)) { await replacement.PromoteAsync(id, Common.TimeoutOf(parsed, timeout), cancellationToken); }
+            ulong? added = await replacement.StartAsync(parsed.GetValue(member)!, cancellationToken);
+            if (added is { } id && !parsed.GetValue(noWait))
+            {
+                await replacement.PromoteAsync(id, Common.TimeoutOf(parsed, timeout), cancellationToken);
+            }
+
             return (int)ExitCode.Ok;
         });
         return verb;
@@ -223,14 +235,16 @@ internal static class MemberCommand
         return verb;
     }
 
-    private static void WriteTable(TextWriter output, IEnumerable<FrontDoors.Etcd.Protos.Member> members)
+    private static void WriteTable(
+        TextWriter output, IEnumerable<FrontDoors.Etcd.Protos.Member> members, ulong[] standbys)
     {
         string[][] rows =
         [
             ["ID", "STATUS", "NAME", "ROLE", "PEER URLS", "CLIENT URLS"],
             .. members.Select(m => (string[])
             [
-                Table.Hex(m.ID), m.Name.Length == 0 ? "unstarted" : "started", m.Name.Length == 0 ? "-" : m.Name, m.IsLearner ? "learner" : "voter",
+                Table.Hex(m.ID), m.Name.Length == 0 ? "unstarted" : "started", m.Name.Length == 0 ? "-" : m.Name,
+                !m.IsLearner ? "voter" : standbys.Contains(m.ID) ? "standby" : "learner",
                 string.Join(',', m.PeerURLs), m.ClientURLs.Count == 0 ? "-" : string.Join(',', m.ClientURLs),
             ]),
         ];

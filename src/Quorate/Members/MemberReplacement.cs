@@ -23,13 +23,14 @@ internal sealed class MemberReplacement(RpcClient client, TextWriter output)
     /// <summary>Removes the old one, adds the new one, and says what to start.</summary>
     /// <param name="nameOrId">The old one; or the new one that an interrupted call has added.</param>
     /// <param name="cancellationToken">Stops in between; what was done stays done.</param>
-    /// <returns>The new member's id.</returns>
+    /// <returns>The new member's id; null for a standby member, which adds itself when it joins.</returns>
     /// <exception cref="CliException">A step was refused, or its outcome is unknown: asking again is safe.</exception>
-    public async Task<ulong> StartAsync(string nameOrId, CancellationToken cancellationToken)
+    public async Task<ulong?> StartAsync(string nameOrId, CancellationToken cancellationToken)
     {
         await QuorumAdvice.RequireQuorumAsync(client, nameOrId, cancellationToken);
         Member old = await MemberCalls.FindAsync(client, nameOrId, Wait, cancellationToken);
-        if (old.IsLearner)
+        bool isStandby = old.IsLearner && (await MemberCalls.StandbysAsync(client, cancellationToken)).Contains(old.ID);
+        if (old.IsLearner && !isStandby)
         {
             // A call that was interrupted has added it, and it may run by now.
             output.WriteLine(old.Name.Length == 0
@@ -39,9 +40,10 @@ internal sealed class MemberReplacement(RpcClient client, TextWriter output)
             return old.ID;
         }
 
+        MemberRemoveResponse removed;
         try
         {
-            await LostMember.RemoveAsync(client, old.ID, output.WriteLine, Wait, cancellationToken);
+            removed = await LostMember.RemoveAsync(client, old.ID, output.WriteLine, Wait, cancellationToken);
         }
         catch (RpcFailure e) when (e.Message == EtcdErrors.Unhealthy.Message)
         {
@@ -59,6 +61,12 @@ internal sealed class MemberReplacement(RpcClient client, TextWriter output)
         }
 
         output.WriteLine($"member {Table.Hex(old.ID)} removed");
+        if (isStandby)
+        {
+            WriteJoin(old.Name, removed.Members);
+            return null;
+        }
+
         try
         {
             MemberAddResponse added = await MemberCalls.AddAsync(client, old.PeerURLs, isLearner: true, Wait, cancellationToken);
@@ -118,6 +126,15 @@ internal sealed class MemberReplacement(RpcClient client, TextWriter output)
         output.WriteLine();
         output.WriteLine($"  --name {name} --initial-cluster {cluster} \\");
         output.WriteLine($"  --initial-advertise-peer-urls {string.Join(',', added.Member.PeerURLs)} --initial-cluster-state existing");
+        output.WriteLine();
+    }
+
+    private void WriteJoin(string name, IEnumerable<Member> members)
+    {
+        IEnumerable<string> urls = members.Where(static m => !m.IsLearner).SelectMany(static m => m.ClientURLs);
+        output.WriteLine("start it with an empty data directory, its own URLs, zone and labels, and:");
+        output.WriteLine();
+        output.WriteLine($"  --name {name} --standby --join {string.Join(',', urls)}");
         output.WriteLine();
     }
 

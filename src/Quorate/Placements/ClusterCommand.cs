@@ -18,9 +18,10 @@ internal static class ClusterCommand
         Show(
             "status",
             "Show the members and any shards that are under-replicated or moving. Exit code 10 if a shard is "
-            + "under-replicated or has lost quorum.",
+            + "under-replicated or has lost quorum, or if a standby member is unreachable.",
             PlacementTables.WriteStatus,
             static status => status.UnderReplicated + status.WithoutMajority > 0 || QuorumAdvice.IsMetadataLost(status)
+                || status.HoldReason.Length > 0 || StandbyAdvice.Unreachable(status).Length > 0
                 ? ExitCode.Unhealthy
                 : ExitCode.Ok),
         Show(

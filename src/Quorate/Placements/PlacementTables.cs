@@ -32,7 +32,11 @@ internal static class PlacementTables
                 status.WithoutMajority, "has lost quorum and is unavailable", "have lost quorum and are unavailable"),
             .. Count(status.UnderReplicated, "is under-replicated", "are under-replicated"),
             .. Count(status.Moving, "has a replica in transfer", "have a replica in transfer"),
+            .. Count(
+                StandbyAdvice.Unreachable(status).Length, "standby member is unreachable",
+                "standby members are unreachable"),
         ];
+        if (status.HoldReason.Length > 0) { news = ["unavailable until a takeover is ruled out", .. news]; }
         output.WriteLine(
             $"{status.Groups} {(status.Groups == 1 ? "shard" : "shards")}: "
             + $"{(news.Length == 0 ? WhatIsNext(status) : string.Join(", ", news))}");
@@ -53,6 +57,7 @@ internal static class PlacementTables
             output.WriteLine(line);
         }
 
+        foreach (string line in StandbyAdvice.Of(status)) { output.WriteLine(line); }
         foreach (string keyspace in status.Crowded) { output.WriteLine($"warning: {SiteAdvice.Crowded(keyspace)}"); }
         if (status.WithoutLabel > 0)
         {

@@ -179,7 +179,13 @@ internal sealed class RecoverCommand
         var plan = new PrintedPlan(await PlanAsync(client, stop), parsed.GetValue(_startEmpty));
         if (!plan.HasWork && plan.Lost.Length == 0)
         {
-            string[] sites = [.. SiteAdvice.Of(await QuorumAdvice.FindStatusAsync(client, stop) ?? new())];
+            PlacementStatusResponse status = await QuorumAdvice.FindStatusAsync(client, stop) ?? new();
+            if (StandbyAdvice.Hold(status) is { } hold)
+            {
+                throw new CliException(ExitCode.Unhealthy, $"No shard needs a recovery. {hold}");
+            }
+
+            string[] sites = [.. SiteAdvice.Of(status)];
             foreach (string line in sites) { text.WriteLine(line); }
             output.WriteLine(isJson
                 ? plan.ToJson("healthy").ToJsonString()

@@ -35,6 +35,7 @@ public sealed partial class StandbyRestartTests : IDisposable
             () => (plan = Tool.Quorate("recover", "--dry-run", "--format=json", $"--endpoints={west.Endpoint}"))
                 .ExitCode == 0 && JsonNode.Parse(plan.Output)!["code"] is not null,
             detail: () => $"{plan}");
+        Assert.Matches(@"default +1 +1 of 2 ", Run(west, "recover", "--dry-run"));
         Run(west, "recover", "--yes", (string)JsonNode.Parse(plan.Output)!["code"]!);
         await Eventually.HoldsAsync(() => Run(west, "kv", "put", "later", Marker));
 
@@ -81,6 +82,14 @@ public sealed partial class StandbyRestartTests : IDisposable
         west.Kill();
         east.Kill();
         string code = await StartHeldBackAsync(east);
+        string endpoint = $"--endpoints={east.Endpoint}";
+        Tool.Result status = Tool.Quorate("cluster", "status", endpoint);
+        Assert.Equal(10, status.ExitCode);
+        Assert.Contains("1 standby member is unreachable", status.Output, StringComparison.Ordinal);
+        Assert.Contains(code, status.Output, StringComparison.Ordinal);
+        Assert.Contains(code, Tool.Quorate("recover", "--dry-run", endpoint).Error, StringComparison.Ordinal);
+        Assert.Contains(
+            code, Tool.Quorate("member", "remove", "west", "--timeout", "1", endpoint).Error, StringComparison.Ordinal);
         east.Kill();
         var confirmed = new ServerProcess(
             east.Name, east.ClientPort, east.PeerPort, [.. east.Arguments, $"--confirm-identity={code}"]);
@@ -90,6 +99,23 @@ public sealed partial class StandbyRestartTests : IDisposable
 
         confirmed.Kill();
         Assert.NotEqual(code, await StartHeldBackAsync(confirmed));
+    }
+
+    [Fact]
+    public void A_standby_member_is_listed_as_one_and_can_be_replaced()
+    {
+        (ServerProcess east, ServerProcess west) = StartRegions();
+        Assert.Matches("west +standby ", Run(east, "member", "list"));
+        west.Kill();
+        Assert.Contains(
+            $"--name west --standby --join {Url(east.ClientPort)}", Run(east, "member", "replace", "west"),
+            StringComparison.Ordinal);
+
+        Directory.Delete(Path.Combine(_path, "west"), recursive: true);
+        int from = west.Log.Length;
+        ServerProcess.StartAll([west]);
+        west.WaitForLog("state=consistent", from);
+        Assert.Matches("west +standby ", Run(east, "member", "list"));
     }
 
     private static string Url(int port) => $"http://127.0.0.1:{port}";

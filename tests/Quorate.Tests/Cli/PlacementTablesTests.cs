@@ -22,6 +22,17 @@ public sealed class PlacementTablesTests
         Assert.Contains("moving; n3 has 0 % of 4 GiB\n", TextOf(status), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void An_unreachable_standby_member_is_in_the_summary()
+    {
+        PlacementStatusResponse status = StatusOf(members: 2, voters: 1);
+        (status.Members[1].IsLearner, status.Members[1].IsStandby) = (true, true);
+        Assert.Contains("1 shard: fully replicated", TextOf(status), StringComparison.Ordinal);
+        status.Members[1].SilenceMilliseconds = 60_000;
+        Assert.Contains("1 shard: 1 standby member is unreachable\n", TextOf(status), StringComparison.Ordinal);
+        Assert.Contains("quorate member remove n2", TextOf(status), StringComparison.Ordinal);
+    }
+
     // Goal: who votes for the cluster is told only where not all do.
     [Theory]
     [InlineData(5, 5, false)]
