@@ -24,7 +24,8 @@ public enum SplitStage : byte
 /// <summary>A group of a spread keyspace gives the upper part of its slots to a new one. All of this is fixed when it begins, and never chosen again.</summary>
 /// <param name="Parent">The shard that has the slots.</param>
 /// <param name="Child">The new one, and the slots that it begins with.</param>
-/// <param name="Voters">The new group's first voters, on the nodes of the old one's. None once all have what it began with: from then on whoever comes learns.</param>
+/// <param name="Voters">The new group's first voters, on the nodes of the old one's. None once all have what
+/// it began with, unless the cluster has standby members, which may reach the split much later.</param>
 public sealed record GroupSplit(ShardId Parent, KeyspaceGroup Child, ImmutableArray<ReplicaPlace> Voters)
 {
     /// <summary>How far it has come.</summary>

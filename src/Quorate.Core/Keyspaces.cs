@@ -146,7 +146,12 @@ public sealed record Keyspace(string Name, ShardId Shard, int Machine, Immutable
 
     /// <summary>A shard's first voters, the same for everybody who creates it.</summary>
     public ImmutableArray<ReplicaPlace> VotersOf(ShardId shard) =>
-        VolumeOf(shard)?.Voters ?? SiteOf(shard)?.Voters ?? SplitInto(shard)?.Voters ?? Voters;
+        VolumeOf(shard)?.Voters ?? SiteOf(shard)?.Voters ?? SplitInto(shard) switch
+        {
+            null => Voters,
+            { Stage: < SplitStage.Held } split => split.Voters,
+            _ => ImmutableArray<ReplicaPlace>.Empty,
+        };
 
     /// <summary>The slots that a shard had when it was made: its log begins with those.</summary>
     public SlotRange FirstSlotsOf(ShardId shard)

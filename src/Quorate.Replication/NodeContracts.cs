@@ -125,10 +125,14 @@ public sealed record NodeConfig
     public long LogRetainBytes { get; init; } = 16L * 1024 * 1024;
 
     /// <summary>
-    /// Bytes that the logs of all shards may have in memory while followers get snapshots: what they need behind them is kept. A shard may keep eight times
-    /// <see cref="LogRetainBytes"/> in any case. Default: 0, no more than that.
+    /// Bytes that the logs of all shards may have in memory while followers get snapshots: what they need behind
+    /// them is kept. A shard may keep <see cref="ShardCatchUpLogBytes"/> in any case. Default: 0, no more than that.
     /// </summary>
     public long CatchUpLogBytes { get; init; }
+
+    /// <summary>Eight times <see cref="LogRetainBytes"/>, but at most a set <see cref="CatchUpLogBytes"/>.</summary>
+    internal long ShardCatchUpLogBytes =>
+        CatchUpLogBytes > 0 ? Math.Min(8 * LogRetainBytes, CatchUpLogBytes) : 8 * LogRetainBytes;
 
     /// <summary>Entries after which a shard is flushed though its memtable is not full, as etcd's --snapshot-count. Default: 100,000.</summary>
     public int FlushEntries { get; init; } = 100_000;

@@ -27,8 +27,10 @@ internal sealed partial class Replica
         _split is { IsOpen: true } split && split.Child == child && _engine.Flushed.Index >= split.At.Index && !IsBlank && !IsHalted && !IsTombstoned;
 
     /// <summary>True if it has made the split and still has the new shard's half, or has yet to reach it.</summary>
-    public bool MayGiveHalfOf(ShardId child) =>
-        !KnowsNoMembers && !IsHalted && (HasSplitOff(child) || LastSplit.Value < child.Value);
+    public bool MayGiveHalfOf(ShardId child) => !KnowsNoMembers && !IsHalted && HasRowsOf(child);
+
+    /// <summary>True if its state has yet to reach the split, or to trim the new shard's half. Any thread.</summary>
+    public bool HasRowsOf(ShardId child) => LastSplit.Value < child.Value || HasSplitOff(child);
 
     /// <summary>True if it has made the split, and still has the new shard's half.</summary>
     public bool HasSplitOff(ShardId child) => _split is { IsOpen: true } split && split.Child == child;
@@ -59,7 +61,7 @@ internal sealed partial class Replica
         if (_split is { } decided && decided.Child == child)
         {
             if (decided.State == SplitState.Refused) { return SplitStage.Refused; }
-            if (decided.IsOpen && wanted.Stage == SplitStage.Held) { AskFor(SplitStepKind.Trim); }
+            if (decided.IsOpen && wanted.Stage >= SplitStage.Held) { AskFor(SplitStepKind.Trim); }
             return decided.State == SplitState.Trimmed ? SplitStage.Done : null;
         }
 

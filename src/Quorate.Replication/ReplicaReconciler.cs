@@ -111,13 +111,21 @@ internal sealed class ReplicaReconciler(NodeCore node)
     private GroupSplit? SplitFor(ShardId shard, ReplicaId self) => StandbySplitFor(shard) ?? VoterSplitFor(shard, self);
 
     // A standby member begins with the half too. If it waited for a snapshot, it would lack these slots meanwhile.
-    // The map forgets the initial voters later, and only a snapshot can then bring the membership.
     private GroupSplit? StandbySplitFor(ShardId shard) =>
         node.View.Standby != StandbyState.None && Find(shard)?.SplitInto(shard) is { Voters.IsEmpty: false } split
-        && node.Find(split.Parent)?.MayGiveHalfOf(shard) == true ? split : null;
+        && node.Find(split.Parent) is { } parent && parent.MayGiveHalfOf(shard) && !SkipsSplit(parent, split)
+            ? split
+            : null;
+
+    // The old shard's snapshot may be trimmed already, so it waits until the new shard has got its own.
+    private bool SkipsSplit(Replica parent, GroupSplit split) =>
+        parent.Gate.DelaysSnapshot && !parent.HasSplitOff(split.Child.Shard)
+        && (split.Stage >= SplitStage.Held || node.Find(ShardId.Cluster)?.Gate.IsOverdue == true);
 
     private GroupSplit? VoterSplitFor(ShardId shard, ReplicaId self) =>
-        Find(shard)?.SplitInto(shard) is { } split && split.Voters.Contains(new(self, node.Config.Node)) && (split.Stage == SplitStage.Begun || node.Find(split.Parent) is not null) ? split : null;
+        Find(shard)?.SplitInto(shard) is { Stage: < SplitStage.Held } split
+        && split.Voters.Contains(new(self, node.Config.Node))
+        && (split.Stage == SplitStage.Begun || node.Find(split.Parent) is not null) ? split : null;
 
     // The map may have placed it elsewhere meanwhile.
     private bool IsWanted(ShardId shard, ReplicaId self) => !node.Map.Places(shard) || node.Map.ReplicaOn(node.Config.Node, shard) == self;

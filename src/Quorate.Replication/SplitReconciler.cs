@@ -23,12 +23,29 @@ internal sealed class SplitReconciler(NodeCore node)
         if (!ReferenceEquals(_seen, node.Map))
         {
             _seen = node.Map;
-            _splits = [.. node.Keyspaces.All.Select(static keyspace => keyspace.Splitting).OfType<GroupSplit>()];
+            _splits = [.. node.Keyspaces.All.SelectMany(static keyspace => keyspace.Splits).Where(IsUnfinished)];
         }
 
         if (_splits.IsEmpty) { _waited = 0; }
         else { node.Control(Advance); }
     }
+
+    // After a takeover, the map may have finished a split that the old shard has yet to make. Only a cluster with
+    // standby members keeps the voters of a finished split.
+    private bool IsUnfinished(GroupSplit split) => split.Stage != SplitStage.Done
+        || (!split.Voters.IsEmpty && !node.GivenUpMembers.IsEmpty
+            && node.Peek(split.Parent)?.HasRowsOf(split.Child.Shard) == true);
+
+    // The old shard repeats its splits in their order, and keeps a half that the new shard lacks.
+    private bool MayGoOn(Replica parent, GroupSplit split) =>
+        !_splits.Any(earlier => earlier.Parent == split.Parent && earlier.Child.Shard.Value < split.Child.Shard.Value
+            && parent.HasRowsOf(earlier.Child.Shard))
+        && (split.Stage < SplitStage.Held || split.Voters.IsEmpty || node.GivenUpMembers.IsEmpty
+            || !parent.HasSplitOff(split.Child.Shard) || HasData(split.Child.Shard));
+
+    private bool HasData(ShardId shard) => node.Find(shard) is { } replica
+        ? !replica.KnowsNoMembers
+        : !node.Map.Wants(node.Config.Node, shard);
 
     private void Advance()
     {
@@ -38,7 +55,12 @@ internal sealed class SplitReconciler(NodeCore node)
         foreach (GroupSplit split in _splits)
         {
             Replica? parent = node.Find(split.Parent);
-            if (parent?.GoOnWith(split) is { } told) { Tell(split, told); }
+            if (parent is not null && MayGoOn(parent, split) && parent.GoOnWith(split) is { } told
+                && split.Stage != SplitStage.Done)
+            {
+                Tell(split, told);
+            }
+
             if (node.Find(split.Child.Shard) is not { } child) { continue; }
             if (split.Stage == SplitStage.Begun && child.Role == Role.Leader) { Tell(split, SplitStage.Made); }
             if (split.Stage == SplitStage.Made && child.IsHeldByAll) { Tell(split, SplitStage.Held); }

@@ -174,6 +174,73 @@ public sealed class SplitTests
         Assert.NotEqual(0, counter.Count);
     }
 
+    // The standby member is down during the whole split. It then gets all stages at once, from logs or from snapshots.
+    // It must keep the keys that it had applied. The new shard's jobs are slow, so that the checks meet every step.
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public void A_standby_member_that_missed_a_split_keeps_all_its_keys(bool needsSnapshot, bool restartsAgain)
+    {
+        TimeSpan within = TimeSpan.FromSeconds(60);
+        using var cluster = SimCluster.Start(seed: 1, new SimOptions
+        {
+            Nodes = 1,
+            Spares = 1,
+            HasStandby = true,
+            ClusterGroup = true,
+            PlacesCopies = true,
+            Keyspaces = 1,
+            KeyspaceKind = RedisKind.Machine,
+            KeyspaceGroups = 2,
+            FlushEntries = 20,
+            LogRetainBytes = needsSnapshot ? 2_000 : 1_000_000,
+        });
+        cluster.RunUntil(static c => c.Nodes[0].Core?.Map.Placements is not null, within);
+        cluster.CreateKeyspaces(within);
+        cluster.AddStandby(within);
+        for (int key = 0; key < Keys; key++) { Set(cluster, key, "before"); }
+        SimNode standby = cluster.Nodes[1];
+        cluster.RunUntil(c => c.ReplicasAgree() && standby.Core!.StandbyLag < within, within);
+        LogIndex applied = standby.Core!.StatusOf(Parent)!.Applied;
+        standby.Kill();
+
+        Split(cluster);
+        cluster.RunUntil(static c => KeyspaceOf(c) is { Groups.Length: 3, Splitting: null }, within);
+        Keyspace keyspace = KeyspaceOf(cluster)!;
+        ShardId child = keyspace.Splits[0].Child.Shard;
+        int moved = Enumerable.Range(0, Keys).First(key => keyspace.ShardOf(SlotOf(key)) == child);
+        int kept = Enumerable.Range(0, Keys).First(key => keyspace.ShardOf(SlotOf(key)) == Parent);
+        for (int i = 0; i < (needsSnapshot ? 100 : 0); i++) { Set(cluster, kept, new string('x', 200)); }
+
+        int snapshots = cluster.Reported.GetValueOrDefault("snapshot-installed");
+        standby.HoldJob = name => name.StartsWith($"{child} ", StringComparison.Ordinal) ? 50_000 : null;
+        standby.Start();
+        if (restartsAgain)
+        {
+            cluster.RunUntil(_ => KeepsKey() && standby.Core?.StatusOf(child) is not null, within);
+            standby.Kill();
+            standby.Start();
+        }
+
+        cluster.RunUntil(c => KeepsKey() && c.ReplicasAgree(), within);
+        Assert.True(Has(child));
+        Assert.Equal(needsSnapshot, cluster.Reported.GetValueOrDefault("snapshot-installed") > snapshots);
+
+        bool Has(ShardId shard) =>
+            standby.Core!.StatusOf(shard) is not null && ValueOf(standby, shard, moved) == "before";
+
+        // A takeover serves the key from the shard that the member's own map names.
+        bool KeepsKey()
+        {
+            if (standby.Core?.StatusOf(Parent) is not { } status || status.Applied < applied) { return false; }
+            bool hasMoved = standby.Core.Keyspaces.Find(Parent)?.ShardOf(SlotOf(moved)) == child;
+            Assert.True(Has(child) || (Has(Parent) && (needsSnapshot || !hasMoved)), $"k{moved} is lost");
+            return true;
+        }
+    }
+
     // Asked again until the map has it: whoever leads the cluster's group may die with it, and a group whose members are to be told yet is not split.
     private static void Split(SimCluster cluster)
     {

@@ -89,6 +89,37 @@ public sealed class StandbyTests
         Assert.Null(cluster.LeaderOf(ShardId.Cluster));
     }
 
+    [Fact]
+    public void A_standby_member_stops_at_the_reserve_of_its_disk_and_continues_when_there_is_space()
+    {
+        using SimCluster cluster = Start(fullMembers: 1);
+        SimNode standby = cluster.Nodes[^1];
+        cluster.RunUntil(_ => standby.Core!.StandbyLag < Within, Within);
+        using (IFile file = standby.Disk.Open("filler", OpenMode.Create)) { file.SetLength(20_000_000); }
+        standby.Disk.QuotaBytes = standby.Disk.UsedBytes() * 11 / 10;
+        cluster.RunUntil(_ => standby.Core!.DiskNearlyFull, Within);
+        LogIndex last = standby.Core!.StatusOf(ShardId.First)!.LastIndex;
+
+        cluster.ProposeAtLeader(ShardId.First, cluster.IdleCommandOf(ShardId.First));
+        Pass(cluster, seconds: 5);
+        Assert.True(cluster.Nodes[0].Core!.StatusOf(ShardId.First)!.Applied > last);
+        Assert.Equal(last, standby.Core!.StatusOf(ShardId.First)!.LastIndex);
+
+        standby.Disk.QuotaBytes = long.MaxValue;
+        cluster.RunUntil(_ => standby.Core!.StatusOf(ShardId.First)!.Applied > last, Within);
+    }
+
+    [Theory]
+    [InlineData(0, 128)]
+    [InlineData(48, 48)]
+    [InlineData(1024, 128)]
+    public void The_log_that_a_shard_keeps_after_a_snapshot_shrinks_with_the_memory(long budgetMiB, long keptMiB)
+    {
+        using SimCluster cluster = SimCluster.Start(
+            1, new SimOptions { Nodes = 1, LogRetainBytes = 16 << 20, CatchUpLogBytes = budgetMiB << 20 });
+        Assert.Equal(keptMiB << 20, cluster.Nodes[0].Core!.Config.ShardCatchUpLogBytes);
+    }
+
     // The last nodes are the standby members.
     private static SimCluster Start(int fullMembers, int standbys = 1, long waitTicks = 0)
     {

@@ -11,6 +11,8 @@ namespace Quorate.Replication;
 internal sealed class SnapshotTransfers(
     ShardLoop loop, Replica replica, RaftCore raft, int machineId, EngineKeys keys)
 {
+    private const long ReserveBytes = 256L * 1024 * 1024;
+
     private readonly List<SnapshotSender> _senders = [];
     private SnapshotReceiver? _receiver;
     private (StorageEngine Engine, int Generation, LogPosition Position)? _received;
@@ -30,8 +32,8 @@ internal sealed class SnapshotTransfers(
     /// longer, because the transfer would have to start again.
     /// </summary>
     public bool MaySend(int bytes) =>
-        (replica.LogBytes > 4 * loop.Config.LogRetainBytes && loop.LogBytes > loop.Config.CatchUpLogBytes / 2) ||
-        loop.MaySend(replica.Shard, bytes);
+        (replica.LogBytes > loop.Config.ShardCatchUpLogBytes / 2 && loop.LogBytes > loop.Config.CatchUpLogBytes / 2)
+        || loop.MaySend(replica.Shard, bytes);
 
     /// <summary>Copies that it sends to members that have none.</summary>
     public IEnumerable<SentCopy> Sent =>
@@ -91,7 +93,7 @@ internal sealed class SnapshotTransfers(
         {
             LogIndex last = loop.Now < _catchUpUntil ? _catchUpFrom : new LogIndex(ulong.MaxValue);
             foreach (SnapshotSender sender in _senders) { last = LogIndex.Min(last, sender.Position.Index); }
-            return replica.LogBytes > 8 * loop.Config.LogRetainBytes && loop.LogBytes > loop.Config.CatchUpLogBytes
+            return replica.LogBytes > loop.Config.ShardCatchUpLogBytes && loop.LogBytes > loop.Config.CatchUpLogBytes
                 ? new LogIndex(ulong.MaxValue)
                 : last;
         }
@@ -173,7 +175,8 @@ internal sealed class SnapshotTransfers(
             AbandonReceiver();
         }
 
-        if (!HasRoomFor(offer)) { return; }
+        if (replica.Gate.LacksSpace || !HasRoomFor(offer)) { return; }
+        if (!replica.Gate.AdmitsSnapshot(offer.Position.Index)) { return; }
 
         // A directory of its own: an offer that was given up may come again, while the files of the first time
         // are still being deleted.
@@ -187,7 +190,15 @@ internal sealed class SnapshotTransfers(
     private bool HasRoomFor(SnapshotOffer offer)
     {
         long bytes = offer.Files.Sum(static file => file.Length);
-        if (loop.Config.Placement?.Space?.Invoke() is not (_, >= 0 and var free) || bytes <= free) { return true; }
+        if (loop.Config.Placement?.Space?.Invoke() is not (var total, >= 0 and var free)) { return true; }
+
+        // A standby member leaves the reserve alone, because no quorum needs its replica.
+        if (replica.Gate.IsOn && replica.Shard != ShardId.Cluster)
+        {
+            free = Math.Max(0, free - Math.Min(ReserveBytes, total / 10));
+        }
+
+        if (bytes <= free) { return true; }
         if (_tooLarge != offer.Stream)
         {
             loop.Report(
@@ -202,7 +213,7 @@ internal sealed class SnapshotTransfers(
     /// <summary>A piece of a snapshot.</summary>
     public void ChunkReceived(in SnapshotChunk chunk)
     {
-        if (replica.Buggify("lose-piece")) { return; }
+        if (replica.Buggify("lose-piece") || replica.Gate.LacksSpace) { return; }
         if (_receiver is { } receiver && receiver.Offer.Stream == chunk.Stream) { receiver.Received(chunk); }
     }
 

@@ -23,7 +23,9 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     private (LogIndex Through, long Since) _wait; // These entries were committed before that time.
     private long _queuedBytes; // Counted from the moment at which the queue was last empty.
     private long _admittedBytes;
+    private (LogIndex Through, long Since) _offered; // Snapshots up to this entry existed before that time.
     private bool _isSaving;
+    private bool _isAdvancing; // It hears its leader, and waits for no other shard. The map's gate reads it.
 
     /// <summary>True if it holds entries back.</summary>
     public bool IsOn => loop.View.Standby is StandbyState.CatchingUp or StandbyState.Consistent && !replica.IsVoter;
@@ -32,7 +34,13 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     public bool IsClosed { get; private set; }
 
     /// <summary>True if the replica must accept no more entries. The leader repeats them or sends a snapshot.</summary>
-    public bool IsFull => IsOverdue && _queuedBytes - _admittedBytes > loop.Config.LogRetainBytes;
+    public bool IsFull => LacksSpace || (IsOverdue && _queuedBytes - _admittedBytes > loop.Config.LogRetainBytes);
+
+    /// <summary>True if the disk is down to its reserve. The map continues, because it may delete a keyspace.</summary>
+    public bool LacksSpace => loop.View.DiskNearlyFull && IsOn && replica.Shard != ShardId.Cluster;
+
+    /// <summary>True if the replica needs a snapshot, and <see cref="AdmitsSnapshot"/> has delayed it.</summary>
+    public bool DelaysSnapshot { get; private set; }
 
     /// <summary>True if an entry has waited for another shard for longer than an election timeout.</summary>
     public bool IsOverdue => IsOn && committed.TryPeek(out LogEntry next) && next.Index <= _wait.Through
@@ -50,6 +58,7 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
         if (committed.Count == 0) { (_queuedBytes, _admittedBytes) = (0, 0); }
         committed.Enqueue(entry);
         _newest = entry.Index;
+        DelaysSnapshot = false;
         _queuedBytes += entry.Payload.Length;
     }
 
@@ -68,6 +77,20 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
         return true;
     }
 
+    /// <summary>
+    /// True if a snapshot may replace the replica's files. It may lack slots that splits have moved, so the new shards
+    /// need their data first. A map that was read after the offer shows those splits.
+    /// </summary>
+    public bool AdmitsSnapshot(LogIndex index)
+    {
+        bool hasSlots = IsOn && !replica.KnowsNoMembers && replica.Machine is ISplitMachine
+            && loop.Keyspaces.Find(replica.Shard) is { IsSpread: true };
+        if (hasSlots && index > _offered.Through) { _offered = (index, loop.Milliseconds); }
+        DelaysSnapshot = hasSlots && !(loop.Peek(ShardId.Cluster)?.LastServedRound?.AskedAt > _offered.Since
+            && SplitsOf(replica.Shard).All(split => split.Stage < SplitStage.Held || HasSlotsOf(split.Child.Shard)));
+        return !DelaysSnapshot;
+    }
+
     /// <summary>Makes the replica try its next entry again.</summary>
     public void Reopen()
     {
@@ -79,6 +102,7 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     /// <summary>Tries again. A forced change ends the wait, because the awaited entries may be lost.</summary>
     public void Tick()
     {
+        _isAdvancing = IsOn && replica.HearsLeader && !IsOverdue && !DelaysSnapshot;
         if (!IsClosed) { return; }
         bool isDue = IsOverdue && loop.Now % loop.Config.Raft.HeartbeatTicks == 0;
         foreach ((LogIndex index, MembershipChange change, _) in isDue ? raft.UnappliedChanges() : [])
@@ -180,18 +204,41 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     {
         if (HostCommand.ReadTold(command) is { Stage: not SplitStage.Refused } told)
         {
+            // The published map must include the beginning of the split. The end of this slice publishes it.
+            if (index > replica.Applied.Next) { return false; }
+            if (loop.Keyspaces.Find(told.Child)?.SplitInto(told.Child) is not { } split || !Lacks(told.Child))
+            {
+                return true;
+            }
+
             // The keyspace may have been deleted since, which only a later entry of the map shows.
-            return !Lacks(told.Child) || (index <= _wait.Through
-                && loop.Milliseconds - _wait.Since > SplitTimeouts * Timeout && replica.HearsLeader);
+            Replica? awaited = loop.Peek(told.Child) ?? loop.Peek(split.Parent);
+            return awaited?.Gate._isAdvancing != true && index <= _wait.Through
+                && loop.Milliseconds - _wait.Since > SplitTimeouts * Timeout && replica.HearsLeader;
         }
 
         return HostCommand.ReadSplit(command) switch
         {
             { Kind: SplitStepKind.Split } step => loop.Keyspaces.Next.Value > step.Child.Value,
-            { Kind: SplitStepKind.Trim } step => !replica.HasSplitOff(step.Child) || !Lacks(step.Child),
+            { Kind: SplitStepKind.Trim } step => !replica.HasSplitOff(step.Child) || HasSlotsOf(step.Child),
             _ => true,
         };
     }
 
-    private bool Lacks(ShardId child) => loop.Map.Wants(loop.Config.Node, child) && loop.Peek(child) is null;
+    private bool Lacks(ShardId child) =>
+        loop.Map.Wants(loop.Config.Node, child) && loop.Peek(child) is not { KnowsNoMembers: false };
+
+    // True if the member has data for all slots that the shard began with, even if the shard was split again since.
+    private bool HasSlotsOf(ShardId shard)
+    {
+        if (loop.Keyspaces.Find(shard) is null) { return loop.Keyspaces.IsDeleted(shard); }
+        if (!loop.Map.Wants(loop.Config.Node, shard)) { return true; }
+        if (loop.Peek(shard) is not { KnowsNoMembers: false } holder) { return false; }
+        return holder.LastSplit.Value < loop.Keyspaces.Next.Value && SplitsOf(shard)
+            .All(split => holder.HasRowsOf(split.Child.Shard) || HasSlotsOf(split.Child.Shard));
+    }
+
+    // The loop's view may be older than the map that has served a read.
+    private IEnumerable<GroupSplit> SplitsOf(ShardId parent) =>
+        loop.LatestKeyspaces.Find(parent)?.Splits.Where(split => split.Parent == parent) ?? [];
 }

@@ -118,7 +118,8 @@ internal sealed class StandbyWatch(NodeCore node)
 
         if (_file.State is StandbyState.None or StandbyState.Sealed || _rewinding > 0) { return; }
         ShardId[] shards = [ShardId.Cluster, ShardId.First, .. node.Keyspaces.Shards];
-        Measure(shards, asksAll: !Verify(shards) || Replicas.Any(static replica => replica.Gate.IsOverdue));
+        bool isWaiting = Replicas.Any(static replica => replica.Gate.IsOverdue || replica.Gate.DelaysSnapshot);
+        Measure(shards, asksAll: !Verify(shards) || isWaiting);
     }
 
     // A read that was requested at some time proves that the replica lacks nothing from before that time.

@@ -47,7 +47,8 @@ internal sealed class ClusterBooks(Catalog catalog)
     public void SetSites(Keyspace keyspace, IStoreWriter store) => _keyspaces.SetSites(keyspace, store);
 
     /// <summary>A group tells how far its split has come.</summary>
-    public void HeardOfSplit(PlacementChange.Split told, IStoreWriter store) => _keyspaces.HeardOfSplit(told, store);
+    public void HeardOfSplit(PlacementChange.Split told, bool keepsVoters, IStoreWriter store) =>
+        _keyspaces.HeardOfSplit(told, keepsVoters, store);
 
     /// <summary>Applies a command that is about members or keyspaces, and answers it. False: it is not.</summary>
     public bool TryApply(KvCommand decoded, in CommittedCommand command, IStoreWriter store, long revision, ByteWriter reply)

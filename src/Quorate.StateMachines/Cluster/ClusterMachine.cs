@@ -53,7 +53,7 @@ public sealed class ClusterMachine(Catalog? catalog = null) : IStateMachine, ICl
         }
 
         KeyspaceList before = Keyspaces;
-        _books.HeardOfSplit(told, store);
+        _books.HeardOfSplit(told, keepsVoters: Placements?.StandbyMembers.Any() == true, store);
         if (!ReferenceEquals(before, Keyspaces)) { _placements.Follow(before, Keyspaces, copies: 0, at, store); }
     }
 

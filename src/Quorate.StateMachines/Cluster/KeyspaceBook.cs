@@ -240,14 +240,21 @@ internal sealed class KeyspaceBook(Catalog catalog)
     }
 
     /// <summary>A group tells how far its split has come. Whoever is late says nothing new.</summary>
-    public void HeardOfSplit(PlacementChange.Split told, IStoreWriter store)
+    /// <param name="told">The stage that the split has reached.</param>
+    /// <param name="keepsVoters">True if a standby member may still need the new shard's initial voters.</param>
+    /// <param name="store">The store.</param>
+    public void HeardOfSplit(PlacementChange.Split told, bool keepsVoters, IStoreWriter store)
     {
         if (List.Find(told.Child) is not { Splitting: { } last } keyspace || last.Child.Shard != told.Child) { return; }
         Keyspace? changed = (last.Stage, told.Stage) switch
         {
             (SplitStage.Begun, SplitStage.Refused) => keyspace with { Splits = keyspace.Splits.Remove(last) },
             (SplitStage.Begun, SplitStage.Made) => keyspace.AfterSplit(),
-            (SplitStage.Made, SplitStage.Held) => keyspace with { Splits = keyspace.Splits.Replace(last, last with { Stage = SplitStage.Held, Voters = [] }) },
+            (SplitStage.Made, SplitStage.Held) => keyspace with
+            {
+                Splits = keyspace.Splits.Replace(
+                    last, last with { Stage = SplitStage.Held, Voters = keepsVoters ? last.Voters : [] }),
+            },
             (SplitStage.Held, SplitStage.Done) => keyspace with { Splits = keyspace.Splits.Replace(last, last with { Stage = SplitStage.Done }) },
             _ => null,
         };

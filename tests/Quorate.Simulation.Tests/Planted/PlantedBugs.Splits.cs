@@ -11,7 +11,7 @@ internal static partial class PlantedBugs
             "new StateHead(this, Slots with { Last = SplitAt - 1 });", "new StateHead(this, Slots);") { Scenario = "splits" },
         new("a-new-group-has-the-clock-of-its-node", 0, "ShardHalf.Write",
             "AppliedRecord.OfClock(split.Clock, split.Stamp)", "AppliedRecord.OfClock(split.Clock + (long)config.Node.Value, split.Stamp)") { Scenario = "splits" },
-        new("a-group-forgets-at-once-what-it-gave-away", 0, "Replica.GoOnWith", "if (decided.IsOpen && wanted.Stage == SplitStage.Held)", "if (decided.IsOpen)") { Scenario = "splits" },
+        new("a-group-forgets-at-once-what-it-gave-away", 0, "Replica.GoOnWith", "if (decided.IsOpen && wanted.Stage >= SplitStage.Held)", "if (decided.IsOpen)") { Scenario = "splits" },
         new("a-group-forgets-what-it-gave-away-once-a-majority-has-it", 0, "Replica.IsHeldByAll",
             "status.Followers.All(follower => !status.Membership.IsVoter(follower.Id) || follower.Match > LogIndex.Zero);",
             "2 * (1 + status.Followers.Count(follower => status.Membership.IsVoter(follower.Id) && follower.Match > LogIndex.Zero)) > status.Membership.Voters.Length;") { Scenario = "splits" },
