@@ -22,7 +22,8 @@ internal static class DiskReplacement
             try
             {
                 // A reader who leaves the page must not interrupt the replacement between its two changes.
-                ulong successor = await replacement.StartAsync(node.Name, CancellationToken.None);
+                ulong successor = await replacement.StartAsync(node.Name, CancellationToken.None)
+                    ?? throw new InvalidOperationException("a development cluster has no standby members");
                 node.DeleteData(new(successor));
                 _ = PromoteAsync(others, successor);
                 return;
