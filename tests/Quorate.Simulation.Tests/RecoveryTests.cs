@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.Raft;
+using Quorate.Redis.Machine;
 using Quorate.Replication;
 using Quorate.Simulation.Disk;
 using Quorate.StateMachines.KeyValue;
@@ -134,7 +135,8 @@ public sealed class RecoveryTests
             Start(new() { Spares = 1, HasStandby = true, ClusterGroup = true, PlacesCopies = true });
         cluster.AddStandby(Within);
         SimNode standby = cluster.Nodes[3];
-        var create = new KvCommand.KeyspaceCreate("split", 0) { Groups = 2, Copies = 1 };
+        var create =
+            new KvCommand.KeyspaceCreate("split", 0) { Machine = RedisKind.Machine.Id, Groups = 2, Copies = 1 };
         Ask(cluster, create, static core => core.Keyspaces.Find("split") is not null);
         cluster.RunUntil(c => c.ReplicasAgree() && standby.Core!.Survey().Standby == StandbyState.Consistent, Within);
         ShardId parent = standby.Core!.Keyspaces.Find("split")!.Groups[0].Shard;
