@@ -7,6 +7,7 @@ using Quorate.S3.Door.Api.Access;
 using Quorate.S3.Door.Api.Objects;
 using Quorate.S3.Door.Chunks;
 using Quorate.S3.Door.Lifecycle;
+using Quorate.S3.Door.Upkeep;
 using Quorate.S3.Machine;
 using Quorate.S3.Machine.Bodies;
 
@@ -36,6 +37,9 @@ internal sealed class S3Keyspace(
 
     /// <summary>Reaches the destinations of event notifications. Without it, no bucket can get rules.</summary>
     public IEventRelay? Relay { get; init; }
+
+    /// <summary>The member's upkeep, which knows whether it still verifies its chunk files.</summary>
+    public StorageUpkeep? Upkeep { get; init; }
 
     /// <summary>The parsed lifecycle rules of buckets.</summary>
     public LifecycleCache Lifecycles { get; } = new();

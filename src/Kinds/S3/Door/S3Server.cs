@@ -112,6 +112,7 @@ internal sealed class S3Server : ConnectionDoor<S3Keyspace>, IShardDoor
         Domains = _options.Domains,
         AllowedHosts = _options.AllowedHosts,
         Relay = _options.Relay,
+        Upkeep = Upkeep,
     };
 
     /// <inheritdoc/>

@@ -33,7 +33,8 @@ internal static class ChunkHolders
         ];
         call.Exchange.ReleaseView();
         await Task.WhenAll(chunks.GroupBy(static chunk => chunk.Volume)
-            .Select(volume => AddHoldersAsync(node, volume, call.Exchange.Gone))).ConfigureAwait(false);
+            .Select(volume => AddHoldersAsync(call.Exchange.Keyspace, volume, call.Exchange.Gone)))
+            .ConfigureAwait(false);
         var page = new JsonObject
         {
             ["index"] = new JsonArray([.. node.HoldersOf(call.Exchange.Shard).Select(static id => Holder(id, null))]),
@@ -47,10 +48,11 @@ internal static class ChunkHolders
         new(body.Id, chunk.Number), chunk.Volume, new() { ["bytes"] = chunk.Length, ["volume"] = chunk.Volume.Value });
 
     private static async Task AddHoldersAsync(
-        INodeClient node, IGrouping<ShardId, Chunk> volume, CancellationToken stop)
+        S3Keyspace keyspace, IGrouping<ShardId, Chunk> volume, CancellationToken stop)
     {
+        INodeClient node = keyspace.Node;
         ErasureScheme code = node.Keyspaces.Find(volume.Key)?.VolumeOf(volume.Key)?.Erasure ?? default;
-        List<ChunkLocation>? found = await new VolumeClient(node)
+        List<ChunkLocation>? found = await new VolumeClient(node, keyspace.Upkeep)
             .LocateAsync(volume.Key, volume.Select(static chunk => chunk.Id), isFresh: false, stop)
             .ConfigureAwait(false);
         foreach ((Chunk chunk, ChunkLocation location) in volume.Zip(found ?? []))
