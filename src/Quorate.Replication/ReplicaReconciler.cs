@@ -16,6 +16,7 @@ internal sealed class ReplicaReconciler(NodeCore node)
     private readonly SortedDictionary<ShardId, (ShardId Keeper, LogIndex At)> _gone = []; // Whose log says so, and by which entry.
     private readonly SortedSet<ShardId> _noted = [];
     private readonly SortedSet<ShardId> _working = []; // A job is about to change their files, or does.
+    private readonly SortedSet<ShardId> _rebuilt = []; // A takeover creates them from the old shard's half.
     private readonly List<Replica> _receiving = []; // Discarded, but a job would create the directory again.
     private Keyspace? _cluster; // The cluster's own group, as its first voters know it.
     private ShardMap? _seen;
@@ -70,6 +71,27 @@ internal sealed class ReplicaReconciler(NodeCore node)
         Begin(shard, self);
     }
 
+    /// <summary>True if this standby member has no data of a split's new shard, but an older shard has it.</summary>
+    public bool CanRebuild(ShardId shard) =>
+        node.Keyspaces.Find(shard)?.SplitInto(shard) is { Voters.IsEmpty: false } split
+        && node.Map.Wants(node.Config.Node, shard)
+        && node.FindAny(shard) is null or { KnowsNoMembers: true, IsBlank: false, IsTombstoned: false }
+        && (node.Find(split.Parent)?.MayGiveHalfOf(shard) == true || CanRebuild(split.Parent));
+
+    /// <summary>
+    /// In a takeover, replaces a missing or empty replica with the old shard's half. It does nothing until the old
+    /// shard has made the split. An empty learner has promised nothing, so its id stays. It needs a control turn.
+    /// </summary>
+    public void Rebuild(ShardId shard)
+    {
+        if (!CanRebuild(shard) || Find(shard)?.SplitInto(shard) is not { } split) { return; }
+        if (node.Find(split.Parent)?.HasHalfOf(shard) != true) { return; }
+        _rebuilt.Add(shard);
+        if (node.Find(shard) is { } empty) { Discard(empty); }
+        Compare(shard);
+        WorkNext();
+    }
+
     /// <summary>A tick has passed.</summary>
     public void Tick()
     {
@@ -113,14 +135,17 @@ internal sealed class ReplicaReconciler(NodeCore node)
     // A standby member begins with the half too. If it waited for a snapshot, it would lack these slots meanwhile.
     private GroupSplit? StandbySplitFor(ShardId shard) =>
         node.View.Standby != StandbyState.None && Find(shard)?.SplitInto(shard) is { Voters.IsEmpty: false } split
-        && node.Find(split.Parent) is { } parent && parent.MayGiveHalfOf(shard) && !SkipsSplit(parent, split)
+        && node.Find(split.Parent) is { } parent && parent.MayGiveHalfOf(shard)
+        && (_rebuilt.Contains(shard) || !SkipsSplit(parent, split))
             ? split
             : null;
 
     // The old shard's snapshot may be trimmed already, so it waits until the new shard has got its own.
-    private bool SkipsSplit(Replica parent, GroupSplit split) =>
-        parent.Gate.DelaysSnapshot && !parent.HasSplitOff(split.Child.Shard)
-        && (split.Stage >= SplitStage.Held || node.Find(ShardId.Cluster)?.Gate.IsOverdue == true);
+    // After a takeover it may repeat the split, and that half differs from the data that another member may have.
+    private bool SkipsSplit(Replica parent, GroupSplit split) => node.View.Standby == StandbyState.Sealed
+        ? split.Stage != SplitStage.Begun
+        : parent.Gate.DelaysSnapshot && !parent.HasSplitOff(split.Child.Shard)
+            && (split.Stage >= SplitStage.Held || node.Find(ShardId.Cluster)?.Gate.IsOverdue == true);
 
     private GroupSplit? VoterSplitFor(ShardId shard, ReplicaId self) =>
         Find(shard)?.SplitInto(shard) is { Stage: < SplitStage.Held } split
@@ -245,6 +270,7 @@ internal sealed class ReplicaReconciler(NodeCore node)
                     return;
                 }
 
+                if (loop.UsedOf(descriptor.Shard) is { Requests: not null } used) { created!.ContinueAfter(used); }
                 node.AddReplica(created!);
                 node.Report(descriptor.Shard, "replica-created", $"replica={self} from={split.Parent.Value}");
             });

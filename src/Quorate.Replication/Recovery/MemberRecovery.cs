@@ -68,6 +68,7 @@ internal sealed class MemberRecovery(NodeCore node)
         if (order.GiveUp.Contains(self)) { return $"{self} cannot give itself up"; }
         if (GiveUp(order.GiveUp) is { } refusal) { return refusal; }
         if (order.Seals) { node.Standby.Seal(); }
+        foreach (ShardId shard in order.Rebuild) { node.Reconciler.Rebuild(shard); }
         foreach (ShardId shard in order.Waive) { node.Find(shard)?.WaivePromises(); }
         foreach (ForcedElection election in order.Elections)
         {

@@ -6,7 +6,7 @@ namespace Quorate.Replication;
 
 /// <summary>
 /// The bytes of surveys and orders: a format byte, and then the fields in the order in which they are written here. A
-/// list is a count and its items. Neither is ever stored. Only those of standby members have their last field.
+/// list is a count and its items. Neither is ever stored. Only those of standby members have their last fields.
 /// </summary>
 internal static class RecoveryCodec
 {
@@ -34,6 +34,7 @@ internal static class RecoveryCodec
         WriteList(writer, survey.Map, Write);
         WriteList(writer, survey.Replicas, Write);
         if (survey.Standby != StandbyState.None) { writer.U8((byte)survey.Standby); }
+        if (!survey.Rebuildable.IsEmpty) { WriteShards(writer, survey.Rebuildable); }
         return writer.ToArray();
     }
 
@@ -52,6 +53,7 @@ internal static class RecoveryCodec
             Map = ReadList(ref reader, ReadShard),
             Replicas = ReadList(ref reader, ReadReplica),
             Standby = reader.Remaining > 0 ? (StandbyState)reader.Count((int)StandbyState.Sealed) : StandbyState.None,
+            Rebuildable = reader.Remaining > 0 ? ReadShards(ref reader) : [],
         };
         bool isValid = survey.Replicas.All(replica =>
             replica.Place.Node == survey.Member && replica.Term.Value < MaxTerm && !replica.Memberships.IsEmpty);
@@ -64,11 +66,12 @@ internal static class RecoveryCodec
         writer.U8(Format);
         writer.U64(order.Member.Value);
         Write(writer, order.GiveUp);
-        WriteList(writer, order.Waive, static (to, shard) => to.VarUInt(shard.Value));
+        WriteShards(writer, order.Waive);
         WriteList(writer, order.Elections, Write);
         WriteList(writer, order.Reinstate, Write);
         Write(writer, order.Expel);
-        if (order.Seals) { writer.Bool(true); }
+        if (order.Seals || !order.Rebuild.IsEmpty) { writer.Bool(order.Seals); }
+        if (!order.Rebuild.IsEmpty) { WriteShards(writer, order.Rebuild); }
         return writer.ToArray();
     }
 
@@ -79,11 +82,12 @@ internal static class RecoveryCodec
         var order = new RecoveryOrder(new NodeId(reader.U64()))
         {
             GiveUp = ReadNodes(ref reader),
-            Waive = ReadList(ref reader, static (ref from) => new ShardId(from.VarUInt())),
+            Waive = ReadShards(ref reader),
             Elections = ReadList(ref reader, ReadElection),
             Reinstate = ReadList(ref reader, ReadReinstate),
             Expel = ReadNodes(ref reader),
             Seals = reader.Remaining > 0 && reader.Bool(),
+            Rebuild = reader.Remaining > 0 ? ReadShards(ref reader) : [],
         };
         return reader.AtEnd && !order.GiveUp.Contains(NodeId.None) && order.Elections.All(IsValid) ? order : null;
     }
@@ -103,6 +107,12 @@ internal static class RecoveryCodec
 
     public static PlacementChange.Reinstate ReadReinstate(ref ByteReader reader) =>
         new(new(reader.VarUInt()), new(reader.VarUInt()), Placement.ReadAll(ref reader));
+
+    private static void WriteShards(ByteWriter writer, ImmutableArray<ShardId> shards) =>
+        WriteList(writer, shards, static (to, shard) => to.VarUInt(shard.Value));
+
+    private static ImmutableArray<ShardId> ReadShards(ref ByteReader reader) =>
+        ReadList(ref reader, static (ref from) => new ShardId(from.VarUInt()));
 
     private static bool IsValid(ForcedElection election) =>
         election.Term.Value <= MaxTerm && election.Electorate.Length <= MembershipCodec.MaxMembers &&

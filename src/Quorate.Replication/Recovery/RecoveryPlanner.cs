@@ -45,13 +45,15 @@ internal sealed class RecoveryPlanner
         // The old shard still has these slots. It rejects the split, because its voters change.
         foreach (MappedShard shard in _isTakeover ? map : [])
         {
-            bool isUnborn = shard.Parent != default && shard.MembersAt == LogIndex.Zero && !replicas[shard.Shard].Any();
-            if (isUnborn) { _shards.Remove(shard.Shard); }
+            // A new shard has both of these only while its split is at the stage Begun.
+            bool isBegun = shard.Parent != default && shard.DependsOnSplit && !shard.InitialVoters.IsEmpty;
+            if (isBegun && _shards[shard.Shard].Best is null) { _shards.Remove(shard.Shard); }
         }
 
         _keeper = _shards[newest.Keeper == ShardId.Cluster ? ShardId.Cluster : ShardId.First];
         _members = [.. _keeper.Nodes];
         foreach (SurvivingShard shard in _shards.Values) { shard.IsBeingCreated = IsBeingCreated(shard); }
+        foreach (ShardId shard in surveys.SelectMany(RebuiltBy)) { _shards[shard].IsBeingCreated = true; }
 
         // A lost site must not start empty under its old id. Its keyspace lives on, and SiteRebuilds replaces it.
         _lostSites =
@@ -124,6 +126,10 @@ internal sealed class RecoveryPlanner
         (shard.Mapped.Wanted.IsEmpty || shard.Mapped.Wanted.Any(wanted => wanted.Replica == voter.Replica)) &&
         (!_shards.TryGetValue(shard.Mapped.Parent, out SurvivingShard? parent) ||
             (parent.Best is not null && parent.Live.Any(replica => replica.Place.Node == voter.Node))));
+
+    // No survivor has data of these new shards, but this one still has their rows in the shard that was split.
+    private IEnumerable<ShardId> RebuiltBy(RecoverySurvey survey) =>
+        survey.Rebuildable.Where(shard => _isTakeover && _shards.GetValueOrDefault(shard) is { Best: null });
 
     private string? Objection(RecoveryPlan plan, SurvivingShard[] broken, SortedSet<NodeId> recorded)
     {
@@ -312,7 +318,12 @@ internal sealed class RecoveryPlanner
             Waive = [.. _waivers.Where(step => step.Member == member).Select(static step => step.Shard)],
             Elections = [.. _elections.Where(step => step.Member == member).Select(static step => step.Election)],
             Reinstate = member == leader ? [.. _reinstated] : [],
+            Rebuild = [.. _surveys.Where(survey => survey.Member == member).SelectMany(RebuiltBy)],
         });
-        return [.. orders.Where(static one => one.Waive.Length + one.Elections.Length + one.Reinstate.Length > 0)];
+        return
+        [
+            .. orders.Where(static one =>
+                one.Waive.Length + one.Elections.Length + one.Reinstate.Length + one.Rebuild.Length > 0),
+        ];
     }
 }

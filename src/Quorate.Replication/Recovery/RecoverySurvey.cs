@@ -35,6 +35,9 @@ public sealed record RecoverySurvey(NodeId Member)
     /// <summary>Its state as a standby member.</summary>
     internal StandbyState Standby { get; init; }
 
+    /// <summary>The shards for which <see cref="ReplicaReconciler.CanRebuild"/> holds on a standby member.</summary>
+    internal ImmutableArray<ShardId> Rebuildable { get; init; } = [];
+
     /// <summary>Reads what <see cref="Encode"/> wrote; null if the bytes are anything else.</summary>
     public static RecoverySurvey? Decode(ReadOnlySpan<byte> bytes) => RecoveryCodec.DecodeSurvey(bytes);
 
@@ -52,6 +55,9 @@ public sealed record RecoverySurvey(NodeId Member)
         {
             Hears = hears,
             Standby = node.Standby.Survey(),
+            Rebuildable = node.View.Standby == StandbyState.None
+                ? []
+                : [.. map.Keyspaces.Shards.Where(node.Reconciler.CanRebuild)],
             GivenUp = [.. node.GivenUpMembers],
             Keeper = map.Keeper,
             MapApplied = node.FindAny(map.Keeper)?.Applied ?? LogIndex.Zero,

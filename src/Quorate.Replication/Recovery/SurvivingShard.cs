@@ -42,7 +42,7 @@ internal sealed class SurvivingShard
     /// <summary>True if the survivors are a quorum now, and after every change that the best log holds.</summary>
     public bool HasQuorum { get; }
 
-    /// <summary>True if an initial voter on a survivor is yet to be created, so that no verdict is possible.</summary>
+    /// <summary>True if a survivor has yet to create an initial replica, so that no verdict is possible.</summary>
     public bool IsBeingCreated { get; set; }
 
     /// <inheritdoc cref="RecoveryPlan.IsTakeover"/>

@@ -70,8 +70,11 @@ internal sealed class StandbyWatch(NodeCore node)
     {
         if (_file.State is StandbyState.None or StandbyState.Sealed || _rewinding > 0 || !ListsGivenUp()) { return; }
         Replica[] replicas = [.. Replicas.Where(replica => !IsUnfit(replica))];
-        bool awaitsHalf = replicas.Any(replica => replica.HasSplitOff(replica.LastSplit)
-            && node.Map.Wants(Self, replica.LastSplit) && !node.Has(replica.LastSplit));
+        ShardId[] halves =
+            [.. replicas.Where(static one => one.HasSplitOff(one.LastSplit)).Select(static one => one.LastSplit)];
+        bool awaitsHalf = halves.Any(
+            child => (node.Map.Wants(Self, child) && !node.Has(child)) || node.Reconciler.CanRebuild(child));
+        foreach (ShardId child in halves) { node.Reconciler.Rebuild(child); }
         if (awaitsHalf || !replicas.All(static replica => replica.Gate.IsAtRest)) { return; }
         _rewinding = replicas.Length + 1;
         foreach (Replica replica in replicas) { replica.Gate.Rewind(() => replica.Loop.Note(Rewound)); }

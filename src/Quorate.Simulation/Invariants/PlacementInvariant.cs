@@ -54,6 +54,9 @@ internal sealed class PlacementInvariant
         switch (change.Name)
         {
             case "replica-created": Created(node, change); break;
+            case "replica-left" when IsRebuilt(_cluster.Nodes[node], change):
+                _created.Remove((change.Shard, Field(change, "replica")));
+                break;
             case "snapshot-installed": _groups.Remove((node, change.Shard)); break; // It has passed over what was changed meanwhile.
             case "membership-changed" when _cluster.Nodes[node].Core is { } core && core.Keyspaces.Find(change.Shard) is not null: Changed(node, change); break;
             default: break;
@@ -66,6 +69,11 @@ internal sealed class PlacementInvariant
         _left.UnionWith(_cluster.Nodes.Where(static node => node.IsGivenUp).Select(static node => node.Id));
         _placedAt = LogIndex.Zero;
     }
+
+    // A takeover replaces the empty replica of a split's new shard under the same id.
+    private static bool IsRebuilt(SimNode node, NodeEvent change) =>
+        node.Core is { GivenUpMembers.IsEmpty: false } core && core.Reconciler.CanRebuild(change.Shard)
+        && core.Map.ReplicaOn(node.Id, change.Shard).ToString() == Field(change, "replica");
 
     private void Created(int node, NodeEvent change)
     {
