@@ -144,8 +144,7 @@ internal sealed class ReplicaReconciler(NodeCore node)
     // After a takeover it may repeat the split, and that half differs from the data that another member may have.
     private bool SkipsSplit(Replica parent, GroupSplit split) => node.View.Standby == StandbyState.Sealed
         ? split.Stage != SplitStage.Begun
-        : parent.Gate.DelaysSnapshot && !parent.HasSplitOff(split.Child.Shard)
-            && (split.Stage >= SplitStage.Held || node.Find(ShardId.Cluster)?.Gate.IsOverdue == true);
+        : parent.Gate.DelaysSnapshot && !parent.HasSplitOff(split.Child.Shard) && split.Stage >= SplitStage.Held;
 
     private GroupSplit? VoterSplitFor(ShardId shard, ReplicaId self) =>
         Find(shard)?.SplitInto(shard) is { Stage: < SplitStage.Held } split

@@ -79,14 +79,19 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
 
     /// <summary>
     /// True if a snapshot may replace the replica's files. It may lack slots that splits have moved, so the new shards
-    /// need their data first. A map that was read after the offer shows those splits.
+    /// need their data first. A map that was read after the offer shows those splits. A new shard also waits until the
+    /// map gives it its slots, because until then a takeover leaves them to the old shard.
     /// </summary>
     public bool AdmitsSnapshot(LogIndex index)
     {
-        bool hasSlots = IsOn && !replica.KnowsNoMembers && replica.Machine is ISplitMachine
+        GroupSplit? origin = loop.Keyspaces.Find(replica.Shard)?.SplitInto(replica.Shard);
+
+        // An empty new shard counts too, because its parent may hold the only rows of its own new shards.
+        bool hasSlots = IsOn && (!replica.KnowsNoMembers || origin is not null) && replica.Machine is ISplitMachine
             && loop.Keyspaces.Find(replica.Shard) is { IsSpread: true };
         if (hasSlots && index > _offered.Through) { _offered = (index, loop.Milliseconds); }
         DelaysSnapshot = hasSlots && !(loop.Peek(ShardId.Cluster)?.LastServedRound?.AskedAt > _offered.Since
+            && !(replica.KnowsNoMembers && origin?.Stage == SplitStage.Begun)
             && SplitsOf(replica.Shard).All(split => split.Stage < SplitStage.Held || HasSlotsOf(split.Child.Shard)));
         return !DelaysSnapshot;
     }
@@ -211,8 +216,11 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
                 return true;
             }
 
-            // The keyspace may have been deleted since, which only a later entry of the map shows.
+            // A delayed snapshot waits for the map, so the map must not wait for it.
             Replica? awaited = loop.Peek(told.Child) ?? loop.Peek(split.Parent);
+            if (awaited?.Gate.DelaysSnapshot == true) { return true; }
+
+            // The keyspace may have been deleted since, which only a later entry of the map shows.
             return awaited?.Gate._isAdvancing != true && index <= _wait.Through
                 && loop.Milliseconds - _wait.Since > SplitTimeouts * Timeout && replica.HearsLeader;
         }
