@@ -75,8 +75,9 @@ internal sealed class ReplicaReconciler(NodeCore node)
     public bool CanRebuild(ShardId shard) =>
         node.Keyspaces.Find(shard)?.SplitInto(shard) is { Voters.IsEmpty: false } split
         && node.Map.Wants(node.Config.Node, shard)
-        && node.FindAny(shard) is null or { KnowsNoMembers: true, IsBlank: false, IsTombstoned: false }
-        && (node.Find(split.Parent)?.MayGiveHalfOf(shard) == true || CanRebuild(split.Parent));
+        && node.Peek(shard) is null or { KnowsNoMembers: true, IsBlank: false, IsTombstoned: false }
+        && ((node.Peek(split.Parent) is { IsTombstoned: false } parent && parent.MayGiveHalfOf(shard))
+            || CanRebuild(split.Parent));
 
     /// <summary>
     /// In a takeover, replaces a missing or empty replica with the old shard's half. It does nothing until the old
