@@ -25,7 +25,6 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     private long _admittedBytes;
     private (LogIndex Through, long Since) _offered; // Snapshots up to this entry existed before that time.
     private bool _isSaving;
-    private bool _isAdvancing; // It hears its leader, and waits for no other shard. The map's gate reads it.
 
     /// <summary>True if it holds entries back.</summary>
     public bool IsOn => loop.View.Standby is StandbyState.CatchingUp or StandbyState.Consistent && !replica.IsVoter;
@@ -107,7 +106,6 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     /// <summary>Tries again. A forced change ends the wait, because the awaited entries may be lost.</summary>
     public void Tick()
     {
-        _isAdvancing = IsOn && replica.HearsLeader && !IsOverdue && !DelaysSnapshot;
         if (!IsClosed) { return; }
         bool isDue = IsOverdue && loop.Now % loop.Config.Raft.HeartbeatTicks == 0;
         foreach ((LogIndex index, MembershipChange change, _) in isDue ? raft.UnappliedChanges() : [])
@@ -220,8 +218,8 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
             Replica? awaited = loop.Peek(told.Child) ?? loop.Peek(split.Parent);
             if (awaited?.Gate.DelaysSnapshot == true) { return true; }
 
-            // The keyspace may have been deleted since, which only a later entry of the map shows.
-            return awaited?.Gate._isAdvancing != true && index <= _wait.Through
+            // A later entry of the map may delete this keyspace, or another one to make space for the new shard.
+            return index <= _wait.Through
                 && loop.Milliseconds - _wait.Since > SplitTimeouts * Timeout && replica.HearsLeader;
         }
 
