@@ -241,6 +241,144 @@ public sealed class SplitTests
         }
     }
 
+    // The standby member misses a split and a split of the new shard. The first region is lost after the n-th step of
+    // its catch-up, for every n.
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public void A_takeover_keeps_all_keys_at_every_step_of_missed_splits(bool parentSnapshot, bool mapSnapshot)
+    {
+        TimeSpan within = TimeSpan.FromSeconds(60);
+        (bool hasCaughtUp, bool hasRebuilt) = (false, false);
+        for (int steps = 0; !hasCaughtUp; steps++)
+        {
+            using SimCluster cluster = MissTwoSplits(parentSnapshot, mapSnapshot, within);
+            SimNode standby = cluster.Nodes[1];
+            var installed = new HashSet<ShardId>();
+            cluster.Changed += (_, change) =>
+                installed.UnionWith(change.Name == "snapshot-installed" ? [change.Shard] : []);
+            standby.Start();
+            var seen = new HashSet<string>();
+            cluster.RunUntil(
+                c =>
+                {
+                    if (standby.Core?.Keyspaces.Find(Parent) is null) { return false; }
+                    seen.Add(ProgressOf(standby.Core));
+                    hasCaughtUp = c.ReplicasAgree();
+                    return hasCaughtUp || seen.Count > steps;
+                },
+                within);
+            Assert.True(!hasCaughtUp || !parentSnapshot || installed.Contains(Parent));
+            Assert.True(!hasCaughtUp || !mapSnapshot || installed.Contains(ShardId.Cluster));
+
+            hasRebuilt |= TakeOver(cluster, within);
+            cluster.RunUntil(
+                c => KeyspaceOf(c) is { Splitting: null } now
+                    && now.Groups.All(group => c.LeaderOf(group.Shard) == standby)
+                    && now.Splits.All(split => !standby.Core!.Peek(split.Parent)!.HasRowsOf(split.Child.Shard)),
+                within);
+            Keyspace keyspace = KeyspaceOf(cluster)!;
+            for (int key = 0; key < Keys; key++)
+            {
+                string? value = ValueOf(standby, keyspace.ShardOf(SlotOf(key)), key);
+                Assert.True(value == "before", $"k{key} is lost in a takeover after {steps} steps");
+                Set(cluster, key, "after");
+            }
+        }
+
+        Assert.True(hasRebuilt || !parentSnapshot, "no takeover found the map ahead of the old shard");
+    }
+
+    // The standby member, which is the second node, has all keys and is down.
+    private static SimCluster MissTwoSplits(bool parentSnapshot, bool mapSnapshot, TimeSpan within)
+    {
+        var cluster = SimCluster.Start(seed: 1, new SimOptions
+        {
+            Nodes = 1,
+            Spares = 1,
+            HasStandby = true,
+            ClusterGroup = true,
+            PlacesCopies = true,
+            Keyspaces = 1,
+            KeyspaceKind = RedisKind.Machine,
+            KeyspaceGroups = 2,
+            FlushEntries = 20,
+            LogRetainBytes = mapSnapshot ? 2_000 : parentSnapshot ? 20_000 : 1_000_000,
+        });
+        cluster.Recovery = new(cluster, losesWrites: true);
+        cluster.Changed += cluster.Recovery.Heard;
+        cluster.RunUntil(static c => c.Nodes[0].Core?.Map.Placements is not null, within);
+        cluster.CreateKeyspaces(within);
+        cluster.AddStandby(within);
+        for (int key = 0; key < Keys; key++) { Set(cluster, key, "before"); }
+        cluster.RunUntil(c => c.ReplicasAgree() && c.Nodes[1].Core!.StandbyLag < within, within);
+        cluster.Nodes[1].Kill();
+
+        Split(cluster);
+        cluster.RunUntil(static c => KeyspaceOf(c) is { Groups.Length: 3, Splitting: null }, within);
+        var again = new KvCommand.ShardSplit(KeyspaceOf(cluster)!.Splits[0].Child.Shard.Value, 0);
+        cluster.AskUntil(
+            static map => map.Keyspaces.Find(Parent)!.Splits.Length == 2, within,
+            core => SimCluster.Propose(core, again, static _ => { }));
+        cluster.RunUntil(static c => KeyspaceOf(c) is { Groups.Length: 4, Splitting: null }, within);
+
+        int kept = Enumerable.Range(0, Keys).First(key => KeyspaceOf(cluster)!.ShardOf(SlotOf(key)) == Parent);
+        for (int i = 0; i < (parentSnapshot ? 100 : 0); i++)
+        {
+            Set(cluster, $"{{k{kept}}}filler", new string('x', 1000));
+        }
+
+        NodeCore leader = cluster.Nodes[0].Core!;
+        for (int i = 0; i < (mapSnapshot ? 200 : 0); i++)
+        {
+            LogIndex applied = leader.StatusOf(ShardId.Cluster)!.Applied;
+            cluster.ProposeAtLeader(ShardId.Cluster, cluster.IdleCommandOf(ShardId.Cluster));
+            cluster.RunUntil(_ => leader.StatusOf(ShardId.Cluster)!.Applied > applied, within);
+        }
+
+        return cluster;
+    }
+
+    // Changes with each step of a split in the member's map or in one of its replicas.
+    private static string ProgressOf(NodeCore core)
+    {
+        Keyspace keyspace = core.Keyspaces.Find(Parent)!;
+        IEnumerable<string> replicas = keyspace.AllShards.Select(shard => core.Peek(shard) is { } replica
+            ? $"{replica.KnowsNoMembers} {replica.LastSplit} {replica.HasSplitOff(replica.LastSplit)}"
+            : "missing");
+        return $"{keyspace.Splitting?.Stage}: {string.Join(',', replicas)}";
+    }
+
+    // Recovers without starting a shard empty. Returns true if a new shard had to be rebuilt from the old one.
+    private static bool TakeOver(SimCluster cluster, TimeSpan within)
+    {
+        SimNode standby = cluster.Nodes[1];
+        cluster.Nodes[0].GiveUp(isSilent: false);
+        cluster.Recovery!.QuorumLost();
+        long askAt = cluster.Now + 2_000_000;
+        var request = new RecoveryRequest([cluster.Nodes[0].Id]);
+        bool hasRebuilt = false;
+        cluster.RunUntil(
+            c =>
+            {
+                if (c.Now < askAt) { return false; }
+                askAt = c.Now + 50_000;
+                var plan = RecoveryPlan.Make([RecoverySurvey.Decode(standby.Core!.Survey().Encode())!], request);
+                Assert.Null(plan.Objection);
+                Assert.DoesNotContain(plan.Shards, static shard => shard.IsLost);
+                foreach (RecoveryOrder order in plan.Orders)
+                {
+                    hasRebuilt |= !order.Rebuild.IsEmpty;
+                    standby.Do(core => Assert.Null(core.Recover(RecoveryOrder.Decode(order.Encode())!)));
+                }
+
+                return plan.IsDone;
+            },
+            within);
+        return hasRebuilt;
+    }
+
     // Asked again until the map has it: whoever leads the cluster's group may die with it, and a group whose members are to be told yet is not split.
     private static void Split(SimCluster cluster)
     {
