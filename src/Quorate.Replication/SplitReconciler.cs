@@ -43,6 +43,12 @@ internal sealed class SplitReconciler(NodeCore node)
         && (split.Stage < SplitStage.Held || split.Voters.IsEmpty || node.GivenUpMembers.IsEmpty
             || !parent.HasSplitOff(split.Child.Shard) || HasData(split.Child.Shard));
 
+    // A recovered map may be behind the old shard. It ignores Done then, and that report would always displace the new
+    // shard's, because the member sends one at a time.
+    private bool IsEarly(GroupSplit split, SplitStage told) =>
+        told == SplitStage.Done && split.Stage < SplitStage.Held && !node.GivenUpMembers.IsEmpty
+        && node.Find(split.Child.Shard)?.Role == Role.Leader;
+
     private bool HasData(ShardId shard) => node.Find(shard) is { } replica
         ? !replica.KnowsNoMembers
         : !node.Map.Wants(node.Config.Node, shard);
@@ -56,7 +62,7 @@ internal sealed class SplitReconciler(NodeCore node)
         {
             Replica? parent = node.Find(split.Parent);
             if (parent is not null && MayGoOn(parent, split) && parent.GoOnWith(split) is { } told
-                && split.Stage != SplitStage.Done)
+                && split.Stage != SplitStage.Done && !IsEarly(split, told))
             {
                 Tell(split, told);
             }
