@@ -333,7 +333,8 @@ public sealed class SplitTests
         for (int i = 0; i < (mapSnapshot ? 200 : 0); i++)
         {
             LogIndex applied = leader.StatusOf(ShardId.Cluster)!.Applied;
-            cluster.ProposeAtLeader(ShardId.Cluster, cluster.IdleCommandOf(ShardId.Cluster));
+            cluster.Nodes[0].Do(
+                static core => SimCluster.Propose(core, new KvCommand.KeyspaceDelete("absent"), static _ => { }));
             cluster.RunUntil(_ => leader.StatusOf(ShardId.Cluster)!.Applied > applied, within);
         }
 
