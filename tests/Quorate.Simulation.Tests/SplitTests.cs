@@ -236,7 +236,8 @@ public sealed class SplitTests
         {
             if (standby.Core?.StatusOf(Parent) is not { } status || status.Applied < applied) { return false; }
             bool hasMoved = standby.Core.Keyspaces.Find(Parent)?.ShardOf(SlotOf(moved)) == child;
-            Assert.True(Has(child) || (Has(Parent) && (needsSnapshot || !hasMoved)), $"k{moved} is lost");
+            bool isInParent = Has(Parent) || standby.Core.Peek(Parent)!.HasSplitOff(child); // It hides that half.
+            Assert.True(Has(child) || (isInParent && (needsSnapshot || !hasMoved)), $"k{moved} is lost");
             return true;
         }
     }

@@ -30,6 +30,9 @@ public sealed partial class ShardRoleTests
 
         // The planner learns from the reports of members which shards are volumes.
         "PlacementPlan.cs", "PlanDraft.cs",
+
+        // A standby member delays a snapshot that may lack the slots of a split.
+        "StandbyGate.cs",
     ];
 
     [Fact]
