@@ -43,12 +43,12 @@ internal sealed class RecordCache
     public long Bytes { get; }
 
     /// <summary>What was asked for since the last call.</summary>
-    /// <returns>How often, and how often it had been there: twice the memory would have had it.</returns>
-    public (int Looks, int Regrets) TakeCounts()
+    /// <returns>The lookups, the misses that twice the memory would have avoided, and the records added.</returns>
+    public (int Looks, int Regrets, int Added) TakeCounts()
     {
-        (int looks, int regrets) = (0, 0);
-        foreach (Part part in _parts) { part.TakeCounts(ref looks, ref regrets); }
-        return (looks, regrets);
+        (int looks, int regrets, int added) = (0, 0, 0);
+        foreach (Part part in _parts) { part.TakeCounts(ref looks, ref regrets, ref added); }
+        return (looks, regrets, added);
     }
 
     /// <summary>The owner writes a key.</summary>
@@ -149,16 +149,18 @@ internal sealed class RecordCache
         private long _end = 8; // Where the next record begins; 0 is an empty place.
         private int _looks;
         private int _regrets;
+        private int _added;
 
         public int MostRecordBytes { get; } = Math.Min(2048, bytes / 4);
 
-        public void TakeCounts(ref int looks, ref int regrets)
+        public void TakeCounts(ref int looks, ref int regrets, ref int added)
         {
             using (Exclusive.Enter(this))
             {
                 looks += _looks;
                 regrets += _regrets;
-                (_looks, _regrets) = (0, 0);
+                added += _added;
+                (_looks, _regrets, _added) = (0, 0, 0);
             }
         }
 
@@ -240,6 +242,7 @@ internal sealed class RecordCache
 
             places[at] = (tag << TagShift) | ((ulong)_end >> 3);
             _end += length;
+            _added++;
         }
 
         private static ulong TagOf(ulong hash) => (hash >> 36) & 0xFFFFFF;

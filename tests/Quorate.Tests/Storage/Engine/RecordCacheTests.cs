@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.Simulation.Disk;
 using Quorate.Storage.Engine;
 using Xunit;
 
@@ -38,6 +39,40 @@ public sealed class RecordCacheTests
             world.OpenView();
             Assert.Null(world.ReadViews("kind1"));
             world.CloseView(random.Below(8));
+        }
+    }
+
+    [Fact]
+    public void A_cache_that_misses_most_lookups_skips_a_size()
+    {
+        const int Count = 3000; // Their records take 3 MiB.
+        var blocks = new BlockCache(64 * 1024 * 1024);
+        var keys = new EngineKeys(static key => key.Length, static _ => null);
+        using var engine = StorageEngine.Open(new SimDisk(), "shard", new EngineOptions(), keys, blocks);
+        for (int i = 0; i < Count; i++) { engine.Put(EngineWorld.Bytes($"{i}"), new byte[1000]); }
+        engine.Publish(new(new(1), new(1)));
+        engine.RequestFlush();
+        while (engine.NextJob() is { } job)
+        {
+            job.Run();
+            engine.Complete(job, failed: false);
+        }
+
+        ReadAll();
+        engine.Adapt(); // 1 MiB.
+        ReadAll();
+        ReadAll();
+        engine.Adapt();
+        Assert.NotEqual(0, ReadAll());
+        Assert.Equal(0, ReadAll());
+
+        // Returns the number of blocks that were searched.
+        long ReadAll()
+        {
+            long before = blocks.Hits + blocks.Misses;
+            using IReadView view = engine.OpenReadView();
+            for (int i = 0; i < Count; i++) { Assert.True(view.TryGet(EngineWorld.Bytes($"{i}"), out _)); }
+            return blocks.Hits + blocks.Misses - before;
         }
     }
 
