@@ -13,6 +13,7 @@ internal sealed class CommandRunner(Dataset data, ulong seed, ScriptHost? script
     private const int MostDenials = 128; // As many as ACL LOG keeps.
 
     private Prng? _random;
+    private Call? _call;
     private int _slot = CommandSlot.None; // In a spread keyspace: of the keys of the last command that is no script's. A script has to keep to it.
 
     /// <summary>What the commands read and write.</summary>
@@ -232,7 +233,7 @@ internal sealed class CommandRunner(Dataset data, ulong seed, ScriptHost? script
         try
         {
             CommandHandler handler = spec.Handler ?? spec.ScriptHandler!;
-            handler(new Call(data, reply) { Words = words, Spec = spec, Runner = this });
+            handler(CallOf(words, spec, reply));
         }
         catch (CommandLimitException limit) when (Scope is null)
         {
@@ -251,6 +252,13 @@ internal sealed class CommandRunner(Dataset data, ulong seed, ScriptHost? script
         if (reply.IsOverfull) { reply.Replace(begin, isMemoryShort ? memory.Exceeded().Message : ReplyTooLarge); }
         else { reply.Allow(long.MaxValue); }
         if (Context == CommandContext.Transaction) { memory.Hold(CommandMemory.ReplyCopies * size); }
+    }
+
+    // A call is immutable, so consecutive commands of one type can share it.
+    private Call CallOf(Arguments words, CommandSpec spec, ReplyWriter reply)
+    {
+        if (_call is { } last && last.Spec == spec && last.Words == words && last.Reply == reply) { return last; }
+        return _call = new Call(data, reply) { Words = words, Spec = spec, Runner = this };
     }
 
     // A door may have an old idea of who has which keys. Here, in the log's turn, there is but one.
