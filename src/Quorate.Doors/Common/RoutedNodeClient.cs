@@ -92,7 +92,9 @@ internal class RoutedNodeClient(INodeClient node, string door) : INodeClient
 
     /// <inheritdoc/>
     public ValueTask<ProposeResult> ProposeAsync(ShardId shard, ProposalBuffers buffers, CancellationToken cancellationToken = default) =>
-        ProposeAsync(shard, buffers.Command.WrittenMemory, buffers, cancellationToken);
+        IsNeverAway(shard)
+            ? node.ProposeAsync(shard, buffers, cancellationToken)
+            : ProposeAsync(shard, buffers.Command.WrittenMemory, buffers, cancellationToken);
 
     /// <inheritdoc/>
     public virtual ValueTask<ReadResult> ReadAsync(
@@ -156,6 +158,9 @@ internal class RoutedNodeClient(INodeClient node, string door) : INodeClient
 
     /// <inheritdoc/>
     public ValueTask<bool> HandOverAsync(ShardId shard, NodeId to) => node.HandOverAsync(shard, to);
+
+    /// <summary>True if the shard's requests are never forwarded, so that they need no async method here.</summary>
+    protected bool IsNeverAway(ShardId shard) => !_isForAnyMember && node.Keyspaces.Find(shard)?.Shard == shard;
 
     /// <summary>True if a request may be sent again after its outcome has become unknown.</summary>
     /// <remarks>A door must override this if any request other than <see cref="Propose"/> has an effect.</remarks>

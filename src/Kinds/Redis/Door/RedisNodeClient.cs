@@ -28,15 +28,11 @@ internal sealed class RedisNodeClient(INodeClient node) : RoutedNodeClient(node,
 
     /// <inheritdoc/>
     /// <remarks>The view of a shard that is not here is an <see cref="AwayView"/>.</remarks>
-    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    public override async ValueTask<ReadResult> ReadAsync(
-        ShardId shard, ReadLevel level, CancellationToken cancellationToken = default)
-    {
-        if (level == ReadLevel.Linearizable && IsAway(shard)) { return new(RequestOutcome.Done, AwayView.Instance); }
-        ReadResult read = await base.ReadAsync(shard, level, cancellationToken).ConfigureAwait(false);
-        bool hasLeft = level == ReadLevel.Linearizable && read.Outcome == RequestOutcome.NoShard && IsAway(shard);
-        return hasLeft ? new(RequestOutcome.Done, AwayView.Instance) : read;
-    }
+    public override ValueTask<ReadResult> ReadAsync(
+        ShardId shard, ReadLevel level, CancellationToken cancellationToken = default) =>
+        level == ReadLevel.Linearizable && !IsNeverAway(shard)
+            ? ReadHereOrAwayAsync(shard, cancellationToken)
+            : base.ReadAsync(shard, level, cancellationToken);
 
     /// <inheritdoc/>
     protected override bool ChangesNothing(byte question, ReadOnlyMemory<byte> body) => (GroupQuestion)question switch
@@ -45,4 +41,13 @@ internal sealed class RedisNodeClient(INodeClient node) : RoutedNodeClient(node,
         GroupQuestion.Wait or GroupQuestion.WaitAsClient => false,
         _ => true,
     };
+
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    private async ValueTask<ReadResult> ReadHereOrAwayAsync(ShardId shard, CancellationToken stop)
+    {
+        if (IsAway(shard)) { return new(RequestOutcome.Done, AwayView.Instance); }
+        ReadResult read = await base.ReadAsync(shard, ReadLevel.Linearizable, stop).ConfigureAwait(false);
+        bool hasLeft = read.Outcome == RequestOutcome.NoShard && IsAway(shard);
+        return hasLeft ? new(RequestOutcome.Done, AwayView.Instance) : read;
+    }
 }
