@@ -45,7 +45,7 @@ internal sealed class SocketThreads : IDisposable
     private readonly SafeFileHandle _poll = SocketCalls.NewPoll();
     private readonly SafeFileHandle _end = SocketCalls.NewSignal();
     private readonly ConcurrentDictionary<long, IServedSocket> _sockets = new();
-    private readonly SemaphoreSlim _places = new(Places);
+    private readonly SleepingSemaphore _places = new(Places);
     private readonly List<Thread> _threads = []; // Its own lock.
     private readonly IDisposable _stallChecks;
     private readonly string _name;
@@ -162,7 +162,7 @@ internal sealed class SocketThreads : IDisposable
     private void AddPlaceIfBlocked()
     {
         long rounds = Volatile.Read(ref _rounds);
-        bool isBlocked = rounds == _roundsSeen && Volatile.Read(ref _idle) == 0 && _places.CurrentCount == 0;
+        bool isBlocked = rounds == _roundsSeen && Volatile.Read(ref _idle) == 0 && _places.Count == 0;
         _roundsSeen = rounds;
         if (!isBlocked || _isEnding) { return; }
         Interlocked.Increment(ref _extraPlaces);
@@ -214,6 +214,35 @@ internal sealed class SocketThreads : IDisposable
             catch (OutOfMemoryException) when (_threads.Count > 0)
             {
                 // Others have taken what the system allows: those that are there go on, and the next that waits tries again.
+            }
+        }
+    }
+
+    // SemaphoreSlim spins and yields before it sleeps. A place is rarely free that soon, since it takes a slow fsync.
+    private sealed class SleepingSemaphore(int count)
+    {
+        private readonly object _gate = new();
+
+        public int Count
+        {
+            get { lock (_gate) { return count; } }
+        }
+
+        public void Wait()
+        {
+            lock (_gate)
+            {
+                while (count == 0) { Monitor.Wait(_gate); }
+                count--;
+            }
+        }
+
+        public void Release(int added = 1)
+        {
+            lock (_gate)
+            {
+                count += added;
+                for (int i = 0; i < added; i++) { Monitor.Pulse(_gate); }
             }
         }
     }
