@@ -84,9 +84,14 @@ internal sealed class HttpResponse(HttpTransport transport, Action sending)
         while (!HasStarted || !bytes.IsEmpty)
         {
             if (HasStarted) { await transport.PaceAsync().ConfigureAwait(false); }
-            ReadOnlySpan<byte> head = HasStarted ? default : FinishHead();
-            int length = Math.Clamp(transport.PieceBytes - head.Length, 0, bytes.Length);
-            await transport.SendAsync(head, bytes.Span[..length]).ConfigureAwait(false);
+            int length = HasStarted ? transport.SendNow(bytes.Span) : 0;
+            if (length == 0)
+            {
+                ReadOnlySpan<byte> head = HasStarted ? default : FinishHead();
+                length = Math.Clamp(transport.PieceBytes - head.Length, 0, bytes.Length);
+                await transport.SendAsync(head, bytes.Span[..length]).ConfigureAwait(false);
+            }
+
             bytes = bytes[length..];
             _left -= length;
         }

@@ -81,7 +81,7 @@ internal sealed class HttpTransport : ByteSource, IDisposable
     /// <summary>True once the server stops.</summary>
     public bool IsStopping => _stops.IsCancellationRequested;
 
-    /// <summary>The most bytes of a body that one send should have.</summary>
+    /// <summary>The most bytes of a body that one <see cref="SendAsync"/> should copy.</summary>
     public int PieceBytes => Math.Min(2 * _memory.SmallBytes, PacedBytes);
 
     /// <summary>True to slow down long bodies in both directions. Otherwise later requests pay for them.</summary>
@@ -189,6 +189,18 @@ internal sealed class HttpTransport : ByteSource, IDisposable
         output.Advance(head.Length + body.Length);
         Count(sent: head.Length + body.Length);
         return FlushAsync(output);
+    }
+
+    /// <summary>
+    /// Sends, without a copy, the bytes that the socket accepts at once, and returns their number. It returns 0 if the
+    /// connection uses TLS, is full or is broken. The caller then uses <see cref="SendAsync"/>.
+    /// </summary>
+    public int SendNow(ReadOnlySpan<byte> body)
+    {
+        if (_connection.Transport.Output is not SocketWriter output) { return 0; }
+        int sent = output.SendNow(body[..Math.Min(body.Length, PacedBytes)]);
+        if (sent > 0) { Count(sent); }
+        return sent;
     }
 
     /// <summary>Returns the received bytes that the member which continues the connection must serve.</summary>

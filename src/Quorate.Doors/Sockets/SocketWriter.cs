@@ -19,6 +19,9 @@ internal sealed class SocketWriter(PipeWriter pipe, SafeSocketHandle socket) : P
     /// <summary>True if the socket has not taken all that was written.</summary>
     public bool HasUnsent => Volatile.Read(ref _sent) != Volatile.Read(ref _written);
 
+    /// <summary>The number of bytes that were copied into the pipe.</summary>
+    public long CopiedBytes => _written;
+
     /// <summary>
     /// Sends what the socket accepts at once, unless earlier bytes are waiting, and returns its length. The caller
     /// writes the rest as usual, and learns of any error in that way.

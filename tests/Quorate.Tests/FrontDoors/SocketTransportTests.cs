@@ -269,6 +269,48 @@ public sealed class SocketTransportTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task An_http_body_is_copied_only_with_its_head_and_when_the_socket_is_full()
+    {
+        const int Step = 8 * 1024;
+        (Socket client, ConnectionContext server) = await Connect();
+        using var stream = new NetworkStream(client, ownsSocket: true);
+        var output = (SocketWriter)server.Transport.Output;
+        byte[] body = new byte[20 * 1024 * 1024];
+        new Random(1).NextBytes(body);
+        byte[] received = new byte[body.Length];
+        using (var memory = new MemoryClient(new RequestMemory(), DoorScheduler.Pool, "client", server.Abort))
+        using (var transport = new HttpTransport(server, memory, default, CancellationToken.None))
+        {
+            var response = new HttpResponse(transport, static () => { });
+            response.Reset(new HttpRequest { Method = "GET" }, body: null);
+            response.Begin(200, body.Length);
+            await response.WriteAsync(default);
+            long head = output.CopiedBytes;
+            await stream.ReadExactlyAsync(new byte[head]).AsTask().WaitAsync(Longest);
+            await Eventually.TrueAsync(() => !output.HasUnsent);
+
+            // The socket has room for each of these writes.
+            int at = 0;
+            for (; at < 64 * Step; at += Step)
+            {
+                await response.WriteAsync(body.AsMemory(at, Step));
+                await stream.ReadExactlyAsync(received.AsMemory(at, Step)).AsTask().WaitAsync(Longest);
+            }
+
+            Assert.Equal(head, output.CopiedBytes);
+
+            // The rest does not fit into the socket, so the response copies one piece and waits.
+            Task writing = response.WriteAsync(body.AsMemory(at)).AsTask();
+            Assert.False(writing.IsCompleted);
+            await stream.ReadExactlyAsync(received.AsMemory(at)).AsTask().WaitAsync(Longest);
+            await writing.WaitAsync(Longest);
+        }
+
+        Assert.True(body.AsSpan().SequenceEqual(received));
+        await server.DisposeAsync().AsTask().WaitAsync(Longest);
+    }
+
+    [Fact]
     public async Task An_address_in_use_is_told_as_such()
     {
         await Connect();
