@@ -41,6 +41,9 @@ internal static class Platform
     /// <summary>epoll, eventfd, and Linux's socket flags and options. Otherwise Kestrel serves the sockets.</summary>
     public static bool HasEpoll => UsesLinuxCalls;
 
+    /// <summary>Linux's sendfile.</summary>
+    public static bool HasSendFile => UsesLinuxCalls;
+
     /// <summary>posix_fadvise.</summary>
     public static bool HasFileAdvice => UsesLinuxCalls;
 

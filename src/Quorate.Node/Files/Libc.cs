@@ -108,6 +108,9 @@ internal static partial class Libc
     [LibraryImport("libc", EntryPoint = "sync_file_range")]
     public static partial int SyncRange(SafeFileHandle file, long offset, long length, int flags);
 
+    [LibraryImport("libc", EntryPoint = "sendfile")]
+    public static partial long SendFile(SafeHandle socket, SafeFileHandle file, ref long offset, long count);
+
     [LibraryImport("libc", EntryPoint = "fallocate", SetLastError = true)]
     public static partial int Allocate(SafeFileHandle file, int mode, long offset, long length);
 

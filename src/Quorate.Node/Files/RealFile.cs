@@ -53,6 +53,14 @@ internal class RealFile(string path, SafeFileHandle handle, DiskWaits waits, Res
         finally { EndRead(); }
     }
 
+    // Passes bytes from the page cache to a socket, and returns how many it has accepted. Any error returns 0.
+    public int SendTo(SafeHandle socket, long offset, int count)
+    {
+        SafeFileHandle opened = BeginRead();
+        try { return (int)Math.Max(0L, Libc.SendFile(socket, opened, ref offset, count)); }
+        finally { EndRead(); }
+    }
+
     public void ForgetCached(long offset, long length)
     {
         if (!Platform.HasFileAdvice) { return; }

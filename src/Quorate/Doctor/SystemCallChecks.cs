@@ -49,6 +49,7 @@ internal static class SystemCallChecks
         new(Unix, "libc", "poll", static _ => Poll()),
         new(Systems.Linux, "libc", "adjtimex", static _ => MachineChecks.Clock().Severity != Severity.Problem),
         new(Systems.Linux, "libc", "epoll_create1 epoll_ctl epoll_wait eventfd ppoll recv send", static _ => Sockets()),
+        new(Systems.Linux, "libc", "sendfile", SendFile),
         new(
             Systems.Windows, "kernel32",
             "CreateFileW CreateHardLinkW FlushFileBuffers GetDiskFreeSpaceExW SetFileInformationByHandle", Files),
@@ -129,6 +130,18 @@ internal static class SystemCallChecks
         using SafeFileHandle handle = File.OpenHandle(path);
         return !files.Exists("a") && !new FileName(path, handle).IsLost && files.Space().TotalBytes > 0
             && File.ReadAllBytes(path).AsSpan().StartsWith("probe"u8);
+    }
+
+    // The call also accepts a file as its target, so the check needs no connection.
+    private static bool SendFile(string directory)
+    {
+        Directory.CreateDirectory(directory);
+        (string from, string to) = (Path.Join(directory, "from"), Path.Join(directory, "to"));
+        File.WriteAllBytes(from, "probe"u8);
+        using SafeFileHandle source = File.OpenHandle(from);
+        using SafeFileHandle target = File.OpenHandle(to, FileMode.CreateNew, FileAccess.Write);
+        long offset = 1;
+        return Libc.SendFile(target, source, ref offset, count: 3) == 3 && offset == 4;
     }
 
     // Either result is right, because the reader of the output may have exited.

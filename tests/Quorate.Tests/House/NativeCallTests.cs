@@ -15,7 +15,8 @@ public sealed class NativeCallTests
     [
         "access", "adjtimex", "clock_gettime", "creat", "epoll_create1", "epoll_ctl", "epoll_wait", "eventfd",
         "fallocate", "fcntl", "fdatasync", "flock", "fsync", "getrlimit", "kill", "link", "open", "poll",
-        "posix_fadvise", "ppoll", "recv", "rename", "send", "signal", "statvfs", "sync_file_range", "syscall", "unlink",
+        "posix_fadvise", "ppoll", "recv", "rename", "send", "sendfile", "signal", "statvfs", "sync_file_range",
+        "syscall", "unlink",
     ];
 
     [Fact]

@@ -51,6 +51,12 @@ internal sealed class ChunkMember : INodeClient, INodeVolumes, IChunkTransport, 
     /// <summary>True if the network damages the last byte of each chunk that this member receives.</summary>
     public bool HasBadNetwork { get; set; }
 
+    /// <summary>How many bytes a link of this member accepts at once from a file. With 0, it sends no files.</summary>
+    public int SocketRoom { get; set; }
+
+    /// <summary>The bytes that the links have taken directly from files.</summary>
+    public long UncopiedBytes { get; private set; }
+
     public bool IsDiskFull { get; set; }
 
     public bool HasReachedQuota { get; set; }
@@ -154,10 +160,25 @@ internal sealed class ChunkMember : INodeClient, INodeVolumes, IChunkTransport, 
 
         public Link Peer { get; set; } = null!;
 
+        public bool SendsFiles => _owner.SocketRoom > 0;
+
+        public int SendFileNow(ReadOnlySpan<byte> frame, IFile file, long offset, int count)
+        {
+            if (_isClosed || Peer._owner.IsDown) { return 0; }
+            byte[] bytes = new byte[frame.Length + count];
+            frame.CopyTo(bytes);
+            int sent = Math.Min(_owner.SocketRoom, frame.Length + file.Read(offset, bytes.AsSpan(frame.Length)));
+            _owner.UncopiedBytes += Math.Max(0, sent - frame.Length);
+            Peer._received = bytes.AsMemory(0, sent);
+            Peer._arrival?.Tell();
+            return sent;
+        }
+
         public ValueTask SendAsync(IList<ArraySegment<byte>> segments)
         {
             if (_isClosed || Peer._owner.IsDown) { throw new IOException("the link is broken"); }
             var bytes = new ByteWriter(segments.Sum(static segment => segment.Count));
+            bytes.Raw(Peer._received.Span);
             foreach (ArraySegment<byte> segment in segments) { bytes.Raw(segment); }
             if (Peer._owner.HasBadNetwork && segments.Count > 1) { bytes.Patch(bytes.Length - 1, 1)[0] ^= 1; }
             Peer._received = bytes.WrittenMemory;

@@ -1,3 +1,4 @@
+using Quorate.Core;
 using Quorate.FrontDoors.Common;
 using Quorate.S3.Machine.Chunks;
 
@@ -26,11 +27,18 @@ internal sealed class ChunkConnection : IDisposable
     /// <summary>True if this end has closed the connection.</summary>
     public bool IsClosed => _isClosed;
 
+    /// <inheritdoc cref="IChunkLink.SendsFiles"/>
+    public bool SendsFiles => _link.SendsFiles;
+
     /// <summary>Replaces the deadline.</summary>
     public void CloseAfter(TimeSpan time) => _deadline.Change(time, Timeout.InfiniteTimeSpan);
 
     /// <inheritdoc cref="IChunkLink.SendAsync"/>
     public ValueTask SendAsync(List<ArraySegment<byte>> segments) => _link.SendAsync(segments);
+
+    /// <inheritdoc cref="IChunkLink.SendFileNow"/>
+    public int SendFileNow(ReadOnlySpan<byte> frame, IFile file, long offset, int count) =>
+        _link.SendFileNow(frame, file, offset, count);
 
     /// <summary>Receives a frame, which is valid until the next one.</summary>
     public async ValueTask<byte[]> ReceiveFrameAsync()

@@ -33,6 +33,9 @@ internal sealed class ChunkFiles(ChunkServiceOptions options, ChunkDisk disk, IC
     /// <summary>Is called when a read finds a file damaged or missing. That is a reason to inspect it.</summary>
     public Action<ShardId, ChunkId>? Damaged { get; set; }
 
+    /// <summary>True if the files are encrypted on the disk.</summary>
+    public bool AreEncrypted => Files.IsEncrypted;
+
     private IFileSystem Files => options.Volumes.Files;
 
     /// <summary>Lists a replica's chunks, and deletes what interrupted repairs left. Null if that fails.</summary>
@@ -118,6 +121,22 @@ internal sealed class ChunkFiles(ChunkServiceOptions options, ChunkDisk disk, IC
         window?.Dispose();
         if (reportsDamage && status != ChunkStatus.Failed) { Damaged?.Invoke(request.Volume, request.Id); }
         return null;
+    }
+
+    /// <summary>
+    /// Runs a job with an open file on a disk thread, unless the file is missing or its header is damaged. It verifies
+    /// no block and reports no damage. A disk error ends the job.
+    /// </summary>
+    public Task UseAsync(ShardId volume, ChunkId id, Action<IFile, ChunkHeader> job)
+    {
+        if (options.Volumes.ReplicaOf(volume) is not { } replica) { return Task.CompletedTask; }
+        return disk.ReadAsync(() =>
+        {
+            using IFile file = Files.Open(ChunkFile.PathOf(replica.Directory, id), OpenMode.Read);
+            if (ChunkFile.ReadHeader(file, id) is not { } header) { return ChunkStatus.Damaged; }
+            job(file, header);
+            return ChunkStatus.Ok;
+        });
     }
 
     /// <summary>Writes a file under the volume's current epoch, syncs it and its name, and returns a receipt.</summary>

@@ -16,7 +16,7 @@ internal sealed class ChunkServer(ChunkFiles files, WindowPool windows)
     {
         try
         {
-            while (true)
+            for (bool isReused = false; ; isReused = true)
             {
                 // The client's deadlines for an idle connection and for the next request pass first.
                 connection.CloseAfter(3 * ChunkConnection.RequestTimeout);
@@ -25,6 +25,7 @@ internal sealed class ChunkServer(ChunkFiles files, WindowPool windows)
                 try
                 {
                     if (Interlocked.Increment(ref _requests) > MaxRequests) { return; }
+                    if (isReused && await TrySendFileAsync(connection, request).ConfigureAwait(false)) { continue; }
                     await AnswerAsync(connection, request).ConfigureAwait(false);
                 }
                 finally
@@ -40,6 +41,54 @@ internal sealed class ChunkServer(ChunkFiles files, WindowPool windows)
         finally
         {
             connection.Dispose();
+        }
+    }
+
+    // Answers a read with unverified blocks, without copying them. Returns false if it has sent nothing.
+    // The client verifies each block. If a request fails on a reused connection, the client repeats it on a new one.
+    // AnswerAsync serves the first request of each connection, and so finds and reports the damage.
+    private async ValueTask<bool> TrySendFileAsync(ChunkConnection connection, ChunkRequest request)
+    {
+        if (request.Operation != ChunkOperation.Read || !connection.SendsFiles || files.AreEncrypted) { return false; }
+        Window? window = null;
+        bool hasBegun = false;
+        List<ArraySegment<byte>>? rest = null;
+        try
+        {
+            await files.UseAsync(request.Volume, request.Id, Send).ConfigureAwait(false);
+            if (!hasBegun) { return false; }
+            if (rest is null) { throw new IOException("a chunk file is truncated or unreadable"); }
+            if (rest.Count > 0) { await connection.SendAsync(rest).ConfigureAwait(false); }
+            return true;
+        }
+        finally
+        {
+            window?.Dispose();
+        }
+
+        // The window receives only the bytes that the connection does not accept at once.
+        void Send(IFile file, ChunkHeader header)
+        {
+            window = windows.Rent(request.Count);
+            int count = Math.Min(window.Bytes.Count, header.Length - request.Offset);
+            if (count <= 0) { return; }
+            byte[] frame = ChunkFrames.Write(new ChunkReport(ChunkStatus.Ok, Header: header, Count: count));
+            long start = header.Bytes + request.Offset;
+            hasBegun = true; // A disk error may interrupt the next call after the frame.
+            int sent = connection.SendFileNow(frame, file, start, count);
+            if (sent == 0)
+            {
+                hasBegun = false;
+                return;
+            }
+
+            int done = Math.Max(0, sent - frame.Length);
+            ArraySegment<byte> unsent = window.Bytes[done..count];
+            if (done == count) { rest = []; }
+            else if (file.Read(start + done, unsent) == unsent.Count)
+            {
+                rest = sent < frame.Length ? [frame[sent..], unsent] : [unsent];
+            }
         }
     }
 

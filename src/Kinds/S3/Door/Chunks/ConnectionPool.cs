@@ -40,6 +40,7 @@ internal sealed class ConnectionPool(Func<ValueTask<ChunkConnection?>> connect, 
                 catch (IOException)
                 {
                     // An idle connection may date from before the member's restart, so a new one gets a try.
+                    // ChunkServer relies on this: on a new connection it verifies the blocks, and reports damage.
                     connection.Dispose();
                     if (reused is null) { break; }
                 }

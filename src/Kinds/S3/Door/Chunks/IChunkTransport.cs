@@ -18,6 +18,16 @@ internal interface IChunkTransport
 /// </summary>
 internal interface IChunkLink : IDisposable
 {
+    /// <summary>True if the link can send the bytes of a file without copying them.</summary>
+    bool SendsFiles => false;
+
+    /// <summary>
+    /// Sends a frame and then a part of a file, as far as the stream accepts them at once. It may wait for the disk.
+    /// It needs <see cref="SendsFiles"/>, and an earlier receive.
+    /// </summary>
+    /// <returns>The bytes that were sent, including those of the frame.</returns>
+    int SendFileNow(ReadOnlySpan<byte> frame, IFile file, long offset, int count) => 0;
+
     /// <summary>Sends all bytes of the segments. The caller may reuse them when the task completes.</summary>
     ValueTask SendAsync(IList<ArraySegment<byte>> segments);
 

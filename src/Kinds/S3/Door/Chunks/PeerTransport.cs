@@ -2,6 +2,7 @@ using System.Net.Sockets;
 using Quorate.Core;
 using Quorate.Node;
 using Quorate.Node.Peers;
+using Quorate.Node.Sockets;
 
 namespace Quorate.S3.Door.Chunks;
 
@@ -42,6 +43,12 @@ internal sealed class PeerTransport(INodeClient node) : IChunkTransport
     private sealed class Link(CallConnection call, bool sendsGreeting) : IChunkLink
     {
         private bool _isGreeted;
+
+        public bool SendsFiles => call.IsPlain && Platform.HasSendFile;
+
+        // The first asynchronous receive has made the socket non-blocking.
+        public int SendFileNow(ReadOnlySpan<byte> frame, IFile file, long offset, int count) =>
+            FileSender.SendNow(call.Socket, frame, file, offset, count);
 
         public async ValueTask SendAsync(IList<ArraySegment<byte>> segments)
         {
