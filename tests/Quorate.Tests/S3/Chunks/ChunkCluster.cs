@@ -21,11 +21,11 @@ internal sealed class ChunkCluster : DoorScheduler, IChunkLedger, IDisposable
     private long _number;
     private ulong _bodies;
 
-    public ChunkCluster(int members, ErasureScheme erasure = default, S3Limits? limits = null)
+    public ChunkCluster(int members, ErasureScheme erasure = default, S3Limits? limits = null, int memory = 32 << 20)
     {
         SynchronizationContext.SetSynchronizationContext(null);
         Keyspace = new("objects", Index, 5, [], 0) { Erasure = erasure };
-        Members = [.. Enumerable.Range(1, members).Select(id => new ChunkMember(this, id, limits ?? new()))];
+        Members = [.. Enumerable.Range(1, members).Select(id => new ChunkMember(this, id, limits ?? new(), memory))];
     }
 
     public ChunkMember[] Members { get; }

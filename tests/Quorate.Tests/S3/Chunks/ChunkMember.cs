@@ -18,8 +18,9 @@ internal sealed class ChunkMember : INodeClient, INodeVolumes, IChunkTransport, 
     private readonly ChunkCluster _cluster;
     private readonly List<Link> _accepted = [];
 
-    public ChunkMember(ChunkCluster cluster, int id, S3Limits limits)
+    public ChunkMember(ChunkCluster cluster, int id, S3Limits limits, int memory)
     {
+        Memory = new(memory);
         (_cluster, Node, Replica) = (cluster, new((ulong)id), new((ulong)id));
         Supervisor = new(NoLog.Instance, cluster);
         Service = new(new()
@@ -38,7 +39,7 @@ internal sealed class ChunkMember : INodeClient, INodeVolumes, IChunkTransport, 
 
     public IBodyStore Bodies => Service.BodiesOf(ChunkCluster.Index);
 
-    public RequestMemory Memory { get; } = new(32 << 20);
+    public RequestMemory Memory { get; }
 
     public SimDisk Disk { get; } = new();
 

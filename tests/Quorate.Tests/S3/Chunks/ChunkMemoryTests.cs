@@ -23,6 +23,25 @@ public sealed class ChunkMemoryTests
         Assert.InRange(peak, 5 << 20, limit << 20);
     }
 
+    [Theory]
+    [InlineData(32, 4)]
+    [InlineData(512, 2)]
+    public void A_large_budget_halves_the_windows_of_a_download(int mebibytes, int expected)
+    {
+        using var cluster = new ChunkCluster(4, new(2, 1), memory: mebibytes << 20);
+        StoredBody body = cluster.Put(Bytes);
+        int windows = 0;
+        cluster.Run(cluster[3].Bodies.ReadAsync(body, 0, body.Length, Count, default).AsTask());
+        Assert.Equal(expected, windows);
+        cluster.AssertReads(Bytes, body, 3);
+
+        ValueTask Count(ReadOnlyMemory<byte> _)
+        {
+            windows++;
+            return default;
+        }
+    }
+
     [Fact]
     public void Two_hundred_stalled_uploads_hold_up_nobody_and_finish_later()
     {

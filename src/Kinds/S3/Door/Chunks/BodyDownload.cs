@@ -20,7 +20,7 @@ internal sealed class BodyDownload(ChunkServiceOptions options, ChunkClient clie
     public async ValueTask RunAsync(long offset, long length, BodySink sink, CancellationToken stop)
     {
         long end = offset + length;
-        int size = WindowPool.MaxBytes;
+        int size = client.Windows.MaxBytes;
         Task<Window?>? ahead = null;
         try
         {
@@ -39,7 +39,7 @@ internal sealed class BodyDownload(ChunkServiceOptions options, ChunkClient clie
                 await sink(window.Bytes).ConfigureAwait(false);
                 size = options.Scheduler.GetElapsedTime(start) > blocks * SlowBlockTime
                     ? ChunkHeader.BlockBytes
-                    : Math.Min(WindowPool.MaxBytes, size + (ChunkHeader.BlockBytes / 4));
+                    : Math.Min(client.Windows.MaxBytes, size + (ChunkHeader.BlockBytes / 4));
             }
         }
         finally

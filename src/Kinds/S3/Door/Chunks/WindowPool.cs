@@ -10,13 +10,16 @@ namespace Quorate.S3.Door.Chunks;
 /// </summary>
 internal sealed class WindowPool(RequestMemory memory, long limit)
 {
-    /// <summary>The largest window. It still fits the processor's cache between the read and the send.</summary>
-    public const int MaxBytes = 8 * ChunkHeader.BlockBytes;
+    private const int LargeBytes = 16 * ChunkHeader.BlockBytes;
+    private const int MinLargeWindows = 32;
 
     // The shared pool keeps only 32 arrays for each processor, so hundreds of downloads would make garbage.
     private readonly ArrayPool<byte> _blocks = ArrayPool<byte>.Create(ChunkHeader.BlockBytes, 512);
-    private readonly ArrayPool<byte> _windows = ArrayPool<byte>.Create(MaxBytes, 64);
+    private readonly ArrayPool<byte> _windows = ArrayPool<byte>.Create(MaxBytesFor(limit), 64);
     private long _taken;
+
+    /// <summary>The largest window.</summary>
+    public int MaxBytes { get; } = MaxBytesFor(limit);
 
     /// <summary>Returns a window of whole blocks, for as many of the wanted bytes as possible.</summary>
     public Window Rent(int wanted)
@@ -34,6 +37,9 @@ internal sealed class WindowPool(RequestMemory memory, long limit)
         Count(array, -1);
         (array.Length == MaxBytes ? _windows : _blocks).Return(array);
     }
+
+    // Each window costs a request, an open file and several thread switches. A small budget needs more windows instead.
+    private static int MaxBytesFor(long bytes) => bytes >= MinLargeWindows * LargeBytes ? LargeBytes : LargeBytes / 2;
 
     private void Count(byte[] array, int sign)
     {
