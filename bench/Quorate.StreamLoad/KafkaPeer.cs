@@ -7,13 +7,15 @@ using Quorate.Kafka.Machine.Records;
 
 namespace Quorate.StreamLoad;
 
-/// <summary>Kafka's protocol: Produce 7, Fetch 4, CreateTopics 0. Each connection has a partition of its own.</summary>
+/// <summary>Kafka's protocol: Produce 7, Fetch 4, CreateTopics 2. Each connection has a partition of its own.</summary>
 internal sealed class KafkaPeer : StreamPeer
 {
-    private readonly string _topic;
-    private const int BatchMessages = 64;
     private const int Pipelined = 4;
+    private const short TopicExists = 36;
 
+    private readonly string _topic;
+    private readonly long _dataBytes;
+    private readonly int _most;
     private readonly byte[] _produce;
     private readonly int _messages;
     private readonly int _partition;
@@ -21,15 +23,21 @@ internal sealed class KafkaPeer : StreamPeer
     private int _onTheirWay;
     private long _offset;
 
-    public KafkaPeer(int port, int place, int connections, string load, byte[] message)
+    public KafkaPeer(int port, int place, int connections, string load, Payload payload)
         : base(port)
     {
-        _topic = string.Create(CultureInfo.InvariantCulture, $"bench-{connections}-{message.Length}");
+        _topic = string.Create(CultureInfo.InvariantCulture, $"bench-{connections}-{payload.ValueBytes}");
+        _dataBytes = payload.DataBytes;
         _partition = place;
         _consumes = load == "consume";
-        _messages = load == "batches" ? BatchMessages : 1;
+        _messages = load is "batches" or "sustained" ? BatchMessages : 1;
+        _most = load == "batches" ? Pipelined : 1;
+        long now = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(); // Kafka deletes records by their timestamps.
         var batch = new ByteWriter();
-        RecordBatch.Write(batch, [.. Enumerable.Range(0, _messages).Select(_ => new StreamRecord(null, message) { Time = 1_700_000_000_000 })]);
+        RecordBatch.Write(
+            batch,
+            [.. Enumerable.Range(0, _messages)
+                .Select(_ => new StreamRecord(null, payload.NextValue()) { Time = now })]);
         _produce = Request(0, 7, body =>
         {
             Int16(body, -1);
@@ -45,27 +53,42 @@ internal sealed class KafkaPeer : StreamPeer
     }
 
     /// <inheritdoc/>
+    public override int WritesPerStep => _messages;
+
+    /// <inheritdoc/>
     public override void Prepare(int connections)
     {
-        Send(Request(19, 0, body =>
+        // Kafka deletes only whole segments, and by default a minute late.
+        (string Name, long Value)[] settings = _dataBytes == 0 ? [] :
+        [
+            ("retention.bytes", _dataBytes / connections), ("segment.bytes", 128 << 20), ("file.delete.delay.ms", 1000),
+        ];
+        Send(Request(19, 2, body =>
         {
             Int32(body, 1);
             Text(body, _topic);
             Int32(body, connections);
             Int16(body, 1);
             Int32(body, 0);
-            Int32(body, 0);
+            Int32(body, settings.Length);
+            foreach ((string name, long value) in settings)
+            {
+                Text(body, name);
+                Text(body, value.ToString(CultureInfo.InvariantCulture));
+            }
+
             Int32(body, 10_000);
+            body.U8(0);
         }));
-        ReceiveAnswer(); // It may be there already.
+        short error = BinaryPrimitives.ReadInt16BigEndian(ReceiveAnswer()[(4 + 4 + 4 + 2 + _topic.Length)..]);
+        if (error is not (0 or TopicExists)) { throw new InvalidDataException($"error {error} from CreateTopics"); }
     }
 
     /// <inheritdoc/>
     public override int Step()
     {
         if (_consumes) { return Fetch(); }
-        int most = _messages == 1 ? 1 : Pipelined;
-        for (; _onTheirWay < most; _onTheirWay++) { Send(_produce); }
+        for (; _onTheirWay < _most; _onTheirWay++) { Send(_produce); }
         _onTheirWay--;
         short error = BinaryPrimitives.ReadInt16BigEndian(ReceiveAnswer()[(4 + 4 + 2 + _topic.Length + 4 + 4)..]);
         return error == 0 ? _messages : throw new InvalidDataException($"error {error}");

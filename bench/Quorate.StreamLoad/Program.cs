@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using System.Security.Cryptography.X509Certificates;
 using Quorate.StreamLoad;
 
 // Puts the same load on servers of event streams that speak different protocols, so that they can be compared: eng/bench-kafka.sh runs it.
@@ -8,17 +9,24 @@ using Quorate.StreamLoad;
 // eng/bench-queues.sh also uses these loads of "rabbitmq". relay: many messages are published, consumed and
 // acknowledged. echo: one at a time. delays: batches to a delayed exchange. declare: a new queue for each message.
 // Prints messages a second, and p50 and p99 of an acknowledgement in milliseconds.
+// eng/bench-sustained.sh uses this form, which prints JSON. A RATE of 0 is a closed loop. CERTIFICATE is for etcd.
+//   streamload etcd|redis|kafka|s3|dynamodb|rabbitmq PORTS sustained CONNECTIONS SECONDS BYTES DATA RATE [CERTIFICATE]
 string load = args[2];
 int[] ports = [.. args[1].Split(',').Select(static port => int.Parse(port, CultureInfo.InvariantCulture))];
 int connections = int.Parse(args[3], CultureInfo.InvariantCulture);
 var time = TimeSpan.FromSeconds(double.Parse(args[4], CultureInfo.InvariantCulture));
-byte[] message = new byte[int.Parse(args[5], CultureInfo.InvariantCulture)];
-long maxMessages = args.Length > 6 ? long.Parse(args[6], CultureInfo.InvariantCulture) : long.MaxValue;
-new Random(1).NextBytes(message);
+bool isSustained = load == "sustained";
+var payload = new Payload(
+    int.Parse(args[5], CultureInfo.InvariantCulture),
+    isSustained ? long.Parse(args[6], CultureInfo.InvariantCulture) : 0);
+using X509Certificate2? certificate = args.Length > 8 ? X509CertificateLoader.LoadCertificateFromFile(args[8]) : null;
+if (isSustained)
+{
+    return new SustainedRun(Open, connections, time, double.Parse(args[7], CultureInfo.InvariantCulture)).Run();
+}
 
-StreamPeer[] peers =
-    [.. Enumerable.Range(0, connections)
-        .Select(i => Open(args[0], ports[i % ports.Length], i, connections, load, message))];
+long maxMessages = args.Length > 6 ? long.Parse(args[6], CultureInfo.InvariantCulture) : long.MaxValue;
+StreamPeer[] peers = [.. Enumerable.Range(0, connections).Select(Open)];
 peers[0].Prepare(connections);
 foreach (StreamPeer peer in peers) { peer.Begin(); }
 var times = new List<long>[connections];
@@ -32,6 +40,7 @@ double seconds = Stopwatch.GetElapsedTime(begun).TotalSeconds;
 long[] all = [.. times.SelectMany(static own => own).Order()];
 Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{counts.Sum() / seconds:0},{At(all, 0.5):0.000},{At(all, 0.99):0.000}"));
 foreach (StreamPeer peer in peers) { peer.Dispose(); }
+return 0;
 
 void Run(StreamPeer peer, int place)
 {
@@ -47,11 +56,18 @@ void Run(StreamPeer peer, int place)
 
 static double At(long[] sorted, double part) => sorted.Length == 0 ? 0 : sorted[(int)(sorted.Length * part)] * 1000.0 / Stopwatch.Frequency;
 
-static StreamPeer Open(string kind, int port, int place, int connections, string load, byte[] message) => kind switch
+StreamPeer Open(int place)
 {
-    "kafka" => new KafkaPeer(port, place, connections, load, message),
-    "nats" => new NatsPeer(port, place, load, message),
-    "rabbitmq" => new RabbitPeer(port, place, "quorum", load, message),
-    "streams" => new RabbitPeer(port, place, "stream", load, message),
-    _ => throw new ArgumentException($"'{kind}' is none of kafka, nats, rabbitmq, streams"),
-};
+    int port = ports[place % ports.Length];
+    return args[0] switch
+    {
+        "kafka" => new KafkaPeer(port, place, connections, load, payload),
+        "nats" => new NatsPeer(port, place, load, payload.NextValue().ToArray()),
+        "rabbitmq" => new RabbitPeer(port, place, connections, "quorum", load, payload),
+        "streams" => new RabbitPeer(port, place, connections, "stream", load, payload),
+        "etcd" when isSustained => new EtcdPeer(port, payload, certificate),
+        "redis" when isSustained => new RedisPeer(port, payload),
+        "s3" or "dynamodb" when isSustained => new AwsPeer(port, args[0], payload),
+        _ => throw new ArgumentException($"The protocol '{args[0]}' has no load '{load}'."),
+    };
+}

@@ -15,44 +15,26 @@ internal sealed class RabbitPeer : StreamPeer
     private readonly string _load;
     private readonly byte[] _publish;
     private readonly int _most;
+    private readonly long _dataBytes;
     private readonly ByteWriter _output = new();
     private int _onTheirWay;
     private ulong _confirmed;
     private int _declared;
 
-    public RabbitPeer(int port, int place, string type, string load, byte[] message)
+    public RabbitPeer(int port, int place, int connections, string type, string load, Payload payload)
         : base(port)
     {
         // A load that consumes what it publishes has queues of its own, without the backlog of the other loads.
         (_queue, _type, _load) = ($"{type}-{(load is "relay" or "echo" ? load : "")}{place}", type, load);
         _most = load is "batches" or "relay" or "delays" ? Window : 1;
+        _dataBytes = payload.DataBytes / connections;
         var publish = new ByteWriter();
-        Frame(publish, MethodFrame, 1, body =>
-        {
-            Int16(body, 60);
-            Int16(body, 40);
-            Int16(body, 0);
-            ShortText(body, load == "delays" ? "delayed" : "");
-            ShortText(body, _queue);
-            body.U8(0);
-        });
-        Frame(publish, 2, 1, body =>
-        {
-            Int16(body, 60);
-            Int16(body, 0);
-            BinaryPrimitives.WriteInt64BigEndian(body.Reserve(8), message.Length);
-            Int16(body, load == "delays" ? (short)0x3000 : (short)0x1000);
-            if (load == "delays") { Table(body, "x-delay", $"{HourInMilliseconds}"); }
-            body.U8(2); // To be kept on disk.
-        });
-        Frame(publish, 3, 1, body => body.Raw(message));
+        for (int i = 0; i < WritesPerStep; i++) { Publish(publish, payload.NextValue()); }
         _publish = publish.ToArray();
     }
 
     /// <inheritdoc/>
-    public override void Prepare(int connections)
-    {
-    }
+    public override int WritesPerStep => _load == "sustained" ? BatchMessages : 1;
 
     /// <inheritdoc/>
     public override void Begin()
@@ -97,12 +79,42 @@ internal sealed class RabbitPeer : StreamPeer
             return 1;
         }
 
+        if (_load == "sustained")
+        {
+            Send(_publish);
+            for (int confirmed = 0; confirmed < BatchMessages;) { confirmed += ReceiveConfirm(); }
+            return BatchMessages;
+        }
+
         for (; _load != "consume" && _onTheirWay < _most; _onTheirWay++) { _output.Raw(_publish); }
         Send(_output.Written);
         _output.Clear();
         int count = _load is "relay" or "echo" or "consume" ? ReceiveDeliveries() : ReceiveConfirm();
         _onTheirWay -= count;
         return count;
+    }
+
+    private void Publish(ByteWriter publish, ReadOnlyMemory<byte> message)
+    {
+        Frame(publish, MethodFrame, 1, body =>
+        {
+            Int16(body, 60);
+            Int16(body, 40);
+            Int16(body, 0);
+            ShortText(body, _load == "delays" ? "delayed" : "");
+            ShortText(body, _queue);
+            body.U8(0);
+        });
+        Frame(publish, 2, 1, body =>
+        {
+            Int16(body, 60);
+            Int16(body, 0);
+            BinaryPrimitives.WriteInt64BigEndian(body.Reserve(8), message.Length);
+            Int16(body, _load == "delays" ? (short)0x3000 : (short)0x1000);
+            if (_load == "delays") { Table(body, "x-delay", $"{HourInMilliseconds}"); }
+            body.U8(2); // To be kept on disk.
+        });
+        Frame(publish, 3, 1, body => body.Raw(message.Span));
     }
 
     private int ReceiveConfirm()
@@ -143,7 +155,7 @@ internal sealed class RabbitPeer : StreamPeer
             Int16(body, 0);
             ShortText(body, queue);
             body.U8(2); // Durable.
-            Table(body, "x-queue-type", _type);
+            Table(body, "x-queue-type", _type, _dataBytes);
         });
         Expect(50, 11);
     }
@@ -236,12 +248,21 @@ internal sealed class RabbitPeer : StreamPeer
         to.U8(0xCE);
     }
 
-    private static void Table(ByteWriter to, string name, string value)
+    private static void Table(ByteWriter to, string name, string value, long maxQueueBytes = 0)
     {
-        Int32(to, name.Length + value.Length + 6);
-        ShortText(to, name);
-        to.U8((byte)'S');
-        LongText(to, value);
+        var table = new ByteWriter();
+        ShortText(table, name);
+        table.U8((byte)'S');
+        LongText(table, value);
+        if (maxQueueBytes > 0)
+        {
+            ShortText(table, "x-max-length-bytes");
+            table.U8((byte)'l');
+            BinaryPrimitives.WriteInt64BigEndian(table.Reserve(8), maxQueueBytes);
+        }
+
+        Int32(to, table.Length);
+        to.Raw(table.Written);
     }
 
     private static void ShortText(ByteWriter to, string text)

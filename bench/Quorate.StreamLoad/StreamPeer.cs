@@ -1,4 +1,7 @@
+using System.Net.Security;
 using System.Net.Sockets;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
 
 namespace Quorate.StreamLoad;
 
@@ -8,19 +11,50 @@ internal abstract class StreamPeer : IDisposable
     /// <summary>Messages on their way at once where many are.</summary>
     protected const int Window = 256;
 
-    private readonly Socket _socket = new(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+    /// <summary>The messages of one batch.</summary>
+    protected const int BatchMessages = 64;
+
+    private const int TimeoutMilliseconds = 120_000;
+
+    private readonly Stream _stream;
     private readonly byte[] _buffer = GC.AllocateUninitializedArray<byte>(4 * 1024 * 1024);
     private int _start;
     private int _end;
 
     /// <param name="port">On this machine.</param>
-    protected StreamPeer(int port) => _socket.Connect("127.0.0.1", port);
+    /// <param name="certificate">The server's self-signed certificate, for HTTP/2 with TLS.</param>
+    protected StreamPeer(int port, X509Certificate2? certificate = null)
+    {
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        (socket.ReceiveTimeout, socket.SendTimeout) = (TimeoutMilliseconds, TimeoutMilliseconds);
+        socket.Connect("127.0.0.1", port);
+        _stream = new NetworkStream(socket, ownsSocket: true);
+        if (certificate is null) { return; }
+        var tls = new SslStream(_stream);
+        _stream = tls;
+        tls.AuthenticateAsClient(new SslClientAuthenticationOptions
+        {
+            TargetHost = "127.0.0.1",
+            ApplicationProtocols = [SslApplicationProtocol.Http2],
+            CertificateChainPolicy = new X509ChainPolicy
+            {
+                TrustMode = X509ChainTrustMode.CustomRootTrust,
+                CustomTrustStore = { certificate },
+                RevocationMode = X509RevocationMode.NoCheck,
+            },
+        });
+    }
+
+    /// <summary>The writes that one step of a sustained load makes.</summary>
+    public virtual int WritesPerStep => 1;
 
     /// <summary>True if bytes have been received and not read yet.</summary>
     protected bool HasInput => _end > _start;
 
     /// <summary>Makes what all connections write to. Called on one of them.</summary>
-    public abstract void Prepare(int connections);
+    public virtual void Prepare(int connections)
+    {
+    }
 
     /// <summary>Makes the connection ready.</summary>
     public virtual void Begin()
@@ -31,18 +65,18 @@ internal abstract class StreamPeer : IDisposable
     public abstract int Step();
 
     /// <inheritdoc/>
-    public void Dispose() => _socket.Dispose();
+    public virtual void Dispose() => _stream.Dispose();
 
     /// <summary>Sends all of it.</summary>
     protected void Send(ReadOnlySpan<byte> bytes)
     {
-        while (!bytes.IsEmpty) { bytes = bytes[_socket.Send(bytes)..]; }
+        if (!bytes.IsEmpty) { _stream.Write(bytes); }
     }
 
     /// <summary>The next bytes; valid until the next call.</summary>
     protected ReadOnlySpan<byte> Receive(int count)
     {
-        if (_end - _start < count && _start + count > _buffer.Length)
+        if (_start == _end || (_end - _start < count && _start + count > _buffer.Length))
         {
             _buffer.AsSpan(_start, _end - _start).CopyTo(_buffer);
             (_start, _end) = (0, _end - _start);
@@ -50,7 +84,7 @@ internal abstract class StreamPeer : IDisposable
 
         while (_end - _start < count)
         {
-            int received = _socket.Receive(_buffer.AsSpan(_end));
+            int received = _stream.Read(_buffer.AsSpan(_end));
             if (received == 0) { throw new IOException("the server has hung up"); }
             _end += received;
         }
@@ -62,8 +96,14 @@ internal abstract class StreamPeer : IDisposable
     /// <summary>The next line, without its end.</summary>
     protected string ReceiveLine()
     {
-        var line = new System.Text.StringBuilder();
-        for (byte next = Receive(1)[0]; next != '\n'; next = Receive(1)[0]) { line.Append((char)next); }
-        return line.ToString().TrimEnd('\r');
+        int end;
+        while ((end = _buffer.AsSpan(_start, _end - _start).IndexOf((byte)'\n')) < 0)
+        {
+            // Wait for more input, and leave it unread.
+            int count = Receive(_end - _start + 1).Length;
+            _start -= count;
+        }
+
+        return Encoding.Latin1.GetString(Receive(end + 1).TrimEnd("\r\n"u8));
     }
 }
