@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Builds the native binary and prints the tables of all protocols in docs/benchmarks.md and its pages, with the
 # arguments that those pages name. Each script lists the peers that it needs. Let nothing else run meanwhile.
-#   eng/bench-all.sh
+# The sustained runs take about three hours, and the rest half an hour. KAFKA_HOME names Apache Kafka's installation.
+#   eng/bench-all.sh [seconds of a sustained run: 600, or 0 for none]
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . eng/bench-lib.sh
@@ -10,9 +11,12 @@ page() { printf '\n## eng/bench-%s.sh %s\n\n' "$1" "${*:2}" && "eng/bench-$1.sh"
 
 page redis 60000 5
 CLIENTS="1 64" page etcd 1 3 "1 3"
-page kafka 1 3 "rabbitmq streams nats"
+page groups 4
+[ -n "${KAFKA_HOME:-}" ] || printf '\n%s\n' "Apache Kafka is not measured, because KAFKA_HOME is not set."
+page kafka 1 3 "${KAFKA_HOME:+kafka kafka-fsync }rabbitmq streams nats"
 page queues 2 3
 page cpu 2 3
 page nodes 2 3 "3 7"
 page dynamodb 1.5 3
 page s3 1.5 3
+[ "${1:-}" = 0 ] || page sustained "${1:-600}"

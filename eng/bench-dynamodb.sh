@@ -6,8 +6,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 seconds=${1:-3} rounds=${2:-3} sizes=${3:-1 3}
 . eng/bench-lib.sh
-export AWS_ACCESS_KEY_ID=bench AWS_SECRET_ACCESS_KEY=bench
-dynalite=${DYNALITE:-/usr/local/lib/dynamodb-clients/node_modules/.bin/dynalite}
+. eng/bench-peers.sh
 [ -x "$dynalite" ] || { echo "dynalite is missing; run tests/dynamodb-clients/install.sh" >&2; exit 1; }
 declare -A endpoints
 
@@ -22,8 +21,7 @@ start_systems() {
     endpoints[etcd]+="${endpoints[etcd]:+,}127.0.0.1:$((port + i))"
   done
   endpoints[multiplexed]=${endpoints[etcd]}
-  "$dynalite" --host 127.0.0.1 --port $((port + 30)) --path "$work/dynalite-$1" >"$work/dynalite.log" 2>&1 &
-  pids+=($!)
+  start_dynalite "dynalite-$1" $((port + 30))
 }
 
 # rate SYSTEM REQUEST CLIENTS prints the requests per second. Each client has 100 keys with values of 256 bytes.

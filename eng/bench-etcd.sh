@@ -88,6 +88,7 @@ memory_after_fill() {
   done
 }
 
+printf '%s\n\n' "$("${ETCD:-etcd}" --version | sed -n 1p)"
 echo "| members | operation | clients | Quorate /s | p50, p99 ms | etcd /s | p50, p99 ms | ratio | spread of rounds | ratio of p99 |"
 echo "| --- | --- | --- | --- | --- | --- | --- | --- | --- | --- |"
 for part in $parts; do

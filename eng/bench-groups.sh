@@ -52,7 +52,7 @@ settle() {
 }
 
 put='{"key":"YQ==","value":"YQ=="}'
-echo "| keyspaces | made in s, CPU ms each | 64 clients: puts /s | p50, p99 ms | us CPU per put | MiB resident, anonymous | asleep: CPU % | MiB resident, anonymous | open files | keyspace list, /metrics, console: ms | first put: p50, p99 ms | started again in s, CPU ms each |"
+echo "| keyspaces | made in s, CPU ms each | 64 clients: puts /s | p50, p99 ms | us CPU per put, and its ratio to the first row | MiB resident, anonymous | asleep: CPU % | MiB resident, anonymous | open files | keyspace list, /metrics, console: ms | first put: p50, p99 ms | started again in s, CPU ms each |"
 echo "| --- | --- | --- | --- | --- | --- | --- | --- | --- | --- | --- | --- |"
 for number in $numbers; do
   start_node quorate "groups-$number" "$port" $((port + 10)) 0 "n0=http://127.0.0.1:$((port + 10))"
@@ -81,13 +81,16 @@ for number in $numbers; do
   start_node quorate "groups-$number" "$port" $((port + 10)) 0 "n0=http://127.0.0.1:$((port + 10))"
   again=$(wait_ready "$url" 300)
   python3 - "$work/result.json" "$seconds" "$number" "$made" "$busy" "$busy_memory" "$idle" "$idle_memory" "$idle_files" "$pages" "$woken" "$again $(ticks "${pids[-1]}")" <<'PYTHON'
-import json, sys
+import json, os, sys
 path, seconds, number, made, busy, busy_memory, idle, idle_memory, files, pages, woken, again = sys.argv[1:]
 r = json.load(open(path))
 l, errors = r["latencyMilliseconds"], sum(r["errors"].values())
 (made, making), (again, opening) = made.split(), again.split()
+cpu, first_path = int(busy) * 10_000 / max(1, r["requests"]), f"{path}.first-cpu"
+if not os.path.exists(first_path): open(first_path, "w").write(str(cpu))
+first_cpu = max(1e-9, float(open(first_path).read()))
 print(f"| {int(number):,} | {int(made) / 10:.1f}, {int(making) * 10 / int(number):.1f} | {r['requestsPerSecond']:,.0f}{f' ({errors} errors)' if errors else ''} | {l['p50']:.2f}, {l['p99']:.2f} "
-      f"| {int(busy) * 10_000 / max(1, r['requests']):.0f} | {busy_memory} | {int(idle) / float(seconds):.1f} | {idle_memory} | {files} | {pages} | {woken} | {int(again) / 1000:.1f}, {int(opening) * 10 / int(number):.1f} |", flush=True)
+      f"| {cpu:.0f}, {cpu / first_cpu:.2f} | {busy_memory} | {int(idle) / float(seconds):.1f} | {idle_memory} | {files} | {pages} | {woken} | {int(again) / 1000:.1f}, {int(opening) * 10 / int(number):.1f} |", flush=True)
 PYTHON
   stop_servers
 done

@@ -29,7 +29,7 @@ trap finish EXIT
 # $server_command is etcd by default; only start takes the flags of Redis and Kafka.
 # With $memory_limit (bytes) set it may not hold more memory than that; with $limit=container files in the page cache count, too.
 start_node() {
-  local url="http://127.0.0.1:$3" peer="http://127.0.0.1:$4" program
+  local url="${client_scheme:-http}://127.0.0.1:$3" peer="http://127.0.0.1:$4" program
   local flags=(--name "n$5" --data-dir "$work/$2" --listen-client-urls "$url" --advertise-client-urls "$url"
     --listen-peer-urls "$peer" --initial-advertise-peer-urls "$peer" --initial-cluster "$6")
   if [ "$1" = etcd ]; then
@@ -133,8 +133,9 @@ peak() { awk '/^VmHWM/ {printf "%d", $2 / 1024}' "/proc/$1/status"; }
 # memory PID: resident MiB, and of it MiB that are no mapped files.
 memory() { awk '/^VmRSS/ {rss = $2} /^RssAnon/ {anon = $2} END {printf "%d %d\n", rss / 1024, anon / 1024}' "/proc/$1/status"; }
 
-# ticks PID: hundredths of a second of CPU that it has used. The name of the process, in brackets, may have spaces.
-ticks() { sed 's/.*) //' "/proc/$1/stat" | awk '{print $12 + $13}'; }
+# ticks PID...: hundredths of a second of CPU that the processes and their finished children have used.
+# The name of a process, in brackets, may have spaces.
+ticks() { sed 's/.*) //' $(printf '/proc/%s/stat ' "$@") | awk '{sum += $12 + $13 + $14 + $15} END {print sum + 0}'; }
 
 # create_placed FIRST LAST: keyspaces bench-FIRST to bench-LAST, with three copies each, in the cluster of $urls.
 create_placed() {

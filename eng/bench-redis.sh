@@ -3,19 +3,16 @@
 # redis-benchmark: 50 clients, values of 64 bytes, keys drawn from 100,000. Prints the tables of docs/benchmarks/redis.md.
 # Needs redis-server, redis-benchmark, python3 and the .NET SDK. Takes 6 minutes; let nothing else run meanwhile.
 #   eng/bench-redis.sh [requests a round: 300000] [rounds: 5] [parts: "1 3 memory", or "groups": three nodes, 1 group beside 16]
-# REDIS and REDIS_BENCHMARK name others than the system's; MEMORY_KEYS changes the last part.
+# REDIS and REDIS_BENCHMARK name the programs (see eng/bench-peers.sh); MEMORY_KEYS changes the last part.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 requests=${1:-300000} rounds=${2:-5} parts=${3:-1 3 memory}
 memory_keys=${MEMORY_KEYS:-1000000}
 . eng/bench-lib.sh
-ours=$((port + 40)) theirs=$((port + 50)) spread=$((port + 60))
+. eng/bench-peers.sh
+ours=$((port + 4)) theirs=$((port + 14)) spread=$((port + 20))
 
-start_redis() {
-  mkdir -p "$work/redis"
-  "${REDIS:-redis-server}" --port "$theirs" --bind 127.0.0.1 --dir "$work/redis" --save "" --appendonly yes --appendfsync always >"$work/redis.log" &
-  pids+=($!)
-}
+start_redis() { start_redis_server redis "$theirs"; }
 
 # Nodes whose Redis ports begin at $ours.
 start_ours() {
@@ -39,27 +36,33 @@ wait_answer() {
   return 1
 }
 
+# count PIPELINE: the requests of a round.
+count() { echo $(($1 == 1 ? requests : requests * 5)); }
+
 # run PORT TEST PIPELINE [FLAG]: requests a second, p50 and p99 in ms.
 run() {
-  local count=$requests
-  [ "$3" = 1 ] || count=$((requests * 5))
-  "${REDIS_BENCHMARK:-redis-benchmark}" -p "$1" -c 50 -d 64 -r 100000 -n "$count" -t "$2" -P "$3" ${4:-} --csv | tail -1 | tr -d '"' | cut -d, -f2,5,7
+  "${REDIS_BENCHMARK:-redis-benchmark}" -p "$1" -c 50 -d 64 -r 100000 -n "$(count "$3")" -t "$2" -P "$3" ${4:-} --csv | tail -1 | tr -d '"' | cut -d, -f2,5,7
 }
 
+# row MEMBERS NAME OUR_ROUNDS THEIR_ROUNDS [REQUESTS OUR_TICKS THEIR_TICKS]
 row() {
   python3 - "$@" <<'PYTHON'
 import statistics, sys
-nodes, name, ours, theirs = sys.argv[1:]
+nodes, name, ours, theirs, *used = sys.argv[1:]
+cpu = ""
+if used:
+    our_cpu, their_cpu = (int(ticks) * 10_000 / int(used[0]) for ticks in used[1:])
+    cpu = f" {our_cpu:.1f}, {their_cpu:.1f} | " + (f"**{our_cpu / their_cpu:.2f}** |" if their_cpu else "|")
 a, b = ([tuple(map(float, line.split(","))) for line in text.split()] for text in (ours, theirs))
 median = lambda rounds, i: statistics.median(r[i] for r in rounds)
 ratios = [x[0] / y[0] for x, y in zip(a, b)]
 print(f"| {nodes} | {name} | {median(a, 0):,.0f} | {median(a, 1):.2f}, {median(a, 2):.2f} | {median(b, 0):,.0f} | {median(b, 1):.2f}, {median(b, 2):.2f} "
-      f"| **{statistics.median(ratios):.2f}** | {min(ratios):.2f} to {max(ratios):.2f} | {median(a, 2) / max(1e-9, median(b, 2)):.2f} |", flush=True)
+      f"| **{statistics.median(ratios):.2f}** | {min(ratios):.2f} to {max(ratios):.2f} | {median(a, 2) / max(1e-9, median(b, 2)):.2f} |{cpu}", flush=True)
 PYTHON
 }
 
 speed() {
-  local test pipeline round a b leader
+  local test pipeline round a b leader our_ticks their_ticks
   start_ours "$1"; start_redis
   for ((i = 0; i < $1; i++)); do wait_answer $((ours + i)); done
   wait_answer "$theirs"
@@ -68,11 +71,14 @@ speed() {
   for test in set get; do for round in 1 2; do run "$leader" $test 16 >/dev/null; run "$theirs" $test 16 >/dev/null; done; run "$leader" $test 1 >/dev/null; done
   for test in set get; do
     for pipeline in 1 16; do
-      a="" b=""
+      # CPU time counts for the whole row, so that it includes work that a server does after its round.
+      a="" b="" our_ticks=$(ticks "${pids[@]:0:$1}") their_ticks=$(ticks "${pids[-1]}")
       for ((round = 0; round < rounds; round++)); do
         a+=" $(run "$leader" $test $pipeline)"; b+=" $(run "$theirs" $test $pipeline)"
       done
-      row "$1" "$test$([ $pipeline = 1 ] || echo ", $pipeline pipelined")" "$a" "$b"
+      row "$1" "$test$([ $pipeline = 1 ] || echo ", $pipeline pipelined")" "$a" "$b" \
+        $(($(count $pipeline) * rounds)) $(($(ticks "${pids[@]:0:$1}") - our_ticks)) \
+        $(($(ticks "${pids[-1]}") - their_ticks))
     done
   done
   stop_servers
@@ -116,9 +122,11 @@ PYTHON
   stop_servers
 }
 
+printf '%s\n\n' "$("$redis_server" --version)"
 if [[ " $parts " == *" 1 "* || " $parts " == *" 3 "* ]]; then
-  echo "| members | command | Quorate /s | p50, p99 ms | Redis /s | p50, p99 ms | ratio | spread of rounds | ratio of p99 |"
-  echo "| --- | --- | --- | --- | --- | --- | --- | --- | --- |"
+  echo "| members | command | Quorate /s | p50, p99 ms | Redis /s | p50, p99 ms | ratio | spread of rounds | ratio of p99 |" \
+    "us CPU per request: Quorate, Redis | ratio of CPU |"
+  echo "| --- | --- | --- | --- | --- | --- | --- | --- | --- | --- | --- |"
 fi
 if [[ " $parts " == *" groups "* ]]; then
   echo "| shards | command | 16 shards /s | p50, p99 ms | 1 shard /s | p50, p99 ms | ratio | spread of rounds | ratio of p99 |"

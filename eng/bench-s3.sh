@@ -1,13 +1,14 @@
 #!/usr/bin/env bash
 # Measures the S3 API beside MinIO and Garage on this machine, in turns, and prints the table of docs/benchmarks/s3.md.
-# Each system flushes an object to disk before it answers. It needs minio, garage, chattr and python3, and about 20 GB
+# Each system flushes an object to disk before it answers. It needs minio, garage, chattr and python3, and about 25 GB
 # of disk space. Let nothing else run meanwhile.
-#   eng/bench-s3.sh [seconds a round: 2] [rounds: 3] [peers: "minio garage"]
+#   eng/bench-s3.sh [seconds a round: 2] [rounds: 3] [peers: "minio minio-distributed garage"]
 set -euo pipefail
 cd "$(dirname "$0")/.."
-seconds=${1:-2} rounds=${2:-3} peers=${3-minio garage}
+seconds=${1:-2} rounds=${2:-3} peers=${3-minio minio-distributed garage}
 . eng/bench-lib.sh
-export AWS_ACCESS_KEY_ID=GK000000000000000000000001 AWS_SECRET_ACCESS_KEY=$(printf '%064d' 1)
+. eng/bench-peers.sh
+[[ $peers != *minio-distributed* ]] || prepare_distributed_minio "$@"
 declare -A endpoints
 
 # Three members with two keyspaces: "replicated", and "coded" with the code that MinIO uses on three directories.
@@ -24,24 +25,17 @@ start_quorate() {
   admin() { retry quorate "$@" --endpoints "127.0.0.1:$port"; }
   admin keyspace create replicated --kind s3
   admin keyspace create coded --kind s3 --erasure 2+1
-  for name in replicated coded; do # The peers check signatures, so Quorate does too.
-    admin user add root:bench --keyspace $name
-    admin user grant-role root root --keyspace $name
-    quorate s3 key create root --id $AWS_ACCESS_KEY_ID --keyspace $name --endpoints "127.0.0.1:$port" \
-      <<<"$AWS_SECRET_ACCESS_KEY" >/dev/null
-    admin auth enable --keyspace $name
-  done
+  for name in replicated coded; do require_signatures $name; done
 }
 
-# One process with three directories. MinIO never flushes directories, so the file system must do that (chattr +D).
 start_minio() {
-  mkdir "$work"/minio-{1,2,3}
-  chattr +D "$work"/minio-{1,2,3}
+  start_minio_servers minio $((port + 40)) 1
   endpoints[minio]=127.0.0.1:$((port + 40))
-  HOME=$work MINIO_CI_CD=on MINIO_UPDATE=off MINIO_BROWSER=off MINIO_ROOT_USER=$AWS_ACCESS_KEY_ID \
-    MINIO_ROOT_PASSWORD=$AWS_SECRET_ACCESS_KEY minio server --address "${endpoints[minio]}" "$work/minio-{1...3}" \
-    >"$work/minio.log" 2>&1 &
-  pids+=($!)
+}
+
+start_minio-distributed() {
+  start_minio_servers minio-distributed $((port + 41)) 3
+  endpoints[minio-distributed]=$(seq -s, -f 127.0.0.1:%.0f $((port + 41)) $((port + 43)))
 }
 
 start_garage() {
