@@ -29,13 +29,13 @@ start_quorate() {
 }
 
 start_minio() {
-  start_minio_servers minio $((port + 40)) 1
-  endpoints[minio]=127.0.0.1:$((port + 40))
+  start_minio_servers minio $((port + 4)) 1
+  endpoints[minio]=127.0.0.1:$((port + 4))
 }
 
 start_minio-distributed() {
-  start_minio_servers minio-distributed $((port + 41)) 3
-  endpoints[minio-distributed]=$(seq -s, -f 127.0.0.1:%.0f $((port + 41)) $((port + 43)))
+  start_minio_servers minio-distributed $((port + 5)) 3
+  endpoints[minio-distributed]=$(seq -s, -f 127.0.0.1:%.0f $((port + 5)) $((port + 7)))
 }
 
 start_garage() {

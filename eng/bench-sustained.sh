@@ -131,18 +131,20 @@ fixed() {
 
 # attempt STEP SYSTEM [RATE]: a failure is reported, and does not end the other measurements.
 attempt() {
-  if ! "$1" "$2" "$work/$name-$2-$1.json" "${@:3}"; then
-    failed=1
-    : >"$work/$name-$2-$1.json"
-    echo "$title failed on $2. The logs end with:" >&2
-    find "$work" -maxdepth 2 -path "$work/$2-[0-9]*.log" -exec tail -n 10 {} + >&2
-  fi
+  local result=$work/$name-$2-$1.json
+  "$1" "$2" "$result" "${@:3}" || : >"$result"
   stop_servers
+  [ ! -s "$result" ] || return 0
+  failed=1
+  echo "$title failed on $2. The logs end with:" >&2
+  find "$work" -maxdepth 2 -path "$work/$2-[0-9]*.log" -exec tail -n 10 {} + >&2
+  rm -rf "$work/$2"-[0-9]/ # The next system needs the disk space.
 }
 
 report() { python3 eng/load/sustained.py "$@"; }
 
 report header
+: >"$work/fixed-rows"
 for name in $loads; do
   IFS=, read -r title protocol clients bytes peers <<<"${plans[$name]}"
   measured=()

@@ -23,6 +23,16 @@ public sealed class BenchScriptTests
     [InlineData("bench-cpu.sh", "2 1 cost", "| etcd put, one keyspace |", "| Redis SET, one client |")]
     [InlineData("bench-cpu.sh", "1 1 encryption", "| etcd put, one keyspace |", "| etcd get, with a cache of 1 MiB |")]
     [InlineData("bench-queues.sh", "0.2 1  10000", "| publish the backlog |", "| 1,000 clients")] // No comparison.
+    [InlineData("bench-redis.sh", "1000 1 1", "| ratio of CPU |", "| 1 | get, 16 pipelined |")]
+    [InlineData("bench-kafka.sh", "0.2 1 ", "| 8 consumers, batches of 64 |", "| produced MB |")] // No peers.
+    [InlineData("bench-s3.sh", "0.2 1 minio-distributed", "| minio-distributed /s |", "| PUT 16MiB | 4 | coded |")]
+    [InlineData("bench-sustained.sh", "1 etcd", "| etcd put | quorate | 1 |", "| etcd put | etcd | 1 |")]
+    [InlineData("bench-sustained.sh", "1 etcd-tls 3", "TLS | quorate | 3 |", "TLS | etcd | 3 |")]
+    [InlineData("bench-sustained.sh", "1 redis", "| Redis SET | quorate | 1 |", "| Redis SET | redis | 1 |")]
+    [InlineData("bench-sustained.sh", "1 kafka", "| Kafka produce | quorate | 1 |", "| fixed rate /s |")]
+    [InlineData("bench-sustained.sh", "1 s3", "| S3 PUT | quorate | 1 |", "| S3 PUT | minio | 1 |")]
+    [InlineData("bench-sustained.sh", "1 dynamodb", "PutItem | quorate | 1 |", "PutItem | dynalite | 1 |")]
+    [InlineData("bench-sustained.sh", "1 amqp", "| AMQP publish | quorate | 1 |", "| fixed rate /s |")]
     public void A_script_prints_its_table(string script, string arguments, string first, string last)
     {
         Tool.Find("curl");
@@ -31,7 +41,7 @@ public sealed class BenchScriptTests
         string[] small =
         [
             $"BENCH_BINARY={ServerProcess.Binary}", string.Create(CultureInfo.InvariantCulture, $"PORT={port}"), "KEYS=300", "MEMORY_KEYS=3000", "CLIENTS=4", "WATCHERS=10", "SETTLE=0", "FILL_SECONDS=60",
-            "STALL_SECONDS=5", "RATES=5000", "MEMBERS=1", "COLD_KEYS=10000",
+            "STALL_SECONDS=5", "RATES=5000", "MEMBERS=1", "COLD_KEYS=10000", "DATA_MIB=16", "SUSTAINED_MB=20",
             "STREAM_LOAD=bench/Quorate.StreamLoad/bin/Debug/net10.0/Quorate.StreamLoad",
         ];
         string[] parts = script switch { "bench-etcd.sh" => ["1 memory"], "bench-groups.sh" => ["1 3"], _ => [] };
