@@ -1,7 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
 using Quorate.Core;
-using Quorate.Node;
 using Quorate.Node.Files;
 using Quorate.Node.Sockets;
 using Quorate.S3.Door.Chunks;
