@@ -325,7 +325,7 @@ public sealed class SplitTests
         cluster.RunUntil(static c => KeyspaceOf(c) is { Groups.Length: 4, Splitting: null }, within);
 
         int kept = Enumerable.Range(0, Keys).First(key => KeyspaceOf(cluster)!.ShardOf(SlotOf(key)) == Parent);
-        for (int i = 0; i < (parentSnapshot ? 100 : 0); i++)
+        for (int i = 0; i < (parentSnapshot ? 200 : 0); i++)
         {
             Set(cluster, $"{{k{kept}}}filler", new string('x', 1000));
         }
@@ -360,11 +360,11 @@ public sealed class SplitTests
         cluster.Recovery!.QuorumLost();
         long askAt = cluster.Now + 2_000_000;
         var request = new RecoveryRequest([cluster.Nodes[0].Id]);
-        bool hasRebuilt = false;
+        (bool hasRebuilt, bool isDone) = (false, false);
         cluster.RunUntil(
             c =>
             {
-                if (c.Now < askAt) { return false; }
+                if (c.Now < askAt) { return isDone; }
                 askAt = c.Now + 50_000;
                 var plan = RecoveryPlan.Make([RecoverySurvey.Decode(standby.Core!.Survey().Encode())!], request);
                 Assert.Null(plan.Objection);
@@ -375,7 +375,8 @@ public sealed class SplitTests
                     standby.Do(core => Assert.Null(core.Recover(RecoveryOrder.Decode(order.Encode())!)));
                 }
 
-                return plan.IsDone;
+                isDone = plan.IsDone;
+                return isDone;
             },
             within);
         return hasRebuilt;
