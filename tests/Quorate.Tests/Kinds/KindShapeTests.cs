@@ -17,6 +17,7 @@ namespace Quorate.Tests.Kinds;
 public sealed class KindShapeTests
 {
     private static readonly string[] East = ["a", "b", "c"];
+    private static readonly string[] South = ["x", "y", "z"];
 
     [Fact]
     public async Task Every_shape_serves_while_a_member_has_a_wrong_clock_and_is_paused_replaced_and_drained()
@@ -65,6 +66,25 @@ public sealed class KindShapeTests
             await small.SettleAsync(isCrowded: true);
             await small.ForEachAsync("r", (shape, ledger, client) => KeepsQuotaAsync(small, shape, ledger, client));
         }
+    }
+
+    [Fact]
+    public async Task Every_shape_keeps_its_writes_and_serves_after_standby_members_have_taken_over()
+    {
+        await using var cluster = new ShapeCluster("a", "b", "c", "d");
+        await cluster.CreateAsync();
+        await Task.WhenAll(South.Select(cluster.JoinAsStandbyAsync));
+        await AwaitStandbyAsync(cluster);
+
+        // Member x reads these writes from its own replicas, so it has them whatever its lag.
+        await cluster.ServesAsync("x");
+        await cluster.LoseAsync("a", "b", "c", "d");
+        await TakeOverAsync(cluster);
+        await cluster.ServesAsync("z");
+
+        // The new full members have a replica of every site at first, and must then divide the sites among them.
+        await cluster.SettleAsync(isCrowded: true);
+        await cluster.ServesAsync("x");
     }
 
     // The first shard of each keyspace is on all members, and keeps its quorum.
@@ -209,6 +229,36 @@ public sealed class KindShapeTests
         await cluster.JoinAsync("e");
         await cluster.SettleAsync();
         await cluster.ServesAsync("e");
+    }
+
+    // Both lags are infinite until a member has all that was written before it started.
+    private static Task AwaitStandbyAsync(ShapeCluster cluster) => Eventually.HoldsAsync(async () =>
+    {
+        foreach (string member in South) { Assert.Matches("standby-state .*consistent", cluster.LogOf(member)); }
+        foreach (string page in await cluster.GetAsync("/metrics", South))
+        {
+            Assert.Matches("\nquorate_standby_lag_seconds [0-9]", page);
+            Assert.Contains("\nquorate_s3_standby_lag_seconds 0\n", page, StringComparison.Ordinal);
+        }
+    });
+
+    // The command refuses until the survivors have noticed the silence, and if the plan has changed.
+    private static async Task TakeOverAsync(ShapeCluster cluster)
+    {
+        (int code, string output) = (0, "");
+        await Eventually.HoldsAsync(async () =>
+        {
+            (string text, JsonNode plan) = await PlanAsync(cluster);
+            Assert.Equal(South, plan["survivors"]!.AsArray().Select(static one => $"{one!["name"]}"));
+            Assert.True((bool)plan["takeover"]!, text);
+            Assert.True((bool)plan["keepsTransactions"]!, text);
+            Assert.Empty(plan["lostSites"]!.AsArray());
+            Assert.DoesNotMatch("all its data|An object that lacks a chunk", text);
+            (code, output) = await cluster.TryRunAsync($"recover --yes {plan["code"]}");
+            Assert.DoesNotContain("Nothing was changed", output, StringComparison.Ordinal);
+        });
+        Assert.True(code == 0, output);
+        Assert.Contains("all shards serve again", output, StringComparison.Ordinal);
     }
 
     private static async Task KeepsQuotaAsync(

@@ -12,7 +12,7 @@ namespace Quorate.Tests.Kinds;
 
 /// <summary>
 /// Whole servers in this process, with a keyspace for each shape of each kind. The members a, b and c are in the region
-/// east, and d and e in west. Any other member has no zone. The members a and d have three loops.
+/// east, d and e in west, and x, y and z in south. Any other member has no zone. The members a and d have three loops.
 /// </summary>
 internal sealed class ShapeCluster(params string[] founders) : IAsyncDisposable
 {
@@ -31,7 +31,12 @@ internal sealed class ShapeCluster(params string[] founders) : IAsyncDisposable
     /// <summary>The wall clock of member d.</summary>
     public WrongClock Clock { get; } = new();
 
+    // The member that gets the commands.
+    private string First => _running.ContainsKey(founders[0]) ? founders[0] : Members[0];
+
     public NodeRuntime NodeOf(string member) => _running[member].Node!;
+
+    public string LogOf(string member) => _running[member].Log;
 
     public string PathOf(string file) => _servers.DirectoryOf(file);
 
@@ -42,7 +47,11 @@ internal sealed class ShapeCluster(params string[] founders) : IAsyncDisposable
     public Task StartAsync(string member) => Start(member, _servers.Founders(founders));
 
     /// <summary>Starts a new member.</summary>
-    public Task JoinAsync(string member) => Start(member, (SettingKeys.Join, _servers.ClientUrl(founders[0])));
+    public Task JoinAsync(string member) => Start(member, (SettingKeys.Join, _servers.ClientUrl(First)));
+
+    /// <summary>Starts a new standby member.</summary>
+    public Task JoinAsStandbyAsync(string member) =>
+        Start(member, (SettingKeys.Join, _servers.ClientUrl(First)), (SettingKeys.Standby, "true"));
 
     /// <summary>Starts the founders, creates the keyspaces, and writes a small and a large value to each.</summary>
     public async Task CreateAsync()
@@ -119,7 +128,7 @@ internal sealed class ShapeCluster(params string[] founders) : IAsyncDisposable
 
     /// <summary>A client of the first member, for a keyspace or for the default one.</summary>
     public RpcClient Admin(KindShape? shape = null) =>
-        new([new Uri(_servers.ClientUrl(founders[0]))], Eventually.Deadline, new RetryRules(), keyspace: shape?.Name);
+        new([new Uri(_servers.ClientUrl(First))], Eventually.Deadline, new RetryRules(), keyspace: shape?.Name);
 
     public async Task<KeyspaceInfo?> FindAsync(KindShape shape)
     {
@@ -133,7 +142,7 @@ internal sealed class ShapeCluster(params string[] founders) : IAsyncDisposable
     {
         using var output = new StringWriter();
         string[] words = command.Split(' ', StringSplitOptions.RemoveEmptyEntries);
-        string[] arguments = [.. words, "--endpoints", _servers.ClientUrl(founders[0])];
+        string[] arguments = [.. words, "--endpoints", _servers.ClientUrl(First)];
         return (await CommandLine.RunAsync(arguments, output, output), output.ToString());
     }
 
@@ -145,11 +154,11 @@ internal sealed class ShapeCluster(params string[] founders) : IAsyncDisposable
         return output;
     }
 
-    /// <summary>Returns the body of a page of each member.</summary>
-    public async Task<string[]> GetAsync(string path)
+    /// <summary>Returns the body of a page of some members. Default: all that run.</summary>
+    public async Task<string[]> GetAsync(string path, string[]? members = null)
     {
         using var http = new HttpClient { Timeout = Eventually.Deadline };
-        return await Task.WhenAll(Members.Select(async member =>
+        return await Task.WhenAll((members ?? Members).Select(async member =>
         {
             using HttpResponseMessage page = await http.GetAsync(new Uri(_servers.ClientUrl(member) + path));
             return await page.Content.ReadAsStringAsync();
@@ -159,20 +168,21 @@ internal sealed class ShapeCluster(params string[] founders) : IAsyncDisposable
     public ValueTask DisposeAsync() => _servers.DisposeAsync();
 
     // A member that counts as unreachable holds up changes of the members, so the election timeout is generous.
-    private Task<HostedServer> Start(string member, (SettingKey, string) entry)
+    private Task<HostedServer> Start(string member, params (SettingKey, string)[] entry)
     {
         string ports = string.Join(',', Shapes.Select(shape => $"{shape.Name}={UrlOf(shape, member)}"));
         (SettingKey, string)[] zone = member switch
         {
             "a" or "b" or "c" => [(SettingKeys.Zone, $"east/{member}")],
             "d" or "e" => [(SettingKeys.Zone, $"west/{member}")],
+            "x" or "y" or "z" => [(SettingKeys.Zone, $"south/{member}")],
             _ => [],
         };
         (SettingKey, string)[] loops = member is "a" or "d" ? [(SettingKeys.Loops, "3")] : [];
         _servers.Machine = member == "d" ? new() { Clock = Clock } : null;
         _running[member] = _servers.Start(
             member,
-            [entry, (SettingKeys.KeyspaceListen, ports), (SettingKeys.ElectionTimeout, "2000"), .. zone, .. loops]);
+            [.. entry, (SettingKeys.KeyspaceListen, ports), (SettingKeys.ElectionTimeout, "2000"), .. zone, .. loops]);
         return _running[member].ReadyAsync();
     }
 
