@@ -13,14 +13,16 @@ internal static class NewEpoch
         head.TopicEpochs = head.TopicEpochs.Add(new(state.Epoch.Number, head.LastTopic + 1L));
         head.LastForgottenProducer = head.LastProducer = Math.Max(head.LastProducer, state.Epoch.FirstId);
         state.IsHeadChanged = true;
-        if (state.IsFirstOfSeveral) { return; } // ResyncShards does the rest there.
 
         // An open transaction may have lost records, and a fenced producer may know a later epoch of its id.
         state.Access.BeNode();
         foreach ((string id, Transaction known) in TransactionQueries.All(state.Store))
         {
+            // ResyncShards replaces the producers of a sharded keyspace, but a commit can arrive before it.
+            if (state.IsFirstOfSeveral && known.State != TransactionState.Ongoing) { continue; }
             Transaction ended = TransactionEnd.Fence(state, known, state.Epoch.Milliseconds);
-            TransactionBook.Put(state, id, ended with { Producer = ++head.LastProducer });
+            if (!state.IsFirstOfSeveral) { ended = ended with { Producer = ++head.LastProducer }; }
+            TransactionBook.Put(state, id, ended);
         }
     }
 }

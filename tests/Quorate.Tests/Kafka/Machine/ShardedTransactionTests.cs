@@ -1,3 +1,4 @@
+using Quorate.Core;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Groups;
 using Quorate.Kafka.Machine.Partitions;
@@ -132,6 +133,23 @@ public sealed class ShardedTransactionTests
         RestoreAll();
         Assert.Equal(((2, 0), (2, 1)), (StableAndAborted(0), StableAndAborted(1)));
         Assert.Empty(ConfirmMarkers.Pending(_shards.First.Store));
+    }
+
+    // The partitions may have lost records, and the producer repeats its commit until the first shard has a leader.
+    [Fact]
+    public void A_commit_that_is_the_first_command_after_a_recovery_finds_its_transaction_aborted()
+    {
+        TransactionTurn turn = _shards.Begin("id", 0);
+        _shards.Open(turn);
+        _shards.Write(turn, 0);
+        _shards.First.Store.AdmitsHostKeys = true;
+        new HistoryEpoch(1_800_000_000_000).Write(_shards.First.Store);
+        _shards.First.Restart();
+
+        _shards.First.Do(to => EndTransaction.Write(to, "id", turn.Producer, turn.Epoch, turn.Turn, commits: true));
+        Assert.Equal("PrepareAbort", _shards.Find("id").StateName);
+        _shards.Complete("id", _shards.Find("id").Markers!);
+        Assert.Equal((2, 1), StableAndAborted(0));
     }
 
     // A backup reads the first shard before the others.
