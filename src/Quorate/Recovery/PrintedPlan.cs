@@ -63,7 +63,11 @@ internal sealed record PrintedPlan(RecoveryPlanResponse Plan, bool StartsEmpty)
         output.WriteLine();
         if (Plan.HealthyShards > 0) { output.WriteLine($"Shards with a quorum keep their data: {Plan.HealthyShards}"); }
         if (Plan.IsTakeover) { output.WriteLine("The standby members become the full members."); }
-        if (Plan.KeepsTransactions) { output.WriteLine("Each transaction is kept or lost as a whole."); }
+        if (Plan.KeepsTransactions)
+        {
+            output.WriteLine("Each transaction is kept or lost as a whole.");
+            output.WriteLine("This excludes Kafka's own transactions in sharded keyspaces, and available keyspaces.");
+        }
         else if (Plan.Shards.Count > 0)
         {
             output.WriteLine(
