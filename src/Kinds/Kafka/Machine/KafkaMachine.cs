@@ -71,9 +71,9 @@ public sealed class KafkaMachine : KindMachine, IStateMachine, ISplitMachine
     /// <inheritdoc/>
     protected override void ApplyOwn(in CommittedCommand command, IStoreWriter store, ByteWriter reply)
     {
+        _state.Level = command.Level;
         _state.Begin(store, command.Index, command.Clock, command.StampedAt.UnixMilliseconds);
         _state.IsFull = RefusesWrites;
-        _state.Level = command.Level;
         if (_state.Sync.IsStale && _state.IsFirstOfSeveral) { ResyncShards.Begin(_state, highest: 0); }
         var reader = new ByteReader(command.Payload);
         if (!_state.Access.Admits(store, command.Level, ref reader, reply)) { return; }
@@ -90,6 +90,13 @@ public sealed class KafkaMachine : KindMachine, IStateMachine, ISplitMachine
     public bool NeedsQuota(ReadOnlySpan<byte> command) =>
         NumberOf(command) is Produce.Number or CreateTopic.Number or AddPartitions.Number or ImportBatches.Number
             or Groups.GroupSettings.Number;
+
+    /// <inheritdoc/>
+    public void ApplyTimer(LogIndex index, long due, int level, IStoreWriter store)
+    {
+        _state.Level = level;
+        ApplyTimer(index, due, store);
+    }
 
     /// <inheritdoc/>
     protected override void ApplyOwnTimer(LogIndex index, long due, IStoreWriter store)

@@ -14,15 +14,15 @@ internal static class NewEpoch
         head.LastForgottenProducer = head.LastProducer = Math.Max(head.LastProducer, state.Epoch.FirstId);
         state.IsHeadChanged = true;
 
-        // An open transaction may have lost records, and a fenced producer may know a later epoch of its id.
+        // ResyncShards does the rest there too, but a commit can arrive before it. Older builds leave it all to that.
+        if (state.IsFirstOfSeveral && state.Level < FeatureLevel.StandbyMembers) { return; }
+
+        // A transaction may have lost its records or its beginning, and a producer may know a later epoch of its id.
         state.Access.BeNode();
         foreach ((string id, Transaction known) in TransactionQueries.All(state.Store))
         {
-            // ResyncShards replaces the producers of a sharded keyspace, but a commit can arrive before it.
-            if (state.IsFirstOfSeveral && known.State != TransactionState.Ongoing) { continue; }
             Transaction ended = TransactionEnd.Fence(state, known, state.Epoch.Milliseconds);
-            if (!state.IsFirstOfSeveral) { ended = ended with { Producer = ++head.LastProducer }; }
-            TransactionBook.Put(state, id, ended);
+            TransactionBook.Put(state, id, ended with { Producer = ++head.LastProducer });
         }
     }
 }

@@ -43,7 +43,7 @@ internal sealed class StreamState(AuthBook users, Func<bool> hasLocks, Partition
     /// <summary>True while an alarm forbids commands that take more space.</summary>
     public bool IsFull { get; set; }
 
-    /// <summary>The <see cref="FeatureLevel"/> of the last command's entry.</summary>
+    /// <summary>The <see cref="FeatureLevel"/> of the current entry. Set it before <see cref="Begin"/>.</summary>
     public int Level { get; set; }
 
     /// <summary>Returns true while a transaction across keyspaces holds a lock in the shard.</summary>

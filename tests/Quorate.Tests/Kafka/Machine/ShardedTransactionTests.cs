@@ -152,6 +152,32 @@ public sealed class ShardedTransactionTests
         Assert.Equal((2, 1), StableAndAborted(0));
     }
 
+    // The producer may be within a transaction whose beginning is lost. It must not commit the rest alone.
+    [Theory]
+    [InlineData(FeatureLevel.StandbyMembers, false, true)]
+    [InlineData(FeatureLevel.StandbyMembers, true, true)]
+    [InlineData(FeatureLevel.StandbyMembers - 1, false, false)]
+    [InlineData(FeatureLevel.StandbyMembers - 1, true, false)]
+    public void A_recovery_fences_a_producer_without_an_open_transaction(int level, bool timerIsFirst, bool isFenced)
+    {
+        Transaction old = _shards.Find("id");
+        StreamsHarness first = _shards.First;
+        first.Store.AdmitsHostKeys = true;
+        new HistoryEpoch(1_800_000_000_000).Write(first.Store);
+        first.Restart();
+        first.Level = level;
+        if (timerIsFirst)
+        {
+            IStateMachine machine = first.Machine;
+            machine.ApplyTimer(new LogIndex(100), first.Clock, level, first.Store);
+            machine.Finish(first.Store);
+        }
+
+        byte[] reply = first.Do(to => EnlistPartitions.Write(to, "id", old.Producer, old.Epoch, [("t", 1)]));
+        Assert.Equal(
+            isFenced ? StreamError.InvalidProducerIdMapping : StreamError.None, TransactionReply.Read(reply).Errors[0]);
+    }
+
     // A backup reads the first shard before the others.
     [Fact]
     public void A_restore_drops_what_happened_after_the_first_shard_was_read()

@@ -124,8 +124,9 @@ internal sealed class CommitRunner(StreamState state, Func<bool> isFull) : ITran
 
     private void Begin(in CommittedCommand command, IStoreWriter store)
     {
+        state.Level = command.Level;
         state.Begin(store, command.Index, command.Clock, command.StampedAt.UnixMilliseconds);
-        (state.IsFull, state.Level) = (isFull(), command.Level);
+        state.IsFull = isFull();
     }
 
     private bool Allows(AclOperation operation, AclResource resource, string name) =>
