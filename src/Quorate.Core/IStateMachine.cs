@@ -241,6 +241,12 @@ public interface IStateMachine
     /// <summary>Its share of transactions that span shards; null if it takes no part in them.</summary>
     IShardTransactions? Transactions => null;
 
+    /// <summary>
+    /// False if a standby member must not apply one of the machine's own commands yet, because it follows an entry that
+    /// another shard has yet to apply. That entry must have been committed before the command was proposed.
+    /// </summary>
+    bool IsInTurn(ReadOnlySpan<byte> command, IOtherShards others) => true;
+
     /// <summary>How members that do not all have <see cref="FeatureLevel.HostChecks"/> compare replicas; null if they cannot.</summary>
     IOldChecks? OldChecks => null;
 }

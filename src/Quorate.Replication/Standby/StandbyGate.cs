@@ -195,7 +195,8 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
         {
             bool isInTurn = HostCommand.Is(command)
                 ? IsSplitInTurn(command, entry.Index)
-                : replica.Machine.Transactions?.IsInTurn(command, replica.Engine, this) != false;
+                : replica.Machine.IsInTurn(command, this)
+                    && replica.Machine.Transactions?.IsInTurn(command, replica.Engine, this) != false;
             if (!isInTurn) { return false; }
         }
 

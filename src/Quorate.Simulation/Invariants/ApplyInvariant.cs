@@ -117,6 +117,8 @@ internal sealed class ApplyInvariant(SimCluster cluster)
 
         public IShardTransactions? Transactions => machine.Transactions;
 
+        public bool IsInTurn(ReadOnlySpan<byte> command, IOtherShards others) => machine.IsInTurn(command, others);
+
         public void Rest() => machine.Rest();
 
         public void PrefetchFor(ReadOnlySpan<byte> command, IStoreWriter store) => machine.PrefetchFor(command, store);

@@ -51,6 +51,9 @@ internal sealed class KafkaKeyspace(
     /// <summary>The keyspace with its shards; null if it has only one, or does not exist.</summary>
     public Keyspace? Sharded => Lookup(out _) is { IsSpread: true } keyspace ? keyspace : null;
 
+    /// <summary>True if this member's map has standby members. The cluster then has their feature level.</summary>
+    public bool HasStandbyMembers => Node.PlacementMap?.StandbyMembers.Any() == true;
+
     /// <summary>The kinds whose changes can be topics.</summary>
     public Catalog Catalog { get; } = catalog ?? Catalog.Base;
 

@@ -79,7 +79,15 @@ public sealed class KafkaMachine : KindMachine, IStateMachine, ISplitMachine
         if (!_state.Access.Admits(store, command.Level, ref reader, reply)) { return; }
         if (StreamWorks.Find(reader.U8()) is { } work) { work(ref reader, _state, reply); }
         else { reply.U16((ushort)StreamError.UnsupportedVersion); }
+        if (_state.IsPartitionShard && command.Payload is [OrderedCommand.Number, ..])
+        {
+            reply.U64(command.Index.Value);
+        }
     }
+
+    /// <inheritdoc/>
+    public bool IsInTurn(ReadOnlySpan<byte> command, IOtherShards others) =>
+        OrderedCommand.IsInTurn(AfterSender(command), others);
 
     /// <inheritdoc/>
     public CommandUrgency UrgencyOf(ReadOnlySpan<byte> command) =>
@@ -142,10 +150,16 @@ public sealed class KafkaMachine : KindMachine, IStateMachine, ISplitMachine
 
     private static byte NumberOf(ReadOnlySpan<byte> command)
     {
-        var reader = new ByteReader(command);
-        byte number = reader.U8();
-        if (number != SentCommand.Number) { return number; }
-        SentCommand.ReadCaller(ref reader);
+        ByteReader reader = AfterSender(command);
+        OrderedCommand.Skip(ref reader);
         return reader.U8();
+    }
+
+    private static ByteReader AfterSender(ReadOnlySpan<byte> command)
+    {
+        var reader = new ByteReader(command);
+        if (reader.U8() != SentCommand.Number) { return new ByteReader(command); }
+        SentCommand.ReadCaller(ref reader);
+        return reader;
     }
 }

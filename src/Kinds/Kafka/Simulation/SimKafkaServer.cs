@@ -69,7 +69,7 @@ internal sealed class SimKafkaServer(SimCluster cluster, SimNode node, ShardId s
     protected override SimDoorNode Open(Keyspace keyspace)
     {
         Prng life = random.Split((ulong)Node.Lives);
-        var door = new SimDoorNode(cluster, Node, life);
+        var door = new SimDoorNode(cluster, Node, life) { SeesRecoveries = cluster.Options.HasStandby };
         ShardChanges changes = Node.Shared<ShardChanges>();
         _keyspace = new KafkaKeyspace(door, keyspace.Name, NoLog.Instance, door, changes: changes)
         {

@@ -18,8 +18,12 @@ internal static class EndTxnApi
         (long producer, short epoch) = (request.ProducerId, request.ProducerEpoch);
         call.Session.AwaitedOffsets = null;
         var command = new ByteWriter();
-        EndTransaction.Write(command, id, producer, epoch, call.Session.Heard.Of(producer), request.Commits);
-        StreamError[] errors = await TransactionCalls.AskAsync(call, id, producer, command).ConfigureAwait(false);
+        long heard = call.Session.Heard.Of(producer);
+        bool isReady = !request.Commits || await CommitOrder
+            .BeginAsync(call.Session.Keyspace, id, command, call.Session.Gone).ConfigureAwait(false);
+        EndTransaction.Write(command, id, producer, epoch, heard, request.Commits);
+        StreamError[] errors = [StreamError.CoordinatorNotAvailable];
+        if (isReady) { errors = await TransactionCalls.AskAsync(call, id, producer, command).ConfigureAwait(false); }
         if (errors[0] == StreamError.None
             && !await TurnSender.EndAsync(call.Session.Keyspace, id, call.Session.Gone).ConfigureAwait(false))
         {

@@ -45,6 +45,8 @@ internal sealed class KeyspaceShards(INodeClient node, DoorScheduler scheduler, 
             RemotePartition.Question =>
                 await RemotePartition.AnswerAsync(node, shard, question[1..], stop).ConfigureAwait(false),
             AwayEpochs.Question => await AwayEpochs.AnswerAsync(node, shard, stop).ConfigureAwait(false),
+            CommitOrder.Question =>
+                await CommitOrder.AnswerAsync(node, shard, question[1..], stop).ConfigureAwait(false),
             _ => new(RequestOutcome.NoShard, default),
         };
     }

@@ -20,17 +20,19 @@ internal static class TopicCopier
         int nextSlot;
         int givenUp = keyspace.Node.GivenUpMembers.Count;
         bool isStale;
+        LogIndex read;
         using (IReadView? view = keyspace.ReadNow(sharded.Shard))
         {
             if (view is null) { return false; }
-            (sync, changes) = (TopicSync.Read(view), TopicLog.Read(view));
+            (sync, changes, read) = (TopicSync.Read(view), TopicLog.Read(view), view.AppliedIndex);
             isStale = sync.IsStale || ResyncShards.IsDueAfterRecovery(view, givenUp);
             nextSlot = (ShardSlots.Read(view) ?? sharded.FirstSlotsOf(sharded.Shard)).Last + 1;
         }
 
         if (changes.Count == 0 && !checksShards && !isStale) { return true; }
+        var round = new ShardRound(keyspace, sharded, read);
         (SlotRange Slots, TopicSync Sync)?[] answers = await Task.WhenAll(
-            sharded.Shards.Skip(1).Select(shard => SendAsync(keyspace, shard, changes, stop))).ConfigureAwait(false);
+            sharded.Shards.Skip(1).Select(shard => SendAsync(round, shard, changes, stop))).ConfigureAwait(false);
         (SlotRange Slots, TopicSync Sync)[] reached = [.. answers.OfType<(SlotRange, TopicSync)>()];
         if (isStale || reached.Any(shard => shard.Sync != sync))
         {
@@ -54,8 +56,7 @@ internal static class TopicCopier
         if (nextSlot < SlotRange.Count) { return false; }
         if (changes.Count > 0)
         {
-            await keyspace.Shards.TellFirstAsync(sharded, to => ConfirmTopics.Write(to, sync.Sequence), stop)
-                .ConfigureAwait(false);
+            await round.ConfirmAsync(to => ConfirmTopics.Write(to, sync.Sequence), stop).ConfigureAwait(false);
         }
 
         return true;
@@ -63,7 +64,7 @@ internal static class TopicCopier
 
     // Returns the shard's last answer, or null if it has not given one.
     private static async Task<(SlotRange Slots, TopicSync Sync)?> SendAsync(
-        KafkaKeyspace keyspace, ShardId shard, List<TopicChange> changes, CancellationToken stop)
+        ShardRound round, ShardId shard, List<TopicChange> changes, CancellationToken stop)
     {
         for (int next = 0; ;)
         {
@@ -75,7 +76,7 @@ internal static class TopicCopier
 
             List<TopicChange> part = changes[next..end];
             ReadOnlyMemory<byte>? reply =
-                await keyspace.Shards.SendAsync(shard, to => CopyTopics.Write(to, part), stop).ConfigureAwait(false);
+                await round.SendAsync(shard, to => CopyTopics.Write(to, part), stop).ConfigureAwait(false);
             if (reply is null || CopyTopics.ReadReply(reply.Value.Span) is not { } answer) { return null; }
             next = changes.FindIndex(change => change.Sequence > answer.Sync.Sequence);
             if (next < end) { return answer; } // It has all changes, or it lacks one that is no longer in the log.

@@ -18,7 +18,7 @@ internal static class TurnSender
     {
         KafkaKeyspace keyspace = session.Keyspace;
         if (keyspace.Sharded is not { } sharded) { return true; }
-        (Transaction? open, ulong sequence) = Read(keyspace, sharded, id);
+        (Transaction? open, ulong sequence, LogIndex read) = Read(keyspace, sharded, id);
         if (open is not { State: TransactionState.Ongoing }
             || (open.Producer, open.Epoch, open.Turn) != (producer, epoch, session.Heard.Of(producer)))
         {
@@ -28,8 +28,8 @@ internal static class TurnSender
         HashSet<(string, int)> wanted = [.. added];
         var turn = new TransactionTurn(
             producer, epoch, open.Turn, [.. open.Partitions.Where(each => wanted.Contains((each.Topic, each.Place)))]);
-        return await SendAsync(
-            keyspace, sharded, turn, (to, part) => OpenTurn.Write(to, sequence, part), session.Gone)
+        var round = new ShardRound(keyspace, sharded, read);
+        return await SendAsync(round, sharded, turn, (to, part) => OpenTurn.Write(to, sequence, part), session.Gone)
             .ConfigureAwait(false);
     }
 
@@ -37,28 +37,30 @@ internal static class TurnSender
     public static async Task<bool> EndAsync(KafkaKeyspace keyspace, string id, CancellationToken stop)
     {
         if (keyspace.Sharded is not { } sharded) { return true; }
-        (Transaction? ended, ulong sequence) = Read(keyspace, sharded, id);
+        (Transaction? ended, ulong sequence, LogIndex read) = Read(keyspace, sharded, id);
         if (ended?.Markers is not { } turn) { return ended is not null; }
-        if (!await SendAsync(keyspace, sharded, turn, (to, part) => WriteMarkers.Write(to, sequence, part), stop)
+        var round = new ShardRound(keyspace, sharded, read);
+        if (!await SendAsync(round, sharded, turn, (to, part) => WriteMarkers.Write(to, sequence, part), stop)
             .ConfigureAwait(false))
         {
             return false;
         }
 
         // If this fails, the first shard's leader repeats it. Only the next transaction waits for that.
-        await keyspace.Shards.TellFirstAsync(sharded, to => ConfirmMarkers.Write(to, id, turn), stop)
-            .ConfigureAwait(false);
+        await round.ConfirmAsync(to => ConfirmMarkers.Write(to, id, turn), stop).ConfigureAwait(false);
         return true;
     }
 
-    private static (Transaction? Transaction, ulong Sequence) Read(KafkaKeyspace keyspace, Keyspace sharded, string id)
+    private static (Transaction? Transaction, ulong Sequence, LogIndex Applied) Read(
+        KafkaKeyspace keyspace, Keyspace sharded, string id)
     {
         using IReadView? view = keyspace.ReadNow(sharded.Shard);
-        return view is null ? (null, 0) : (TransactionQueries.Find(view, id), TopicSync.Read(view).Sequence);
+        if (view is null) { return default; }
+        return (TransactionQueries.Find(view, id), TopicSync.Read(view).Sequence, view.AppliedIndex);
     }
 
     private static async Task<bool> SendAsync(
-        KafkaKeyspace keyspace,
+        ShardRound round,
         Keyspace sharded,
         TransactionTurn turn,
         Action<ByteWriter, TransactionTurn> write,
@@ -66,7 +68,7 @@ internal static class TurnSender
     {
         ReadOnlyMemory<byte>?[] replies = await Task.WhenAll(
             turn.Partitions.GroupBy(each => PartitionSlots.ShardOf(sharded, each.Number)).Select(shard =>
-                keyspace.Shards.SendAsync(shard.Key, to => write(to, turn with { Partitions = [.. shard] }), stop)))
+                round.SendAsync(shard.Key, to => write(to, turn with { Partitions = [.. shard] }), stop)))
             .ConfigureAwait(false);
         return replies.All(static reply => reply is { } bytes && CreateTopic.ReadReply(bytes.Span) == StreamError.None);
     }

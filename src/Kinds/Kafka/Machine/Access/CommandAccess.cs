@@ -3,6 +3,7 @@ using Quorate.Core;
 using Quorate.Kafka.Machine.Groups;
 using Quorate.Kafka.Machine.Partitions;
 using Quorate.Kafka.Machine.Retention;
+using Quorate.Kafka.Machine.Shards;
 using Quorate.Kafka.Machine.Topics;
 using Quorate.Kafka.Machine.Transactions;
 using Quorate.StateMachines.Common;
@@ -86,6 +87,7 @@ internal sealed class CommandAccess(AuthBook users)
         bool hasSender = after.U8() == SentCommand.Number;
         _caller = hasSender ? SentCommand.ReadCaller(ref after) : StreamCaller.Nobody;
         if (hasSender) { command = after; }
+        OrderedCommand.Skip(ref command);
         StreamError refusal = StreamError.None;
         if (!IsFree)
         {
