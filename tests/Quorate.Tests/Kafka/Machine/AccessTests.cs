@@ -4,6 +4,7 @@ using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Kafka.Machine.Groups;
 using Quorate.Kafka.Machine.Partitions;
+using Quorate.Kafka.Machine.Shards;
 using Quorate.Kafka.Machine.Topics;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
@@ -40,6 +41,28 @@ public sealed class AccessTests
     {
         Assert.Equal(expected, Send(user, static to => DeleteTopic.Write(to, "orders")).Error);
         Assert.Equal(expected != StreamError.None, StreamQueries.FindTopic(_streams.Store, "orders") is not null);
+    }
+
+    // Goal: rights, urgency and the reply are those of the inner command, and a sender does not hide the order.
+    [Fact]
+    public void An_ordered_command_is_judged_as_its_inner_command()
+    {
+        Assert.Equal(StreamError.TopicAuthorizationFailed, Send("alice", Delete).Error);
+        Assert.Equal(2, Send("root", Delete).Reply.Length);
+        Assert.Null(StreamQueries.FindTopic(_streams.Store, "orders"));
+
+        var ordered = new ByteWriter();
+        Delete(ordered);
+        var sent = new ByteWriter();
+        SentCommand.Write(sent, StreamCaller.Node, ordered.Written);
+        Assert.Equal(CommandUrgency.FreesSpace, _streams.Machine.UrgencyOf(sent.Written));
+        Assert.False(_streams.Machine.IsInTurn(sent.Written, new LaggingShards()));
+
+        static void Delete(ByteWriter to)
+        {
+            OrderedCommand.Begin(to, [(new ShardId(3), new LogIndex(7))]);
+            DeleteTopic.Write(to, "orders");
+        }
     }
 
     // Goal: what an ACL allows is allowed, with what that implies; what one forbids is forbidden whatever others say; others are not meant.
@@ -128,4 +151,9 @@ public sealed class AccessTests
         command.Encode(bytes);
         KvCommand.EncodeFrom(to, KvCaller.Member, bytes.Written);
     });
+
+    private sealed class LaggingShards : IOtherShards
+    {
+        public bool Shows(ShardId shard, Func<IReadView, bool> fact) => false;
+    }
 }
