@@ -66,7 +66,7 @@ internal sealed record PrintedPlan(RecoveryPlanResponse Plan, bool StartsEmpty)
         if (Plan.KeepsTransactions)
         {
             output.WriteLine("Each transaction is kept or lost as a whole.");
-            output.WriteLine("This excludes Kafka's own transactions in sharded keyspaces, and available keyspaces.");
+            output.WriteLine("This excludes transactions in available keyspaces.");
         }
         else if (Plan.Shards.Count > 0)
         {
