@@ -166,7 +166,7 @@ public sealed class EncryptedBackupTests : IDisposable
 
             // A new schedule does not require a key, but the location does.
             await ExpectAsync(0, "", "backup", "schedule", "delete", endpoints);
-            await ExpectAsync(0, "", "backup", "schedule", "set", "--every=1h", "--to", Place, endpoints);
+            await ExpectAsync(0, "", "backup", "schedule", "set", "--every=1s", "--to", Place, endpoints);
             await Eventually.TrueAsync(() => minio.Quorate("backup", "schedule", "describe", endpoints).Output
                 .Contains("no backup key was given", StringComparison.Ordinal));
         }
