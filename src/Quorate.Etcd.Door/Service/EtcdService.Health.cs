@@ -131,7 +131,7 @@ internal sealed partial class EtcdService
         "serializable_read" => await Unhealthy(ReadLevel.Local, static _ => false, stop).ConfigureAwait(false),
         "linearizable_read" => await Unhealthy(ReadLevel.Linearizable, static _ => false, stop).ConfigureAwait(false),
         "data_corruption" => await Unhealthy(ReadLevel.Local, static alarm => alarm == KvAlarmType.Corrupt, stop).ConfigureAwait(false),
-        "non_learner" => Served.IsLearner ? EtcdErrors.NotSupportedForLearner.Message : null,
+        "non_learner" => Served.RefusesAsLearner ? EtcdErrors.NotSupportedForLearner.Message : null,
         HealthService => await Health(isLocal: false, [], stop).ConfigureAwait(false),
         _ when HealthProblem.MemberChecks.Contains(check) => Problems.FirstOrDefault(one => one.Check == check)?.Reason,
         _ => await CheckedDoors.First(door => door.Name == check).Objection!(stop).ConfigureAwait(false),
