@@ -12,6 +12,7 @@ public sealed class CuttingProxy : IDisposable
     private readonly List<Socket> _sockets = [];
     private readonly int _server;
     private volatile bool _holdsAnswers;
+    private volatile bool _awaitsPut;
     private volatile bool _refuses;
 
     public CuttingProxy(int serverPort)
@@ -26,6 +27,9 @@ public sealed class CuttingProxy : IDisposable
     /// <summary>What clients send goes on; what the server answers does not.</summary>
     public void HoldAnswers() => _holdsAnswers = true;
 
+    /// <summary>Holds back the answers once a client has sent an HTTP PUT. Earlier requests are answered.</summary>
+    public void HoldAnswersFromNextPut() => _awaitsPut = true;
+
     /// <summary>Ends all connections, with what was held back; new ones are whole.</summary>
     public void Cut()
     {
@@ -33,7 +37,7 @@ public sealed class CuttingProxy : IDisposable
         {
             _sockets.ForEach(static socket => socket.Dispose());
             _sockets.Clear();
-            _holdsAnswers = false;
+            _holdsAnswers = _awaitsPut = false;
         }
     }
 
@@ -100,6 +104,7 @@ public sealed class CuttingProxy : IDisposable
         {
             for (int count; (count = await from.ReceiveAsync(buffer)) > 0;)
             {
+                if (_awaitsPut && !isAnswer && buffer.AsSpan(0, count).StartsWith("PUT "u8)) { HoldAnswers(); }
                 if (isAnswer && _holdsAnswers) { continue; }
                 await to.SendAsync(buffer.AsMemory(0, count));
             }

@@ -56,7 +56,7 @@ public sealed class BackupScheduleTests
 
         // A member dies with a part of its backup in the bucket.
         Tool.Quorate(["kv", "put", "plan", "last", "--keyspace", "team", "--user", "root:of-team", .. all]).Succeeded();
-        proxy.HoldAnswers();
+        proxy.HoldAnswersFromNextPut();
         await client.CallAsync(Rpcs.ScheduleRun, new(), Eventually.Deadline);
         await Eventually.TrueAsync(async () => (await BackupsAsync(minio)).Any(static backup => !backup.IsComplete));
         ScheduledBackup lost = (await ShowAsync(client)).Running;

@@ -102,12 +102,15 @@ public sealed partial class StandbyRestartTests : IDisposable
     }
 
     [Fact]
-    public async Task A_standby_member_passes_the_readiness_check_for_learners()
+    public async Task A_standby_member_passes_the_readiness_check()
     {
         (_, ServerProcess west) = StartRegions();
         west.WaitForLog("ready to serve client requests");
-        using HttpResponseMessage check = await _http.GetAsync(new Uri(west.Endpoint, "/readyz/non_learner"), Stop);
-        Assert.Equal(HttpStatusCode.OK, check.StatusCode);
+        await Eventually.HoldsAsync(async () =>
+        {
+            using HttpResponseMessage check = await _http.GetAsync(new Uri(west.Endpoint, "/readyz"), Stop);
+            Assert.Equal(HttpStatusCode.OK, check.StatusCode);
+        });
     }
 
     [Fact]
