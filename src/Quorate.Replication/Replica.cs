@@ -226,6 +226,9 @@ internal sealed partial class Replica
     /// <inheritdoc cref="WriteMemory.PressureOn"/>
     public int Pressure => _loop.WriteMemory.PressureOn(this);
 
+    /// <inheritdoc cref="WriteMemory.BacklogPressureOn"/>
+    public int BacklogPressure => _loop.WriteMemory.BacklogPressureOn(this);
+
     /// <inheritdoc cref="LogRetention.IsBacklogged"/>
     public bool IsLogBacklogged => _log.IsBacklogged(_engine.Flushed.Index);
 

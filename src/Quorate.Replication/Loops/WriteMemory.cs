@@ -25,9 +25,11 @@ internal sealed class WriteMemory(NodeConfig config)
     /// How far a replica's flushes and merges are behind, in thousandths of what refuses writes. When the node is short
     /// of memory, that counts only against the replicas that hold more than their share.
     /// </summary>
-    public int PressureOn(Replica replica) => _pressure > 0 && replica.Engine.UnflushedBytes > ShareOf(replica)
-        ? Math.Max(_pressure, replica.Engine.Pressure)
-        : replica.Engine.Pressure;
+    public int PressureOn(Replica replica) => Math.Max(MemoryPressureOn(replica), replica.Engine.Pressure);
+
+    /// <summary>The same as <see cref="PressureOn"/>, without the runs of level 0.</summary>
+    public int BacklogPressureOn(Replica replica) =>
+        Math.Max(MemoryPressureOn(replica), replica.Engine.BacklogPressure);
 
     /// <summary>Notes that a replica has applied entries.</summary>
     public void Note(Replica replica)
@@ -89,6 +91,9 @@ internal sealed class WriteMemory(NodeConfig config)
 
         return sum;
     }
+
+    private int MemoryPressureOn(Replica replica) =>
+        _pressure > 0 && replica.Engine.UnflushedBytes > ShareOf(replica) ? _pressure : 0;
 
     private long ShareOf(Replica replica) =>
         replica.IsSystem ? Math.Max(_share, config.WriteMemoryBytes / SystemPart) : _share;

@@ -24,6 +24,11 @@ internal sealed class WriteThrottle(Replica replica)
 
     private int Pressure => replica.Pressure;
 
+    // The runs of level 0 fall only when a compaction ends, which can take many seconds. Large commands therefore
+    // continue at the throttled rate, until level 0 has little more room than one of them can fill.
+    private bool IsSmallOnly => Pressure >= SmallOnlyFrom
+        && (replica.BacklogPressure >= SmallOnlyFrom || replica.Engine.Level0RoomBytes <= CommandAdmission.HugeBytes);
+
     /// <summary>Grants the bytes of the next tick.</summary>
     public void Tick()
     {
@@ -40,7 +45,7 @@ internal sealed class WriteThrottle(Replica replica)
 
     /// <summary>True if another entry of small or of large commands may be proposed in this tick.</summary>
     public bool HasRoom(bool isLarge) => isLarge
-        ? _largeRoom > 0 && Pressure < SmallOnlyFrom && !replica.IsLogBacklogged
+        ? _largeRoom > 0 && !IsSmallOnly && !replica.IsLogBacklogged
         : _smallRoom > 0;
 
     /// <summary>Counts an entry that was proposed.</summary>

@@ -82,17 +82,26 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     /// How far flushes and merges are behind, in thousandths: of the memtables that may wait besides the one being flushed, of
     /// four times the runs of level 0 that start a merge, or of the debt that may be; the greatest. From 500 on writers should be slowed.
     /// </summary>
-    public int Pressure
+    public int Pressure => Math.Max(BacklogPressure, (int)(_tables.Level0Runs * 1000L / MaxLevel0Runs));
+
+    /// <summary>The <see cref="Pressure"/> of waiting memtables and compaction debt, without level 0's runs.</summary>
+    public int BacklogPressure
     {
         get
         {
             EngineOptions options = _context.Options;
             int waiting = _waiting.Count >= options.MaxWaitingMemTables ? 1000
                 : _waiting.Count == 0 ? 0 : (_waiting.Count - 1) * 1000 / (options.MaxWaitingMemTables - 1);
-            long runs = _tables.Level0Runs * 1000L / (4L * options.Level0Files);
-            return (int)Math.Min(int.MaxValue, Math.Max(Math.Max(waiting, runs), (long)((Int128)DebtBytes * 1000 / options.MaxDebtBytes)));
+            long debt = (long)((Int128)DebtBytes * 1000 / options.MaxDebtBytes);
+            return (int)Math.Min(int.MaxValue, Math.Max(waiting, debt));
         }
     }
+
+    /// <summary>Bytes of further memtables that level 0 can take before its runs make writes fail.</summary>
+    public long Level0RoomBytes =>
+        Math.Max(0, MaxLevel0Runs - _tables.Level0Runs - _waiting.Count) * _context.Options.MemTableBytes;
+
+    private long MaxLevel0Runs => 4L * _context.Options.Level0Files;
 
     /// <summary>True while writers should be refused: flushes or merges are far behind.</summary>
     public bool IsOverloaded => Pressure >= 1000;

@@ -183,6 +183,36 @@ public sealed class AdmissionTests
         Assert.All(small, outcome => Assert.Equal(RequestOutcome.Done, outcome));
     }
 
+    // Goal: a long compaction throttles large writes, and stops them only when level 0 is nearly full. Method: flushes
+    // run and compactions do not. Level 0 takes 64 runs of 1 MiB, and the last 16 MiB are kept for small writes.
+    [Fact]
+    public void Large_writes_continue_during_a_long_compaction()
+    {
+        var host = new Host();
+        using NodeCore core = Open(host, memTableBytes: 1 << 20, level0Files: 16, slowedBytes: 16 << 20);
+        Settle(core, host);
+        var merges = new List<NodeJob>();
+        var small = new List<RequestOutcome>();
+        int large = 0;
+        for (int tick = 0; tick < 1000; tick++)
+        {
+            core.SystemLoop.Tick(unixMilliseconds: 0, milliseconds: 0);
+            core.Propose(new Write(tick, 0, outcome => large += outcome == RequestOutcome.Done ? 1 : 0, 1 << 17));
+            core.Propose(new Write(tick, 1, small.Add, valueBytes: 10));
+            Settle(core, host);
+            while (host.Jobs.TryDequeue(out NodeJob? job))
+            {
+                if (job.IsMerge) { merges.Add(job); }
+                else { Finish(core, job); }
+            }
+        }
+
+        // Eight writes fill a memtable. The pressure reaches 600 with 39 runs.
+        Assert.InRange(large, 47 * 8, 49 * 8);
+        Assert.Equal(Enumerable.Repeat(RequestOutcome.Done, 1000), small);
+        merges.ForEach(job => Finish(core, job));
+    }
+
     // Goal: overload delays ordered commands, and neither refuses nor reorders them. Method: flushes stand still for
     // three seconds, so that small commands are throttled, large ones stop, and admission ends.
     [Theory]
@@ -255,7 +285,7 @@ public sealed class AdmissionTests
     // With a disk of the test's its log is written, and few entries are enough for a command to be too old.
     private static NodeCore Open(
         Host host, int memTableBytes = 65_536, SimDisk? disk = null, ulong session = 5, int shards = 1,
-        long writeMemoryBytes = 0)
+        long writeMemoryBytes = 0, int level0Files = 4, int slowedBytes = SlowedBytes)
     {
         var config = new NodeConfig
         {
@@ -268,8 +298,8 @@ public sealed class AdmissionTests
             ],
             WriteMemoryBytes = writeMemoryBytes,
             Machines = static (shard, id) => TestKinds.Catalog.Create(id, shard),
-            Engine = new() { MemTableBytes = memTableBytes },
-            SlowedWriteBytes = SlowedBytes,
+            Engine = new() { MemTableBytes = memTableBytes, Level0Files = level0Files },
+            SlowedWriteBytes = slowedBytes,
             MaxEntryBytes = 1,
             DedupeEntries = disk is null ? 10_000 : 20,
         };
