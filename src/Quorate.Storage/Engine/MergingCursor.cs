@@ -8,6 +8,7 @@ internal sealed class MergingCursor(SourceCursor[] sources, bool showsHidden = f
     private readonly int _hiding = Array.FindIndex(sources, static source => source.HidesOlder); // The newest that does; -1: none.
     private readonly Core.ByteWriter _key = new();
     private int _current = -1;
+    private int _second = -1; // The nearest of the other sources; -1: none is valid.
     private bool _isForward = true;
 
     public override bool IsValid => _current >= 0;
@@ -61,6 +62,7 @@ internal sealed class MergingCursor(SourceCursor[] sources, bool showsHidden = f
 
             _isForward = true;
         }
+        else if (TryNextAlone()) { return; }
 
         SourceCursor current = sources[_current];
         for (int i = 0; i < sources.Length; i++)
@@ -120,6 +122,19 @@ internal sealed class MergingCursor(SourceCursor[] sources, bool showsHidden = f
         return _key.Written;
     }
 
+    // Ascending keys, as of a queue, give one source many records in a row. The others need no comparison meanwhile.
+    // Returns false, and does not move, if another source has the current key.
+    private bool TryNextAlone()
+    {
+        SourceCursor current = sources[_current];
+        ReadOnlySpan<byte> second = _second < 0 ? default : sources[_second].Key;
+        if (_second >= 0 && second.SequenceEqual(current.Key)) { return false; }
+        current.Next();
+        bool isNearest = current.IsValid && (_second < 0 || current.Key.SequenceCompareTo(second) < 0);
+        if (!isNearest || (!showsHidden && PassesHidden())) { Choose(); }
+        return true;
+    }
+
     private void Choose()
     {
         do { ChooseNearest(); }
@@ -140,12 +155,18 @@ internal sealed class MergingCursor(SourceCursor[] sources, bool showsHidden = f
 
     private void ChooseNearest()
     {
-        _current = -1;
+        (_current, _second) = (-1, -1);
         for (int i = 0; i < sources.Length; i++)
         {
-            if (!sources[i].IsValid) { continue; }
-            int order = _current < 0 ? 0 : sources[i].Key.SequenceCompareTo(sources[_current].Key);
-            if (_current < 0 || (_isForward ? order < 0 : order > 0)) { _current = i; }
+            if (!sources[i].IsValid || !IsNearer(i, _second)) { continue; }
+            (_current, _second) = IsNearer(i, _current) ? (i, _current) : (_current, i);
         }
+    }
+
+    private bool IsNearer(int source, int other)
+    {
+        if (other < 0) { return true; }
+        int order = sources[source].Key.SequenceCompareTo(sources[other].Key);
+        return _isForward ? order < 0 : order > 0;
     }
 }
