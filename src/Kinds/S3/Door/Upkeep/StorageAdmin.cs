@@ -73,25 +73,26 @@ internal static class StorageAdmin
     }
 
     private static JsonObject Describe(
-        INodeClient node, KeyspaceVolume volume, VolumeStatus? status, IReadView? members) => new()
-    {
-        ["volume"] = volume.Shard.Value,
-        ["erasure"] = volume.Erasure.IsNone ? null : volume.Erasure.ToString(),
-        ["chunks"] = status?.Head.Chunks,
-        ["bytes"] = status?.Head.ContentBytes,
-        ["degraded"] = status?.Count(ChunkHealth.Degraded),
-        ["unavailable"] = status?.Count(ChunkHealth.Unavailable),
-        ["lost"] = status?.Count(ChunkHealth.Lost),
-        ["replicas"] = status is null ? null : new JsonArray([.. status.Replicas.Select(replica => new JsonObject
+        INodeClient node, KeyspaceVolume volume, VolumeStatus? status, IReadView? members) =>
+        new()
         {
-            ["member"] = $"{replica.Node.Value:x}",
-            ["name"] = members is null ? null : MemberQueries.Find(members, replica.Node)?.Name,
-            ["voter"] = replica.IsVoter,
-            ["standby"] = node.PlacementMap?.IsStandby(replica.Node) == true,
-            ["reachable"] = replica.IsReachable,
-            ["chunks"] = status.HeldBy(replica.Replica),
-        })]),
-    };
+            ["volume"] = volume.Shard.Value,
+            ["erasure"] = volume.Erasure.IsNone ? null : volume.Erasure.ToString(),
+            ["chunks"] = status?.Head.Chunks,
+            ["bytes"] = status?.Head.ContentBytes,
+            ["degraded"] = status?.Count(ChunkHealth.Degraded),
+            ["unavailable"] = status?.Count(ChunkHealth.Unavailable),
+            ["lost"] = status?.Count(ChunkHealth.Lost),
+            ["replicas"] = status is null ? null : new JsonArray([.. status.Replicas.Select(replica => new JsonObject
+            {
+                ["member"] = $"{replica.Node.Value:x}",
+                ["name"] = members is null ? null : MemberQueries.Find(members, replica.Node)?.Name,
+                ["voter"] = replica.IsVoter,
+                ["standby"] = node.PlacementMap?.IsStandby(replica.Node) == true,
+                ["reachable"] = replica.IsReachable,
+                ["chunks"] = status.HeldBy(replica.Replica),
+            })]),
+        };
 
     // Strikes unreachable replicas from the chunks that cannot be read without them. It deletes no file and no row.
     private static async Task<AdminPage> GiveUpAsync(KindRequest request, VolumeClient client)
