@@ -134,7 +134,8 @@ load() {
       -f json | field per_second ;;
     objects) s3_load "$2" ;;
     read) etcd_load get "$2" "$3" --clients 64 ;;
-    table_read) etcd_load get "$2" "$3" --clients 64 --keys "${COLD_KEYS:-40000}" ;;
+    fill) etcd_load get "$2" "$3" --clients 64 --keys "${COLD_KEYS:-40000}" ;;
+    table_read) etcd_load get "$2" "$3" --clients 64 --keys "${COLD_KEYS:-40000}" --skip-fill ;;
     one_get) redis_load "$2" "$3" get 1 ;;
     *iB) quorate s3 bench "${1%_*}" --size "${1#*_}" --clients 4 --duration "$2" --endpoints "127.0.0.1:$((s3 + $3))" \
       -f json | field per_second ;;
@@ -334,6 +335,8 @@ compare_encryption() {
   [ -z "${OLD_BINARY:-}" ] || start_old 2 "" $($1 2)
   for i in "${!pids[@]}"; do create_all "$i" 1; create "$i" objects --kind s3; done
   for name in "${@:2}"; do
+    # Memtables of 1 MiB cannot take a new copy of all keys in every round.
+    if [ "$name" = table_read ]; then for i in "${!pids[@]}"; do warm_up fill "$i"; done; fi
     sync
     measure "$name"
     [ -z "${OLD_BINARY:-}" ] || older=("${rates[0]}/${rates[2]}")
