@@ -27,6 +27,13 @@ internal sealed class Compaction
 
     public ImmutableArray<TableFile> Inputs { get; }
 
+    // Files of the target level that lie between the inputs and stay, in key order. No input has a record or a deleted
+    // range within their bounds.
+    public ImmutableArray<TableFile> Skipped { get; init; } = [];
+
+    // True if an output ends after a streak (see TableOutputs.NoteSource), so that later compactions can skip it.
+    public bool SplitsAtStreaks { get; init; }
+
     public byte[] Smallest { get; }
 
     public byte[] End { get; }
@@ -36,7 +43,7 @@ internal sealed class Compaction
     public bool IsBottommost { get; }
 
     // A single file that meets none below: it can change its level without being rewritten.
-    public bool IsMove => Inputs.Length == 1;
+    public bool IsMove => Inputs.Length == 1 && Skipped.IsEmpty;
 
     // Deleted ranges, or many deleted keys, that have nothing left to hide: they are dropped when the files are rewritten.
     public bool HasIdleDeletions => IsBottommost && Inputs.Any(static table => !table.Ranges.IsEmpty || table.Properties.Tombstones > table.Info.Records / 8);
@@ -47,6 +54,14 @@ internal sealed class Compaction
     public long Bytes => Inputs.Sum(static table => table.Bytes);
 
     public ImmutableArray<TableFile> InputsOf(int level) => _inputs[level];
+
+    // File numbers for the outputs. Each skipped file can end one, and so can each streak.
+    public int NumbersNeeded(EngineOptions options)
+    {
+        bool hasStreaks = SplitsAtStreaks && Inputs.Any(options.IsSkippable);
+        long records = hasStreaks ? Inputs.Sum(static table => (long)table.Info.Records) : 0;
+        return ReservedNumbers(Bytes, options) + Skipped.Length + (int)(records / options.SkipRecords);
+    }
 
     // All records that are to be kept or deleted, and the ranges that older files still have to be told of.
     public MergingCursor OpenCursor(out KeyRanges ranges)

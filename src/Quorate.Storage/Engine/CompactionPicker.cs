@@ -6,6 +6,7 @@ namespace Quorate.Storage.Engine;
 internal static class CompactionPicker
 {
     private const int DearFactor = 4; // Bytes of the base rewritten for each of level 0 above which it waits and is merged within itself.
+    private const int OverheadPart = 16; // Of a full file: the fixed cost of a compaction, where files are grouped.
 
     // The merge that is needed most, or null.
     public static Compaction? Pick(TableSet tables, EngineOptions options)
@@ -27,7 +28,7 @@ internal static class CompactionPicker
         {
             < 0 => null,
             0 => PickLevel0(tables, options, shape),
-            _ => PickFile(tables, from, NextUsed(tables, from, shape.Base)),
+            _ => PickFiles(tables, options, from, NextUsed(tables, from, shape.Base)),
         };
     }
 
@@ -36,6 +37,13 @@ internal static class CompactionPicker
         long largest = 0;
         for (int level = 1; level < TableSet.LevelCount; level++) { largest = Math.Max(largest, tables.BytesOf(level)); }
         return new(largest, options.Level1Bytes);
+    }
+
+    // The files of the level that receives level 0, if a compaction of level 0 is due. Otherwise none.
+    public static ImmutableArray<TableFile> DueBelowLevel0(TableSet tables, EngineOptions options)
+    {
+        LevelShape shape = ShapeOf(tables, options);
+        return ScoreOf(tables, 0, shape, options) > 999 ? tables.Levels[NextUsed(tables, 0, shape.Base)] : [];
     }
 
     // Bytes that the levels hold beyond what they should: they will be merged though nothing more is written.
@@ -112,10 +120,10 @@ internal static class CompactionPicker
         int toLevel = NextUsed(tables, 0, shape.Base);
         if (tables.Level0Runs < options.Level0Files)
         {
-            return LoneFile(tables, options, toLevel) ?? Merge(tables, 0, tables.Levels[0], toLevel);
+            return LoneFile(tables, options, toLevel) ?? MergeTouched(tables, tables.Levels[0], toLevel);
         }
 
-        Compaction down = Merge(tables, 0, Deepest(tables), toLevel);
+        Compaction down = MergeTouched(tables, Deepest(tables), toLevel);
         bool isDear = BytesOf(down.InputsOf(toLevel)) > DearFactor * BytesOf(down.InputsOf(0));
         return isDear && tables.Level0Runs > 1 ? Merge(tables, 0, NewestRuns(tables), 0) : down;
     }
@@ -161,27 +169,48 @@ internal static class CompactionPicker
         return [.. tables.Levels[0].Where(table => chosen.Contains(table.Info.Number))];
     }
 
-    // The file that costs least for what it brings down.
-    private static Compaction PickFile(TableSet tables, int from, int to)
+    // The file that costs least for what it brings down. Skipping leaves small files in the base level. Neighbors go
+    // down together, up to the size of one file, and a fixed cost favors large groups: lower levels keep large files.
+    private static Compaction PickFiles(TableSet tables, EngineOptions options, int from, int to)
     {
-        TableFile? best = null;
-        Int128 least = Int128.MaxValue;
-        foreach (TableFile table in tables.Levels[from])
+        ImmutableArray<TableFile> upper = tables.Levels[from];
+        ImmutableArray<TableFile> lower = tables.Levels[to];
+        long groupBytes = upper.Any(options.IsSkippable) ? options.FileBytes : 0;
+        (int First, int Count) best = default;
+        long least = long.MaxValue;
+        for (int first = 0; first < upper.Length; first++)
         {
-            Int128 cost = 0;
-            ImmutableArray<TableFile> lower = tables.Levels[to];
-            for (int at = TableSet.FirstNotBefore(lower, table.Info.Smallest); at < lower.Length && Meet(table, lower[at]); at++)
+            int at = TableSet.FirstNotBefore(lower, upper[first].Info.Smallest);
+            long rewritten = groupBytes / OverheadPart;
+            long bytes = 0;
+            long weight = 0;
+            for (int last = first; last < upper.Length; last++)
             {
-                cost += lower[at].Bytes;
+                TableFile table = upper[last];
+                bytes += table.Bytes;
+                if (last > first && bytes > groupBytes) { break; }
+                for (; at < lower.Length && StartsBeforeEnd(lower[at], table); at++) { rewritten += lower[at].Bytes; }
+                weight += tables.WeightOf(table);
+                long cost = rewritten * 1000 / weight;
+                if (cost >= least) { continue; }
+                least = cost;
+                best = (first, last - first + 1);
             }
-
-            cost = cost * 1000 / tables.WeightOf(table);
-            if (cost >= least) { continue; }
-            least = cost;
-            best = table;
         }
 
-        return Merge(tables, from, [best!], to);
+        return Merge(tables, from, upper.Slice(best.First, best.Count), to);
+    }
+
+    // Files of level 0 and the files below them, except those in which they change nothing.
+    private static Compaction MergeTouched(TableSet tables, ImmutableArray<TableFile> upper, int to)
+    {
+        ImmutableArray<TableFile> skipped = Overlapping(tables.Untouched, upper);
+        var numbers = new SortedSet<ulong>(skipped.Select(static table => table.Info.Number));
+        var inputs = new ImmutableArray<TableFile>[TableSet.LevelCount];
+        Array.Fill(inputs, []);
+        inputs[0] = upper;
+        inputs[to] = [.. Overlapping(tables.Levels[to], upper).Where(table => !numbers.Contains(table.Info.Number))];
+        return new(tables, 0, to, [.. inputs]) { Skipped = skipped, SplitsAtStreaks = !inputs[to].IsEmpty };
     }
 
     private static Compaction Merge(TableSet tables, int from, ImmutableArray<TableFile> upper, int to)
@@ -216,6 +245,9 @@ internal static class CompactionPicker
     }
 
     private static bool Meet(TableFile one, TableFile other) => one.Info.Overlaps(other.Info);
+
+    private static bool StartsBeforeEnd(TableFile one, TableFile other) =>
+        one.Info.Smallest.AsSpan().SequenceCompareTo(other.Info.End) < 0;
 
     private static long BytesOf(ImmutableArray<TableFile> tables) => tables.Sum(static table => table.Bytes);
 }

@@ -54,6 +54,15 @@ public sealed record EngineOptions
     /// <summary>Less garbage than this is not worth a flush or a purge: 128 KiB by default.</summary>
     internal long MinGarbageBytes => Math.Max(256, FileBytes / 128);
 
+    /// <summary>
+    /// Records that make a file worth skipping in a compaction of level 0. Default: 16,384; our own choice. Fewer
+    /// mean less to rewrite at each end of a queue, but more files and fsyncs.
+    /// </summary>
+    internal int SkipRecords { get; init; } = 16 * 1024;
+
+    /// <summary>True if the table has at least <see cref="SkipRecords"/> records.</summary>
+    internal bool IsSkippable(TableFile table) => table.Info.Records >= (ulong)SkipRecords;
+
     /// <summary>Says what is wrong with these options, in the operator's words. Empty if nothing is.</summary>
     public IEnumerable<string> Problems()
     {

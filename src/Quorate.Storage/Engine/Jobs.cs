@@ -34,6 +34,15 @@ internal sealed class TableOutputs(EngineContext context, int level, ulong first
     private TableWriter? _writer;
     private ValueWriter? _valueWriter;
     private byte[] _from = []; // Where the file being written takes over from the one before.
+    private int _passed; // How many of the skipped files lie before that key.
+    private long _streak; // Records in the file being written since the compaction last returned to the lower level.
+    private bool _isLower; // The current record comes from the lower level.
+
+    // Files that stay in the level, in key order. No output may span one, so each needs a reserved number.
+    public ImmutableArray<TableFile> Skipped { get; init; } = [];
+
+    // After a streak of this many records, a file ends before the next record of the lower level.
+    public long MaxStreak { get; init; } = long.MaxValue;
 
     // To be written too: to the files that have the keys around them.
     public KeyRanges Ranges { get; set; } = KeyRanges.None;
@@ -50,6 +59,13 @@ internal sealed class TableOutputs(EngineContext context, int level, ulong first
 
     // Places of its values may be added.
     public void Know(ValueFile file) => _values.Add(file);
+
+    // Called for each record that a compaction reads. A streak is old rows followed by new ones, as at a queue's tail.
+    public void NoteSource(bool isLower)
+    {
+        if (isLower && !_isLower && _streak < MaxStreak) { _streak = 0; }
+        _isLower = isLower;
+    }
 
     public void Add(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool isTombstone, long endAtBytes)
     {
@@ -70,21 +86,24 @@ internal sealed class TableOutputs(EngineContext context, int level, ulong first
 
     private TableWriter TableFor(ReadOnlySpan<byte> key, long endAtBytes)
     {
-        // The last reserved number takes all the rest, however much it is.
-        if (_writer is not null && _writer.Bytes >= endAtBytes && Begun < reserved && MayEndBefore(key, endAtBytes))
+        while (_passed < Skipped.Length && key.SequenceCompareTo(Skipped[_passed].Info.Smallest) >= 0)
         {
-            EndFile(Ranges.Within(_from, key));
-            _from = key.ToArray();
+            TableInfo skipped = Skipped[_passed++].Info;
+            Invariant.Holds(!skipped.MayHold(key), $"a record lies within the skipped table {skipped.Number}");
+            EndBefore(skipped.End);
         }
 
+        // The last number that no skipped file needs takes all the rest, however much it is.
+        bool isFull = _writer is not null && (_writer.Bytes >= endAtBytes || (_isLower && _streak >= MaxStreak));
+        if (isFull && Begun + Skipped.Length - _passed < reserved && MayEndBefore(key, endAtBytes)) { EndBefore(key); }
+        _streak++;
         return _writer ??= Begin();
     }
 
     public void Finish()
     {
-        KeyRanges rest = Ranges.Within(_from, default);
-        if (!rest.IsEmpty) { _writer ??= Begin(); }
-        if (_writer is not null) { EndFile(rest); }
+        while (_passed < Skipped.Length) { EndBefore(Skipped[_passed++].Info.End); }
+        EndBefore(default);
         if (Begun > 0) { context.Files.SyncDirectory(context.Directory); }
         _values.Dispose();
     }
@@ -104,11 +123,22 @@ internal sealed class TableOutputs(EngineContext context, int level, ulong first
     // Records of one filter prefix stay together, within reason: then filters of the machine may drop them sooner.
     private bool MayEndBefore(ReadOnlySpan<byte> key, long endAtBytes) =>
         _writer!.Bytes / 4 >= endAtBytes
+        || (_isLower && _streak / 4 >= MaxStreak)
         || !key.StartsWith(EngineFiles.FilterPrefix(context.Keys.FilterPrefixLength, _writer.LastKey));
 
     private TableWriter Begin() => new(
         context.Files, context.Directory, firstNumber + (ulong)Begun++, context.Options, context.Keys, level,
         mayHaveMore: !Ranges.IsEmpty || context.Keys.IsBulk is not null || _values.All.Any());
+
+    // Writes the records and deleted ranges before a key that are in no finished file yet. An empty key means all.
+    private void EndBefore(ReadOnlySpan<byte> key)
+    {
+        KeyRanges ranges = Ranges.Within(_from, key);
+        if (!ranges.IsEmpty) { _writer ??= Begin(); }
+        if (_writer is not null) { EndFile(ranges); }
+        _from = key.ToArray();
+        _streak = 0;
+    }
 
     private void EndFile(KeyRanges ranges)
     {
@@ -196,7 +226,11 @@ internal sealed class CompactJob : EngineJob
         _tables = tables;
         _filter = filter;
         Compaction = compaction;
-        Outputs = new(context, compaction.ToLevel, firstNumber, reserved);
+        Outputs = new(context, compaction.ToLevel, firstNumber, reserved)
+        {
+            Skipped = compaction.Skipped,
+            MaxStreak = compaction.SplitsAtStreaks ? context.Options.SkipRecords : long.MaxValue,
+        };
         tables.Acquire();
     }
 
@@ -218,6 +252,7 @@ internal sealed class CompactJob : EngineJob
             foreach (ValueFile file in Compaction.Inputs.SelectMany(static table => table.Values)) { Outputs.Know(file); }
             for (cursor.SeekFirst(); cursor.IsValid; cursor.Next())
             {
+                Outputs.NoteSource(isLower: cursor.IsInOldest);
                 ValuePlace place = cursor.Place;
                 bool drop = cursor.IsTombstone || !IsKept(cursor.Key, place.IsNone ? cursor.Value : default);
                 if (drop && Compaction.IsBottommost) { continue; }

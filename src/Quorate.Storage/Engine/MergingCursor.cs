@@ -21,6 +21,9 @@ internal sealed class MergingCursor(SourceCursor[] sources, bool showsHidden = f
 
     public override ValuePlace Place => sources[_current].Place;
 
+    // True if the current record comes from the last source, so no other source has its key.
+    public bool IsInOldest => _current == sources.Length - 1;
+
     public override void SeekFirst()
     {
         foreach (SourceCursor source in sources) { source.SeekFirst(); }

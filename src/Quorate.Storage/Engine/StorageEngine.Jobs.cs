@@ -199,7 +199,7 @@ public sealed partial class StorageEngine
         }
 
         // The merge's files must count as older than that of a flush that is out.
-        ulong reserved = (ulong)Compaction.ReservedNumbers(compaction.Bytes, _context.Options);
+        ulong reserved = (ulong)compaction.NumbersNeeded(_context.Options);
         bool isBehindFlush = compaction.ToLevel == 0 && _isFlushing;
         if (isBehindFlush && _level0End - _level0Next < reserved) { return null; }
         ICompactionFilter? filter;

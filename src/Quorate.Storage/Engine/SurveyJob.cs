@@ -63,10 +63,13 @@ internal sealed class SurveyJob(EngineContext context, ReadView view, int part, 
     private void Look(TableFile table, int run, KeyRanges hidden, long total)
     {
         long weight = table.Bytes + ValueBytesOf(table);
-        if (weight < MinBytes) { return; }
+
+        // A table that compactions skip can be small, and only a purge removes its garbage.
+        long minBytes = context.Options.IsSkippable(table) ? Math.Min(MinBytes, 1 + (table.Bytes / 8)) : MinBytes;
+        if (weight < minBytes) { return; }
 
         // A purge writes only the table, whatever its values weigh. So the table's own bytes are the cost.
-        long worthwhile = Math.Max(MinBytes, table.Bytes / part);
+        long worthwhile = Math.Max(minBytes, table.Bytes / part);
         long blockBytes = 1 + (table.Length / (long)Math.Max(1, table.Properties.DataBlocks));
         long stride = 1 + (total / Math.Clamp(context.Options.FileBytes / blockBytes, MinSamples, MaxSamples));
         int first = (int)Math.Min(TableSamples, (weight + _random.Between(0, stride - 1)) / stride);

@@ -68,6 +68,9 @@ internal sealed class TableSet : Shared
     // Neighbours at the bottom of which such ranges hide most; none until it was looked for.
     public ImmutableArray<TableFile> MostlyHidden { get; private set; } = [];
 
+    // Files that a compaction of level 0 may skip; none until they were looked for.
+    public ImmutableArray<TableFile> Untouched { get; private set; } = [];
+
     // Files of which nothing can be seen: newer ranges cover them whole.
     public ImmutableArray<TableFile> Hidden { get; }
 
@@ -131,6 +134,7 @@ internal sealed class TableSet : Shared
     {
         HiddenValueBytes = HiddenValues.Estimate(this);
         MostlyHidden = HiddenRecords.Find(this, options.FileBytes / 4);
+        Untouched = UntouchedFiles.Find(this, options);
     }
 
     // The set after files went and came. The new one is the caller's; files that went are not told so here.

@@ -1,0 +1,57 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+
+namespace Quorate.Storage.Engine;
+
+/// <summary>
+/// Finds the files that the next compaction of level 0 need not rewrite. A flush of several queues spans nearly all
+/// keys, but it has records only at the two ends of each queue.
+/// </summary>
+internal static class UntouchedFiles
+{
+    /// <summary>
+    /// Returns files of the level that receives level 0, in key order. Level 0 has no record and no deleted range
+    /// within their bounds. Reads blocks of level 0, but only if its compaction is due.
+    /// </summary>
+    public static ImmutableArray<TableFile> Find(TableSet tables, EngineOptions options)
+    {
+        ImmutableArray<TableFile> lower = CompactionPicker.DueBelowLevel0(tables, options);
+        if (lower.IsEmpty) { return []; }
+        var sources = new SourceCursor[tables.Level0Runs];
+        KeyRanges deleted = KeyRanges.None;
+        for (int run = 0; run < sources.Length; run++)
+        {
+            sources[run] = new LevelCursor(tables.Runs[run], BlockUse.Sample, KeyRanges.None);
+            deleted = deleted.Union(tables.Ranges[run]);
+        }
+
+        var upper = new MergingCursor(sources);
+        var found = new List<TableFile>();
+        try
+        {
+            for (int at = 0; at < lower.Length; at++)
+            {
+                // A file with few records stays only between two others that stay, so small files do not accumulate.
+                int margin = IsLarge(at) ? 0 : 1;
+                if (!IsLarge(at - margin) || !IsLarge(at + margin)) { continue; }
+                byte[] smallest = lower[at - margin].Info.Smallest;
+                byte[] end = lower[at + margin].Info.End;
+                if (deleted.Meet(smallest, end)) { continue; }
+                upper.Seek(smallest);
+                if (!upper.IsValid || upper.Key.SequenceCompareTo(end) >= 0) { found.Add(lower[at]); }
+            }
+
+            return [.. found];
+        }
+        catch (Exception failure) when (failure is DiskException or CorruptFileException)
+        {
+            return []; // The compaction reads the same blocks, and reports the error.
+        }
+        finally
+        {
+            upper.Release();
+        }
+
+        bool IsLarge(int index) => index >= 0 && index < lower.Length && options.IsSkippable(lower[index]);
+    }
+}
