@@ -20,11 +20,14 @@ public sealed class EngineAmplificationTests(ITestOutputHelper output)
     };
 
     // Goal: overwriting keys at random costs what the factors between levels say, and the disk holds little that is overwritten.
-    [Fact]
-    public void Random_overwrites_cost_few_rewrites_and_little_space()
+    // The same holds if the files have enough records to be skipped and grouped, as they do in production.
+    [Theory]
+    [InlineData(int.MaxValue)]
+    [InlineData(128)]
+    public void Random_overwrites_cost_few_rewrites_and_little_space(int skipRecords)
     {
         var random = new Prng(1);
-        var load = new Load(Options, output);
+        var load = new Load(Options with { SkipRecords = skipRecords }, output);
         for (int i = 0; i < 60_000; i++) { load.Put(random.Below(20_000), isFlushed: false); }
         load.Report("random");
         Assert.InRange(load.Amplification, 1, 9.2);

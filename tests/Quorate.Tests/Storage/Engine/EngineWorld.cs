@@ -47,6 +47,9 @@ internal sealed class EngineWorld : IDisposable
 
     public ulong Index { get; private set; }
 
+    // Completed compactions that skipped a file of their target level.
+    public int SkippingCompactions { get; private set; }
+
     public void Put(string key, string value)
     {
         Engine.Put(Bytes(key), Bytes(value));
@@ -128,7 +131,13 @@ internal sealed class EngineWorld : IDisposable
         if (_jobs.Count == 0) { return; }
         EngineJob job = _jobs[which % _jobs.Count];
         _jobs.Remove(job);
+        Run(job);
+    }
+
+    private void Run(EngineJob job)
+    {
         job.Run();
+        if (job is CompactJob compact && !compact.Compaction.Skipped.IsEmpty) { SkippingCompactions++; }
         Engine.Complete(job, failed: false);
     }
 
@@ -155,8 +164,7 @@ internal sealed class EngineWorld : IDisposable
         for (int i = 0; Engine.NextJob() is { } job; i++)
         {
             Assert.True(i < 10_000, $"the engine has work for ever: {job.Name}");
-            job.Run();
-            Engine.Complete(job, failed: false);
+            Run(job);
         }
     }
 
