@@ -23,6 +23,7 @@ internal sealed unsafe class MemIndex
 
     private readonly MemTable _table;
     private nint _root;
+    private bool _hasFilledParent; // A split has filled a parent since the current group's descent.
 
     /// <param name="table">Provides the memory.</param>
     /// <param name="head">The node before all others.</param>
@@ -34,6 +35,9 @@ internal sealed unsafe class MemIndex
 
     /// <summary>How often the writer has read a node to compare its key.</summary>
     public long KeyReads { get; private set; }
+
+    /// <summary>How often the writer has descended the tree, for one node or for a group.</summary>
+    public long Descents { get; private set; }
 
     /// <summary>Returns the last node before a version of a key, unless the writer interferes. Any thread.</summary>
     public byte* Find(ReadOnlySpan<byte> key, ulong sequence)
@@ -55,9 +59,86 @@ internal sealed unsafe class MemIndex
         return Published.Read(Nodes(page) + Published.Read(&page->Count) - 1);
     }
 
-    /// <summary>Links a complete node into the list and adds it here. It is the newest version of its key.</summary>
-    public void Add(byte* node)
+    /// <summary>Links a few complete nodes into the list and adds them here, oldest first.</summary>
+    /// <remarks>
+    /// The nodes descend together, level by level, so that their cache misses overlap. The tree becomes the same as if
+    /// they came one by one: a node whose path needs a split, or whose leaf was split meanwhile, descends again alone.
+    /// </remarks>
+    public void Add(ReadOnlySpan<nint> nodes)
     {
+        if (nodes.Length == 1)
+        {
+            AddAlone((byte*)nodes[0]);
+            return;
+        }
+
+        Span<Target> targets = stackalloc Target[nodes.Length];
+        int reads = FindLeaves(nodes, targets);
+        _hasFilledParent = false;
+        for (int i = 0; i < nodes.Length; i++)
+        {
+            byte* node = (byte*)nodes[i];
+            Page* leaf = targets[i].Reached;
+            if (targets[i].HasFullParent || _hasFilledParent || leaf->Count == Slots
+                || leaf->Splits != targets[i].Splits)
+            {
+                AddAlone(node);
+                continue;
+            }
+
+            int slot = Search(leaf, MemTable.Key(node), ulong.MaxValue, ref reads);
+            MemTable.Link((byte*)Nodes(leaf)[slot], node, BoundOf(leaf, slot, targets[i].Bound));
+            Insert(leaf, slot + 1, node, child: null);
+        }
+
+        KeyReads += reads;
+    }
+
+    // Also prefetches each node's neighbors in the list. Returns how many keys it has read.
+    private int FindLeaves(ReadOnlySpan<nint> nodes, Span<Target> targets)
+    {
+        Descents++;
+        var root = (Page*)_root;
+        for (int i = 0; i < targets.Length; i++) { targets[i] = new Target { Reached = root }; }
+        int reads = 0;
+        for (int level = root->Level; level > 0; level--)
+        {
+            for (int i = 0; i < targets.Length; i++)
+            {
+                Page* page = targets[i].Reached;
+                int slot = Search(page, MemTable.Key((byte*)nodes[i]), ulong.MaxValue, ref reads);
+                targets[i].HasFullParent |= page->Count == Slots;
+                targets[i].Bound = BoundOf(page, slot, targets[i].Bound);
+                targets[i].Reached = (Page*)Children(page)[slot];
+            }
+
+            // A prefetch waits for its address translation, so only prefetches in a tight loop overlap.
+            for (int i = 0; i < targets.Length; i++) { Prefetch((byte*)targets[i].Reached, BytesOf(level - 1)); }
+        }
+
+        for (int i = 0; i < targets.Length; i++)
+        {
+            Page* leaf = targets[i].Reached;
+            ulong head = HeadOf(MemTable.Key((byte*)nodes[i]), leaf->PrefixLength);
+            int slot = LastBelow(leaf, head);
+            bool hasTie = slot + 1 < leaf->Count && Heads(leaf)[slot + 1] == head;
+            targets[i].Splits = leaf->Splits;
+            targets[i].Before = (byte*)Nodes(leaf)[slot];
+            if (hasTie) { targets[i].Tie = (byte*)Nodes(leaf)[slot + 1]; }
+        }
+
+        for (int i = 0; i < targets.Length; i++)
+        {
+            Prefetch(targets[i].Before, LineBytes);
+            if (targets[i].Tie != null) { Prefetch(targets[i].Tie, 2 * LineBytes); }
+        }
+
+        return reads;
+    }
+
+    private void AddAlone(byte* node)
+    {
+        Descents++;
         ReadOnlySpan<byte> key = MemTable.Key(node);
         var page = (Page*)_root;
         if (page->Count == Slots)
@@ -72,7 +153,7 @@ internal sealed unsafe class MemIndex
         while (true)
         {
             int slot = Search(page, key, ulong.MaxValue, ref reads);
-            byte* bound = slot + 1 < page->Count ? (byte*)Nodes(page)[slot + 1] : next;
+            byte* bound = BoundOf(page, slot, next);
             if (page->Level == 0)
             {
                 MemTable.Link((byte*)Nodes(page)[slot], node, bound);
@@ -90,6 +171,27 @@ internal sealed unsafe class MemIndex
 
             page = child;
             next = bound;
+        }
+    }
+
+    // The first node behind a slot's range, given the first node behind the page's range.
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static byte* BoundOf(Page* page, int slot, byte* bound) =>
+        slot + 1 < page->Count ? (byte*)Nodes(page)[slot + 1] : bound;
+
+    // Returns the last slot with a smaller head, or else the first slot. It reads no node.
+    private static int LastBelow(Page* page, ulong head)
+    {
+        unchecked
+        {
+            int slot = 0;
+            for (int step = Slots / 2; step > 0; step >>= 1)
+            {
+                int probe = Math.Min(slot + step, page->Count - 1);
+                slot += (probe - slot) & -(Heads(page)[probe] < head ? 1 : 0);
+            }
+
+            return slot;
         }
     }
 
@@ -133,18 +235,24 @@ internal sealed unsafe class MemIndex
         }
     }
 
-    // All cache lines of a page are requested at once, so that their misses overlap.
     private static Page* Child(Page* page, int slot)
     {
         unchecked
         {
             byte* child = Published.Read(Children(page) + slot);
-            if (Sse.IsSupported)
-            {
-                for (int at = 0; at < BytesOf(page->Level - 1); at += LineBytes) { Sse.Prefetch0(child + at); }
-            }
-
+            Prefetch(child, BytesOf(page->Level - 1));
             return (Page*)child;
+        }
+    }
+
+    // All cache lines are requested at once, so that their misses overlap.
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static void Prefetch(byte* start, int bytes)
+    {
+        if (!Sse.IsSupported) { return; }
+        unchecked
+        {
+            for (int at = 0; at < bytes; at += LineBytes) { Sse.Prefetch0(start + at); }
         }
     }
 
@@ -191,7 +299,7 @@ internal sealed unsafe class MemIndex
     private static nint* Children(Page* page) => unchecked(Nodes(page) + Slots);
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static int BytesOf(long level) => sizeof(Page) + (Slots * sizeof(ulong) * (level == 0 ? 2 : 3));
+    private static int BytesOf(int level) => sizeof(Page) + (Slots * sizeof(ulong) * (level == 0 ? 2 : 3));
 
     // The bound is the first node behind the child's range, or null.
     private void Split(Page* parent, int slot, byte* bound)
@@ -211,9 +319,11 @@ internal sealed unsafe class MemIndex
         Insert(parent, slot + 1, (byte*)Nodes(right)[0], right);
         Published.Write(&left->Count, Half);
         Narrow(left, (byte*)Nodes(right)[0]);
+        left->Splits++;
+        _hasFilledParent |= parent->Count == Slots;
     }
 
-    private Page* NewRoot(long level, byte* head, Page* child)
+    private Page* NewRoot(int level, byte* head, Page* child)
     {
         var page = (Page*)_table.Allocate(BytesOf(level));
         *page = new Page { Level = level };
@@ -226,6 +336,18 @@ internal sealed unsafe class MemIndex
     {
         public int Count;
         public int PrefixLength;
-        public long Level;
+        public int Level;
+        public int Splits; // Only the writer reads it.
+    }
+
+    // Where a node of a group belongs, as of the group's descent.
+    private struct Target
+    {
+        public Page* Reached;
+        public byte* Bound; // The first node behind that page's range, or null.
+        public byte* Before; // The node whose link will probably change.
+        public byte* Tie; // A node whose key the search will read, or null.
+        public int Splits;
+        public bool HasFullParent;
     }
 }

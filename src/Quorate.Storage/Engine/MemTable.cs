@@ -17,6 +17,7 @@ namespace Quorate.Storage.Engine;
 internal sealed unsafe class MemTable : Shared
 {
     private const int MaxSteps = 64; // Along the list, from a node that the index has returned.
+    private const int MaxStaged = 16; // Their leaves fit into the processor's first cache.
     private const int FirstSlabBytes = 1024; // A node may have thousands of stores with nothing new.
     private const int LargestSlabBytes = 1024 * 1024;
     private const int LeastWords = 8;
@@ -24,8 +25,10 @@ internal sealed unsafe class MemTable : Shared
     private const int KeysPerWord = 8; // At most, when the filter grows: then one in twenty that are not here passes.
 
     private readonly List<nint> _slabs = [];
+    private readonly nint[] _staged = new nint[MaxStaged]; // Complete nodes that are not in the list yet.
     private readonly MemIndex _index;
     private readonly byte* _head;
+    private int _stagedCount;
     private byte* _free;
     private int _freeBytes;
     private int _nextSlabBytes = FirstSlabBytes;
@@ -56,6 +59,9 @@ internal sealed unsafe class MemTable : Shared
     /// <inheritdoc cref="MemIndex.KeyReads"/>
     public long KeyReads => _index.KeyReads;
 
+    /// <inheritdoc cref="MemIndex.Descents"/>
+    public long Descents => _index.Descents;
+
     // It takes more than an empty one need take.
     public bool IsRoomy => _filter.Length > LeastWords;
 
@@ -84,6 +90,13 @@ internal sealed unsafe class MemTable : Shared
     // The sequence number is greater than all before it.
     public void Add(ulong sequence, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool isTombstone)
     {
+        Stage(sequence, key, value, isTombstone);
+        LinkStaged();
+    }
+
+    // As Add, but reads may miss the record, and Bytes its share of the index, until LinkStaged.
+    public void Stage(ulong sequence, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool isTombstone)
+    {
         unchecked
         {
             byte* node = Allocate(checked(sizeof(Header) + key.Length + value.Length));
@@ -93,11 +106,21 @@ internal sealed unsafe class MemTable : Shared
             header->ValueLength = isTombstone ? -1 : value.Length;
             key.CopyTo(new Span<byte>(node + sizeof(Header), key.Length));
             value.CopyTo(new Span<byte>(node + sizeof(Header) + key.Length, value.Length));
-
-            if (_prefixLength is not null) { AddToFilter(key); } // Before anybody can see the record.
-            _index.Add(node);
+            _staged[_stagedCount++] = (nint)node;
             Count++;
         }
+
+        if (_stagedCount == MaxStaged) { LinkStaged(); }
+    }
+
+    // Adds the staged records to the list, the index and the filter. Only the writer calls it.
+    public void LinkStaged()
+    {
+        if (_stagedCount == 0) { return; }
+        ReadOnlySpan<nint> nodes = _staged.AsSpan(0, _stagedCount);
+        _stagedCount = 0;
+        if (_prefixLength is not null) { AddToFilter(nodes); } // Before anybody can see the records.
+        _index.Add(nodes);
     }
 
     // Deletes the keys that are here, each by itself, and remembers the range for the sake of older sources. So a key's versions say all
@@ -105,6 +128,7 @@ internal sealed unsafe class MemTable : Shared
     // Returns its steps over what was deleted before.
     public int DeleteRange(ulong sequence, ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper)
     {
+        LinkStaged();
         int skips = 0;
         for (byte* node = FirstFrom(lower, sequence); node != null && Key(node).SequenceCompareTo(upper) < 0; node = FirstAfter(node, sequence))
         {
@@ -241,23 +265,24 @@ internal sealed unsafe class MemTable : Shared
     // Three bits, which the low bits of the hash choose; the high ones choose the word.
     private static ulong BitsOf(ulong hash) => unchecked((1UL << (int)(hash & 63)) | (1UL << (int)((hash >> 6) & 63)) | (1UL << (int)((hash >> 12) & 63)));
 
-    private void AddToFilter(ReadOnlySpan<byte> key)
+    private void AddToFilter(ReadOnlySpan<nint> nodes)
     {
-        if (Count >= _filter.Length * KeysPerWord)
+        if (Count > _filter.Length * KeysPerWord)
         {
             ulong[] wider = new ulong[_filter.Length * FilterGrowth];
-            for (byte* node = Next(_head); node != null; node = Next(node)) { Set(wider, Key(node)); }
+            for (byte* node = Next(_head); node != null; node = Next(node)) { Set(wider, HashOf(node)); }
             _filter = wider;
         }
 
-        Set(_filter, key);
+        // Hashing comes first, so that the cache misses of the filter's words overlap.
+        Span<ulong> hashes = stackalloc ulong[MaxStaged];
+        for (int i = 0; i < nodes.Length; i++) { hashes[i] = HashOf((byte*)nodes[i]); }
+        for (int i = 0; i < nodes.Length; i++) { Set(_filter, hashes[i]); }
 
-        void Set(ulong[] filter, ReadOnlySpan<byte> known)
-        {
-            ulong hash = BloomFilter.Hash(EngineFiles.FilterPrefix(_prefixLength!, known));
-            filter[WordOf(hash, filter.Length)] |= BitsOf(hash);
-        }
+        static void Set(ulong[] filter, ulong hash) => filter[WordOf(hash, filter.Length)] |= BitsOf(hash);
     }
+
+    private ulong HashOf(byte* node) => BloomFilter.Hash(EngineFiles.FilterPrefix(_prefixLength!, Key(node)));
 
     private static byte* Next(byte* node) => Published.Read(&((Header*)node)->Next);
 

@@ -67,8 +67,8 @@ public sealed partial class StorageEngine
     {
         if (_isDisposed) { return; }
         if (hasForgotten) { _reclaimer.NoteGarbage(); }
-        _reclaimer.Begin(_writtenBytes + _active.Bytes, DiskBytes + UnflushedBytes, isShortOfSpace);
-        _writtenBytes = -_active.Bytes;
+        _reclaimer.Begin(_writtenBytes + ActiveBytes, DiskBytes + UnflushedBytes, isShortOfSpace);
+        _writtenBytes = -ActiveBytes;
         _dead.Age();
     }
 
@@ -135,7 +135,7 @@ public sealed partial class StorageEngine
     private void Rotate()
     {
         _flushRequested = false;
-        _writtenBytes += _active.Bytes;
+        _writtenBytes += ActiveBytes;
         _waiting.Add((_active, Applied));
         _active = new(_context.Keys.FilterPrefixLength, expected: _active.Count);
         SwitchState();
@@ -265,7 +265,7 @@ public sealed partial class StorageEngine
         IsResting = false;
         if (survey.WithMemory) { _state.Acquire(); }
         ReadView view = survey.WithMemory
-            ? new ReadView(_readers).Open(_state, _publishedSequence, Applied.Index)
+            ? new ReadView(_readers).Open(OwnState, _publishedSequence, Applied.Index)
             : OpenFlushed();
         return new(_context, view, survey.Part, survey.Seed);
     }

@@ -66,7 +66,7 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     {
         get
         {
-            long bytes = _active.Bytes;
+            long bytes = ActiveBytes;
             foreach ((MemTable table, LogPosition _) in _waiting) { bytes += table.Bytes; }
             return bytes;
         }
@@ -101,6 +101,26 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     public long Level0RoomBytes =>
         Math.Max(0, MaxLevel0Runs - _tables.Level0Runs - _waiting.Count) * _context.Options.MemTableBytes;
 
+    // The state for the owner's reads, which must find the staged writes too.
+    private ReadState OwnState
+    {
+        get
+        {
+            _active.LinkStaged();
+            return _state;
+        }
+    }
+
+    // It includes the index pages of staged writes, so no decision depends on when those are linked.
+    private long ActiveBytes
+    {
+        get
+        {
+            _active.LinkStaged();
+            return _active.Bytes;
+        }
+    }
+
     private long MaxLevel0Runs => 4L * _context.Options.Level0Files;
 
     /// <summary>True while writers should be refused: flushes or merges are far behind.</summary>
@@ -113,20 +133,20 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     public bool TryGet(ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
     {
         _readers.Counter?.Add(1);
-        return _reader.TryGet(_state, _sequence, key, out value);
+        return _reader.TryGet(OwnState, _sequence, key, out value);
     }
 
     /// <inheritdoc/>
     public bool TryGetFirst(
         ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from, out ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value) =>
-        _reader.TryGetFirst(this, _state, _sequence, prefix, from, out key, out value);
+        _reader.TryGetFirst(this, OwnState, _sequence, prefix, from, out key, out value);
 
     /// <inheritdoc/>
     /// <remarks>
     /// Shows the store as it is now, unpublished writes included, and no later write. Only the owner may move it.
     /// </remarks>
     public ICursor OpenCursor(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) =>
-        new StoreCursor(_state, _sequence, lower, upper, new(_dead, _dead.Runs, IsOwner: true), _readers.Counter);
+        new StoreCursor(OwnState, _sequence, lower, upper, new(_dead, _dead.Runs, IsOwner: true), _readers.Counter);
 
     /// <inheritdoc/>
     public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
@@ -135,7 +155,7 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
         _records?.Written(RecordCache.HashOf(key), _sequence + 1);
         _dead.Written(key);
         WriteWatcher?.Invoke(key, key.Length + value.Length);
-        _active.Add(++_sequence, key, value, isTombstone: false);
+        _active.Stage(++_sequence, key, value, isTombstone: false);
     }
 
     /// <inheritdoc/>
@@ -145,7 +165,7 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
         _records?.Written(RecordCache.HashOf(key), _sequence + 1);
         _reclaimer.NoteGarbage();
         WriteWatcher?.Invoke(key, key.Length);
-        _active.Add(++_sequence, key, default, isTombstone: true);
+        _active.Stage(++_sequence, key, default, isTombstone: true);
     }
 
     /// <inheritdoc/>
@@ -164,13 +184,15 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     }
 
     /// <inheritdoc/>
-    public void PrefetchFor(ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from) => _reader.PrefetchFor(_state, _sequence, prefix, from);
+    public void PrefetchFor(ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from) =>
+        _reader.PrefetchFor(OwnState, _sequence, prefix, from);
 
     /// <summary>Makes all writes since the last publish visible to new views, as of this position.</summary>
     /// <param name="applied">Not before the last one.</param>
     public void Publish(LogPosition applied)
     {
         Invariant.Holds(applied.Index >= Applied.Index, $"publish of {applied} after {Applied}");
+        _active.LinkStaged();
         _dead.TakeReports(_state);
         ReadState? before = _publishedState;
         using (Exclusive.Enter(_gate))
@@ -193,7 +215,7 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     public void LearnDeadRuns()
     {
         if (_isDisposed) { return; }
-        _dead.TakeReports(_state);
+        _dead.TakeReports(OwnState);
         if (_publishedDead == _dead.Runs || _sequence != _publishedSequence) { return; }
         using (Exclusive.Enter(_gate)) { _publishedDead = _dead.Runs; }
     }
@@ -207,7 +229,7 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     /// </summary>
     public void Suspend()
     {
-        _suspended.Hold(_state, _sequence);
+        _suspended.Hold(OwnState, _sequence);
         if (!IsMemTableFull || _sequence == _publishedSequence) { return; }
         if (_publishedState is null)
         {
@@ -224,7 +246,7 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     public bool IsSpilling => _publishedState is not null;
 
     /// <summary>True if the next publish begins another memtable.</summary>
-    public bool IsMemTableFull => _active.Bytes >= _context.Options.MemTableBytes;
+    public bool IsMemTableFull => ActiveBytes >= _context.Options.MemTableBytes;
 
     /// <summary>The data as last published. Any thread. Must be disposed; until then it keeps its memory and files.</summary>
     /// <exception cref="ObjectDisposedException">The engine was disposed.</exception>
@@ -257,6 +279,7 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
             _unused.Clear();
         }
 
+        _active.LinkStaged(); // A later question about sizes must not touch freed memory.
         _reader.Release();
         ForgetRecords();
         KeepReadable();

@@ -1,5 +1,6 @@
 using System.Text;
 using Quorate.Core;
+using Quorate.Simulation.Disk;
 using Quorate.Storage.Engine;
 using Xunit;
 
@@ -94,6 +95,52 @@ public sealed class MemTableTests
         long reads = table.KeyReads;
         table.Release();
         Assert.InRange((double)reads / Keys, 0, mostReads);
+    }
+
+    // Property: groups of any size give the list, the filter and the size that single inserts give.
+    [Theory]
+    [InlineData(3, 0)]
+    [InlineData(50_000, 0)]
+    [InlineData(3, 1)]
+    public void Groups_build_the_same_table_as_single_inserts(int distinctKeys, int ascent)
+    {
+        const int Records = 30_000;
+        var random = new Prng(13);
+        var single = new MemTable();
+        var grouped = new MemTable(static key => key.Length);
+        var keys = new List<byte[]>();
+        for (int i = 0; i < Records; i++)
+        {
+            keys.Add([.. "a long prefix"u8, .. Key(random.Below(distinctKeys) + (ascent * i))]);
+            single.Add((ulong)i + 1, keys[i], BitConverter.GetBytes(i), isTombstone: false);
+            grouped.Stage((ulong)i + 1, keys[i], BitConverter.GetBytes(i), isTombstone: false);
+            if (random.Below(20) > 0 && i < Records - 1) { continue; }
+            grouped.LinkStaged();
+            Assert.Equal(single.Bytes, grouped.Bytes);
+        }
+
+        byte[][] written = [.. keys];
+        for (int i = 0; i < Records; i++)
+        {
+            Assert.True(grouped.MayContain(BloomFilter.Hash(written[i])));
+            AssertFinds(grouped, written, i);
+        }
+
+        single.Release();
+        grouped.Release();
+    }
+
+    // Goal: consecutive puts share their descents, and so their cache misses. About one put in 22 splits a leaf alone.
+    [Fact]
+    public void Consecutive_puts_descend_the_index_together()
+    {
+        const int Puts = 50_000;
+        var random = new Prng(7);
+        var keys = new EngineKeys(static key => key.Length, static _ => null);
+        using var engine = StorageEngine.Open(new SimDisk(), "shard", new EngineOptions(), keys);
+        for (int i = 0; i < Puts; i++) { engine.Put(BitConverter.GetBytes(random.Next()), "value"u8); }
+        using IReadView view = engine.OpenReadView();
+        Assert.InRange(((ReadView)view).State.MemTables[0].Descents, Puts / 16, Puts / 4);
     }
 
     // Property: a reader finds exactly the version that it asks for, while the writer shifts and splits index pages.
