@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Puts to 1, 10 and 100 keyspaces with three copies each, on 3, 5 and 7 members of one machine. 64 clients ask all members in turn, also those that hold none of the data. Medians of rounds.
+# A second table compares the CPU time per put of the last and the first number of keyspaces, in alternating rounds.
 # Needs curl, python3 and the .NET SDK. Let nothing else run meanwhile.
 #   eng/bench-nodes.sh [seconds: 3] [rounds: 3] [numbers of members: "3 5 7"] [numbers of keyspaces, rising: "1 10 100"]
 set -euo pipefail
@@ -10,6 +11,24 @@ seconds=${1:-3} rounds=${2:-3} clusters=${3:-3 5 7} numbers=${4:-1 10 100}
 used() { for pid in "${pids[@]}"; do ticks "$pid"; done | awk '{sum += $1} END {print sum}'; }
 
 put() { quorate bench put --keyspaces "$number" --clients 64 --seconds "$seconds" --warm-up 0 --endpoints "$urls" --format json; }
+
+# cpu_per_put KEYSPACES: runs one round, and prints the microseconds of CPU time that all members take for a put.
+cpu_per_put() {
+  local number=$1 before
+  sleep 2 # The shards of the last round fall asleep, so this round does not pay for their heartbeats.
+  before=$(used)
+  put >"$work/round.json"
+  python3 - "$work/round.json" $(($(used) - before)) <<'PYTHON'
+import json, sys
+result = json.load(open(sys.argv[1]))
+if errors := sum(result["errors"].values()):
+    print(f"An alternating round had {errors} errors.", file=sys.stderr)
+print(int(sys.argv[2]) * 10_000 / max(1, result["requests"]))
+PYTHON
+}
+
+read -ra counts <<<"$numbers"
+fewest=${counts[0]} most=${counts[-1]}
 
 echo "| members | shards | puts /s | p50, p99 ms | us CPU per put, all members |"
 echo "| --- | --- | --- | --- | --- |"
@@ -32,5 +51,20 @@ rate, p50, p99 = (statistics.median(map(of, rounds)) for of in (lambda r: r["req
 print(f"| {members} | {number} | {rate:,.0f}{f' ({errors} errors)' if errors else ''} | {p50:.1f}, {p99:.1f} | {int(busy) * 10_000 / max(1, sum(r['requests'] for r in rounds)):.0f} |", flush=True)
 PYTHON
   done
+  if ((most > fewest)); then
+    with_few="" with_many=""
+    for ((round = 0; round < rounds; round++)); do
+      with_few+=" $(cpu_per_put "$fewest")"
+      with_many+=" $(cpu_per_put "$most")"
+    done
+    ratio_row "| $members | $most beside $fewest" "$with_many" "$with_few" >>"$work/ratios"
+  fi
   stop_servers
 done
+
+if ((most > fewest)); then
+  echo
+  echo "| members | shards | us CPU per put with $most | with $fewest | ratio |"
+  echo "| --- | --- | --- | --- | --- |"
+  cat "$work/ratios"
+fi

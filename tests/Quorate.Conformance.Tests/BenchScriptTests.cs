@@ -12,7 +12,7 @@ public sealed class BenchScriptTests
     [InlineData("bench-etcd.sh", "0.3 1", "| 1 | events to 10 watches of a key | 8 |", "| etcd | 3,000 |")]
     [InlineData("bench-size.sh", "3000 512 0.3 1 quorate", "## quorate: 3000 of 3000 keys", "Restart after kill -9")]
     [InlineData("bench-groups.sh", "2", "| 1 |", "| 3 |")] // Its second load begins cold: on a busy machine 0.3 s were over before it was connected.
-    [InlineData("bench-nodes.sh", "2 1 4 2", "| members |", "| 4 | 2 |")]
+    [InlineData("bench-nodes.sh", "2 1 4", "| 4 | 2 |", "| 4 | 2 beside 1 |")]
     [InlineData("bench-transactions.sh", "0.2 1", "| plain put |", "| two etcd keyspaces |")]
     [InlineData("bench-s3.sh", "0.2 1 ", "| GET 4KiB |", "| PUT 16MiB | 4 | coded |")] // The list of peers is empty.
     [InlineData("bench-dynamodb.sh", "0.2 1 3", "| 3 | PutItem |", "| 3 | GetItem |")]
@@ -44,7 +44,13 @@ public sealed class BenchScriptTests
             "STALL_SECONDS=5", "RATES=5000", "MEMBERS=1", "COLD_KEYS=10000", "DATA_MIB=16", "SUSTAINED_MB=20",
             "STREAM_LOAD=bench/Quorate.StreamLoad/bin/Debug/net10.0/Quorate.StreamLoad",
         ];
-        string[] parts = script switch { "bench-etcd.sh" => ["1 memory"], "bench-groups.sh" => ["1 3"], _ => [] };
+        string[] parts = script switch
+        {
+            "bench-etcd.sh" => ["1 memory"],
+            "bench-groups.sh" => ["1 3"],
+            "bench-nodes.sh" => ["1 2"],
+            _ => [],
+        };
         Tool.Result result = Tool.Run(
             "/usr/bin/env", [.. small, "bash", Path.Combine(Sources.Directory, "eng", script), .. arguments.Split(' '), .. parts], seconds: 240);
         string output = result.Succeeded();
