@@ -17,9 +17,9 @@ public sealed class RequestCostTests : IDisposable
     public void Dispose() => _redis.Dispose();
 
     [Theory]
-    [InlineData("set", 1, 2200)]
+    [InlineData("set", 1, 1500)]
     [InlineData("set", 16, 450)]
-    [InlineData("get", 1, 1100)]
+    [InlineData("get", 1, 400)]
     [InlineData("get", 16, 250)]
     public async Task A_Redis_command_allocates_little(string command, int pipelined, int mostBytes)
     {

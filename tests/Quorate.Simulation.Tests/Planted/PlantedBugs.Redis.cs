@@ -23,33 +23,38 @@ internal static partial class PlantedBugs
             "if (_keyspace.TryFind(out ShardId led, out _) && _keyspace.Node.StatusOf(led) is { Leader.IsNone: false })\n{\nforeach ((int database, byte[] key, LogIndex changed) in _watched) { batch.Watch(database, key, changed); }\n}") { Scenario = "redis" },
         new("watch-misses-a-key-that-came-and-went", 0, "Dataset.Save",
             "if (old.Type == KeyType.None) { Watches?.NoteCreated(this, entry); }", "") { Scenario = "redis" },
-        new("a-pipeline-does-not-wait-for-its-answers", 0, "BatchRunner.RunAsync",
-            """
-            ProposeResult result = await ProposeAsync(shard).ConfigureAwait(false);
-            if (MayWait(result)) { result = await ProposeAsync(shard).ConfigureAwait(false); }
-            Times = result.Times;
-            if (result.Outcome != RequestOutcome.Done) { return LeaveOrFail(result.Outcome); }
-            """,
-            """
-            var underWay = new List<ValueTask<ProposeResult>>();
-            Batch.ForEach(words =>
-            {
-                var alone = new CommandBatch();
-                alone.Add(words);
-                var command = new ByteWriter();
-                alone.Write(command, session.Database, session.Protocol, isTransaction: false);
-                underWay.Add(_keyspace.Node.ProposeAsync(shard, command.ToArray()));
-            });
-            foreach (ValueTask<ProposeResult> next in underWay)
-            {
-                ProposeResult one = await next.ConfigureAwait(false);
-                if (one.Outcome != RequestOutcome.Done) { return Fail(RequestOutcome.Unknown, 0); }
-                if (!TakeReply(one.Reply.Span, out _)) { return false; }
-            }
+        new("a-pipeline-does-not-wait-for-its-answers", 0,
+        [
+            new("BatchRunner.TryPrepare", "if (_isPolling ||", "if (IsWriting ||"),
+            new("BatchRunner.RunAsync",
+                """
+                ProposeResult result = _firstWrite ?? await ProposeAsync(shard).ConfigureAwait(false);
+                _firstWrite = null;
+                if (MayWait(result)) { result = await ProposeAsync(shard).ConfigureAwait(false); }
+                Times = result.Times;
+                if (result.Outcome != RequestOutcome.Done) { return LeaveOrFail(result.Outcome); }
+                """,
+                """
+                var underWay = new List<ValueTask<ProposeResult>>();
+                Batch.ForEach(words =>
+                {
+                    var alone = new CommandBatch();
+                    alone.Add(words);
+                    var command = new ByteWriter();
+                    alone.Write(command, session.Database, session.Protocol, isTransaction: false);
+                    underWay.Add(_keyspace.Node.ProposeAsync(shard, command.ToArray()));
+                });
+                foreach (ValueTask<ProposeResult> next in underWay)
+                {
+                    ProposeResult one = await next.ConfigureAwait(false);
+                    if (one.Outcome != RequestOutcome.Done) { return Fail(RequestOutcome.Unknown, 0); }
+                    if (!TakeReply(one.Reply.Span, out _)) { return false; }
+                }
 
-            if (underWay.Count > 0) { return true; }
-            ProposeResult result = await ProposeAsync(shard).ConfigureAwait(false);
-            """) { Scenario = "redis" },
+                if (underWay.Count > 0) { return true; }
+                ProposeResult result = await ProposeAsync(shard).ConfigureAwait(false);
+                """),
+        ]) { Scenario = "redis" },
         new("a-group-takes-keys-of-others", 0,
         [
             new("CommandRunner.SlotObjection", "slot == CommandSlot.None || data.Head.Slots.Contains(slot) ? null : CommandSlot.Elsewhere;", "null;"),

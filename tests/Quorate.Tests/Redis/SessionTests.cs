@@ -38,6 +38,20 @@ public sealed class SessionTests
         foreach ((string line, string reply) in steps) { Assert.Equal((line, reply), (line, await client.Do(line))); }
     }
 
+    // An error would tell the client that the write had no effect.
+    [Fact]
+    public async Task A_write_that_the_connection_has_sent_is_answered_although_its_keyspace_is_gone()
+    {
+        var node = new FakeNode(RedisKind.Machine);
+        var client = new DoorClient(new RedisKeyspace(node, new ShardListeners(), "cache", RedisKind.Machine.Id));
+        await client.Session.TakeAsync(DoorClient.Words("INCR count"));
+        Assert.True(client.Session.TryBeginBatch());
+        client.Session.Runner.Accept(await client.Session.Runner.ProposeFirstAsync());
+        node.IsDeleted = true;
+        Assert.Equal(":1", await client.DoTogether());
+        Assert.Equal(1, node.Proposals);
+    }
+
     [Fact]
     public async Task Streams_are_read_from_views()
     {

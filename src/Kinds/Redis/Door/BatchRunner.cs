@@ -53,6 +53,9 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
     private bool _isLinearizable; // Whether the last view is.
     private bool _hasUnseen; // Whether the next read must be linearizable.
     private (ShardId Shard, LogIndex Entry) _seen; // The latest state that the client has read from.
+    private ShardId _firstShard; // Where the caller sends the batch's first request.
+    private ReadResult? _firstRead; // The node's answer to that request, until RunAsync takes it.
+    private ProposeResult? _firstWrite;
 
     /// <summary>The commands that have not run yet.</summary>
     public CommandBatch Batch { get; } = new();
@@ -77,6 +80,9 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
 
     /// <summary>What the client got in place of the last batch's replies.</summary>
     public string? Refusal { get; private set; }
+
+    /// <summary>True if <see cref="RunAsync"/> will continue from the answer to the batch's first request.</summary>
+    public bool HasFirstAnswer => _firstRead.HasValue || _firstWrite.HasValue;
 
     private CrossSlotRunner CrossSlot => _crossSlot ??= new(session);
 
@@ -157,6 +163,33 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
     /// <summary>Makes the next read linearizable, because it is unknown what the client has seen.</summary>
     public void ForgetSeen() => _hasUnseen = true;
 
+    /// <summary>
+    /// Returns true if the batch begins with one request to the only shard. The caller may then await that request
+    /// itself, and pass the answer to <c>Accept</c> before it calls <see cref="RunAsync"/>.
+    /// </summary>
+    public bool TryPrepare()
+    {
+        if (_isPolling || _keyspace.Spread is not null) { return false; }
+        return _crossSlot is null && _earlierCrossSlot is null
+            && TryFindShard(out _firstShard, out Keyspace? spread, out _) && spread is null;
+    }
+
+    /// <summary>Sends the first request of a prepared batch that only reads.</summary>
+    public ValueTask<ReadResult> ReadFirstAsync() => ReadAsync(_firstShard);
+
+    /// <summary>Sends the first request of a prepared batch that writes.</summary>
+    public ValueTask<ProposeResult> ProposeFirstAsync()
+    {
+        WriteCommand(Batch, isTransaction: false);
+        return ProposeAsync(_firstShard);
+    }
+
+    /// <summary>Takes the result of <see cref="ReadFirstAsync"/>.</summary>
+    public void Accept(ReadResult answer) => _firstRead = answer;
+
+    /// <summary>Takes the result of <see cref="ProposeFirstAsync"/>.</summary>
+    public void Accept(ProposeResult answer) => _firstWrite = answer;
+
     /// <summary>Runs the batch and writes its replies.</summary>
     /// <returns>False: the connection ends, since the outcome is unknown, or it moves to another member.</returns>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
@@ -168,14 +201,15 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
         if (_earlierCrossSlot is not null) { await _earlierCrossSlot.WaitForSettleAsync().ConfigureAwait(false); }
         for (int attempt = 0; ; attempt++)
         {
-            if (!_keyspace.TryFind(out ShardId shard, out string objection))
+            // An answer counts even if the keyspace has changed since: the commands may have run.
+            ShardId shard = _firstShard;
+            Keyspace? spread = null;
+            if (!HasFirstAnswer && !TryFindShard(out shard, out spread, out string objection))
             {
                 RefuseAll(objection, Batch.Count);
                 return true;
             }
 
-            Keyspace? spread = _keyspace.Spread;
-            (IsElsewhere, Batch.TellsUser, Batch.LastSlot) = (false, false, null);
             if (spread is not null)
             {
                 (bool? isAnswered, shard) = await SpreadAsync(shard).ConfigureAwait(false);
@@ -186,7 +220,8 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
             bool usesView = !IsWriting || (_isPolling && FindsNothing(shard));
             while (usesView)
             {
-                ReadResult read = await ReadAsync(shard).ConfigureAwait(false);
+                ReadResult read = _firstRead ?? await ReadAsync(shard).ConfigureAwait(false);
+                _firstRead = null;
                 Times = read.Times;
                 if (read.View is not { } view)
                 {
@@ -218,8 +253,9 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
 
             while (!IsElsewhere)
             {
-                WriteCommand(Batch, isTransaction: false);
-                ProposeResult result = await ProposeAsync(shard).ConfigureAwait(false);
+                if (!_firstWrite.HasValue) { WriteCommand(Batch, isTransaction: false); }
+                ProposeResult result = _firstWrite ?? await ProposeAsync(shard).ConfigureAwait(false);
+                _firstWrite = null;
                 if (MayWait(result)) { result = await ProposeAsync(shard).ConfigureAwait(false); }
                 Times = result.Times;
                 if (result.Outcome != RequestOutcome.Done) { return LeaveOrFail(result.Outcome); }
@@ -367,6 +403,16 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
     // Over a view a poll only looks up its keys, but XAUTOCLAIM walks through pending entries.
     private static bool IsBrief(CommandSpec spec, Arguments words) =>
         spec.IsPoll ? words.Count <= MaxBrief && spec.Name != "xautoclaim" : (spec.Flags & CommandFlags.Fast) != 0;
+
+    // Begins an attempt. Of several shards, it finds the first.
+    private bool TryFindShard(out ShardId shard, out Keyspace? spread, out string objection)
+    {
+        spread = null;
+        if (!_keyspace.TryFind(out shard, out objection)) { return false; }
+        spread = _keyspace.Spread;
+        (IsElsewhere, Batch.TellsUser, Batch.LastSlot) = (false, false, null);
+        return true;
+    }
 
     private bool FindsNothing(ShardId shard) =>
         (_probe ??= new(_keyspace)).FindsNothing(shard, Batch, Specs[^Batch.Count..], session.Database);

@@ -135,13 +135,16 @@ internal sealed class BlockedClients(DoorScheduler scheduler)
         }
     }
 
+    /// <summary>True if <see cref="SettleAsync()"/> would not wait.</summary>
+    public bool IsSettled => _tryingCount == 0;
+
     /// <summary>
     /// Waits until those who try now have got something or not. Who has pushed an element does so before his next command: then that sees what they have left of it.
     /// </summary>
     public ValueTask SettleAsync()
     {
         const int MostRounds = 4; // What one gets may be for the next to wait for.
-        return _tryingCount == 0 ? default : SettleAsync(MostRounds);
+        return IsSettled ? default : SettleAsync(MostRounds);
     }
 
     private static string[] KeysOf(CommandSpec spec, Arguments words)

@@ -23,6 +23,9 @@ internal sealed class CacheEvictor(RedisKeyspace keyspace)
     private volatile Task _work = Task.CompletedTask;
     private volatile bool _isTight; // Or nobody has looked yet.
 
+    /// <summary>True if <see cref="SettleAsync"/> would not wait.</summary>
+    public bool IsSettled => !_isTight || _work.IsCompleted;
+
     /// <summary>The cache is nearly full. Returns at once.</summary>
     public void Begin()
     {
@@ -35,7 +38,7 @@ internal sealed class CacheEvictor(RedisKeyspace keyspace)
 
     /// <summary>Waits while keys go and little room is left: who writes faster than that would leave the choice to the machine, which knows nothing of reads.</summary>
     public ValueTask SettleAsync() =>
-        !_isTight || _work.IsCompleted ? default : new(Task.WhenAny(_work, keyspace.Scheduler.DelayAsync(Patience)));
+        IsSettled ? default : new(Task.WhenAny(_work, keyspace.Scheduler.DelayAsync(Patience)));
 
     private async Task WorkAsync(TaskCompletionSource ended)
     {

@@ -210,6 +210,15 @@ internal static class RedisConnection
 
             session.Keyspace.Counters.CountInput(received);
             if (!isLimited && !session.IsSentinel) { throttle.Count(commands, received - settled); }
+
+            // This state machine lasts as long as the connection. A wait inside FinishAsync would allocate two more.
+            if (session.TryBeginBatch())
+            {
+                BatchRunner runner = session.Runner;
+                if (runner.IsWriting) { runner.Accept(await runner.ProposeFirstAsync().ConfigureAwait(false)); }
+                else { runner.Accept(await runner.ReadFirstAsync().ConfigureAwait(false)); }
+            }
+
             await session.FinishAsync().ConfigureAwait(false);
             if (parser.Error is { } error)
             {

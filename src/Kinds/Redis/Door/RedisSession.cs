@@ -33,6 +33,8 @@ internal sealed class RedisSession
     private CommandSpec? _last; // Its last command, and how it wrote that.
     private readonly byte[] _lastName = new byte[32]; // No command is longer.
     private int _lastLength;
+    private long _batchBegun; // A timestamp.
+    private TimeSpan _blockedBeforeBatch;
 
     /// <param name="keyspace">The keyspace.</param>
     /// <param name="output">Where replies go.</param>
@@ -260,6 +262,22 @@ internal sealed class RedisSession
         return Runner.TryAdd(spec, words, isRead) ? default : TakeLaterAsync(spec, words, isWriting: !isRead);
     }
 
+    /// <summary>
+    /// Begins the batch if nothing must be awaited before its first request (<see cref="BatchRunner.TryPrepare"/>). The
+    /// caller must then send that request, and call <see cref="FinishAsync()"/> once the runner has the answer.
+    /// </summary>
+    public bool TryBeginBatch()
+    {
+        if (Runner.Batch.Count == 0 || (Runner.HasWritten && !Keyspace.Blocked.IsSettled)
+            || (Runner.IsWriting && !Keyspace.Evictor.IsSettled) || !Runner.TryPrepare())
+        {
+            return false;
+        }
+
+        BeginBatch();
+        return true;
+    }
+
     /// <summary>Writes all replies that are still to come.</summary>
     public ValueTask FinishAsync() =>
         Runner.Batch.Count > 0 ? FinishAsync(before: null)
@@ -472,17 +490,26 @@ internal sealed class RedisSession
         return true;
     }
 
+    private void BeginBatch()
+    {
+        Runner.HasWritten = Runner.IsWriting;
+        Tracking.Begin(Runner.Batch);
+        (_batchBegun, _blockedBeforeBatch) = (Stopwatch.GetTimestamp(), Output.Client.BlockedTime);
+    }
+
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
     private async ValueTask FinishAsync(Func<ValueTask>? before)
     {
-        if (Runner.HasWritten) { await Keyspace.Blocked.SettleAsync().ConfigureAwait(false); }
-        if (Runner.IsWriting) { await Keyspace.Evictor.SettleAsync().ConfigureAwait(false); }
-        Runner.HasWritten = Runner.IsWriting;
-        Tracking.Begin(Runner.Batch);
-        (long begun, TimeSpan blocked) = (Stopwatch.GetTimestamp(), Output.Client.BlockedTime);
+        if (!Runner.HasFirstAnswer)
+        {
+            if (Runner.HasWritten) { await Keyspace.Blocked.SettleAsync().ConfigureAwait(false); }
+            if (Runner.IsWriting) { await Keyspace.Evictor.SettleAsync().ConfigureAwait(false); }
+            BeginBatch();
+        }
+
         bool isDone = await Runner.RunAsync().ConfigureAwait(false);
-        BatchStatistics.NoteBatch(
-            this, begun, (long)Stopwatch.GetElapsedTime(begun).TotalMicroseconds, Output.Client.BlockedTime - blocked);
+        long microseconds = (long)Stopwatch.GetElapsedTime(_batchBegun).TotalMicroseconds;
+        BatchStatistics.NoteBatch(this, _batchBegun, microseconds, Output.Client.BlockedTime - _blockedBeforeBatch);
         if (isDone) { BatchStatistics.CountFailures(this, _bytes.Written); }
         Runner.Forget();
         if (!isDone) { return; }
