@@ -82,6 +82,14 @@ internal sealed class ReceiveBuffer(MemoryClient client) : IDisposable
         return room.Length == length;
     }
 
+    /// <summary>Takes bytes that have bypassed the pipe, and adopts a copy of those that find no room.</summary>
+    public void TakeOrAdopt(ReadOnlySpan<byte> bytes, bool isTrusted)
+    {
+        Span<byte> room = Append(bytes.Length, isTrusted, expected: 0);
+        bytes[..room.Length].CopyTo(room);
+        if (room.Length < bytes.Length) { Adopt(bytes[room.Length..].ToArray()); }
+    }
+
     /// <summary>Queues bytes that come before those of the pipe, such as what another member has handed over.</summary>
     public void Adopt(ReadOnlyMemory<byte> bytes)
     {

@@ -34,11 +34,15 @@ internal interface IInlineSocket
 internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket, IInlineSocket, IMemoryPoolFeature
 {
     private const int LeastRoom = 2048;
+    private const int BypassBytes = 4096; // A block of the pipe, and the minimum of a connection's allowance.
     private const uint Served = 1u << 30; // No event of epoll.
     private const int MostReceivesAtOnce = 8; // Then others have their turn.
     private const int UnreadAllowances = 4; // Outside the memory budget. The kernel buffers what follows.
 
     private static int _open; // The connections of the process, which share its heap.
+
+    [ThreadStatic]
+    private static byte[]? _bypassBuffer;
 
     private readonly Socket _socket;
     private readonly SocketThreads _threads;
@@ -48,6 +52,7 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
     private readonly Turn _sending = new(followsAnswers: true);
     private readonly Pipe _input;
     private readonly Pipe _output;
+    private readonly InputBypass _bypass;
     private readonly SocketWriter _writer;
     private readonly CancellationTokenSource _closed = new();
     private readonly TaskCompletionSource _hasReceivedAll = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -77,6 +82,8 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
         _output = new Pipe(Options(_sending, allowance.Bytes, memory));
         _bulkRoom = (allowance.Bytes / 2) + 1; // The pool rounds this up to the allowance.
         Features.Set(allowance);
+        _bypass = new InputBypass(_input.Reader);
+        Features.Set(_bypass);
         _writer = new SocketWriter(_output.Writer, socket.SafeHandle);
         Transport = new Ends(_input.Reader, _writer);
         LocalEndPoint = socket.LocalEndPoint;
@@ -211,9 +218,10 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
 
         int received;
         bool isFull;
+        byte[]? direct = _bypass.IsWaiting ? (_bypassBuffer ??= new byte[BypassBytes]) : null;
         try
         {
-            Span<byte> room = _input.Writer.GetSpan(_leastRoom);
+            Span<byte> room = direct is null ? _input.Writer.GetSpan(_leastRoom) : direct.AsSpan();
             received = SocketCalls.Receive(_socket.SafeHandle, room);
             isFull = received == room.Length;
         }
@@ -232,8 +240,11 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
             return false;
         }
 
-        _input.Writer.Advance(received);
+        if (direct is null) { _input.Writer.Advance(received); }
+        else if (_bypass.TryDeliver(direct.AsMemory(0, received))) { return isFull || _isEnding; }
+        else { _input.Writer.Write(direct.AsSpan(0, received)); } // The wait was cancelled meanwhile.
         ValueTask<FlushResult> flush = _input.Writer.FlushAsync(); // Whoever reads inline goes on in here.
+        _bypass.NotePiped();
         if (flush.IsCompletedSuccessfully) { return IsWanted(flush.Result) && (isFull || _isEnding); } // Less than there was room for: the socket is empty (epoll(7)), but for its end.
         _isPaused = true;
         _ = GoOnAfterAsync(flush);
@@ -260,6 +271,7 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
     {
         if (Interlocked.Exchange(ref _hasEnded, true)) { return; }
         _input.Writer.Complete(reason);
+        _bypass.NotePiped();
         ThreadPool.UnsafeQueueUserWorkItem(
             static self =>
             {

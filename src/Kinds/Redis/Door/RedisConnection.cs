@@ -97,8 +97,7 @@ internal static class RedisConnection
             {
                 try
                 {
-                    next = await ReadAsync(connection.Transport.Input, input, come, session, limits, ends.Token)
-                        .ConfigureAwait(false);
+                    next = await ReadAsync(connection, input, come, session, limits, ends.Token).ConfigureAwait(false);
                 }
                 catch (OperationCanceledException) when (input.HasOverflowed)
                 {
@@ -148,9 +147,12 @@ internal static class RedisConnection
 
     // What has come already is served first. Returns what the next door must know, if there is one.
     private static async Task<ByteWriter?> ReadAsync(
-        PipeReader input, RespInput ahead, ReadOnlyMemory<byte> come, RedisSession session, RespLimits limits,
-        CancellationToken stops)
+        ConnectionContext connection, RespInput ahead, ReadOnlyMemory<byte> come, RedisSession session,
+        RespLimits limits, CancellationToken stops)
     {
+        PipeReader input = connection.Transport.Input;
+        InputBypass? bypass = connection.Features.Get<InputBypass>() is { } found && found.Pipe == input ? found : null;
+        using CancellationTokenRegistration stopping = bypass?.Begin(stops) ?? default;
         var parser = new RespParser();
         DoorScheduler scheduler = session.Keyspace.Scheduler;
         KeyspaceThrottle throttle = session.Keyspace.Throttle;
@@ -176,13 +178,23 @@ internal static class RedisConnection
 
             if (buffer.HasAdopted) { buffer.TakeAdopted(isTrusted: session.User is not null); }
             else if (ahead.HasOverflowed) { return null; }
-            else
+            else if (TryRead(input, bypass, out ReadResult read))
             {
                 // A client that has sent more already must not hold up the thread of the node that has answered it.
-                if (!input.TryRead(out ReadResult read)) { read = await input.ReadAsync(stops).ConfigureAwait(false); }
-                else if (!DoorThread.IsLent && scheduler.HasThreads) { await default(PoolThread); }
-
+                if (!DoorThread.IsLent && scheduler.HasThreads) { await default(PoolThread); }
                 isLast = buffer.Take(input, read.Buffer, isTrusted: session.User is not null) && read.IsCompleted;
+            }
+            else if (bypass is null)
+            {
+                read = await input.ReadAsync(stops).ConfigureAwait(false);
+                isLast = buffer.Take(input, read.Buffer, isTrusted: session.User is not null) && read.IsCompleted;
+            }
+            else
+            {
+                stops.ThrowIfCancellationRequested();
+                ReadOnlyMemory<byte> bytes = await bypass;
+                if (bytes.IsEmpty) { continue; }
+                buffer.TakeOrAdopt(bytes.Span, isTrusted: session.User is not null);
             }
 
             session.IdleSince = long.MaxValue;
@@ -236,6 +248,9 @@ internal static class RedisConnection
 
         return session.TellNext(buffer.HandOver());
     }
+
+    private static bool TryRead(PipeReader input, InputBypass? bypass, out ReadResult read) =>
+        bypass is null ? input.TryRead(out read) : bypass.TryReadPipe(out read);
 
     private static string Text(System.Net.EndPoint? address) => address?.ToString() ?? "?:0";
 }
