@@ -76,7 +76,8 @@ internal sealed class RecordCache
         {
             // Only now: who has put a newer record there had seen its write, and so is it seen here.
             ulong written = LastWrite(hash, key);
-            if (part.TryFind(hash, key, out ulong readAt, out ReadOnlySpan<byte> found) && written <= readAt && written <= sequence)
+            if (part.TryFind(hash, key, written, out ulong readAt, out ReadOnlySpan<byte> found)
+                && written <= readAt && written <= sequence)
             {
                 value = copies.Add(found);
                 return true;
@@ -143,9 +144,11 @@ internal sealed class RecordCache
     {
         private const int TagShift = 40;
         private const ulong AtMask = (1UL << TagShift) - 1;
+        private const int SectorsPerLap = 16;
 
         private readonly byte[] _ring = ByteArrays.AllocateUninitialized(bytes); // Unwritten pages take no memory.
         private readonly ulong[] _places = new ulong[bytes / BytesOfPlace];
+        private readonly ulong[] _lastReads = new ulong[4 * SectorsPerLap]; // By sector: no record there is newer.
         private long _end = 8; // Where the next record begins; 0 is an empty place.
         private int _looks;
         private int _regrets;
@@ -164,7 +167,8 @@ internal sealed class RecordCache
             }
         }
 
-        public bool TryFind(ulong hash, ReadOnlySpan<byte> key, out ulong readAt, out ReadOnlySpan<byte> value)
+        public bool TryFind(
+            ulong hash, ReadOnlySpan<byte> key, ulong written, out ulong readAt, out ReadOnlySpan<byte> value)
         {
             _looks++;
             ulong tag = TagOf(hash);
@@ -173,7 +177,8 @@ internal sealed class RecordCache
                 if (place >> TagShift != tag || place == 0) { continue; }
                 if (!IsThere(place))
                 {
-                    _regrets++;
+                    // A larger ring would not have helped if the key was written after the record was read.
+                    if (written <= LastReadIn((long)((place & AtMask) << 3))) { _regrets++; }
                     break;
                 }
 
@@ -241,11 +246,16 @@ internal sealed class RecordCache
             }
 
             places[at] = (tag << TagShift) | ((ulong)_end >> 3);
+            ref ulong lastRead = ref LastReadIn(_end);
+            lastRead = Math.Max(lastRead, readAt);
             _end += length;
             _added++;
         }
 
         private static ulong TagOf(ulong hash) => (hash >> 36) & 0xFFFFFF;
+
+        private ref ulong LastReadIn(long position) =>
+            ref _lastReads[position / (_ring.Length / SectorsPerLap) % _lastReads.Length];
 
         private bool IsThere(ulong place) => (long)((place & AtMask) << 3) + _ring.Length >= _end;
 

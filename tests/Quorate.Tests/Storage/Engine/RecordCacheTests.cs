@@ -76,5 +76,24 @@ public sealed class RecordCacheTests
         }
     }
 
+    [Fact]
+    public void Lost_records_of_rewritten_keys_do_not_ask_for_more_memory()
+    {
+        var cache = new RecordCache(RecordCache.LeastBytes, sequence: 1);
+        byte[] value = new byte[108];
+        byte[][] keys = [.. Enumerable.Range(0, 5500).Select(static i => EngineWorld.Bytes($"{i}"))];
+        foreach (byte[] key in keys) { cache.Add(RecordCache.HashOf(key), sequence: 1, key, value); }
+        foreach (byte[] key in keys) { cache.Written(RecordCache.HashOf(key), sequence: 2); }
+
+        // The records fill two thirds of the ring, so the new ones overwrite those of the first keys.
+        for (int i = keys.Length - 1; i >= 0; i--)
+        {
+            Assert.False(cache.TryGet(RecordCache.HashOf(keys[i]), sequence: 2, keys[i], new(), out _));
+            cache.Add(RecordCache.HashOf(keys[i]), sequence: 2, keys[i], value);
+        }
+
+        Assert.Equal((keys.Length, 0, 2 * keys.Length), cache.TakeCounts());
+    }
+
     private static string Key(Prng random) => $"kin{(char)('a' + random.Below(3))}{random.Below(10)}";
 }
