@@ -151,6 +151,7 @@ public static class DoorThread
     /// <summary>Lets another thread take over. Called before a wait for the disk or a long computation.</summary>
     public static void WillWait()
     {
+        ProposalBurst.Post();
         BriefAnswers.NoteWait();
         if (_waits is null) { return; }
         LeaveLoops();

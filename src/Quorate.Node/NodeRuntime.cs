@@ -568,6 +568,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
         // order, which goes to the loop that the shard gets meanwhile.
         bool helps = false;
         RequestOutcome? refusal = owner is null ? (_isStopping ? RequestOutcome.Stopping : RequestOutcome.NoShard)
+            : ProposalBurst.TryHold(loop, request) ? null
             : loop.Inbox.PostRequest(
                 new(InboxKind.Proposal, request), shard, command.Length, out helps, DoorThread.TryDefer(loop));
         if (refusal is { } outcome) { request.Refuse(outcome); }

@@ -23,6 +23,9 @@ internal interface IInlineSocket
     /// <summary>True while a large body arrives. It is then received in large buffers, with few system calls.</summary>
     bool ReceivesBulk { set; }
 
+    /// <summary>True if the reader gets up to 32 KiB of waiting input at once, and not one buffer at a time.</summary>
+    bool ReceivesBursts { set; }
+
     /// <summary>True if written bytes wait for the kernel, so that an orderly close may wait for the client.</summary>
     bool HasUnsent { get; }
 
@@ -37,6 +40,7 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
     private const int BypassBytes = 4096; // A block of the pipe, and the minimum of a connection's allowance.
     private const uint Served = 1u << 30; // No event of epoll.
     private const int MostReceivesAtOnce = 8; // Then others have their turn.
+    private const int MaxBurstBytes = 32 * 1024; // As much as those receives take.
     private const int UnreadAllowances = 4; // Outside the memory budget. The kernel buffers what follows.
 
     private static int _open; // The connections of the process, which share its heap.
@@ -48,6 +52,7 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
     private readonly SocketThreads _threads;
     private readonly long _id;
     private readonly int _bulkRoom;
+    private readonly int _burstBytes;
     private readonly Turn _reading = new(followsAnswers: false);
     private readonly Turn _sending = new(followsAnswers: true);
     private readonly Pipe _input;
@@ -60,6 +65,7 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
     private Task _hasSentAll = Task.CompletedTask;
     private uint _events; // That have come, and whether a thread serves them.
     private volatile int _leastRoom = LeastRoom;
+    private volatile bool _receivesBursts;
     private volatile bool _isStarted;
     private volatile bool _isPaused; // Until the reader has caught up.
     private volatile bool _isEnding; // The end stands behind what is to be received.
@@ -81,6 +87,7 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
         _input = new Pipe(Options(_reading, UnreadAllowances * allowance.Bytes, memory));
         _output = new Pipe(Options(_sending, allowance.Bytes, memory));
         _bulkRoom = (allowance.Bytes / 2) + 1; // The pool rounds this up to the allowance.
+        _burstBytes = Math.Min(allowance.Bytes, MaxBurstBytes);
         Features.Set(allowance);
         _bypass = new InputBypass(_input.Reader);
         Features.Set(_bypass);
@@ -118,6 +125,12 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
     public bool ReceivesBulk
     {
         set => _leastRoom = value ? _bulkRoom : LeastRoom;
+    }
+
+    /// <inheritdoc/>
+    public bool ReceivesBursts
+    {
+        set => _receivesBursts = value;
     }
 
     /// <inheritdoc/>
@@ -199,7 +212,8 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
     // Nobody tells again of what is left, so all is read; but others must have their turn soon, and what the thread owes the node must not wait for this client.
     private void Receive()
     {
-        for (int i = 0; i == 0 || (i < MostReceivesAtOnce && !DoorThread.IsOwing); i++)
+        int most = _receivesBursts ? MaxBurstBytes / _burstBytes : MostReceivesAtOnce;
+        for (int i = 0; i == 0 || (i < most && !DoorThread.IsOwing); i++)
         {
             if (!TryReceive()) { return; }
         }
@@ -243,12 +257,31 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
         if (direct is null) { _input.Writer.Advance(received); }
         else if (_bypass.TryDeliver(direct.AsMemory(0, received))) { return isFull || _isEnding; }
         else { _input.Writer.Write(direct.AsSpan(0, received)); } // The wait was cancelled meanwhile.
+        if (isFull && _receivesBursts) { isFull = ReceiveRestOfBurst(received); }
         ValueTask<FlushResult> flush = _input.Writer.FlushAsync(); // Whoever reads inline goes on in here.
         _bypass.NotePiped();
         if (flush.IsCompletedSuccessfully) { return IsWanted(flush.Result) && (isFull || _isEnding); } // Less than there was room for: the socket is empty (epoll(7)), but for its end.
         _isPaused = true;
         _ = GoOnAfterAsync(flush);
         return false;
+    }
+
+    // Returns false if the socket is empty. The next receive handles the end of a closed or broken connection.
+    private bool ReceiveRestOfBurst(int total)
+    {
+        while (total < _burstBytes)
+        {
+            Span<byte> room = _input.Writer.GetSpan(_leastRoom);
+            int received;
+            try { received = SocketCalls.Receive(_socket.SafeHandle, room); }
+            catch (ObjectDisposedException) { return true; }
+            if (received <= 0) { return received != -SocketCalls.WouldBlock; }
+            _input.Writer.Advance(received);
+            if (received < room.Length) { return false; }
+            total += received;
+        }
+
+        return true;
     }
 
     private async Task GoOnAfterAsync(ValueTask<FlushResult> flush)

@@ -11,6 +11,7 @@ using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Limits;
 using Quorate.FrontDoors.Sockets;
+using Quorate.Node.Loop;
 
 namespace Quorate.FrontDoors.Http2;
 
@@ -116,6 +117,7 @@ internal sealed partial class Http2Connection
         try
         {
             Greet();
+            _inline?.ReceivesBursts = true;
             if (_inline is not null) { _inline.ReadsInline = true; }
             while (true)
             {
@@ -252,6 +254,7 @@ internal sealed partial class Http2Connection
     {
         Span<byte> header = stackalloc byte[Http2.HeaderBytes];
         _batchThread = Environment.CurrentManagedThreadId;
+        ProposalBurst.Begin();
         try
         {
             while (buffer.Length >= Http2.HeaderBytes)
@@ -268,6 +271,7 @@ internal sealed partial class Http2Connection
         }
         finally
         {
+            ProposalBurst.End();
             _batchThread = 0;
             lock (_gate)
             {

@@ -91,6 +91,28 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
         }
     }
 
+    /// <summary>Posts proposals so that one turn takes all of them, and refuses those that do not fit.</summary>
+    public void PostProposals(List<PendingProposal> proposals)
+    {
+        List<PendingProposal>? refused = null;
+        RequestOutcome refusal;
+        lock (_gate)
+        {
+            refusal = _isClosed ? RequestOutcome.Stopping : RequestOutcome.TooBusy;
+            foreach (PendingProposal proposal in proposals)
+            {
+                bool fits = !_isClosed && _limits.TryAdd(proposal.Shard, proposal.Command.Length, KeyspaceOf);
+                if (fits) { Add(new InboxItem(InboxKind.Proposal, proposal), wakes: false); }
+                else { (refused ??= []).Add(proposal); }
+            }
+
+            Wake();
+        }
+
+        if (refused is null) { return; }
+        foreach (PendingProposal proposal in refused) { proposal.Refuse(refusal); }
+    }
+
     /// <summary>Posts an item that must not be refused. Returns false if the loop has ended.</summary>
     public bool Post(in InboxItem item)
     {

@@ -192,6 +192,21 @@ public sealed class SocketTransportTests : IAsyncDisposable
         await server.DisposeAsync().AsTask().WaitAsync(Longest);
     }
 
+    [Theory]
+    [InlineData(12_000, 12_000)]
+    [InlineData(60_000, 36 * 1024)]
+    public async Task A_burst_reaches_the_reader_in_one_pass_up_to_a_limit(int sent, int most)
+    {
+        (Socket client, ConnectionContext server) = await Connect();
+        GoInline(server);
+        server.Features.Get<IInlineSocket>()!.ReceivesBursts = true;
+        Task<ReadResult> reading = server.Transport.Input.ReadAsync().AsTask();
+        await client.SendAsync(new byte[sent]);
+        Assert.InRange((await reading.WaitAsync(Longest)).Buffer.Length, 12_000, most);
+        client.Dispose();
+        await server.DisposeAsync().AsTask().WaitAsync(Longest);
+    }
+
     // Goal: a slow disk stops those who read from it, and nobody else.
     [Fact]
     public async Task Threads_that_wait_for_the_disk_are_replaced()

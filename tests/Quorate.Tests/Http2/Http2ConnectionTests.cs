@@ -3,6 +3,7 @@ using System.Text;
 using Google.Protobuf;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.FrontDoors.Http2;
+using Quorate.Node.Loop;
 using Quorate.Tests.FrontDoors;
 using Xunit;
 
@@ -108,6 +109,16 @@ public class Http2ConnectionTests
         do { end = await frames.Next(FrameKind.Headers); }
         while (end.Stream != 1 || (end.Flags & 1) == 0);
         Assert.Equal("grpc-status: 0", Headers(end));
+    }
+
+    [Fact]
+    public async Task Puts_are_proposed_within_a_burst()
+    {
+        await using EtcdDoor door = await EtcdDoor.Open();
+        int inBurst = 0;
+        door.Node.BeforeProposal = _ => Interlocked.Add(ref inBurst, ProposalBurst.IsOpen ? 1 : 0);
+        await Task.WhenAll(door.Put("a", "1"), door.Put("b", "2"));
+        Assert.Equal(2, inBurst);
     }
 
     // Goal: a client may wait for the acknowledgement of its settings before it asks anything.

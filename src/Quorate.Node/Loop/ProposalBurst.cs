@@ -1,0 +1,55 @@
+namespace Quorate.Node.Loop;
+
+/// <summary>
+/// Holds the proposals that a thread reads from a connection in one pass, and posts them together. The loop then puts
+/// them into one entry. If they were posted one by one, it would start a round of Raft with the first of them.
+/// </summary>
+internal static class ProposalBurst
+{
+    [ThreadStatic]
+    private static bool _isOpen;
+
+    [ThreadStatic]
+    private static List<PendingProposal>? _held;
+
+    [ThreadStatic]
+    private static Inbox? _inbox; // Of the held proposals. Null if there are none.
+
+    /// <summary>True if this thread is between <see cref="Begin"/> and <see cref="End"/>.</summary>
+    public static bool IsOpen => _isOpen;
+
+    /// <summary>Starts a pass. The thread must call <see cref="End"/> before it waits for anything.</summary>
+    public static void Begin() => _isOpen = true;
+
+    /// <summary>Ends the pass, and posts its proposals.</summary>
+    public static void End()
+    {
+        _isOpen = false;
+        Post();
+    }
+
+    /// <summary>Returns false if the caller must post the proposal itself. It then overtakes no held one.</summary>
+    public static bool TryHold(NodeLoop loop, PendingProposal proposal)
+    {
+        if (!_isOpen) { return false; }
+
+        // Data loops have DoorThread.TryDefer. A refusal must break an order before its next command is proposed.
+        bool mayHold = loop.Index == 0 && proposal.Order is null;
+        if (!mayHold || _inbox != loop.Inbox) { Post(); }
+
+        // The thread of a single request may run the turn itself.
+        if (!mayHold || (_inbox is null && !DoorThread.HasMore)) { return false; }
+        _inbox = loop.Inbox;
+        (_held ??= []).Add(proposal);
+        return true;
+    }
+
+    /// <summary>Posts the proposals that are held so far.</summary>
+    public static void Post()
+    {
+        if (_inbox is not { } inbox || _held is not { } held) { return; }
+        _inbox = null;
+        inbox.PostProposals(held);
+        held.Clear();
+    }
+}
