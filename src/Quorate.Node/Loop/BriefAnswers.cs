@@ -3,7 +3,7 @@ namespace Quorate.Node.Loop;
 /*
  * Requests that end while a thread runs a turn in the loop's place (NodeLoop.Help). If their callers answer briefly (DoorThread), what follows runs on that very thread as soon as
  * the loop is free again: no other thread need wake up. On a door's thread those of a whole turn, for it is there to serve clients; elsewhere only the first: where there are
- * more, the thread pool works on them side by side.
+ * more, the thread pool works on them side by side. The replies to several writes all go there, as a group.
  *
  * An answer may have to read from the disk, and a peer's reader or the log's thread should not wait for that: once one did, answers that read go to the pool for a second.
  */
@@ -38,6 +38,9 @@ internal static class BriefAnswers
     [ThreadStatic]
     private static Group? _group;
 
+    [ThreadStatic]
+    private static bool _keepsWrite; // The thread is not lent, and its one kept answer is that of a write.
+
     // The answers that this thread has yet to write must not wait for the turn.
     public static void BeginHelp()
     {
@@ -51,15 +54,26 @@ internal static class BriefAnswers
     {
         if (!_isHelping) { return false; }
         List<IThreadPoolWorkItem> all = _ended ??= [];
+        bool mayGroup = !mayRead && !DoorThread.IsLent && _isInTurn;
+        if (mayGroup && _keepsWrite)
+        {
+            // If this reply were sent ahead of the others, its client's next write would get an entry of its own.
+            _keepsWrite = false;
+            TryGroup(all[0]);
+            all.Clear();
+        }
+
+        if (mayGroup && _group is not null) { return false; }
         if (all.Count >= (DoorThread.IsLent && !readsDisk ? MostAtDoor : 1)) { return false; }
         if (mayRead && !DoorThread.IsLent && Environment.TickCount64 - Volatile.Read(ref _lastWait) < PoolMilliseconds) { return false; }
         all.Add(ended);
+        _keepsWrite = mayGroup;
         return true;
     }
 
     public static void EndHelp()
     {
-        _isHelping = false;
+        (_isHelping, _keepsWrite) = (false, false);
         if (_ended is not { Count: > 0 } ended) { return; }
         _ended = _spare; // Who is answered may ask again at once, and this thread help again.
         _spare = null;

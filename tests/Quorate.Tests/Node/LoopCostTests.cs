@@ -37,6 +37,39 @@ public sealed class LoopCostTests
         void Note(string name) => events.Add((name, Environment.CurrentManagedThreadId));
     }
 
+    [Theory]
+    [InlineData(1, true)]
+    [InlineData(2, false)]
+    [InlineData(21, false)]
+    public void A_helping_thread_sends_no_reply_to_a_write_ahead_of_the_others(int writes, bool repliesItself)
+    {
+        var replies = new List<(int Number, int Thread)>();
+        using var done = new CountdownEvent(writes);
+        var helper = new Thread(() =>
+        {
+            BriefAnswers.BeginHelp();
+            BriefAnswers.BeginTurn();
+            foreach (int number in Enumerable.Range(0, writes))
+            {
+                var reply = new Work(() =>
+                {
+                    lock (replies) { replies.Add((number, Environment.CurrentManagedThreadId)); }
+                    done.Signal();
+                });
+                if (!BriefAnswers.TryKeep(reply, mayRead: false)) { BriefAnswers.TryGroup(reply); }
+            }
+
+            BriefAnswers.EndTurn();
+            BriefAnswers.EndHelp();
+            done.Wait(Eventually.Deadline); // No other thread can reuse its id meanwhile.
+        });
+        helper.Start();
+        helper.Join();
+        Assert.Equal(Enumerable.Range(0, writes), replies.Select(static one => one.Number));
+        int thread = Assert.Single(replies.Select(static one => one.Thread).Distinct());
+        Assert.Equal(repliesItself, thread == helper.ManagedThreadId);
+    }
+
     [Fact]
     [Trait("Category", "Long")]
     public async Task Many_busy_shards_publish_their_status_less_often_than_once_a_tick()
