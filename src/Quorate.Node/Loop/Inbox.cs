@@ -33,6 +33,7 @@ internal readonly record struct InboxItem(
 internal sealed class Inbox(int maxRequests, long maxRequestBytes)
 {
     private const int LittleBytes = 4096;
+    private const int RoundBytes = 32 * 1024; // An entry with about a hundred small writes.
 
     private readonly object _gate = new();
     private readonly InboxLimits _limits = new(maxRequests, maxRequestBytes);
@@ -125,11 +126,15 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
 
     /// <summary>
     /// Posts this loop's durable batches, and returns true if the caller must help. The sync thread helps only with a
-    /// small batch, because it should sync the next ones while a large one is applied.
+    /// small batch, because it should sync the next ones while a large one is applied. It accepts more if it
+    /// <paramref name="hasTime"/>: no batch waits for it, and the turn is likely to apply nothing.
     /// </summary>
-    public bool PostPersisted(List<LogBatch> batches, int loop, bool mayHelp, bool isDeferred = false)
+    public bool PostPersisted(List<LogBatch> batches, int loop, bool mayHelp, bool isDeferred, bool hasTime)
     {
-        bool isLittle = DoorThread.IsLent || (batches.Count == 1 && batches[0].Records.Bytes <= LittleBytes);
+        long bytes = 0;
+        foreach (LogBatch batch in batches) { bytes += batch.Loop == loop ? batch.Records.Bytes : 0; }
+        bool isLittle =
+            DoorThread.IsLent || (hasTime ? bytes <= RoundBytes : batches.Count == 1 && bytes <= LittleBytes);
         lock (_gate)
         {
             if (_isClosed) { return false; }
@@ -149,7 +154,7 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
         lock (_gate)
         {
             if (_isClosed) { return false; }
-            bool helps = mayHelp && item.Frame.Length <= LittleBytes && TryBeginHelp();
+            bool helps = mayHelp && item.Frame.Length <= RoundBytes && TryBeginHelp();
             Add(item);
             return helps;
         }

@@ -107,13 +107,17 @@ internal sealed class NodeLoops : IPeerReceiver
     {
         uint loops = 0;
         foreach (LogBatch batch in batches) { loops |= 1u << batch.Loop; }
+
+        // A member without peers applies a batch in the turn that learns of its fsync. A follower only acknowledges it.
+        bool hasTime = loops == 1 && !Network.Links.IsEmpty && Sync.Waiting.Batches == 0;
         while (loops != 0)
         {
             NodeLoop loop = TakeLast(ref loops);
 
             // The sync thread never runs a data loop, because a slow command would delay every other loop's fsync.
             bool isDeferred = DoorThread.TryDefer(loop);
-            if (loop.Inbox.PostPersisted(batches, loop.Index, mayHelp: loop == System, isDeferred)) { loop.HelpSoon(); }
+            bool helps = loop.Inbox.PostPersisted(batches, loop.Index, mayHelp: loop == System, isDeferred, hasTime);
+            if (helps) { loop.HelpSoon(); }
         }
     }
 

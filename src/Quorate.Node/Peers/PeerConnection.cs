@@ -32,6 +32,8 @@ internal sealed class PeerConnection : IDisposable
 
     public bool IsClosed => Volatile.Read(ref _isClosed) != 0;
 
+    public bool CanSendWithoutWaiting => Stream is NetworkStream && Platform.HasEpoll;
+
     // Set once the loop found a malformed frame: whatever else waits from this connection is not looked at.
     public bool IsPoisoned { get; set; }
 
@@ -101,7 +103,7 @@ internal sealed class PeerConnection : IDisposable
     // How many of these bytes a plain socket takes now. It may be none: it is full, TLS, or broken, which a write will tell.
     public int SendWithoutWaiting(ReadOnlySpan<byte> bytes)
     {
-        if (Stream is not NetworkStream || !Platform.HasEpoll) { return 0; }
+        if (!CanSendWithoutWaiting) { return 0; }
         try { return Math.Max(0, SocketCalls.Send(_socket.SafeHandle, bytes, moreFollows: false)); }
         catch (ObjectDisposedException) { return 0; }
     }

@@ -16,7 +16,8 @@ internal readonly record struct PeerLinkCounts(
  */
 internal sealed class PeerLink
 {
-    // A frame up to this is written by whoever sends it: its checksum and its way into the socket cost less than to wake a thread.
+    // The sender writes a frame up to this size itself, because its checksum and its copy cost less than a wake-up.
+    private const int DirectBytes = 32 * 1024;
     private const int LittleBytes = 4096;
 
     private readonly object _gate = new();
@@ -36,6 +37,7 @@ internal sealed class PeerLink
     private long _waitingReceiveBytes;
     private long _sentBytes;
     private long _sentFrames;
+    private long _directFrames;
     private long _receivedBytes;
     private long _receivedFrames;
     private long _droppedFrames;
@@ -76,6 +78,12 @@ internal sealed class PeerLink
         }
     }
 
+    // The sent frames that did not wake the send thread.
+    public long DirectFrames
+    {
+        get { lock (_gate) { return _directFrames; } }
+    }
+
     // Of the connection that stands; null without one.
     public TimeSpan? RoundTrip
     {
@@ -92,7 +100,7 @@ internal sealed class PeerLink
             if (_connection is not null && !_isClosing && _queue.TryAdd(LinkFrameKind.Node, frame, isSystem))
             {
                 _sentFrames++;
-                if (isNext && frame.Length <= LittleBytes && SendAtOnce(_connection)) { return; }
+                if (isNext && frame.Length <= DirectBytes && SendAtOnce(_connection)) { return; }
                 if (_writerWaits) { Monitor.PulseAll(_gate); }
                 return;
             }
@@ -274,9 +282,11 @@ internal sealed class PeerLink
     // the error if there was one.
     private bool SendAtOnce(PeerConnection connection)
     {
+        if (!connection.CanSendWithoutWaiting) { return false; }
         ReadOnlySpan<byte> frame = _queue.SealOnlyFrame();
         if (!_queue.NoteSent(connection.SendWithoutWaiting(frame))) { return false; }
         Interlocked.Add(ref _sentBytes, frame.Length);
+        _directFrames++;
         return true;
     }
 

@@ -160,6 +160,7 @@ public sealed class InboxTests
     [Theory]
     [InlineData(100, false, true)]
     [InlineData(100, true, false)]
+    [InlineData(20_000, false, true)]
     [InlineData(100_000, false, false)]
     public void A_reader_helps_with_a_little_frame_if_nothing_more_has_come(int bytes, bool hasMore, bool expected)
     {
@@ -168,6 +169,23 @@ public sealed class InboxTests
         Assert.Equal(expected, inbox.PostFrame(new InboxItem(InboxKind.Frame, Frame: new byte[bytes]), !hasMore));
         if (expected) { inbox.EndHelp(hasMore: true); }
         Assert.True(loop.Join(TimeSpan.FromSeconds(30)));
+    }
+
+    [Theory]
+    [InlineData(100, false, true)]
+    [InlineData(20_000, false, false)]
+    [InlineData(20_000, true, true)]
+    [InlineData(100_000, true, false)]
+    public void The_sync_thread_saves_the_loop_a_wake_up_if_it_has_time(int bytes, bool hasTime, bool expected)
+    {
+        var inbox = new Inbox(100, 100_000);
+        Thread loop = SleepingLoop(inbox, static _ => { });
+        var batch = new LogBatch(null!, loop: 0, isSystem: true);
+        batch.Records.AddEntry(ShardId.First, new LogEntry(new(1), new(1), EntryKind.Command, new byte[bytes]));
+        bool helps = inbox.PostPersisted([batch], loop: 0, mayHelp: true, isDeferred: false, hasTime);
+        if (helps) { inbox.EndHelp(hasMore: true); }
+        Assert.True(loop.Join(TimeSpan.FromSeconds(30)));
+        Assert.Equal(expected, helps);
     }
 
     // Until the loop sleeps, nobody helps, and what is posted wakes it: so it is given back asleep, with nothing posted.

@@ -133,6 +133,28 @@ public sealed class PeerLinkTests
     }
 
     [Fact]
+    public void An_entry_of_many_small_writes_does_not_wake_the_send_thread_but_a_large_frame_does()
+    {
+        Assert.SkipUnless(Platform.HasEpoll, "on this system, the send thread writes all frames");
+        using var one = new PeerEnd(1);
+        using var two = new PeerEnd(2);
+        Connect(one, two);
+        PeerLink link = one.Network.Links[two.Node];
+
+        // The send thread may be awake for a ping.
+        Eventually.True(() => CountDirect(20_000) == 1, "a frame that its sender writes");
+        Assert.Equal(0, CountDirect(40_000));
+
+        long CountDirect(int bytes)
+        {
+            (long direct, int received) = (link.DirectFrames, two.Frames.Count);
+            one.Send(2, new string('x', bytes));
+            Eventually.True(() => two.Frames.Count > received, "the frame");
+            return link.DirectFrames - direct;
+        }
+    }
+
+    [Fact]
     public void Several_threads_send_at_once_and_each_keeps_its_order()
     {
         using var one = new PeerEnd(1);
