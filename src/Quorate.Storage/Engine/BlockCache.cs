@@ -123,6 +123,15 @@ public sealed class BlockCache
         ShardOf(key).Add(key, block, isScanned ? 0 : 1);
     }
 
+    // Drops the blocks of a file that is never read again. Each takes the lock again, so readers wait for one at most.
+    internal void DropFile(ulong file)
+    {
+        foreach (Shard shard in _shards)
+        {
+            while (shard.TakeBlockOf(file) is { } block) { block.Release(); }
+        }
+    }
+
     private Shard ShardOf(BlockKey key) => _shards[key.Mixed >> 60];
 
     private readonly record struct BlockKey(ulong File, long Offset)
@@ -141,7 +150,10 @@ public sealed class BlockCache
 
     private sealed class Shard(long budget)
     {
+        private const int NoSlot = -1;
+
         private readonly Dictionary<BlockKey, int> _slotOf = new(new KeyComparer());
+        private readonly Dictionary<ulong, int> _newestOf = []; // By file: where the list of its slots begins.
         private readonly List<Slot> _slots = [];
         private readonly Stack<int> _empty = [];
         private readonly object _gate = new();
@@ -197,7 +209,8 @@ public sealed class BlockCache
                 Bytes += block.Capacity;
                 if (key.HasReserve) { _reservedBytes += block.Capacity; }
                 block.Acquire();
-                var slot = new Slot { Key = key, Block = block, Chances = chances };
+                int older = _newestOf.GetValueOrDefault(key.File, NoSlot);
+                var slot = new Slot { Key = key, Block = block, Chances = chances, Older = older, Newer = NoSlot };
                 if (_empty.TryPop(out int at)) { _slots[at] = slot; }
                 else
                 {
@@ -206,7 +219,15 @@ public sealed class BlockCache
                 }
 
                 _slotOf.Add(key, at);
+                _newestOf[key.File] = at;
+                if (older != NoSlot) { CollectionsMarshal.AsSpan(_slots)[older].Newer = at; }
             }
+        }
+
+        // Removes a block of the file, if there is one. The caller gets the cache's reference.
+        public Block? TakeBlockOf(ulong file)
+        {
+            using (Exclusive.Enter(_gate)) { return _newestOf.TryGetValue(file, out int at) ? Take(at) : null; }
         }
 
         private void EvictOne()
@@ -224,19 +245,28 @@ public sealed class BlockCache
                     continue;
                 }
 
-                if (slot.Key.HasReserve)
-                {
-                    if (sparesReserve) { continue; }
-                    _reservedBytes -= slot.Block.Capacity;
-                }
-
-                Bytes -= slot.Block.Capacity;
-                _slotOf.Remove(slot.Key);
-                _empty.Push(_hand);
-                slot.Block.Release();
-                slot = default;
+                if (slot.Key.HasReserve && sparesReserve) { continue; }
+                Take(_hand).Release();
                 return;
             }
+        }
+
+        private Block Take(int at)
+        {
+            Span<Slot> slots = CollectionsMarshal.AsSpan(_slots);
+            Slot slot = slots[at];
+            if (slot.Older != NoSlot) { slots[slot.Older].Newer = slot.Newer; }
+            if (slot.Newer != NoSlot) { slots[slot.Newer].Older = slot.Older; }
+            else if (slot.Older != NoSlot) { _newestOf[slot.Key.File] = slot.Older; }
+            else { _newestOf.Remove(slot.Key.File); }
+
+            Block block = slot.Block!;
+            Bytes -= block.Capacity;
+            if (slot.Key.HasReserve) { _reservedBytes -= block.Capacity; }
+            _slotOf.Remove(slot.Key);
+            _empty.Push(at);
+            slots[at] = default;
+            return block;
         }
     }
 
@@ -245,5 +275,7 @@ public sealed class BlockCache
         public BlockKey Key;
         public Block? Block;
         public int Chances;
+        public int Older; // Its neighbors among the partition's slots of the same file.
+        public int Newer;
     }
 }

@@ -383,6 +383,7 @@ internal sealed class CleanJob(EngineContext context, IReadOnlyList<EngineFile> 
         foreach (EngineFile file in files)
         {
             file.Close();
+            if (file is TableFile table) { table.DropCachedBlocks(); }
             Delete(file.Name);
         }
 

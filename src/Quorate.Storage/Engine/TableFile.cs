@@ -217,6 +217,9 @@ internal sealed class TableFile : EngineFile
         return base.Rest();
     }
 
+    // For a table that is deleted: its blocks would stay in the cache until that is full.
+    public void DropCachedBlocks() => _cache.DropFile(_cacheFile);
+
     protected override void LetGo()
     {
         _filter?.Release();

@@ -87,6 +87,59 @@ public sealed class BlockCacheTests
         Assert.Equal(before, cache.Misses);
     }
 
+    [Fact]
+    public void The_blocks_of_a_compacted_table_leave_the_cache_with_its_last_reader()
+    {
+        var cache = new BlockCache(1 << 24);
+        using StorageEngine other = Filled(cache);
+        ReadEverything(other);
+        long oneTable = cache.Bytes;
+        using StorageEngine compacted = Filled(cache);
+        ReadEverything(compacted);
+        using (IReadView view = compacted.OpenReadView())
+        {
+            compacted.RequestCompaction();
+            RunJobs(compacted);
+            Assert.Equal(2 * oneTable, cache.Bytes);
+            Assert.True(view.TryGet(Key(0), out _));
+        }
+
+        RunJobs(compacted);
+        Assert.Equal(oneTable, cache.Bytes);
+        long before = cache.Misses;
+        ReadEverything(other);
+        Assert.Equal(before, cache.Misses);
+    }
+
+    // Goal: evictions from the beginning, middle and end of a file's list keep that list complete.
+    [Fact]
+    public void Dropping_a_file_removes_exactly_its_blocks_from_a_full_cache()
+    {
+        const int BlockBytes = 1024;
+        const int Offsets = 200;
+        var cache = new BlockCache(256 * BlockBytes);
+        var random = new Random(1);
+        ulong[] files = [cache.NewFile(false), cache.NewFile(false), cache.NewFile(false), cache.NewFile(true)];
+        int CountOf(ulong file) => Enumerable.Range(0, Offsets).Count(offset => cache.Contains(file, offset));
+        for (int round = 0; round < 40; round++)
+        {
+            for (int i = 0; i < 500; i++)
+            {
+                var block = new Block(BlockBytes);
+                cache.Add(files[random.Next(files.Length)], random.Next(Offsets), block, isScanned: i % 2 == 0);
+                block.Release();
+            }
+
+            ulong dropped = files[round % files.Length];
+            int others = files.Where(file => file != dropped).Sum(CountOf);
+            Assert.NotEqual(0, CountOf(dropped));
+            cache.DropFile(dropped);
+            Assert.Equal(0, CountOf(dropped));
+            Assert.Equal(others, files.Sum(CountOf));
+            Assert.Equal((long)others * BlockBytes, cache.Bytes);
+        }
+    }
+
     // Goal: neither a hit nor a miss leaves work for the collector.
     [Theory]
     [InlineData(0)]
@@ -129,13 +182,17 @@ public sealed class BlockCacheTests
         for (int i = 0; i < Keys; i++) { engine.Put(Key(i), Value(i)); }
         engine.Publish(new(new(1), new(1)));
         engine.RequestFlush();
+        RunJobs(engine);
+        return engine;
+    }
+
+    private static void RunJobs(StorageEngine engine)
+    {
         while (engine.NextJob() is { } job)
         {
             job.Run();
             engine.Complete(job, failed: false);
         }
-
-        return engine;
     }
 
     private static byte[] Key(int i)
