@@ -10,6 +10,8 @@ namespace Quorate.Storage.Engine;
 internal sealed unsafe class Block : Shared
 {
     private const int Grain = 1024; // So that blocks of nearly one size use each other's memory.
+    private const int FineGrain = 256; // A full block is a little longer than 4 KiB, and would waste most of a grain.
+    private const int FineGrainAbove = 4096;
 
     private readonly BlockPool? _home;
     private byte* _bytes;
@@ -37,7 +39,8 @@ internal sealed unsafe class Block : Shared
 
     public Span<byte> Span => new(_bytes, Length);
 
-    public static int CapacityFor(int length) => checked((length + Grain - 1) / Grain * Grain);
+    // True if its memory can hold so many bytes, and less than a grain stays unused.
+    public bool Fits(int length) => length <= Capacity && Capacity - length < Grain;
 
     // For its pool only, when nobody holds it.
     public void Reuse(int length)
@@ -71,9 +74,10 @@ internal sealed unsafe class Block : Shared
     private void Resize(int length)
     {
         Invariant.Holds(length >= 0, $"a block of {length} bytes");
-        int capacity = CapacityFor(length);
-        if (Capacity != capacity)
+        if (!Fits(length))
         {
+            int grain = length > FineGrainAbove ? FineGrain : Grain;
+            int capacity = checked((length + grain - 1) / grain * grain);
             FreeMemory();
             _bytes = (byte*)NativeMemory.Alloc((nuint)capacity);
             Capacity = capacity;
@@ -101,9 +105,8 @@ internal sealed class BlockPool
         {
             if (_count > 0)
             {
-                int capacity = Block.CapacityFor(length);
                 int at = _count - 1;
-                while (at > 0 && _kept[at]!.Capacity != capacity) { at--; }
+                while (at > 0 && !_kept[at]!.Fits(length)) { at--; }
                 block = _kept[at];
                 _kept[at] = _kept[--_count];
                 _kept[_count] = null;

@@ -39,6 +39,28 @@ public sealed class BlockCacheTests
         Assert.True(cursor.Value.SequenceEqual(Value(1)), "the next value is another");
     }
 
+    [Fact]
+    public void Cached_blocks_of_the_default_size_take_little_more_memory_than_their_file()
+    {
+        var cache = new BlockCache(1 << 24);
+        using StorageEngine engine = Filled(cache, blockBytes: new EngineOptions().BlockBytes);
+        ReadEverything(engine);
+        Assert.InRange(cache.Bytes, Keys * 120L, engine.DiskBytes * 110 / 100);
+    }
+
+    [Fact]
+    public void A_freed_block_keeps_its_memory_for_a_slightly_shorter_one()
+    {
+        var pool = new BlockPool();
+        Block longer = pool.Rent(4400);
+        int capacity = longer.Capacity;
+        longer.Release();
+        Block shorter = pool.Rent(4100);
+        Assert.Same(longer, shorter);
+        Assert.Equal((4100, capacity), (shorter.Length, shorter.Capacity));
+        shorter.Release();
+    }
+
     // Goal: a scan of twice what the cache holds does not drive out the blocks that are asked for again and again.
     [Fact]
     public void A_scan_does_not_drive_out_what_is_used()
@@ -173,12 +195,12 @@ public sealed class BlockCacheTests
         engine.Publish(engine.Applied);
     }
 
-    // One table of 4,000 values of 120 bytes in blocks of a KiB.
-    private static StorageEngine Filled(BlockCache cache, bool hasReserve = false)
+    // One table of 4,000 values of 120 bytes in blocks of a KiB by default.
+    private static StorageEngine Filled(BlockCache cache, bool hasReserve = false, int blockBytes = 1024)
     {
         EngineKeys keys = EngineWorld.Keys with { HasCacheReserve = hasReserve };
         var engine = StorageEngine.Open(
-            new SimDisk(), "s", new EngineOptions { BlockBytes = 1024, MemTableBytes = 16 << 20 }, keys, cache);
+            new SimDisk(), "s", new EngineOptions { BlockBytes = blockBytes, MemTableBytes = 16 << 20 }, keys, cache);
         for (int i = 0; i < Keys; i++) { engine.Put(Key(i), Value(i)); }
         engine.Publish(new(new(1), new(1)));
         engine.RequestFlush();
