@@ -8,24 +8,16 @@ namespace Quorate.Node;
 /// </summary>
 internal sealed class IdleMemory : IDisposable
 {
-    private const long WorthIt = 16L * 1024 * 1024; // More than it had last time.
-    private const long ManyGroups = 100; // Have given back theirs since then.
     private const long LargestHeap = 256L * 1024 * 1024; // A collection of more might last until others hold an election.
-    private static readonly TimeSpan MostWork = TimeSpan.FromMilliseconds(100); // Of the processors in a second: ticks, heartbeats, and a request now and then.
 
     private readonly NodeRuntime _node;
+    private readonly IdleSchedule _schedule = new(static () => Environment.WorkingSet);
     private readonly IDisposable _timer;
-    private TimeSpan _worked;
-    private long _held;
-    private int _quietSeconds;
-    private long _rested; // Groups, as of the last second.
-    private long _restedBefore; // And as of the last time.
 
     /// <param name="node">Is asked to let go of what it keeps for later.</param>
     public IdleMemory(NodeRuntime node)
     {
         _node = node;
-        _held = Environment.WorkingSet;
         _timer = node.Supervisor.Every("idle-memory", TimeSpan.FromSeconds(1), Look);
     }
 
@@ -36,17 +28,11 @@ internal sealed class IdleMemory : IDisposable
     {
         // A busy server cannot wait: malloc keeps what the block cache has freed, in each of its arenas.
         if (ServerMemory.IsShort) { Libc.TrimHeap(); }
-        TimeSpan worked = Environment.CpuUsage.TotalTime;
-        _quietSeconds = worked - _worked > MostWork ? 0 : _quietSeconds + 1;
-        _worked = worked;
-        if (_quietSeconds == 1) { _node.Rest(); }
-        long rested = _node.Rested;
-        bool haveGroupsRested = rested == _rested && rested >= _restedBefore + ManyGroups;
-        _rested = rested;
-        if (_quietSeconds < 2 || !(haveGroupsRested || (_quietSeconds == 2 && Environment.WorkingSet >= _held + WorthIt))) { return; }
-        _restedBefore = rested;
+        IdleStep step = _schedule.Next(Environment.CpuUsage.TotalTime, _node.Rested, _node.UnflushedBytes);
+        if (step == IdleStep.Rest) { _node.Rest(); }
+        if (step != IdleStep.Collect) { return; }
         if (GC.GetTotalMemory(forceFullCollection: false) <= LargestHeap) { GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true); }
         Libc.TrimHeap();
-        _held = Environment.WorkingSet;
+        _schedule.Collected();
     }
 }

@@ -525,6 +525,9 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     /// <summary>Times that a sleeping group has given back its memory.</summary>
     internal long Rested => _core.Rested;
 
+    /// <inheritdoc cref="NodeCore.UnflushedBytes"/>
+    internal long UnflushedBytes => _core.UnflushedBytes;
+
     /// <summary>Nothing is asked of the node: it lets go of what it keeps for the next request.</summary>
     internal void Rest() => Post(static core => core.Rest());
 

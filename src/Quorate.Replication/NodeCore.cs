@@ -129,6 +129,9 @@ public sealed partial class NodeCore : IDisposable
     /// <summary>How often a sleeping replica has closed its files. Any thread.</summary>
     public long Rested => Loops.Sum(static loop => loop.Sleep.Rested);
 
+    /// <summary>The bytes of all memtables; 0 without <see cref="NodeConfig.WriteMemoryBytes"/>. Any thread.</summary>
+    public long UnflushedBytes => Loops.Sum(static loop => loop.WriteMemory.UnflushedBytes);
+
     /// <summary>The number of control turns so far, and the microseconds that their work took. Any thread.</summary>
     public (long Count, long Microseconds) ControlCost => (ControlTurns.Count, ControlTurns.Microseconds);
 

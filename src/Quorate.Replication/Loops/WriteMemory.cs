@@ -21,6 +21,9 @@ internal sealed class WriteMemory(NodeConfig config)
     /// <summary>The bytes of flushed entries that each replica may keep for slow followers.</summary>
     public long RetainBytes { get; private set; } = config.LogRetainBytes;
 
+    /// <summary>The bytes of this loop's memtables at the last count. A gauge.</summary>
+    public long UnflushedBytes => _use.Unflushed;
+
     /// <summary>
     /// How far a replica's flushes and merges are behind, in thousandths of what refuses writes. When the node is short
     /// of memory, that counts only against the replicas that hold more than their share.

@@ -1,0 +1,67 @@
+namespace Quorate.Node;
+
+/// <summary>What <see cref="IdleMemory"/> does in one second.</summary>
+internal enum IdleStep
+{
+    /// <summary>Nothing.</summary>
+    None,
+
+    /// <summary>The node frees the buffers that it keeps for the next request.</summary>
+    Rest,
+
+    /// <summary>Garbage is collected, and free memory goes back to the system.</summary>
+    Collect,
+}
+
+/// <summary>Decides when an idle server returns memory. A collection stops all threads, so it must be rare.</summary>
+internal sealed class IdleSchedule
+{
+    private const long MinGrowthBytes = 16L * 1024 * 1024; // Of the resident memory, since the last collection.
+    private const long MinFlushedBytes = 4L * 1024 * 1024; // Of memtables. Their log entries are freed with them.
+    private const long ManyGroups = 100; // Have released their memory since the last collection.
+
+    // CPU time in a second: ticks, heartbeats, and a request now and then.
+    private static readonly TimeSpan MaxWork = TimeSpan.FromMilliseconds(100);
+
+    private readonly Func<long> _residentBytes;
+    private long _held; // Resident bytes after the last collection.
+    private TimeSpan _worked;
+    private long _quietSeconds;
+    private long _rested; // Groups, as of the last second.
+    private long _restedBefore; // And as of the last collection.
+    private long _unflushed;
+    private long _peakUnflushed; // Since the last collection.
+    private long _secondsWithoutWrites;
+
+    /// <param name="residentBytes">Measures the process. That costs system calls, so it is called seldom.</param>
+    public IdleSchedule(Func<long> residentBytes)
+    {
+        _residentBytes = residentBytes;
+        _held = residentBytes();
+    }
+
+    /// <summary>Returns the step for the second that has passed.</summary>
+    /// <param name="worked">The CPU time of the process since its start.</param>
+    /// <param name="rested">How often a sleeping group has released its memory.</param>
+    /// <param name="unflushed">The bytes of all memtables.</param>
+    public IdleStep Next(TimeSpan worked, long rested, long unflushed)
+    {
+        _quietSeconds = worked - _worked > MaxWork ? 0 : _quietSeconds + 1;
+        _secondsWithoutWrites = unflushed == _unflushed ? _secondsWithoutWrites + 1 : 0;
+        bool haveGroupsRested = rested == _rested && rested >= _restedBefore + ManyGroups;
+        (_worked, _rested, _unflushed) = (worked, rested, unflushed);
+        _peakUnflushed = Math.Max(_peakUnflushed, unflushed);
+        if (_quietSeconds == 0) { return IdleStep.None; }
+
+        // A flush frees memory, but the process does not shrink. Light writes flush too, and must not be paused.
+        bool hasFlushed = _peakUnflushed - unflushed >= MinFlushedBytes;
+        if (_quietSeconds == 1) { return IdleStep.Rest; }
+        if (haveGroupsRested || (hasFlushed && _secondsWithoutWrites >= 2) || HasGrown()) { return IdleStep.Collect; }
+        return hasFlushed && _secondsWithoutWrites == 1 ? IdleStep.Rest : IdleStep.None;
+    }
+
+    /// <summary>Notes that the step <see cref="IdleStep.Collect"/> is done.</summary>
+    public void Collected() => (_held, _restedBefore, _peakUnflushed) = (_residentBytes(), _rested, _unflushed);
+
+    private bool HasGrown() => _quietSeconds == 2 && _residentBytes() >= _held + MinGrowthBytes;
+}

@@ -1,0 +1,96 @@
+using Quorate.Node;
+using Xunit;
+
+namespace Quorate.Tests.Node;
+
+public sealed class IdleScheduleTests
+{
+    private const long MiB = 1024 * 1024;
+
+    private readonly IdleSchedule _schedule;
+    private TimeSpan _worked;
+    private long _resident = 80 * MiB;
+    private long _rested;
+    private long _unflushed;
+
+    public IdleScheduleTests() => _schedule = new(() => _resident);
+
+    [Fact]
+    public void A_load_is_followed_by_one_collection()
+    {
+        Load();
+        Assert.Equal([IdleStep.Rest, IdleStep.Collect], Quiet(60));
+    }
+
+    // Goal: the last memtable of a load is flushed after that collection, and the process does not grow by it.
+    [Theory]
+    [InlineData(50)]
+    [InlineData(500)]
+    public void A_later_flush_is_followed_by_one_more(int flushMilliseconds)
+    {
+        Load();
+        Quiet(10);
+        _unflushed = 0;
+        Assert.Equal(IdleStep.None, Second(flushMilliseconds));
+        Assert.Equal([IdleStep.Rest, IdleStep.Collect], Quiet(60));
+    }
+
+    [Fact]
+    public void A_small_flush_is_not_worth_a_collection()
+    {
+        Load();
+        Quiet(10);
+        _unflushed -= 3 * MiB;
+        Assert.Empty(Quiet(60));
+    }
+
+    [Fact]
+    public void The_flushes_of_light_writes_cause_no_collection_until_the_writes_stop()
+    {
+        Quiet(10);
+        for (int second = 1; second <= 100; second++)
+        {
+            _unflushed = second % 16 * MiB;
+            Assert.Equal(IdleStep.None, Second(milliseconds: 50));
+        }
+
+        Assert.Equal([IdleStep.Rest, IdleStep.Collect], Quiet(60));
+    }
+
+    [Fact]
+    public void A_flush_during_heavy_reads_causes_no_collection()
+    {
+        Load();
+        Quiet(10);
+        _unflushed = 0;
+        for (int second = 0; second < 60; second++) { Assert.Equal(IdleStep.None, Second(milliseconds: 900)); }
+    }
+
+    [Theory]
+    [InlineData(99, 0)]
+    [InlineData(100, 1)]
+    public void Many_resting_groups_are_followed_by_one_collection(int groups, int collections)
+    {
+        Quiet(10);
+        _rested = groups;
+        Assert.Equal(collections, Quiet(60).Count);
+    }
+
+    private void Load()
+    {
+        (_resident, _unflushed) = (180 * MiB, 14 * MiB);
+        Assert.Equal(IdleStep.None, Second(milliseconds: 900));
+    }
+
+    // Returns the steps other than None.
+    private List<IdleStep> Quiet(int seconds) =>
+        [.. Enumerable.Range(0, seconds).Select(_ => Second(milliseconds: 5)).Where(step => step != IdleStep.None)];
+
+    private IdleStep Second(int milliseconds)
+    {
+        _worked += TimeSpan.FromMilliseconds(milliseconds);
+        IdleStep step = _schedule.Next(_worked, _rested, _unflushed);
+        if (step == IdleStep.Collect) { _schedule.Collected(); }
+        return step;
+    }
+}
