@@ -4,7 +4,6 @@ using System.Net.Sockets;
 using System.Text;
 using Microsoft.AspNetCore.Connections;
 using Quorate.FrontDoors.Sockets;
-using Quorate.Node;
 using Quorate.Node.Health;
 using Quorate.Redis.Door;
 using Quorate.Redis.Machine;
