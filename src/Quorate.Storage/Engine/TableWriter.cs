@@ -6,6 +6,8 @@ namespace Quorate.Storage.Engine;
 internal sealed class TableWriter : IDisposable
 {
     private const int WriteBytes = 256 * 1024; // Bytes handed to the file system at a time.
+    private const int FailuresPerSkippedBlock = 4;
+    private const int MaxSkippedBlocks = 15;
 
     private readonly IFile _file;
     private readonly ulong _number;
@@ -29,6 +31,8 @@ internal sealed class TableWriter : IDisposable
     private ulong _keyBytes;
     private ulong _valueBytes;
     private ulong _newest;
+    private int _failuresInARow;
+    private int _blocksToSkip;
 
     // It may have more than records: deleted ranges, or values that are elsewhere.
     public TableWriter(IFileSystem files, string directory, ulong number, EngineOptions options, EngineKeys keys, int level, bool mayHaveMore = false)
@@ -44,6 +48,9 @@ internal sealed class TableWriter : IDisposable
 
     // Bytes of the blocks that are complete.
     public long Bytes => _written + _pending.Length;
+
+    // The number of blocks that it has tried to compress.
+    public int CompressionAttempts { get; private set; }
 
     public ReadOnlySpan<byte> LastKey => _data.Count > 0 ? _data.LastKey : _largest;
 
@@ -117,9 +124,20 @@ internal sealed class TableWriter : IDisposable
     {
         _blocks++;
         _largest = _data.LastKey.ToArray();
-        BlockHandle handle = WriteBlock(_data.Finish(), _packsData);
+        BlockHandle handle = WriteDataBlock(_data.Finish());
         _data.Clear();
         AddToIndex(0, _largest, handle);
+    }
+
+    // A failed compression takes as long as a successful one, so each series of failures makes the attempts rarer.
+    private BlockHandle WriteDataBlock(ReadOnlySpan<byte> block)
+    {
+        if (!_packsData || _blocksToSkip-- > 0) { return WriteBlock(block); }
+        CompressionAttempts++;
+        BlockHandle handle = WriteBlock(block, packs: true);
+        _failuresInARow = handle.Length < block.Length ? 0 : _failuresInARow + 1;
+        _blocksToSkip = Math.Min(_failuresInARow / FailuresPerSkippedBlock, MaxSkippedBlocks);
+        return handle;
     }
 
     private void AddToIndex(int level, ReadOnlySpan<byte> lastKey, BlockHandle handle)

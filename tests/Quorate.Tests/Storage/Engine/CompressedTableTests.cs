@@ -69,6 +69,32 @@ public sealed class CompressedTableTests
         ReadAll(disk);
     }
 
+    // Goal: data that does not shrink is rarely compressed, and the data behind it is compressed again.
+    [Fact]
+    public void Few_blocks_of_random_data_are_compressed_in_vain()
+    {
+        const int Blocks = 2000;
+        var disk = new SimDisk();
+        disk.CreateDirectory("s");
+        var options = new EngineOptions { BlockBytes = 512, CompressFromLevel = 0 };
+        using var writer = new TableWriter(disk, "s", 1, options, new(static key => key.Length, static _ => null), 0);
+        var random = new Random(1);
+        byte[] value = new byte[options.BlockBytes];
+        for (int i = 0; i < Blocks; i++)
+        {
+            random.NextBytes(value);
+            writer.Add(Key(i), value, isTombstone: false);
+        }
+
+        (int attempts, long bytes) = (writer.CompressionAttempts, writer.Bytes);
+        Assert.InRange(attempts, Blocks / 16, Blocks / 10);
+
+        Array.Clear(value);
+        for (int i = Blocks; i < 2 * Blocks; i++) { writer.Add(Key(i), value, isTombstone: false); }
+        Assert.InRange(writer.CompressionAttempts - attempts, Blocks - 15, Blocks);
+        Assert.InRange(writer.Bytes - bytes, 0, bytes / 5);
+    }
+
     private static void ReadAll(SimDisk disk)
     {
         using StorageEngine engine = Open(disk, compressFrom: 0);
