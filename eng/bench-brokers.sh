@@ -39,9 +39,10 @@ log.retention.check.interval.ms=1000
 log.initial.task.delay.ms=1000
 ${3:+log.flush.interval.messages=1}
 SETTINGS
-  LOG_DIR=$work/$1-logs "$bin/kafka-storage.sh" format --ignore-formatted --cluster-id cXVvcmF0ZS1iZW5jaC0wMQ \
+  local -x KAFKA_JMX_OPTS=" " LOG_DIR=$work/$1-logs # Kafka's default JMX options can open a port on all interfaces.
+  "$bin/kafka-storage.sh" format --ignore-formatted --cluster-id cXVvcmF0ZS1iZW5jaC0wMQ \
     --config "$settings" >>"$work/$1.log" 2>&1 || { cat "$work/$1.log" >&2; return 1; }
-  LOG_DIR=$work/$1-logs "$bin/kafka-server-start.sh" "$settings" >>"$work/$1.log" 2>&1 &
+  "$bin/kafka-server-start.sh" "$settings" >>"$work/$1.log" 2>&1 &
   pids+=($!)
 }
 
@@ -67,7 +68,9 @@ for side in sides:
         continue
     rounds = [tuple(map(float, line.split(","))) for line in side.split()]
     median = [statistics.median(r[i] for r in rounds) for i in range(3)]
-    cells.append(f"{median[0]:,.0f} | {median[1]:.2f}, {median[2]:.2f}")
+    # With many messages in flight, the generator measures the gaps between acknowledgements, which are no latencies.
+    latency = "" if "pipelining" in name or "in flight" in name else f"{median[1]:.2f}, {median[2]:.2f}"
+    cells.append(f"{median[0]:,.0f} | {latency}")
     if ours is None: ours = rounds
     else: cells[-1] += f" | **{statistics.median(a[0] / b[0] for a, b in zip(ours, rounds)):.1f}**"
 print(f"| {name} | {size} | " + " | ".join(cells) + " |", flush=True)
