@@ -47,6 +47,9 @@ public sealed class InputBypassTests
         }
 
         await ExchangeAsync(client, requests.ToString(), replies.ToString());
+
+        // The last BLPOP has left a read of the pipe open. The session returns to the bypass after the next request.
+        await ExchangeAsync(client, "PING\r\n", "+PONG\r\n");
     });
 
     [Fact]
