@@ -33,6 +33,12 @@ public sealed class StreamVerbTests(KafkaDoorTests.Nodes nodes) : IClassFixture<
         string[] consume = ["stream", "consume", "shared", "--endpoints", _kafka.Brokers, "--group", "verbs", "--from-beginning"];
         using var one = RunningTool.Quorate(consume);
         using var two = RunningTool.Quorate(consume);
+
+        // One consumer could read everything before the other has started, and SIGTERM would then kill that one.
+        Eventually.True(
+            () => Run(null, "groups").Split('\n').Any(
+                static row => row.Split(' ', StringSplitOptions.RemoveEmptyEntries) is ["verbs", "Stable", "2", ..]),
+            detail: () => $"{one.Error}{two.Error}");
         Run(string.Join('\n', lines), "produce", "shared");
         Eventually.True(
             () => Lines(one).Length + Lines(two).Length >= lines.Length,
