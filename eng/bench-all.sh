@@ -17,6 +17,7 @@ page kafka 1 3 "${KAFKA_HOME:+kafka kafka-fsync }rabbitmq streams nats"
 page queues 2 3
 page cpu 2 3
 page nodes 2 3 "3 7"
+page nodes 2 6 3 "1 100"
 page dynamodb 1.5 3
 page s3 1.5 3
 [ "${1:-}" = 0 ] || page sustained "${1:-600}"
