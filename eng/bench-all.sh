@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Builds the native binary and prints the tables of all protocols in docs/benchmarks.md and its pages, with the
 # arguments that those pages name. Each script lists the peers that it needs. Let nothing else run meanwhile.
-# The sustained runs take about three hours, and the rest half an hour. KAFKA_HOME names Apache Kafka's installation.
+# The sustained runs take two and a half hours, and the rest half an hour. KAFKA_HOME names Apache Kafka's installation.
 #   eng/bench-all.sh [seconds of a sustained run: 600, or 0 for none]
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -20,4 +20,8 @@ page nodes 2 3 "3 7"
 page nodes 2 6 3 "1 100"
 page dynamodb 1.5 3
 page s3 1.5 3
-[ "${1:-}" = 0 ] || page sustained "${1:-600}"
+seconds=${1:-600}
+[ "$seconds" != 0 ] || exit 0
+export FIXED_SECONDS=${FIXED_SECONDS:-30}
+page sustained "$seconds" "etcd redis kafka s3 dynamodb amqp"
+page sustained "$(awk "BEGIN { print $seconds / 5 }")" etcd-tls

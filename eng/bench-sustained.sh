@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs each protocol's main write load on Quorate and then on its peers, with more data than a member may hold in
-# memory. It then measures latency at half of the slowest system's rate. docs/benchmarks.md has the method.
+# memory. It then measures latency at half of the slowest system's rate. docs/benchmarks/sustained.md has the method.
 # It needs the peers, openssl, python3, the .NET SDK and 30 GB of disk space. Let nothing else run meanwhile.
 #   eng/bench-sustained.sh [seconds: 600] [loads: "etcd etcd-tls redis kafka s3 dynamodb amqp"] [members: 1 or 3]
 # ETCD, REDIS, KAFKA_HOME, DYNALITE and RABBITMQ name the peers. The table says so if a peer is not installed.
@@ -161,7 +161,9 @@ for name in $loads; do
   done
   if [ -n "${DETAILS:-}" ]; then
     mkdir -p "$DETAILS/$name-$members"
-    find "$work" -maxdepth 2 \( -name '*.log' -o -name "$name-*.json" \) -exec cp -t "$DETAILS/$name-$members" {} +
+    # Both Kafka brokers give their logs the same names, so the copies are numbered.
+    find "$work" -maxdepth 2 \( -name '*.log' -o -name "$name-*.json" \) \
+      -exec cp --backup=numbered -t "$DETAILS/$name-$members" {} +
   fi
   rm -rf "$work"/*/ "$work"/*.log "$work"/*.json
 done

@@ -23,23 +23,24 @@ def errors(result: dict) -> str:
 
 
 def header() -> None:
-    columns("load", "system", "servers", "first minute /s", "last minute /s", "ratio", "p99.9 ms", "max ms",
-            "longest stall ms", "data MiB", "disk MiB", "peak memory MiB")
+    columns("load", "system", "servers", "first minute /s", "last minute /s", "whole run /s", "ratio", "p99.9 ms",
+            "max ms", "longest stall ms", "data MiB", "disk MiB", "peak memory MiB")
 
 
 def row(title: str, system: str, servers: str, path: str, our_path: str, size: str, data: str, limit: str) -> None:
     result, ours = read(path), read(our_path)
     if result is None:
-        return cells(title, system, "failed" if os.path.exists(path) else "not installed", *[""] * 9)
+        return cells(title, system, "failed" if os.path.exists(path) else "not installed", *[""] * 10)
 
     # Topics and queues keep the newest values. The other loads draw keys uniformly, so some keys repeat.
     share = result["writes"] * int(size) / int(data)
     is_log = title.startswith(("Kafka", "AMQP"))
     live = int(data) / 2**20 * (min(1, share) if is_log else 1 - math.exp(-share))
     disk, memory = (int(open(f"{path}.{part}").read()) for part in ("disk", "memory"))
-    is_ours, last = system == "quorate", result["last_minute_per_second"]
-    cells(title, system + errors(result), servers, f"{result['first_minute_per_second']:,.0f}", f"{last:,.0f}",
-          f"**{ours['last_minute_per_second'] / last:.2f}**" if ours and last and not is_ours else "",
+    is_ours, mean = system == "quorate", result["per_second"]
+    cells(title, system + errors(result), servers, f"{result['first_minute_per_second']:,.0f}",
+          f"{result['last_minute_per_second']:,.0f}", f"{mean:,.0f}",
+          f"**{ours['per_second'] / mean:.2f}**" if ours and mean and not is_ours else "",
           f"{result['p999_ms']:,.1f}", f"{result['max_ms']:,.0f}", f"{result['stall_ms']:,.0f}",
           f"{live:,.0f}" + (" (fits in memory)" if is_ours and live <= int(limit) else ""), f"{disk:,}",
           f"{memory:,}" + (" (above the limit)" if is_ours and memory > int(limit) else ""))
