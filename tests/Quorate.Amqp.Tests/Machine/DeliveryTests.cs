@@ -43,6 +43,41 @@ public sealed class DeliveryTests
     }
 
     [Fact]
+    public void A_full_queue_opens_one_cursor_for_many_dropped_messages()
+    {
+        var queues = new TestQueues();
+        queues.Declare("full", ("x-max-length", 100));
+        string[] bodies = [.. Enumerable.Range(0, 1100).Select(static i => $"m{i}")];
+        int before = queues.Store.Cursors;
+        foreach (string body in bodies) { queues.Send("full", body); }
+        Assert.InRange(queues.Store.Cursors - before, 1, 25);
+        Assert.Equal(string.Join(' ', bodies[^100..]), queues.Ready("full"));
+    }
+
+    [Fact]
+    public void Messages_that_were_read_ahead_may_expire_or_be_overtaken()
+    {
+        var queues = new TestQueues();
+        queues.Declare("long", ("x-max-priority", 5));
+        queues.Send("long", "a", "b", "c", "d", "e");
+        queues.Run(static batch => TestQueues.Publish(batch, "", "long", "expires", default, "50"));
+        queues.Send("long", "f", "g", "h", "i", "j");
+        TestClient client = queues.Connect();
+        Take(4);
+        queues.Pass(100);
+        Take(4);
+        queues.Run(static batch => TestQueues.Publish(batch, "", "long", "urgent", priority: 5));
+        Take(3);
+        Assert.Equal("a b c d e f g h urgent i j", client.Bodies);
+        Assert.Equal(0, queues.Counts("long").Ready);
+
+        void Take(int count)
+        {
+            for (int i = 0; i < count; i++) { client.Run(static batch => batch.Get("long")); }
+        }
+    }
+
+    [Fact]
     public void Many_scattered_returns_are_delivered_in_their_order()
     {
         var queues = new TestQueues();

@@ -40,6 +40,12 @@ internal sealed class CheckedStore : IStoreWriter
     /// <summary>The bytes of all values that were read or written.</summary>
     public long BytesMoved { get; private set; }
 
+    /// <summary>If it is set, it receives the key or prefix of each point read, in hex.</summary>
+    public List<string>? Lookups { get; set; }
+
+    /// <summary>The same for each prefetch from the disk.</summary>
+    public List<string>? Prefetches { get; set; }
+
     /// <summary>The store as of now, on its own.</summary>
     public CheckedStore Clone() => new(_machine, new SortedList<byte[], (byte[] Value, long Age)>(_records, ByBytes)) { _age = _age };
 
@@ -64,6 +70,7 @@ internal sealed class CheckedStore : IStoreWriter
     public bool TryGet(ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
     {
         Assert.False(key.IsEmpty);
+        Lookups?.Add(Convert.ToHexString(key));
         bool found = _records.TryGetValue(key.ToArray(), out (byte[] Value, long Age) record);
         value = found ? HandOut(record.Value) : default;
         return found;
@@ -73,6 +80,7 @@ internal sealed class CheckedStore : IStoreWriter
         ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from, out ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
     {
         Assert.True(from.StartsWith(prefix), "from does not start with the prefix");
+        Lookups?.Add(Convert.ToHexString(prefix));
         int index = LowerBound(from);
         bool found = index < _records.Count && _records.Keys[index].AsSpan().StartsWith(prefix);
         if (found) { Assert.Equal(prefix.Length, _machine.FilterPrefixLength(_records.Keys[index])); }
@@ -81,14 +89,24 @@ internal sealed class CheckedStore : IStoreWriter
         return found;
     }
 
+    public void PrefetchFor(ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from)
+    {
+        Assert.Equal(prefix.Length, _machine.FilterPrefixLength(from));
+        Prefetches?.Add(Convert.ToHexString(prefix));
+    }
+
     /// <summary>If not null: keys that were deleted one by one. An engine has them until it merges them, and cursors step over them.</summary>
     public SortedSet<byte[]>? Deleted { get; set; }
 
     /// <summary>How many of them cursors have met on the way to their first key.</summary>
     public int SteppedOver { get; private set; }
 
+    /// <summary>How many cursors were opened.</summary>
+    public int Cursors { get; private set; }
+
     public ICursor OpenCursor(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper)
     {
+        Cursors++;
         int start = LowerBound(lower);
         int end = upper.IsEmpty ? _records.Count : LowerBound(upper);
         if (Deleted is { } deleted && upper.SequenceCompareTo(lower) > 0)

@@ -48,6 +48,9 @@ public sealed class QueueMachine : KindMachine, IStateMachine
     public void Finish(IStoreWriter store) => _state.Finish(store);
 
     /// <inheritdoc/>
+    public void Rest() => _state?.Fronts.Clear();
+
+    /// <inheritdoc/>
     /// <remarks>Neighboring messages share a prefix, so that the filters of a long backlog stay small.</remarks>
     public int FilterPrefixLength(ReadOnlySpan<byte> key) =>
         key is [(byte)RowKind.Body or (byte)RowKind.Ready or (byte)RowKind.Delayed, _, ..]

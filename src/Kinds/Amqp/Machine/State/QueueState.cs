@@ -36,7 +36,7 @@ internal sealed class QueueState
         Sessions = new(this, store);
         Sweeps = new(this, store);
         (Publisher, Backlog, Groups) = (new(this), new(this), new(this));
-        (Dispatcher, DeadLetters) = (new(this), new(this));
+        (Dispatcher, DeadLetters, Fronts) = (new(this), new(this), new(this));
     }
 
     public Head Head { get; }
@@ -52,6 +52,8 @@ internal sealed class QueueState
     public Publisher Publisher { get; }
 
     public Backlog Backlog { get; }
+
+    public QueueFronts Fronts { get; }
 
     public GroupBook Groups { get; }
 

@@ -45,33 +45,17 @@ internal sealed class Backlog(QueueState state)
 
         state.Put(Rows.Key(RowKind.Ready, queue.Counts.Shelf, entry.Order), entry);
         queue.Ranges.Add(entry.Order);
+        state.Fronts.NoteChanged(queue, entry.Order, isDeleted: false);
 
         // Its timer has fired while the message was elsewhere.
         if (entry.Expiry != 0 && HasPassed(entry.Expiry)) { AddExpiryTimer(entry); }
-    }
-
-    /// <summary>Reads some of the first ready messages, and none only if the queue has none.</summary>
-    public void ReadFront(LiveQueue queue, long most, List<Entry> entries)
-    {
-        entries.Clear();
-        long shelf = queue.Counts.Shelf;
-        while (entries.Count == 0 && queue.Ranges.First is (long from, long to))
-        {
-            foreach (Entry entry in Rows.Scan(
-                state.Store, Rows.Key(RowKind.Ready, shelf, from), Rows.Key(RowKind.Ready, shelf, to), Entry.Read))
-            {
-                entries.Add(entry);
-                if (entries.Count >= most) { break; }
-            }
-
-            queue.Ranges.Advance(entries.Count > 0 ? entries[0].Order : null);
-        }
     }
 
     /// <summary>Takes a ready message out. Its group stays closed until the message leaves the group.</summary>
     public void Extract(LiveQueue queue, in Entry entry)
     {
         state.Store.Delete(Rows.Key(RowKind.Ready, queue.Counts.Shelf, entry.Order));
+        state.Fronts.NoteChanged(queue, entry.Order, isDeleted: true);
         Count(queue, entry, -1);
         if (entry.Group is not null) { state.Groups.TakeFirst(queue, entry.Group); }
     }

@@ -7,7 +7,6 @@ internal sealed class Dispatcher(QueueState state)
     private const int MessagesPerTurn = 64;
 
     private readonly Queue<LiveQueue> _marked = new();
-    private readonly List<Entry> _front = [];
     private int _allowance;
 
     /// <summary>Returns the consumer that gets the next message; null if none has room.</summary>
@@ -77,8 +76,7 @@ internal sealed class Dispatcher(QueueState state)
     {
         while (queue.Counts.Ready > 0 && _allowance > 0)
         {
-            state.Backlog.ReadFront(queue, 1, _front);
-            if (_front is not [Entry entry]) { break; }
+            if (state.Fronts.First(queue) is not { } entry) { break; }
             if (!state.Backlog.IsExpired(entry))
             {
                 state.Backlog.Extract(queue, entry);
@@ -212,23 +210,14 @@ internal sealed class Dispatcher(QueueState state)
         Mark(consumer.Source);
     }
 
-    // Returns true if the turn ended before the work did. How far it reads ahead must not change the result.
+    // Returns true if the turn ended before the work did.
     private bool Serve(LiveQueue queue)
     {
-        int next = 0;
-        _front.Clear();
         for (int served = 0; served < MessagesPerTurn; served++, _allowance--)
         {
             if (!HasWork(queue)) { return false; }
             Consumer? consumer = NextConsumer(queue);
-            if (next >= _front.Count)
-            {
-                state.Backlog.ReadFront(queue, Math.Min(consumer?.Room ?? 1, MessagesPerTurn - served), _front);
-                if (_front.Count == 0) { return false; }
-                next = 0;
-            }
-
-            Entry entry = _front[next++];
+            if (state.Fronts.First(queue, expected: consumer?.Room ?? 1) is not { } entry) { return false; }
             if (consumer is not null && !state.Backlog.IsExpired(entry))
             {
                 state.Backlog.Extract(queue, entry);
@@ -237,7 +226,6 @@ internal sealed class Dispatcher(QueueState state)
             }
 
             Evict(queue, entry, state.Backlog.IsExpired(entry) ? DeathReason.Expired : DeathReason.MaxLength);
-            _front.Clear();
         }
 
         return true;

@@ -71,13 +71,11 @@ public static class MoveTasks
         bool isAllowed = Guards.MayRead(state, state.Rights, queue.Definition)
             && (target is not null || task.Target.Length == 0);
         (long moved, MoveStatus status) = (task.Moved, isAllowed ? MoveStatus.Running : MoveStatus.Failed);
-        var front = new List<Entry>();
         while (status == MoveStatus.Running)
         {
-            state.Backlog.ReadFront(queue, 1, front);
-            if (moved >= task.Total || front.Count == 0) { status = MoveStatus.Completed; }
+            if (moved >= task.Total || state.Fronts.First(queue) is not { } first) { status = MoveStatus.Completed; }
             else if (state.Budget <= 0 || (task.Rate > 0 && moved - task.Moved >= task.Rate)) { break; }
-            else if (state.DeadLetters.SendBack(queue, front[0], target)) { moved++; }
+            else if (state.DeadLetters.SendBack(queue, first, target)) { moved++; }
             else { status = MoveStatus.Failed; }
         }
 
