@@ -95,7 +95,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
         }
 
         _sync = new SyncThread(_wal, new(options.Node), _syncLatency, Persisted, Fail);
-        _pace = new JobPace(options.SyncTarget, _syncLatency, () => _loops.MostPressure);
+        _pace = new JobPace(options.SyncTarget, _syncLatency, PressureOfMerges);
         _jobs = new JobThreads(options.JobThreads, _loops.JobDone, _pace);
         Func<DiskSpace> measure = surroundings.Space ?? (() => disk.Reserve.Refill(disk.Space(), options.ReserveBytes));
         _space = new SpaceWatch(
@@ -556,6 +556,9 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
             FreeInodes = _space.FreeInodes,
         };
     }
+
+    // On a nearly full disk, writes wait for the space that merges return.
+    private int PressureOfMerges() => _space.IsNearlyFull ? PaceTuner.UrgentPressure : _loops.MostPressure;
 
     private ValueTask<ProposeResult> Propose(
         ShardId shard, ReadOnlyMemory<byte> command, ProposalBuffers? buffers, CancellationToken cancellationToken, CommandIdentity? identity = null)

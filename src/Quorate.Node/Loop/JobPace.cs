@@ -20,6 +20,7 @@ internal sealed class JobPace : IDisposable
     private readonly Func<int> _pressure;
     private readonly long[] _lastSyncs = new long[2]; // Count and ticks at the last look.
     private long _lookedAt;
+    private long _bytes; // Since the last look.
     private long _rate = PaceTuner.Unlimited;
     private double _due; // When the next write may begin, in seconds of the stopwatch.
     private long _waitedTicks;
@@ -59,6 +60,7 @@ internal sealed class JobPace : IDisposable
     {
         lock (_gate)
         {
+            _bytes += bytes;
             double now = Now();
             double begin = Math.Max(now, _due);
             _due = CurrentRate() == PaceTuner.Unlimited ? now : begin + ((double)bytes / _rate);
@@ -85,12 +87,14 @@ internal sealed class JobPace : IDisposable
     private long CurrentRate()
     {
         if (!IsLimiting || Environment.TickCount64 - _lookedAt < PeriodMilliseconds) { return _rate; }
+        TimeSpan period = TimeSpan.FromMilliseconds(Environment.TickCount64 - _lookedAt);
         _lookedAt = Environment.TickCount64;
         LatencySummary syncs = _syncs.Read();
         long count = syncs.Count - _lastSyncs[0];
         long ticks = syncs.Total.Ticks - _lastSyncs[1];
         (_lastSyncs[0], _lastSyncs[1]) = (syncs.Count, syncs.Total.Ticks);
-        _rate = _tuner.Next(new(_pressure(), count, count > 0 ? new TimeSpan(ticks / count) : TimeSpan.Zero));
+        TimeSpan mean = count > 0 ? new TimeSpan(ticks / count) : TimeSpan.Zero;
+        (_rate, _bytes) = (_tuner.Next(new(_pressure(), count, mean, _bytes, period)), 0);
         if (_rate == PaceTuner.Unlimited) { _due = 0; }
         return _rate;
     }

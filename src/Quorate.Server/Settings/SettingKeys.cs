@@ -278,8 +278,8 @@ internal static class SettingKeys
 
     public static readonly SettingKey MergeSyncTarget = new(
         "wal-fsync-target", "duration", "10ms",
-        "The fsync latency of the WAL above which background table merges slow down in favor of requests. With 0, "
-        + "merges never slow down.")
+        "The fsync latency of the WAL above which background table merges slow down in favor of requests. Below "
+        + "it, they still spread their work over time. With 0, merges never slow down.")
     {
         Range = ("0", "1m"),
         FormerFlag = "merge-sync-target",

@@ -8,21 +8,56 @@ namespace Quorate.Tests.Node;
 public sealed class JobPaceTests
 {
     private static readonly TimeSpan Target = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(100);
 
     // Goal: merges give way while requests find the disk slow, and take more again when it is quick.
     [Fact]
     public void The_pace_follows_the_latency_of_requests()
     {
         var tuner = new PaceTuner(Target);
-        long first = tuner.Next(new(Pressure: 0, Syncs: 10, MeanSync: Target * 2));
-        long slower = tuner.Next(new(0, 10, Target * 2));
+        long first = tuner.Next(new(Pressure: 0, Syncs: 10, MeanSync: Target * 2, Bytes: 0, Period));
+        long slower = tuner.Next(new(0, 10, Target * 2, 0, Period));
         Assert.True(slower < first, $"{first}, then {slower}");
-        for (int i = 0; i < 100; i++) { slower = tuner.Next(new(0, 10, Target * 2)); }
+        for (int i = 0; i < 100; i++) { slower = tuner.Next(new(0, 10, Target * 2, 0, Period)); }
         Assert.Equal(PaceTuner.LeastBytes, slower);
-        Assert.True(tuner.Next(new(0, 10, Target / 2)) > slower);
+        Assert.True(tuner.Next(new(0, 10, Target / 2, 0, Period)) > slower);
         long fastest = 0;
-        for (int i = 0; i < 1000; i++) { fastest = tuner.Next(new(0, 10, Target / 2)); }
+        for (int i = 0; i < 1000; i++) { fastest = tuner.Next(new(0, 10, Target / 2, fastest / 5, Period * 2)); }
         Assert.Equal(PaceTuner.MostBytes, fastest);
+    }
+
+    // Every five seconds, a full level 0 gives the merges new work. The disk is fast, so fsyncs never slow them.
+    [Theory]
+    [InlineData(60)]
+    [InlineData(130)]
+    [InlineData(400)]
+    public void Merges_spread_their_work_and_keep_up(int mebibytesPerSecond)
+    {
+        var tuner = new PaceTuner(Target);
+        long demand = (long)mebibytesPerSecond << 20;
+        (long backlog, long written, long fastest, int worst) = (0, 0, 0, 0);
+        for (int period = 0; period < 6000; period++)
+        {
+            if (period % 50 == 0) { backlog += 5 * demand; }
+            int pressure = (int)(250 * backlog / (5 * demand));
+            long rate = tuner.Next(new(pressure, 10, Target / 10, written, Period));
+            written = Math.Min(backlog, Math.Min(rate, PaceTuner.MostBytes) / 10);
+            backlog -= written;
+            if (period >= 3000) { (fastest, worst) = (Math.Max(fastest, rate), Math.Max(worst, pressure)); }
+        }
+
+        Assert.InRange(fastest, demand, demand * 3 / 2);
+        Assert.Equal(250, worst);
+    }
+
+    [Fact]
+    public void Merges_that_fall_behind_exceed_their_average_at_once()
+    {
+        var tuner = new PaceTuner(Target);
+        long usual = 0;
+        for (int i = 0; i < 1000; i++) { usual = tuner.Next(new(250, 10, Target / 10, Bytes: 0, Period)); }
+        Assert.Equal(64L << 20, usual);
+        Assert.Equal(3 * usual, tuner.Next(new(400, 10, Target / 10, Bytes: 0, Period)));
     }
 
     // Goal: the further merges are behind, the more they get whatever the latency; and all before writers are slowed.
@@ -34,13 +69,13 @@ public sealed class JobPaceTests
         foreach (int pressure in new[] { 0, 100, 300, 499 })
         {
             long rate = 0;
-            for (int i = 0; i < 100; i++) { rate = tuner.Next(new(pressure, 10, Target * 5)); }
+            for (int i = 0; i < 100; i++) { rate = tuner.Next(new(pressure, 10, Target * 5, 0, Period)); }
             Assert.True(rate > before, $"{rate} at pressure {pressure}, {before} at less");
             before = rate;
         }
 
-        Assert.Equal(PaceTuner.Unlimited, tuner.Next(new(500, 10, Target * 5)));
-        Assert.Equal(PaceTuner.Unlimited, tuner.Next(new(0, Syncs: 0, TimeSpan.Zero)));
+        Assert.Equal(PaceTuner.Unlimited, tuner.Next(new(500, 10, Target * 5, 0, Period)));
+        Assert.Equal(PaceTuner.Unlimited, tuner.Next(new(0, Syncs: 0, TimeSpan.Zero, 0, Period)));
     }
 
     // Goal: a flush does not wait behind merges, however many there are: one thread is always left for it.
@@ -84,6 +119,23 @@ public sealed class JobPaceTests
         Array.ForEach(merges, static merge => merge.Start());
         Assert.All(merges, static merge => Assert.True(merge.Join(Eventually.Deadline)));
         Assert.True(Stopwatch.GetElapsedTime(begun) >= TimeSpan.FromSeconds(6.0 / 49));
+    }
+
+    // Merges have no limit until a request waits for an fsync.
+    [Fact]
+    public async Task The_ceiling_follows_the_bytes_that_merges_have_written()
+    {
+        var syncs = new LatencyCounter();
+        using var pace = new JobPace(Target, syncs, static () => 0);
+        for (int i = 0; i < 1000; i++) { pace.Take(int.MaxValue); }
+        await Eventually.TrueAsync(
+            () =>
+            {
+                syncs.Add(Target / 10, 4096);
+                pace.Take(1);
+                return pace.Rate is > 64L << 20 and < PaceTuner.Unlimited;
+            },
+            "a rate above the minimum ceiling");
     }
 
     // Goal: the last merge of a node that stops is not held up.
