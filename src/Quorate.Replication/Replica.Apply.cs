@@ -8,6 +8,8 @@ namespace Quorate.Replication;
 /// <summary>Applies committed entries and installs snapshots: the two ways in which the state changes.</summary>
 internal sealed partial class Replica
 {
+    private const int MaxPrefetches = 1024; // For one turn, because the loop waits when the disk's queue is full.
+
     private bool _isRemoved;
     private int _level; // The highest of all entries applied.
     private LogPosition _unpublished; // The last entry before an unfinished one, unless it is published.
@@ -20,10 +22,14 @@ internal sealed partial class Replica
     {
         if (IsHalted) { _foreseen.Clear(); } // It applies nothing, and the damage may be what it would look at.
         if (_steps.IsActive) { _foreseen.Clear(); } // The machine is in the middle of a command.
+        long end = _engine.Prefetches + MaxPrefetches;
         foreach (LogEntry entry in _foreseen)
         {
             var reader = new EntryPayload.Reader(entry.Payload.Span);
-            while (reader.TryNext(out _, out _, out _, out ReadOnlySpan<byte> command)) { _machine.PrefetchFor(command, _engine); }
+            while (_engine.Prefetches < end && reader.TryNext(out _, out _, out _, out ReadOnlySpan<byte> command))
+            {
+                _machine.PrefetchFor(command, _engine);
+            }
         }
 
         _foreseen.Clear();

@@ -190,6 +190,7 @@ internal sealed class StructuresHarness
         var command = new ByteWriter();
         _batch.Write(command, Database, Protocol, isTransaction, User, IsNew);
         var reply = new ByteWriter();
+        Machine.PrefetchFor(command.Written, Store);
         Machine.Apply(Next(command.Written), Store, reply);
         Steps?.RunRest();
         Machine.Finish(Store);

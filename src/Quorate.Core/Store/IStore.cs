@@ -26,7 +26,10 @@ public interface IStoreReader
     /// <param name="upper">Copied. Empty: to the last key.</param>
     ICursor OpenCursor(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper);
 
-    /// <summary>Says that <see cref="TryGetFirst"/> will soon be asked this, so that the disk can begin. Changes nothing.</summary>
+    /// <summary>
+    /// Starts the disk read that <see cref="TryGetFirst"/> will soon need, and changes nothing. For
+    /// <see cref="TryGet"/> of a key that is its own filter prefix, pass that key twice.
+    /// </summary>
     void PrefetchFor(ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from)
     {
     }

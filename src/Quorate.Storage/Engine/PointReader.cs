@@ -110,13 +110,14 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter)
         return TryWalkToFirst(store, prefix, from, out key, out value);
     }
 
-    // Lets the disk begin with the blocks that TryGetFirst will look into.
+    // Asks the disk for the block of the newest source that may have the prefix. Callers look up either a whole key or
+    // the newest version of one, so that source nearly always has the answer.
     public unsafe void PrefetchFor(ReadState state, ulong sequence, ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from)
     {
         ulong hash = BloomFilter.Hash(prefix);
         foreach (MemTable table in state.MemTables)
         {
-            if (!keys.SortsNewestFirst || !table.MayContain(hash)) { continue; }
+            if (!table.MayContain(hash)) { continue; }
             byte* node = table.FirstFrom(from, sequence);
             if (node != null && MemTable.Key(node).StartsWith(prefix)) { return; }
         }
@@ -127,7 +128,7 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter)
             if (at == run.Length || !Compaction.StartsAtOrBefore(run[at].Info.Smallest, prefix) || !run[at].MayContain(hash)) { continue; }
             if (!_cursor.On(run[at]).TryLocate(from, out BlockHandle block)) { continue; }
             run[at].Prefetch(block);
-            if (keys.SortsNewestFirst) { return; } // What it finds there is nearly always the newest.
+            return;
         }
     }
 

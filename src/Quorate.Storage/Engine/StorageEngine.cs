@@ -55,6 +55,9 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     /// <summary>True while many blocks that are asked for are not in memory: then it is worth its time to <see cref="PrefetchFor"/> what will be read.</summary>
     public bool ReadsDisk => _readers.ReadsDisk;
 
+    /// <summary>The number of calls of <see cref="PrefetchFor"/> since the engine was opened.</summary>
+    public long Prefetches { get; private set; }
+
     /// <summary>Gets each key that is written or deleted, on the owner's thread. Default: null.</summary>
     public RowWeigher? WriteWatcher { get; set; }
 
@@ -184,8 +187,11 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     }
 
     /// <inheritdoc/>
-    public void PrefetchFor(ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from) =>
+    public void PrefetchFor(ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from)
+    {
+        Prefetches++;
         _reader.PrefetchFor(OwnState, _sequence, prefix, from);
+    }
 
     /// <summary>Makes all writes since the last publish visible to new views, as of this position.</summary>
     /// <param name="applied">Not before the last one.</param>

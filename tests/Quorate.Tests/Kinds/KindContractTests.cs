@@ -88,6 +88,42 @@ public sealed class KindContractTests
         }
     }
 
+    // A row that each write reads stays in memory. Any other row may be on disk, and without a prefetch the loop would
+    // wait for such rows one after another.
+    [Theory]
+    [MemberData(nameof(Kinds))]
+    public async Task A_write_prefetches_the_rows_that_no_earlier_write_has_read(string name)
+    {
+        await using KindDoor door = await KindDoor.OpenAsync(Sample(name));
+        using KindConnection client = door.Connect();
+        var ledger = new Ledger(Sample(name));
+        await ledger.BeginAsync(client);
+        await ledger.WriteAsync(client);
+        int earlier = door.Node.Commands!.Count;
+        await ledger.WriteAsync(client);
+        byte[][] commands = [.. door.Node.Commands];
+        IStateMachine machine = DoorTable.NewKinds().Catalog.Find(name)!.Create();
+        var store = new CheckedStore(machine) { Lookups = [] };
+        machine.Open(store);
+        LogIndex index = default;
+        foreach (byte[] command in commands[..earlier]) { Apply(command); }
+
+        List<string> known = store.Lookups;
+        (store.Lookups, store.Prefetches) = ([], []);
+        foreach (byte[] command in commands[earlier..]) { Apply(command); }
+        Assert.InRange(commands.Length - earlier, 1, 10);
+        Assert.Empty(store.Lookups.Except(known).Except(store.Prefetches));
+        Assert.Empty(store.Prefetches.Except(store.Lookups));
+
+        void Apply(byte[] command)
+        {
+            index = index.Next;
+            machine.PrefetchFor(command, store);
+            machine.Apply(new CommittedCommand(index, HybridTime.FromUnixMilliseconds(1), command), store, new());
+            machine.Finish(store);
+        }
+    }
+
     // The host logs an exception that leaves a door as an error.
     [Theory]
     [MemberData(nameof(Kinds))]

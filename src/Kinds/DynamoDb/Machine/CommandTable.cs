@@ -96,6 +96,14 @@ internal static class CommandTable
         _ => false,
     };
 
+    /// <summary>Decodes a client's write of items, also within a site's command. Returns null for any other.</summary>
+    public static TableCommand? DecodeItemWrites(ReadOnlySpan<byte> command) => CodeOf(command) switch
+    {
+        CommandCode.WriteItem or CommandCode.DeleteItem or CommandCode.WriteBatch or CommandCode.DeleteBatch
+            or CommandCode.TransactItems => TableCommand.Decode(Unwrap(command)),
+        _ => null,
+    };
+
     private static CommandCode CodeOf(ReadOnlySpan<byte> command) =>
         Unwrap(command) is [var code, ..] ? (CommandCode)code : 0;
 

@@ -29,4 +29,9 @@ public abstract record TableCommand
     internal abstract void WriteFields(ByteWriter to);
 
     internal abstract TableReply Apply(TableState state);
+
+    /// <summary>Asks the disk for the items that <see cref="Apply"/> will read. It changes nothing.</summary>
+    internal virtual void Prefetch(TableState state, IStoreReader store)
+    {
+    }
 }

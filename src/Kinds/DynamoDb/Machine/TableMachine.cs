@@ -37,6 +37,10 @@ public sealed partial class TableMachine : KindMachine, ISiteMachine
     public bool NeedsQuota(ReadOnlySpan<byte> command) => CommandTable.NeedsQuota(command);
 
     /// <inheritdoc/>
+    public void PrefetchFor(ReadOnlySpan<byte> command, IStoreWriter store) =>
+        CommandTable.DecodeItemWrites(command)?.Prefetch(_state, store);
+
+    /// <inheritdoc/>
     public void Finish(IStoreWriter store) => _state.Finish(store);
 
     /// <inheritdoc/>

@@ -210,13 +210,13 @@ public sealed class CommandBatch
         return (Encoding.Latin1.GetString(reader.Bytes()), reader.VarUInt());
     }
 
-    /// <summary>False if a command of the log only removes, or takes next to nothing.</summary>
-    internal static bool TakesSpace(ReadOnlySpan<byte> command)
+    /// <summary>Moves a reader to the first command of a batch. Returns false if the bytes are not a batch.</summary>
+    internal static bool TrySkipHeader(ref ByteReader reader, out int database)
     {
-        var reader = new ByteReader(command);
-        if (reader.U8() != Format) { return true; }
+        database = 0;
+        if (reader.U8() != Format) { return false; }
         int flags = reader.U8();
-        reader.U8();
+        database = reader.U8() & DatabaseBits;
         if ((flags & HasOrigin) != 0) { reader.VarUInt(); }
         if ((flags & HasLast) != 0) { reader.VarUInt(); }
         if ((flags & Named) != 0)
@@ -233,6 +233,14 @@ public sealed class CommandBatch
             reader.VarUInt();
         }
 
+        return !reader.Failed;
+    }
+
+    /// <summary>False if a command of the log only removes, or takes next to nothing.</summary>
+    internal static bool TakesSpace(ReadOnlySpan<byte> command)
+    {
+        var reader = new ByteReader(command);
+        if (!TrySkipHeader(ref reader, out _)) { return true; }
         while (reader.Remaining > 0)
         {
             int words = reader.Count(reader.Remaining);

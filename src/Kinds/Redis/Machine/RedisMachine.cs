@@ -32,6 +32,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     private SlotRange _slots;
     private Pacer? _pacer;
     private RedisPartRunner? _parts;
+    private KeyPrefetcher? _prefetcher;
     private (ByteWriter? Reply, ulong Origin) _deferred; // Of the command that runs in steps.
     private long? _due; // Of keys.
     private long? _subscribersDue;
@@ -241,6 +242,12 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
         if (!data.IsHeadChanged) { return; }
         data.Head.Write(store);
         data.IsHeadChanged = false;
+    }
+
+    /// <inheritdoc/>
+    public void PrefetchFor(ReadOnlySpan<byte> command, IStoreWriter store)
+    {
+        if (_head is not null) { (_prefetcher ??= new(_cache)).Prefetch(command, _head, store); }
     }
 
     /// <inheritdoc/>

@@ -40,6 +40,27 @@ public sealed class PrefetchForTests
         Assert.Equal(reads, disk.Reads.Count);
     }
 
+    [Fact]
+    public void A_whole_key_is_prefetched_from_its_newest_source_only()
+    {
+        var disk = new WatchedFiles(new SimDisk());
+        using StorageEngine engine = StorageEngine.Open(
+            disk, "s", new() { BlockBytes = 256 }, new(static key => key.Length, static _ => null));
+        for (ulong file = 1; file <= 2; file++)
+        {
+            for (int i = 0; i < 100; i++) { engine.Put(Encoding.ASCII.GetBytes($"k{i:000}"), new byte[50]); }
+            engine.Publish(new(new(file), new(1)));
+            engine.RequestFlush();
+            Run(engine);
+        }
+
+        engine.Put("k020"u8, "new"u8);
+        engine.PrefetchFor("k020"u8, "k020"u8);
+        engine.PrefetchFor("k050"u8, "k050"u8);
+        Assert.True(engine.TryGet("k050"u8, out _));
+        Assert.Equal(disk.Reads[^1], Assert.Single(disk.Foreseen));
+    }
+
     // Goal: a file in which all is older than what a newer one has shown is not asked, though it has a version of the same key.
     [Fact]
     public void What_is_newest_in_a_file_needs_no_older_one()

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Quorate.Core;
 using Quorate.DynamoDb.Machine.Expiry;
 using Quorate.DynamoDb.Machine.Expressions;
 using Quorate.DynamoDb.Machine.Streams;
@@ -19,6 +20,14 @@ internal sealed class ItemBook(TableState state)
         if (!found.Key.Accepts(write.Item)) { return TableReply.Invalid(ItemRules.CheckWrite(found, write)!); }
         (table, row) = (found, found.RowOf(write.Item));
         return state.Head.Holds(TableRows.SlotIn(row)) ? null : new(ReplyStatus.Moved);
+    }
+
+    /// <summary>Asks the disk for the item of a write, if a command has used its table recently.</summary>
+    public void Prefetch(ItemWrite write, IStoreReader store)
+    {
+        if (state.Catalogue.FindCached(write.TableId) is not { } table || !table.Key.Accepts(write.Item)) { return; }
+        byte[] row = table.RowOf(write.Item);
+        store.PrefetchFor(row, row);
     }
 
     /// <summary>True if a transaction forbids a write of the item.</summary>

@@ -21,6 +21,8 @@ public sealed record WriteItem(ItemWrite Request, Invocation? Invocation = null)
         to.Optional(Invocation, static (invocation, writer) => invocation.Write(writer));
     }
 
+    internal override void Prefetch(TableState state, IStoreReader store) => state.Items.Prefetch(Request, store);
+
     internal override TableReply Apply(TableState state)
     {
         if (state.Items.Locate(Request, out TableDefinition table, out byte[] row) is { } refusal) { return refusal; }
@@ -59,6 +61,11 @@ public sealed record WriteBatch(ImmutableArray<ItemWrite> Writes) : TableCommand
     internal static WriteBatch Read(ref ByteReader from) => new(from.List(MaxWrites, ItemWrite.Read));
 
     internal override void WriteFields(ByteWriter to) => to.List(Writes, static (write, writer) => write.Write(writer));
+
+    internal override void Prefetch(TableState state, IStoreReader store)
+    {
+        foreach (ItemWrite write in Writes) { state.Items.Prefetch(write, store); }
+    }
 
     internal override TableReply Apply(TableState state) => new(ReplyStatus.Ok)
     {

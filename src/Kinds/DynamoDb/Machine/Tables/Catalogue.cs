@@ -30,6 +30,8 @@ internal sealed class Catalogue(TableState state)
         return TableQueries.Find(state.Store, id) is { } stored ? _cache[id] = stored : null;
     }
 
+    public TableDefinition? FindCached(long id) => _cache.GetValueOrDefault(id);
+
     public long NextRevision()
     {
         state.Head = state.Head with { Revision = state.Head.Revision + 1 };

@@ -35,6 +35,11 @@ public sealed record TransactItems(ImmutableArray<ItemWrite> Writes, Invocation?
         to.Optional(Invocation, static (invocation, writer) => invocation.Write(writer));
     }
 
+    internal override void Prefetch(TableState state, IStoreReader store)
+    {
+        foreach (ItemWrite write in Writes) { state.Items.Prefetch(write, store); }
+    }
+
     internal override TableReply Apply(TableState state)
     {
         if (state.Head.IsSharded) { return new(ReplyStatus.Malformed); }

@@ -25,6 +25,20 @@ public sealed class IndexMachine : KindMachine, IStateMachine
     public bool NeedsQuota(ReadOnlySpan<byte> command) => CommandTable.NeedsQuota(CodeOf(command));
 
     /// <inheritdoc/>
+    /// <remarks>A PUT reads the current version of its key. Only the fields up to that key are decoded here.</remarks>
+    public void PrefetchFor(ReadOnlySpan<byte> command, IStoreWriter store)
+    {
+        var from = new ByteReader(command);
+        if ((CommandCode)from.U8() != CommandCode.PutObject) { return; }
+        IndexCaller.Read(ref from);
+        from.Time();
+        (BucketRef bucket, string key) = (BucketRef.Read(ref from), from.Key());
+        if (from.Failed) { return; }
+        byte[] row = IndexRows.Current(new(bucket.Name, bucket.Id, Created: 0, Owner: ""), key);
+        store.PrefetchFor(row, row);
+    }
+
+    /// <inheritdoc/>
     public void Finish(IStoreWriter store) => _state.Finish(store);
 
     /// <inheritdoc/>
