@@ -176,6 +176,9 @@ public static class FeatureLevel
     /// <summary>A cluster whose members all encrypt at rest requires that of new ones, and serves SSE.</summary>
     public const int RequiredEncryption = 25;
 
+    /// <summary>All rules of the fifth release share this level. The upgrade guide lists them.</summary>
+    public const int FifthRelease = 26;
+
     /// <summary>This build's.</summary>
-    public const int Newest = RequiredEncryption;
+    public const int Newest = FifthRelease;
 }
