@@ -50,6 +50,12 @@ internal static class DumpedRows
     /// <summary>Returns the feature level that a well-formed row needs.</summary>
     public static int LevelOf(ReadOnlySpan<byte> row, ReadOnlySpan<byte> value)
     {
+        bool isOfFifthRelease = row switch
+        {
+            [0x02, _, _, (byte)'o', ..] => GroupOffset.Read(value).Use != OffsetUse.Unknown,
+            _ => false,
+        };
+        if (isOfFifthRelease) { return FeatureLevel.FifthRelease; }
         if (row is [0x03, (byte)'w', ..]) { return FeatureLevel.ProportionalWork; }
         bool hasEpochs = row switch
         {

@@ -61,7 +61,7 @@ internal sealed class StreamsHarness
     /// <summary>Does the first part of what is due.</summary>
     public void Step()
     {
-        Machine.ApplyTimer(new LogIndex(++_index), Clock, Store);
+        Machine.ApplyTimer(new LogIndex(++_index), Clock, Level, Store);
         Machine.Finish(Store);
     }
 

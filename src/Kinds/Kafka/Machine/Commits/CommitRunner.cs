@@ -110,6 +110,12 @@ internal sealed class CommitRunner(StreamState state, Func<bool> isFull) : ITran
             new CommitResult(step.Action, step.Topic, step.Partition, offset).Write(results);
         }
 
+        if (run.Mode == PartMode.Trial) { return TransactionStatus.Done; }
+        foreach (CommitStep step in steps[true].Concat(steps[false]).Where(static step => step.Record is null))
+        {
+            OffsetBook.Retain(state, step.Group, step.Topic, step.Partition);
+        }
+
         return TransactionStatus.Done;
     }
 
@@ -171,7 +177,7 @@ internal sealed class CommitRunner(StreamState state, Func<bool> isFull) : ITran
         return offset;
     }
 
-    // Since the trial, the topic may have been deleted, or retention may have passed the offset.
+    // Since the trial, the topic may have been deleted. Retention of earlier releases may have passed the offset.
     private long Append(CommitStep step, ReadOnlySpan<byte> batch, long offset)
     {
         if (TopicOf(step) is not { } topic || topic.Id != step.TopicId || step.Partition >= topic.Partitions.Length)

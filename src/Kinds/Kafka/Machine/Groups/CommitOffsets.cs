@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.Kafka.Machine.Transactions;
 
 namespace Quorate.Kafka.Machine.Groups;
 
@@ -42,12 +43,19 @@ public static class CommitOffsets
             Rebalance.Renew(state, group, member);
         }
 
+        HashSet<(string, int)>? staged = null;
         while (command.Remaining > 0)
         {
             var told = ToldOffset.Read(ref command);
             StreamError error = judged != StreamError.None ? judged : OffsetBook.Check(state, name, told);
-            if (error == StreamError.None) { OffsetBook.Commit(state, name, told, keptFor); }
+            if (error == StreamError.None && OffsetBook.Commit(state, name, told, keptFor))
+            {
+                (staged ??= []).Add((told.Topic, told.Partition));
+            }
+
             reply.U16((ushort)error);
         }
+
+        if (staged is not null) { StagedOffsets.Supersede(state, name, staged); }
     }
 }

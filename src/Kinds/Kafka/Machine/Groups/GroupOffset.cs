@@ -2,6 +2,19 @@ using Quorate.Core;
 
 namespace Quorate.Kafka.Machine.Groups;
 
+/// <summary>Decides when a committed offset expires. The numbers are stored.</summary>
+public enum OffsetUse : byte
+{
+    /// <summary>The offset was stored before <see cref="FeatureLevel.FifthRelease"/>, so its use is unknown.</summary>
+    Unknown = 0,
+
+    /// <summary>No transaction has used the offset. It expires as in Kafka.</summary>
+    Plain = 1,
+
+    /// <summary>A transaction has committed or read the offset. It never expires.</summary>
+    Transactional = 2,
+}
+
 /// <summary>How far a group has come in a partition. Times are the shard's clock, in milliseconds.</summary>
 /// <param name="Topic">The topic's id, since another of the same name begins anew; 0 for the changes of a keyspace.</param>
 /// <param name="Offset">The next that it wants; -1 if it has told none yet.</param>
@@ -12,11 +25,19 @@ namespace Quorate.Kafka.Machine.Groups;
 /// <param name="Pending">How many open transactions are about to change it.</param>
 public sealed record GroupOffset(uint Topic, long Offset, int Epoch, string Metadata, long ToldAt, long KeptFor, int Pending)
 {
+    /// <summary>Whether transactions rely on it. The row ends with it, unless it is unknown.</summary>
+    public OffsetUse Use { get; init; }
+
     /// <summary>Reads the row.</summary>
     public static GroupOffset Read(ReadOnlySpan<byte> value)
     {
         var reader = new ByteReader(value);
-        return new((uint)reader.VarUInt(), reader.VarInt(), (int)reader.VarInt(), reader.Text(), (long)reader.VarUInt(), (long)reader.VarUInt(), (int)reader.VarUInt());
+        return new(
+            (uint)reader.VarUInt(), reader.VarInt(), (int)reader.VarInt(), reader.Text(), (long)reader.VarUInt(),
+            (long)reader.VarUInt(), (int)reader.VarUInt())
+        {
+            Use = reader.Remaining > 0 ? (OffsetUse)reader.U8() : OffsetUse.Unknown,
+        };
     }
 
     /// <summary>Writes the row.</summary>
@@ -29,6 +50,7 @@ public sealed record GroupOffset(uint Topic, long Offset, int Epoch, string Meta
         to.VarUInt((ulong)ToldAt);
         to.VarUInt((ulong)KeptFor);
         to.VarUInt((ulong)Pending);
+        if (Use != OffsetUse.Unknown) { to.U8((byte)Use); }
     }
 }
 

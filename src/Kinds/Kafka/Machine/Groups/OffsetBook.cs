@@ -58,12 +58,31 @@ internal static class OffsetBook
     /// <param name="name">The group's name.</param>
     /// <param name="told">One that <see cref="Check"/> has found good.</param>
     /// <param name="keptFor">As <see cref="GroupOffset.KeptFor"/>.</param>
-    public static void Commit(StreamState state, string name, in ToldOffset told, long keptFor = 0)
+    /// <returns>True if open transactions have staged an offset for the same partition.</returns>
+    public static bool Commit(StreamState state, string name, in ToldOffset told, long keptFor = 0)
     {
-        if (TopicOf(state, told.Topic, told.Partition) is not { } topic) { return; }
+        if (TopicOf(state, told.Topic, told.Partition) is not { } topic) { return false; }
         Group group = state.Groups.Find(state.Store, name) ?? state.Groups.Create(state, name);
-        int pending = Find(state.Store, group, told.Topic, told.Partition, topic)?.Pending ?? 0;
-        Put(state, group, told.Topic, told.Partition, new GroupOffset(topic, told.Offset, told.Epoch, told.Metadata, state.Clock, keptFor, pending));
+        GroupOffset? known = Find(state.Store, group, told.Topic, told.Partition, topic);
+
+        // An operator who resets the offset of a transactional consumer does not mean it to expire.
+        OffsetUse use = known is { Use: OffsetUse.Transactional } && keptFor == 0 ? OffsetUse.Transactional
+            : state.Level >= FeatureLevel.FifthRelease ? OffsetUse.Plain : OffsetUse.Unknown;
+        GroupOffset offset = new(topic, told.Offset, told.Epoch, told.Metadata, state.Clock, keptFor, Pending: 0);
+        Put(state, group, told.Topic, told.Partition, offset with { Pending = known?.Pending ?? 0, Use = use });
+        return known?.Pending > 0;
+    }
+
+    /// <summary>Keeps an offset from expiring, because a transaction relies on it to apply each record once.</summary>
+    public static void Retain(StreamState state, string name, string topic, int partition)
+    {
+        if (state.Level >= FeatureLevel.FifthRelease
+            && TopicOf(state, topic, partition) is { } id && state.Groups.Find(state.Store, name) is { } group
+            && Find(state.Store, group, topic, partition, id) is { Offset: >= 0, KeptFor: 0 } known
+            && known.Use != OffsetUse.Transactional)
+        {
+            Put(state, group, topic, partition, known with { Use = OffsetUse.Transactional });
+        }
     }
 
     /// <summary>One more open transaction is about to change an offset, or one fewer: consumers can ask to wait for that.</summary>
@@ -116,7 +135,9 @@ internal static class OffsetBook
             {
                 (string topic, int partition) = StreamRows.OffsetIn(rows.Key);
                 var offset = GroupOffset.Read(rows.Value);
-                long ends = EndOf(group, subscribed, topic, offset);
+                long ends = IsRetained(state, topic, partition, offset)
+                    ? long.MaxValue
+                    : EndOf(group, subscribed, topic, offset);
                 if (OffsetLocks.Block(state.Store, group.Name, topic, partition)) { isAnyLeft = true; }
                 else if (TopicOf(state, topic, partition) != offset.Topic || ends <= state.Clock) { gone.Add(rows.Key.ToArray()); }
                 else { (isAnyLeft, next) = (true, Math.Min(next, ends)); }
@@ -132,6 +153,16 @@ internal static class OffsetBook
 
         group.State = group.State with { SweepAt = next };
         return true;
+    }
+
+    // A transaction may have stored an offset of unknown use, so it stays while a record before it may exist.
+    private static bool IsRetained(StreamState state, string name, int partition, GroupOffset offset)
+    {
+        if (offset.Use != OffsetUse.Unknown) { return offset.Use == OffsetUse.Transactional; }
+        if (state.Level < FeatureLevel.FifthRelease || offset.KeptFor > 0 || offset.Offset <= 0) { return false; }
+        return state.Topics.Find(state.Store, Encoding.ASCII.GetBytes(name)) is not { } topic
+            || partition >= topic.Partitions.Length || !state.Holds(topic.Partitions[partition])
+            || state.Partitions.Of(state.Store, topic.Partitions[partition]).Extent.Start < offset.Offset;
     }
 
     // Of a group that somebody reads with nothing ends, but for topics that its members read no more. src: ClassicGroup.offsetExpirationCondition.
