@@ -35,6 +35,13 @@ public static class ShardLocation
         return 2 * holders.Count(node.IsConnectedTo) > holders.Count;
     }
 
+    /// <summary>All shards, sites and volumes of the keyspace that a shard belongs to.</summary>
+    public static IEnumerable<ShardId> ShardsOfKeyspace(this INodeClient node, ShardId shard)
+    {
+        ArgumentNullException.ThrowIfNull(node);
+        return node.Keyspaces.Find(shard)?.AllShards ?? [shard];
+    }
+
     /// <summary>True if all members that held the shard have left the cluster.</summary>
     public static bool IsVacant(this INodeClient node, ShardId shard)
     {

@@ -16,7 +16,7 @@ internal static class HealthProblems
     public const string Alarm = "alarm";
 
     // A replica gets a new status whenever it has done anything, so thousands of idle ones are not read again.
-    private static readonly ConditionalWeakTable<ShardStatus, string[]> Known = [];
+    private static readonly ConditionalWeakTable<ShardStatus, KvAlarm[]> Known = [];
 
     /// <summary>etcd's name of an alarm.</summary>
     public static string NameOf(KvAlarmType alarm) => alarm == KvAlarmType.NoSpace ? "NOSPACE" : "CORRUPT";
@@ -31,34 +31,44 @@ internal static class HealthProblems
     {
         bool coversAll = keyspace == KeyspaceRules.DefaultName;
         List<HealthProblem> problems = [.. coversAll ? node.Problems : node.ProblemsOf(keyspace)];
-        Add(keyspace, ReadAlarms(node, shard));
+        Add(keyspace, shard, ReadAlarms(node, shard) ?? []);
         foreach (Keyspace other in coversAll ? node.Keyspaces.All : [])
         {
-            if (node.StatusOf(other.Shard) is not { } status) { continue; }
-            if (!Known.TryGetValue(status, out string[]? alarms))
-            {
-                alarms = ReadAlarms(node, other.Shard);
-                if (alarms is not null) { Known.TryAdd(status, alarms); }
-            }
-
-            Add(other.Name, alarms);
+            Add(other.Name, other.Shard, KnownAlarms(node, other.Shard));
         }
 
         return [.. problems];
 
-        void Add(string name, string[]? alarms) => problems.AddRange((alarms ?? []).Select(
-            alarm => new HealthProblem(Alarm, $"the keyspace {name} has the alarm {alarm}", name)));
+        void Add(string name, ShardId first, KvAlarm[] alarms) => problems.AddRange(
+            alarms.Concat(node.AlarmsOfOtherShards(first)).Select(static alarm => NameOf(alarm.Type)).Distinct()
+                .Select(alarm => new HealthProblem(Alarm, $"the keyspace {name} has the alarm {alarm}", name)));
+    }
+
+    /// <summary>The alarms in this member's replicas of a keyspace, apart from those of its first shard.</summary>
+    public static IEnumerable<KvAlarm> AlarmsOfOtherShards(this INodeClient node, ShardId first) =>
+        node.ShardsOfKeyspace(first).Where(shard => shard != first).SelectMany(shard => KnownAlarms(node, shard));
+
+    private static KvAlarm[] KnownAlarms(INodeClient node, ShardId shard)
+    {
+        if (node.StatusOf(shard) is not { } status) { return []; }
+        if (!Known.TryGetValue(status, out KvAlarm[]? alarms))
+        {
+            alarms = ReadAlarms(node, shard);
+            if (alarms is not null) { Known.TryAdd(status, alarms); }
+        }
+
+        return alarms ?? [];
     }
 
     // Null if the replica cannot be read now.
-    private static string[]? ReadAlarms(INodeClient node, ShardId shard)
+    private static KvAlarm[]? ReadAlarms(INodeClient node, ShardId shard)
     {
         ValueTask<ReadResult> read = node.ReadAsync(shard, ReadLevel.Local); // A local read does not wait.
         using IReadView? view = read.IsCompletedSuccessfully ? read.Result.View : null;
         if (view is null) { return null; }
         try
         {
-            return [.. KvQueries.Alarms(view).Select(static alarm => NameOf(alarm.Type)).Distinct()];
+            return [.. KvQueries.Alarms(view)];
         }
         catch (IOException)
         {

@@ -14,7 +14,7 @@ internal sealed class KeyspaceDoor : IAsyncDisposable
     public const int OverheadBytes = 512 * 1024;
 
     private readonly DoorRouter _router;
-    private readonly WatchDriver _watches;
+    private readonly WatchDriver? _watches;
 
     public KeyspaceDoor(
         EtcdServerOptions options, Administration admin, Action<string, Exception> reportBug, CallRouter? router,
@@ -33,7 +33,7 @@ internal sealed class KeyspaceDoor : IAsyncDisposable
                 new MetricsAccess(options, (ofDefault ?? this).Service.Admin)),
             new HttpAccess(options.HostWhitelist, options.Cors),
             clientPortsAreGrpcOnly: options.Ports.Any(static port => port.Role == PortRole.Http));
-        _watches = new WatchDriver(Service, options);
+        _watches = Service.Served.IsEtcd ? new WatchDriver(Service, options) : null;
     }
 
     /// <summary>The API itself.</summary>
@@ -52,5 +52,5 @@ internal sealed class KeyspaceDoor : IAsyncDisposable
     public Task ServeAsync(HttpContext context) => _router.ServeAsync(context);
 
     /// <inheritdoc/>
-    public ValueTask DisposeAsync() => _watches.DisposeAsync();
+    public ValueTask DisposeAsync() => _watches?.DisposeAsync() ?? default;
 }

@@ -146,6 +146,10 @@ internal sealed partial class EtcdService
     {
         if (level == ReadLevel.Linearizable && _node.HoldReason is { } held) { return held; }
         string? starting = level == ReadLevel.Linearizable ? _node.StartObjection : null;
+        foreach (KvAlarm alarm in _node.AlarmsOfOtherShards(_shard))
+        {
+            if (isAlarming(alarm.Type)) { return "ALARM " + HealthProblems.NameOf(alarm.Type); }
+        }
 
         // Other members may hold the keyspace, and serve it for this one. How those are is theirs to say.
         bool? isElsewhere = _node.StatusOf(_shard) is null ? await _node.IsElsewhereAsync(_shard, level, stop).ConfigureAwait(false) : false;

@@ -56,7 +56,7 @@ internal sealed partial class EtcdService
         if (response.Leader == 0) { response.Errors.Add(EtcdErrors.NoLeader.Message); }
         else if (_node.StartObjection is { } starting) { response.Errors.Add(starting); }
         if (_node.HoldReason is { } held) { response.Errors.Add(held); }
-        foreach (KvAlarm alarm in alarms) { response.Errors.Add(EtcdErrors.AlarmText(alarm)); }
+        response.Errors.Add(alarms.Union(_node.AlarmsOfOtherShards(_shard)).Select(EtcdErrors.AlarmText));
         response.Errors.Add(Problems.Select(static problem => problem.Reason));
         if (ShardHealth.Objection(_node, _options.Keyspace) is { } missing) { response.Errors.Add(missing); }
         foreach (IFrontDoor door in CheckedDoors)
@@ -70,20 +70,31 @@ internal sealed partial class EtcdService
     public async ValueTask<EtcdResult> Alarm(AlarmRequest request, EtcdCall call)
     {
         var type = (KvAlarmType)request.Alarm;
-        if (request.Action is AlarmRequest.Types.AlarmAction.Activate or AlarmRequest.Types.AlarmAction.Deactivate)
-        {
-            bool raise = request.Action == AlarmRequest.Types.AlarmAction.Activate;
-            return await Propose(new KvCommand.Alarm(raise, request.MemberID, type), call).ConfigureAwait(false);
-        }
+        bool raises = request.Action == AlarmRequest.Types.AlarmAction.Activate;
+        KvCommand.Alarm? change = raises || request.Action == AlarmRequest.Types.AlarmAction.Deactivate
+            ? new(raises, request.MemberID, type)
+            : null;
 
+        // The first shard holds the users, so it decides whether the caller may go on.
+        EtcdResult first = await (change is null ? ListAlarms(call) : Propose(change, call)).ConfigureAwait(false);
+        if (first.Response is not AlarmResponse response) { return first; }
+        (KvAlarm[] others, EtcdError? error) =
+            await ShardAlarms.AskAllAsync(_node, _shard, change, call.Stop).ConfigureAwait(false);
+        return error ?? EtcdResult.Of(EtcdMessages.ToMessage(
+            response.Alarms.Select(static alarm => new KvAlarm(alarm.MemberID, (KvAlarmType)alarm.Alarm)).Union(others)
+                .Where(alarm => type == KvAlarmType.None || alarm.Type == type),
+            response.Header));
+    }
+
+    private async ValueTask<EtcdResult> ListAlarms(EtcdCall call)
+    {
         (IReadView? view, EtcdError? error) = await Served.Read(
             ReadLevel.Linearizable, call, allowedOnLearner: false, KvNeeds.Nothing).ConfigureAwait(false);
         if (view is null) { return error!; }
         using (view)
         {
-            return EtcdResult.Of(EtcdMessages.ToMessage(
-                KvQueries.Alarms(view).Where(alarm => type == KvAlarmType.None || alarm.Type == type),
-                Served.Header(Served.RevisionOf(view))));
+            ResponseHeader header = Served.Header(Served.RevisionOf(view));
+            return EtcdResult.Of(EtcdMessages.ToMessage(KvQueries.Alarms(view), header));
         }
     }
 
@@ -91,7 +102,7 @@ internal sealed partial class EtcdService
     public ValueTask<EtcdResult> Defragment(DefragmentRequest request, EtcdCall call)
     {
         if (Served.Refusal(call, allowedOnLearner: false) is { } refusal) { return new(refusal); }
-        _node.Reclaim(_shard);
+        foreach (ShardId shard in _node.ShardsOfKeyspace(_shard)) { _node.Reclaim(shard); }
         return new(EtcdResult.Of(new DefragmentResponse())); // Without a header, as in etcd.
     }
 

@@ -104,7 +104,7 @@ internal sealed class ServedKeyspace
         if (exception is not CorruptFileException damage) { return EtcdErrors.Internal; }
 
         // A backup reads all groups. Of whose files it is, each knows itself.
-        foreach (ShardId shard in Node.Keyspaces.Find(Shard)?.Shards ?? [Shard]) { Node.Damaged(shard, damage); }
+        foreach (ShardId shard in Node.ShardsOfKeyspace(Shard)) { Node.Damaged(shard, damage); }
         return EtcdErrors.Corrupt;
     }
 
@@ -127,8 +127,14 @@ internal sealed class ServedKeyspace
     /// <summary>How fresh a read of keys must be.</summary>
     /// <param name="call">The call.</param>
     /// <param name="isSerializable">What its message says.</param>
-    public ReadLevel LevelOf(in EtcdCall call, bool isSerializable) =>
-        call.Reads is { } wish ? wish.LevelOf(Shard) : isSerializable ? ReadLevel.Local : ReadLevel.Linearizable;
+    public ReadLevel LevelOf(in EtcdCall call, bool isSerializable)
+    {
+        if (call.Reads is not { } wish) { return isSerializable ? ReadLevel.Local : ReadLevel.Linearizable; }
+
+        // A session is measured in revisions, which only etcd's keyspaces have.
+        ReadLevel level = wish.LevelOf(Shard);
+        return IsEtcd || level.Kind != ReadKind.Session ? level : ReadLevel.Linearizable;
+    }
 
     /// <summary>Opens a view that the caller may read, or says why not.</summary>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]

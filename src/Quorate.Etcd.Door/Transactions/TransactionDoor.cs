@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
 using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Metrics;
@@ -83,6 +84,12 @@ internal sealed class TransactionDoor(
         {
             ShardQuestion asked = ShardQuestion.Parser.ParseFrom(question.Span[1..]);
             return await Inspector.AnswerAsync(asked, stop).ConfigureAwait(false);
+        }
+
+        if (question.Span is [ShardAlarms.Mark, ..])
+        {
+            ProposeResult alarms = await ShardAlarms.AnswerAsync(node, shard, question, stop).ConfigureAwait(false);
+            return new(alarms.Outcome, alarms.Reply);
         }
 
         if (question.Span is not [RoutedNodeClient.Propose, .. var command] || !TransactionCommand.Is(command))
