@@ -57,7 +57,7 @@ tests:
           - exp_labels: {severity: critical, job: quorate}
             exp_annotations:
               summary: "2 members of quorate are down: quorum is lost"
-              description: Start one of them with its data directory. If all disks are lost, restore the last backup.
+              description: Start them with their data directories. If they are lost for good, run quorate recover against the survivors or the standby region. Restore a backup only if no member survives.
       - eval_time: 12m
         alertname: QuorateNoLeader
         exp_alerts:
@@ -180,7 +180,7 @@ tests:
           - exp_labels: {severity: critical, job: quorate}
             exp_annotations:
               summary: 2 shards of quorate have lost quorum and are unavailable
-              description: quorate cluster status lists the shards and their members. Start those members with their data directories.
+              description: quorate cluster status lists the shards and their members. Start those members with their data directories. If they are lost for good, run quorate recover, which can also make the standby region take over.
       - {eval_time: 18m, alertname: QuorateShardsUnderReplicated}
       - eval_time: 21m
         alertname: QuorateShardsUnderReplicated
@@ -371,3 +371,67 @@ tests:
             exp_annotations:
               summary: the standby member e is 40s behind
               description: The loss of the first region would lose that much. Check the link and the member's disk.
+  # The standby members e and f are down, and d is cut off. The full member a serves.
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="quorate", instance="a"}', values: '1x20'}
+      - {series: 'up{job="quorate", instance="d"}', values: '1x20'}
+      - {series: 'up{job="quorate", instance="e"}', values: '0x20'}
+      - {series: 'up{job="quorate", instance="f"}', values: '0x20'}
+      - {series: 'quorate_cluster_has_leader{job="quorate", instance="a"}', values: '1x20'}
+      - {series: 'quorate_cluster_has_leader{job="quorate", instance="d"}', values: '0x20'}
+      - {series: 'etcd_server_has_leader{job="quorate", instance="d"}', values: '0x20'}
+      - {series: 'quorate_standby_lag_seconds{job="quorate", instance="d"}', values: '0+60x20'}
+      - {series: 'quorate_shards_without_majority{job="quorate", instance="a"}', values: '0x20'}
+      - {series: 'quorate_shards_without_majority{job="quorate", instance="d"}', values: '4x20'}
+      - {series: 'quorate_safety_level{job="quorate", instance="a", check="standby"}', values: '2x20'}
+      - {series: 'quorate_safety_level{job="quorate", instance="a", check="space"}', values: '1x20'}
+      - {series: 'quorate_safety_level{job="quorate", instance="a", check="replicas"}', values: '0x20'}
+      - {series: 'quorate_safety_level{job="quorate", instance="d", check="replicas"}', values: '3x20'}
+    alert_rule_test:
+      - {eval_time: 10m, alertname: QuorateMembersDown}
+      - {eval_time: 10m, alertname: QuorateNoLeader}
+      - {eval_time: 10m, alertname: QuorateShardsWithoutMajority}
+      - {eval_time: 10m, alertname: QuorateDataNotSafe}
+      - eval_time: 16m
+        alertname: QuorateDataNotSafe
+        exp_alerts:
+          - exp_labels: {severity: warning, job: quorate, check: standby}
+            exp_annotations:
+              summary: "data of quorate lacks redundancy (standby)"
+              description: quorate cluster status says what is missing, and which members must keep running.
+      - eval_time: 16m
+        alertname: QuorateSafetyWarning
+        exp_alerts:
+          - exp_labels: {severity: warning, job: quorate, check: space}
+            exp_annotations:
+              summary: "quorate needs attention (space)"
+              description: quorate cluster status prints the warning and its remedy.
+  # The only full member is down, and most members are up.
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="quorate", instance="a"}', values: '0x5'}
+      - {series: 'up{job="quorate", instance="d"}', values: '1x5'}
+      - {series: 'up{job="quorate", instance="e"}', values: '1x5'}
+      - {series: 'quorate_cluster_has_leader{job="quorate", instance="d"}', values: '0x5'}
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: QuorateMembersDown
+        exp_alerts:
+          - exp_labels: {severity: critical, job: quorate}
+            exp_annotations:
+              summary: "1 members of quorate are down: quorum is lost"
+              description: Start them with their data directories. If they are lost for good, run quorate recover against the survivors or the standby region. Restore a backup only if no member survives.
+  - interval: 1m
+    input_series:
+      - {series: 'etcd_server_is_leader{job="quorate", instance="a"}', values: '1x10'}
+      - {series: 'etcd_server_is_leader{job="quorate", instance="d"}', values: '0x4 1x5'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: QuorateTwoLeaders}
+      - eval_time: 7m
+        alertname: QuorateTwoLeaders
+        exp_alerts:
+          - exp_labels: {severity: critical, job: quorate}
+            exp_annotations:
+              summary: "quorate has 2 leaders, which accept different writes"
+              description: A region that was only cut off still serves after a takeover. Stop the members that quorate recover has given up.

@@ -2,20 +2,44 @@
 groups:
   - name: quorate
     rules:
+      # Only standby members report a standby lag. The cluster serves without them, so their view pages nobody.
       - alert: QuorateNoLeader
-        expr: etcd_server_has_leader{job=~".*quorate.*"} == 0
+        expr: etcd_server_has_leader{job=~".*quorate.*"} == 0 unless on (job, instance) quorate_standby_lag_seconds
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has no leader"
           description: Writes and linearizable reads through this member fail. Check that a quorum of members is running, and that they can reach each other.
+      # Not every member votes, so the others say whether a quorum is left. Earlier releases have only etcd's series.
       - alert: QuorateMembersDown
-        expr: count by (job) (up{job=~".*quorate.*"} == 0) >= count by (job) (up{job=~".*quorate.*"}) / 2
+        expr: count by (job) (up{job=~".*quorate.*"} == 0) unless on (job) (quorate_cluster_has_leader or etcd_server_has_leader) == 1
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} members of {{ $labels.job }} are down: quorum is lost"
-          description: Start one of them with its data directory. If all disks are lost, restore the last backup.
+          description: Start them with their data directories. If they are lost for good, run quorate recover against the survivors or the standby region. Restore a backup only if no member survives.
+      - alert: QuorateTwoLeaders
+        expr: count by (job) (etcd_server_is_leader{job=~".*quorate.*"} == 1) > 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} has {{ $value }} leaders, which accept different writes"
+          description: A region that was only cut off still serves after a takeover. Stop the members that quorate recover has given up.
+      # These two cover all that quorate cluster status reports. A member that is cut off knows less, so the best view counts.
+      - alert: QuorateDataNotSafe
+        expr: min by (job, check) (quorate_safety_level) >= 2
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "data of {{ $labels.job }} lacks redundancy ({{ $labels.check }})"
+          description: quorate cluster status says what is missing, and which members must keep running.
+      - alert: QuorateSafetyWarning
+        expr: min by (job, check) (quorate_safety_level) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} needs attention ({{ $labels.check }})"
+          description: quorate cluster status prints the warning and its remedy.
       - alert: QuorateMemberDown
         expr: up{job=~".*quorate.*"} == 0
         for: 5m
@@ -25,14 +49,14 @@ groups:
           description: The other members keep serving. The cluster tolerates fewer failures until this member is back.
       # Every member reports on the whole cluster, and a partitioned member sees all others as down, so use the median.
       - alert: QuorateShardsWithoutMajority
-        expr: ceil(quantile by (job) (0.5, quorate_shards_without_majority)) > 0
+        expr: ceil(quantile by (job) (0.5, quorate_shards_without_majority unless on (job, instance) quorate_standby_lag_seconds)) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} shards of {{ $labels.job }} have lost quorum and are unavailable"
-          description: quorate cluster status lists the shards and their members. Start those members with their data directories.
+          description: quorate cluster status lists the shards and their members. Start those members with their data directories. If they are lost for good, run quorate recover, which can also make the standby region take over.
       - alert: QuorateShardsUnderReplicated
-        expr: ceil(quantile by (job) (0.5, quorate_shards_under_replicated)) > 0
+        expr: ceil(quantile by (job) (0.5, quorate_shards_under_replicated unless on (job, instance) quorate_standby_lag_seconds)) > 0
         for: 15m # Longer than --replace-after, 10 minutes by default: replicas are rebuilt only after that.
         labels: {severity: warning}
         annotations:
@@ -203,7 +227,7 @@ groups:
           summary: "events are missing from the audit log of {{ $labels.instance }}"
           description: Its destination fails or is too slow, or clients cause thousands of different refusals.
       - alert: QuorateStandbyLags
-        expr: quorate_standby_lag_seconds > 30 or quorate_s3_standby_lag_seconds > 30
+        expr: (quorate_standby_lag_seconds > 30 or quorate_s3_standby_lag_seconds > 30) unless on (job, instance) quorate_safety_level{check="standby"} < 2
         for: 5m
         labels: {severity: warning}
         annotations:

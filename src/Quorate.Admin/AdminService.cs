@@ -3,6 +3,7 @@ using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Dashboard;
 using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Host;
+using Quorate.FrontDoors.Safety;
 using Quorate.FrontDoors.Transactions;
 using Quorate.Node;
 using Quorate.StateMachines.Cluster;
@@ -17,6 +18,7 @@ internal sealed class AdminService : IAdminService
 {
     private readonly ServedKeyspace _served;
     private readonly LocalLogins _localLogins;
+    private readonly RecentVerdict _verdict;
 
     private AdminService(
         ServedKeyspace served, ExposureSurvey? survey, Func<S3Folder, CancellationToken, Task<string?>> checkLocation,
@@ -26,8 +28,10 @@ internal sealed class AdminService : IAdminService
         var records = new ClusterRecords(served);
         Passwords = new Passwords(served.Member.Kinds.Find(served.Machine)?.PasswordForm ?? PasswordForm.Hash);
         var spreader = new UserSpreader(served.Node);
-        Members = new MemberAdmin(served, records);
-        Placement = new PlacementAdmin(served, records);
+        var safety = new SafetySurvey(served.Member);
+        _verdict = new RecentVerdict(safety);
+        Members = new MemberAdmin(served, records, safety);
+        Placement = new PlacementAdmin(served, records, safety);
         Sites = new SiteAdmin(served, records);
         Restores = new RestoreAdmin(served, records, Placement, Sites, spreader);
         Transactions = new TransactionAdmin(served);
@@ -140,6 +144,7 @@ internal sealed class AdminService : IAdminService
     public ValueTask<ShardAnswer> AnswerAsync(ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop)
     {
         INodeClient node = _served.Node;
+        if (SafetyQuestion.IsQuestion(shard, question.Span)) { return SafetyQuestion.AnswerAsync(_served.Member); }
         return shard == ShardRequest.NoShard && RecoveryDriver.Of(node) is { } recovery ? recovery.AnswerAsync(question)
             : RestoreSender.IsQuestion(question.Span) ? RestoreSender.AnswerAsync(node, shard, question, stop)
             : AdministratorCheck.IsQuestion(question.Span)
@@ -149,6 +154,9 @@ internal sealed class AdminService : IAdminService
             : ClusterLogins.IsQuestion(question.Span) ? ClusterLogins.AnswerAsync(question, stop)
             : GroupDump.AnswerAsync(node, _served.Kinds, shard, question, stop);
     }
+
+    /// <inheritdoc/>
+    public Task<SafetyVerdict> SafetyAsync(TimeSpan wait) => _verdict.GetAsync(wait);
 
     /// <inheritdoc/>
     public IAsyncDisposable Start()

@@ -21,7 +21,6 @@ public sealed class EtcdServer : IShardDoor
     private readonly HttpEntry _http;
     private readonly ICallConnections? _members;
     private readonly DoorHost _host;
-    private readonly IAdminService _admin;
     private IAsyncDisposable? _adminWork;
 
     /// <summary>Creates it.</summary>
@@ -61,7 +60,7 @@ public sealed class EtcdServer : IShardDoor
         _http = new HttpEntry(host, _doors, limits, log);
         _host = host;
         _members = options.Node.Calls;
-        _admin = _doors.ServiceOf(null)!.Admin;
+        Admin = _doors.ServiceOf(null)!.Admin;
         host.Elsewhere = _doors.Connections is { } connections ? connections.ServeAsync : null;
         host.ServeMember = connection => new Http2Connection(connection, _doors, OfMembers(limits)).RunAsync();
     }
@@ -81,6 +80,9 @@ public sealed class EtcdServer : IShardDoor
     /// <inheritdoc/>
     public IEnumerable<KeyspaceCalls> Calls => _doors.Calls;
 
+    /// <summary>The administration of the default keyspace.</summary>
+    internal IAdminService Admin { get; }
+
     /// <summary>Starts a host that has this door alone.</summary>
     /// <param name="options">Where and what.</param>
     /// <param name="admin">Serves the RPCs that administer the cluster.</param>
@@ -95,7 +97,7 @@ public sealed class EtcdServer : IShardDoor
     /// <inheritdoc/>
     ValueTask<ShardAnswer> IShardDoor.AnswerAsync(
         ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop) =>
-        _admin.AnswerAsync(shard, question, stop);
+        Admin.AnswerAsync(shard, question, stop);
 
     /// <summary>The API of a keyspace, for what this process serves itself; null: there is none of that name now.</summary>
     /// <param name="keyspace">Its name; null: the one that every cluster has.</param>
@@ -105,7 +107,7 @@ public sealed class EtcdServer : IShardDoor
     public void Start()
     {
         _doors.Start();
-        _adminWork = _admin.Start();
+        _adminWork = Admin.Start();
         _members?.Taker = _host.Take;
     }
 

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using Google.Protobuf.Collections;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.FrontDoors.Safety;
 using Quorate.Node;
 using Quorate.Replication;
 using Quorate.StateMachines.Cluster;
@@ -15,7 +15,8 @@ namespace Quorate.FrontDoors.Admin;
 /// <summary>Serves etcdserverpb.Cluster, and Maintenance/MoveLeader, which is also about members.</summary>
 /// <param name="served">The keyspace that is called.</param>
 /// <param name="records">The cluster's records.</param>
-internal sealed class MemberAdmin(ServedKeyspace served, ClusterRecords records)
+/// <param name="safety">Gathers the facts that the guards judge.</param>
+internal sealed class MemberAdmin(ServedKeyspace served, ClusterRecords records, SafetySurvey safety)
 {
     private const int MostRemovalAttempts = 40; // Two seconds: well within the five that etcdctl waits.
 
@@ -127,20 +128,11 @@ internal sealed class MemberAdmin(ServedKeyspace served, ClusterRecords records)
     // The cluster's records show where volumes are, but only a volume knows which replicas have its files.
     private async ValueTask<EtcdError?> AskVolumes(NodeId member, EtcdCall call)
     {
-        try
-        {
-            foreach (IChunkDoor door in _member.Kinds.All.Select(static kind => kind.Chunks).OfType<IChunkDoor>())
-            {
-                string? objection = await door.ObjectionToRemovalAsync(member, call.Stop).ConfigureAwait(false);
-                if (objection is not null) { return EtcdErrors.CannotLeave(objection); }
-            }
-
-            return null;
-        }
-        catch (ChunkDoorException)
-        {
-            return EtcdErrors.Unhealthy;
-        }
+        ShardId[] volumes = safety.VolumesOn(member);
+        if (volumes is []) { return null; }
+        SafetyFacts? facts = await safety.WithChunksAsync(volumes, call.Stop).ConfigureAwait(false);
+        if (facts is null || !volumes.All(facts.Chunks.ContainsKey)) { return EtcdErrors.Unhealthy; }
+        return ChunkSafety.AgainstRemoval(facts, member) is { } objection ? EtcdErrors.CannotLeave(objection) : null;
     }
 
     // Groups follow a change of the members, and tell the map a moment later. Who promotes one member and removes the

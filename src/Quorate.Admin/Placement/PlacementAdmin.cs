@@ -3,6 +3,7 @@ using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.FrontDoors.Safety;
 using Quorate.Node;
 using Quorate.Replication;
 using Quorate.StateMachines;
@@ -17,7 +18,8 @@ namespace Quorate.FrontDoors.Admin;
 /// </summary>
 /// <param name="served">The keyspace that is called.</param>
 /// <param name="records">The cluster's records.</param>
-internal sealed class PlacementAdmin(ServedKeyspace served, ClusterRecords records)
+/// <param name="safety">Gathers the facts that the guards judge.</param>
+internal sealed class PlacementAdmin(ServedKeyspace served, ClusterRecords records, SafetySurvey safety)
 {
     private const int MostNotable = 100;
     private const long MostMaintenance = 365L * 24 * 3_600_000;
@@ -71,22 +73,18 @@ internal sealed class PlacementAdmin(ServedKeyspace served, ClusterRecords recor
         response.Lacking.AddRange(_node.MemberLevels
             .Where(static member => !(member.Level >= FeatureLevel.Newest))
             .Select(static member => member.Name.Length > 0 ? member.Name : member.Node.Value.ToString("x", null)));
-        if (await _node.PlacementsAsync().ConfigureAwait(false) is not { } report) { return EtcdResult.Of(response); }
-        Dictionary<NodeId, string> names =
-            NamesIn(await _node.ReadAsync(_node.ClusterShard, ReadLevel.Local, call.Stop).ConfigureAwait(false));
-        report = PlacementAnswer.WithLinks(report, _node.IsConnectedTo);
-        PlacementAnswer.Fill(response, report, node => names.GetValueOrDefault(node, ""), NameOf, MostNotable);
-        if (_node.HoldReason is { } reason)
+        SafetyFacts? facts = await (request.WithSafety
+            ? safety.AllAsync(isFresh: true, call.Stop)
+            : safety.LocalAsync()).ConfigureAwait(false);
+        if (facts is not null)
         {
-            // The member has started only seconds ago, so it may not count anyone as silent yet.
-            response.HoldReason = reason;
-            foreach (MemberPlacement member in response.Members.Where(
-                one => one is { IsStandby: true, SilenceMilliseconds: 0 } && !_node.IsConnectedTo(new(one.Id))))
-            {
-                member.SilenceMilliseconds = 1;
-            }
+            PlacementAnswer.Fill(
+                response, facts.Placement, node => facts.Names.GetValueOrDefault(node, ""), facts.KeyspaceOf,
+                MostNotable);
+            response.HoldReason = _node.HoldReason ?? "";
         }
 
+        if (request.WithSafety) { PlacementAnswer.AddVerdict(response, facts); }
         return EtcdResult.Of(response);
     }
 
@@ -110,13 +108,17 @@ internal sealed class PlacementAdmin(ServedKeyspace served, ClusterRecords recor
 
         if (mode == MemberMode.Leaving)
         {
-            if (await _node.PlacementsAsync().ConfigureAwait(false) is not { } report)
+            var member = new NodeId(request.Id);
+            ShardId[] volumes = request.Force || _node.IsConnectedTo(member) ? [] : safety.VolumesOn(member);
+            if (await safety.WithChunksAsync(volumes, call.Stop).ConfigureAwait(false) is not { } facts)
             {
                 return EtcdErrors.ClusterRecordsMove;
             }
 
-            string? objection = LeaveRules.Objection(report, new(request.Id), NameOf, request.Force, _node.Keyspaces)
-                ?? LabelRules.AgainstLeaving(report, new(request.Id), _node.IsConnectedTo(new(request.Id)));
+            string? objection =
+                LeaveRules.Objection(facts.Placement, member, facts.KeyspaceOf, request.Force, _node.Keyspaces)
+                ?? LabelRules.AgainstLeaving(facts.Placement, member, _node.IsConnectedTo(member))
+                ?? ChunkSafety.AgainstDrain(facts, member);
             if (objection is not null) { return EtcdErrors.CannotLeave(objection); }
         }
 
@@ -182,15 +184,10 @@ internal sealed class PlacementAdmin(ServedKeyspace served, ClusterRecords recor
         ReadResult read =
             await _node.ReadAsync(_node.ClusterShard, ReadLevel.Linearizable, call.Stop).ConfigureAwait(false);
         if (read.View is null) { return EtcdErrors.Of(read.Outcome); }
-        Dictionary<NodeId, string> names = NamesIn(read);
-        if (await _node.PlacementsAsync().ConfigureAwait(false) is not { } report)
-        {
-            return EtcdErrors.ClusterRecordsMove;
-        }
-
+        read.View.Dispose();
+        if (await safety.LocalAsync().ConfigureAwait(false) is not { } facts) { return EtcdErrors.ClusterRecordsMove; }
         var to = new NodeId(request.To);
-        string? objection = SwitchRules.Objection(
-            report, to, _node.IsConnectedTo, node => names.GetValueOrDefault(node, $"{node.Value:x}"));
+        string? objection = SwitchRules.Objection(facts, to, request.Force);
         if (objection is not null) { return new EtcdError(GrpcStatus.FailedPrecondition, objection); }
         Term term = served.BeginProposal();
         return served.FailureOf(await _node.SwitchAsync(to).ConfigureAwait(false), term) is { } error
@@ -244,7 +241,4 @@ internal sealed class PlacementAdmin(ServedKeyspace served, ClusterRecords recor
 
     private Keyspace? Find(string name) =>
         name == KeyspaceRules.DefaultName ? Catalog.DefaultKeyspace : _node.Keyspaces.Find(name);
-
-    private string NameOf(ShardId shard) =>
-        shard == ShardId.First ? KeyspaceRules.DefaultName : _node.Keyspaces.Find(shard)?.Name ?? shard.ToString();
 }

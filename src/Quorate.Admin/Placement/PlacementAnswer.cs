@@ -1,5 +1,6 @@
 using Quorate.Core;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.FrontDoors.Safety;
 using Quorate.Replication;
 
 namespace Quorate.FrontDoors.Admin;
@@ -12,26 +13,25 @@ internal static class PlacementAnswer
     /// <summary>The words for <see cref="PlacementReason"/>.</summary>
     public static string WordOf(PlacementReason reason) => reason == PlacementReason.FullDisk ? "full-disk" : reason.ToString().ToLowerInvariant();
 
-    /// <summary>
-    /// A member that does not lead learns of another's silence only after several seconds. If the broken connections
-    /// already show that a quorum is lost, this returns the report with those members as silent.
-    /// </summary>
-    /// <param name="report">What is known.</param>
-    /// <param name="isConnected">Whether a member is this one or has a connection to it.</param>
-    public static PlacementReport WithLinks(PlacementReport report, Func<NodeId, bool> isConnected)
+    /// <summary>Adds the safety verdict to a filled response. Without facts, the verdict is unknown.</summary>
+    public static void AddVerdict(PlacementStatusResponse response, SafetyFacts? facts)
     {
-        PlacementReport linked = report with
+        SafetyVerdict verdict = facts is null ? SafetyVerdict.Unknown : SafetyModel.Judge(facts);
+        response.Safety = new() { IsSafe = verdict.IsSafe, FaultTolerance = verdict.Tolerance };
+        response.Safety.Needed.AddRange(verdict.Needed.Select(static member => member.Value));
+        response.Safety.Findings.AddRange(verdict.Findings.Select(static finding => new ClusterFinding
         {
-            Nodes =
-            [
-                .. report.Nodes.Select(member =>
-                    member.IsHeard && !isConnected(member.Node) ? member with { Silence = 1 } : member),
-            ],
-        };
-        int heard = linked.Nodes.Count(member => member.IsHeard && linked.Voters.Contains(member.Node));
-        bool isLost = (linked.Voters.Length > 0 && 2 * heard <= linked.Voters.Length)
-            || linked.Groups().Any(static group => !group.HasMajority);
-        return isLost ? linked.Current() : report;
+            Check = SafetyVerdict.WordOf(finding.Check),
+            Level = SafetyVerdict.WordOf(finding.Level),
+            Text = finding.Text,
+            IsHealing = finding.IsHealing,
+            Receivers = { finding.Receivers.Select(static member => member.Value) },
+        }));
+        foreach (MemberPlacement member in response.Members.Where(static member => member.IsStandby))
+        {
+            member.LagMilliseconds =
+                facts?.LagOf(new(member.Id)) is { } lag && double.IsFinite(lag) ? (long)(1000 * lag) : -1;
+        }
     }
 
     /// <summary>Fills a response.</summary>

@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.FrontDoors.Safety;
 using Quorate.Replication;
 
 namespace Quorate.FrontDoors.Admin;
@@ -7,35 +8,34 @@ namespace Quorate.FrontDoors.Admin;
 internal static class SwitchRules
 {
     /// <summary>Why the switch must not begin; null if it may, or if the member is a full member already.</summary>
-    /// <param name="report">The cluster.</param>
+    /// <param name="facts">The cluster.</param>
     /// <param name="to">The member that the operator has named.</param>
-    /// <param name="isConnected">True for a member that answers.</param>
-    /// <param name="nameOf">The name of a member.</param>
-    public static string? Objection(
-        PlacementReport report, NodeId to, Func<NodeId, bool> isConnected, Func<NodeId, string> nameOf)
+    /// <param name="isForced">True if the operator accepts a lower fault tolerance.</param>
+    public static string? Objection(SafetyFacts facts, NodeId to, bool isForced)
     {
+        PlacementReport report = facts.Placement;
         NodeFacts? target = report.Nodes.FirstOrDefault(member => member.Node == to);
         if (target is { IsVoter: true }) { return null; }
         if (target is not { Traits.IsStandby: true })
         {
-            return $"{nameOf(to)} is not a standby member; quorate cluster status lists the members";
+            return $"{facts.NameOf(to)} is not a standby member; quorate cluster status lists the members";
         }
 
         NodeId[] standbys = [.. report.Table.StandbyMembers];
-        if (standbys.FirstOrDefault(member => !isConnected(member)) is { Value: > 0 } silent)
+        if (standbys.FirstOrDefault(member => !facts.IsReachable(member)) is { Value: > 0 } silent)
         {
-            return $"the standby member {nameOf(silent)} is unreachable; start it, or remove it";
+            return $"the standby member {facts.NameOf(silent)} is unreachable; start it, or remove it";
         }
 
         if (report.Nodes.FirstOrDefault(static member => member.Traits.IsStandby && member.RefusesWrites) is { } full)
         {
-            return $"the standby member {nameOf(full.Node)} refuses writes, because its disk is nearly full or too "
-                + "slow; fix its disk, or remove the member";
+            return $"the standby member {facts.NameOf(full.Node)} refuses writes, because its disk is nearly full or "
+                + "too slow; fix its disk, or remove the member";
         }
 
         if (report.Nodes.FirstOrDefault(static member => member.Mode == MemberMode.Leaving) is { } leaving)
         {
-            return $"{nameOf(leaving.Node)} is being drained; remove it or end the drain first";
+            return $"{facts.NameOf(leaving.Node)} is being drained; remove it or end the drain first";
         }
 
         foreach (ShardPlacements shard in report.Table.All)
@@ -50,6 +50,10 @@ internal static class SwitchRules
                 + $"add standby members{which}";
         }
 
-        return null;
+        if (StandbySafety.Shortages(facts).FirstOrDefault() is { } shortage) { return shortage; }
+        bool hasBegun = target.Traits.Standby == StandbyRole.Promoting;
+        return !isForced && !hasBegun && StandbySafety.LossOfTolerance(facts) is { } loss
+            ? $"the switch would lower the fault tolerance: {loss}, or use --force"
+            : null;
     }
 }

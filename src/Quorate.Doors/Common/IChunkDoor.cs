@@ -31,10 +31,6 @@ internal interface IChunkDoor
     Task<ExternalChunk> WriteAsync(
         ShardId keyspace, ExternalChunk chunk, uint attempt, ReadOnlyMemory<byte> bytes, CancellationToken stop);
 
-    /// <summary>Explains why the removal of a member could lose chunks. Returns null if it loses none.</summary>
-    /// <exception cref="ChunkDoorException">A volume with a replica on the member does not answer.</exception>
-    Task<string?> ObjectionToRemovalAsync(NodeId member, CancellationToken stop);
-
     /// <summary>Counts the chunks of each keyspace that a takeover would lose, within a few seconds.</summary>
     Task<List<MissingChunks>> CountMissingAsync(RecoveryPlan plan, CancellationToken stop);
 }

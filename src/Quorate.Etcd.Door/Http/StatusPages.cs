@@ -70,7 +70,8 @@ internal sealed class StatusPages
     {
         if (await _access.JudgeAsync(context) is { } mayNameDataOf)
         {
-            await Write(context, StatusCodes.Status200OK, MetricsText.ContentType, _metrics.Render(mayNameDataOf));
+            string page = await _metrics.RenderAsync(mayNameDataOf);
+            await Write(context, StatusCodes.Status200OK, MetricsText.ContentType, page);
             return;
         }
 

@@ -33,9 +33,15 @@ internal sealed class EtcdMetrics
 
     /// <summary>Makes the page.</summary>
     /// <param name="mayNameDataOf">As <see cref="MetricsText.MayNameDataOf"/>.</param>
-    public string Render(Func<string, bool> mayNameDataOf)
+    public async Task<string> RenderAsync(Func<string, bool> mayNameDataOf)
     {
         var page = new MetricsText { MayNameDataOf = mayNameDataOf };
+        if (_options.Keyspace == KeyspaceRules.DefaultName)
+        {
+            SafetyMetrics.Write(
+                page, _options.Node, await _service.Admin.SafetyAsync(SafetyMetrics.Wait).ConfigureAwait(false));
+        }
+
         NodeCounters? counters = _options.Counters?.Invoke();
         WriteServer(page);
         if (_options.Keyspace == KeyspaceRules.DefaultName) { WritePlacements(page); }

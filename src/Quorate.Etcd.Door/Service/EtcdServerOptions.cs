@@ -29,9 +29,6 @@ public record EtcdServiceOptions : MemberServices
     /// </summary>
     public long QuotaBytes { get; init; }
 
-    /// <summary>The shard's election timeout; a stream that wants a leader ends after three without one. Default: 1 s, as in etcd.</summary>
-    public TimeSpan ElectionTimeout { get; init; } = TimeSpan.FromSeconds(1);
-
     /// <summary>Time after which an idle watch that asked for it is told so. Default: 10 min, as etcd's --watch-progress-notify-interval.</summary>
     public TimeSpan WatchProgressInterval { get; init; } = TimeSpan.FromMinutes(10);
 

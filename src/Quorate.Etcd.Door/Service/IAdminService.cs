@@ -2,6 +2,7 @@ using Quorate.Core;
 using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Dashboard;
 using Quorate.FrontDoors.Host;
+using Quorate.FrontDoors.Safety;
 
 namespace Quorate.FrontDoors.Etcd;
 
@@ -24,6 +25,9 @@ internal interface IAdminService
 
     /// <summary>Answers another member's question to the etcd door. Only for the default keyspace.</summary>
     ValueTask<ShardAnswer> AnswerAsync(ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop);
+
+    /// <summary>A recent safety verdict. It is unknown if the facts take longer than the time given.</summary>
+    Task<SafetyVerdict> SafetyAsync(TimeSpan wait);
 
     /// <summary>Starts the background work, until the result is disposed of. Only for the default keyspace.</summary>
     IAsyncDisposable Start();

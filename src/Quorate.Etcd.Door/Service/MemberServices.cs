@@ -36,6 +36,9 @@ public abstract record MemberServices
     /// <summary>The limit on a transaction's conditions, and on each branch. Default: 128, as in etcd.</summary>
     public int MaxTxnOps { get; init; } = RequestChecks.DefaultMaxTxnOps;
 
+    /// <summary>The shard's election timeout; a stream that wants a leader ends after three without one. Default: 1 s, as in etcd.</summary>
+    public TimeSpan ElectionTimeout { get; init; } = TimeSpan.FromSeconds(1);
+
     /// <summary>The memory budget of all keyspaces.</summary>
     public RequestMemory Memory { get; init; } = new(256 * 1024 * 1024);
 

@@ -109,6 +109,9 @@ public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFa
     public SiteCensus CensusOf(Keyspace keyspace) =>
         new(keyspace, Table, Nodes.ToDictionary(static member => member.Node, static member => member.IsHeard));
 
+    /// <summary>True if the cluster is about to rebuild a site of the keyspace that was given up.</summary>
+    public bool RebuildsSiteOf(Keyspace keyspace) => SiteRebuilds.Next(this, keyspace) is not null;
+
     /// <summary>The keyspaces with a site that shares a member with another, or is outside its region.</summary>
     public IEnumerable<Keyspace> Crowded() =>
         Keyspaces.All.Where(keyspace => keyspace.Sites.Any(site => Strays(keyspace, site).Any()));

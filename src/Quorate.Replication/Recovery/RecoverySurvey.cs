@@ -35,6 +35,9 @@ public sealed record RecoverySurvey(NodeId Member)
     /// <summary>Its state as a standby member.</summary>
     internal StandbyState Standby { get; init; }
 
+    /// <summary>True for a standby member from which a takeover would keep transactions whole.</summary>
+    public bool IsConsistentStandby => Standby == StandbyState.Consistent;
+
     /// <summary>The shards for which <see cref="ReplicaReconciler.CanRebuild"/> holds on a standby member.</summary>
     internal ImmutableArray<ShardId> Rebuildable { get; init; } = [];
 

@@ -8,8 +8,11 @@ namespace Quorate.Replication;
 /// </summary>
 internal sealed class StandbyWatch(NodeCore node)
 {
-    // A replica that applies nothing is asked about so seldom that its shard can fall asleep.
-    private const int IdleTimeouts = 5;
+    // A replica that applies nothing is asked about so seldom that its shard can fall asleep. That takes one
+    // election timeout. The pause shows as lag, so it is shorter where the timeout is long.
+    private const int MinIdleTimeouts = 2;
+    private const int MaxIdleTimeouts = 5;
+    private const long IdleMilliseconds = 5000;
 
     // The time of a replica that has not caught up since the member started.
     private const long Never = long.MinValue;
@@ -129,7 +132,8 @@ internal sealed class StandbyWatch(NodeCore node)
     private void Measure(ShardId[] shards, bool asksAll)
     {
         long now = node.Milliseconds;
-        long idle = (long)IdleTimeouts * node.Config.Raft.ElectionTicks * node.Config.TickMilliseconds;
+        long timeout = (long)node.Config.Raft.ElectionTicks * node.Config.TickMilliseconds;
+        long idle = Math.Clamp(IdleMilliseconds, MinIdleTimeouts * timeout, MaxIdleTimeouts * timeout);
         long unknown = _shards.TryGetValue(ShardId.Cluster, out (long FreshAt, LogIndex) map) ? map.FreshAt : Never;
         SortedDictionary<ShardId, (long FreshAt, LogIndex Applied)> next = [];
         foreach (ShardId shard in shards)

@@ -17,7 +17,8 @@ internal static class HealthCommand
     {
         var cluster = new Option<bool>("--cluster")
         {
-            Description = "Check all members of the cluster, not only the given endpoints.",
+            Description = "Check all members of the cluster, not only the given endpoints. Also exit with code 10 "
+                + "unless the data is safe, as 'quorate cluster status' does.",
         };
         var watch = new Option<bool>("--watch")
         {
@@ -58,19 +59,25 @@ internal static class HealthCommand
             Uri[] asked = Common.EndpointUris(parsed, endpoints);
             if (parsed.GetValue(cluster)) { asked = await MembersAsync(asked, access, wait); }
             using var signals = new StopSignals();
-            return (int)await RunAsync(asked, access, wait, TimeSpan.FromSeconds(pause), looks, isJson, output, signals.Token);
+            return (int)await RunAsync(LookAsync, TimeSpan.FromSeconds(pause), looks, isJson, output, signals.Token);
+
+            async Task<HealthLook> LookAsync()
+            {
+                HealthLook look = await HealthLook.TakeAsync(asked, access, wait, CancellationToken.None);
+                return await look.WithSafetyAsync(access, parsed.GetValue(cluster), wait);
+            }
         });
         return verb;
     }
 
     private static async Task<ExitCode> RunAsync(
-        Uri[] endpoints, EndpointAccess access, TimeSpan timeout, TimeSpan pause, int looks, bool isJson, TextWriter output, CancellationToken stop)
+        Func<Task<HealthLook>> take, TimeSpan pause, int looks, bool isJson, TextWriter output, CancellationToken stop)
     {
         ExitCode code = ExitCode.Ok;
         string gist = "";
         for (int i = 0; i < looks; i++)
         {
-            HealthLook look = await HealthLook.TakeAsync(endpoints, access, timeout, CancellationToken.None);
+            HealthLook look = await take();
             code = look.Code;
             if (isJson)
             {

@@ -1,7 +1,11 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
 using Quorate.Cli;
+using Quorate.Client.Calls;
+using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.FrontDoors.Safety;
 using Quorate.Kv;
+using Quorate.Placements;
 
 namespace Quorate.Health;
 
@@ -9,15 +13,22 @@ namespace Quorate.Health;
 /// <param name="Endpoints">In the order asked for.</param>
 internal sealed record HealthLook(IReadOnlyList<EndpointStatus> Endpoints)
 {
-    /// <summary>Entries that members may lag behind and still be called well: etcd's own bound for what it refuses writes at.</summary>
-    public const ulong MostLag = 5000;
-
     /// <summary>What is wrong with a member that has no usable client URL.</summary>
     public const string UnusableUrl =
         "advertises a URL that clients cannot connect to; start it with another --advertise-client-urls";
 
+    // A container's health check must not fail because another member is slow.
+    private static readonly TimeSpan OptionalWait = TimeSpan.FromSeconds(1);
+
+    /// <summary>The cluster's safety verdict; null if the user may not read it, or the server has none.</summary>
+    public ClusterSafety? Safety { get; init; }
+
+    /// <summary>True if the whole cluster is checked, so the verdict counts for the exit code.</summary>
+    public bool IsOfCluster { get; init; }
+
     /// <summary>The worst of it.</summary>
     public ExitCode Code => Endpoints.All(e => !e.IsReachable) ? ExitCode.CannotConnect
+        : IsOfCluster && Safety is { IsSafe: false } ? ExitCode.Unhealthy
         : Endpoints.All(e => Verdict(e) == "ok") && Leaders.Count <= 1 ? ExitCode.Ok
         : ExitCode.Unhealthy;
 
@@ -34,8 +45,38 @@ internal sealed record HealthLook(IReadOnlyList<EndpointStatus> Endpoints)
     /// <summary>Asks all endpoints at once.</summary>
     public static async Task<HealthLook> TakeAsync(
         Uri[] endpoints, EndpointAccess access, TimeSpan timeout, CancellationToken stop) =>
-        new(await EndpointStatus.AskAllAsync(endpoints.Select(
-            e => e.IsAbsoluteUri ? AskAsync(e, access, timeout, stop) : Task.FromResult(Misnamed(e)))));
+        new(await EndpointStatus.AskAllAsync(
+            endpoints.Select(e => e.IsAbsoluteUri ? AskAsync(e, access, timeout, stop) : Task.FromResult(Misnamed(e))),
+            access, timeout, stop));
+
+    /// <summary>Adds the safety verdict of a healthy endpoint.</summary>
+    public async Task<HealthLook> WithSafetyAsync(EndpointAccess access, bool isOfCluster, TimeSpan timeout)
+    {
+        if (access.Keyspace is not null) { return this; }
+        HealthLook look = this with { IsOfCluster = isOfCluster };
+        if (Endpoints.FirstOrDefault(static e => e.IsHealthy && e.Status is not null) is not { } asked) { return look; }
+        using RpcClient client = access.Connect(asked.Endpoint);
+        try
+        {
+            PlacementStatusResponse status = await client.CallAsync(
+                Rpcs.PlacementStatus, new() { WithSafety = true }, isOfCluster ? timeout : OptionalWait);
+            return look with { Safety = status.Safety };
+        }
+        catch (RpcFailure e) when (!isOfCluster || e.IsDenied || e.Status == Client.StatusCode.Unimplemented)
+        {
+            return look;
+        }
+        catch (RpcFailure e)
+        {
+            var unknown = new ClusterFinding
+            {
+                Check = SafetyVerdict.WordOf(SafetyCheck.Members),
+                Level = SafetyVerdict.WordOf(SafetyLevel.Degraded),
+                Text = $"it is unknown whether the data is safe: {e.Message}",
+            };
+            return look with { Safety = new() { Findings = { unknown } } };
+        }
+    }
 
     private static async Task<EndpointStatus> AskAsync(
         Uri endpoint, EndpointAccess access, TimeSpan timeout, CancellationToken stop)
@@ -58,11 +99,13 @@ internal sealed record HealthLook(IReadOnlyList<EndpointStatus> Endpoints)
     /// <summary>"ok", or what is wrong with an endpoint.</summary>
     public string Verdict(EndpointStatus endpoint) =>
         !endpoint.IsHealthy ? VerbCalls.WithoutPrefix(endpoint.Health)
-        : Lag(endpoint) > MostLag ? string.Create(CultureInfo.InvariantCulture, $"{Lag(endpoint)} entries behind")
+        : Lag(endpoint) > SafetyModel.MaxEntriesBehind
+            ? string.Create(CultureInfo.InvariantCulture, $"{Lag(endpoint)} entries behind")
         : "ok";
 
     /// <summary>What changes when something is to be told: everything but times and counts.</summary>
-    public string Gist => string.Join('\n', Endpoints.Select(e => $"{e.Endpoint} {Verdict(e)} {Role(e)}"));
+    public string Gist => string.Join('\n', Endpoints.Select(e => $"{e.Endpoint} {Verdict(e)} {Role(e)}"))
+        + string.Concat(Safety?.Findings.Select(static finding => $"\n{finding.Check} {finding.Level}") ?? []);
 
     /// <summary>A table, and a line of what it means.</summary>
     public void Write(TextWriter output)
@@ -83,12 +126,19 @@ internal sealed record HealthLook(IReadOnlyList<EndpointStatus> Endpoints)
         output.WriteLine(Leaders.Count > 1 && Endpoints.Any(static e => e.IsHealthy)
             ? "The members disagree about the leader."
             : string.Create(CultureInfo.InvariantCulture, $"{well} of {Endpoints.Count} endpoints are healthy."));
+        foreach (string line in SafetyText.Findings(Safety ?? new())) { output.WriteLine(line); }
+        if (IsOfCluster && Safety is null && well == Endpoints.Count)
+        {
+            output.WriteLine("The safety of the data was not checked. That needs the role root and this release.");
+        }
     }
 
     /// <summary>The same for programs.</summary>
     public JsonObject Json() => new()
     {
         ["healthy"] = Code == ExitCode.Ok,
+        ["safe"] = Safety?.IsSafe,
+        ["findings"] = new JsonArray([.. SafetyText.Findings(Safety ?? new()).Select(static line => (JsonNode?)line)]),
         ["endpoints"] = new JsonArray(
         [
             .. Endpoints.Select(e => new JsonObject

@@ -29,11 +29,19 @@ internal sealed record EndpointStatus(
 
     private ulong Cluster => Status?.Header?.ClusterId ?? 0;
 
-    /// <summary>Asks all endpoints at once. If they belong to different clusters, none of them is healthy.</summary>
-    public static async Task<EndpointStatus[]> AskAllAsync(IEnumerable<Task<EndpointStatus>> questions)
+    /// <summary>Asks all endpoints at once. None is healthy unless they form one cluster.</summary>
+    public static async Task<EndpointStatus[]> AskAllAsync(
+        IEnumerable<Task<EndpointStatus>> questions, EndpointAccess access, TimeSpan timeout, CancellationToken stop)
     {
         EndpointStatus[] all = await Task.WhenAll(questions);
-        if (ClusterGuard.Disagreement(all.Select(static e => (e.Endpoint, e.Cluster))) is null) { return all; }
+        if (ClusterGuard.Disagreement(all.Select(static e => (e.Endpoint, e.Cluster))) is null)
+        {
+            Uri[] serving = [.. all.Where(static e => e.IsHealthy).Select(static e => e.Endpoint)];
+            return await DividedCluster.FindAsync(serving, access, timeout, stop)
+                ? [.. all.Select(static e => e.IsHealthy ? e with { Health = DividedCluster.Problem } : e)]
+                : all;
+        }
+
         return
         [
             .. all.Select(static e => e.Cluster == 0 ? e : e with
@@ -113,7 +121,8 @@ internal static class StatusCommand
             TimeSpan wait = Common.TimeoutOf(parsed, timeout);
             EndpointAccess access = endpoints.Access(parsed);
             EndpointStatus[] all = await EndpointStatus.AskAllAsync(
-                Common.EndpointUris(parsed, endpoints).Select(e => EndpointStatus.AskAsync(e, access, wait, cancellationToken)));
+                Common.EndpointUris(parsed, endpoints).Select(e => EndpointStatus.AskAsync(e, access, wait, cancellationToken)),
+                access, wait, cancellationToken);
             TextWriter output = parsed.InvocationConfiguration.Output;
             if (Common.IsJson(parsed, format)) { output.WriteLine(Json(all).ToJsonString()); }
             else { WriteTable(output, all); }

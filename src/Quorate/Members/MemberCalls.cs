@@ -1,6 +1,8 @@
+using System.Diagnostics;
 using System.Globalization;
 using Quorate.Cli;
 using Quorate.Client.Calls;
+using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Kv;
 using Quorate.Recovery;
@@ -10,6 +12,12 @@ namespace Quorate.Members;
 /// <summary>What the verbs about members ask the cluster.</summary>
 internal static class MemberCalls
 {
+    /// <summary>The time for one call of a command that waits much longer in all.</summary>
+    public static readonly TimeSpan CallTime = TimeSpan.FromSeconds(10);
+
+    private static readonly TimeSpan MaxSilenceWait = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(250);
+
     /// <summary>All members; linearizable.</summary>
     /// <exception cref="CliException">Any outcome but an answer.</exception>
     public static Task<MemberListResponse> ListAsync(RpcClient client, TimeSpan timeout, CancellationToken cancellationToken) =>
@@ -24,12 +32,61 @@ internal static class MemberCalls
 
     /// <summary>Adds a member.</summary>
     /// <exception cref="CliException">Any outcome but an answer.</exception>
-    public static Task<MemberAddResponse> AddAsync(
+    public static async Task<MemberAddResponse> AddAsync(
         RpcClient client, IEnumerable<string> peerUrls, bool isLearner, TimeSpan timeout, CancellationToken cancellationToken)
     {
         var request = new MemberAddRequest { IsLearner = isLearner };
         request.PeerURLs.AddRange(peerUrls);
-        return VerbCalls.CallAsync(client, Rpcs.MemberAdd, request, timeout, isWrite: true, cancellationToken);
+        try
+        {
+            return await VerbCalls.CallAsync(
+                client, Rpcs.MemberAdd, request, timeout, isWrite: true, cancellationToken);
+        }
+        catch (CliException e) when (e.InnerException?.Message == EtcdErrors.Unhealthy.Message)
+        {
+            // The leader sends this error in place of proposing the change, so the outcome is known.
+            throw new CliException(
+                ExitCode.Precondition,
+                $"{EtcdErrors.Unhealthy.Message}: no member was added, because a voting member is unreachable. Start "
+                + "or remove that member first; 'quorate cluster status' names it",
+                e);
+        }
+    }
+
+    /// <summary>Removes a member. If it has just stopped, this waits until the leader has noticed that.</summary>
+    /// <exception cref="CliException">The cluster has refused, or the outcome is unknown.</exception>
+    public static async Task<MemberRemoveResponse> RemoveAsync(
+        RpcClient client, ulong id, string name, Func<Task<MemberRemoveResponse>> remove, CancellationToken stop)
+    {
+        for (long start = Stopwatch.GetTimestamp(); ; await Task.Delay(Poll, stop))
+        {
+            try
+            {
+                return await remove();
+            }
+            catch (RpcFailure e) when (e.Message == EtcdErrors.Unhealthy.Message)
+            {
+                // The leader sends this error in place of proposing the removal, so the outcome is known.
+                throw new CliException(
+                    ExitCode.Precondition,
+                    $"{EtcdErrors.Unhealthy.Message}: the cluster or a keyspace needs this member. Nothing was "
+                    + $"changed. Start the members that are down, or drain this one first: quorate member drain {name}",
+                    e);
+            }
+            catch (RpcFailure e)
+            {
+                // The leader counts a member as running for an election timeout after its last message.
+                bool mayPass = Stopwatch.GetElapsedTime(start) < (
+                    e.Message == EtcdErrors.HoldsVolumes.Message ? MaxSilenceWait
+                    : e.Message == EtcdErrors.HoldsSite.Message ? CallTime
+                    : TimeSpan.Zero);
+                if (!mayPass || await QuorumAdvice.FindStatusAsync(client, stop) is not { } status
+                    || !status.Members.Any(member => member.Id == id && member.SilenceMilliseconds > 0))
+                {
+                    throw VerbCalls.Explain(e, isWrite: true);
+                }
+            }
+        }
     }
 
     /// <summary>The member of a name or id.</summary>

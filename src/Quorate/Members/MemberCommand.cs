@@ -1,10 +1,12 @@
 using System.CommandLine;
+using System.Diagnostics;
 using Google.Protobuf;
 using Quorate.Cli;
 using Quorate.Client.Calls;
-using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Health;
 using Quorate.Kv;
+using Quorate.Placements;
 using Quorate.Settings;
 
 namespace Quorate.Members;
@@ -64,7 +66,8 @@ internal static class MemberCommand
         };
         var (endpoints, timeout, format) = (Common.ClusterEndpoints(), Common.Timeout(), Common.Format());
         var verb = new Verb(
-            "add", "Add a member and print the flags to start it with. Exit code 5 if the outcome is unknown.",
+            "add", "Add a member and print the flags to start it with. Exit code 3 if a voting member is "
+            + "unreachable, 5 if the outcome is unknown.",
             "quorate member add d --peer-urls http://10.0.0.4:2380 --learner")
         {
             name, urls, learner, endpoints, timeout, format,
@@ -88,18 +91,72 @@ internal static class MemberCommand
         return verb;
     }
 
-    private static Verb Promote() => Change(
-        "promote",
-        "Promote a learner to a voting member. Exit code 3 if it has not caught up, 5 if the outcome is unknown.",
-        "promoted",
-        Rpcs.MemberPromote, static id => new MemberPromoteRequest { ID = id });
+    private static Verb Promote()
+    {
+        Argument<string> member = Member();
+        var (endpoints, timeout, format) = (Common.ClusterEndpoints(), Common.Timeout(), Common.Format());
+        var verb = new Verb(
+            "promote",
+            "Promote a learner to a voting member. Exit code 3 if it has not caught up, 5 if the outcome is unknown.",
+            "quorate member promote b", "quorate member promote 8e9e05c52164694d")
+        {
+            member, endpoints, timeout, format,
+        };
+        verb.SetAction(async (parsed, stop) =>
+        {
+            TimeSpan wait = Common.TimeoutOf(parsed, timeout);
+            using RpcClient client = Common.Client(parsed, endpoints);
+            ulong id = (await MemberCalls.FindAsync(client, parsed.GetValue(member)!, wait, stop)).ID;
+            MemberPromoteResponse response =
+                await VerbCalls.CallAsync(client, Rpcs.MemberPromote, new() { ID = id }, wait, isWrite: true, stop);
+            Tell(parsed, format, response, $"member {Table.Hex(id)} promoted");
+            return (int)ExitCode.Ok;
+        });
+        return verb;
+    }
 
-    private static Verb Remove() => Change(
-        "remove",
-        "Permanently remove a member. Its ID cannot be used again. Exit code 3 if the cluster still needs it, 5 if the "
-        + "outcome is unknown.",
-        "removed",
-        Rpcs.MemberRemove, static id => new MemberRemoveRequest { ID = id });
+    private static Verb Remove()
+    {
+        Argument<string> member = Member();
+        var noWait = new Option<bool>("--no-wait")
+        {
+            Description = "Do not wait until the other members have rebuilt its data. 'quorate cluster status' shows "
+                + "the progress.",
+        };
+        var (endpoints, format) = (Common.ClusterEndpoints(), Common.Format());
+        Option<double> timeout = Common.Timeout(3600, "until the other members have rebuilt its data");
+        var verb = new Verb(
+            "remove",
+            "Permanently remove a member, and wait until the others have rebuilt its data, as far as they can. Its ID "
+            + "cannot be used again. Exit code 3 if the cluster still needs it, 5 if the outcome is unknown, 10 if it "
+            + "was removed but the waiting ends early.",
+            "quorate member remove b", "quorate member remove 8e9e05c52164694d")
+        {
+            member, noWait, endpoints, timeout, format,
+        };
+        verb.SetAction(async (parsed, stop) =>
+        {
+            TimeSpan wait = Common.TimeoutOf(parsed, timeout);
+            TimeSpan call = parsed.GetResult(timeout) is { Implicit: false } ? wait : MemberCalls.CallTime;
+            using RpcClient client = Common.Client(parsed, endpoints);
+            string name = parsed.GetValue(member)!;
+            ulong id = (await MemberCalls.FindAsync(client, name, call, stop)).ID;
+            MemberRemoveResponse response = await MemberCalls.RemoveAsync(
+                client, id, name, () => client.CallAsync(Rpcs.MemberRemove, new() { ID = id }, call, stop), stop);
+            Tell(parsed, format, response, $"member {Table.Hex(id)} removed");
+            if (parsed.GetValue(noWait)) { return (int)ExitCode.Ok; }
+
+            // The removed member stops, and it may be the only endpoint.
+            IEnumerable<Uri> remaining = response.Members.Where(one => one.ID != id && one.ClientURLs.Count > 0)
+                .Select(HealthCommand.EndpointOf).Where(static url => url.IsAbsoluteUri);
+            using RpcClient others =
+                endpoints.Access(parsed).Connect([.. remaining, .. Common.EndpointUris(parsed, endpoints)]);
+            await SafetyWait.ForRepairs.RunAsync(
+                [client, others], $"Member {name} was removed", wait, parsed.InvocationConfiguration.Error, stop);
+            return (int)ExitCode.Ok;
+        });
+        return verb;
+    }
 
     private static Verb MoveLeader()
     {
@@ -177,13 +234,14 @@ internal static class MemberCommand
         {
             Description = "Do not wait for the new member to start. You must then promote it yourself.",
         };
-        var (endpoints, timeout) = (Common.ClusterEndpoints(), Common.Timeout(600, "for the new member to catch up"));
+        var (endpoints, timeout) = (Common.ClusterEndpoints(), Common.Timeout(3600, "for the new member's data"));
         var verb = new Verb(
             "replace",
             "Replace a member that has lost its disk. The command removes the member, adds a learner with a new ID at "
-            + "the same peer URL, prints the flags to start it with, and promotes it when it has caught up. If it is "
-            + "interrupted, run it again. For a standby member, it only removes the member and prints the flags to "
-            + "join again. Exit code 5 if the outcome is unknown.",
+            + "the same peer URL, prints the flags to start it with, and promotes it when it has caught up. It then "
+            + "waits until all replicas, object chunks and sites are rebuilt. If it is interrupted before the "
+            + "promotion, run it again. For a standby member, it only removes the member and prints the flags to join "
+            + "again. Exit code 5 if the outcome is unknown, 10 if data is still missing when the time is up.",
             "quorate member replace b", "quorate member replace b --no-wait")
         {
             member, noWait, endpoints, timeout,
@@ -195,42 +253,14 @@ internal static class MemberCommand
             ulong? added = await replacement.StartAsync(parsed.GetValue(member)!, cancellationToken);
             if (added is { } id && !parsed.GetValue(noWait))
             {
-                await replacement.PromoteAsync(id, Common.TimeoutOf(parsed, timeout), cancellationToken);
+                (long start, TimeSpan wait) = (Stopwatch.GetTimestamp(), Common.TimeoutOf(parsed, timeout));
+                await replacement.PromoteAsync(id, wait, cancellationToken);
+                await SafetyWait.ForRedundancy.RunAsync(
+                    [client], "The new member was promoted", wait - Stopwatch.GetElapsedTime(start),
+                    parsed.InvocationConfiguration.Error, cancellationToken);
             }
 
             return (int)ExitCode.Ok;
-        });
-        return verb;
-    }
-
-    private static Verb Change<TRequest, TResponse>(
-        string name, string help, string done, Rpc<TRequest, TResponse> method, Func<ulong, TRequest> request)
-        where TRequest : IMessage<TRequest>
-        where TResponse : class, IMessage<TResponse>
-    {
-        Argument<string> member = Member();
-        var (endpoints, timeout, format) = (Common.ClusterEndpoints(), Common.Timeout(), Common.Format());
-        var verb = new Verb(name, help, $"quorate member {name} b", $"quorate member {name} 8e9e05c52164694d") { member, endpoints, timeout, format };
-        verb.SetAction(async (parsed, cancellationToken) =>
-        {
-            TimeSpan wait = Common.TimeoutOf(parsed, timeout);
-            using RpcClient client = Common.Client(parsed, endpoints);
-            FrontDoors.Etcd.Protos.Member found = await MemberCalls.FindAsync(client, parsed.GetValue(member)!, wait, cancellationToken);
-            try
-            {
-                Tell(parsed, format, await VerbCalls.CallAsync(client, method, request(found.ID), wait, isWrite: true, cancellationToken), $"member {Table.Hex(found.ID)} {done}");
-                return (int)ExitCode.Ok;
-            }
-            catch (CliException e) when (e.InnerException?.Message == EtcdErrors.Unhealthy.Message)
-            {
-                // Its status is that of an unknown outcome, as in etcd; but the leader says it in place of proposing.
-                throw new CliException(
-                    ExitCode.Precondition,
-                    $"{EtcdErrors.Unhealthy.Message}: the cluster or a keyspace needs this member. "
-                    + "Nothing was changed. Start the members that are down, or drain this one first: "
-                    + $"quorate member drain {parsed.GetValue(member)}",
-                    e);
-            }
         });
         return verb;
     }

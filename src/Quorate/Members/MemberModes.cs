@@ -5,6 +5,7 @@ using Quorate.Client.Calls;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Host;
 using Quorate.Kv;
+using Quorate.Placements;
 using Quorate.Recovery;
 using Quorate.Settings;
 
@@ -32,8 +33,8 @@ internal static class MemberModes
         var verb = new Verb(
             "drain",
             "Move all replicas off a member, so that it can be removed at once. The command waits until the member is "
-            + "empty; Ctrl+C stops only the waiting. Exit code 3, with the reason, if the other members cannot take "
-            + "the replicas.",
+            + "empty and the others have its data; Ctrl+C stops only the waiting. Exit code 3, with the reason, if the "
+            + "other members cannot take the replicas, and 10 if the waiting ends early.",
             "quorate member drain c", "quorate member drain c --no-wait")
         {
             member, force, noWait, endpoints, timeout,
@@ -139,13 +140,18 @@ internal static class MemberModes
                 (long? held, string? loss) = await CopiesOfAsync(client, member);
                 if (loss is not null && toldLoss is null) { output.WriteLine(loss); }
                 toldLoss = loss;
+                if (held == 0)
+                {
+                    await SafetyWait.ForRepairs.RunAsync(
+                        [client], $"Member {member.Name} has no replicas", wait - Stopwatch.GetElapsedTime(start),
+                        output, stop);
+                    output.WriteLine($"the member is empty; to remove it, run: quorate member remove {member.Name}");
+                    return ExitCode.Ok;
+                }
+
                 if (held is { } copies && copies != told)
                 {
-                    output.WriteLine(
-                        copies == 0
-                            ? $"the member is empty; to remove it, run: quorate member remove {member.Name}"
-                            : $"{copies} {(copies == 1 ? "replica" : "replicas")} left");
-                    if (copies == 0) { return ExitCode.Ok; }
+                    output.WriteLine($"{copies} {(copies == 1 ? "replica" : "replicas")} left");
                     told = copies;
                 }
             }
@@ -159,7 +165,7 @@ internal static class MemberModes
             output.WriteLine(
                 "the drain continues; for progress, run 'quorate cluster status'; to cancel it, run: quorate member "
                 + $"undrain {member.Name}");
-            return stop.IsCancellationRequested ? ExitCode.Ok : ExitCode.Unhealthy;
+            return ExitCode.Unhealthy;
         }
     }
 

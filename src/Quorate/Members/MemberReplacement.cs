@@ -1,10 +1,8 @@
 using System.Diagnostics;
 using Quorate.Cli;
 using Quorate.Client.Calls;
-using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Host;
-using Quorate.Kv;
 using Quorate.Recovery;
 
 namespace Quorate.Members;
@@ -18,7 +16,7 @@ namespace Quorate.Members;
 /// <param name="output">Is told each step.</param>
 internal sealed class MemberReplacement(RpcClient client, TextWriter output)
 {
-    private static readonly TimeSpan Wait = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan Wait = MemberCalls.CallTime;
 
     /// <summary>Removes the old one, adds the new one, and says what to start.</summary>
     /// <param name="nameOrId">The old one; or the new one that an interrupted call has added.</param>
@@ -40,26 +38,10 @@ internal sealed class MemberReplacement(RpcClient client, TextWriter output)
             return old.ID;
         }
 
-        MemberRemoveResponse removed;
-        try
-        {
-            removed = await LostMember.RemoveAsync(client, old.ID, output.WriteLine, Wait, cancellationToken);
-        }
-        catch (RpcFailure e) when (e.Message == EtcdErrors.Unhealthy.Message)
-        {
-            // The leader sends this error in place of proposing the removal, so the outcome is known.
-            throw new CliException(
-                ExitCode.Precondition,
-                $"{EtcdErrors.Unhealthy.Message}: a shard would have no quorum without member {nameOrId}. Nothing was "
-                + $"changed. If the member still runs, drain it first: quorate member drain {nameOrId}. "
-                + QuorumAdvice.Remedy,
-                e);
-        }
-        catch (RpcFailure e)
-        {
-            throw VerbCalls.Explain(e, isWrite: true);
-        }
-
+        if (!isStandby) { await RequireReplaceableAsync(old, cancellationToken); }
+        MemberRemoveResponse removed = await MemberCalls.RemoveAsync(
+            client, old.ID, nameOrId,
+            () => LostMember.RemoveAsync(client, old.ID, output.WriteLine, Wait, cancellationToken), cancellationToken);
         output.WriteLine($"member {Table.Hex(old.ID)} removed");
         if (isStandby)
         {
@@ -106,6 +88,15 @@ internal sealed class MemberReplacement(RpcClient client, TextWriter output)
                 }
 
                 if (!member.IsLearner) { break; }
+                if ((await MemberCalls.StandbysAsync(client, cancellationToken)).Contains(id))
+                {
+                    throw new CliException(
+                        ExitCode.Precondition,
+                        "The new member has joined as a standby member, because its settings have --standby. Run "
+                        + $"'quorate member remove {Table.Hex(id)}', and start it with an empty data directory, with "
+                        + "--join and without --standby.",
+                        e);
+                }
             }
             catch (RpcFailure e)
             {
@@ -127,6 +118,21 @@ internal sealed class MemberReplacement(RpcClient client, TextWriter output)
         output.WriteLine($"  --name {name} --initial-cluster {cluster} \\");
         output.WriteLine($"  --initial-advertise-peer-urls {string.Join(',', added.Member.PeerURLs)} --initial-cluster-state existing");
         output.WriteLine();
+    }
+
+    // An operator who repeats an interrupted command must not discard the member that it has promoted.
+    private async Task RequireReplaceableAsync(Member old, CancellationToken stop)
+    {
+        PlacementStatusResponse? status = await QuorumAdvice.FindSafetyAsync(client, Wait, stop);
+        if (status?.Safety?.Findings.FirstOrDefault(one => one.Receivers.Contains(old.ID)) is not { } repair)
+        {
+            return;
+        }
+
+        throw new CliException(
+            ExitCode.Precondition,
+            $"Member {old.Name} is running and still receives data: {TerminalText.Clean(repair.Text)}. Nothing was "
+            + "changed. Wait until 'quorate cluster status' exits with code 0, or stop the member to replace it.");
     }
 
     private void WriteJoin(string name, IEnumerable<Member> members)

@@ -5,6 +5,7 @@ using Quorate.Cli;
 using Quorate.Client;
 using Quorate.Client.Calls;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Placements;
 using Quorate.Settings;
 
 namespace Quorate.Members;
@@ -63,6 +64,7 @@ internal sealed class StatefulSetShrink(
             _isOptional &= surplus.Count == 0;
             if (surplus.Count > 0) { return await StepAsync(list, surplus, running); }
             if (running.Count > 0) { return $"waiting for {pods.NameOf(running[0])} to stop"; }
+            if (!_isOptional && await PendingRepairAsync() is { } repair) { return repair; }
             await CancelDrainsAsync(list.Members);
             output.WriteLine($"no member runs in {pods.NameOf(replicas)} or a later pod");
             return null;
@@ -125,8 +127,13 @@ internal sealed class StatefulSetShrink(
         int[] leaving = [.. running.Where(ordinal => !surplus.Exists(member => OrdinalOf(member) == ordinal))];
         return leaving.Length > 0 && IsUp(order[0])
             ? $"waiting for {pods.NameOf(leaving[0])} to stop"
-            : await RemoveAsync(order[0]);
+            : await PendingRepairAsync() ?? await RemoveAsync(order[0]);
     }
+
+    private async Task<string?> PendingRepairAsync() =>
+        SafetyWait.ForRepairs.Pending(await CallAsync(Rpcs.PlacementStatus, new() { WithSafety = true })) is { } repair
+            ? $"waiting: {repair}"
+            : null;
 
     private async Task DrainAsync(Member[] members, List<Member> surplus, int remaining)
     {

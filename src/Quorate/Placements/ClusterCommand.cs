@@ -17,41 +17,52 @@ internal static class ClusterCommand
     {
         Show(
             "status",
-            "Show the members and any shards that are under-replicated or moving. Exit code 10 if a shard is "
-            + "under-replicated or has lost quorum, or if a standby member is unreachable.",
-            PlacementTables.WriteStatus,
-            static status => status.UnderReplicated + status.WithoutMajority > 0 || QuorumAdvice.IsMetadataLost(status)
-                || status.HoldReason.Length > 0 || StandbyAdvice.Unreachable(status).Length > 0
-                ? ExitCode.Unhealthy
-                : ExitCode.Ok),
+            "Show whether the data is safe and which members may fail, with the members and any shards that are "
+            + "under-replicated or moving. Exit code 10 unless all replicas, object chunks, sites and standby members "
+            + "are known to be complete.",
+            PlacementTables.WriteStatus, withSafety: true),
         Show(
             "plan", "Show the next placement steps and their reasons. This changes nothing.", PlacementTables.WritePlan,
-            static _ => ExitCode.Ok),
+            withSafety: false),
         SwitchCommand.Create(),
     };
 
-    private static Verb Show(string name, string help, Action<TextWriter, PlacementStatusResponse> write, Func<PlacementStatusResponse, ExitCode> codeOf)
+    private static Verb Show(
+        string name, string help, Action<TextWriter, PlacementStatusResponse> write, bool withSafety)
     {
         var (endpoints, timeout, format) = (Common.ClusterEndpoints(), Common.Timeout(), Common.Format());
         var verb = new Verb(name, help, $"quorate cluster {name}", $"quorate cluster {name} --format json") { endpoints, timeout, format };
         verb.SetAction(async (parsed, cancellationToken) =>
         {
             using RpcClient client = Common.Client(parsed, endpoints);
-            PlacementStatusResponse status =
-                await AskAsync(client, Common.TimeoutOf(parsed, timeout), cancellationToken);
+            PlacementStatusResponse status = await AskAsync(
+                client, new() { WithSafety = withSafety }, Common.TimeoutOf(parsed, timeout), cancellationToken);
             TextWriter output = parsed.InvocationConfiguration.Output;
             if (Common.IsJson(parsed, format)) { KvOutput.Json(output, status); }
             else { write(output, status); }
-            return (int)codeOf(status);
+            return (int)(withSafety && !IsSafe(status, parsed.InvocationConfiguration.Error)
+                ? ExitCode.Unhealthy
+                : ExitCode.Ok);
         });
         return verb;
     }
 
-    private static async Task<PlacementStatusResponse> AskAsync(RpcClient client, TimeSpan wait, CancellationToken stop)
+    private static bool IsSafe(PlacementStatusResponse status, TextWriter error)
+    {
+        if (status.Safety is { } safety) { return safety.IsSafe; }
+        error.WriteLine(
+            "warning: the member runs an earlier release, which checks neither chunks nor lag; also run: quorate s3 "
+            + "status");
+        return status.UnderReplicated + status.WithoutMajority == 0 && !QuorumAdvice.IsMetadataLost(status)
+            && status.HoldReason.Length == 0 && StandbyAdvice.Unreachable(status).Length == 0;
+    }
+
+    private static async Task<PlacementStatusResponse> AskAsync(
+        RpcClient client, PlacementStatusRequest request, TimeSpan wait, CancellationToken stop)
     {
         try
         {
-            return await VerbCalls.CallAsync(client, Rpcs.PlacementStatus, new(), wait, isWrite: false, stop);
+            return await VerbCalls.CallAsync(client, Rpcs.PlacementStatus, request, wait, isWrite: false, stop);
         }
         catch (CliException e) when (QuorumAdvice.IsNotHeld(e.Message))
         {

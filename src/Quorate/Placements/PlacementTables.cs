@@ -13,7 +13,13 @@ internal static class PlacementTables
     /// <summary>What people look at first: who is there, what is missing, what moves.</summary>
     public static void WriteStatus(TextWriter output, PlacementStatusResponse status)
     {
-        if (WriteLacking(output, status)) { return; }
+        if (!WriteLacking(output, status)) { WritePlacement(output, status); }
+        if (status is { Notable.Count: > 0, Safety: not null }) { output.WriteLine(); }
+        foreach (string line in SafetyText.Of(status)) { output.WriteLine(line); }
+    }
+
+    private static void WritePlacement(TextWriter output, PlacementStatusResponse status)
+    {
         string[][] members =
         [
             ["ID", "NAME", "ZONE", "STATE", "REPLICAS", "LEADS", "DATA", "DISK"],
@@ -24,7 +30,9 @@ internal static class PlacementTables
             ]),
         ];
         IEnumerable<string> labels = status.Members.Select(static member => string.Join(',', member.Labels));
-        Table.Write(output, Table.WithColumn(members, "LABELS", labels));
+        IEnumerable<string> lags = status.Members.Select(member => !member.IsStandby || status.Safety is null ? ""
+            : member.LagMilliseconds < 0 ? "unknown" : Span(member.LagMilliseconds));
+        Table.Write(output, Table.WithColumn(Table.WithColumn(members, "LAG", lags), "LABELS", labels));
         output.WriteLine();
         string[] news =
         [
@@ -36,6 +44,7 @@ internal static class PlacementTables
                 StandbyAdvice.Unreachable(status).Length, "standby member is unreachable",
                 "standby members are unreachable"),
         ];
+        if (news.Length == 0 && status.Safety is { IsSafe: false }) { news = ["redundancy is incomplete"]; }
         if (status.HoldReason.Length > 0) { news = ["unavailable until a takeover is ruled out", .. news]; }
         output.WriteLine(
             $"{status.Groups} {(status.Groups == 1 ? "shard" : "shards")}: "

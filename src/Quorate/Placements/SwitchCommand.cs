@@ -23,22 +23,30 @@ internal static class SwitchCommand
             HelpName = "member",
             Required = true,
         };
+        var force = new Option<bool>("--force")
+        {
+            Description = "Switch even if the standby members tolerate fewer failures than the full members.",
+        };
         EndpointsOption endpoints = Common.ClusterEndpoints();
-        Option<double> timeout = Common.Timeout(600, "until the standby members have taken over");
+        Option<double> timeout = Common.Timeout(600, "until the standby members have taken over all data");
         var verb = new Verb(
             "switch",
             "Make the standby members the full members, and the full members the standby. No write is lost. If the "
             + "command is interrupted, the switch continues, and the same command waits for it again. Exit code 3 if "
-            + "the cluster refuses.",
+            + "the cluster refuses, 10 if the roles have changed but not all data has followed in time.",
             "quorate cluster switch --to west-1")
         {
-            to, endpoints, timeout,
+            to, force, endpoints, timeout,
         };
         verb.SetAction(async (parsed, stop) =>
         {
             using RpcClient client = Common.Client(parsed, endpoints);
+            (long start, TimeSpan wait) = (Stopwatch.GetTimestamp(), Common.TimeoutOf(parsed, timeout));
             PlacementStatusResponse status =
-                await RunAsync(client, parsed.GetValue(to)!, Common.TimeoutOf(parsed, timeout), stop);
+                await RunAsync(client, parsed.GetValue(to)!, parsed.GetValue(force), wait, stop);
+            await SafetyWait.ForBothRegions.RunAsync(
+                [client], "The roles have changed", wait - Stopwatch.GetElapsedTime(start),
+                parsed.InvocationConfiguration.Error, stop);
             TextWriter output = parsed.InvocationConfiguration.Output;
             output.WriteLine($"Full members: {Names(status, static member => !member.IsLearner)}");
             output.WriteLine($"Standby members: {Names(status, static member => member.IsStandby)}");
@@ -48,14 +56,15 @@ internal static class SwitchCommand
     }
 
     private static async Task<PlacementStatusResponse> RunAsync(
-        RpcClient client, string name, TimeSpan timeout, CancellationToken stop)
+        RpcClient client, string name, bool force, TimeSpan timeout, CancellationToken stop)
     {
         PlacementStatusResponse before =
             await VerbCalls.CallAsync(client, Rpcs.PlacementStatus, new(), CallTime, isWrite: false, stop);
         MemberPlacement target = before.Members.FirstOrDefault(one => one.Name == name || Table.Hex(one.Id) == name)
             ?? throw new CliException(
                 ExitCode.Precondition, $"The cluster has no member {TerminalText.Clean(name)}. Nothing was changed.");
-        await VerbCalls.CallAsync(client, Rpcs.Switch, new() { To = target.Id }, CallTime, isWrite: true, stop);
+        var request = new SwitchRequest { To = target.Id, Force = force };
+        await VerbCalls.CallAsync(client, Rpcs.Switch, request, CallTime, isWrite: true, stop);
         ulong[] old = [.. before.Members.Where(one => target.IsStandby && !one.IsLearner).Select(static one => one.Id)];
         for (long start = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(start) < timeout;)
         {

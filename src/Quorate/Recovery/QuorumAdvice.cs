@@ -48,17 +48,13 @@ internal static class QuorumAdvice
     }
 
     /// <summary>Asks the cluster where its replicas are; null if it does not say.</summary>
-    public static async Task<PlacementStatusResponse?> FindStatusAsync(RpcClient client, CancellationToken stop)
-    {
-        try
-        {
-            return await client.CallAsync(Rpcs.PlacementStatus, new(), Wait, stop);
-        }
-        catch (RpcFailure)
-        {
-            return null;
-        }
-    }
+    public static Task<PlacementStatusResponse?> FindStatusAsync(RpcClient client, CancellationToken stop) =>
+        FindAsync(client, new(), Wait, stop);
+
+    /// <summary>The same with the safety verdict.</summary>
+    public static Task<PlacementStatusResponse?> FindSafetyAsync(
+        RpcClient client, TimeSpan wait, CancellationToken stop) =>
+        FindAsync(client, new() { WithSafety = true }, wait, stop);
 
     /// <summary>Asks the cluster what has no quorum; null if everything has one or the cluster does not say.</summary>
     public static Task<string?> FindLossAsync(RpcClient client, CancellationToken stop) =>
@@ -89,6 +85,19 @@ internal static class QuorumAdvice
     /// <summary>True if a call failed because no member that could be reached holds its keyspace.</summary>
     public static bool IsNotHeld(string failure) =>
         failure.Contains(EtcdErrors.KeyspaceNotHere.Message, StringComparison.Ordinal);
+
+    private static async Task<PlacementStatusResponse?> FindAsync(
+        RpcClient client, PlacementStatusRequest request, TimeSpan wait, CancellationToken stop)
+    {
+        try
+        {
+            return await client.CallAsync(Rpcs.PlacementStatus, request, wait, stop);
+        }
+        catch (RpcFailure)
+        {
+            return null;
+        }
+    }
 
     private static IEnumerable<GroupPlacement> Lost(PlacementStatusResponse status) =>
         status.Notable.Where(static shard => shard is { HasMajority: false, IsSite: false });

@@ -6,6 +6,7 @@ using Quorate.Client;
 using Quorate.Client.Calls;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Kv;
+using Quorate.Placements;
 
 namespace Quorate.Recovery;
 
@@ -179,7 +180,7 @@ internal sealed class RecoverCommand
         var plan = new PrintedPlan(await PlanAsync(client, stop), parsed.GetValue(_startEmpty));
         if (!plan.HasWork && plan.Lost.Length == 0)
         {
-            PlacementStatusResponse status = await QuorumAdvice.FindStatusAsync(client, stop) ?? new();
+            PlacementStatusResponse status = await QuorumAdvice.FindSafetyAsync(client, CallTime, stop) ?? new();
             if (StandbyAdvice.Hold(status) is { } hold)
             {
                 throw new CliException(ExitCode.Unhealthy, $"No shard needs a recovery. {hold}");
@@ -190,7 +191,9 @@ internal sealed class RecoverCommand
             output.WriteLine(isJson
                 ? plan.ToJson("healthy").ToJsonString()
                 : $"Every {(sites.Length > 0 ? "other " : "")}shard has a quorum. There is nothing to recover.");
-            return ExitCode.Ok;
+            if (status.Safety is not { IsSafe: false } safety) { return ExitCode.Ok; }
+            foreach (string line in SafetyText.Of(status)) { error.WriteLine(line); }
+            return !isDryRun && safety.Findings is [{ Level: "critical" }, ..] ? ExitCode.Unhealthy : ExitCode.Ok;
         }
 
         await RequireSilenceAsync();

@@ -48,7 +48,7 @@ public sealed partial class CommandConventionTests
         (string Path, Option Option)[] forces =
             [.. options.Where(static one => one.Option.Name == "--force" || one.Option.Aliases.Contains("--force"))];
         Assert.Equal(
-            ["keyspace delete", "member drain", "transaction settle"],
+            ["cluster switch", "keyspace delete", "member drain", "transaction settle"],
             forces.Select(static one => one.Path).Order(StringComparer.Ordinal));
         Assert.All(forces, static one => Assert.Equal(("--force", 0), (one.Option.Name, one.Option.Aliases.Count)));
     }

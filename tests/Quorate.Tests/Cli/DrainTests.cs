@@ -24,10 +24,12 @@ public class DrainTests
         cluster.Settle();
         PlacementReport report = cluster.Report();
         NodeFacts empty = report.Nodes.Single(member => !PlanDraft.HoldersOf(report.Table.All.Single()).Contains(member.Node));
+        PlacementReport later =
+            report with { Nodes = report.Nodes.Replace(empty, empty with { Mode = MemberMode.Leaving }) };
         door.Node.Placements = () => report;
         door.Node.BeforeRead = () =>
         {
-            if (isLeaving && door.Node.LastLevel == ReadLevel.Linearizable) { report = report with { Nodes = report.Nodes.Replace(empty, empty with { Mode = MemberMode.Leaving }) }; }
+            if (isLeaving && door.Node.LastLevel == ReadLevel.Linearizable) { report = later; }
         };
 
         using var client = new RpcClient([new Uri($"http://{door.Address}")]);

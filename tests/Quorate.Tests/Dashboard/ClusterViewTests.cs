@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Quorate.FrontDoors.Dashboard.Reports;
+using Quorate.FrontDoors.Safety;
 using Xunit;
 
 namespace Quorate.Tests.Dashboard;
@@ -74,6 +75,21 @@ public sealed class ClusterViewTests
                 ["n3"] = new JsonObject { ["match"] = 100 },
             }),
             $"warn: 3 of 3 members up, {NoReserve}", []),
+        ["a member that does not answer, although its leader has heard it"] = (
+            [.. Told.Cluster(3, static nodes => nodes[0].Replica()["progress"] = new JsonObject
+            {
+                ["n3"] = new JsonObject { ["match"] = 100 },
+            }).Without(3).Select(static node => node.IsUp == true ? node : node with { Silence = 10_000 })],
+            $"warn: 2 of 3 members up, {NoReserve}", ["bad: n3 is unreachable"]),
+        ["missing chunks"] = (
+            Judged(new([new(SafetyCheck.Chunks, SafetyLevel.Degraded, "chunks are missing")], 0, [])),
+            "warn: 3 of 3 members up, every shard has a leader, but chunks are missing", ["warn: chunks are missing"]),
+        ["a warning of the verdict"] = (
+            Judged(new([new(SafetyCheck.Space, SafetyLevel.Warning, "a disk fills up")], 1, [])), Healthy,
+            ["warn: a disk fills up"]),
+        ["no verdict yet"] = (
+            Judged(SafetyVerdict.Unknown),
+            "warn: 3 of 3 members up, every shard has a leader, but it is not known yet whether the data is safe", []),
         ["a clock that is off"] =
             ([Told.Cluster(1)[0] with { Clock = -7_200_000 }], Alone, ["warn: n1's clock is 2 h behind"]),
     };
@@ -162,6 +178,13 @@ public sealed class ClusterViewTests
     {
         leader.Replica()["last"] = last;
         return new JsonObject { ["n2"] = new JsonObject { ["match"] = n2, ["state"] = "replicate" }, ["n3"] = new JsonObject { ["match"] = n3, ["state"] = "snapshot" } };
+    }
+
+    private static SeenNode[] Judged(SafetyVerdict verdict)
+    {
+        SeenNode[] nodes = Told.Cluster(3);
+        nodes[0].Report![SeenVerdict.Part] = SeenVerdict.Write(verdict);
+        return nodes;
     }
 
     private static string Said(JsonNode item) => $"{item["level"]}: {item["text"]}";

@@ -43,6 +43,8 @@ public sealed class SwitchRulesTests
                 new NodeFacts(full) { IsVoter = true, Mode = mode },
                 new NodeFacts(standby) { Load = new(100, 1, standbyPressure, []) },
             ]);
-        return SwitchRules.Objection(report, standby.Node, static _ => true, static node => $"n{node.Value}");
+        return SwitchRules.Objection(
+            new(report) { Names = table.Traits.Keys.ToDictionary(static id => id, static id => $"n{id.Value}") },
+            standby.Node, isForced: false);
     }
 }

@@ -33,7 +33,7 @@ public sealed class RoutedNodeClientTests
         var volumes = new VolumeClient(node);
         await volumes.ProposeAsync(Second, Command, default);
         await volumes.StatusAsync(Second);
-        await volumes.FreshStatusAsync(Second, default);
+        await volumes.StatusAsync(Second, isFresh: true, default);
         await volumes.FindAsync(Second, [default], isFresh: true, default);
         await volumes.ListAsync(Second, after: null, isFresh: false, default);
         await new IndexClient(node).JudgeAsync(First, Second, [], isFresh: true, default);

@@ -6,12 +6,14 @@ using Quorate.DynamoDb.Machine;
 using Quorate.FrontDoors.Aws;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Metrics;
+using Quorate.FrontDoors.Safety;
 using Quorate.Replication;
 
 namespace Quorate.DynamoDb.Door;
 
 /// <summary>The DynamoDB door. Every member has one, even without a port, because any can lead a shard.</summary>
-internal sealed class DynamoDbServer(TableOptions options) : ConnectionDoor<TableKeyspace>(options), IShardDoor
+internal sealed class DynamoDbServer(TableOptions options)
+    : ConnectionDoor<TableKeyspace>(options), IShardDoor, ISafetySource
 {
     private readonly TableService _service = new(options);
     private readonly ImmutableArray<PortDefault> _portDefaults = options.PortDefaults;
@@ -40,6 +42,9 @@ internal sealed class DynamoDbServer(TableOptions options) : ConnectionDoor<Tabl
     /// <inheritdoc/>
     public ValueTask<ShardAnswer> AnswerAsync(ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop) =>
         _service.AnswerAsync(shard, question, stop);
+
+    /// <inheritdoc/>
+    public IEnumerable<(ShardId Shard, double Seconds)> Lags() => _service.SiteLags();
 
     /// <inheritdoc/>
     public override void WriteMetrics(MetricsText page, string? keyspace) => _service.WriteMetrics(page, keyspace);

@@ -50,6 +50,11 @@ internal sealed class TableService(TableOptions options)
         return read.Answer(result);
     }
 
+    /// <summary>How far the sites that this member leads are behind their peers.</summary>
+    public IEnumerable<(ShardId Shard, double Seconds)> SiteLags() => options.Node.Keyspaces.All
+        .Where(static map => map.Machine == DynamoDbKind.Machine.Id && map.HasSites)
+        .SelectMany(map => SiteMetrics.Lags(KeyspaceOf(map.Name)));
+
     /// <summary>Writes the metrics of one keyspace, or of all if the name is null.</summary>
     public void WriteMetrics(MetricsText page, string? name)
     {

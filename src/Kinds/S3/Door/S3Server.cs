@@ -5,6 +5,7 @@ using Quorate.Core;
 using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Metrics;
+using Quorate.FrontDoors.Safety;
 using Quorate.FrontDoors.Transactions;
 using Quorate.Node.Logging;
 using Quorate.S3.Door.Chunks;
@@ -34,7 +35,7 @@ internal sealed record S3ServerOptions : ConnectionDoorOptions
 }
 
 /// <summary>The S3 door. Every member has one, even without a port, because every member can store chunks.</summary>
-internal sealed class S3Server : ConnectionDoor<S3Keyspace>, IShardDoor
+internal sealed class S3Server : ConnectionDoor<S3Keyspace>, IShardDoor, ISafetySource
 {
     private readonly S3ServerOptions _options;
     private readonly NotificationRelay? _relay;
@@ -87,6 +88,13 @@ internal sealed class S3Server : ConnectionDoor<S3Keyspace>, IShardDoor
     /// <inheritdoc/>
     public ValueTask<ShardAnswer> AnswerAsync(ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop) =>
         Upkeep.AnswerAsync(shard, question, stop);
+
+    /// <inheritdoc/>
+    public IEnumerable<(ShardId Shard, double Seconds)> Lags() => Upkeep.Lags();
+
+    /// <inheritdoc/>
+    public ValueTask<HeldChunks[]?> ChunksAsync(ShardId volume, bool isFresh, CancellationToken stop) =>
+        Upkeep.ChunksAsync(volume, isFresh, stop);
 
     /// <inheritdoc/>
     public override void WriteMetrics(MetricsText page, string? keyspace)

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Quorate.FrontDoors.Safety;
 using Quorate.Node.Health;
 
 namespace Quorate.FrontDoors.Dashboard.Reports;
@@ -8,7 +9,6 @@ internal static class ClusterWords
 {
     private const double SlowSync = 100; // ms. Ten times what a disk fit for a log takes, and what makes a request a slow one.
     private const double ClockOff = 1000; // ms. Below it nobody who reads logs of two nodes is misled.
-    private const double FarBehind = 5000; // Entries. More than a second of a busy leader's.
     private const int Slowed = 500; // Of the write pressure: see ShardStatus.
     private const int Refused = 1000;
 
@@ -45,15 +45,24 @@ internal static class ClusterWords
             }
         }
 
-        if (groups.FirstOrDefault(group => MayFail(group, groups) < 0) is { } stuck)
+        if (groups.FirstOrDefault(group => MayFail(group, groups, static one => one.MayFail) < 0) is { } stuck)
         {
             string needed = Brief.Count(stuck.WriteSites, "site");
             return Say("bad", $"{count}, but writes in {stuck.About.Text("keyspace")} need {needed}");
         }
 
-        int mayFail = groups.Min(group => MayFail(group, groups));
+        // The verdict can be a second older than the reports, so the lower number counts.
+        SeenVerdict? verdict = SeenVerdict.Read(nodes);
+        int mayFail = groups.Min(group => MayFail(group, groups, static one => one.SurelyMayFail));
+        mayFail = Math.Min(mayFail, verdict?.Tolerance ?? mayFail);
         int down = SitesDown(groups);
         string led = $"{count}, {(down == 0 ? "every shard has a leader" : $"{Brief.Count(down, "site")} down")}";
+        if (verdict?.Findings is [var (level, _, text), ..])
+        {
+            if (level == SafetyLevel.Critical) { return Say("bad", $"{count}, but {text}"); }
+            if (level == SafetyLevel.Degraded && up == nodes.Count) { return Say("warn", $"{led}, but {text}"); }
+        }
+
         if (mayFail > 0)
         {
             return up == nodes.Count && down == 0
@@ -84,7 +93,8 @@ internal static class ClusterWords
             {
                 double behind = group.Last - progress.Number("match");
                 string? lag = progress.Text("state") == "snapshot" ? $"is receiving a snapshot of {group.Title}"
-                    : behind > FarBehind ? FormattableString.Invariant($"lags {behind:#,0} entries in {group.Title}")
+                    : behind > SafetyModel.MaxEntriesBehind
+                        ? FormattableString.Invariant($"lags {behind:#,0} entries in {group.Title}")
                     : null;
                 if (lag is null) { continue; }
                 Add($"behind-{group.Number}-{follower}", "warn", $"{follower} {lag}", $"keyspaces/{group.Number}");
@@ -134,6 +144,15 @@ internal static class ClusterWords
             Add($"throttled-{throttling.Key}", "warn", $"{text}, so its clients are throttled", "keyspaces");
         }
 
+        foreach ((int i, (SafetyLevel level, string check, string text)) in
+            (SeenVerdict.Read(nodes)?.Findings ?? []).Index())
+        {
+            // The items above and the summary cover the members.
+            if (check is "" or "members") { continue; }
+            string page = check is "standby" or "space" ? "nodes" : "keyspaces";
+            Add($"safety-{check}-{i}", level == SafetyLevel.Critical ? "bad" : "warn", text, page);
+        }
+
         return items;
 
         void Add(string id, string level, string text, string page) =>
@@ -145,12 +164,11 @@ internal static class ClusterWords
         .GroupBy(static site => site.About.Text("keyspace"))
         .Sum(static all => Math.Max(0, (int)all.First().About.Number("sites") - all.Count(site => site.IsServing)));
 
-    // An available keyspace accepts writes until fewer than W sites are left, and its weakest sites fail first.
-    private static int MayFail(SeenGroup group, IReadOnlyList<SeenGroup> all) => group.WriteSites == 0
-        ? group.MayFail
-        : all.Where(site => site is { WriteSites: > 0, IsServing: true }
-                && site.About.Text("keyspace") == group.About.Text("keyspace"))
-            .Select(static site => site.MayFail + 1).Order().SkipLast(group.WriteSites - 1).Sum() - 1;
+    private static int MayFail(SeenGroup group, IReadOnlyList<SeenGroup> all, Func<SeenGroup, int> ofOne) =>
+        group.WriteSites == 0 ? ofOne(group) : FaultTolerance.OfSites(
+            all.Where(site => site is { WriteSites: > 0, IsServing: true }
+                && site.About.Text("keyspace") == group.About.Text("keyspace")).Select(ofOne),
+            group.WriteSites);
 
     private static IEnumerable<(string Key, string Reason)> ProblemsOf(SeenNode node) =>
         node.Now["node"].Object("problems").Select(static one => (one.Key, one.Value.AsText() ?? ""));

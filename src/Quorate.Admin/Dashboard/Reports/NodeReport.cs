@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Text.Json.Nodes;
 using Quorate.Core;
 using Quorate.FrontDoors.Admin;
+using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Traces;
@@ -90,6 +91,13 @@ public sealed class NodeReport(INodeClient node, Func<NodeCounters> counters, Ev
             ["slow"] = new JsonArray([.. (Host?.Slow.Recent.After(isSameRun ? asked.Slow : 0) ?? []).Select(slow => Slow(slow.Number, slow.Item))]),
         };
         if (Host?.Slow.Traces is { } traces) { report["traces"] = new JsonArray([.. traces.Recent.After(isSameRun ? asked.Traces : 0).Select(static trace => TraceReport.Of(trace.Number, trace.Item))]); }
+        if (node.Level >= SafetyQuestion.Level && Host?.Doors.OfType<EtcdServer>().FirstOrDefault() is { } door)
+        {
+            bool leads = node.StatusOf(node.ClusterShard)?.LeaderNode == node.Node;
+            report[SeenVerdict.Part] =
+                SeenVerdict.Write(leads ? door.Admin.SafetyAsync(Patience).GetAwaiter().GetResult() : null);
+        }
+
         return report;
     }
 

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Quorate.FrontDoors.Safety;
 
 namespace Quorate.FrontDoors.Dashboard.Reports;
 
@@ -35,7 +36,10 @@ internal sealed record SeenGroup(string Number, JsonObject About, string? Leader
     public int Quorum => (Voters.Length / 2) + 1;
 
     /// <summary>How many may fail before it stands still; below zero if it does.</summary>
-    public int MayFail => Healthy - Quorum;
+    public int MayFail => FaultTolerance.OfQuorum(Voters.Length, Healthy);
+
+    /// <summary>The same without the members that do not answer, even if the leader still seems to hear them.</summary>
+    public int SurelyMayFail { get; private init; }
 
     /// <summary>All groups that any node tells of.</summary>
     public static List<SeenGroup> All(IReadOnlyList<SeenNode> nodes)
@@ -65,6 +69,10 @@ internal sealed record SeenGroup(string Number, JsonObject About, string? Leader
         return new(number, about, leader, voters, voters.Count(voter => TakesPart(nodes.FirstOrDefault(node => node.Name == voter), progress[voter])))
         {
             Progress = progress,
+            SurelyMayFail = FaultTolerance.OfQuorum(
+                voters.Length,
+                nodes.Count(one => one.IsUp == true && voters.Contains(one.Name)
+                    && TakesPart(one, progress[one.Name]))),
             Last = told.Now["node"].Object("groups").Object(number).Number("last"),
         };
     }

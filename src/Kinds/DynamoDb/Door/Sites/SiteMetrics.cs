@@ -1,3 +1,4 @@
+using Quorate.Core;
 using Quorate.DynamoDb.Machine.Sites;
 using Quorate.FrontDoors.Metrics;
 using Quorate.Raft;
@@ -43,6 +44,13 @@ internal static class SiteMetrics
             }
         }
     }
+
+    /// <summary>The largest lag of each site that this member leads; infinite unless it follows all peers.</summary>
+    public static IEnumerable<(ShardId Shard, double Seconds)> Lags(TableKeyspace keyspace) =>
+        from site in ReportsOf(keyspace)
+        let lags = site.Links.Peers.Select(
+            peer => site.Local.Followed.ContainsKey(peer.Id) ? LagOf(site, peer) : double.PositiveInfinity)
+        select (site.Local.Shard, site.Head.IsServing ? lags.DefaultIfEmpty().Max() : double.PositiveInfinity);
 
     private static IEnumerable<Report> ReportsOf(TableKeyspace keyspace) => (keyspace.Current?.Sites ?? [])
         .Where(site => keyspace.Node.StatusOf(site.Shard)?.Role == Role.Leader)

@@ -71,14 +71,6 @@ internal sealed class BackupDoor(INodeClient node, ChunkService chunks, StorageU
     }
 
     /// <inheritdoc/>
-    public async Task<string?> ObjectionToRemovalAsync(NodeId member, CancellationToken stop)
-    {
-        Task<string?> check = RemovalCheck.RunAsync(node, member, stop);
-        await EndOnPoolAsync(check).ConfigureAwait(false);
-        return await check.ConfigureAwait(false);
-    }
-
-    /// <inheritdoc/>
     public async Task<List<MissingChunks>> CountMissingAsync(RecoveryPlan plan, CancellationToken stop)
     {
         Task<List<MissingChunks>> count = upkeep.CountMissingAsync(plan, stop);

@@ -2,6 +2,7 @@ using Quorate.Core;
 using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Metrics;
+using Quorate.FrontDoors.Safety;
 using Quorate.Node;
 using Quorate.Node.Health;
 using Quorate.Node.Logging;
@@ -81,6 +82,18 @@ internal sealed class StorageUpkeep
     /// <inheritdoc cref="IChunkDoor.CountMissingAsync"/>
     public Task<List<MissingChunks>> CountMissingAsync(RecoveryPlan plan, CancellationToken stop) =>
         new ChunkCensus(_context, new(_context.Node, _answers)).CountAsync(Keyspaces, plan, stop);
+
+    /// <inheritdoc cref="ISafetySource.Lags"/>
+    public IEnumerable<(ShardId Shard, double Seconds)> Lags() =>
+        _keepers.All.Select(static keeper => (keeper.Volume.Shard, keeper.LagSeconds));
+
+    /// <inheritdoc cref="ISafetySource.ChunksAsync"/>
+    public async ValueTask<HeldChunks[]?> ChunksAsync(ShardId volume, bool isFresh, CancellationToken stop)
+    {
+        if (_context.Node.Keyspaces.Find(volume)?.Machine != S3Kind.Machine.Id) { return null; }
+        var client = new VolumeClient(_context.Node, this);
+        return (await client.StatusAsync(volume, isFresh, stop).ConfigureAwait(false))?.ToFacts();
+    }
 
     /// <inheritdoc cref="IFrontDoor.WriteMetrics"/>
     public void WriteMetrics(MetricsText page, string? keyspace) => StorageMetrics.Write(

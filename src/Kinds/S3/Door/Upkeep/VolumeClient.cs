@@ -54,9 +54,13 @@ internal sealed class VolumeClient(INodeClient node, StorageUpkeep? upkeep = nul
     }
 
     /// <summary>The totals and the replicas of a volume.</summary>
-    public async ValueTask<VolumeStatus?> StatusAsync(ShardId volume, CancellationToken stop = default)
+    public ValueTask<VolumeStatus?> StatusAsync(ShardId volume, CancellationToken stop = default) =>
+        StatusAsync(volume, isFresh: false, stop);
+
+    /// <summary>The same, and from a linearizable view if it must be fresh.</summary>
+    public async ValueTask<VolumeStatus?> StatusAsync(ShardId volume, bool isFresh, CancellationToken stop)
     {
-        ByteWriter question = ShardAnswers.Begin(ShardQuestion.VolumeStatus, isFresh: false);
+        ByteWriter question = ShardAnswers.Begin(ShardQuestion.VolumeStatus, isFresh);
         VolumeStatus? status =
             await ShardAnswers.AskAsync(node, volume, question, VolumeStatus.Read, stop).ConfigureAwait(false);
         if (status is not { HasOrphans: true }) { return status; }
@@ -73,10 +77,6 @@ internal sealed class VolumeClient(INodeClient node, StorageUpkeep? upkeep = nul
             IsVerifying = voters.Any(one => one.AwaitsVoters || one.IsVerifyingAt(status.Head.Sequence)),
         };
     }
-
-    /// <summary>The same from a linearizable view, and by the ledger alone.</summary>
-    public ValueTask<VolumeStatus?> FreshStatusAsync(ShardId volume, CancellationToken stop) => ShardAnswers.AskAsync(
-        node, volume, ShardAnswers.Begin(ShardQuestion.VolumeStatus, isFresh: true), VolumeStatus.Read, stop);
 
     /// <summary>The next page of a ledger's rows. It is empty at the end.</summary>
     public ValueTask<LedgerRow[]?> ListAsync(ShardId volume, ChunkId? after, bool isFresh, CancellationToken stop)

@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.Node;
 using Quorate.Node.Logging;
 using Quorate.S3.Machine.Bodies;
 using Quorate.S3.Machine.Volumes;
@@ -15,6 +16,9 @@ internal sealed class VolumeKeeper : IDisposable
     private static readonly TimeSpan MinScanInterval = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan ScanIntervalPerChunk = TimeSpan.FromMilliseconds(50);
 
+    // After a start or a change of the group, a chunk that has just been queued may be old.
+    private static readonly TimeSpan BacklogTime = TimeSpan.FromSeconds(10);
+
     private readonly UpkeepContext _context;
     private readonly ChunkRepair _repair;
     private readonly StrayFiles _strays;
@@ -22,6 +26,8 @@ internal sealed class VolumeKeeper : IDisposable
     private volatile VolumeStatus? _status;
     private volatile bool _hasNews;
     private TimeSpan _scanAt;
+    private TimeSpan _backlogUntil;
+    private double _completeAt = double.NegativeInfinity; // As a voter, it has all chunks from before this second.
     private long _verifiedAt = ReplicaProgress.NotYet;
 
     // Identifies the files of the last scan, if that left nothing to do and the ledger has not changed since.
@@ -49,6 +55,10 @@ internal sealed class VolumeKeeper : IDisposable
     /// <summary>How far the replica has come with its files. Any thread.</summary>
     public ReplicaProgress Progress =>
         new(Volatile.Read(ref _verifiedAt), Standby.CopiedAt, _status is { IsVerifying: true });
+
+    /// <summary>The seconds that the oldest missing chunk has waited; infinity if unknown. Any thread.</summary>
+    public double LagSeconds =>
+        _context.Node.IsStandby() ? Standby.LagSeconds : _context.Now.TotalSeconds - Volatile.Read(ref _completeAt);
 
     /// <summary>When the last comparison ended.</summary>
     public TimeSpan ComparedAt { get; private set; }
@@ -78,6 +88,7 @@ internal sealed class VolumeKeeper : IDisposable
         {
             var found = new Differences();
             if (NeedsScan || (_hasNews && !TryFollowChanges(found))) { (_scanAt, _settledFiles) = (default, null); }
+            if (!IsQueueCurrent) { Volatile.Write(ref _completeAt, double.NegativeInfinity); }
             if (_context.Now >= _scanAt) { await ScanAsync(found, stop).ConfigureAwait(false); }
 
             // A replica without a state cannot tell which files are needed.
@@ -118,6 +129,11 @@ internal sealed class VolumeKeeper : IDisposable
 
     private void NoteProgress(VolumeStatus status, bool hasScanned)
     {
+        if (_context.Now > _backlogUntil && !_repair.Queue.HasOverflowed && status.Voters.Contains(Volume.Replica))
+        {
+            Volatile.Write(ref _completeAt, (_repair.Queue.Oldest ?? _context.Now).TotalSeconds);
+        }
+
         Standby.NoteProgress(status.Head.Sequence);
         if (Standby.Fragment is not null)
         {
@@ -196,6 +212,7 @@ internal sealed class VolumeKeeper : IDisposable
             }
         }
 
+        if (!IsQueueCurrent) { _backlogUntil = _context.Now + BacklogTime; }
         long chunks = Math.Max(files.Count, _status?.Head.Chunks ?? 0);
         _scanAt = _context.Now + _context.WithinEpoch(MinScanInterval + (ScanIntervalPerChunk * chunks));
     }

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.FrontDoors.Safety;
 using Quorate.Node;
 using Quorate.S3.Machine.Volumes;
 
@@ -82,14 +83,18 @@ internal sealed record VolumeStatus(
         return reachable < wanted ? ChunkHealth.Degraded : ChunkHealth.Healthy;
     }
 
-    /// <summary>True if a member holds a chunk that is not lost, and that the others cannot supply now.</summary>
-    public bool DependsOn(NodeId member)
-    {
-        ImmutableArray<ReplicaId> own = [.. Replicas.Where(one => one.Node == member).Select(one => one.Replica)];
-        ImmutableArray<ReplicaId> others = Reachable.RemoveRange(own);
-        return Sets.Select(static one => one.Set).Any(set =>
-            set.CountAmong(own) > 0 && set.CountAmong(others) < set.Needed && HealthOf(set) != ChunkHealth.Lost);
-    }
+    /// <summary>The chunks and their holders, for the safety verdict.</summary>
+    public HeldChunks[] ToFacts() =>
+    [
+        .. from one in Sets
+           let holders = one.Set.Holders.Join(
+               Replicas, static holder => holder.Replica, static member => member.Replica,
+               static (holder, member) => (member.Node, holder.Fragment))
+           select new HeldChunks(one.Set.Erasure, [.. holders], one.Chunks)
+           {
+               IsVerifying = IsVerifying && HasLeavers(one.Set) && one.Set.CountAmong(Members) < one.Set.Needed,
+           },
+    ];
 
     /// <summary>The number of chunks in a condition.</summary>
     public long Count(ChunkHealth health) => Sets.Sum(one => HealthOf(one.Set) == health ? one.Chunks : 0);

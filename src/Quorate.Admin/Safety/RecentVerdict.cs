@@ -1,0 +1,43 @@
+using System.Diagnostics;
+using Quorate.FrontDoors.Safety;
+
+namespace Quorate.FrontDoors.Admin;
+
+/// <summary>
+/// The verdict for the metrics and the console. Their readers share one survey, which runs only on demand and wakes no
+/// shard. Thread-safe.
+/// </summary>
+internal sealed class RecentVerdict(SafetySurvey survey)
+{
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxAge = TimeSpan.FromSeconds(10);
+
+    private readonly Lock _gate = new();
+    private (SafetyVerdict Verdict, long At) _last = (SafetyVerdict.Unknown, 0);
+    private Task _running = Task.CompletedTask;
+
+    /// <summary>Starts a survey if one is due, waits for it for some time, and returns the newest verdict.</summary>
+    public async Task<SafetyVerdict> GetAsync(TimeSpan wait)
+    {
+        Task running;
+        lock (_gate)
+        {
+            if (_running.IsCompleted && Stopwatch.GetElapsedTime(_last.At) > Interval)
+            {
+                _running = Task.Run(RunAsync);
+            }
+
+            running = _running;
+        }
+
+        await running.WaitAsync(wait).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        lock (_gate) { return Stopwatch.GetElapsedTime(_last.At) < MaxAge ? _last.Verdict : SafetyVerdict.Unknown; }
+    }
+
+    private async Task RunAsync()
+    {
+        SafetyFacts? facts = await survey.AllAsync(isFresh: false, CancellationToken.None).ConfigureAwait(false);
+        SafetyVerdict verdict = facts is null ? SafetyVerdict.Unknown : SafetyModel.Judge(facts);
+        lock (_gate) { _last = (verdict, Stopwatch.GetTimestamp()); }
+    }
+}

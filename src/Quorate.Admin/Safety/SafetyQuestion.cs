@@ -1,0 +1,90 @@
+using Google.Protobuf;
+using Quorate.Core;
+using Quorate.FrontDoors.Etcd;
+using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.FrontDoors.Host;
+using Quorate.FrontDoors.Safety;
+using Quorate.Node;
+using Quorate.Node.Health;
+using Quorate.Replication;
+
+namespace Quorate.FrontDoors.Admin;
+
+/// <summary>Asks a member for its own facts. Question: u8 (0x56). Answer: a <see cref="MemberSafety"/>.</summary>
+internal static class SafetyQuestion
+{
+    /// <summary>The level from which all members know the question.</summary>
+    public const int Level = FeatureLevel.FifthRelease;
+
+    private static readonly ShardRequest Request =
+        new(EtcdServer.DoorName, ShardRequest.NoShard, new byte[] { 0x56 }, ChangesNothing: true);
+
+    public static bool IsQuestion(ShardId shard, ReadOnlySpan<byte> question) =>
+        shard == Request.Shard && question.SequenceEqual(Request.Body.Span);
+
+    public static async ValueTask<ShardAnswer> AnswerAsync(MemberServices self) =>
+        new(RequestOutcome.Done, (await DescribeAsync(self).ConfigureAwait(false)).ToByteArray());
+
+    /// <summary>Returns the report of a member, which may be this one; null if it does not answer.</summary>
+    public static async Task<MemberReport?> AskAsync(MemberServices self, NodeId member, CancellationToken stop)
+    {
+        if (member == self.Node.Node) { return Read(await DescribeAsync(self).ConfigureAwait(false)); }
+        if (self.Node.ShardCalls is not { } calls) { return null; }
+        ProposeResult result = await calls.AskMemberAsync(member, Request, stop).ConfigureAwait(false);
+        try
+        {
+            return result.Outcome == RequestOutcome.Done
+                ? Read(MemberSafety.Parser.ParseFrom(result.Reply.Span))
+                : null;
+        }
+        catch (InvalidProtocolBufferException)
+        {
+            return null;
+        }
+    }
+
+    private static MemberReport Read(MemberSafety answer) => new(
+        answer.Replicas.DistinctBy(static one => one.Shard).ToDictionary(
+            static one => new ShardId(one.Shard),
+            static one => new ReplicaFacts(one.LastIndex, one.Commit, one.HasLeader, one.HasLag ? one.Lag : null)))
+    {
+        StandbyLag = answer.HasStandbyLag ? answer.StandbyLag : double.PositiveInfinity,
+        Disconnected = [.. answer.Disconnected.Select(static id => new NodeId(id))],
+        DiskProblem = answer.DiskProblem,
+    };
+
+    private static async Task<MemberSafety> DescribeAsync(MemberServices self)
+    {
+        INodeClient node = self.Node;
+        var answer = new MemberSafety
+        {
+            Disconnected = { (node.Calls?.Peers ?? []).Where(id => !node.IsConnectedTo(id)).Select(id => id.Value) },
+            DiskProblem = node.Problems.FirstOrDefault(
+                static one => one.Check is HealthProblem.DiskSpace or HealthProblem.DiskSync)?.Reason ?? "",
+        };
+        ILookup<ShardId, double> lags = self.Doors.OfType<ISafetySource>().SelectMany(static door => door.Lags())
+            .ToLookup(static one => one.Shard, static one => one.Seconds);
+        foreach (ShardId shard in node.Keyspaces.Shards.Prepend(ShardId.First).Where(node.Shows))
+        {
+            if (node.StatusOf(shard) is not { } status) { continue; }
+            var replica = new ReplicaProgressReport
+            {
+                Shard = shard.Value,
+                LastIndex = status.LastIndex.Value,
+                Commit = status.Commit.Value,
+                HasLeader = !status.Leader.IsNone,
+            };
+            if (lags.Contains(shard)) { replica.Lag = lags[shard].Max(); }
+            answer.Replicas.Add(replica);
+        }
+
+        // The plan of a takeover reads the same state, and promises whole transactions only if it is consistent.
+        if (node.StandbyLag is { } lag && lag != TimeSpan.MaxValue && node is IRecoverableNode own
+            && (await own.SurveyAsync().ConfigureAwait(false)).IsConsistentStandby)
+        {
+            answer.StandbyLag = lag.TotalSeconds;
+        }
+
+        return answer;
+    }
+}

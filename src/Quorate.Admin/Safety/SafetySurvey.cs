@@ -1,0 +1,143 @@
+using System.Collections.Concurrent;
+using Quorate.Core;
+using Quorate.FrontDoors.Dashboard.Reports;
+using Quorate.FrontDoors.Etcd;
+using Quorate.FrontDoors.Safety;
+using Quorate.Node;
+using Quorate.Replication;
+using Quorate.StateMachines.Cluster;
+
+namespace Quorate.FrontDoors.Admin;
+
+/// <summary>Gathers the facts for <see cref="SafetyModel"/>, and judges nothing. Any thread.</summary>
+/// <remarks>Each method returns null while this member has no placement map.</remarks>
+/// <param name="self">This member.</param>
+internal sealed class SafetySurvey(MemberServices self)
+{
+    private const int QuestionsAtOnce = 64;
+
+    // For the map, and again for the members and volumes. Both fit into the default timeout of a command.
+    private static readonly TimeSpan StepTime = TimeSpan.FromSeconds(2);
+
+    private readonly INodeClient _node = self.Node;
+
+    /// <summary>The facts that this member has without asking anyone.</summary>
+    public async Task<SafetyFacts?> LocalAsync()
+    {
+        if (await _node.PlacementsAsync().ConfigureAwait(false) is not { } report) { return null; }
+
+        // A member that does not lead learns of another's silence only after several seconds.
+        IEnumerable<NodeFacts> members = report.Nodes.Select(
+            member => member.IsHeard && !_node.IsConnectedTo(member.Node) ? member with { Silence = 1 } : member);
+        return new((report with { Nodes = [.. members] }).Current())
+        {
+            Names = MemberNames.Of(_node).Records.ToDictionary(static one => one.Key, static one => one.Value.Name),
+            IsHeldBack = _node.HoldReason is not null,
+            Now = _node.AgreedTime.ToUnixTimeMilliseconds(),
+            MaxLag = SafetyFacts.MaxLagFor(self.ElectionTimeout),
+        };
+    }
+
+    /// <summary>The volumes that have a replica on a member.</summary>
+    public ShardId[] VolumesOn(NodeId member) =>
+    [
+        .. from shard in _node.PlacementMap?.All ?? []
+           where _node.Keyspaces.RoleOf(shard.Shard).KeepsFiles && shard.Wanted.Any(place => place.Node == member)
+           select shard.Shard,
+    ];
+
+    /// <summary>The local facts, with the current chunks of some volumes. It waits for their elections.</summary>
+    public async Task<SafetyFacts?> WithChunksAsync(ShardId[] volumes, CancellationToken stop)
+    {
+        if (await LocalAsync().ConfigureAwait(false) is not { } facts) { return null; }
+        IEnumerable<ShardId> able =
+            volumes.Except(facts.Placement.Groups().Where(static one => !one.HasMajority).Select(g => g.Shard.Shard));
+        return facts with
+        {
+            Chunks = await AskAllAsync(able, (one, end) => ChunksAsync(one, isFresh: true, end), stop)
+                .ConfigureAwait(false),
+        };
+    }
+
+    /// <summary>All facts. What does not arrive in time stays unknown.</summary>
+    /// <param name="isFresh">True to read the map and the volumes linearizably, which wakes those shards.</param>
+    /// <param name="stop">Gives up.</param>
+    public async Task<SafetyFacts?> AllAsync(bool isFresh, CancellationToken stop)
+    {
+        ScheduleState? backups = await ReadClusterAsync(isFresh, stop).ConfigureAwait(false);
+        if (await LocalAsync().ConfigureAwait(false) is not { } facts) { return null; }
+        using var time = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        time.CancelAfter(StepTime);
+        PlacementReport map = facts.Placement;
+        Dictionary<ShardId, bool> hasQuorum = map.Groups()
+            .Where(group => map.Keyspaces.RoleOf(group.Shard.Shard).KeepsFiles && group.Voters.Any(facts.IsReachable))
+            .ToDictionary(static group => group.Shard.Shard, static group => group.HasMajority);
+        Task<ConcurrentDictionary<ShardId, HeldChunks[]>> chunks =
+            AskAllAsync(hasQuorum.Keys, (one, end) => ChunksAsync(one, isFresh && hasQuorum[one], end), time.Token);
+        return facts with
+        {
+            IsConfirmed = backups is not null && (isFresh || map.Leader != NodeId.None),
+            Backups = backups ?? ScheduleState.None,
+            Reports = _node.Level < SafetyQuestion.Level || _node.ShardCalls is null ? null : await AskAllAsync(
+                map.Nodes.Where(static member => member.IsHeard).Select(static member => member.Node),
+                (member, end) => SafetyQuestion.AskAsync(self, member, end), time.Token).ConfigureAwait(false),
+            Chunks = await chunks.ConfigureAwait(false),
+        };
+    }
+
+    private static async Task<ConcurrentDictionary<TKey, TValue>> AskAllAsync<TKey, TValue>(
+        IEnumerable<TKey> keys, Func<TKey, CancellationToken, Task<TValue?>> ask, CancellationToken stop)
+        where TKey : notnull
+        where TValue : class
+    {
+        var answers = new ConcurrentDictionary<TKey, TValue>();
+        foreach (TKey[] batch in keys.Chunk(QuestionsAtOnce).TakeWhile(_ => !stop.IsCancellationRequested))
+        {
+            // An answer may arrive on a socket's or a loop's thread, which must not do the caller's work.
+            await Task.WhenAll(batch.Select(AskAsync)).ConfigureAwait(false);
+            await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        }
+
+        return answers;
+
+        async Task AskAsync(TKey key)
+        {
+            try
+            {
+                if (await ask(key, stop).WaitAsync(stop).ConfigureAwait(false) is { } answer) { answers[key] = answer; }
+            }
+            catch (Exception e) when (e is OperationCanceledException or IOException)
+            {
+                // The fact stays unknown.
+            }
+        }
+    }
+
+    private async Task<HeldChunks[]?> ChunksAsync(ShardId volume, bool isFresh, CancellationToken stop)
+    {
+        foreach (ISafetySource door in self.Doors.OfType<ISafetySource>())
+        {
+            if (await door.ChunksAsync(volume, isFresh, stop).ConfigureAwait(false) is { } chunks) { return chunks; }
+        }
+
+        return null;
+    }
+
+    // Null if the read fails. After a linearizable read, this member's map has every finished change.
+    private async Task<ScheduleState?> ReadClusterAsync(bool isFresh, CancellationToken stop)
+    {
+        using var time = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        time.CancelAfter(StepTime);
+        ShardId shard = _node.ClusterShard;
+        ReadLevel level = isFresh ? ReadLevel.Linearizable : ReadLevel.Local;
+        using IReadView? view = (await _node.ReadAsync(shard, level, time.Token).ConfigureAwait(false)).View;
+        try
+        {
+            return view is null ? null : shard == ShardId.Cluster ? ScheduleBook.Read(view) : ScheduleState.None;
+        }
+        catch (IOException)
+        {
+            return null;
+        }
+    }
+}

@@ -1,0 +1,72 @@
+using Quorate.Core;
+using Quorate.Replication;
+
+namespace Quorate.FrontDoors.Safety;
+
+/// <summary>Judges the replicas of a shard.</summary>
+internal static class ReplicaSafety
+{
+    /// <summary>True if a member is known to run and to accept writes.</summary>
+    public static bool Works(SafetyFacts facts, NodeId member) => facts.IsReachable(member)
+        && (facts.Reports is null || facts.Reports.GetValueOrDefault(member) is { DiskProblem: "" });
+
+    /// <summary>The voters that work, and whose replicas have the shard's data.</summary>
+    public static NodeId[] CurrentVoters(SafetyFacts facts, PlacedGroup group)
+    {
+        ShardId shard = group.Shard.Shard;
+        IEnumerable<NodeId> working = group.Voters.Where(voter => Works(facts, voter));
+        if (facts.Reports is null || IsUnborn(facts, shard)) { return [.. working]; }
+
+        // The reports are of different moments, so only an entry that most of them call committed counts.
+        ulong commit = group.Voters.Select(voter => facts.ReplicaOn(voter, shard)?.Commit).OfType<ulong>().Order()
+            .ToArray() is [_, ..] commits ? commits[commits.Length / 2] : 0;
+        return [.. working.Where(voter =>
+            facts.ReplicaOn(voter, shard)?.LastIndex + SafetyModel.MaxEntriesBehind >= commit)];
+    }
+
+    public static void Judge(SafetyFacts facts, PlacedGroup group, VerdictDraft draft)
+    {
+        (PlacementReport map, ShardId shard) = (facts.Placement, group.Shard.Shard);
+        ShardRole role = map.Keyspaces.RoleOf(shard);
+        NodeId[] current = CurrentVoters(facts, group);
+        if (!role.IsRedundant)
+        {
+            draft.Limit(FaultTolerance.OfQuorum(group.Voters.Length, current.Length), current);
+            if (!group.HasMajority) { Add(SafetyLevel.Critical, "there is no quorum for #", isHealing: false, []); }
+        }
+
+        if (!group.HasMajority) { return; }
+        NodeId[] coming = [.. group.Coming.Where(facts.IsReachable)];
+        if (group.IsShort && !role.IsFilling)
+        {
+            bool isHealing = coming.Any(member => facts.FullMembers.Any(full => full.Node == member))
+                || map.Plan.Steps.Any(step => step.Shard == shard);
+            Add(SafetyLevel.Degraded, "replicas are missing in #", isHealing, coming);
+        }
+
+        if (group.Voters.Any(voter => !facts.IsMember(voter) || map.Table.IsStandby(voter)))
+        {
+            Add(SafetyLevel.Degraded, "a removed or standby member still votes in #", isHealing: true, []);
+        }
+
+        if (facts.Reports is null || IsUnborn(facts, shard)) { return; }
+        NodeId[] behind = [.. group.Voters.Where(voter => Works(facts, voter)).Except(current).Except(group.Going)];
+        if (behind.Length > 0)
+        {
+            Add(SafetyLevel.Degraded, "replicas are catching up in #", isHealing: true, behind);
+        }
+        else if (current.Except(group.Going).Any(voter => facts.ReplicaOn(voter, shard) is { HasLeader: false }))
+        {
+            Add(SafetyLevel.Degraded, "replicas know no leader in #", isHealing: true, []);
+        }
+
+        void Add(SafetyLevel level, string text, bool isHealing, NodeId[] receivers) => draft.Add(
+            shard, 1, "shard",
+            new(SafetyCheck.Replicas, level, text) { IsHealing = isHealing, Receivers = [.. receivers] });
+    }
+
+    /// <summary>True while the shard's data is still in a backup, or in the shard that is being split.</summary>
+    public static bool IsUnborn(SafetyFacts facts, ShardId shard) =>
+        facts.Placement.Keyspaces.Find(shard) is { } keyspace
+        && (keyspace.IsRestoring || keyspace.RoleOf(shard).IsPlanned);
+}

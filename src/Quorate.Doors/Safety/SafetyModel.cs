@@ -1,0 +1,124 @@
+using Quorate.Core;
+using Quorate.Replication;
+using Quorate.StateMachines.Cluster;
+
+namespace Quorate.FrontDoors.Safety;
+
+/// <summary>Decides whether the data is safe, and what may fail next. It is a pure function; see DESIGN.md.</summary>
+internal static class SafetyModel
+{
+    /// <summary>The log entries that a replica may lack and still count. It is etcd's bound.</summary>
+    public const ulong MaxEntriesBehind = 5000;
+
+    // Four times the size at which a shard that can split does so by default.
+    private const long LargeShardBytes = 8L << 30;
+
+    // A backup of a schedule with a short interval may take longer than that interval.
+    private const long MinBackupAge = 60_000;
+
+    public static SafetyVerdict Judge(SafetyFacts facts)
+    {
+        var draft = new VerdictDraft(facts);
+        PlacedGroup[] groups = [.. facts.Placement.Groups()];
+        JudgeMembers(facts, draft);
+        foreach (PlacedGroup group in groups)
+        {
+            ReplicaSafety.Judge(facts, group, draft);
+            ChunkSafety.Judge(facts, group, draft);
+        }
+
+        SiteSafety.Judge(facts, groups, draft);
+        StandbySafety.Judge(facts, draft);
+        JudgeSpace(facts, draft);
+        JudgeBackups(facts.Backups, facts.Now, draft);
+        return draft.Finish();
+    }
+
+    private static void JudgeMembers(SafetyFacts facts, VerdictDraft draft)
+    {
+        PlacementReport map = facts.Placement;
+        NodeId[] working = [.. map.Voters.Where(voter => ReplicaSafety.Works(facts, voter))];
+        draft.Limit(facts.IsConfirmed ? FaultTolerance.OfQuorum(map.Voters.Length, working.Length) : 0, working);
+        if (facts.IsHeldBack)
+        {
+            Add(SafetyLevel.Critical, "this member does not serve until a takeover is ruled out");
+        }
+        else if (!map.Voters.IsEmpty && 2 * map.Voters.Count(facts.IsReachable) <= map.Voters.Length)
+        {
+            Add(SafetyLevel.Critical, "there is no quorum for the cluster's metadata");
+        }
+        else if (!facts.IsConfirmed)
+        {
+            Add(SafetyLevel.Degraded, "the cluster's leader has not confirmed what this member knows", isHealing: true);
+        }
+
+        foreach (NodeFacts member in map.Nodes.Where(static member => !member.Traits.IsStandby))
+        {
+            string name = facts.NameOf(member.Node);
+            if (!member.IsVoter)
+            {
+                Add(SafetyLevel.Degraded, $"member {name} is still a learner; start and promote it, or remove it");
+            }
+            else if (!member.IsHeard)
+            {
+                bool isEmpty = !map.Voters.Contains(member.Node) && map.CopiesOn(member.Node) == 0;
+                Add(isEmpty ? SafetyLevel.Warning : SafetyLevel.Degraded, $"member {name} is unreachable");
+            }
+            else if (facts.Reports?.ContainsKey(member.Node) == false)
+            {
+                Add(SafetyLevel.Degraded, $"member {name} has not reported its state in time", isHealing: true);
+            }
+        }
+
+        if (map.Nodes.Any(static member => member.Traits.Standby is StandbyRole.Promoting or StandbyRole.Demoting))
+        {
+            Add(SafetyLevel.Degraded, "a switch of regions is in progress", facts.StandbyMembers.All(m => m.IsHeard));
+        }
+
+        void Add(SafetyLevel level, string text, bool isHealing = false) =>
+            draft.Add(SafetyCheck.Members, level, text, isHealing);
+    }
+
+    private static void JudgeSpace(SafetyFacts facts, VerdictDraft draft)
+    {
+        foreach (NodeFacts member in facts.Placement.Nodes.Where(static member => member.IsHeard))
+        {
+            string name = facts.NameOf(member.Node);
+            if (facts.Reports?.GetValueOrDefault(member.Node)?.DiskProblem is [_, ..] problem)
+            {
+                draft.Add(SafetyCheck.Space, SafetyLevel.Degraded, $"on member {name}, {problem}");
+            }
+            else if (member.Load is { TotalBytes: > 0 } load
+                && 100 - (100m * load.FreeBytes / load.TotalBytes) is var used
+                && used >= facts.Placement.Limits.FullPercent)
+            {
+                draft.Add(
+                    SafetyCheck.Space, SafetyLevel.Warning,
+                    $"the disk of member {name} is {used:0} % full; add space or delete data");
+            }
+        }
+
+        foreach ((ShardId shard, (_, long bytes)) in facts.Placement.Held())
+        {
+            ShardRole role = facts.Placement.Keyspaces.RoleOf(shard);
+            if (bytes <= LargeShardBytes || role.HasSlots || role.KeepsFiles) { continue; }
+            draft.Add(shard, 1, "shard", new(
+                SafetyCheck.Space, SafetyLevel.Warning,
+                $"# cannot split and grew beyond {LargeShardBytes >> 30} GiB, so a repair takes long; put new data "
+                + "into another keyspace"));
+        }
+    }
+
+    private static void JudgeBackups(ScheduleState state, long now, VerdictDraft draft)
+    {
+        // A date in the future comes from a wrong clock. Such a backup must not look fresh.
+        long age = Math.Abs(now - (state.LastSuccess?.Time ?? state.SetAt));
+        string? problem = !state.IsSet ? null
+            : age > Math.Max(2 * state.Interval, MinBackupAge) ? $"no backup has succeeded for {age / 60_000} min"
+            : state.Failures > 0 ? "the last scheduled backup has failed"
+            : state.Inconsistency.Length > 0 ? "the last scheduled backup is not as of one moment"
+            : null;
+        if (problem is null) { return; }
+        draft.Add(SafetyCheck.Backups, SafetyLevel.Warning, $"{problem}; run: quorate backup schedule describe");
+    }
+}

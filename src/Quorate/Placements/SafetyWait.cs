@@ -1,0 +1,97 @@
+using System.Diagnostics;
+using Quorate.Cli;
+using Quorate.Client;
+using Quorate.Client.Calls;
+using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.FrontDoors.Safety;
+
+namespace Quorate.Placements;
+
+/// <summary>Ends a command that has changed the members: it waits until the data has followed.</summary>
+/// <param name="isAwaited">Selects the findings that the command waits for.</param>
+internal sealed class SafetyWait(Func<ClusterFinding, bool> isAwaited)
+{
+    private static readonly TimeSpan CallTime = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan MaxSilence = TimeSpan.FromSeconds(60);
+
+    /// <summary>Waits for all that the full members can repair by themselves.</summary>
+    public static SafetyWait ForRepairs { get; } = new(static one => one.IsHealing && !Is(one, SafetyCheck.Standby));
+
+    /// <summary>Also waits until the standby members have caught up.</summary>
+    public static SafetyWait ForBothRegions { get; } = new(static one => one.IsHealing);
+
+    /// <summary>Waits until the full members give all data its redundancy, even if that needs the operator.</summary>
+    public static SafetyWait ForRedundancy { get; } = new(static one => !Is(one, SafetyCheck.Standby)
+        && (one.IsHealing || one.Level == SafetyVerdict.WordOf(SafetyLevel.Degraded)));
+
+    /// <summary>Waits, and then prints what else keeps the data from being safe.</summary>
+    /// <param name="clients">The cluster. If one client gets no answer, the next one asks.</param>
+    /// <param name="done">What the command has done, as the start of a sentence.</param>
+    /// <param name="timeout">The time that is left.</param>
+    /// <param name="progress">Receives what the command waits for.</param>
+    /// <param name="stop">Ends the waiting.</param>
+    /// <exception cref="CliException">The waiting has ended before the data had followed.</exception>
+    public async Task RunAsync(
+        RpcClient[] clients, string done, TimeSpan timeout, TextWriter progress, CancellationToken stop)
+    {
+        long start = Stopwatch.GetTimestamp();
+        (long answeredAt, long printedAt, string printed, int turn) = (start, start, "", 0);
+        while (true)
+        {
+            string waiting;
+            try
+            {
+                PlacementStatusResponse status = await clients[turn % clients.Length].CallAsync(
+                    Rpcs.PlacementStatus, new() { WithSafety = true }, CallTime, CancellationToken.None);
+                answeredAt = Stopwatch.GetTimestamp();
+                if (Pending(status) is not { } pending)
+                {
+                    if (status.Safety is not { IsSafe: false }) { return; }
+                    foreach (string line in SafetyText.Of(status)) { progress.WriteLine(line); }
+                    return;
+                }
+
+                waiting = pending;
+            }
+            catch (RpcFailure e) when (e.Status == StatusCode.Unimplemented)
+            {
+                return; // The server is etcd, whose members all have all data.
+            }
+            catch (RpcFailure e)
+            {
+                (waiting, turn) = ($"the cluster does not answer ({e.Message})", turn + 1);
+            }
+
+            if (waiting != printed && Stopwatch.GetElapsedTime(printedAt) > ProgressInterval)
+            {
+                progress.WriteLine($"waiting: {waiting}");
+                (printed, printedAt) = (waiting, Stopwatch.GetTimestamp());
+            }
+
+            await Task.Delay(Poll, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (stop.IsCancellationRequested || Stopwatch.GetElapsedTime(start) > timeout
+                || Stopwatch.GetElapsedTime(answeredAt) > MaxSilence)
+            {
+                throw new CliException(
+                    ExitCode.Unhealthy,
+                    $"{done}, but {waiting}. Stop no member and erase no disk until 'quorate cluster status' exits "
+                    + "with code 0.");
+            }
+        }
+    }
+
+    /// <summary>What the command still has to wait for; null if nothing, or if the server has no verdict.</summary>
+    public string? Pending(PlacementStatusResponse status) =>
+        (status.Members.Count > 0 || status.Lacking.Count == 0)
+        && status.Safety?.Findings.FirstOrDefault(one => IsCutOff(one) || isAwaited(one)) is { } finding
+            ? TerminalText.Clean(finding.Text)
+            : null;
+
+    // A member without a quorum, such as one that was just removed, does not know what the others still repair.
+    private static bool IsCutOff(ClusterFinding finding) =>
+        Is(finding, SafetyCheck.Members) && finding.Level == SafetyVerdict.WordOf(SafetyLevel.Critical);
+
+    private static bool Is(ClusterFinding finding, SafetyCheck check) => finding.Check == SafetyVerdict.WordOf(check);
+}

@@ -1,0 +1,108 @@
+using Quorate.Cli;
+using Quorate.Kv;
+using Quorate.Settings;
+using Quorate.Tests.Cli;
+using Quorate.Tests.Kinds;
+using Quorate.Tests.S3;
+using Xunit;
+
+namespace Quorate.Tests.Safety;
+
+/// <summary>The commands and the metrics of whole servers agree about one verdict.</summary>
+[Trait("Category", "Long")]
+public sealed class SafetyServerTests : IAsyncDisposable
+{
+    private const int Objects = 6;
+
+    private static readonly string[] Members = ["a", "b", "c"];
+
+    private readonly HostedServers _servers = new();
+
+    [Fact]
+    public async Task Nothing_reports_success_while_a_replaced_member_lacks_its_fragments()
+    {
+        HostedServer[] running = await Task.WhenAll(Members.Select(member => StartAsync(member)));
+        await Eventually.TrueAsync(async () =>
+            (await RunAsync("keyspace create s3 --kind s3 --erasure 2+1")).Code == 0
+            || (await RunAsync("s3 status")).Code == 0);
+        using var client = new KindConnection(_servers.Port("a s3"));
+        await Eventually.TrueAsync(() => client.TryAsync(
+            static async open => (await open.CallAsync("PUT /photos")).Status is 200 or 409, false));
+        for (int i = 0; i < Objects; i++) { await client.SucceedAsync($"PUT /photos/{i}", new byte[1_100_000]); }
+        await Eventually.HoldsAsync(() => ExpectAsync("cluster status", 0, "safe: 1 member can fail"));
+
+        await running[2].StopAsync();
+        Directory.Delete(_servers.DirectoryOf("c"), recursive: true);
+        await ExpectAsync("member replace c --no-wait", 0, "added in its place");
+        await ExpectAsync("cluster status", 10, "is still a learner");
+
+        // At this rate, each fragment takes a second.
+        using var http = new HttpClient();
+        var metrics = new Uri($"{_servers.ClientUrl("a")}/metrics");
+        await Eventually.TrueAsync(() => ShowsAsync("quorate_safe 0"));
+        await StartAsync("c", (SettingKeys.MoveBytesPerSecond, "1MiB"));
+        await Task.WhenAll(
+            HasAllFilesAfterAsync(ExpectAsync("member replace c", 0, "promoted")),
+            HasAllFilesAfterAsync(Eventually.HoldsAsync(() => ExpectAsync("cluster status", 0, "fully replicated"))),
+            HasAllFilesAfterAsync(Eventually.HoldsAsync(() => ExpectAsync("health --cluster", 0, "healthy"))),
+            HasAllFilesAfterAsync(Eventually.TrueAsync(() => ShowsAsync("quorate_safe 1"))));
+        await running[1].StopAsync();
+
+        // Until the leader misses b, it refuses the address, which is in use.
+        string add = $"member add d --learner --peer-urls {_servers.PeerUrl("a")}";
+        await Eventually.HoldsAsync(() => ExpectAsync(add, 3, "no member was added"));
+
+        // The cluster refuses this if an object needs the member. The command must not wait for a spare member.
+        await ExpectAsync("member remove b", 0, "not safe: a, c must keep running");
+        for (int i = 0; i < Objects; i++) { await client.SucceedAsync($"GET /photos/{i}", []); }
+
+        async Task<bool> ShowsAsync(string sample) =>
+            (await http.GetStringAsync(metrics, TestContext.Current.CancellationToken)).Split('\n').Contains(sample);
+
+        async Task HasAllFilesAfterAsync(Task success)
+        {
+            await success;
+            IEnumerable<string> files = Directory.GetDirectories(Path.Combine(_servers.DirectoryOf("c"), "shards"))
+                .Select(static shard => Path.Combine(shard, "chunks")).Where(Directory.Exists)
+                .SelectMany(Directory.GetFiles);
+            Assert.InRange(files.Count(), Objects, int.MaxValue);
+        }
+    }
+
+    // Without a login, health learns neither the cluster nor the leader of an endpoint.
+    [Fact]
+    public async Task Endpoints_that_serve_with_different_voters_are_unhealthy()
+    {
+        await Task.WhenAll(Members[..2].Select(one => _servers.Start(one, _servers.Founders(one)).ReadyAsync()));
+        Assert.Equal(["ok", "ok"], await HealthAsync("a", "a"));
+        Assert.Equal([DividedCluster.Problem, DividedCluster.Problem], await HealthAsync("a", "b"));
+
+        async Task<IEnumerable<string>> HealthAsync(params string[] members) => (await EndpointStatus.AskAllAsync(
+            members.Select(one =>
+                Task.FromResult(new EndpointStatus(new(_servers.ClientUrl(one)), null, "ok", 1, true))),
+            new(null, null, null), Eventually.Deadline, TestContext.Current.CancellationToken))
+            .Select(static endpoint => endpoint.Health);
+    }
+
+    public ValueTask DisposeAsync() => _servers.DisposeAsync();
+
+    private Task<HostedServer> StartAsync(string member, params (SettingKey, string)[] more) => _servers.Start(
+        member,
+        [
+            _servers.Founders(Members), (SettingKeys.ElectionTimeout, "2000"),
+            (SettingKeys.KeyspaceListen, $"s3=s3://127.0.0.1:{_servers.Port($"{member} s3")}"), .. more,
+        ]).ReadyAsync();
+
+    private async Task ExpectAsync(string command, int code, string text)
+    {
+        (int actual, string output) = await RunAsync(command);
+        Assert.True(actual == code && output.Contains(text, StringComparison.Ordinal), $"{actual}: {output}");
+    }
+
+    private async Task<(int Code, string Output)> RunAsync(string command)
+    {
+        using var output = new StringWriter();
+        string[] arguments = [.. command.Split(' '), "--endpoints", _servers.ClientUrl("a"), "--timeout", "120"];
+        return (await CommandLine.RunAsync(arguments, output, output), output.ToString());
+    }
+}
