@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
 using Quorate.Core;
+using Quorate.Node;
 using Quorate.StateMachines;
 
 namespace Quorate.Backup;
@@ -10,6 +11,9 @@ internal interface IBackupSource
 {
     /// <summary>True if all dumps show one moment. A keyspace that fails then fails the whole backup.</summary>
     bool IsOneMoment => false;
+
+    /// <summary>The clock that dates the backup and times its retries.</summary>
+    TimeProvider Clock => MemberClock.Real;
 
     /// <summary>Reads the current keyspaces. It is called again after a dump has failed.</summary>
     /// <exception cref="BackupInterruptedException">Another attempt may succeed.</exception>

@@ -54,6 +54,7 @@ public sealed class EtcdServer : IShardDoor
             MaxStreams = options.MaxStreamsPerConnection,
             MaxRequestBytes = options.MaxRequestBytes + KeyspaceDoor.OverheadBytes + Http2Connection.GrpcPrefixBytes,
             Memory = options.Memory,
+            Clock = options.Scheduler.ForConnections,
             PingAfter = options.KeepAliveInterval,
             PingTimeout = options.KeepAliveTimeout,
         };

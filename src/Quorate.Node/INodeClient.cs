@@ -48,7 +48,7 @@ public interface INodeClient
     string Zone => "";
 
     /// <summary>The time on which the cluster's voters agree. Every date that users see comes from it.</summary>
-    DateTimeOffset AgreedTime => DateTimeOffset.UtcNow;
+    DateTimeOffset AgreedTime => Time.GetUtcNow();
 
     /// <inheritdoc cref="AgreedClock.Reached"/>
     DateTimeOffset ReachedTime => AgreedTime;
@@ -56,8 +56,8 @@ public interface INodeClient
     /// <summary>How far this member's wall clock is ahead of <see cref="AgreedTime"/>.</summary>
     TimeSpan ClockOffset => default;
 
-    /// <inheritdoc cref="NodeSurroundings.SkippedTime"/>
-    TimeSpan SkippedTime => default;
+    /// <summary>The clock of all timers of this member.</summary>
+    MemberClock Time => MemberClock.Real;
 
     /// <summary>Replicates and applies a command.</summary>
     /// <param name="shard">The shard.</param>

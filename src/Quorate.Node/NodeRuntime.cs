@@ -23,10 +23,10 @@ public sealed record NodeSurroundings
     public Func<DiskSpace>? Space { get; init; }
 
     /// <summary>The wall clock, which is one vote of the <see cref="AgreedClock"/>.</summary>
-    public TimeProvider Clock { get; init; } = TimeProvider.System;
+    public TimeProvider Clock { get => field ?? Time; init; }
 
-    /// <summary>How far a test has moved the cluster ahead of its clients, which sign with real time.</summary>
-    public Func<TimeSpan>? SkippedTime { get; init; }
+    /// <summary>The clock of all timers. It is also the default of <see cref="Clock"/>.</summary>
+    public MemberClock Time { get; init; } = MemberClock.Real;
 }
 
 /// <summary>
@@ -65,13 +65,13 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
         _options = options;
         _log = log;
         _surroundings = surroundings;
-        Supervisor = new(log, TimeProvider.System);
+        Supervisor = new(log, surroundings.Time);
 
         var disk = new RealFileSystem(options.DataDirectory);
         _lock = held ?? DataDirectoryLock.Take(disk.Root);
         try
         {
-            _loops = new NodeLoops(options, log, surroundings.Clock, Fail);
+            _loops = new NodeLoops(options, log, surroundings, Fail);
             var self = PeerIdentity.New(options.Node.Cluster, options.Node.Node);
             _network = new PeerNetwork(self, options.Peer, _loops, log);
             try
@@ -207,7 +207,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     public TimeSpan ClockOffset => TimeSpan.FromMilliseconds(_core.Clock.Offset);
 
     /// <inheritdoc/>
-    public TimeSpan SkippedTime => _surroundings.SkippedTime?.Invoke() ?? default;
+    public MemberClock Time => _surroundings.Time;
 
     /// <inheritdoc/>
     public Supervisor Supervisor { get; }

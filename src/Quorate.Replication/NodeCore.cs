@@ -170,6 +170,8 @@ public sealed partial class NodeCore : IDisposable
     /// <summary>The ticks of the system loop.</summary>
     internal long Now => SystemLoop.Now;
 
+    internal long Age => SystemLoop.Age;
+
     internal long Milliseconds => SystemLoop.Milliseconds;
 
     internal bool IsStopping => View.IsStopping;

@@ -10,6 +10,7 @@ internal sealed partial class Replica
     private const int KeptBytes = 256; // Of each buffer.
 
     private long _asleepSince;
+    private long _asleepAtAge;
     private long _lookedTick; // When it fell asleep, or last looked whether it must wake.
     private long _nextRest; // When there may be more to give back than what readers have taken.
 
@@ -139,7 +140,8 @@ internal sealed partial class Replica
     {
         IsAsleep = true;
         _asleepSince = _lookedTick = Now;
-        _nextRest = Now + Config.RestTicks;
+        _asleepAtAge = _loop.Age;
+        _nextRest = _loop.Age + Config.RestTicks;
         _loop.Sleep.Accompany(this);
         Probes.FellAsleep.Hit();
     }
@@ -148,10 +150,10 @@ internal sealed partial class Replica
     private void RestIfDue()
     {
         _jobs.Retry();
-        long slept = Now - _asleepSince;
-        if (slept < Config.RestTicks || (Now < _nextRest && _engine.IsResting)) { return; }
+        long slept = _loop.Age - _asleepAtAge;
+        if (slept < Config.RestTicks || (_loop.Age < _nextRest && _engine.IsResting)) { return; }
         bool isFlushed = _engine.Flushed.Index == _engine.Applied.Index;
-        _nextRest = isFlushed && TryForgetLog() ? long.MaxValue : Now + Config.RestTicks;
+        _nextRest = isFlushed && TryForgetLog() ? long.MaxValue : _loop.Age + Config.RestTicks;
         if (!isFlushed && slept >= Config.FlushAsleepTicks && !IsTombstoned) { _loop.Sleep.FlushInTurn(this); }
         _queue.Rest(KeptBytes);
         _applied.Rest(KeptBytes);

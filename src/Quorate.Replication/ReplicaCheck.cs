@@ -136,7 +136,7 @@ internal sealed class ReplicaCheck(ShardLoop loop, Replica replica, IStateMachin
         Load();
         _reported = LastCheck;
         if (isRepaired) { Counts = new(Rounds: 0, Mismatches: 0, Undecided: 0, Repairs: 1); }
-        _checkTick = loop.Now;
+        _checkTick = loop.Age;
         _forgottenAtCheck = machine.Forgotten;
         _wantsFirstCheck = loop.Config.ChecksAtStart && !replica.IsBlank;
     }
@@ -150,7 +150,7 @@ internal sealed class ReplicaCheck(ShardLoop loop, Replica replica, IStateMachin
         if (_hashing is not null) { Probes.CheckSuperseded.Hit(); }
         EndHash();
         Counts = Counts with { Rounds = Counts.Rounds + 1 };
-        _checkTick = loop.Now;
+        _checkTick = loop.Age;
         _forgottenAtCheck = machine.Forgotten;
         _wantsFirstCheck = false;
         (StateCheck check, IStateHasher hasher) = (LastCheck!, machine.NewHasher());
@@ -177,7 +177,7 @@ internal sealed class ReplicaCheck(ShardLoop loop, Replica replica, IStateMachin
             failure => Hashed(hashing, failure)));
     }
 
-    private bool HasPassed(long ticks) => ticks > 0 && loop.Now - _checkTick >= ticks;
+    private bool HasPassed(long ticks) => ticks > 0 && loop.Age - _checkTick >= ticks;
 
     private void AskForCheck()
     {

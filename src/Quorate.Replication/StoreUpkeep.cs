@@ -23,9 +23,9 @@ internal sealed class StoreUpkeep(ShardLoop loop, Replica replica, IStateMachine
         engine.LearnDeadRuns();
         bool isShortOfSpace = loop.View.DiskNearlyFull || loop.View.Space == SpaceLevel.Scarce;
         long period = loop.Config.GarbageTicks / (isShortOfSpace ? ShortagePart : 1);
-        if (loop.Now - _lookedTick < period) { return false; }
+        if (loop.Age - _lookedTick < period) { return false; }
         engine.LookForGarbage(hasForgotten: machine.Forgotten != _forgotten, isShortOfSpace);
-        (_lookedTick, _forgotten) = (loop.Now, machine.Forgotten);
+        (_lookedTick, _forgotten) = (loop.Age, machine.Forgotten);
         return true; // This also deletes the files that readers have released meanwhile.
     }
 }

@@ -213,7 +213,8 @@ public sealed class TestCluster : IAsyncDisposable
     /// Advances time for the cluster, but not for the rest of this process. Leases that are not renewed in that time
     /// expire, and with them their keys, locks and leaderships. The task completes after they have expired, together
     /// with Redis keys and with Kafka records beyond their retention. The wall clocks of the nodes also advance, so
-    /// DynamoDB items expire within seconds, and S3's retention periods and lifecycle rules see the new date.
+    /// DynamoDB items expire within seconds, and S3's retention periods and lifecycle rules see the new date. Each
+    /// timer of a node that becomes due fires once.
     /// </summary>
     /// <exception cref="TimeoutException">
     /// There was no leader for two minutes. The message contains the nodes' logs.
@@ -233,7 +234,7 @@ public sealed class TestCluster : IAsyncDisposable
         await WaitForTimersAsync([]).ConfigureAwait(false);
         Dictionary<TestNode, long> later = _nodes.ToDictionary(
             static node => node, node => (node.Runtime?.AgreedTime + time)?.ToUnixTimeMilliseconds() ?? 0);
-        foreach (TestNode node in _nodes) { node.Clock.Skip(time); }
+        foreach (TestNode node in _nodes) { node.Time.Skip(time); }
         await WaitForTimersAsync(later).ConfigureAwait(false);
 
         async Task WaitForTimersAsync(Dictionary<TestNode, long> dates)

@@ -26,8 +26,11 @@ internal sealed class TestNode(ServerSettings settings, IReadOnlyList<DoorPlace>
     /// <summary>Its name.</summary>
     public string Name => settings.Name;
 
-    /// <summary>Its clock.</summary>
-    public TurnedClock Clock { get; } = new();
+    /// <summary>The clock of its timers. The test's clients do not skip time, so their connections stay open.</summary>
+    public SkippingClock Time { get; } = new() { Connections = MemberClock.Real };
+
+    /// <summary>Its wall clock.</summary>
+    public TurnedClock Clock => field ??= new(Time);
 
     /// <summary>True if its files are never flushed to disk.</summary>
     public bool SkipsSync { get; init; }
@@ -54,7 +57,7 @@ internal sealed class TestNode(ServerSettings settings, IReadOnlyList<DoorPlace>
             Machine = new NodeSurroundings
             {
                 Clock = Clock,
-                SkippedTime = () => Clock.Skipped,
+                Time = Time,
                 Files = SkipsSync ? static root => new RealFileSystem(root) { Syncs = SyncMode.None } : null,
             },
             Links = links,

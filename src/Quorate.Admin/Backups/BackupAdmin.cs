@@ -52,7 +52,7 @@ internal sealed class BackupAdmin(ServedKeyspace served)
             await served.Read(ReadLevel.Local, call, allowedOnLearner: true, KvNeeds.Root).ConfigureAwait(false);
         if (users is null) { return denied; }
         users.Dispose();
-        await using ChunkHold hold = await ChunkHold.TakeAsync(door, _shard).ConfigureAwait(false);
+        await using ChunkHold hold = await ChunkHold.TakeAsync(door, _shard, _node.Time).ConfigureAwait(false);
         try
         {
             return await SendAll(stream, request, hold, call).ConfigureAwait(false);
@@ -120,7 +120,7 @@ internal sealed class BackupAdmin(ServedKeyspace served)
             }
 
             if (attempt == BackupMoment.MaxAttempts) { return Refusal(failure); }
-            await Task.Delay(BackupMoment.PauseAfter(attempt), call.Stop).ConfigureAwait(false);
+            await Task.Delay(BackupMoment.PauseAfter(attempt), _node.Time, call.Stop).ConfigureAwait(false);
         }
 
         return EtcdErrors.KeyspaceNotFound;

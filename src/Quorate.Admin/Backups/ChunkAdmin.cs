@@ -31,7 +31,8 @@ internal sealed class ChunkAdmin(ServedKeyspace served, RestoreAdmin restores)
         EtcdError? denied = await served.RequireRoot(call, allowedOnLearner: true).ConfigureAwait(false);
         if (denied is not null) { return denied; }
         if (served.Member.Kinds.Find(served.Machine)?.Chunks is not { } door) { return NoVolumes; }
-        await using ChunkHold hold = await ChunkHold.TakeAsync(door, served.Shard).ConfigureAwait(false);
+        await using ChunkHold hold =
+            await ChunkHold.TakeAsync(door, served.Shard, served.Node.Time).ConfigureAwait(false);
         await SendAsync(stream, default, call).ConfigureAwait(false);
         try
         {

@@ -17,18 +17,20 @@ internal sealed class ChunkHold : IAsyncDisposable
     private static readonly TimeSpan CallTime = TimeSpan.FromSeconds(5);
 
     private readonly ulong _id = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8)) | 1;
-    private readonly PeriodicTimer _timer = new(Renewal);
+    private readonly PeriodicTimer _timer;
+    private readonly TimeProvider _clock;
     private readonly IChunkDoor _door;
     private readonly ShardId _keyspace;
     private Task _renewing = Task.CompletedTask;
     private byte[]? _buffer;
 
-    private ChunkHold(IChunkDoor door, ShardId keyspace) => (_door, _keyspace) = (door, keyspace);
+    private ChunkHold(IChunkDoor door, ShardId keyspace, TimeProvider clock) =>
+        (_door, _keyspace, _clock, _timer) = (door, keyspace, clock, new PeriodicTimer(Renewal, clock));
 
     /// <summary>Takes a hold. It protects the chunks of every view that is opened afterwards.</summary>
-    public static async Task<ChunkHold> TakeAsync(IChunkDoor door, ShardId keyspace)
+    public static async Task<ChunkHold> TakeAsync(IChunkDoor door, ShardId keyspace, TimeProvider clock)
     {
-        var hold = new ChunkHold(door, keyspace);
+        var hold = new ChunkHold(door, keyspace, clock);
         await hold.ProposeAsync(Lease).ConfigureAwait(false);
         hold._renewing = hold.RenewAsync();
         return hold;
@@ -64,7 +66,7 @@ internal sealed class ChunkHold : IAsyncDisposable
 
     private async Task<bool> ProposeAsync(TimeSpan time)
     {
-        using var limit = new CancellationTokenSource(CallTime);
+        using var limit = new CancellationTokenSource(CallTime, _clock);
         return await _door.HoldAsync(_keyspace, _id, time, limit.Token).ConfigureAwait(false);
     }
 }

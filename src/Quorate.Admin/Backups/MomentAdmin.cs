@@ -40,7 +40,8 @@ internal sealed class MomentAdmin(ServedKeyspace served, TransactionAdmin transa
         await stream.FlushAsync(call.Stop).ConfigureAwait(false);
 
         // The client cancels the call when it has finished, so that is a success.
-        await Task.Delay(Timeout.Infinite, call.Stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.Delay(Timeout.InfiniteTimeSpan, served.Node.Time, call.Stop)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return null;
     }
 }

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Quorate.Core;
 using Quorate.Node;
 using Quorate.Replication;
@@ -17,10 +16,10 @@ internal static class ClusterSetUp
     /// <summary>Waits until this member has started and knows the feature level that the cluster has reached.</summary>
     public static async ValueTask WaitForLevelAsync(INodeClient node, CancellationToken stop)
     {
-        long start = Stopwatch.GetTimestamp();
-        while (node.Level < FeatureLevel.Newest && node.StartObjection is not null && MayWait(start, stop))
+        long start = node.Time.GetTimestamp();
+        while (node.Level < FeatureLevel.Newest && node.StartObjection is not null && MayWait(node, start, stop))
         {
-            await Task.Delay(Pause, CancellationToken.None).ConfigureAwait(false);
+            await Task.Delay(Pause, node.Time, CancellationToken.None).ConfigureAwait(false);
         }
 
         if (node.Level >= FeatureLevel.Newest) { return; }
@@ -35,7 +34,7 @@ internal static class ClusterSetUp
     public static async ValueTask<PlacementReport?> PlacementsAsync(
         INodeClient node, int copies, CancellationToken stop, string label = "")
     {
-        long start = Stopwatch.GetTimestamp();
+        long start = node.Time.GetTimestamp();
         while (true)
         {
             PlacementReport? report = await node.PlacementsAsync().ConfigureAwait(false);
@@ -46,8 +45,8 @@ internal static class ClusterSetUp
                 report = report with { Nodes = [.. report.Nodes.Select(member => WithLoad(member, present))] };
             }
 
-            if ((report is not null && IsSettled(report)) || !MayWait(start, stop)) { return report; }
-            await Task.Delay(Pause, CancellationToken.None).ConfigureAwait(false);
+            if ((report is not null && IsSettled(report)) || !MayWait(node, start, stop)) { return report; }
+            await Task.Delay(Pause, node.Time, CancellationToken.None).ConfigureAwait(false);
         }
 
         bool IsSettled(PlacementReport report) =>
@@ -58,20 +57,20 @@ internal static class ClusterSetUp
     /// <summary>The same, once the members that are connected have recorded their zones.</summary>
     public static async ValueTask<PlacementReport?> ZonesAsync(INodeClient node, CancellationToken stop)
     {
-        long start = Stopwatch.GetTimestamp();
+        long start = node.Time.GetTimestamp();
         while (true)
         {
             PlacementReport? report = await node.PlacementsAsync().ConfigureAwait(false);
             bool areKnown = report is not null && report.Nodes.All(
                 member => report.Table.Traits.ContainsKey(member.Node) || !node.IsConnectedTo(member.Node));
-            if (areKnown || !MayWait(start, stop)) { return report; }
-            await Task.Delay(Pause, CancellationToken.None).ConfigureAwait(false);
+            if (areKnown || !MayWait(node, start, stop)) { return report; }
+            await Task.Delay(Pause, node.Time, CancellationToken.None).ConfigureAwait(false);
         }
     }
 
     private static NodeFacts WithLoad(NodeFacts member, HashSet<NodeId> present) =>
         member.Load is null && present.Contains(member.Node) ? member with { Load = new(0, 0, 0, []) } : member;
 
-    private static bool MayWait(long start, CancellationToken stop) =>
-        !stop.IsCancellationRequested && Stopwatch.GetElapsedTime(start) < Limit;
+    private static bool MayWait(INodeClient node, long start, CancellationToken stop) =>
+        !stop.IsCancellationRequested && node.Time.GetElapsedTime(start) < Limit;
 }

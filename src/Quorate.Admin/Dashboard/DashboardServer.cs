@@ -11,6 +11,7 @@ using Quorate.FrontDoors.Audit;
 using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Metrics;
+using Quorate.Node;
 using Quorate.Node.Logging;
 using Quorate.StateMachines.Cluster;
 
@@ -44,7 +45,8 @@ public sealed class DashboardServer : IFrontDoor
         _options = options;
         _host = host;
         _log = log;
-        _sessions = new(options.Token, () => host.Doors.OfType<EtcdServer>().FirstOrDefault() is { } etcd
+        MemberClock time = host.Options.Time;
+        _sessions = new(time, options.Token, () => host.Doors.OfType<EtcdServer>().FirstOrDefault() is { } etcd
             ? AdminService.Of(etcd.ServiceOf(null)!).ClusterLogins
             : null);
         _routes = options.Routes.ToFrozenDictionary(static route => "/api/" + route.Path, StringComparer.Ordinal);
@@ -226,7 +228,7 @@ public sealed class DashboardServer : IFrontDoor
         long last = long.TryParse(context.Request.Headers["Last-Event-ID"], NumberStyles.None, CultureInfo.InvariantCulture, out long id) ? id : -1;
         using var end = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
         Task streaming = AudienceOf(session).Live.ServeAsync(context.Response.Body, last, end.Token);
-        while (await Task.WhenAny(streaming, Task.Delay(BetweenLooks, end.Token)) != streaming)
+        while (await Task.WhenAny(streaming, Task.Delay(BetweenLooks, _host.Options.Time, end.Token)) != streaming)
         {
             if (end.IsCancellationRequested) { continue; }
             if (await SessionOfAsync(context) is { } now && AudienceOf(now) == AudienceOf(session)) { continue; }
@@ -246,7 +248,8 @@ public sealed class DashboardServer : IFrontDoor
         lock (_gate)
         {
             if (_audiences.TryGetValue(key, out Audience? known)) { return known; }
-            var audience = new Audience(new(_options.Source, _options.OnlyShows, session.IsRoot) { Tenant = tenant });
+            var audience = new Audience(
+                new(_options.Source, _options.OnlyShows, session.IsRoot) { Tenant = tenant }, _host.Options.Time);
             if (_hasEnded) { audience.Live.End(); }
             return _audiences[key] = audience;
         }
@@ -346,10 +349,10 @@ public sealed class DashboardServer : IFrontDoor
     }
 
     // The sessions that see the same state share its stream.
-    private sealed class Audience(RightsSource source)
+    private sealed class Audience(RightsSource source, TimeProvider clock)
     {
         public RightsSource Source { get; } = source;
 
-        public LiveStream Live { get; } = new(source);
+        public LiveStream Live { get; } = new(source, clock);
     }
 }

@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Quorate.FrontDoors.Admin;
 using Quorate.FrontDoors.Etcd;
+using Quorate.Node;
 
 namespace Quorate.FrontDoors.Dashboard;
 
@@ -10,9 +11,10 @@ namespace Quorate.FrontDoors.Dashboard;
 /// Who has logged in. A session is a random word that the browser keeps; what it stands for is looked at with each request, so it ends with the token that opened it, with the user,
 /// and with his password. They live in memory: after a restart everybody logs in again.
 /// </summary>
+/// <param name="clock">The member's clock.</param>
 /// <param name="token">As of <see cref="DashboardOptions.Token"/>.</param>
 /// <param name="users">Checks the passwords of users; null where there are none.</param>
-internal sealed class DashboardSessions(Func<string?> token, Func<ClusterLogins?> users)
+internal sealed class DashboardSessions(MemberClock clock, Func<string?> token, Func<ClusterLogins?> users)
 {
     private const int Most = 1000;
     private static readonly TimeSpan LongestRest = TimeSpan.FromHours(12); // Of a user; a working day.
@@ -48,7 +50,7 @@ internal sealed class DashboardSessions(Func<string?> token, Func<ClusterLogins?
         bool hasUsers = await AskForUsersAsync(stop).ConfigureAwait(false);
         if (IsToken(bearer)) { return hasUsers ? await UserOfAsync(login, from, stop).ConfigureAwait(false) : new DashboardSession("", from); }
         if (session is null || !_entries.TryGetValue(KeyOf(session), out Entry? entry)) { return null; }
-        long now = Environment.TickCount64;
+        long now = clock.Milliseconds;
         bool isRested = now - entry.Used > LongestRest.TotalMilliseconds;
         entry.Used = now;
         byte[] secret = Mask(entry.Secret, session);
@@ -85,7 +87,7 @@ internal sealed class DashboardSessions(Func<string?> token, Func<ClusterLogins?
     {
         while (_entries.Count >= Most) { _entries.TryRemove(_entries.MinBy(static one => one.Value.Used).Key, out _); }
         string session = RandomNumberGenerator.GetHexString(32, lowercase: true);
-        _entries[KeyOf(session)] = new Entry(user, revision, Mask(secret, session));
+        _entries[KeyOf(session)] = new Entry(user, revision, Mask(secret, session)) { Used = clock.Milliseconds };
         return session;
     }
 
@@ -117,6 +119,6 @@ internal sealed class DashboardSessions(Func<string?> token, Func<ClusterLogins?
         // Masked: the hash of the token, or the user's password, with which the session logs in to keyspaces.
         public byte[] Secret => secret;
 
-        public long Used { get; set; } = Environment.TickCount64;
+        public required long Used { get; set; }
     }
 }

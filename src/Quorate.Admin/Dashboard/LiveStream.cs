@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json.Nodes;
 using System.Threading.Channels;
+using Quorate.Node;
 
 namespace Quorate.FrontDoors.Dashboard;
 
@@ -24,7 +25,7 @@ internal sealed class LiveStream(IDashboardSource source, TimeProvider? clock = 
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan Silence = TimeSpan.FromSeconds(15);
 
-    private readonly TimeProvider _clock = clock ?? TimeProvider.System;
+    private readonly TimeProvider _clock = clock ?? MemberClock.Real;
     private readonly Lock _gate = new();
     private readonly CancellationTokenSource _end = new();
     private readonly List<Reader> _readers = [];
@@ -52,8 +53,8 @@ internal sealed class LiveStream(IDashboardSource source, TimeProvider? clock = 
         {
             while (true)
             {
-                using var patience = CancellationTokenSource.CreateLinkedTokenSource(either.Token);
-                patience.CancelAfter(Silence);
+                using var silence = new CancellationTokenSource(Silence, _clock);
+                using var patience = CancellationTokenSource.CreateLinkedTokenSource(either.Token, silence.Token);
                 byte[] frame;
                 try
                 {
@@ -116,7 +117,7 @@ internal sealed class LiveStream(IDashboardSource source, TimeProvider? clock = 
         try
         {
             using IDisposable watch = source.Watch();
-            while (Look()) { await Task.Delay(Interval, _end.Token).ConfigureAwait(false); }
+            while (Look()) { await Task.Delay(Interval, _clock, _end.Token).ConfigureAwait(false); }
         }
         catch (OperationCanceledException) when (_end.IsCancellationRequested)
         {

@@ -170,7 +170,7 @@ internal sealed class KeyspaceAdmin(
             }
 
             if (groups.Length > 0 && told.Count == groups.Length) { return true; }
-            await Task.Delay(ClusterRecords.BetweenAttempts, CancellationToken.None).ConfigureAwait(false);
+            await Task.Delay(ClusterRecords.BetweenAttempts, _node.Time, CancellationToken.None).ConfigureAwait(false);
         }
 
         return false;

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Diagnostics;
 using Quorate.Core;
 using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Etcd.Protos;
@@ -71,14 +70,13 @@ internal sealed class KeyspaceDeletion(ServedKeyspace served, ClusterRecords rec
     private async Task<EtcdError?> DrainAsync(
         string name, ulong owner, Dictionary<ShardId, bool> closed, CancellationToken stop)
     {
-        long began = Stopwatch.GetTimestamp();
+        long began = _node.Time.GetTimestamp();
         var close = new CloseGate(owner, GateLevel.Decide) { IsPermanent = true };
         while (_node.Keyspaces.Find(name) is { } keyspace)
         {
             ShardId[] open = [.. keyspace.Shards.Where(shard => closed.TryAdd(shard, false) || !closed[shard])];
-            using (var limit = CancellationTokenSource.CreateLinkedTokenSource(stop))
+            using (CancellationTokenSource limit = _node.Time.Limit(MaxWait / 2, stop))
             {
-                limit.CancelAfter(MaxWait / 2);
                 TransactionReply[] replies = await _node
                     .SendAsync([.. open.Select(shard => new ShardCommand(shard, close))], limit.Token)
                     .ConfigureAwait(false);
@@ -97,7 +95,7 @@ internal sealed class KeyspaceDeletion(ServedKeyspace served, ClusterRecords rec
             foreach (ShardId shard in lost) { closed[shard] = false; }
             ShardTransactions? busy = all.FirstOrDefault(static one => one.CommitsOtherKeyspaces);
             bool isSplit = _node.Keyspaces.Find(name)?.Shards.All(closed.ContainsKey) == false;
-            bool isLate = Stopwatch.GetElapsedTime(began) > MaxWait;
+            bool isLate = _node.Time.GetElapsedTime(began) > MaxWait;
             if (busy is null && lost.Length == 0 && !isSplit && (isLate || !closed.ContainsValue(false))) { break; }
             if (busy is not null && isLate)
             {
@@ -109,7 +107,7 @@ internal sealed class KeyspaceDeletion(ServedKeyspace served, ClusterRecords rec
             }
 
             if (stop.IsCancellationRequested) { break; }
-            await Task.Delay(ClusterRecords.BetweenAttempts, CancellationToken.None).ConfigureAwait(false);
+            await Task.Delay(ClusterRecords.BetweenAttempts, _node.Time, CancellationToken.None).ConfigureAwait(false);
         }
 
         return null;

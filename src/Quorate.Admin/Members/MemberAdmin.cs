@@ -151,7 +151,7 @@ internal sealed class MemberAdmin(ServedKeyspace served, ClusterRecords records,
 
             isLast = attempt == MostRemovalAttempts
                 || report.Table.All.All(static shard => shard.Wanted.SequenceEqual(shard.Members));
-            await Task.Delay(ClusterRecords.BetweenAttempts, CancellationToken.None).ConfigureAwait(false);
+            await Task.Delay(ClusterRecords.BetweenAttempts, _node.Time, CancellationToken.None).ConfigureAwait(false);
         }
     }
 

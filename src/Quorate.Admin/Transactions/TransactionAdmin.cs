@@ -159,12 +159,7 @@ internal sealed class TransactionAdmin(ServedKeyspace served)
             : EtcdResult.Of(new TransactionReopenResponse { Header = served.ClusterHeader(), Opened = replies.Length });
     }
 
-    private static CancellationTokenSource Limit(CancellationToken stop)
-    {
-        var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        limit.CancelAfter(CallTime);
-        return limit;
-    }
+    private CancellationTokenSource Limit(CancellationToken stop) => _node.Time.Limit(CallTime, stop);
 
     // A read, unlike Resolve, does not abort an attempt that its driver is about to commit.
     private async Task<EtcdError?> RefusalAsync(AttemptId attempt, ShardId coordinator, EtcdCall call)

@@ -84,7 +84,7 @@ internal sealed class Logins(ServedKeyspace served, Passwords passwords, UserAdm
 
             string token = NewToken();
             byte[] hash = TokenUses.HashOf(token);
-            served.Access.TokenUses.IsRenewalDue(hash, Environment.TickCount64);
+            served.Access.TokenUses.IsRenewalDue(hash, _node.Time.Milliseconds);
             var add = new KvCommand.TokenAdd(
                 user.Name, user.PasswordRevision, hash, served.Access.TokenUses.LifeMilliseconds);
             EtcdResult added = await users.Administer(

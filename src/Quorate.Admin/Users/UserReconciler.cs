@@ -1,7 +1,5 @@
-using System.Diagnostics;
 using Quorate.Core;
 using Quorate.Node;
-using Quorate.Node.Health;
 
 namespace Quorate.FrontDoors.Admin;
 
@@ -41,14 +39,14 @@ internal sealed class UserReconciler(INodeClient node) : IAsyncDisposable
         long compared = 0;
         while (true)
         {
-            await Task.Delay(Period, UpkeepTime.Shared, stop).ConfigureAwait(false);
+            await Task.Delay(Period, node.Time.Upkeep, stop).ConfigureAwait(false);
             if (!_spreader.LeadsDefault || !await _spreader.IsInUseAsync(stop).ConfigureAwait(false)) { continue; }
             KeyspaceList list = node.Keyspaces;
             long? revision = (await _spreader.StateAsync(stop).ConfigureAwait(false))?.Revision;
-            bool isDue = Stopwatch.GetElapsedTime(compared) > BetweenComparisons + (list.Count * MorePerKeyspace);
+            bool isDue = node.Time.GetElapsedTime(compared) > BetweenComparisons + (list.Count * MorePerKeyspace);
             if (done == (list, revision) && !isDue) { continue; }
             done = await _spreader.TrySpreadAsync(stop).ConfigureAwait(false) ? (list, revision) : default;
-            compared = Stopwatch.GetTimestamp();
+            compared = node.Time.GetTimestamp();
         }
     }
 }

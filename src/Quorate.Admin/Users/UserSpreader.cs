@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using System.Collections.Concurrent;
-using System.Diagnostics;
 using System.Security.Cryptography;
 using Quorate.Core;
 using Quorate.FrontDoors.Etcd;
@@ -39,21 +38,21 @@ internal sealed class UserSpreader(INodeClient node)
     public async ValueTask<EtcdError?> SpreadAsync(CancellationToken stop, string? only = null)
     {
         if (!await IsInUseAsync(stop).ConfigureAwait(false)) { return null; }
-        long progressed = Stopwatch.GetTimestamp();
+        long progressed = node.Time.GetTimestamp();
         var progress = new SpreadProgress();
         for (TimeSpan patience = FirstAttempt; ; patience = patience * 2 < MaxAttempt ? patience * 2 : MaxAttempt)
         {
             SpreadPass pass = only is null
                 ? await JoinAsync(patience, progress, stop).ConfigureAwait(false)
                 : await PassAsync(only, patience, stop).ConfigureAwait(false);
-            if (progress.Add(pass)) { progressed = Stopwatch.GetTimestamp(); }
+            if (progress.Add(pass)) { progressed = node.Time.GetTimestamp(); }
             if (progress.Late.Count == 0) { return null; }
-            if (stop.IsCancellationRequested || Stopwatch.GetElapsedTime(progressed) > MaxWithoutProgress)
+            if (stop.IsCancellationRequested || node.Time.GetElapsedTime(progressed) > MaxWithoutProgress)
             {
                 return EtcdErrors.UsersNotCopied(progress.Late);
             }
 
-            await Task.Delay(ClusterRecords.BetweenAttempts, CancellationToken.None).ConfigureAwait(false);
+            await Task.Delay(ClusterRecords.BetweenAttempts, node.Time, CancellationToken.None).ConfigureAwait(false);
         }
     }
 
@@ -216,11 +215,10 @@ internal sealed class UserSpreader(INodeClient node)
             keyspaces, new ParallelOptions { MaxDegreeOfParallelism = atOnce }, (keyspace, _) => work(keyspace));
 
     // Returns the default value if the time is up.
-    private static async ValueTask<T?> WithinAsync<T>(
+    private async ValueTask<T?> WithinAsync<T>(
         TimeSpan limit, Func<CancellationToken, ValueTask<T>> work, CancellationToken stop)
     {
-        using var attempt = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        attempt.CancelAfter(limit);
+        using CancellationTokenSource attempt = node.Time.Limit(limit, stop);
         try
         {
             return await work(attempt.Token).ConfigureAwait(false);

@@ -31,15 +31,15 @@ internal sealed class ScheduleRunner(
     /// <summary>Watches the schedule until it is cancelled. Returns at once if the member takes no backups.</summary>
     public async Task RunAsync(CancellationToken stop)
     {
-        (EntryTime since, long seenAt) = (default, Environment.TickCount64);
+        (EntryTime since, long seenAt) = (default, node.Time.Milliseconds);
         bool hasFailed = false;
         bool hasWarned = false;
         while (!locations.IsEmpty)
         {
-            await Task.Delay(PollInterval, stop);
+            await Task.Delay(PollInterval, node.Time, stop);
             ScheduleState state = await ReadAsync(stop);
-            if (state.Since != since) { (since, seenAt) = (state.Since, Environment.TickCount64); }
-            var estimate = new EntryTime(Now, since.Shard + Environment.TickCount64 - seenAt);
+            if (state.Since != since) { (since, seenAt) = (state.Since, node.Time.Milliseconds); }
+            var estimate = new EntryTime(Now, since.Shard + node.Time.Milliseconds - seenAt);
             if (!state.IsDue(estimate) || locations.Find(state.Location) is not { } location) { continue; }
             if (state.IsEncrypted && !locations.Encrypts)
             {
@@ -49,7 +49,7 @@ internal sealed class ScheduleRunner(
             }
 
             // The cause of a failure may be local, so the other members get the first chance.
-            if (hasFailed) { await Task.Delay(3 * PollInterval, stop); }
+            if (hasFailed) { await Task.Delay(3 * PollInterval, node.Time, stop); }
             string id = BackupShelf.NewId(at: node.AgreedTime);
             var claim = new ScheduleStep.Claim(state.Location, id, name, (long)_lease.TotalMilliseconds, Now)
             {
@@ -57,7 +57,7 @@ internal sealed class ScheduleRunner(
             };
             ScheduleState? after = await ProposeAsync(claim, stop);
             if (after?.Running?.Id == id) { hasFailed = !await TakeAsync(location, id, stop); }
-            else if (after is null || after.Since == since) { await Task.Delay(4 * PollInterval, stop); }
+            else if (after is null || after.Since == since) { await Task.Delay(4 * PollInterval, node.Time, stop); }
             else if (state.Running is { } lost && after.LastFailure is { } failure && failure.Id == lost.Id)
             {
                 LogFailure(location, failure.Id, failure.Member, failure.Error);
@@ -123,8 +123,7 @@ internal sealed class ScheduleRunner(
 
     private async Task<BackupManifest> WriteAsync(S3Folder location, string id, CancellationToken stop)
     {
-        using var claim = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        claim.CancelAfter(_lease);
+        using CancellationTokenSource claim = node.Time.Limit(_lease, stop);
         Task renewing = node.Supervisor.RunAsync(TaskName, () => RenewAsync(id, claim), claim.Token);
         try
         {
@@ -144,7 +143,7 @@ internal sealed class ScheduleRunner(
     {
         while (true)
         {
-            await Task.Delay(_lease / 5, claim.Token);
+            await Task.Delay(_lease / 5, node.Time, claim.Token);
             if (await ProposeAsync(new ScheduleStep.Renew(id), claim.Token) is not { } state) { continue; }
             claim.CancelAfter(state.Running?.Id == id ? _lease : TimeSpan.Zero);
         }
@@ -223,9 +222,9 @@ internal sealed class ScheduleRunner(
     {
         while (true)
         {
-            using var limit = new CancellationTokenSource(ReportTimeout);
+            using var limit = new CancellationTokenSource(ReportTimeout, node.Time);
             if (await ProposeAsync(step, limit.Token) is { } state) { return state; }
-            await Task.Delay(PollInterval, stop);
+            await Task.Delay(PollInterval, node.Time, stop);
         }
     }
 }

@@ -43,13 +43,15 @@ internal sealed class ClusterBackup
         }
     }
 
-    private static Task PauseAsync(int attempt, CancellationToken stop) =>
-        Task.Delay(Math.Min(5000, 250 << attempt), stop);
+    private DateTime Now => _source.Clock.GetUtcNow().UtcDateTime;
+
+    private Task PauseAsync(int attempt, CancellationToken stop) =>
+        Task.Delay(TimeSpan.FromMilliseconds(Math.Min(5000, 250 << attempt)), _source.Clock, stop);
 
     private async Task<BackupManifest> RunAsync(
         string origin, IProgress<BackupProgress>? progress, string[] firstNotes, CancellationToken stop)
     {
-        DateTime started = DateTime.UtcNow;
+        DateTime started = Now;
         ClusterContents contents = await _source.DescribeAsync(stop);
         List<KeyspaceBackup> keyspaces = [];
         List<string> notes = [.. firstNotes, .. contents.Notes];
@@ -90,7 +92,7 @@ internal sealed class ClusterBackup
 
         var manifest = new BackupManifest(
             BackupManifest.CurrentFormat, _id, contents.Cluster.ToString("x16", CultureInfo.InvariantCulture),
-            $"quorate {BuildInfo.Version}", origin, started, DateTime.UtcNow, [.. notes], [.. keyspaces])
+            $"quorate {BuildInfo.Version}", origin, started, Now, [.. notes], [.. keyspaces])
         {
             Together = _source.IsOneMoment,
             Key = _store.Keys.Current,
@@ -237,7 +239,7 @@ internal sealed class ClusterBackup
 
     private async Task DiscardAsync()
     {
-        using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(10));
+        using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(10), _source.Clock);
         try
         {
             foreach (string name in Enumerable.Reverse(_files)) { await _store.DeleteAsync(name, limit.Token); }

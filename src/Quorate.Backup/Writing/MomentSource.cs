@@ -38,6 +38,9 @@ internal sealed class MomentSource : IBackupSource, IAsyncDisposable
     /// <inheritdoc/>
     public bool IsOneMoment => true;
 
+    /// <inheritdoc/>
+    public TimeProvider Clock => _cluster.Clock;
+
     /// <summary>Writes a backup as of one moment. After a failure it starts again from a new moment.</summary>
     public static async Task<BackupManifest> WriteAsync(
         IRunningCluster cluster, IBackupStore store, string id, string origin, IProgress<BackupProgress>? progress,
@@ -60,7 +63,7 @@ internal sealed class MomentSource : IBackupSource, IAsyncDisposable
             }
 
             cluster.UseNextEndpoint();
-            await Task.Delay(BackupMoment.PauseAfter(attempt), stop);
+            await Task.Delay(BackupMoment.PauseAfter(attempt), cluster.Clock, stop);
         }
     }
 

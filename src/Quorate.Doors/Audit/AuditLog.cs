@@ -1,5 +1,6 @@
 using System.Text;
 using System.Threading.Channels;
+using Quorate.Node;
 using Quorate.Node.Logging;
 
 namespace Quorate.FrontDoors.Audit;
@@ -49,7 +50,7 @@ internal sealed class AuditLog : IAsyncDisposable
     }
 
     /// <summary>Records nothing.</summary>
-    public static AuditLog None { get; } = new(null, 0, NoLog.Instance, TimeProvider.System);
+    public static AuditLog None { get; } = new(null, 0, NoLog.Instance, MemberClock.Real);
 
     /// <summary>False if events are discarded, so that callers need not build them.</summary>
     public bool IsOn => _timer is not null;
@@ -86,7 +87,8 @@ internal sealed class AuditLog : IAsyncDisposable
         await _timer.DisposeAsync().ConfigureAwait(false);
         EndWindow();
         _lines.Writer.TryComplete();
-        await _writing.WaitAsync(TimeSpan.FromSeconds(2)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _writing.WaitAsync(TimeSpan.FromSeconds(2), _clock)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     private void EndWindow()

@@ -16,7 +16,7 @@ internal sealed class MemoryClient : IDisposable
     /// <param name="disconnect">Closes the connection. Any thread may call it.</param>
     public MemoryClient(RequestMemory memory, DoorScheduler scheduler, string address, Action disconnect)
     {
-        (Memory, Scheduler, _address, _disconnect) = (memory, scheduler, address, disconnect);
+        (Memory, Scheduler, _address, _disconnect) = (memory, scheduler.ForConnections, address, disconnect);
         Requests = new MemoryShare(memory.Requests, this);
         Replies = new MemoryShare(memory.Replies, this);
         Scratch = new MemoryShare(memory.Scratch, this);

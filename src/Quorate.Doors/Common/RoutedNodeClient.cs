@@ -46,7 +46,7 @@ internal class RoutedNodeClient(INodeClient node, string door) : INodeClient
     public TimeSpan ClockOffset => node.ClockOffset;
 
     /// <inheritdoc/>
-    public TimeSpan SkippedTime => node.SkippedTime;
+    public MemberClock Time => node.Time;
 
     /// <inheritdoc/>
     public ImmutableArray<MemberLevel> MemberLevels => node.MemberLevels;

@@ -117,7 +117,7 @@ internal abstract class ConnectionDoor<T>(ConnectionDoorOptions options) : IMovi
             }
 
             TimeSpan pause = published == default || !keyspace.Exists ? interval : TimeSpan.FromSeconds(1);
-            await Task.Delay(pause, UpkeepTime.Shared, Stops).ConfigureAwait(false);
+            await Task.Delay(pause, keyspace.Node.Time.Upkeep, Stops).ConfigureAwait(false);
         }
     }
 }

@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Collections.Immutable;
-using System.Diagnostics;
 using System.Net;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
@@ -27,6 +26,8 @@ namespace Quorate.FrontDoors.Host;
 /// <summary>What all doors of a node need, once: ports in the clear and over TLS, a limit on connections, and an end that lets requests end.</summary>
 public sealed class DoorHost : IAsyncDisposable
 {
+    private static readonly TimeSpan KeepAliveTimeout = TimeSpan.FromMinutes(10);
+
     private readonly INodeLog _log;
     private readonly LineLimiter _limiter = new(TimeSpan.FromMinutes(1));
     private readonly List<IFrontDoor> _doors = [];
@@ -98,16 +99,16 @@ public sealed class DoorHost : IAsyncDisposable
         foreach (IFrontDoor door in _doors) { door.EndStreams(); }
         if (_app is null) { return; }
         using var drain = new CancellationTokenSource();
-        long begun = Stopwatch.GetTimestamp();
+        long begun = Options.Time.GetTimestamp();
         Task stopped = _app.StopAsync(drain.Token);
         TimeSpan wait = Options.DrainTimeout;
         do
         {
-            await stopped.WaitAsync(wait).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await stopped.WaitAsync(wait, Options.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             wait = TimeSpan.FromMilliseconds(100);
         }
         while (!stopped.IsCompleted && Volatile.Read(ref _transfers) > 0
-            && Stopwatch.GetElapsedTime(begun) < Options.TransferTimeout);
+            && Options.Time.GetElapsedTime(begun) < Options.TransferTimeout);
 
         await drain.CancelAsync().ConfigureAwait(false);
         await stopped.ConfigureAwait(false);
@@ -244,14 +245,16 @@ public sealed class DoorHost : IAsyncDisposable
         KestrelServerLimits limits = kestrel.Limits;
         limits.MaxRequestBodySize = null; // Who serves a request compares it with a limit of his own.
         limits.RequestHeadersTimeout = TimeSpan.FromSeconds(10);
-        limits.KeepAliveTimeout = TimeSpan.FromMinutes(10);
+        limits.KeepAliveTimeout = KeepAliveTimeout;
         kestrel.Listen(_http1.EndPoint, static inner => inner.Protocols = HttpProtocols.Http1);
         kestrel.Listen(_members, endpoint =>
         {
             endpoint.Protocols = HttpProtocols.Http1; // Never reached, as below.
             endpoint.Run(connection => ServeAsync(() => ServeMember!(connection)));
         });
-        var tls = Options.Tls is { } keeper ? new TlsLayer(keeper, Options.FirstBytesTimeout, _log) : null;
+        var tls = Options.Tls is { } keeper
+            ? new TlsLayer(keeper, Options.FirstBytesTimeout, Options.Time.Connections, _log)
+            : null;
         var budget = new ConnectionBudget(
             _doors.SelectMany(static door => door.Ports), Options.TotalConnections, Options.MaxConnections);
         foreach (IFrontDoor door in _doors)
@@ -311,11 +314,11 @@ public sealed class DoorHost : IAsyncDisposable
         await SendRefusalAsync(connection, door, port).ConfigureAwait(false);
     }
 
-    private static async Task SendRefusalAsync(ConnectionContext connection, IFrontDoor door, DoorPort port)
+    private async Task SendRefusalAsync(ConnectionContext connection, IFrontDoor door, DoorPort port)
     {
         port.CountRefusal();
         if (port.IsTls) { return; }
-        if (door.FullAnswer.IsEmpty) { await HttpRefusal.SendAsync(connection).ConfigureAwait(false); }
+        if (door.FullAnswer.IsEmpty) { await HttpRefusal.SendAsync(connection, Options.Time).ConfigureAwait(false); }
         else { await connection.Transport.Output.WriteAsync(door.FullAnswer).ConfigureAwait(false); }
     }
 

@@ -1,6 +1,7 @@
 using Quorate.FrontDoors.Audit;
 using Quorate.FrontDoors.Limits;
 using Quorate.FrontDoors.Traces;
+using Quorate.Node;
 using Quorate.Node.Health;
 using Quorate.Node.Tls;
 
@@ -17,6 +18,9 @@ public sealed record DoorHostOptions
 
     /// <summary>Takes the failures of the threads and tasks that serve sockets. Default: none.</summary>
     public Supervisor Supervisor { get; init; } = Supervisor.None;
+
+    /// <summary>The clock of the member's timers.</summary>
+    public MemberClock Time { get; init; } = MemberClock.Real;
 
     /// <summary>Most connections open at once on one port; more are closed at once. Default: 10,000, as Redis' maxclients.</summary>
     public int MaxConnections { get; init; } = 10_000;
@@ -43,7 +47,7 @@ public sealed record DoorHostOptions
     internal AuditLog Audit { get; init; } = AuditLog.None;
 
     /// <summary>Measures how long a connection to another member has been silent or idle.</summary>
-    internal TimeProvider CallClock { get; init; } = TimeProvider.System;
+    internal TimeProvider CallClock { get => field ?? Time.Connections; init; }
 
     /// <summary>Says what is wrong with these options, in the operator's words. Empty if nothing is.</summary>
     public IEnumerable<string> Problems()

@@ -17,12 +17,12 @@ internal static class HttpRefusal
     private static int _waiting;
 
     /// <summary>Waits briefly for the client's first bytes, and sends the error if they start a request.</summary>
-    public static async Task SendAsync(ConnectionContext connection)
+    public static async Task SendAsync(ConnectionContext connection, TimeProvider clock)
     {
         try
         {
             if (Interlocked.Increment(ref _waiting) > MaxWaiting) { return; }
-            using var timeout = new CancellationTokenSource(MaxTime);
+            using var timeout = new CancellationTokenSource(MaxTime, clock);
             ReadResult read = await connection.Transport.Input.ReadAsync(timeout.Token).ConfigureAwait(false);
             bool isHttp = IsRequest(read.Buffer);
             connection.Transport.Input.AdvanceTo(read.Buffer.Start);

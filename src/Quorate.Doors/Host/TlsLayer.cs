@@ -23,14 +23,17 @@ internal sealed class TlsLayer
 
     private readonly CertificateReloader _keeper;
     private readonly TimeSpan _timeout;
+    private readonly Node.MemberClock _clock;
     private readonly INodeLog _log;
     private readonly LineLimiter _limiter = new(TimeSpan.FromMinutes(1));
 
     /// <param name="keeper">Certificates.</param>
     /// <param name="timeout">Time for the first byte, and then for the handshake.</param>
+    /// <param name="clock">Measures that time.</param>
     /// <param name="log">Gets the lines.</param>
-    public TlsLayer(CertificateReloader keeper, TimeSpan timeout, INodeLog log)
+    public TlsLayer(CertificateReloader keeper, TimeSpan timeout, Node.MemberClock clock, INodeLog log)
     {
+        _clock = clock;
         _keeper = keeper;
         _timeout = timeout;
         _log = log;
@@ -84,8 +87,7 @@ internal sealed class TlsLayer
         PipeReader input = connection.Transport.Input;
         CancellationToken stops =
             connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested ?? default;
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(stops);
-        patience.CancelAfter(_timeout);
+        using CancellationTokenSource patience = _clock.Limit(_timeout, stops);
         try
         {
             ReadResult read = await input.ReadAsync(patience.Token);

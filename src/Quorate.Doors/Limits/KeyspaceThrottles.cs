@@ -28,7 +28,7 @@ internal sealed class KeyspaceThrottles
     /// <param name="node">The member.</param>
     /// <param name="clock">Its clock, if that is not the system's. The first call decides.</param>
     public static KeyspaceThrottles Of(INodeClient node, TimeProvider? clock = null) =>
-        OfNodes.GetValue(node, member => new(member, clock ?? TimeProvider.System));
+        OfNodes.GetValue(node, member => new(member, clock ?? member.Time));
 
     /// <summary>Returns the throttle of a keyspace that a client has named, or null if it does not exist.</summary>
     public KeyspaceThrottle? Find(string name) =>

@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.Node;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
@@ -33,6 +34,9 @@ internal sealed class AuthGate
 
     /// <summary>The users of the keyspace's own protocol; they count while authentication is disabled.</summary>
     public IProtocolUsers? ProtocolUsers { get; init; }
+
+    /// <summary>The clock by which tokens are renewed.</summary>
+    public MemberClock Time { get; init; } = MemberClock.Real;
 
     /// <summary>
     /// True if users were not asked for in the last state seen. Good enough for a write: where it is applied, one without a sender
@@ -76,7 +80,7 @@ internal sealed class AuthGate
 
             byte[] hash = TokenUses.HashOf(token);
             if (AuthQueries.Token(view, hash) is not { } found) { return (KvCaller.Nobody, KvRefusal.InvalidAuthToken); }
-            if (_uses.IsRenewalDue(hash, Environment.TickCount64)) { _renew(hash); }
+            if (_uses.IsRenewalDue(hash, Time.Milliseconds)) { _renew(hash); }
             return (new KvCaller(KvCredential.Token, found.User, found.Revision), KvRefusal.None);
         }
 

@@ -99,8 +99,7 @@ internal sealed class HttpEntry(DoorHost host, IHttp2Server server, ConnectionLi
     {
         CancellationToken stops =
             connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested ?? default;
-        var patience = CancellationTokenSource.CreateLinkedTokenSource(stops);
-        patience.CancelAfter(host.Options.FirstBytesTimeout);
+        CancellationTokenSource patience = host.Options.Time.Connections.Limit(host.Options.FirstBytesTimeout, stops);
         return patience;
     }
 

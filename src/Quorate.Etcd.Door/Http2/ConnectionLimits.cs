@@ -1,3 +1,5 @@
+using Quorate.FrontDoors.Common;
+
 namespace Quorate.FrontDoors.Http2;
 
 /// <summary>What a connection may make us hold and do.</summary>
@@ -19,13 +21,16 @@ internal sealed record ConnectionLimits
     public int MaxPartialBytes { get; init; } = 64 * 1024 * 1024;
 
     /// <summary>The budget that large unary requests of all connections count against. Null: none.</summary>
-    public Common.RequestMemory? Memory { get; init; }
+    public RequestMemory? Memory { get; init; }
 
     /// <summary>Bytes of one request's headers (RFC 9113, 6.5.2).</summary>
     public int MaxHeaderBytes { get; init; } = 64 * 1024;
 
     /// <summary>Silence after which the client is asked whether it is still there.</summary>
     public TimeSpan PingAfter { get; init; } = TimeSpan.FromMinutes(1);
+
+    /// <summary>The clock of the connection's timeouts.</summary>
+    public DoorScheduler Clock { get; init; } = DoorScheduler.Pool;
 
     /// <summary>Time it has to say something after that.</summary>
     public TimeSpan PingTimeout { get; init; } = TimeSpan.FromSeconds(20);

@@ -77,7 +77,7 @@ internal sealed class Http2Caller : IAsyncDisposable
     {
         try
         {
-            using var silence = new CancellationTokenSource(patience);
+            using var silence = new CancellationTokenSource(patience, clock);
             ReadResult first = await context.Transport.Input.ReadAsync(silence.Token).ConfigureAwait(false);
             context.Transport.Input.AdvanceTo(first.Buffer.Start);
             if (first.Buffer.IsEmpty) { throw new IOException("the member has closed the connection"); }

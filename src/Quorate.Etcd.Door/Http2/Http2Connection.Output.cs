@@ -31,7 +31,7 @@ internal sealed partial class Http2Connection
     private bool _mustTellTableSize; // With the next headers: the client has lowered the limit of our table.
     private int _unflushed;
     private volatile int _batchThread; // Reads frames now: what it writes is flushed when it is done with what came.
-    private long _lastHeard = Environment.TickCount64;
+    private long _lastHeard;
     private long _pingedAfter = -1;
     private long _pingedAt;
 
@@ -126,7 +126,8 @@ internal sealed partial class Http2Connection
                 }
             }
 
-            await (stream.MayStall ? wait.WaitAsync(stop) : wait.WaitAsync(MostPatience, stop)).ConfigureAwait(false);
+            await (stream.MayStall ? wait.WaitAsync(stop) : wait.WaitAsync(MostPatience, _limits.Clock, stop))
+                .ConfigureAwait(false);
         }
     }
 
@@ -522,7 +523,7 @@ internal sealed partial class Http2Connection
 
         try
         {
-            await pending.WaitAsync(TimeSpan.FromSeconds(5)).ConfigureAwait(false);
+            await pending.WaitAsync(TimeSpan.FromSeconds(5), _limits.Clock).ConfigureAwait(false);
         }
         catch (TimeoutException)
         {
@@ -587,11 +588,12 @@ internal sealed partial class Http2Connection
         stream.WindowOpened = null;
     }
 
-    private Timer StartPings()
+    private ITimer StartPings()
     {
+        _lastHeard = _limits.Clock.CoarseMilliseconds;
         bool isOff = _limits.PingAfter <= TimeSpan.Zero;
         TimeSpan period = _limits.PingAfter < _limits.PingTimeout ? _limits.PingAfter : _limits.PingTimeout;
-        return new Timer(
+        return _limits.Clock.CreateTimer(
             static self => ((Http2Connection)self!).CheckSilence(), this,
             isOff ? Timeout.InfiniteTimeSpan : _limits.PingAfter, isOff ? Timeout.InfiniteTimeSpan : period);
     }
@@ -599,14 +601,14 @@ internal sealed partial class Http2Connection
     private void CheckSilence()
     {
         long heard = Volatile.Read(ref _lastHeard);
-        long silent = Environment.TickCount64 - heard;
+        long silent = _limits.Clock.CoarseMilliseconds - heard;
         lock (_gate)
         {
             if (_isDead || silent < _limits.PingAfter.TotalMilliseconds) { return; }
             if (_pingedAfter != heard)
             {
                 _pingedAfter = heard;
-                _pingedAt = Environment.TickCount64;
+                _pingedAt = _limits.Clock.CoarseMilliseconds;
                 Span<byte> frame = Reserve(Http2.HeaderBytes + 8);
                 Http2.WriteHeader(frame, 8, FrameKind.Ping, 0, 0);
                 frame[Http2.HeaderBytes..].Clear();
@@ -614,7 +616,7 @@ internal sealed partial class Http2Connection
                 return;
             }
 
-            if (Environment.TickCount64 - _pingedAt < _limits.PingTimeout.TotalMilliseconds) { return; }
+            if (_limits.Clock.CoarseMilliseconds - _pingedAt < _limits.PingTimeout.TotalMilliseconds) { return; }
         }
 
         _context.Abort(new Microsoft.AspNetCore.Connections.ConnectionAbortedException("the client does not answer pings"));

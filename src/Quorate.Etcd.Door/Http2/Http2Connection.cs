@@ -73,7 +73,7 @@ internal sealed partial class Http2Connection
         User = context.Features.Get<CertificateUser>()?.Name;
         Keyspaces = context.Features.Get<ConnectionKeyspaces>();
         IsOfMember = context.Features.Get<CallingMember>() is not null;
-        _partial = new PartialBodies(context, IsOfMember ? null : limits.Memory);
+        _partial = new PartialBodies(context, IsOfMember ? null : limits.Memory, limits.Clock);
     }
 
     /// <summary>The port it came in by.</summary>
@@ -110,7 +110,7 @@ internal sealed partial class Http2Connection
         CancellationToken stops =
             _context.Features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested ?? default;
         using CancellationTokenRegistration closing = stops.UnsafeRegister(static self => ((Http2Connection)self!).Close(), this);
-        using Timer pings = StartPings();
+        using ITimer pings = StartPings();
         using PartialBodies partial = _partial;
         bool hasPreface = false;
         bool isOrderly = true;
@@ -123,7 +123,7 @@ internal sealed partial class Http2Connection
             {
                 ReadResult read = await input.ReadAsync().ConfigureAwait(false);
                 ReadOnlySequence<byte> buffer = read.Buffer;
-                _lastHeard = Environment.TickCount64;
+                _lastHeard = _limits.Clock.CoarseMilliseconds;
                 SequencePosition consumed = buffer.Start;
                 try
                 {
@@ -678,7 +678,7 @@ internal sealed partial class Http2Connection
     private void CountIdle()
     {
         if (IsOfMember) { return; } // It passes on what thousands of clients give up at once.
-        long second = Environment.TickCount64 / 1000;
+        long second = _limits.Clock.CoarseMilliseconds / 1000;
         if (second != _idleSecond) { (_idleSecond, _idleFrames, _answered) = (second, 0, 0); }
         if (++_idleFrames > MaxIdleFramesPerSecond + (2 * Volatile.Read(ref _answered))) { throw new Http2Exception(Http2Error.EnhanceYourCalm, "too many frames that ask for nothing"); }
     }

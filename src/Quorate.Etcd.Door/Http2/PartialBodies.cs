@@ -11,7 +11,8 @@ namespace Quorate.FrontDoors.Http2;
 /// </summary>
 /// <param name="context">The connection.</param>
 /// <param name="memory">The budget. Null for another member's connection, whose clients that member limits.</param>
-internal sealed class PartialBodies(ConnectionContext context, RequestMemory? memory) : IDisposable
+/// <param name="clock">The connection's clock.</param>
+internal sealed class PartialBodies(ConnectionContext context, RequestMemory? memory, DoorScheduler clock) : IDisposable
 {
     private const int Copies = 3; // The frames, the parsed message, and the command for the log.
     private const int MinLimitBytes = 32 * 1024 * 1024;
@@ -87,7 +88,7 @@ internal sealed class PartialBodies(ConnectionContext context, RequestMemory? me
         lock (_gate)
         {
             if ((needed = Needed) == 0) { return; }
-            _client ??= new(budget, DoorScheduler.Pool, $"{context.RemoteEndPoint}", context.Abort);
+            _client ??= new(budget, clock, $"{context.RemoteEndPoint}", context.Abort);
             share = _client.Requests;
         }
 

@@ -109,7 +109,8 @@ internal sealed class JsonGateway
             }
 
             using var memory = new MemoryClient(
-                _service.Served.Member.Memory, DoorScheduler.Pool, $"{context.Connection.RemoteIpAddress}",
+                _service.Served.Member.Memory, _service.Served.Member.Scheduler,
+                $"{context.Connection.RemoteIpAddress}",
                 context.Abort);
             StreamRead read = await ReadMessage(context.Request, rpc, memory.Requests, throttle, call.Stop);
             memory.Requests.NoteProgress();

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Quorate.Core;
 using Quorate.Node;
 using Quorate.Node.Logging;
@@ -18,7 +17,7 @@ internal sealed class AutoCompactor : IAsyncDisposable
 {
     private const string TaskName = "auto-compaction";
 
-    private readonly long _start = Stopwatch.GetTimestamp();
+    private readonly long _start;
     private readonly EtcdServerOptions _options;
     private readonly Func<string, EtcdService?> _serviceOf;
     private readonly INodeLog _log;
@@ -34,6 +33,7 @@ internal sealed class AutoCompactor : IAsyncDisposable
         _options = options;
         _serviceOf = serviceOf;
         _log = log;
+        _start = options.Node.Time.GetTimestamp();
         _running = options.Node.Supervisor.RunAsync(TaskName, RunAsync, _stop.Token);
     }
 
@@ -50,7 +50,7 @@ internal sealed class AutoCompactor : IAsyncDisposable
     private async Task RunAsync()
     {
         await Task.Yield();
-        using var looks = new PeriodicTimer(NewRule().Interval);
+        using var looks = new PeriodicTimer(NewRule().Interval, _options.Node.Time);
         do
         {
             await LookAtAll(_start).ConfigureAwait(false);
@@ -75,7 +75,7 @@ internal sealed class AutoCompactor : IAsyncDisposable
         {
             if (!_watched.TryGetValue(shard, out Watched? watched)) { _watched.Add(shard, watched = new(NewRule())); }
             if (_options.Node.StatusOf(shard) is not { } status || (status.Applied != watched.Applied && !await Read(shard, watched).ConfigureAwait(false))) { return; }
-            TimeSpan now = Stopwatch.GetElapsedTime(start);
+            TimeSpan now = _options.Node.Time.GetElapsedTime(start);
             long? due = watched.Rule.Look(now, watched.Revision, status.Role == Role.Leader, watched.Gaps);
             if (due is not { } revision || _serviceOf(keyspace) is not { } service) { return; }
             EtcdError? error = await service.CompactTo(revision, _stop.Token).ConfigureAwait(false);

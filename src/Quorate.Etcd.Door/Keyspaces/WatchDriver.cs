@@ -1,3 +1,4 @@
+using Quorate.Node;
 using Quorate.Node.Health;
 
 namespace Quorate.FrontDoors.Etcd;
@@ -13,8 +14,8 @@ internal sealed class WatchDriver : IAsyncDisposable
     private readonly Supervisor _supervisor;
     private readonly WakeSignal _signal = new();
     private readonly IDisposable _subscription;
-    private readonly Timer _progress;
-    private readonly Timer _retry;
+    private readonly ITimer _progress;
+    private readonly ITimer _retry;
     private readonly Task _running;
     private volatile bool _isStopping;
 
@@ -24,8 +25,9 @@ internal sealed class WatchDriver : IAsyncDisposable
         _supervisor = options.Node.Supervisor;
         _subscription = options.Node.Subscribe(options.Shard, Published);
         TimeSpan interval = options.WatchProgressInterval;
-        _progress = new Timer(_ => Guarded(service.Watches.TellProgress), null, interval, interval);
-        _retry = new Timer(_ => _signal.Wake());
+        MemberClock time = options.Node.Time;
+        _progress = time.CreateTimer(_ => Guarded(service.Watches.TellProgress), null, interval, interval);
+        _retry = time.CreateTimer(_ => _signal.Wake(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         _running = _supervisor.RunAsync(TaskName, RunAsync);
     }
 

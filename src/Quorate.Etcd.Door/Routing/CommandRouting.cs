@@ -26,8 +26,8 @@ internal sealed class CommandRouting(CallRouter router, INodeClient node)
     public async ValueTask<ProposeResult> SendOnAsync(OrphanedProposal command, CancellationToken stop)
     {
         string keyspace = node.Keyspaces.Find(command.Shard)?.Name ?? KeyspaceRules.DefaultName;
-        using var time = CancellationTokenSource.CreateLinkedTokenSource(stop, router.Ending);
-        time.CancelAfter(Patience);
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(stop, router.Ending);
+        using CancellationTokenSource time = node.Time.Limit(Patience, ending.Token);
         var travelling = new TravellingCommand(node, command);
         var call = new Call(router.Callers, keyspace, travelling, time.Token);
         SentCallEnd end;

@@ -39,7 +39,7 @@ internal sealed class ConnectionRouting(CallRouter router, INodeClient node, Doo
         {
             Tls = node.Level < FeatureLevel.BucketSettings ? null : connection.Features.Get<TlsVersion>()?.Number,
         };
-        await using RoutedTransfer? transfer = door.HasTransfers ? new(TimeProvider.System, router.Ending) : null;
+        await using RoutedTransfer? transfer = door.HasTransfers ? new(node.Time.Connections, router.Ending) : null;
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(transfer?.Ended ?? router.Ending);
         await using ITimer farewell = NewFarewell(client.Keyspace, stop);
         using CancellationTokenRegistration closed = connection.ConnectionClosed.UnsafeRegister(
@@ -105,7 +105,7 @@ internal sealed class ConnectionRouting(CallRouter router, INodeClient node, Doo
     private ITimer NewFarewell(string keyspace, CancellationTokenSource stop)
     {
         int ticks = 0;
-        return TimeProvider.System.CreateTimer(Tick, null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        return node.Time.Connections.CreateTimer(Tick, null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
 
         void Tick(object? state)
         {

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Quorate.Core;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Http2;
+using Quorate.Node;
 using Quorate.Node.Peers;
 
 namespace Quorate.FrontDoors.Routing;
@@ -19,6 +20,9 @@ internal sealed class MemberCallers(ICallConnections connections, DoorHost host,
     private readonly BytesUnderWay _underWay = new(MostBytes, memory: memory);
     private readonly ConcurrentDictionary<NodeId, Place> _places = new();
     private volatile bool _isEnding;
+
+    /// <summary>The member's clock.</summary>
+    public MemberClock Time => host.Options.Time;
 
     /// <summary>True if the member that serves a keyspace may delay its requests.</summary>
     public bool IsLimited(string keyspace) => host.Options.Throttles?.Find(keyspace) is { IsLimited: true };
@@ -47,7 +51,7 @@ internal sealed class MemberCallers(ICallConnections connections, DoorHost host,
         {
             if (place.Connecting is { IsCompleted: false } connecting) { return connecting; }
             if (place.Caller is { IsOpen: true } caller) { return Task.FromResult<Http2Caller?>(caller); }
-            if (_isEnding || Environment.TickCount64 < place.NotBefore) { return Task.FromResult<Http2Caller?>(null); }
+            if (_isEnding || Time.Milliseconds < place.NotBefore) { return Task.FromResult<Http2Caller?>(null); }
             return place.Connecting = Task.Run(() => OpenAsync(member, place));
         }
     }
@@ -67,7 +71,7 @@ internal sealed class MemberCallers(ICallConnections connections, DoorHost host,
             // It has gone again.
         }
 
-        place.NotBefore = Environment.TickCount64 + (long)Pause.TotalMilliseconds;
+        place.NotBefore = Time.Milliseconds + (long)Pause.TotalMilliseconds;
         return null;
     }
 

@@ -19,11 +19,15 @@ internal abstract class RoutedCall(MemberCallers callers, string keyspace, bool 
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
-    private readonly long? _until = timeLeft is { } left ? Environment.TickCount64 + (long)Math.Ceiling(left.TotalMilliseconds) : null;
+    private readonly long? _until =
+        timeLeft is { } left ? callers.Time.Milliseconds + (long)Math.Ceiling(left.TotalMilliseconds) : null;
     private volatile bool _isEnding;
 
     /// <inheritdoc/>
     public string Keyspace { get; } = keyspace;
+
+    /// <summary>The member's clock.</summary>
+    protected Node.MemberClock Time => callers.Time;
 
     /// <inheritdoc/>
     public virtual ShardId? Group => null;
@@ -56,7 +60,7 @@ internal abstract class RoutedCall(MemberCallers callers, string keyspace, bool 
         if (!caller.HasRoomToWait && MayBeDelayed && callers.IsLimited(Keyspace)) { return SentCallEnd.Crowded; }
         var headers = new HeaderBlock();
         WriteHeaders(headers);
-        if (_until is { } until) { headers.Add("grpc-timeout"u8, TextOf(until - Environment.TickCount64)); }
+        if (_until is { } until) { headers.Add("grpc-timeout"u8, TextOf(until - Time.Milliseconds)); }
         using SentCall? call =
             caller.Begin(Keyspace, headers.Written, Requests is null ? Request : default, isWhole: Requests is null);
         if (call is null) { return SentCallEnd.Declined; }
@@ -78,7 +82,7 @@ internal abstract class RoutedCall(MemberCallers callers, string keyspace, bool 
     /// <inheritdoc/>
     public async ValueTask<bool> PauseAsync()
     {
-        await Task.Delay(Pause, Stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.Delay(Pause, Time, Stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return !Stop.IsCancellationRequested;
     }
 
@@ -133,7 +137,7 @@ internal abstract class RoutedCall(MemberCallers callers, string keyspace, bool 
                 ReadResult read = await requests.ReadAsync(CancellationToken.None).ConfigureAwait(false);
                 while (isCaughtUp && read.Buffer.Length > LimitedStepBytes && MustLeaveRoom(call))
                 {
-                    await Task.Delay(Pause, CancellationToken.None).ConfigureAwait(false);
+                    await Task.Delay(Pause, Time, CancellationToken.None).ConfigureAwait(false);
                 }
 
                 if (call.HasEnded)

@@ -96,7 +96,7 @@ internal sealed class RoutedConnection(MemberCallers callers, ConnectionContext 
     private async Task<FlushResult> WaitForClientAsync(Task<FlushResult> flush)
     {
         await Task.WhenAny(flush, _unread.Task).ConfigureAwait(false);
-        await ((Task)flush).WaitAsync(LastRepliesTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await ((Task)flush).WaitAsync(LastRepliesTimeout, Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!flush.IsCompleted)
         {
             connection.Abort(new ConnectionAbortedException("the member that served the client has ended the call"));

@@ -63,7 +63,9 @@ internal sealed partial class EtcdService
         StreamRead read = await stream.ReadAsync(call.Stop).ConfigureAwait(false);
         if (read.Request is not HealthCheckRequest request) { return read.Error ?? EtcdErrors.CutShort; }
         using CancellationTokenRegistration stopped = call.Stop.UnsafeRegister(static waiting => ((IEtcdStream)waiting!).Wake(), stream);
-        await using var looks = new Timer(static waiting => ((IEtcdStream)waiting!).Wake(), stream, _options.ElectionTimeout, _options.ElectionTimeout);
+        await using ITimer looks = _node.Time.CreateTimer(
+            static waiting => ((IEtcdStream)waiting!).Wake(), stream,
+            _options.ElectionTimeout, _options.ElectionTimeout);
         HealthCheckResponse? told = null;
         while (!call.Stop.IsCancellationRequested)
         {

@@ -34,6 +34,7 @@ internal sealed class KeyspaceAccess
         Gate = new AuthGate(TokenUses, RenewToken, verify)
         {
             ProtocolUsers = options.Kinds.Catalog.Find(machine)?.ProtocolUsers,
+            Time = _node.Time,
         };
     }
 
@@ -168,7 +169,7 @@ internal sealed class KeyspaceAccess
         try
         {
             ProposeResult proposed = await _node.ProposeAsync(_shard, command.WrittenMemory).ConfigureAwait(false);
-            if (proposed.Outcome != RequestOutcome.Done) { TokenUses.Failed(hash, Environment.TickCount64); }
+            if (proposed.Outcome != RequestOutcome.Done) { TokenUses.Failed(hash, _node.Time.Milliseconds); }
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

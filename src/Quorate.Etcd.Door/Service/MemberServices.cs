@@ -49,7 +49,7 @@ public abstract record MemberServices
     internal AuditLog Audit { get; init; } = AuditLog.None;
 
     /// <summary>The clock by which requests wait for the locks of transactions.</summary>
-    internal DoorScheduler Scheduler { get; init; } = DoorScheduler.Pool;
+    internal DoorScheduler Scheduler { get => field ??= DoorScheduler.Of(Node); init; }
 
     /// <summary>How users log in, once authentication is enabled.</summary>
     public EtcdAuthOptions Auth { get; init; } = new();

@@ -27,7 +27,7 @@ internal sealed class TransactionRoute(ServedKeyspace served)
     public async Task ServeAsync(HttpContext context)
     {
         using var memory = new MemoryClient(
-            served.Member.Memory, DoorScheduler.Pool, $"{context.Connection.RemoteIpAddress}", context.Abort);
+            served.Member.Memory, served.Member.Scheduler, $"{context.Connection.RemoteIpAddress}", context.Abort);
         try
         {
             TransactionAnswer answer = await AnswerAsync(context, memory);

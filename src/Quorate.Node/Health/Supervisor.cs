@@ -36,7 +36,7 @@ public sealed class Supervisor(INodeLog log, TimeProvider time) : IDisposable
     private volatile bool _isDisposed;
 
     /// <summary>For a door outside a server, as in a simulation. It lets exceptions pass.</summary>
-    public static Supervisor None { get; } = new(NoLog.Instance, TimeProvider.System) { _isDisposed = true };
+    public static Supervisor None { get; } = new(NoLog.Instance, MemberClock.Real) { _isDisposed = true };
 
     /// <summary>The tasks that have ever failed, ordered by name.</summary>
     public IReadOnlyList<TaskFailures> Failures
@@ -84,7 +84,7 @@ public sealed class Supervisor(INodeLog log, TimeProvider time) : IDisposable
     /// <param name="action">The action. A call may still be running after the disposal.</param>
     public IDisposable Every(string name, TimeSpan period, Action action)
     {
-        var timer = new PeriodicTimer(period, time == TimeProvider.System ? UpkeepTime.Shared : time);
+        var timer = new PeriodicTimer(period, time is MemberClock member ? member.Upkeep : time);
         _ = RunAsync(name, async () =>
         {
             while (await timer.WaitForNextTickAsync().ConfigureAwait(false)) { action(); }

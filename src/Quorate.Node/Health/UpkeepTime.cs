@@ -4,12 +4,9 @@ namespace Quorate.Node.Health;
 /// The clock of periodic background work. It moves each timer by up to half its delay, and by at most half a second, so
 /// that timers expire together. An idle member then wakes its threads once for all of them.
 /// </summary>
-internal sealed class UpkeepTime : TimeProvider
+internal sealed class UpkeepTime(MemberClock clock) : TimeProvider
 {
     private const long MaxStepMilliseconds = 1000;
-
-    /// <summary>The only instance.</summary>
-    public static UpkeepTime Shared { get; } = new();
 
     /// <summary>Returns a delay that ends at the nearest multiple of itself, or at most of a second.</summary>
     public static TimeSpan Align(TimeSpan delay, long nowMilliseconds)
@@ -22,5 +19,5 @@ internal sealed class UpkeepTime : TimeProvider
 
     /// <inheritdoc/>
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
-        base.CreateTimer(callback, state, Align(dueTime, Environment.TickCount64), period);
+        clock.CreateTimer(callback, state, Align(dueTime, clock.Milliseconds), period);
 }

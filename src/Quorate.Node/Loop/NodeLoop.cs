@@ -67,6 +67,8 @@ internal sealed class NodeLoop : INodeHost
 
     long INodeHost.Microseconds => Stopwatch.GetElapsedTime(0).Ticks / TimeSpan.TicksPerMicrosecond;
 
+    long INodeHost.SkippedMilliseconds => _loops.SkippedMilliseconds;
+
     private bool MayPostpone => _jobTicks == 0 && _loop.IsDormant;
 
     public void Prepare(ShardLoop loop)

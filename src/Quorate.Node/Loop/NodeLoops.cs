@@ -16,12 +16,15 @@ internal sealed class NodeLoops : IPeerReceiver
 {
     private readonly INodeLog _log;
     private readonly Action<Exception> _failed;
+    private readonly MemberClock _time;
+    private readonly long _skippedAtStart;
     private readonly TaskCompletionSource _disowned = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _givenUp = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    public NodeLoops(NodeRuntimeOptions options, INodeLog log, TimeProvider wallClock, Action<Exception> failed)
+    public NodeLoops(NodeRuntimeOptions options, INodeLog log, NodeSurroundings machine, Action<Exception> failed)
     {
-        (_log, _failed, WallClock) = (log, failed, wallClock);
+        (_log, _failed, WallClock) = (log, failed, machine.Clock);
+        (_time, _skippedAtStart) = (machine.Time, machine.Time.SkippedMilliseconds);
         SemaphoreSlim largeCommands = LargeCommandTurn.NewGateForLoops();
         All =
             [.. Enumerable.Range(0, options.Node.Loops).Select(i => new NodeLoop(this, i, options, new(largeCommands)))];
@@ -32,6 +35,8 @@ internal sealed class NodeLoops : IPeerReceiver
     public NodeLoop System => All[0];
 
     public TimeProvider WallClock { get; }
+
+    public long SkippedMilliseconds => _time.SkippedMilliseconds - _skippedAtStart;
 
     public NodeCore Core { get; private set; } = null!; // These four are set before any thread starts.
 

@@ -40,7 +40,7 @@ public sealed class CertificateReloader
         Options = options;
         _name = name;
         _log = log;
-        _clock = clock ?? TimeProvider.System;
+        _clock = clock ?? MemberClock.Real;
         _material = TlsMaterial.Load(options);
         _lastLook = _clock.GetTimestamp();
         Tell("certificate-loaded", _material);

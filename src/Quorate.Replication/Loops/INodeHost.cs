@@ -13,6 +13,9 @@ public interface INodeHost
     /// </summary>
     long Microseconds => 0;
 
+    /// <summary>The time that a test has skipped since the node started.</summary>
+    long SkippedMilliseconds => 0;
+
     /// <summary>Sends a frame to a peer: in order while a connection lasts, or not at all.</summary>
     /// <param name="to">The peer.</param>
     /// <param name="frame">It is copied before this returns.</param>

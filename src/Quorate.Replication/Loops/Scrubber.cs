@@ -43,7 +43,7 @@ internal sealed class Scrubber(ShardLoop loop)
         if (rate == 0) { return; }
         long earned = Math.Max(1, rate * loop.Config.TickMilliseconds / sharers);
         _allowance = Math.Min(SliceBytes * 1000, _allowance + earned);
-        if (!_isRunning && _allowance >= Math.Min(SliceBytes, rate) * 1000 && loop.Now >= _nextPassTick) { Continue(); }
+        if (!_isRunning && _allowance >= Math.Min(SliceBytes, rate) * 1000 && loop.Age >= _nextPassTick) { Continue(); }
     }
 
     /// <summary>True while a pass is under way. A gauge.</summary>
@@ -65,7 +65,7 @@ internal sealed class Scrubber(ShardLoop loop)
         }
 
         (_pass, _next, IsInPass) = ([], 0, false);
-        _nextPassTick = loop.Now + loop.Config.ScrubTicks;
+        _nextPassTick = loop.Age + loop.Config.ScrubTicks;
     }
 
     private void Run(Replica replica, EngineJob job)

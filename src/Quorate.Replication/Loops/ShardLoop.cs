@@ -19,6 +19,7 @@ public sealed partial class ShardLoop
     private List<Replica> _dirty = [];
     private List<Replica> _dirtySpare = [];
     private ulong _streams;
+    private long _trimmedAt;
     private bool _isInTurn;
     private bool _isClosed;
 
@@ -66,6 +67,12 @@ public sealed partial class ShardLoop
 
     /// <summary>The ticks that this loop has run. Each loop counts its own.</summary>
     internal long Now { get; private set; }
+
+    /// <summary>
+    /// The same, plus the ticks that a test has skipped. Periodic work follows it. Timeouts do not, because no peer
+    /// could answer during a skip.
+    /// </summary>
+    internal long Age { get; private set; }
 
     /// <summary>The node's monotonic clock as of the last tick.</summary>
     internal long Milliseconds { get; private set; }
@@ -123,6 +130,7 @@ public sealed partial class ShardLoop
     public void Tick(long unixMilliseconds, long milliseconds)
     {
         Now++;
+        Age = Now + (Host.SkippedMilliseconds / Config.TickMilliseconds);
         Milliseconds = milliseconds;
         if (IsSystem) { _member.BeginTick(unixMilliseconds); }
         Quota.Forget();
@@ -134,7 +142,8 @@ public sealed partial class ShardLoop
         if (IsSystem) { _member.EndTick(); }
         if (View.IsStopping && Now % Config.Raft.HeartbeatTicks == 0) { HandAllOver(); } // A successor may have died.
         Scrubber.Tick(ScrubSharers());
-        if (Now % (60L * Config.Raft.ElectionTicks) != 0) { return; }
+        if (Age - _trimmedAt < 60L * Config.Raft.ElectionTicks) { return; }
+        _trimmedAt = Age;
         SparePieces.Trim();
         _applies.Trim();
     }

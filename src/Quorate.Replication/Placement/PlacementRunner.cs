@@ -252,7 +252,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         ImmutableArray<NodeFacts> facts = Facts(table);
         ulong state = StateOf(facts);
         if (_underWay > 0 || _quiet == (table, state) || facts.Any(static member => member is { IsHeard: true, Load: null })) { return; }
-        foreach (ShardId rested in _resting.Where(shard => shard.Value <= node.Now).Select(static shard => shard.Key).ToArray()) { _resting.Remove(rested); }
+        foreach (ShardId rested in _resting.Where(shard => shard.Value <= node.Age).Select(static shard => shard.Key).ToArray()) { _resting.Remove(rested); }
         PlacementPlan plan = PlacementPlan.Make(table, facts, config.Limits, Resting, node.Keyspaces);
         if (plan.IsOutage && !_isOutage)
         {
@@ -265,7 +265,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         foreach (PlacementStep step in plan.Steps) { Ask(keeper, step); }
         foreach (LeaderStep step in plan.Leaders)
         {
-            _resting[step.Shard] = node.Now + config.RestTicks;
+            _resting[step.Shard] = node.Age + config.RestTicks;
             Suppose(step);
             if (step.From == node.Config.Node) { LeadElsewhere(step.Shard, step.To); }
             else { PeerFrame.AddLeadElsewhere(node.FrameTo(step.From), step.Shard, step.To); }
@@ -280,12 +280,12 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         if (_underWay > 0 || _loads.Values.All(static load => load.Splits.IsEmpty)) { return; }
         foreach ((ShardId shard, long asked) in _splitAsked.ToArray())
         {
-            if (node.Now - asked >= config.RestTicks) { _splitAsked.Remove(shard); }
+            if (node.Age - asked >= config.RestTicks) { _splitAsked.Remove(shard); }
         }
 
         var report = new PlacementReport(table, Facts(table)) { Keyspaces = node.Keyspaces };
         if (SplitRules.Next(report, _splitAsked.Keys.ToHashSet()) is not { } split) { return; }
-        _splitAsked[split.Shard] = node.Now;
+        _splitAsked[split.Shard] = node.Age;
         _underWay++;
         node.ChangeMap(HostCommand.BeginSplit(new(split.Shard, split.Slot)), _ =>
         {

@@ -27,6 +27,9 @@ internal sealed class MemberBackupSource(INodeClient node, DoorKinds kinds, Tran
     private delegate Task<bool> Fetch(Func<ReadOnlyMemory<byte>, ValueTask> take, CancellationToken stop);
 
     /// <inheritdoc/>
+    public TimeProvider Clock { get; } = DoorScheduler.Of(node);
+
+    /// <inheritdoc/>
     public async Task<ClusterContents> DescribeAsync(CancellationToken stop)
     {
         ReadResult read = await node.ReadAsync(node.ClusterShard, ReadLevel.Linearizable, stop);
@@ -48,14 +51,14 @@ internal sealed class MemberBackupSource(INodeClient node, DoorKinds kinds, Tran
     /// <inheritdoc/>
     public IChunkSource? Begin(KeyspaceSettings keyspace, int attempt, CancellationToken stop) =>
         kinds.Catalog.Find(keyspace.Kind) is { Dumps.Chunks: { } layout } kind
-            ? new ChunkSource(kinds.Find(kind.Id)!.Chunks!, new(keyspace.Shard), layout)
+            ? new ChunkSource(kinds.Find(kind.Id)!.Chunks!, new(keyspace.Shard), layout, node.Time)
             : null;
 
     /// <inheritdoc/>
     public async Task DumpAsync(KeyspaceSettings keyspace, int attempt, Stream to, CancellationToken stop)
     {
         ImmutableArray<BackupShard> shards =
-            await BackupShards.AwaitAsync(node, door.Inspector, DoorScheduler.Pool, [Find(keyspace)], stop);
+            await BackupShards.AwaitAsync(node, door.Inspector, DoorScheduler.Of(node), [Find(keyspace)], stop);
         foreach (BackupShard shard in shards)
         {
             ReadOnlyMemory<byte> question = GroupDump.Ask(shard.Group);
@@ -76,7 +79,7 @@ internal sealed class MemberBackupSource(INodeClient node, DoorKinds kinds, Tran
                 "Some member runs an older version, which cannot take a backup as of one moment");
         }
 
-        var moment = new PinnedMoment(node, door.Inspector, DoorScheduler.Pool);
+        var moment = new PinnedMoment(node, door.Inspector, DoorScheduler.Of(node));
         try
         {
             return await moment.TryPinAsync([.. contents.Keyspaces.Select(Find)], stop) is { } failure
@@ -177,13 +180,15 @@ internal sealed class MemberBackupSource(INodeClient node, DoorKinds kinds, Tran
         public ValueTask DisposeAsync() => moment.DisposeAsync();
     }
 
-    private sealed class ChunkSource(IChunkDoor door, ShardId keyspace, IChunkLayout layout) : IChunkSource
+    private sealed class ChunkSource(IChunkDoor door, ShardId keyspace, IChunkLayout layout, TimeProvider clock)
+        : IChunkSource
     {
         private ChunkHold? _hold;
 
         public IChunkLayout Layout => layout;
 
-        public async Task HoldAsync(CancellationToken stop) => _hold ??= await ChunkHold.TakeAsync(door, keyspace);
+        public async Task HoldAsync(CancellationToken stop) =>
+            _hold ??= await ChunkHold.TakeAsync(door, keyspace, clock);
 
         public async Task<ReadOnlyMemory<byte>> ReadAsync(ExternalChunk chunk, CancellationToken stop)
         {

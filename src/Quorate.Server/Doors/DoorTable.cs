@@ -63,13 +63,14 @@ internal static class DoorTable
     {
         var memory = new RequestMemory(settings.RequestMemoryBytes) { Log = log };
         var audit = new AuditLog(
-            AuditDestination.Open(settings.Door.AuditLog), node.Node.Value, log, TimeProvider.System);
+            AuditDestination.Open(settings.Door.AuditLog), node.Node.Value, log, node.Time);
         return DoorHost.StartAsync(
             new DoorHostOptions
             {
                 Tls = tls.Client,
                 Traces = traces,
                 Supervisor = node.Supervisor,
+                Time = node.Time,
                 Audit = audit,
                 Throttles = KeyspaceThrottles.Of(node),
             },
@@ -130,7 +131,7 @@ internal static class DoorTable
         return new(
             start.Node, start.Kinds.Catalog, start.Host, Ports(start.Settings, kind.Schemes), start.Memory, start.Log,
             port => PlaceOf(start.Settings, port),
-            stop => KeyspaceMaker.MakeAsync(start.Node, promised, kind.Machine, TimeProvider.System, start.Log, stop))
+            stop => KeyspaceMaker.MakeAsync(start.Node, promised, kind.Machine, start.Node.Time, start.Log, stop))
         {
             ValuesOf = setting => start.Settings.Door.OfKinds.GetValueOrDefault(setting.Flag, [setting.Default]),
             AllowedHosts = start.Settings.Door.HostWhitelist,

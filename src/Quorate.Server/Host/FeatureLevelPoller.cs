@@ -83,7 +83,7 @@ internal sealed class FeatureLevelPoller(PeerStreamFactory streams, INodeLog log
                 }
             }
 
-            await _wakeUp.WaitAsync(AskEvery, _stop.Token);
+            await _wakeUp.WaitAsync(AskEvery, node.Time, _stop.Token);
         }
     }
 

@@ -60,7 +60,7 @@ internal sealed class ForcedRecovery(ServerSettings settings, NodeRuntime node, 
     private async Task RecoverAsync(CancellationToken stop)
     {
         // Members that run get this long to connect.
-        await Task.Delay(Math.Max(3000, 3 * settings.ElectionMilliseconds), stop);
+        await Task.Delay(TimeSpan.FromMilliseconds(Math.Max(3000, 3 * settings.ElectionMilliseconds)), node.Time, stop);
         RecoveryMembers members = await RecoveryMembers.ReadAsync(node, stop);
         RecoveryPlan plan = await _driver.PlanAsync(stop);
         if (plan.Objection is not null || (plan.IsDone && !IsDefaultLost(plan)))
@@ -84,7 +84,7 @@ internal sealed class ForcedRecovery(ServerSettings settings, NodeRuntime node, 
         while ((progress = await _driver.StepAsync(plan.Survivors, request, stop)).Waiting is { } waiting)
         {
             Say($"waiting until {members.WithNames(waiting)}");
-            await Task.Delay(BetweenSteps, stop);
+            await Task.Delay(BetweenSteps, node.Time, stop);
         }
 
         if (progress.Objection is { } objection) { Refuse(members.WithNames(objection)); }

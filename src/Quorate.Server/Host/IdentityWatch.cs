@@ -19,14 +19,14 @@ namespace Quorate.Host;
 /// </remarks>
 internal sealed class IdentityWatch(
     ServerSettings settings, ClusterStart start, RunBook runs, DirectoryCheck check, PeerStreamFactory streams,
-    INodeLog log) : IAsyncDisposable
+    MemberClock time, INodeLog log) : IAsyncDisposable
 {
     // The members that miss this one ask twice a second. Later, a stranger's word cannot stop a server.
     private const long ClaimMilliseconds = 60_000;
 
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(500);
 
-    private readonly long _started = Environment.TickCount64;
+    private readonly long _started = time.Milliseconds;
     private readonly CancellationTokenSource _stop = new();
     private readonly WakeUp _wakeUp = new();
     private readonly TaskCompletionSource<string> _doubt = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -57,7 +57,7 @@ internal sealed class IdentityWatch(
         MemberRun known = question.Cluster == start.Cluster ? runs.Of(question.From) : MemberRun.None;
         if (question.Cluster == start.Cluster && question.To == start.Node)
         {
-            if (known.Number == 0 && Environment.TickCount64 - _started < ClaimMilliseconds) { _claim = question; }
+            if (known.Number == 0 && time.Milliseconds - _started < ClaimMilliseconds) { _claim = question; }
             if (question.Run.Number > known.Number)
             {
                 _upToDate.TryRemove(question.From, out _);
@@ -104,7 +104,7 @@ internal sealed class IdentityWatch(
         string reported = "";
         while (true)
         {
-            await Task.Delay(Period, _stop.Token);
+            await Task.Delay(Period, node.Time, _stop.Token);
             if (!node.IsHeldBack) { return; }
             if (node.AwaitsStandby && check.TakeoverDoubt is var doubt && doubt != reported)
             {
@@ -150,7 +150,7 @@ internal sealed class IdentityWatch(
                 // The disk refused, perhaps because it is full. The next pass tries again.
             }
 
-            await _wakeUp.WaitAsync(Period, _stop.Token);
+            await _wakeUp.WaitAsync(Period, node.Time, _stop.Token);
         }
     }
 

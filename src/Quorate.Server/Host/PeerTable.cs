@@ -27,7 +27,7 @@ internal sealed class PeerTable : IAsyncDisposable
     private readonly ImmutableArray<string> _ownUrls;
     private readonly PeerStreamFactory _streams;
     private readonly INodeLog _log;
-    private readonly SemaphoreSlim _changed = new(0, 1);
+    private readonly WakeUp _changed = new();
     private readonly CancellationTokenSource _stop = new();
     private readonly TaskCompletionSource _removed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Dictionary<NodeId, PeerAddress> _addresses = [];
@@ -38,7 +38,7 @@ internal sealed class PeerTable : IAsyncDisposable
     private IDisposable? _subscription;
     private IDisposable? _clusterSubscription;
     private Task _running = Task.CompletedTask;
-    private long _leaderSeen = Environment.TickCount64;
+    private long _leaderSeen;
     private long _nextQuestion;
     private long _nextWord;
     private string _said = "";
@@ -66,7 +66,7 @@ internal sealed class PeerTable : IAsyncDisposable
             if (roster.Find(asker) is { } member && MayBeAt(member, askerUrls, _settings.UsesPeerTls))
             {
                 _introduced[asker] = member with { PeerUrls = askerUrls };
-                Wake();
+                _changed.Set();
             }
 
             return roster.WithUrls(node.Node, _ownUrls).Write();
@@ -90,8 +90,8 @@ internal sealed class PeerTable : IAsyncDisposable
     {
         _node = node;
         _addresses.Remove(node.Node);
-        _subscription = node.Subscribe(ShardId.First, Wake);
-        _clusterSubscription = node.Subscribe(ShardId.Cluster, Wake);
+        _subscription = node.Subscribe(ShardId.First, _changed.Set);
+        _clusterSubscription = node.Subscribe(ShardId.Cluster, _changed.Set);
         Refresh(node);
         _running = Task.Run(() => node.Supervisor.RunAsync("peer-table", () => RunAsync(node), _stop.Token));
     }
@@ -104,28 +104,14 @@ internal sealed class PeerTable : IAsyncDisposable
         await _stop.CancelAsync();
         await _running;
         _stop.Dispose();
-        _changed.Dispose();
-    }
-
-    private void Wake()
-    {
-        if (_changed.CurrentCount > 0) { return; }
-        try { _changed.Release(); }
-        catch (SemaphoreFullException)
-        {
-            // Somebody else woke it.
-        }
-        catch (ObjectDisposedException)
-        {
-            // The last call of a subscription that has ended.
-        }
     }
 
     private async Task RunAsync(NodeRuntime node)
     {
+        _leaderSeen = node.Time.Milliseconds;
         while (true)
         {
-            await _changed.WaitAsync(IsLost(node) ? ElectionTime : AskEvery, _stop.Token);
+            await _changed.WaitAsync(IsLost(node) ? ElectionTime : AskEvery, node.Time, _stop.Token);
             try
             {
                 Refresh(node);
@@ -137,7 +123,7 @@ internal sealed class PeerTable : IAsyncDisposable
                 _log.Write(LogSeverity.Warning, "members-unread", new LogField("reason", e.Message));
             }
 
-            await Task.Delay(LeastPause, _stop.Token); // However often something is applied.
+            await Task.Delay(LeastPause, node.Time, _stop.Token); // However often something is applied.
         }
     }
 
@@ -165,7 +151,7 @@ internal sealed class PeerTable : IAsyncDisposable
         }
 
         // Without an address of its own a founder keeps the one from the settings.
-        long now = Environment.TickCount64;
+        long now = node.Time.Milliseconds;
         foreach (NodeId gone in _addresses.Keys.Where(peer => !wanted.ContainsKey(peer)).ToArray())
         {
             // Groups of keyspaces follow the first shard's; until they have, it is still one of them.
@@ -228,7 +214,7 @@ internal sealed class PeerTable : IAsyncDisposable
 
     private void AskIfLost(NodeRuntime node)
     {
-        long now = Environment.TickCount64;
+        long now = node.Time.Milliseconds;
         if (!IsLost(node))
         {
             (_leaderSeen, _said) = (now, "");

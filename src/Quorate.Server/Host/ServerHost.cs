@@ -30,6 +30,7 @@ internal static class ServerHost
     public static async Task<ExitCode> RunAsync(ServerSettings settings, INodeLog log, CancellationToken stop, ServerSurroundings? surroundings = null)
     {
         surroundings ??= new ServerSurroundings();
+        MemberClock time = surroundings.Machine?.Time ?? MemberClock.Real;
         NodeRuntime node;
         ServerCertificates tls;
         ClusterStart start;
@@ -68,8 +69,8 @@ internal static class ServerHost
             KeysFile.Check(files, masterKeys); // Before any file changes.
             held = ServerTls.MakeAutomatic(settings);
             tls = new(
-                ServerTls.Keep(ServerTls.ForClients(settings), "client", log),
-                ServerTls.Keep(ServerTls.ForPeers(settings), "peer", log));
+                ServerTls.Keep(ServerTls.ForClients(settings), "client", log, time),
+                ServerTls.Keep(ServerTls.ForPeers(settings), "peer", log, time));
             peer = surroundings.Links(PeerOptions(settings, tls.Peer));
             start = ClusterStart.Decide(settings, files, peer.Streams, log, stop);
             bool hasPeers = DirectoryCheck.HasMetPeers(files.Root) || start.Peers.Any(one => one.Node != start.Node);
@@ -83,7 +84,7 @@ internal static class ServerHost
             }
 
             isForced = ForcedRecovery.IsDue(settings, files, log);
-            identity = new IdentityWatch(settings, start, runs, check, peer.Streams, log);
+            identity = new IdentityWatch(settings, start, runs, check, peer.Streams, time, log);
             table = new PeerTable(settings, start.Peers, peer.Streams, log);
             levels = new FeatureLevelPoller(peer.Streams, log);
             PeerOptions answering = peer with
@@ -339,8 +340,8 @@ internal static class ServerHost
         log.Write(
             LogSeverity.Error, "removed", new LogField("message", "the member has been permanently removed from the cluster"),
             new LogField("member", node.Node.Value.ToString("x", null)));
-        Task least = Task.Delay(TimeSpan.FromSeconds(2));
-        Task most = Task.Delay(LongestFarewell);
+        Task least = Task.Delay(TimeSpan.FromSeconds(2), node.Time);
+        Task most = Task.Delay(LongestFarewell, node.Time);
         int left = int.MaxValue;
         await Task.WhenAny(stopping, least);
 
@@ -349,8 +350,8 @@ internal static class ServerHost
         {
             // There may be thousands, and they let it go some at a time.
             int holding = node.Statuses.Count(status => status.Members.Any(member => member.Node == node.Node));
-            if (holding < left) { (left, most) = (holding, Task.Delay(LongestFarewell)); }
-            await Task.WhenAny(stopping, Task.Delay(100));
+            if (holding < left) { (left, most) = (holding, Task.Delay(LongestFarewell, node.Time)); }
+            await Task.WhenAny(stopping, Task.Delay(TimeSpan.FromMilliseconds(100), node.Time));
         }
 
         log.Write(LogSeverity.Info, "removed", new LogField("message", "the data-dir used by this member must be removed."));
@@ -365,7 +366,7 @@ internal static class ServerHost
         try
         {
             var member = new StartingMember(settings, start, node, levels, log);
-            var waiter = new ReadinessWaiter(node, member, TimeProvider.System, log);
+            var waiter = new ReadinessWaiter(node, member, node.Time, log);
             await waiter.WaitAsync(isJoining: !settings.Join.IsEmpty, member.Keyspaces, stop);
 
             // Scripts written for etcd wait for these words.

@@ -50,7 +50,9 @@ internal static class ServerTls
 
     /// <summary>Reads the files; null if there are none to read.</summary>
     /// <exception cref="TlsFileException">A file cannot be used.</exception>
-    public static CertificateReloader? Keep(TlsIdentity? options, string side, INodeLog log) => options is null ? null : new CertificateReloader(options, side, log);
+    public static CertificateReloader? Keep(
+        TlsIdentity? options, string side, INodeLog log, TimeProvider? time = null) =>
+        options is null ? null : new CertificateReloader(options, side, log, time);
 
     private static TlsIdentity Options(ServerSettings settings, TlsSettings tls, string side, bool namesUsers)
     {

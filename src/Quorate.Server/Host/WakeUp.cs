@@ -1,5 +1,5 @@
 using System.Threading.Channels;
-using Quorate.Node.Health;
+using Quorate.Node;
 
 namespace Quorate.Host;
 
@@ -13,9 +13,9 @@ internal sealed class WakeUp
 
     /// <summary>Pauses until <see cref="Set"/> is called, or for about the given time.</summary>
     /// <exception cref="OperationCanceledException">The loop is to stop.</exception>
-    public async Task WaitAsync(TimeSpan most, CancellationToken stop)
+    public async Task WaitAsync(TimeSpan most, MemberClock time, CancellationToken stop)
     {
-        await using ITimer timer = UpkeepTime.Shared.CreateTimer(_ => Set(), null, most, Timeout.InfiniteTimeSpan);
+        await using ITimer timer = time.Upkeep.CreateTimer(_ => Set(), null, most, Timeout.InfiniteTimeSpan);
         await _calls.Reader.ReadAsync(stop);
     }
 }

@@ -19,7 +19,7 @@ namespace Quorate.DynamoDb.Door;
 internal sealed class TableKeyspace(INodeClient node, string name, DoorScheduler? scheduler = null)
     : KeyspaceHandle(node, name, DynamoDbKind.Machine.Id, scheduler)
 {
-    private ulong _requests = (scheduler ?? DoorScheduler.Pool).NextRandom();
+    private ulong _requests = (scheduler ?? DoorScheduler.Of(node)).NextRandom();
     private SiteStore? _siteStore;
 
     /// <summary>The host names that unencrypted requests may use. Empty, or with <c>*</c>, it allows all.</summary>
@@ -45,7 +45,7 @@ internal sealed class TableKeyspace(INodeClient node, string name, DoorScheduler
     public TableSizes Sizes => field ??= new(this);
 
     /// <summary>Commits the transactions of a sharded keyspace.</summary>
-    public TransactionDriver Driver { get; } = new(node, scheduler ?? DoorScheduler.Pool);
+    public TransactionDriver Driver { get; } = new(node, scheduler ?? DoorScheduler.Of(node));
 
     /// <summary>Counts the requests.</summary>
     public CallMeters Meters { get; } = new();

@@ -20,7 +20,7 @@ internal sealed class Compactor
 
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(5);
 
-    // A partition whose pass has failed waits until then, by Environment.TickCount64.
+    // A partition whose pass has failed waits until then, by the member's clock.
     private readonly Dictionary<(ShardId Shard, uint Partition), long> _retries = [];
     private readonly KeyIndexCache _indexes = new();
     private readonly Dictionary<ShardId, CompactionQueue> _queues = [];
@@ -30,9 +30,9 @@ internal sealed class Compactor
     public long BytesRead { get; private set; }
 
     /// <summary>Runs until it is cancelled.</summary>
-    public async Task KeepAsync(Func<IEnumerable<KafkaKeyspace>> keyspaces, CancellationToken stops)
+    public async Task KeepAsync(Func<IEnumerable<KafkaKeyspace>> keyspaces, MemberClock time, CancellationToken stops)
     {
-        using var timer = new PeriodicTimer(Pause);
+        using var timer = new PeriodicTimer(Pause, time);
         while (await timer.WaitForNextTickAsync(stops).ConfigureAwait(false))
         {
             foreach (KafkaKeyspace keyspace in keyspaces())
@@ -50,7 +50,8 @@ internal sealed class Compactor
     /// <summary>Runs each pass that is due in a keyspace. A failure is reported, and stops no other pass.</summary>
     public async Task CompactAsync(KafkaKeyspace keyspace, CancellationToken stops)
     {
-        foreach ((ShardId, uint) due in _retries.Keys.Where(key => _retries[key] <= Environment.TickCount64).ToArray())
+        long now = keyspace.Node.Time.Milliseconds;
+        foreach ((ShardId, uint) due in _retries.Keys.Where(key => _retries[key] <= now).ToArray())
         {
             _retries.Remove(due);
         }
@@ -103,7 +104,7 @@ internal sealed class Compactor
         if (_queues.GetValueOrDefault(shard)?.Term != status.Term)
         {
             DropQueue(shard);
-            _queues[shard] = new(status.Term, keyspace.Shards.Follow(shard));
+            _queues[shard] = new(status.Term, keyspace.Shards.Follow(shard), keyspace.Node.Time);
         }
 
         return _queues[shard].FindDue(view);
@@ -152,7 +153,7 @@ internal sealed class Compactor
         catch (Exception failure) when (!stops.IsCancellationRequested)
         {
             TimeSpan pause = Report(keyspace, shard, failure, $"{keyspace.Name}/{known.Name}");
-            _retries[(shard, partition)] = Environment.TickCount64 + (long)pause.TotalMilliseconds;
+            _retries[(shard, partition)] = keyspace.Node.Time.Milliseconds + (long)pause.TotalMilliseconds;
         }
     }
 
@@ -188,7 +189,7 @@ internal sealed class Compactor
                 if (error != StreamError.None || CreateTopic.ReadReply(reply.Span) != StreamError.None) { return; }
             }
 
-            await Task.Delay(worked * RestsPerStep, stops).ConfigureAwait(false);
+            await Task.Delay(worked * RestsPerStep, keyspace.Node.Time, stops).ConfigureAwait(false);
         }
     }
 }

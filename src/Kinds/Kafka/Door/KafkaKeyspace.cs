@@ -43,7 +43,7 @@ internal sealed class KafkaKeyspace(
     public string ClusterId { get; } = $"{node.Cluster.Value:x16}-{name}";
 
     /// <summary>Reaches its shards, and wakes their consumers.</summary>
-    public KeyspaceShards Shards { get; } = new(node, scheduler ?? DoorScheduler.Pool, changes);
+    public KeyspaceShards Shards { get; } = new(node, scheduler ?? DoorScheduler.Of(node), changes);
 
     /// <summary>Keeps the sessions of group members out of the log. Default: null, every heartbeat is logged.</summary>
     public QuietGroups? Quiet { get; init; }
@@ -68,7 +68,7 @@ internal sealed class KafkaKeyspace(
 
     /// <summary>Who waits for a group.</summary>
     public Waiters<string, (uint, ulong)> GroupNews { get; } =
-        new(node, scheduler ?? DoorScheduler.Pool, GroupQueries.MarkOf, static (mark, known) => mark != known);
+        new(node, scheduler ?? DoorScheduler.Of(node), GroupQueries.MarkOf, static (mark, known) => mark != known);
 
     /// <summary>Judges what clients read.</summary>
     public AccessGate Access { get; } = new();

@@ -49,7 +49,7 @@ internal sealed class KafkaServer(KafkaServerOptions options) : ConnectionDoor<K
     private static readonly TimeSpan IdleInterval = TimeSpan.FromSeconds(1);
 
     private readonly KafkaServerOptions _options = options;
-    private readonly QuietGroups _quiet = new(options.Node, DoorScheduler.Pool);
+    private readonly QuietGroups _quiet = new(options.Node, DoorScheduler.Of(options.Node));
 
     /// <inheritdoc/>
     public override string Name => "kafka";
@@ -101,10 +101,10 @@ internal sealed class KafkaServer(KafkaServerOptions options) : ConnectionDoor<K
                 "address", () => AdvertiseAsync(keyspace, AdvertiseInterval, _ => TryPublishAsync(keyspace, places)));
         }
 
-        yield return ("compaction", () => new Compactor().KeepAsync(() => Keyspaces, Stops));
+        yield return ("compaction", () => new Compactor().KeepAsync(() => Keyspaces, _options.Node.Time, Stops));
         yield return ("sessions", () => _quiet.RunAsync(Stops));
         var jobs = new LeaderJobs(
-            _options.Node, DoorScheduler.Pool, CompletionJob.TaskName, FirstShards,
+            _options.Node, DoorScheduler.Of(_options.Node), CompletionJob.TaskName, FirstShards,
             map => [new CompletionJob(KeyspaceOf(map.Name))]);
         yield return ("shards", () => jobs.RunAsync(IdleInterval, Stops));
     }

@@ -15,7 +15,7 @@ internal sealed class AccessGate(RedisKeyspace keyspace)
     private volatile AccessUser _default = AccessUser.Open;
 
     /// <summary>What was refused here lately.</summary>
-    public AccessLog Log { get; } = new();
+    public AccessLog Log { get; } = new(keyspace.Node.Time);
 
     /// <summary>True if clients need no authentication, as far as this member knows.</summary>
     public bool IsOpen => IsAnonymous(_default);

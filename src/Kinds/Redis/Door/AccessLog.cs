@@ -1,12 +1,13 @@
 using System.Globalization;
 using System.Text;
 using Quorate.Core;
+using Quorate.Node;
 using Quorate.Redis.Machine;
 
 namespace Quorate.Redis.Door;
 
 /// <summary>What users were refused on this node lately, for ACL LOG. Any thread.</summary>
-internal sealed class AccessLog
+internal sealed class AccessLog(MemberClock clock)
 {
     private const int MostHeld = 1000;
     private const long LongestHeld = 10_000; // Milliseconds: a client may be gone.
@@ -33,7 +34,7 @@ internal sealed class AccessLog
     {
         lock (_gate)
         {
-            if (_held.Count < MostHeld) { _held.AddRange(denials.Select(denial => (user, denial, Environment.TickCount64))); }
+            if (_held.Count < MostHeld) { _held.AddRange(denials.Select(denial => (user, denial, clock.Milliseconds))); }
             _hasHeld = true;
         }
     }
@@ -46,7 +47,7 @@ internal sealed class AccessLog
         {
             string name = session.UserName;
             foreach ((string user, AccessDenial denial, _) in _held.Where(held => held.User == name)) { Add(user, denial, session); }
-            _held.RemoveAll(held => held.User == name || Environment.TickCount64 - held.Time > LongestHeld);
+            _held.RemoveAll(held => held.User == name || clock.Milliseconds - held.Time > LongestHeld);
             _hasHeld = _held.Count > 0;
         }
     }
@@ -54,15 +55,15 @@ internal sealed class AccessLog
     /// <summary>Notes a refusal.</summary>
     public void Add(string user, AccessDenial denial, RedisSession session)
     {
-        lock (_gate) { Add(new Line(user, denial, Environment.TickCount64, Count: 1, session.Describe())); }
+        lock (_gate) { Add(new Line(user, denial, clock.Milliseconds, Count: 1, session.Describe())); }
     }
 
     /// <summary>Merges the logs of the members, for a client's ACL LOG.</summary>
     public static async ValueTask<AccessLog> GatherAsync(RedisSession session, Arguments words)
     {
         var parts = await session.Keyspace.Members.GatherAsync(session, words).ConfigureAwait(false);
-        var merged = new AccessLog { _most = session.Keyspace.Access.Log._most };
-        foreach (Line line in parts.SelectMany(ReadPart).OrderBy(static line => line.Time)) { merged.Add(line); }
+        var merged = new AccessLog(session.Keyspace.Node.Time) { _most = session.Keyspace.Access.Log._most };
+        foreach (Line line in parts.SelectMany(merged.ReadPart).OrderBy(static line => line.Time)) { merged.Add(line); }
         return merged;
     }
 
@@ -71,7 +72,7 @@ internal sealed class AccessLog
     {
         lock (_gate)
         {
-            long now = Environment.TickCount64; // One reading for all ages keeps their order.
+            long now = clock.Milliseconds; // One reading for all ages keeps their order.
             foreach (Line line in _lines.Reverse())
             {
                 to.Text(line.User);
@@ -122,16 +123,16 @@ internal sealed class AccessLog
             reply.Bulk("username"u8);
             reply.Bulk(Encoding.Latin1.GetBytes(line.User));
             reply.Bulk("age-seconds"u8);
-            reply.Double((Environment.TickCount64 - line.Time) / 1000.0);
+            reply.Double((clock.Milliseconds - line.Time) / 1000.0);
             reply.Bulk("client-info"u8);
             reply.Bulk(Encoding.Latin1.GetBytes(line.Client));
         }
     }
 
-    private static List<Line> ReadPart(ReadOnlyMemory<byte> part)
+    private List<Line> ReadPart(ReadOnlyMemory<byte> part)
     {
         var lines = new List<Line>();
-        long now = Environment.TickCount64;
+        long now = clock.Milliseconds;
         for (var reader = new ByteReader(part.Span); reader.Remaining > 0;)
         {
             string user = reader.Text();

@@ -1,11 +1,13 @@
+using Quorate.Node;
+
 namespace Quorate.Redis.Door;
 
 /// <summary>CLIENT PAUSE: for a while commands wait, all of them or those that write.</summary>
-internal sealed class ClientPause
+internal sealed class ClientPause(MemberClock clock)
 {
     private readonly Lock _gate = new();
     private TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private long _until; // By Environment.TickCount64.
+    private long _until; // By the member's clock.
     private bool _isForAll;
     private int _waiting;
 
@@ -13,7 +15,7 @@ internal sealed class ClientPause
     public int Waiting => Volatile.Read(ref _waiting);
 
     /// <summary>True while some commands wait.</summary>
-    public bool IsOn => Environment.TickCount64 < Volatile.Read(ref _until);
+    public bool IsOn => clock.Milliseconds < Volatile.Read(ref _until);
 
     /// <summary>Begins or prolongs it; a longer one that is under way stays.</summary>
     public void Begin(long milliseconds, bool isForAll)
@@ -22,7 +24,7 @@ internal sealed class ClientPause
         {
             bool wasOn = IsOn;
             _isForAll = isForAll || (wasOn && _isForAll);
-            long until = Environment.TickCount64 + Math.Min(milliseconds, int.MaxValue);
+            long until = clock.Milliseconds + Math.Min(milliseconds, int.MaxValue);
             Volatile.Write(ref _until, wasOn ? Math.Max(_until, until) : until);
         }
     }
@@ -52,11 +54,11 @@ internal sealed class ClientPause
             {
                 if (!writes && !_isForAll) { return; }
                 ended = _ended.Task;
-                left = _until - Environment.TickCount64;
+                left = _until - clock.Milliseconds;
             }
 
             Interlocked.Increment(ref _waiting);
-            if (left > 0) { await Task.WhenAny(ended, Task.Delay(TimeSpan.FromMilliseconds(left), gone)).ConfigureAwait(false); }
+            if (left > 0) { await Task.WhenAny(ended, Task.Delay(TimeSpan.FromMilliseconds(left), clock, gone)).ConfigureAwait(false); }
             Interlocked.Decrement(ref _waiting);
             gone.ThrowIfCancellationRequested();
         }

@@ -2,12 +2,13 @@ using System.Collections.Concurrent;
 using System.Numerics;
 using Quorate.Core;
 using Quorate.FrontDoors.Metrics;
+using Quorate.Node;
 using Quorate.Redis.Machine;
 
 namespace Quorate.Redis.Door;
 
 /// <summary>What INFO tells of what was served. Any thread.</summary>
-internal sealed class RedisCounters
+internal sealed class RedisCounters(MemberClock clock)
 {
     private const int MostErrorWords = 128; // Scripts can make up any.
     private const int LeastRateTime = 1000;
@@ -25,7 +26,7 @@ internal sealed class RedisCounters
     private long _outputBytes;
     private long _peakMemory;
     private readonly Lock _rateGate = new();
-    private long _rateBegan = Environment.TickCount64;
+    private long _rateBegan = clock.Milliseconds;
     private long _rateCommands;
     private long _rate;
 
@@ -80,7 +81,7 @@ internal sealed class RedisCounters
     {
         lock (_rateGate)
         {
-            long passed = Environment.TickCount64 - _rateBegan;
+            long passed = clock.Milliseconds - _rateBegan;
             if (passed >= LeastRateTime)
             {
                 long commands = Commands;
@@ -96,7 +97,7 @@ internal sealed class RedisCounters
     public long Errors => Volatile.Read(ref _errors);
 
     /// <summary>When the port was opened.</summary>
-    public long StartedAt { get; } = Environment.TickCount64;
+    public long StartedAt { get; } = clock.Milliseconds;
 
     /// <summary>A client has come.</summary>
     public void CountConnection() => Interlocked.Increment(ref _connections);

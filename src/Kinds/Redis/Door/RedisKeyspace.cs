@@ -49,6 +49,8 @@ internal sealed class RedisKeyspace : KeyspaceHandle
         _node = node;
         _groups = new RedisNodeClient(node);
         _listeners = listeners;
+        Time = node.Time;
+        (Counters, Pause) = (new(Time), new(Time));
         Driver = new TransactionDriver(node, Scheduler);
         CrossSlotQueue = new CrossSlotQueue(this);
         Scripts = new ScriptRoutes(this);
@@ -133,7 +135,10 @@ internal sealed class RedisKeyspace : KeyspaceHandle
     public CacheEvictor Evictor { get; }
 
     /// <summary>What was served so far.</summary>
-    public RedisCounters Counters { get; } = new();
+    public RedisCounters Counters { get; }
+
+    /// <summary>The member's clock. Every command reads it, so it is kept here.</summary>
+    public MemberClock Time { get; }
 
     /// <summary>Commands that took long.</summary>
     public SlowLog SlowLog { get; } = new();
@@ -151,7 +156,7 @@ internal sealed class RedisKeyspace : KeyspaceHandle
     public ClientLimits Clients { get; }
 
     /// <summary>While clients are to wait.</summary>
-    public ClientPause Pause { get; } = new();
+    public ClientPause Pause { get; }
 
     /// <summary>How long a request waits until this node has heard that a group was split. Default: 2 s, some elections.</summary>
     public TimeSpan SplitPatience { get; init; } = TimeSpan.FromSeconds(2);
@@ -198,7 +203,7 @@ internal sealed class RedisKeyspace : KeyspaceHandle
     public Task<PlacementReport?> PlacementsAsync()
     {
         long asked = Volatile.Read(ref _placementsAsked);
-        if (Environment.TickCount64 - asked >= 1000 && Interlocked.CompareExchange(ref _placementsAsked, Environment.TickCount64, asked) == asked) { _placements = _node.PlacementsAsync().AsTask(); }
+        if (Time.Milliseconds - asked >= 1000 && Interlocked.CompareExchange(ref _placementsAsked, Time.Milliseconds, asked) == asked) { _placements = _node.PlacementsAsync().AsTask(); }
         return _placements;
     }
 

@@ -156,7 +156,7 @@ internal sealed class RedisServer(RedisServerOptions options) : ConnectionDoor<R
     // Who waits for others would wait for ever where nothing is applied any more.
     private async Task LetGoAsync()
     {
-        using var timer = new PeriodicTimer(Interval, UpkeepTime.Shared);
+        using var timer = new PeriodicTimer(Interval, _options.Node.Time.Upkeep);
         while (await timer.WaitForNextTickAsync(Stops).ConfigureAwait(false))
         {
             foreach (RedisKeyspace keyspace in Keyspaces)

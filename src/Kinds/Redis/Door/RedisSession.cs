@@ -48,6 +48,7 @@ internal sealed class RedisSession
         Address = address;
         LocalAddress = localAddress;
         Gone = gone;
+        Times = (keyspace.Time.Milliseconds, keyspace.Time.Milliseconds);
         Id = keyspace.NextSession();
         _reply = new ReplyWriter(_bytes);
         Access = new SessionAccess(this);
@@ -167,8 +168,8 @@ internal sealed class RedisSession
     /// <summary>How many of the next commands get no reply: CLIENT REPLY SKIP.</summary>
     public int Skipped { get; set; }
 
-    /// <summary>When it connected and when it sent its last command, by Environment.TickCount64.</summary>
-    public (long Connected, long LastCommand) Times { get; private set; } = (Environment.TickCount64, Environment.TickCount64);
+    /// <summary>When it connected and when it sent its last command, by the member's clock.</summary>
+    public (long Connected, long LastCommand) Times { get; private set; }
 
     /// <summary>
     /// Since when the connection has waited for input, by <see cref="DoorScheduler.CoarseMilliseconds"/>. It is the
@@ -216,7 +217,7 @@ internal sealed class RedisSession
     /// <param name="words">At least the name; unchanged until the task is done.</param>
     public ValueTask TakeAsync(Arguments words)
     {
-        Times = (Times.Connected, Environment.TickCount64);
+        Times = (Times.Connected, Keyspace.Time.Milliseconds);
         _bytes.Clear();
         _reply.HasFailed = false;
         CommandSpec? spec = _last is { } last && last.Takes(words.Count) && words[0].SequenceEqual(_lastName.AsSpan(0, _lastLength)) ? last : Find(words);
@@ -349,7 +350,7 @@ internal sealed class RedisSession
     /// <summary>As CLIENT LIST shows it.</summary>
     public string Describe()
     {
-        long now = Environment.TickCount64;
+        long now = Keyspace.Time.Milliseconds;
         string flags = (IsSubscribed ? "P" : "") + (Transaction.IsOpen ? "x" : "") + (_blocking.IsWaiting ? "b" : "") +
             (Tracking.Mode is not null ? "t" : "") + (IsNoTouch ? "T" : "");
         return string.Create(

@@ -112,7 +112,8 @@ internal static class ServerInfo
             $"latency_percentiles_usec_{count.Call}:p50={count.Percentile(50):F3},p99={count.Percentile(99):F3}," +
             $"p99.9={count.Percentile(99.9):F3}\r\n")));
 
-    private static long Uptime(RedisSession session) => (Environment.TickCount64 - session.Keyspace.Counters.StartedAt) / 1000;
+    private static long Uptime(RedisSession session) =>
+        (session.Keyspace.Time.Milliseconds - session.Keyspace.Counters.StartedAt) / 1000;
 
     /// <summary>Answers MEMORY STATS.</summary>
     public static async ValueTask WriteMemoryAsync(RedisSession session, ReplyWriter reply)

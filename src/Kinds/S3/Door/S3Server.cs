@@ -49,14 +49,14 @@ internal sealed class S3Server : ConnectionDoor<S3Keyspace>, IShardDoor, ISafety
         {
             Node = options.Node,
             Memory = options.Memory,
-            Scheduler = DoorScheduler.Pool,
+            Scheduler = DoorScheduler.Of(options.Node),
             Limits = options.Limits,
             Seed = NewSeed(),
         });
-        Upkeep = new(options.Node, Chunks, DoorScheduler.Pool, options.Limits, options.Log);
+        Upkeep = new(options.Node, Chunks, DoorScheduler.Of(options.Node), options.Limits, options.Log);
         _relay = options.Relay is null
             ? null
-            : new(options.Node, DoorScheduler.Pool, options.Relay, options.Limits, options.Log);
+            : new(options.Node, DoorScheduler.Of(options.Node), options.Relay, options.Limits, options.Log);
     }
 
     /// <inheritdoc/>

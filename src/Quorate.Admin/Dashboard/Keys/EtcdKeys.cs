@@ -147,8 +147,7 @@ internal sealed class EtcdKeys(EtcdServer door, EtcdService service, string keys
     // Seconds that the keys' leases are good for, as far as that is known soon.
     private async ValueTask AddLeasesAsync(IEnumerable<JsonNode?> rows, EtcdCall call)
     {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(call.Stop);
-        patience.CancelAfter(PatienceForLeases);
+        using CancellationTokenSource patience = service.Served.Node.Time.Limit(PatienceForLeases, call.Stop);
         await Task.WhenAll(rows.OfType<JsonObject>().Where(static row => row.ContainsKey("lease")).GroupBy(static row => (string)row["lease"]!).Select(async hanging =>
         {
             long id = long.Parse(hanging.Key, NumberStyles.HexNumber, CultureInfo.InvariantCulture);

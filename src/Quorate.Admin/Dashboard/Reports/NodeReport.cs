@@ -37,6 +37,9 @@ public sealed class NodeReport(INodeClient node, Func<NodeCounters> counters, Ev
     private readonly RecentCounts _recent = new();
     private readonly KeyspaceReport _keyspaces = new(node);
 
+    /// <summary>The clock of the node's timers.</summary>
+    public MemberClock Time => node.Time;
+
     /// <summary>What clients connect to, as soon as there is something.</summary>
     public DoorHost? Host { get; set; }
 

@@ -26,7 +26,7 @@ public sealed class NodeSource : IDashboardSource, IAsyncDisposable
         _members = members;
         ReportAsk others = ReportCollector.OverPeerPort(Timeout, streams);
         ReportAsk ask = (node, question) => node.IsSelf ? report.Answer(question.Span) : others(node, question);
-        _collector = new ReportCollector(members, ask, Interval) { Supervisor = supervisor };
+        _collector = new ReportCollector(members, ask, Interval) { Supervisor = supervisor, Time = report.Time };
         Survey = new ExposureSurvey(members, ask);
     }
 

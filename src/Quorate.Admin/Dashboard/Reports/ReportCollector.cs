@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
+using Quorate.Node;
 using Quorate.Node.Health;
 using Quorate.Node.Logging;
 using Quorate.Node.Peers;
@@ -33,7 +34,7 @@ public sealed class ReportCollector : IAsyncDisposable
     private Task _running = Task.CompletedTask;
     private bool _isTracing; // Some node is, so there is a place for traces before the first has come.
     private int _watchers;
-    private long? _lastRound; // By Environment.TickCount64.
+    private long? _lastRound; // By the member's clock.
 
     /// <summary>Creates one; it asks nobody yet.</summary>
     /// <param name="nodes">Whom to ask, in the order in which they are shown. Called each time; any thread.</param>
@@ -43,6 +44,9 @@ public sealed class ReportCollector : IAsyncDisposable
 
     /// <summary>Runs the task that asks periodically. Default: none.</summary>
     public Supervisor Supervisor { get; init; } = Supervisor.None;
+
+    /// <summary>The clock of that task.</summary>
+    public MemberClock Time { get; init; } = MemberClock.Real;
 
     /// <summary>Asks by the port that a node has for its peers.</summary>
     /// <param name="timeout">For each of its addresses.</param>
@@ -115,7 +119,7 @@ public sealed class ReportCollector : IAsyncDisposable
         IReadOnlyList<ReportedNode> nodes = _nodes();
         lock (_gate)
         {
-            _lastRound = Environment.TickCount64;
+            _lastRound = Time.Milliseconds;
             AskedNode[] asked = [.. nodes.Select(node => _asked.Find(known => known.Node.Name == node.Name) ?? new AskedNode(node.Name))];
             _asked.Clear();
             _asked.AddRange(asked);
@@ -154,14 +158,14 @@ public sealed class ReportCollector : IAsyncDisposable
             }
 
             _ = AskAsync();
-            await Task.Delay(_interval, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(_interval, Time, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
     // Nobody looks, or this is the first look.
     private bool IsOld
     {
-        get { lock (_gate) { return _lastRound is not { } last || Environment.TickCount64 - last > (2 * _interval.TotalMilliseconds) + Patience.TotalMilliseconds; } }
+        get { lock (_gate) { return _lastRound is not { } last || Time.Milliseconds - last > (2 * _interval.TotalMilliseconds) + Patience.TotalMilliseconds; } }
     }
 
     private void Ask(AskedNode node)

@@ -23,7 +23,7 @@ internal sealed class Leases(QueueKeyspace keyspace) : IDisposable
     public async ValueTask<(MemberLease Lease, long Id)?> TryOpenAsync(Client client, string description)
     {
         if (keyspace.Find() is not { } shard) { return null; }
-        (ulong token, long begun) = (Volatile.Read(ref _token), keyspace.Scheduler.CoarseMilliseconds);
+        (ulong token, long begun) = (Volatile.Read(ref _token), keyspace.Scheduler.ForConnections.CoarseMilliseconds);
         var batch = new BatchWriter(client.VirtualHost, client.Caller);
         batch.OpenConnection(keyspace.Node.Node.Value, token, description);
         ProposeResult result = await keyspace.Node.ProposeAsync(shard, batch.Finish()).ConfigureAwait(false);

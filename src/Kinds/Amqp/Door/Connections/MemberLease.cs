@@ -155,7 +155,7 @@ internal sealed class MemberLease : ShardObserver
             _timer.Change(TickInterval, Timeout.InfiniteTimeSpan);
         }
 
-        long now = _keyspace.Scheduler.CoarseMilliseconds;
+        long now = _keyspace.Scheduler.ForConnections.CoarseMilliseconds;
         long age = now - Volatile.Read(ref _renewed);
         if (Absence is { } absence) { GiveUp(absence); }
         else if (age >= QueueLimits.LeaseMilliseconds)

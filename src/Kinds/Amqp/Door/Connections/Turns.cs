@@ -26,6 +26,7 @@ internal sealed class Turns : IDisposable
     /// <param name="turn">The connection's code. It neither waits nor throws.</param>
     public Turns(DoorScheduler scheduler, Action turn)
     {
+        scheduler = scheduler.ForConnections;
         (_scheduler, _turn, Wake, Now) = (scheduler, turn, WakeHere, scheduler.CoarseMilliseconds);
         _timer = scheduler.CreateTimer(_ => Fire(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }

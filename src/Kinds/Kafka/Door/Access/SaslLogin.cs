@@ -59,12 +59,13 @@ internal sealed class SaslLogin(KafkaSession session, KafkaKeyspace keyspace)
             return new(StreamError.IllegalSaslState, "Select a mechanism with SaslHandshake first.", default);
         }
 
-        long begun = Environment.TickCount64;
+        long begun = keyspace.Node.Time.Milliseconds;
         byte[]? answer = await AnswerAsync(token.Span).ConfigureAwait(false);
         if (answer is not null) { return new(StreamError.None, null, answer); }
         _mechanism = null;
         session.Audit(AuditEvent.Login, StreamError.SaslAuthenticationFailed, _name);
-        await Task.Delay((int)Math.Clamp(begun + FailureMilliseconds - Environment.TickCount64, 0, FailureMilliseconds), session.Gone).ConfigureAwait(false);
+        long left = Math.Clamp(begun + FailureMilliseconds - keyspace.Node.Time.Milliseconds, 0, FailureMilliseconds);
+        await Task.Delay(TimeSpan.FromMilliseconds(left), keyspace.Node.Time, session.Gone).ConfigureAwait(false);
         return new(StreamError.SaslAuthenticationFailed, "Wrong user name or password.", default);
     }
 

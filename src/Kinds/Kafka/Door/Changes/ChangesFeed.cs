@@ -14,7 +14,7 @@ internal sealed class ChangesFeed(INodeClient node, ShardId shard, MachineKind k
     private readonly ConcurrentDictionary<KafkaSession, StateReading> _readings = [];
 
     /// <summary>Who waits for changes.</summary>
-    public Arrivals Arrivals { get; } = new(node, scheduler ?? DoorScheduler.Pool, (view, _) => NextIn(kind, view));
+    public Arrivals Arrivals { get; } = new(node, scheduler ?? DoorScheduler.Of(node), (view, _) => NextIn(kind, view));
 
     /// <summary>Its shard.</summary>
     public ShardId Shard => shard;
@@ -56,7 +56,7 @@ internal sealed class ChangesFeed(INodeClient node, ShardId shard, MachineKind k
     {
         End(session);
         return _readings[session] =
-            new StateReading(view, others: _readings.Count, session.Keyspace.Memory, () => End(session));
+            new StateReading(view, _readings.Count, session.Keyspace.Memory, node.Time, () => End(session));
     }
 
     /// <summary>A consumer has all of that, or is gone.</summary>

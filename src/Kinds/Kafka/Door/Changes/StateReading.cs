@@ -1,5 +1,6 @@
 using Quorate.Core;
 using Quorate.FrontDoors.Common;
+using Quorate.Node;
 using Quorate.StateMachines.KeyValue;
 
 namespace Quorate.Kafka.Door.Changes;
@@ -23,15 +24,17 @@ internal sealed class StateReading : IDisposable
     private readonly KvStateReader _state;
     private readonly RequestMemory _memory;
     private readonly int _bytes;
-    private readonly Timer _idle;
-    private readonly long _until = Environment.TickCount64 + (long)Longest.TotalMilliseconds;
+    private readonly MemberClock _time;
+    private readonly ITimer _idle;
+    private readonly long _until;
     private bool _isDisposed;
 
     /// <param name="view">From now on this one's.</param>
     /// <param name="others">How many share the memory.</param>
     /// <param name="memory">The budget. A reading with less memory takes more passes over the keys.</param>
+    /// <param name="time">The member's clock.</param>
     /// <param name="ended">Called when nobody has asked for long.</param>
-    public StateReading(IReadView view, int others, RequestMemory memory, Action ended)
+    public StateReading(IReadView view, int others, RequestMemory memory, MemberClock time, Action ended)
     {
         _view = view;
         _dropped = KvQueries.DroppedBelow(view);
@@ -40,7 +43,8 @@ internal sealed class StateReading : IDisposable
         (_memory, _bytes) = (memory, (int)Math.Max(LeastBytes, Math.Min(MostBytes / (others + 1), free / 4)));
         _state = new KvStateReader(view, _dropped, _bytes);
         memory.Add(_bytes);
-        _idle = new Timer(_ => ended(), null, MostIdle, Timeout.InfiniteTimeSpan);
+        (_time, _until) = (time, time.Milliseconds + (long)Longest.TotalMilliseconds);
+        _idle = time.CreateTimer(_ => ended(), null, MostIdle, Timeout.InfiniteTimeSpan);
     }
 
     /// <summary>Adds records from an offset on.</summary>
@@ -53,7 +57,7 @@ internal sealed class StateReading : IDisposable
         lock (_gate)
         {
             isUnfinished = false;
-            if (_isDisposed || offset >= KeyChanges.NextIn(_view) || Environment.TickCount64 > _until) { return false; }
+            if (_isDisposed || offset >= KeyChanges.NextIn(_view) || _time.Milliseconds > _until) { return false; }
             _idle.Change(MostIdle, Timeout.InfiniteTimeSpan);
             if (ChangeOffset.RevisionOf(_gaps, offset) < _dropped && !CopyState(offset, to))
             {

@@ -71,8 +71,7 @@ internal static class StreamRoutes
         string[] usable = [.. Keyspaces(node).Where(one => session.IsRoot || session.HasGrant(one))];
         if (!session.IsRoot && usable.Length == 0) { return OnlyRoot(); }
 
-        using var time = CancellationTokenSource.CreateLinkedTokenSource(request.Stop);
-        time.CancelAfter(Deadline);
+        using CancellationTokenSource time = node.Time.Limit(Deadline, request.Stop);
         bool mayHaveChanged = false;
         try
         {

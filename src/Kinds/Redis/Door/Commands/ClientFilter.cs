@@ -87,7 +87,7 @@ internal sealed class ClientFilter
             "type" => Add(client => lower == (client.IsSubscribed ? "pubsub" : "normal")),
             "maxage" when !isNumber => "ERR maxage is not an integer or out of range",
             "maxage" when n < 1 => "ERR maxage should be greater than 0",
-            "maxage" => Add(client => (Environment.TickCount64 - client.Times.Connected) / 1000 >= n),
+            "maxage" => Add(client => (client.Keyspace.Time.Milliseconds - client.Times.Connected) / 1000 >= n),
             _ => Syntax,
         };
     }

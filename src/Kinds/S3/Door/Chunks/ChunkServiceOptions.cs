@@ -15,7 +15,7 @@ internal sealed record ChunkServiceOptions
     public RequestMemory Memory { get; init; } = new();
 
     /// <summary>The threads and the clock. Default: those of a server.</summary>
-    public DoorScheduler Scheduler { get; init; } = DoorScheduler.Pool;
+    public DoorScheduler Scheduler { get => field ??= DoorScheduler.Of(Node); init; }
 
     /// <summary>The sizes of chunks and volumes. Default: those of a server.</summary>
     public S3Limits Limits { get; init; } = S3Limits.Default;

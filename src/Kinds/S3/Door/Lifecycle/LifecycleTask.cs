@@ -15,6 +15,8 @@ internal sealed class LifecycleTask(UpkeepContext context) : IShardJob
     private const int PassesPerDay = 24;
     private const int ScansPerDay = 4;
 
+    private static readonly TimeSpan MaxRest = TimeSpan.FromSeconds(10);
+
     private readonly HashSet<(BucketRef Bucket, long Round)> _scanned = [];
     private readonly TimedBuckets _buckets = new();
     private DateTimeOffset _origin = context.Node.AgreedTime - context.Now; // It changes when the date jumps.
@@ -78,8 +80,8 @@ internal sealed class LifecycleTask(UpkeepContext context) : IShardJob
                 else if (reply?.Status is not (IndexStatus.Ok or IndexStatus.NoSuchUpload)) { return reply?.Status; }
             }
 
-            // This leaves half of the time to requests.
-            await context.PauseAsync(busy, stop).ConfigureAwait(false);
+            // This leaves half of the time to requests. The limit matters if the member was paused during the step.
+            await context.PauseAsync(busy < MaxRest ? busy : MaxRest, stop).ConfigureAwait(false);
         }
 
         if (isBlocked) { return IndexStatus.OutboxFull; }

@@ -11,9 +11,11 @@ namespace Quorate.S3.Door.Upkeep;
 /// <remarks>It looks with stale reads, so shards without such chunks stay asleep.</remarks>
 internal sealed class LedgerSweep(UpkeepContext context) : IShardJob
 {
+    private static readonly TimeSpan FirstPause = TimeSpan.FromMinutes(5);
+
     // The ledgers whose chunks were all listed. A deletion changes the ledger, and a recovery the index's term.
     private readonly Dictionary<ShardId, (LedgerHead Head, Term? Term)> _clean = [];
-    private TimeSpan _dueAt = context.Now + context.WithinEpoch(TimeSpan.FromMinutes(5));
+    private TimeSpan _dueAt = context.Now + context.WithinEpoch(FirstPause);
     private bool _waitsForEpoch;
     private long _dropped;
     private long _listed;

@@ -13,6 +13,8 @@ namespace Quorate.S3.Door.Upkeep;
 /// </summary>
 internal sealed class StrayFiles(LocalVolume volume)
 {
+    private static readonly TimeSpan RaisePause = TimeSpan.FromHours(1);
+
     private readonly UpkeepContext _context = volume.Context;
 
     // A file of the previous scan. If it is still there, its upload has probably died.
@@ -32,7 +34,7 @@ internal sealed class StrayFiles(LocalVolume volume)
             if (!await TryHandleAsync(batch, epoch, mayRaise, stop).ConfigureAwait(false)) { return; }
         }
 
-        if (mayRaise) { _raiseAt = _context.Now + _context.WithinEpoch(TimeSpan.FromHours(1)); }
+        if (mayRaise) { _raiseAt = _context.Now + _context.WithinEpoch(RaisePause); }
     }
 
     private async Task<bool> TryHandleAsync(ChunkId[] ids, uint epoch, bool mayRaise, CancellationToken stop)

@@ -1,0 +1,61 @@
+using System.Diagnostics;
+using Quorate.Node.Health;
+
+namespace Quorate.Node;
+
+/// <summary>
+/// The clock of a member's timers. It shows real time, plus the time that a test has skipped. See Timers.md.
+/// </summary>
+public class MemberClock : TimeProvider
+{
+    private static readonly long StampsPerMillisecond = Stopwatch.Frequency / 1000;
+
+    private long _skipped; // In milliseconds.
+
+    private protected MemberClock() => (Upkeep, Connections) = (new UpkeepTime(this), this);
+
+    /// <summary>The clock that never skips.</summary>
+    public static MemberClock Real { get; } = new();
+
+    /// <summary>The same clock for periodic background work, whose timers expire together.</summary>
+    public TimeProvider Upkeep { get; }
+
+    /// <summary>
+    /// The clock that measures how long the other end of a connection has been silent. It is another one only in a test
+    /// whose clients stay connected while the member skips time.
+    /// </summary>
+    public MemberClock Connections { get; internal init; }
+
+    /// <summary>A monotonic time that is cheap to read, and exact only to a few milliseconds.</summary>
+    public long Milliseconds => Environment.TickCount64 + SkippedMilliseconds;
+
+    /// <summary>How far a test has moved this clock ahead of real time.</summary>
+    public long SkippedMilliseconds => Volatile.Read(ref _skipped);
+
+    /// <inheritdoc/>
+    public sealed override long GetTimestamp() =>
+        Stopwatch.GetTimestamp() + (SkippedMilliseconds * StampsPerMillisecond);
+
+    /// <inheritdoc/>
+    public sealed override DateTimeOffset GetUtcNow() =>
+        DateTimeOffset.UtcNow.AddTicks(SkippedMilliseconds * TimeSpan.TicksPerMillisecond);
+
+    /// <summary>Returns a source that is cancelled after a time on this clock, or together with a token.</summary>
+    public CancellationTokenSource Limit(TimeSpan time, CancellationToken stop) => new LinkedLimit(time, this, stop);
+
+    private protected void Advance(TimeSpan time) => Interlocked.Add(ref _skipped, (long)time.TotalMilliseconds);
+
+    private sealed class LinkedLimit : CancellationTokenSource
+    {
+        private readonly CancellationTokenRegistration _link;
+
+        public LinkedLimit(TimeSpan time, TimeProvider clock, CancellationToken stop)
+            : base(time, clock) => _link = stop.UnsafeRegister(static self => ((LinkedLimit)self!).Cancel(), this);
+
+        protected override void Dispose(bool disposing)
+        {
+            _link.Dispose();
+            base.Dispose(disposing);
+        }
+    }
+}
