@@ -85,6 +85,10 @@ public static class LockTable
         return row[(1 + reader.Offset)..];
     }
 
+    /// <summary>Returns the first transaction that holds a lock; null if the name is not locked.</summary>
+    public static AttemptId? HolderOf(IStoreReader store, ReadOnlySpan<byte> name) =>
+        store.TryGet(TransactionRows.Lock(name), out ReadOnlySpan<byte> row) ? HoldersIn(row)[0].Attempt : null;
+
     /// <summary>Applies wait-die: only a transaction that is older than all holders may wait for them.</summary>
     /// <param name="store">The shard's state.</param>
     /// <param name="wanted">The locks.</param>

@@ -152,6 +152,8 @@ internal sealed class FakeNode : INodeClient
 
     public IReadOnlyList<NodeId> HoldersOf(ShardId shard) => Map.HoldersOf(shard);
 
+    public PlacementTable? PlacementMap { get; set; }
+
     public bool IsToHold(ShardId shard) => Map.Wants(Node, shard);
 
     /// <summary>Tells where copies are, each time that is asked. Default: nothing is placed.</summary>

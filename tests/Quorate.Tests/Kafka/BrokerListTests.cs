@@ -34,6 +34,15 @@ public sealed class BrokerListTests : IDisposable
     }
 
     [Fact]
+    public async Task A_standby_member_is_no_in_sync_replica()
+    {
+        await StartAsync();
+        var standby = new MemberTraits(Third, "", 1) { Standby = StandbyRole.Standby };
+        _door.Node.PlacementMap = PlacementTable.Empty.WithTraits(PlacementTable.Empty.Traits.Add(Third, standby));
+        Assert.Equal("brokers 1,2,3 leader 2 replicas 1,2,3 isr 1,2 offline ", await DescribeAsync());
+    }
+
+    [Fact]
     public async Task A_live_broker_is_the_controller_during_an_election()
     {
         await StartAsync();

@@ -42,7 +42,8 @@ internal sealed record BrokerList(ImmutableArray<(int Number, BrokerPlace Place)
         ImmutableArray<Broker> brokers = [.. StreamQueries.Brokers(view).Where(broker => status.Members.Any(member => member.Node == broker.Node) && broker.Places.ContainsKey(listener))];
         NodeId[] members = LiveMembers(keyspace, status);
         Broker[] live = [.. brokers.Where(broker => members.Contains(broker.Node))];
-        Broker[] inSync = [.. live.Where(broker => !status.Learners.Contains(broker.Node))];
+        Broker[] inSync =
+            [.. live.Where(broker => !status.Learners.Contains(broker.Node) && !keyspace.IsStandby(broker.Node))];
         Broker? leader = status.Leader.IsNone ? null
             : live.FirstOrDefault(broker => broker.Node == status.LeaderNode)
                 ?? inSync.FirstOrDefault() ?? live.FirstOrDefault();

@@ -54,6 +54,9 @@ internal sealed class KafkaKeyspace(
     /// <summary>True if this member's map has standby members. The cluster then has their feature level.</summary>
     public bool HasStandbyMembers => Node.PlacementMap?.StandbyMembers.Any() == true;
 
+    /// <summary>True for a standby member. No write waits for it, so it is never an in-sync replica.</summary>
+    public bool IsStandby(NodeId member) => Node.PlacementMap?.IsStandby(member) == true;
+
     /// <summary>The kinds whose changes can be topics.</summary>
     public Catalog Catalog { get; } = catalog ?? Catalog.Base;
 

@@ -53,6 +53,9 @@ internal static class DumpedRows
         bool isOfFifthRelease = row switch
         {
             [0x02, _, _, (byte)'o', ..] => GroupOffset.Read(value).Use != OffsetUse.Unknown,
+            [0x02, _, _, (byte)'i', ..] => ProducerState.Read(value).Gap is not null,
+            [0x02, _, _, (byte)'t', ..] => Segment.Read(value).ReleasedBytes > 0,
+            [0x03, (byte)'d'] => true,
             _ => false,
         };
         if (isOfFifthRelease) { return FeatureLevel.FifthRelease; }

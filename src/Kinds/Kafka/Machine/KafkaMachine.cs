@@ -3,6 +3,7 @@ using Quorate.Core;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Kafka.Machine.Commits;
 using Quorate.Kafka.Machine.Partitions;
+using Quorate.Kafka.Machine.Retention;
 using Quorate.Kafka.Machine.Shards;
 using Quorate.Kafka.Machine.Topics;
 using Quorate.StateMachines;
@@ -61,8 +62,17 @@ public sealed class KafkaMachine : KindMachine, IStateMachine, ISplitMachine
     protected override void OpenOwn(IStoreReader store) => _state.Open(store);
 
     /// <inheritdoc/>
-    protected override void TransactionApplied(in CommittedCommand command, IStoreWriter store, ByteWriter reply) =>
-        _state.Partitions.ReportReleased(store, command.Index);
+    protected override void TransactionApplied(in CommittedCommand command, IStoreWriter store, ByteWriter reply)
+    {
+        List<(uint Number, long First)>? released = _state.Partitions.TakeReleased(store, command.Index);
+        if (released is null || command.Level < FeatureLevel.FifthRelease) { return; }
+        _state.Level = command.Level;
+        _state.Begin(store, command.Index, command.Clock, command.StampedAt.UnixMilliseconds);
+        foreach ((uint number, long first) in released)
+        {
+            HeldRecords.Release(_state, _state.Partitions.Of(store, number), first);
+        }
+    }
 
     /// <inheritdoc/>
     protected override bool IsHousekeeping(ReadOnlySpan<byte> row, ReadOnlySpan<byte> value) =>

@@ -25,6 +25,7 @@ namespace Quorate.Kafka.Machine;
 /// slot count 03 'q' slot u16                    how many partitions a slot has ever had, varuint
 /// sync       03 'm'                             TopicSync
 /// recovery   03 'g'                             the number of given-up members at the last resynchronization, varuint
+/// resynced   03 'd'                             the shard's clock at its last resynchronization, varint
 /// topic log  03 'o' sequence u64                TopicChange
 /// partition  02 0 0 'p' partition u32           Partition
 /// batch      02 0 0 'b' partition last u64      the batch as it is sent to consumers; last: its last offset
@@ -67,6 +68,9 @@ internal static class StreamRows
 
     /// <summary>The row that records the last recovery from quorum loss.</summary>
     public static ReadOnlySpan<byte> Recovery => [0x03, (byte)'g'];
+
+    /// <summary>The row that says when a resynchronization last reached this shard.</summary>
+    public static ReadOnlySpan<byte> ResyncedAt => [0x03, (byte)'d'];
 
     /// <summary>Where the outcomes of a slot's client ids begin.</summary>
     public static byte[] Outcomes(int slot) => [.. Slot(slot), (byte)'j'];

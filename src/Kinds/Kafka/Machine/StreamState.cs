@@ -34,6 +34,9 @@ internal sealed class StreamState(AuthBook users, Func<bool> hasLocks, Partition
     /// <summary>The shard's epoch. Its number is the leader epoch of the partitions.</summary>
     public HistoryEpoch Epoch { get; private set; }
 
+    /// <summary>The shard's clock at its keyspace's last restore or recovery; null if there was none.</summary>
+    public long? HistoryLostAt { get; private set; }
+
     /// <summary>Numbers that are given once.</summary>
     public StreamHead Head { get; private set; } = new();
 
@@ -89,6 +92,16 @@ internal sealed class StreamState(AuthBook users, Func<bool> hasLocks, Partition
         Store.Put(StreamRows.TopicSync, sync.Encode());
     }
 
+    /// <summary>Sets <see cref="HistoryLostAt"/>, because another shard may have lost entries.</summary>
+    public void NoteResync()
+    {
+        if (Level < FeatureLevel.FifthRelease) { return; }
+        var row = new ByteWriter(10);
+        row.VarInt(Clock);
+        Store.Put(StreamRows.ResyncedAt, row.Written);
+        HistoryLostAt = Math.Max(Epoch.Clock, Clock);
+    }
+
     /// <summary>Forgets all that is in memory, and reads what has to be there.</summary>
     public void Open(IStoreReader store)
     {
@@ -98,6 +111,9 @@ internal sealed class StreamState(AuthBook users, Func<bool> hasLocks, Partition
         // Only the first shard knows which producer ids exist. The others assume that all do.
         if (IsPartitionShard) { Head.LastProducer = long.MaxValue; }
         Epoch = HistoryEpoch.Read(store);
+        HistoryLostAt = store.TryGet(StreamRows.ResyncedAt, out ReadOnlySpan<byte> resynced)
+            ? Math.Max(Epoch.Clock, new ByteReader(resynced).VarInt())
+            : Epoch.IsFirst ? null : Epoch.Clock;
         _isEpochDue = !IsPartitionShard && EpochStart.IsDue(Head.TopicEpochs, Epoch.Number);
         IsHeadChanged = false;
         Access.Forget();

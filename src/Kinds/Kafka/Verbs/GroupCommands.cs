@@ -61,6 +61,13 @@ internal static class GroupCommands
                     place.Reader is { } reader ? TerminalText.Clean($"{reader.Client} {reader.Host}") : "-",
                 ]),
             ]);
+            foreach (Place held in places.Where(static one => one.Holder is not null)
+                .DistinctBy(static one => one.Partition))
+            {
+                run.Output.WriteLine(
+                    $"Consumers of {held.Partition} wait for the transaction {TerminalText.Clean(held.Holder!)}. "
+                    + "See 'quorate transaction list'.");
+            }
         });
     }
 
@@ -98,9 +105,10 @@ internal static class GroupCommands
 
         StreamPartition[] all = [.. committed.Keys.Union(readers.Keys).Order(StreamPartition.Order)];
         if (all.Length == 0) { return []; }
-        Dictionary<StreamPartition, long> ends = await client.OffsetsAsync(all, TopicCalls.End, stop);
+        Dictionary<StreamPartition, (long Offset, string? Holder)> ends = await client.EndsAsync(all, stop);
         return all.Select(one => new Place(
-            group.Name, one, committed.GetValueOrDefault(one, -1), ends[one], readers.GetValueOrDefault(one)));
+            group.Name, one, committed.GetValueOrDefault(one, -1), ends[one].Offset, readers.GetValueOrDefault(one),
+            ends[one].Holder));
     }
 
     private static JsonObject Json(StreamGroup group) => new()
@@ -121,9 +129,11 @@ internal static class GroupCommands
         ["lag"] = place.Committed < 0 ? null : place.Lag,
         ["client"] = place.Reader?.Client,
         ["host"] = place.Reader?.Host,
+        ["heldBy"] = place.Holder,
     };
 
-    private sealed record Place(string Group, StreamPartition Partition, long Committed, long End, StreamMember? Reader)
+    private sealed record Place(
+        string Group, StreamPartition Partition, long Committed, long End, StreamMember? Reader, string? Holder)
     {
         public long Lag => Math.Max(0, Partition.Between(Committed, End));
     }

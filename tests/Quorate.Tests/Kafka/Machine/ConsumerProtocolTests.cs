@@ -31,6 +31,7 @@ public sealed class ConsumerProtocolTests
     [Fact]
     public void A_restore_of_the_group_needs_its_feature_level()
     {
+        _group.Streams.Level = FeatureLevel.Kafka4;
         _group.Commit(1);
         Assert.Equal(FeatureLevel.First, _group.Streams.RestoreLevel);
         Join("a");

@@ -4,10 +4,14 @@ using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Kafka.Machine.Commits;
 using Quorate.Kafka.Machine.Compaction;
+using Quorate.Kafka.Machine.Partitions;
 using Quorate.Kafka.Machine.Records;
+using Quorate.Kafka.Machine.Retention;
 using Quorate.Kafka.Machine.Topics;
+using Quorate.Kafka.Machine.Transactions;
 using Quorate.StateMachines.Transactions;
 using Xunit;
+using TransactionReply = Quorate.StateMachines.Transactions.TransactionReply;
 
 namespace Quorate.Tests.Kafka.Machine;
 
@@ -18,6 +22,9 @@ public sealed class ReservationTests
     private ulong _attempts;
 
     public ReservationTests() => _shard.Create("t", partitions: 2, ("retention.ms", "64000"));
+
+    public static MatrixTheoryData<string, string, bool> Holds =>
+        new(["retention.ms", "retention.bytes"], ["commit", "abort", "kafka"], [false, true]);
 
     [Theory]
     [InlineData(true, false, "0:old 1:a 2:b")]
@@ -60,10 +67,88 @@ public sealed class ReservationTests
         Send(new TransactionCommand.Settle([prepared]));
         uint number = _shard.PartitionOf("t");
         Assert.Equal((_shard.Time, 0), StreamQueries.FindTime(_shard.Store, number, _shard.ExtentOf("t"), 2000));
-        _shard.Clock += 59_000;
-        _shard.Tick();
-        Assert.Equal(2 * StreamsHarness.Batch("plain").Length, _shard.ExtentOf("t").Bytes);
-        Assert.Equal("2:plain 3:plain", Log());
+        Pass(10_000);
+        Append("plain");
+        Pass(55_000);
+        Assert.Equal(StreamsHarness.Batch("plain").Length, _shard.ExtentOf("t").Bytes);
+        Assert.Equal("4:plain", Log());
+    }
+
+    [Theory]
+    [MemberData(nameof(Holds))]
+    public void Retention_waits_until_consumers_could_read_held_records(string setting, string end, bool restarts)
+    {
+        _shard.Set("t", (setting, "64000"));
+        Action release = end == "kafka" ? OpenKafkaTransaction() : Reserve(commits: end == "commit");
+        string large = new('x', 20_000);
+        for (int i = 0; i < 10; i++) { Append(large); }
+        Pass(600_000);
+        if (restarts) { _shard.Restart(); }
+        Assert.Equal(0, _shard.ExtentOf("t").Stable);
+
+        release();
+        for (int i = 0; i < 5; i++) { Append(large); }
+        Pass(63_000);
+        Assert.Equal(15, _shard.Read("t").Count(record => record.Value!.Value.Length == large.Length));
+        Assert.Equal(end == "abort" ? 1 : 0, _shard.Read("t")[0].Offset);
+        Pass(300_000);
+        Assert.Equal(setting == "retention.ms" ? 0 : 4, _shard.Read("t").Count);
+    }
+
+    [Theory]
+    [InlineData(FeatureLevel.FifthRelease, "1:plain")]
+    [InlineData(FeatureLevel.FifthRelease - 1, "")]
+    public void A_single_held_record_outlives_its_retention_after_the_upgrade(int level, string log)
+    {
+        _shard.Level = level;
+        Action release = Reserve(commits: false);
+        Append("plain");
+        Pass(600_000);
+        release();
+        Pass(63_000);
+        Assert.Equal(log, Log());
+    }
+
+    [Fact]
+    public void Short_transactions_do_not_delay_retention_by_size()
+    {
+        _shard.Set("t", ("retention.bytes", "200000"));
+        for (int i = 0; i < 30; i++)
+        {
+            Action release = Reserve(commits: true);
+            Append(new('x', 20_000));
+            Append("plain");
+            release();
+        }
+
+        Assert.InRange(_shard.ExtentOf("t").Bytes, 200_000, 230_000);
+    }
+
+    [Theory]
+    [InlineData(3, StreamError.OffsetOutOfRange, "0:old 1:a 2:plain")]
+    [InlineData(DeleteRecords.All, StreamError.None, "1:a 2:plain")]
+    public void DeleteRecords_spares_held_records(long offset, StreamError error, string log)
+    {
+        Append("old");
+        Action release = Reserve(commits: true);
+        Append("plain");
+        Assert.Equal(error, DeleteRecords.ReadReply(_shard.Do(to => DeleteRecords.Write(to, "t", 0, offset))).Error);
+        release();
+        Assert.Equal(log, Log());
+    }
+
+    [Fact]
+    public void The_compaction_lag_of_held_records_counts_from_their_release()
+    {
+        _shard.Set("t", ("cleanup.policy", "compact"), ("min.compaction.lag.ms", "60000"));
+        Action release = Reserve(commits: false);
+        byte[] tombstone = StreamsHarness.Batch(0, new StreamRecord("k"u8.ToArray(), null));
+        for (int i = 0; i < 3; i++) { _shard.Append("t", 0, tombstone); }
+        Pass(600_000);
+        release();
+        Topic topic = StreamQueries.FindTopic(_shard.Store, "t")!;
+        Assert.Null(CompactionPass.Begin(_shard.Store, topic, topic.Partitions[0], _shard.Clock + 59_000));
+        Assert.NotNull(CompactionPass.Begin(_shard.Store, topic, topic.Partitions[0], _shard.Clock + 60_000));
     }
 
     [Fact]
@@ -111,6 +196,29 @@ public sealed class ReservationTests
                 Record = new("k"u8.ToArray(), Encoding.UTF8.GetBytes(value)),
             }),
         ]).Encode();
+
+    private void Pass(long milliseconds)
+    {
+        _shard.Clock += milliseconds;
+        _shard.Tick();
+    }
+
+    private Action Reserve(bool commits)
+    {
+        Settlement prepared = Prepare("a").Settlement;
+        return () => Send(new TransactionCommand.Settle([commits ? prepared : prepared with { PreparedIn = default }]));
+    }
+
+    private Action OpenKafkaTransaction()
+    {
+        (_, long id, short epoch) =
+            TakeTransactionalId.ReadReply(_shard.Do(static to => TakeTransactionalId.Write(to, "id", 3_600_000)));
+        _shard.Do(to => EnlistPartitions.Write(to, "id", id, epoch, [("t", 0)]));
+        var batch = new ByteWriter();
+        RecordBatch.Write(batch, [new(null, "a"u8.ToArray())], id, epoch, sequence: 0, BatchAttributes.Transactional);
+        Assert.Equal(StreamError.None, _shard.Append("t", 0, batch.ToArray()).Error);
+        return () => _shard.Do(to => EndTransaction.Write(to, "id", id, epoch, heard: 1, commits: true));
+    }
 
     private long Append(string value) => _shard.Append("t", 0, StreamsHarness.Batch(value)).Offset;
 

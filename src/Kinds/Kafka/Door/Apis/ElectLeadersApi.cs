@@ -43,7 +43,7 @@ internal static class ElectLeadersApi
         };
 
         bool HasLeader(string topic, int index) => brokers.Of(topics!.Find(topic), index) is { Leader: >= 0 } own
-            && (ReferenceEquals(own, brokers.All) || 2 * own.InSync.Length > own.Replicas.Length);
+            && (ReferenceEquals(own, brokers.All) || 2 * own.Offline.Length < own.Replicas.Length);
 
         Objection Elect(string topic, int index) =>
             topics is null ? Objection.Of(error)

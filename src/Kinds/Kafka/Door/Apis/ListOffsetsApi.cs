@@ -27,66 +27,79 @@ internal static class ListOffsetsApi
             static asked => asked.Partitions,
             static (asked, partition) => new PartitionRead(asked.Name, partition.Index) { Time = partition.Timestamp });
         HashSet<(string, int)> repeated = Repeated.Among(reads.Select(static read => (read.Topic, read.Partition)));
-        using TopicViews? views = await OpenUnlockedAsync(call, request, reads).ConfigureAwait(false);
-        call.Reply(new ListOffsetsResponse { Topics = request.Topics.Lazily(Describe) });
 
-        ListOffsetsResponse.Topic Describe(ListOffsetsRequest.Topic asked)
+        // A transaction across keyspaces that has reserved offsets may have committed already, so its partitions wait.
+        // The others keep their answers, because a busy topic may never be free of reservations as a whole.
+        Dictionary<(string, int), ListOffsetsResponse.Partition> answered = [];
+        using var wait = new LockWait(call.Session.Keyspace.Node, call.Session.Keyspace.Scheduler);
+        while (await TryReplyAsync().ConfigureAwait(false) is { } locked)
+        {
+            await wait.PauseAsync(locked, call.Session.Gone).ConfigureAwait(false);
+            call.Session.Gone.ThrowIfCancellationRequested();
+        }
+
+        // Returns the shard of a lock to wait for, or null if it has replied.
+        async ValueTask<ShardId?> TryReplyAsync()
+        {
+            using TopicViews? views =
+                await TopicViews.OpenAsync(call.Session, reads, ReadLevel.Linearizable).ConfigureAwait(false);
+            ShardId? shard = request.Topics.SelectMany(one => LocksIn(views, one)).FirstOrDefault();
+            if (shard is null || !wait.HasTime)
+            {
+                call.Reply(new ListOffsetsResponse { Topics = request.Topics.Lazily(one => Describe(views, one)) });
+                return null;
+            }
+
+            foreach (ListOffsetsRequest.Topic asked in request.Topics)
+            {
+                foreach (ListOffsetsResponse.Partition found in Describe(views, asked).Partitions)
+                {
+                    if (found.Error == StreamError.None) { answered[(asked.Name, found.Index)] = found; }
+                }
+            }
+
+            return shard;
+        }
+
+        ListOffsetsResponse.Topic Describe(TopicViews? views, ListOffsetsRequest.Topic asked)
         {
             (ITopicView? topic, StreamError missing) =
                 TopicViews.Find(views, call, call.About(AclResource.Topic, asked.Name));
             IReadOnlyList<ListOffsetsResponse.Partition> partitions = asked.Partitions.Lazily(partition =>
             {
+                if (answered.GetValueOrDefault((asked.Name, partition.Index)) is { } known) { return known; }
                 StreamError error = missing is not (StreamError.None or StreamError.UnknownTopicOrPartition) ? missing
                     : repeated.Contains((asked.Name, partition.Index)) ? StreamError.InvalidRequest
                     : partition.Timestamp < MinTimestamp(call.Version) ? StreamError.UnsupportedVersion
                     : topic?.Check(partition.Index, partition.CurrentLeaderEpoch) ?? missing;
-                if (error == StreamError.None && LockOf(call, topic!, partition) is not null)
-                {
-                    error = call.Version < 5 ? StreamError.LeaderNotAvailable : StreamError.OffsetNotAvailable;
-                }
-
-                var found = new ListOffsetsResponse.Partition { Index = partition.Index, Error = error };
-                if (error != StreamError.None) { return found; }
-                (found.Timestamp, found.Offset) =
-                    Find(topic!, partition.Index, partition.Timestamp, isCommitted: request.IsolationLevel == 1);
-                found.LeaderEpoch =
-                    found.Offset < 0 ? LeaderEpoch.Unknown : LeaderEpoch.At(topic!, partition.Index, found.Offset);
-                return found;
+                return error == StreamError.None
+                    ? Answer(call, topic!, partition, isCommitted: request.IsolationLevel == 1)
+                    : new() { Index = partition.Index, Error = error };
             });
             return new() { Name = asked.Name, Partitions = partitions };
-        }
-    }
-
-    // A transaction across keyspaces that has reserved offsets may have committed already.
-    private static async ValueTask<TopicViews?> OpenUnlockedAsync(
-        KafkaCall call, ListOffsetsRequest request, IEnumerable<PartitionRead> reads)
-    {
-        using var wait = new LockWait(call.Session.Keyspace.Node, call.Session.Keyspace.Scheduler);
-        while (true)
-        {
-            TopicViews? views =
-                await TopicViews.OpenAsync(call.Session, reads, ReadLevel.Linearizable).ConfigureAwait(false);
-            ShardId? locked;
-            bool isKept = false;
-            try
-            {
-                locked = request.Topics.SelectMany(asked => LocksIn(views, asked)).FirstOrDefault();
-                isKept = locked is null || !wait.HasTime;
-                if (isKept) { return views; }
-            }
-            finally
-            {
-                if (!isKept) { views?.Dispose(); }
-            }
-
-            await wait.PauseAsync(locked, call.Session.Gone).ConfigureAwait(false);
-            call.Session.Gone.ThrowIfCancellationRequested();
         }
 
         IEnumerable<ShardId?> LocksIn(TopicViews? views, ListOffsetsRequest.Topic asked) =>
             TopicViews.Find(views, call, asked.Name).Topic is not { } topic ? [] : asked.Partitions
+                .Where(partition => !answered.ContainsKey((asked.Name, partition.Index)))
                 .Where(partition => topic.Check(partition.Index, partition.CurrentLeaderEpoch) == StreamError.None)
                 .Select(partition => LockOf(call, topic, partition)).Where(static shard => shard is not null);
+    }
+
+    private static ListOffsetsResponse.Partition Answer(
+        KafkaCall call, ITopicView topic, ListOffsetsRequest.Partition asked, bool isCommitted)
+    {
+        var found = new ListOffsetsResponse.Partition { Index = asked.Index };
+        if (LockOf(call, topic, asked) is not null)
+        {
+            found.Error = call.Version < 5 ? StreamError.LeaderNotAvailable : StreamError.OffsetNotAvailable;
+            return found;
+        }
+
+        (found.Timestamp, found.Offset) = Find(topic, asked.Index, asked.Timestamp, isCommitted);
+        found.LeaderEpoch = found.Offset < 0 ? LeaderEpoch.Unknown : LeaderEpoch.At(topic, asked.Index, found.Offset);
+        if (asked.Timestamp == End && topic.HoldOf(asked.Index) is { } hold) { (found.Held, found.Holder) = hold; }
+        return found;
     }
 
     // The command line and the dashboard must keep working while a lost coordinator holds the lock.

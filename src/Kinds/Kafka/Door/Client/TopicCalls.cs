@@ -83,23 +83,48 @@ internal static class TopicCalls
     /// <param name="allowsRefusals">Whether a partition that is missing or forbidden gets -1 too.</param>
     public static Task<Dictionary<StreamPartition, long>> OffsetsAsync(
         this KafkaClient client, IReadOnlyCollection<StreamPartition> partitions, long time, CancellationToken stop,
+        bool allowsRefusals = false) =>
+        client.ListOffsetsAsync(partitions, time, version: 1, allowsRefusals, static found => found.Offset, stop);
+
+    /// <summary>
+    /// Returns the end offsets from which lag is measured. They include the records that a transaction across keyspaces
+    /// holds back, and come with its attempt.
+    /// </summary>
+    public static async Task<Dictionary<StreamPartition, (long Offset, string? Holder)>> EndsAsync(
+        this KafkaClient client, IReadOnlyCollection<StreamPartition> partitions, CancellationToken stop,
         bool allowsRefusals = false)
+    {
+        // Early releases lack the first version with tagged fields.
+        const short Tagged = 6;
+        short key = new ListOffsetsRequest().ApiKey;
+        bool hasTags = await client.AskAsync(
+            new ApiVersionsRequest(), 0, all => all.Apis.Any(api => api.Key == key && api.MaxVersion >= Tagged), stop)
+            .ConfigureAwait(false);
+        return await client.ListOffsetsAsync(
+            partitions, End, hasTags ? Tagged : (short)1, allowsRefusals,
+            static found => (found.Offset + found.Held, found.Held > 0 ? found.Holder : null), stop)
+            .ConfigureAwait(false);
+    }
+
+    private static Task<Dictionary<StreamPartition, T>> ListOffsetsAsync<T>(
+        this KafkaClient client, IReadOnlyCollection<StreamPartition> partitions, long time, short version,
+        bool allowsRefusals, Func<ListOffsetsResponse.Partition, T> convert, CancellationToken stop)
     {
         IEnumerable<ListOffsetsRequest.Topic> topics = partitions.GroupBy(
             static each => each.Topic,
             each => new ListOffsetsRequest.Partition { Index = each.Number, Timestamp = time },
             static (name, asked) => new ListOffsetsRequest.Topic { Name = name, Partitions = [.. asked] });
-        return client.AskAsync(new ListOffsetsRequest { Topics = [.. topics] }, 1, Read, stop);
+        return client.AskAsync(new ListOffsetsRequest { Topics = [.. topics] }, version, Read, stop);
 
-        Dictionary<StreamPartition, long> Read(ListOffsetsResponse response)
+        Dictionary<StreamPartition, T> Read(ListOffsetsResponse response)
         {
-            var offsets = new Dictionary<StreamPartition, long>();
+            var offsets = new Dictionary<StreamPartition, T>();
             foreach (ListOffsetsResponse.Topic topic in response.Topics)
             {
                 foreach (ListOffsetsResponse.Partition found in topic.Partitions)
                 {
                     var partition = new StreamPartition(topic.Name, found.Index);
-                    offsets[partition] = found.Offset;
+                    offsets[partition] = convert(found);
                     if (allowsRefusals && !KafkaClient.IsRetriable(found.Error)) { continue; }
                     KafkaClient.Demand(found.Error, partition.ToString());
                 }

@@ -13,9 +13,10 @@ namespace Quorate.Kafka.Door.Dashboard;
 /// topic and the group that are open. What the user may not see is left out.
 /// </summary>
 /// <param name="starts">The start offsets; -1 where the server has refused one.</param>
-/// <param name="ends">The end offsets, likewise.</param>
+/// <param name="ends">The end offsets, likewise, each with the transaction that holds records back.</param>
 /// <param name="sizes">The sizes that the server has reported.</param>
-internal sealed class StreamOverview(Offsets starts, Offsets ends, Offsets sizes)
+internal sealed class StreamOverview(
+    Offsets starts, Dictionary<StreamPartition, (long Offset, string? Holder)> ends, Offsets sizes)
 {
     private const string Hidden = "(hidden)";
     private const int MaxRows = 200;
@@ -50,7 +51,7 @@ internal sealed class StreamOverview(Offsets starts, Offsets ends, Offsets sizes
         var overview = new StreamOverview(
             await client.OffsetsAsync(partitions, TopicCalls.Beginning, stop, allowsRefusals: true)
                 .ConfigureAwait(false),
-            await client.OffsetsAsync(partitions, TopicCalls.End, stop, allowsRefusals: true).ConfigureAwait(false),
+            await client.EndsAsync(partitions, stop, allowsRefusals: true).ConfigureAwait(false),
             await client.SizesAsync(partitions, stop).ConfigureAwait(false));
         JsonObject[] groupRows =
         [
@@ -78,11 +79,11 @@ internal sealed class StreamOverview(Offsets starts, Offsets ends, Offsets sizes
     private static JsonObject SettingsOf(IEnumerable<StreamSetting> settings) =>
         new(settings.Select(static setting => KeyValuePair.Create(setting.Name, (JsonNode?)setting.Value)));
 
-    private bool IsKnown(StreamPartition partition) => starts[partition] >= 0 && ends[partition] >= 0;
+    private bool IsKnown(StreamPartition partition) => starts[partition] >= 0 && ends[partition].Offset >= 0;
 
     // Records below the start offset are gone, so they do not count as lag.
     private long LagOf(StreamPartition partition, long committed) =>
-        Math.Max(0, partition.Between(Math.Max(committed, starts[partition]), ends[partition]));
+        Math.Max(0, partition.Between(Math.Max(committed, starts[partition]), ends[partition].Offset));
 
     private StreamPartition[] PlacesOf(Offsets committed) =>
         [.. committed.Keys.Where(one => committed[one] >= 0 && IsKnown(one)).Order(StreamPartition.Order)];
@@ -93,8 +94,8 @@ internal sealed class StreamOverview(Offsets starts, Offsets ends, Offsets sizes
         var row = new JsonObject { ["name"] = topic.Name, ["partitions"] = partitions.Length };
         if (partitions.All(IsKnown))
         {
-            row["records"] = partitions.Sum(one => one.Between(starts[one], ends[one]));
-            row["appended"] = partitions.Sum(one => one.Between(0, ends[one]));
+            row["records"] = partitions.Sum(one => one.Between(starts[one], ends[one].Offset));
+            row["appended"] = partitions.Sum(one => one.Between(0, ends[one].Offset));
         }
 
         if (partitions.All(sizes.ContainsKey)) { row["bytes"] = partitions.Sum(one => sizes[one]); }
@@ -120,7 +121,12 @@ internal sealed class StreamOverview(Offsets starts, Offsets ends, Offsets sizes
             ["name"] = topic.Name,
             ["partitions"] = new JsonArray([.. topic.Partitions().Where(IsKnown).Take(MaxDetails).Select(one =>
             {
-                var row = new JsonObject { ["partition"] = one.Number, ["start"] = starts[one], ["next"] = ends[one] };
+                var row = new JsonObject
+                {
+                    ["partition"] = one.Number,
+                    ["start"] = starts[one],
+                    ["next"] = ends[one].Offset,
+                };
                 if (sizes.TryGetValue(one, out long bytes)) { row["bytes"] = bytes; }
                 return row;
             })]),
@@ -160,10 +166,13 @@ internal sealed class StreamOverview(Offsets starts, Offsets ends, Offsets sizes
                 ["topic"] = one.Topic,
                 ["partition"] = one.Number,
                 ["offset"] = committed[one],
-                ["end"] = ends[one],
+                ["end"] = ends[one].Offset,
                 ["lag"] = LagOf(one, committed[one]),
             })]),
         };
+
+        string[] holders = [.. PlacesOf(committed).Select(one => ends[one].Holder).OfType<string>().Distinct()];
+        if (holders.Length > 0) { details["heldBy"] = string.Join(", ", holders.Take(10)); }
 
         // No Kafka request reports the generation, so only a member with a replica knows it.
         using IReadView? view =

@@ -107,11 +107,12 @@ internal sealed class FetchAttempt(KafkaCall call, FetchRoom room, ReadLevel lev
         }
 
         PartitionExtent extent = topic!.ExtentOf(wanted.Index);
+        (long, long) held = (extent.Held, extent.HeldStable);
 
         // A producer may have been given this offset already, although a reservation still hides it from consumers.
         if (wanted.Offset > extent.Next && topic.LockOf(wanted.Index) is not null)
         {
-            return new(wanted, topic, error, (extent.Start, extent.Stable, extent.Next));
+            return new(wanted, topic, error, (extent.Start, extent.Stable, extent.Next)) { Held = held };
         }
 
         bool isOutside = wanted.Offset < extent.Start || wanted.Offset > extent.Next;
@@ -131,7 +132,7 @@ internal sealed class FetchAttempt(KafkaCall call, FetchRoom room, ReadLevel lev
 
         // Clients report this error, whereas they would answer OFFSET_OUT_OF_RANGE with a silent reset.
         if (!isOutside && topic.IsUnreadable(wanted.Offset)) { error = StreamError.CorruptMessage; }
-        return new(wanted, topic, error, (extent.Start, extent.Stable, extent.Next));
+        return new(wanted, topic, error, (extent.Start, extent.Stable, extent.Next)) { Held = held };
     }
 
     private long EndOf(Finding found) => isCommitted ? found.Offsets.Stable : found.Offsets.Next;
@@ -150,6 +151,13 @@ internal sealed class FetchAttempt(KafkaCall call, FetchRoom room, ReadLevel lev
         };
         if (found.Divergence is { } end) { (partition.DivergingEpoch, partition.DivergingEndOffset) = end; }
         if (!found.IsReadable) { return partition; }
+        if (found.Held.All > 0 && !call.Session.UsesOneMember)
+        {
+            // Clients derive their lag and the end of the partition from these, so they include the held records.
+            partition.HighWatermark += found.Held.All;
+            partition.LastStableOffset += found.Held.Stable;
+        }
+
         bool isFirst = Bytes == 0 && wanted.Offset < found.Offsets.Next;
         if (isFirst && !room.TryTake(topic!.FirstBatchBytes(wanted.Index, wanted.Offset))) { return partition; }
         AddRecords(partition, topic!, wanted);
@@ -199,6 +207,9 @@ internal sealed class FetchAttempt(KafkaCall call, FetchRoom room, ReadLevel lev
         FetchedPartition Wanted, ITopicView? Topic, StreamError Error, (long Start, long Stable, long Next) Offsets)
     {
         public bool HasRecords { get; set; }
+
+        // The offsets that a reservation hides.
+        public (long All, long Stable) Held { get; init; }
 
         // Where the consumer's history leaves that of the partition.
         public (int Epoch, long Offset)? Divergence { get; init; }

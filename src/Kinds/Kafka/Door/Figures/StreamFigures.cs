@@ -23,7 +23,7 @@ internal sealed record TopicFigures(string Name, ImmutableArray<PartitionExtent>
     public long Bytes => Partitions.Sum(static partition => partition.Bytes);
 
     /// <summary>Offsets that it has given since it was made.</summary>
-    public long Appended => Partitions.Sum(static partition => partition.Next);
+    public long Appended => Partitions.Sum(static partition => partition.Next + partition.Held);
 }
 
 /// <summary>How far a group is in a partition.</summary>
@@ -93,6 +93,7 @@ internal sealed record StreamFigures(ImmutableArray<TopicFigures> Topics, Immuta
     private static long LagOf(TopicFigures topic, PartitionExtent partition, long offset)
     {
         long read = Math.Max(offset, partition.Start); // What is gone cannot be read any more.
-        return Math.Max(0, topic.IsChanges ? ChangeOffset.RevisionOf(partition.Next) - ChangeOffset.RevisionOf(read) : partition.Next - read);
+        long end = partition.Next + partition.Held;
+        return Math.Max(0, topic.IsChanges ? ChangeOffset.RevisionOf(end) - ChangeOffset.RevisionOf(read) : end - read);
     }
 }

@@ -51,13 +51,17 @@ internal sealed class ListOffsetsResponse : IMessage
 
     internal sealed class Topic : TopicOf<Partition>;
 
-    internal sealed class Partition : IMessage
+    internal sealed class Partition : ITaggedMessage
     {
+        private const uint HoldTag = 10_000; // Quorate's own, far above those of Kafka. Only its tools get it.
+
         public int Index;
         public StreamError Error;
         public long Timestamp = -1;
         public long Offset = -1;
         public int LeaderEpoch = -1;
+        public long Held;
+        public string Holder = "";
 
         public void Describe(Fields fields)
         {
@@ -66,6 +70,13 @@ internal sealed class ListOffsetsResponse : IMessage
             fields.Int64(ref Timestamp);
             fields.Int64(ref Offset);
             fields.From(4).Int32(ref LeaderEpoch);
+        }
+
+        public void DescribeTags(TaggedFields tags)
+        {
+            Fields hold = tags.Tag(HoldTag, isSet: Held != 0);
+            hold.Int64(ref Held);
+            hold.String(ref Holder);
         }
     }
 }

@@ -25,6 +25,7 @@ internal sealed class PartitionBrokers(BrokerList all)
         Dictionary<NodeId, int> numbers = StreamQueries.Brokers(view)
             .Where(broker => brokers.All.Replicas.Contains(broker.Number))
             .ToDictionary(static broker => broker.Node, static broker => broker.Number);
+        int[] standbys = [.. numbers.Keys.Where(keyspace.IsStandby).Select(member => numbers[member])];
         IReadOnlyDictionary<ShardId, (NodeId Leader, long Bytes)> reported =
             await keyspace.Shards.ReportedLeadersAsync().ConfigureAwait(false);
         foreach (ShardId shard in sharded.Shards.Skip(1))
@@ -34,7 +35,7 @@ internal sealed class PartitionBrokers(BrokerList all)
                 : reported.GetValueOrDefault(shard).Leader;
             BrokerList own = brokers.Among(
                 [.. keyspace.Node.HoldersOf(shard).Where(numbers.ContainsKey).Select(holder => numbers[holder])],
-                numbers.GetValueOrDefault(leader, -1));
+                numbers.GetValueOrDefault(leader, -1), standbys);
             brokers._byShard[shard] =
                 session.IsStranded && BrokerList.IsCutOff(keyspace, shard) ? own with { Leader = -1 } : own;
         }
@@ -48,14 +49,14 @@ internal sealed class PartitionBrokers(BrokerList all)
         : _byShard.GetValueOrDefault(PartitionSlots.ShardOf(_sharded, topic.Partitions[partition]), all);
 
     // Every replica serves its partitions, so any live one can stand in for a leader that is unknown or unreachable.
-    private BrokerList Among(int[] holders, int leader)
+    private BrokerList Among(int[] holders, int leader, int[] standbys)
     {
         int[] live = [.. holders.Except(all.Offline)];
         return all with
         {
             Leader = live.Contains(leader) ? leader : live.FirstOrDefault(-1),
             Replicas = [.. holders.Order()],
-            InSync = [.. live.Order()],
+            InSync = [.. live.Except(standbys).Order()],
             Offline = [.. holders.Except(live).Order()],
         };
     }

@@ -20,6 +20,8 @@ namespace Quorate.Kafka.Door.Shards;
 /// answer    for each that the shard has: number u32 | extent bytes | time | offset | batches bytes | aborted bytes...
 /// extent    PartitionExtent | epoch varuint | n x EpochStart; only the first part in epoch 0
 /// </code>
+/// From <see cref="FeatureLevel.FifthRelease"/> on, a question sets bit 1 of its second byte. Each answer then ends
+/// with held offsets varint | holder text.
 /// </remarks>
 internal sealed record RemotePartition(
     uint Number, PartitionExtent Extent, (long, long) Found, byte[] Batches, List<AbortedTransaction> Aborted)
@@ -28,8 +30,13 @@ internal sealed record RemotePartition(
     /// <summary>The first byte of the question.</summary>
     public const byte Question = 2;
 
+    private const int CommittedFlag = 1;
+    private const int HoldsFlag = 2;
+
     /// <inheritdoc/>
     public int Partitions => 1;
+
+    private PartitionHold? Hold { get; set; }
 
     private int Epoch { get; init; }
 
@@ -46,7 +53,8 @@ internal sealed record RemotePartition(
     {
         var question = new ByteWriter();
         question.Bool(level == ReadLevel.Linearizable);
-        question.Bool(isCommitted);
+        bool hasHolds = session.Keyspace.Node.Level >= FeatureLevel.FifthRelease;
+        question.U8((byte)((isCommitted ? CommittedFlag : 0) | (hasHolds ? HoldsFlag : 0)));
         question.VarUInt((ulong)room);
         foreach ((uint number, PartitionRead read) in reads.DistinctBy(static each => each.Number))
         {
@@ -58,7 +66,7 @@ internal sealed record RemotePartition(
 
         ProposeResult? answer = await session.Keyspace.Shards
             .AskAsync(Question, shard, question.WrittenMemory, session.Gone).ConfigureAwait(false);
-        return answer is { Outcome: RequestOutcome.Done } done ? ReadAnswer(done.Reply.Span) : [];
+        return answer is { Outcome: RequestOutcome.Done } done ? ReadAnswer(done.Reply.Span, hasHolds) : [];
     }
 
     /// <summary>Reads partitions for another member, which has authorized its client.</summary>
@@ -92,6 +100,9 @@ internal sealed record RemotePartition(
     public PartitionExtent ExtentOf(int partition) => Extent;
 
     /// <inheritdoc/>
+    public PartitionHold? HoldOf(int partition) => Hold;
+
+    /// <inheritdoc/>
     public (long Time, long Offset) FindTime(int partition, long time) => Found;
 
     /// <inheritdoc/>
@@ -119,7 +130,8 @@ internal sealed record RemotePartition(
     private static ReadOnlyMemory<byte> Answer(IReadView view, ReadOnlySpan<byte> bytes)
     {
         var question = new ByteReader(bytes);
-        (_, bool isCommitted, int room) = (question.Bool(), question.Bool(), question.Count(int.MaxValue));
+        (_, byte flags, int room) = (question.Bool(), question.U8(), question.Count(int.MaxValue));
+        bool isCommitted = (flags & CommittedFlag) != 0;
         int lastSlot = ShardSlots.Read(view)?.Last ?? SlotRange.Count;
         int epoch = LeaderEpoch.Of(view);
         (ByteWriter answer, ByteWriter field) = (new(), new());
@@ -156,6 +168,9 @@ internal sealed record RemotePartition(
                 : [];
             answer.VarUInt((ulong)aborted.Count);
             aborted.ForEach(each => AddField(each.Write));
+            if ((flags & HoldsFlag) == 0) { continue; }
+            answer.VarInt(extent.Held);
+            answer.Text(PartitionHold.Read(view, number, extent)?.Holder ?? "");
         }
 
         return answer.WrittenMemory;
@@ -168,7 +183,7 @@ internal sealed record RemotePartition(
         }
     }
 
-    private static List<RemotePartition> ReadAnswer(ReadOnlySpan<byte> bytes)
+    private static List<RemotePartition> ReadAnswer(ReadOnlySpan<byte> bytes, bool hasHolds)
     {
         var all = new List<RemotePartition>();
         var answer = new ByteReader(bytes);
@@ -186,6 +201,10 @@ internal sealed record RemotePartition(
             {
                 all[^1].Aborted.Add(AbortedTransaction.Read(answer.Bytes()));
             }
+
+            if (!hasHolds) { continue; }
+            var hold = new PartitionHold(answer.VarInt(), answer.Text());
+            all[^1].Hold = hold.Offsets > 0 ? hold : null;
         }
 
         return answer.Failed ? [] : all;

@@ -23,6 +23,9 @@ internal sealed class ShardedTopic(Topic topic, PartitionViews views) : ITopicVi
     public ShardId? LockOf(int partition) => Of(partition).LockOf(partition);
 
     /// <inheritdoc/>
+    public PartitionHold? HoldOf(int partition) => Of(partition).HoldOf(partition);
+
+    /// <inheritdoc/>
     public int EpochOf(int partition) => Of(partition).EpochOf(partition);
 
     /// <inheritdoc/>

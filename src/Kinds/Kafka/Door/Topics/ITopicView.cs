@@ -33,6 +33,9 @@ internal interface ITopicView
     /// <summary>The shard in which a transaction has reserved offsets of a partition; null if none has.</summary>
     ShardId? LockOf(int partition) => null;
 
+    /// <summary>The records that wait behind reserved offsets; null if none do.</summary>
+    PartitionHold? HoldOf(int partition) => null;
+
     /// <summary>The present <see cref="LeaderEpoch"/> of a partition.</summary>
     int EpochOf(int partition);
 

@@ -51,6 +51,10 @@ internal sealed class RowsTopic(KafkaKeyspace keyspace, ShardId shard, IReadView
     public ShardId? LockOf(int partition) => Reservation.Find(view, topic.Partitions[partition]) is null ? null : shard;
 
     /// <inheritdoc/>
+    public PartitionHold? HoldOf(int partition) =>
+        PartitionHold.Read(view, topic.Partitions[partition], ExtentOf(partition));
+
+    /// <inheritdoc/>
     public (long Time, long Offset) FindTime(int partition, long time) => StreamQueries.FindTime(view, topic.Partitions[partition], ExtentOf(partition), time);
 
     /// <inheritdoc/>

@@ -13,6 +13,12 @@ public readonly record struct PartitionExtent(long Start, long Next, long Bytes)
     /// <summary>Where the first open transaction that has written here began; null if there is none.</summary>
     public long? FirstOpen { get; init; }
 
+    /// <summary>How many offsets from <see cref="Next"/> on a <see cref="Reservation"/> hides. Not stored.</summary>
+    public long Held { get; init; }
+
+    /// <summary>How many offsets the reservation keeps <see cref="Stable"/> back. Not stored.</summary>
+    public long HeldStable { get; init; }
+
     /// <summary>The last stable offset: what is before it is decided, and all that readers of committed records get.</summary>
     public long Stable => FirstOpen is { } first ? Math.Max(first, Start) : Next;
 

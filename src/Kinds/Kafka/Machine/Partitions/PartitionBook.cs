@@ -12,7 +12,7 @@ internal sealed class PartitionBook(PartitionListener? listener)
     private readonly Dictionary<uint, Partition> _kept = [];
     private readonly List<Partition> _changed = []; // In the order of their first change.
     private readonly ByteWriter _value = new();
-    private readonly List<uint> _heldBack = []; // They may have batches behind a reservation.
+    private readonly SortedList<uint, Reservation> _heldBack = []; // Exactly those with batches behind a reservation.
     private int _epoch;
 
     /// <summary>Forgets what is in memory, and takes the leader epoch of the batches to come.</summary>
@@ -22,26 +22,34 @@ internal sealed class PartitionBook(PartitionListener? listener)
         _kept.Clear();
         _changed.Clear();
         _heldBack.Clear();
-        if (listener is null) { return; }
-        _heldBack.AddRange(Reservation.Partitions(store));
-        listener(LogIndex.Zero, KafkaMachine.AllPartitions);
+        foreach (uint number in Reservation.Partitions(store))
+        {
+            if (Reservation.Find(store, number) is { } held && Partition.Read(store, number).Extent.Next > held.First)
+            {
+                NoteHeldBack(number, held);
+            }
+        }
+
+        listener?.Invoke(LogIndex.Zero, KafkaMachine.AllPartitions);
     }
 
     /// <summary>Notes that consumers will see more of a partition when its reservation ends.</summary>
-    public void NoteHeldBack(uint number)
-    {
-        if (listener is not null && !_heldBack.Contains(number)) { _heldBack.Add(number); }
-    }
+    public void NoteHeldBack(uint number, Reservation reservation) => _heldBack[number] = reservation;
 
-    /// <summary>Reports the partitions whose reservations have ended. An abort changes none of their rows.</summary>
-    public void ReportReleased(IStoreReader store, LogIndex entry)
+    /// <summary>Reports and returns the reservations that hid batches and have ended; null if there are none.</summary>
+    public List<(uint Number, long First)>? TakeReleased(IStoreReader store, LogIndex entry)
     {
+        List<(uint, long)>? released = null;
         for (int i = _heldBack.Count - 1; i >= 0; i--)
         {
-            if (Reservation.Find(store, _heldBack[i]) is not null) { continue; }
-            listener!(entry, _heldBack[i]);
+            (uint number, Reservation held) = (_heldBack.GetKeyAtIndex(i), _heldBack.GetValueAtIndex(i));
+            if (Reservation.Find(store, number) == held) { continue; }
+            listener?.Invoke(entry, number);
             _heldBack.RemoveAt(i);
+            (released ??= []).Add((number, held.First));
         }
+
+        return released;
     }
 
     /// <summary>A partition by its number, which is that of one that is there.</summary>
@@ -71,6 +79,7 @@ internal sealed class PartitionBook(PartitionListener? listener)
     {
         foreach (uint number in numbers)
         {
+            _heldBack.Remove(number);
             if (_kept.Remove(number, out Partition? partition) && partition.IsChanged) { _changed.Remove(partition); }
         }
 

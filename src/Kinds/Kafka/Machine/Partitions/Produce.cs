@@ -114,6 +114,7 @@ public static class Produce
             // A repetition is told from what is new before room and limits: else a client hears that what is stored was refused.
             producer = ProducerState.Find(state.Store, partition, header.Producer);
             StreamError judged = ProducerState.Judge(producer, header, state.Head, out long stored);
+            if (stored < 0) { judged = ProducerState.JudgeAfterLoss(state, partition, producer, header, judged); }
             if (judged != StreamError.None || stored >= 0) { return new(judged, stored, extent.Start, TimeOf(state, topic, partition, stored)); }
         }
 

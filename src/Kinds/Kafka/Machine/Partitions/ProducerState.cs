@@ -36,6 +36,9 @@ internal sealed class ProducerState
     /// <summary>The last number that it gave a record; -1 if there was none.</summary>
     public int LastSequence => _batches.Count == 0 ? -1 : _batches[^1].Last;
 
+    /// <summary>The batch with which it is trying to continue after a restore or a recovery; null if none.</summary>
+    public SequenceGap? Gap { get; private set; }
+
     /// <summary>Whether it has to be written.</summary>
     public bool IsChanged { get; set; }
 
@@ -85,8 +88,36 @@ internal sealed class ProducerState
         return isNext ? StreamError.None : StreamError.OutOfOrderSequenceNumber;
     }
 
-    // Numbers begin anew after the largest: what is less than half of them behind is before.
-    private static bool IsBefore(int sequence, int other) => sequence != other && unchecked(((uint)other - (uint)sequence) & int.MaxValue) < int.MaxValue / 2;
+    /// <summary>Revises the verdict of <see cref="Judge"/> on a new batch, if earlier ones may be lost.</summary>
+    public static StreamError JudgeAfterLoss(
+        StreamState state, Partition partition, ProducerState? known, in BatchHeader batch, StreamError judged)
+    {
+        if (state.HistoryLostAt is not { } lostAt || state.Level < FeatureLevel.FifthRelease
+            || judged is not (StreamError.None or StreamError.OutOfOrderSequenceNumber)
+            || (batch.Attributes & BatchAttributes.Transactional) != 0)
+        {
+            return judged;
+        }
+
+        bool hasBatches = known is { _batches.Count: > 0 };
+        bool isInDoubt = known?.Gap is not null
+            || (state.Clock - lostAt < LongestSilence && !(hasBatches && known!._seenAt > lostAt)
+                && batch.Producer <= Math.Max(state.Head.LastForgottenProducer, state.Epoch.FirstId));
+        if (!isInDoubt) { return judged; }
+        bool skips = hasBatches && batch.Epoch == known!.Epoch
+            ? IsBefore(BatchHeader.SequenceAfter(known.LastSequence), batch.FirstSequence)
+            : batch.FirstSequence != 0;
+        if (!skips && known?.Gap is null) { return judged; }
+        known ??= FindOrAdd(state, partition, batch.Producer);
+        known.Gap = skips ? SequenceGap.After(known.Gap, batch, state.Clock) : null;
+        known.IsChanged = true;
+        state.Partitions.Change(partition);
+        return known.Gap is not { } gap ? judged : gap.Admits(batch) ? StreamError.None : SequenceGap.Error;
+    }
+
+    /// <summary>Compares sequence numbers. They wrap around, so half of all numbers lie before any one.</summary>
+    public static bool IsBefore(int sequence, int other) =>
+        sequence != other && unchecked(((uint)other - (uint)sequence) & int.MaxValue) < int.MaxValue / 2;
 
     // Who may have been forgotten begins with any number: refusing it would stop it for good (github.com/redpanda-data/redpanda/issues/22687). All others begin with 0:
     // else the second of their batches could come in before the first, which would never be taken then.
@@ -97,6 +128,7 @@ internal sealed class ProducerState
     {
         if (batch.Epoch != Epoch) { _batches.Clear(); }
         Epoch = batch.Epoch;
+        Gap = null;
         LastTime = batch.GreatestTime;
         if (IsInTransaction) { FirstOpen ??= offset; }
         if (_batches.Count == MostBatches) { _batches.RemoveAt(0); }
@@ -192,9 +224,10 @@ internal sealed class ProducerState
             to.VarUInt((ulong)sent.Offset);
         }
 
-        if (OpenedTurn == 0 && EndedTurn == 0) { return; }
+        if (OpenedTurn == 0 && EndedTurn == 0 && Gap is null) { return; }
         to.VarInt(OpenedTurn);
         to.VarInt(EndedTurn);
+        Gap?.Write(to);
     }
 
     /// <summary>Reads it from its row.</summary>
@@ -211,6 +244,7 @@ internal sealed class ProducerState
         };
         for (int left = reader.Count(MostBatches); left > 0; left--) { producer._batches.Add(new((int)reader.VarUInt(), (int)reader.VarUInt(), (long)reader.VarUInt())); }
         if (reader.Remaining > 0) { (producer.OpenedTurn, producer.EndedTurn) = (reader.VarInt(), reader.VarInt()); }
+        if (reader.Remaining > 0) { producer.Gap = SequenceGap.Read(ref reader); }
         return producer;
     }
 

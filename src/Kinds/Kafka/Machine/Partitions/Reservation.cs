@@ -21,6 +21,10 @@ public readonly record struct Reservation(long First, int Count)
         return note.Remaining == 0 ? null : new((long)note.VarUInt(), (int)note.VarUInt());
     }
 
+    /// <summary>Returns the transaction that holds a partition's reservation; null if it has none.</summary>
+    public static AttemptId? HolderOf(IStoreReader store, uint partition) =>
+        LockTable.HolderOf(store, NameOf(partition));
+
     /// <summary>Returns the numbers of all partitions that have one.</summary>
     internal static List<uint> Partitions(IStoreReader store)
     {
@@ -38,7 +42,7 @@ public readonly record struct Reservation(long First, int Count)
     {
         long next = partition.Extent.Next;
         if (!state.HasLocks() || Find(state.Store, partition.Number) is not { } reserved) { return next; }
-        state.Partitions.NoteHeldBack(partition.Number);
+        state.Partitions.NoteHeldBack(partition.Number, reserved);
         return Math.Max(next, reserved.First + reserved.Count);
     }
 
@@ -47,7 +51,13 @@ public readonly record struct Reservation(long First, int Count)
     {
         if (extent.Start == extent.Next || Find(store, partition) is not { } reserved) { return extent; }
         long end = Math.Max(extent.Start, reserved.First);
-        return extent with { Next = end, FirstOpen = extent.FirstOpen < end ? extent.FirstOpen : null };
+        return extent with
+        {
+            Next = end,
+            FirstOpen = extent.FirstOpen < end ? extent.FirstOpen : null,
+            Held = extent.Next - end,
+            HeldStable = Math.Max(0, extent.Stable - end),
+        };
     }
 
     /// <summary>Adds the lock that makes this reservation.</summary>

@@ -42,15 +42,17 @@ public static class DeleteRecords
         uint? number = topic is not null && place < topic.Partitions.Length ? topic.Partitions[place] : null;
         bool isElsewhere = number is null ? state.IsPartitionShard : !state.Holds(number.Value) || state.Sync.IsStale;
         Partition? partition = number is null || isElsewhere ? null : state.Partitions.Of(state.Store, number.Value);
+        PartitionExtent visible =
+            partition is null ? default : Reservation.Visible(state.Store, partition.Number, partition.Extent);
+        long limit = state.Level >= FeatureLevel.FifthRelease ? visible.Next : visible.Next + visible.Held;
         StreamError error = isElsewhere ? StreamError.NotLeaderOrFollower
             : partition is null ? StreamError.UnknownTopicOrPartition
             : !topic!.Rules.Deletes ? StreamError.PolicyViolation // As in Kafka: who only compacts promises each key's last record.
-            : offset < All || offset > partition.Extent.Next ? StreamError.OffsetOutOfRange : StreamError.None;
+            : offset < All || offset > limit ? StreamError.OffsetOutOfRange : StreamError.None;
         if (error == StreamError.None)
         {
-            long end = Reservation.Visible(state.Store, partition!.Number, partition.Extent).Next;
-            Trimmer.Cut(state, partition, offset == All ? end : offset);
-            Trimmer.Trim(state, topic!, partition);
+            Trimmer.Cut(state, partition!, offset == All ? visible.Next : offset);
+            Trimmer.Trim(state, topic!, partition!);
         }
 
         reply.U16((ushort)error);

@@ -10,11 +10,17 @@ namespace Quorate.Kafka.Machine.Retention;
 /// </summary>
 /// <param name="Bytes">Of its batches.</param>
 /// <param name="Begun">When the first of them came, by the shard's clock.</param>
-/// <param name="Ended">When the last one came.</param>
+/// <param name="Ended">When the last one came, or when a transaction stopped hiding it.</param>
 /// <param name="Latest">No record of it has a later time, in milliseconds since 1970.</param>
 /// <param name="LatestSoFar">Nor has any before it.</param>
 internal readonly record struct Segment(long Bytes, long Begun, long Ended, long Latest, long LatestSoFar)
 {
+    /// <summary>
+    /// The size of this segment and all later ones when a transaction stopped hiding them; 0 if none did. Only a
+    /// segment with a row of its own has it. See <see cref="HeldRecords"/>.
+    /// </summary>
+    public long ReleasedBytes { get; init; }
+
     /// <summary>The segment that holds an offset; null if that is the one that is being written, or if nothing is there.</summary>
     /// <param name="store">Where it is.</param>
     /// <param name="partition">The partition's number.</param>
@@ -79,7 +85,7 @@ internal readonly record struct Segment(long Bytes, long Begun, long Ended, long
     public static Segment Read(ReadOnlySpan<byte> value)
     {
         var reader = new ByteReader(value);
-        return Read(ref reader);
+        return Read(ref reader) with { ReleasedBytes = reader.Remaining > 0 ? (long)reader.VarUInt() : 0 };
     }
 
     /// <summary>The same, where more follows.</summary>
@@ -94,5 +100,6 @@ internal readonly record struct Segment(long Bytes, long Begun, long Ended, long
         to.VarUInt((ulong)Ended);
         to.VarUInt((ulong)Latest);
         to.VarUInt((ulong)LatestSoFar);
+        if (ReleasedBytes > 0) { to.VarUInt((ulong)ReleasedBytes); }
     }
 }

@@ -73,14 +73,18 @@ internal static class Trimmer
         long end = 0; // Of the segments that go.
         Segment? next = null; // The first that stays.
         int left = MostSegments;
+        long firstHeld = HeldRecords.FirstIn(state, partition);
+        bool isHeld = false;
         using (ICursor segments = state.Store.OpenCursor(StreamRows.Segment(partition.Number, 0), StreamRows.Segment(partition.Number, long.MaxValue)))
         {
             for (bool isValid = segments.SeekFirst(); isValid && next is null; isValid = segments.Next())
             {
                 Segment segment = Segment.Read(segments.Value);
                 long last = StreamRows.LastOffsetIn(segments.Key);
-                bool goes = last < start || state.Clock - segment.Ended >= rules.KeptMilliseconds || bytes - segment.Bytes >= rules.KeptBytes;
-                if (!goes || left-- == 0)
+                bool isOld = last < start || state.Clock - segment.Ended >= rules.KeptMilliseconds;
+                bool goes = isOld || bytes - segment.Bytes >= rules.KeptBytes;
+                isHeld = goes && (last >= firstHeld || (!isOld && HeldRecords.IsInGrace(segment, rules, state.Clock)));
+                if (!goes || isHeld || left-- == 0)
                 {
                     next = segment;
                     continue;
@@ -93,7 +97,9 @@ internal static class Trimmer
         if (next is null && partition.Segment.Bytes > 0)
         {
             next = partition.Segment;
-            if (start == extent.Next || state.Clock - partition.Segment.Ended >= rules.KeptMilliseconds)
+            bool goes = start == extent.Next || state.Clock - partition.Segment.Ended >= rules.KeptMilliseconds;
+            isHeld = goes && firstHeld < extent.Next;
+            if (goes && !isHeld)
             {
                 (start, bytes, next, partition.Segment) = (extent.Next, 0, null, default);
                 state.Partitions.Change(partition);
@@ -109,6 +115,7 @@ internal static class Trimmer
         }
 
         if (left < 0) { LookIn(state, topic, partition, 0); }
+        else if (isHeld) { LookIn(state, topic, partition, HeldRecords.RetryMilliseconds); }
         else if (next is { } kept && rules.KeptMilliseconds != long.MaxValue)
         {
             // Where much comes, something is due at any time: so much of it waits that a look is worth it.

@@ -91,6 +91,7 @@ public static class ResyncShards
     {
         state.Head.LastForgottenProducer = Math.Max(state.Head.LastForgottenProducer, lastProducer);
         state.IsHeadChanged = true;
+        state.NoteResync();
         state.Partitions.Write(state.Store, state.Index);
         foreach ((_, Topic topic) in StreamQueries.AllTopics(state.Store))
         {

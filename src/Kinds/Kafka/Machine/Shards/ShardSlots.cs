@@ -48,6 +48,7 @@ public sealed class ShardSlots : ISlotLayout
         [
             (StreamRows.TopicSync.ToArray(), sync.Encode()),
             .. RowsWith(store, StreamRows.Head),
+            .. RowsWith(store, StreamRows.ResyncedAt),
             .. RowsWith(store, StreamRows.Topics),
             .. RowsWith(store, StreamRows.Agenda),
         ];

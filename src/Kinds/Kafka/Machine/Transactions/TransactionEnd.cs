@@ -78,6 +78,7 @@ internal static class TransactionEnd
         state.Partitions.Change(partition);
         if (opened is not { } first) { return; } // Nobody could tell whether nothing was kept.
 
+        if (partition.Extent.FirstOpen == first) { HeldRecords.Release(state, partition, first); }
         long end = partition.Extent.Next;
         long marker = Reservation.NextFree(state, partition);
         var batch = new ByteWriter();

@@ -27,6 +27,7 @@ export function Group({ of, topics, stream }) {
     "Group protocol": of.type,
     [of.type === "consumer" ? "Assignment epoch" : "Generation"]: of.generation > 0 && count(of.generation),
     Assignor: visible(of.protocol),
+    "Waits for transaction": of.heldBy,
   };
   const offsetColumns = [
     { title: "Topic", cell: (row) => html`<a href=${stream.link({ topic: row.topic })}>${row.topic}</a>` },
