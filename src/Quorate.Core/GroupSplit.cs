@@ -56,4 +56,8 @@ public interface ISplitMachine
     /// </summary>
     /// <returns>The rows beside those of its slots with which another machine goes on with them.</returns>
     ImmutableArray<(byte[] Key, byte[] Value)> Split(int slot, IStoreWriter store);
+
+    /// <summary>The same, for a machine that needs the time or the feature level of the split.</summary>
+    ImmutableArray<(byte[] Key, byte[] Value)> Split(int slot, in CommittedCommand command, IStoreWriter store) =>
+        Split(slot, store);
 }

@@ -142,6 +142,9 @@ public interface IStateMachine
     /// </summary>
     long? NextDeadline => null;
 
+    /// <summary>What frees the rows that expire without a deadline. The log names each by its place here.</summary>
+    ImmutableArray<Cleanup> Cleanups => [];
+
     /// <summary>
     /// Gives both times of an entry to a machine whose deadlines are dates. The host calls it for every entry, after
     /// the commands and before the timer.

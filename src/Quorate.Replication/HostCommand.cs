@@ -18,6 +18,7 @@ internal static partial class HostCommand
     private const byte AdoptKind = 4;
     private const byte GiveKind = 5;
     private const byte EpochKind = 31;
+    private const byte CleanUpKind = 40;
 
     /// <summary>The first shard's records of members and keyspaces do not change any more. No body.</summary>
     public static readonly ReadOnlyMemory<byte> Freeze = Begin(FreezeKind).WrittenMemory;
@@ -74,6 +75,14 @@ internal static partial class HostCommand
     /// <summary>Returns the time in a command of <see cref="BeginEpoch"/>; null for any other command.</summary>
     public static long? ReadEpoch(ReadOnlySpan<byte> command) =>
         command is [0, EpochKind, .. var body] ? (long)new ByteReader(body).VarUInt() : null;
+
+    /// <summary>Takes a step of a <see cref="Cleanup"/>. Body: its number u8 | position.</summary>
+    public static ReadOnlyMemory<byte> CleanUp(int number, ReadOnlySpan<byte> position) =>
+        (byte[])[0, CleanUpKind, (byte)number, .. position];
+
+    /// <summary>Returns the body of a command of <see cref="CleanUp"/>; empty for any other command.</summary>
+    public static ReadOnlySpan<byte> ReadCleanUp(ReadOnlySpan<byte> command) =>
+        command is [0, CleanUpKind, .. var body] ? body : default;
 
     /// <summary>True if nothing may change the members of the group between this command and its entry.</summary>
     public static bool IsFreeze(ReadOnlySpan<byte> command) => command is [0, FreezeKind];

@@ -176,8 +176,11 @@ internal sealed partial class Replica
     /// <summary>The last result of <see cref="MeasureSize"/>. A gauge.</summary>
     public long LastSize { get; private set; }
 
-    /// <summary>The size of its tables and memtables.</summary>
-    public long MeasureSize() => LastSize = _engine.DiskBytes + _engine.UnflushedBytes;
+    /// <summary>False while a restore fills the shard, or while it keeps the rows of a split's new shard.</summary>
+    public bool OwnsAllRows => !_restore.IsUnderWay && _split is not { IsOpen: true };
+
+    /// <summary>The size of its files and memtables, without the dead parts of value files.</summary>
+    public long MeasureSize() => LastSize = _engine.DiskBytes - _engine.DeadValueBytes + _engine.UnflushedBytes;
 
     /// <summary>
     /// True if the cluster is locked and this new, restored or recovered replica has not applied the lock yet. No
@@ -260,6 +263,7 @@ internal sealed partial class Replica
         if (level >= FeatureLevel.Placements && KeepsMap && HostCommand.ReadPlacementChange(command, Placements, level) is { } change) { _cluster!.ChangePlacements(change, index, _engine); }
         if (level >= FeatureLevel.Splits && HostCommand.ReadSplit(command) is { } step) { ApplySplit(step, index, command, level); }
         if (level >= FeatureLevel.HostChecks) { _check.Apply(command, index, _scratch); }
+        if (level >= FeatureLevel.FifthRelease) { _cleanup.Apply(command, _clock.Applied); }
     }
 
     private void ReadAppliedRecords()

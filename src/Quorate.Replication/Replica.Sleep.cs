@@ -73,7 +73,7 @@ internal sealed partial class Replica
         }
 
         bool isDue = _raft.Role == Role.Leader
-            ? IsMemberBack() || _check.IsDue || !HearsMajority()
+            ? IsMemberBack() || _check.IsDue || _cleanup.IsDue || !HearsMajority()
             : !_loop.Hearing.Hears(PlaceOf(_raft.Leader));
         _lookedTick = Now;
         if (!isDue) { return; }

@@ -101,16 +101,17 @@ internal sealed partial class Replica
     private void ApplySplit(SplitStep step, LogIndex index, ReadOnlySpan<byte> command, int level)
     {
         if (_machine is not ISplitMachine machine) { return; }
+        var entry = new CommittedCommand(index, _applying.Stamp, command, _clock.Applied, Voters) { Level = level };
         switch (step.Kind)
         {
             case SplitStepKind.Prepare:
-                machine.PrepareSplit(step.Slot, new(index, _applying.Stamp, command, _clock.Applied, Voters) { Level = level }, _engine);
+                machine.PrepareSplit(step.Slot, entry, _engine);
                 _isFlushWanted = true; // Then little is left to be written when it comes to the split.
                 break;
             case SplitStepKind.Split when _split is null || (!_split.IsOpen && _split.Child.Value < step.Child.Value):
                 if (!machine.CanSplit(step.Slot)) { break; }
                 bool isGivenUp = step.Nodes.IsEmpty && level >= FeatureLevel.AutomaticSplits;
-                if (isGivenUp || _machine.Transactions is not { Counts.Prepared: > 0 }) { Split(step, machine, index); }
+                if (isGivenUp || _machine.Transactions is not { Counts.Prepared: > 0 }) { Split(step, machine, entry); }
                 else { _machine.Transactions.BeginDrain(_clock.Applied, _engine); }
                 break;
             case SplitStepKind.Trim when _split is { IsOpen: true } open && open.Child == step.Child:
@@ -124,7 +125,7 @@ internal sealed partial class Replica
     }
 
     // Who is no voter here has nothing with which it could be one there. A refusal is for good: the map may have given it up by the time that it would do.
-    private void Split(SplitStep step, ISplitMachine machine, LogIndex index)
+    private void Split(SplitStep step, ISplitMachine machine, in CommittedCommand entry)
     {
         bool isPossible = machine.MaySplit(_engine) && !_raft.Membership.IsJoint && Voters.Select(static voter => voter.Node).Order().SequenceEqual(step.Nodes.Order());
         _machine.Transactions?.EndDrain(_engine);
@@ -132,13 +133,13 @@ internal sealed partial class Replica
         {
             Probes.Split.Hit();
             _machine.Finish(_engine);
-            foreach ((byte[] key, byte[] value) in machine.Split(step.Slot, _engine)) { _engine.Put([.. HostRecords.SplitKey, .. key], value); }
+            foreach ((byte[] key, byte[] value) in machine.Split(step.Slot, entry, _engine)) { _engine.Put([.. HostRecords.SplitKey, .. key], value); }
             _machine.Open(_engine);
             _forgottenBefore = _machine.Forgotten;
             _isFlushWanted = true;
         }
 
-        Decide(new(isPossible ? SplitState.Done : SplitState.Refused, step.Child, step.Slot, new(index, _applying.Term), _applying.Stamp, _clock.Applied));
+        Decide(new(isPossible ? SplitState.Done : SplitState.Refused, step.Child, step.Slot, new(entry.Index, _applying.Term), _applying.Stamp, _clock.Applied));
     }
 
     private void Decide(ShardSplit split)

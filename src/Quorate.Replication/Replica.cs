@@ -41,6 +41,7 @@ internal sealed partial class Replica
     private readonly ReplicaCheck _check;
     private readonly ShardRestore _restore;
     private readonly StoreUpkeep _upkeep;
+    private readonly ReplicaCleanup _cleanup;
     private readonly CommandSteps _steps;
     private readonly EngineJobs _jobs;
     private StorageEngine _engine;
@@ -127,6 +128,7 @@ internal sealed partial class Replica
         _reports = new(loop, this, _raft, _machine, _check);
         _throttle = new(this);
         _upkeep = new(loop, this, _machine);
+        _cleanup = new(loop, this, _machine.Cleanups);
         _proposals = new(loop, this, _raft, _applied);
         _queue = new(loop, this, _raft, _machine, _proposals, new(_applied), _throttle, _clock, _log.Payloads);
         _admission = new(loop, this, _machine, _proposals, _queue, _throttle);
@@ -304,7 +306,8 @@ internal sealed partial class Replica
     public bool PassTime(long until, long date)
     {
         MarkDirty();
-        return _clock.PassTime(until, date);
+        bool isClean = !_cleanup.IsDue;
+        return _clock.PassTime(until, date) && isClean;
     }
 
     /// <inheritdoc cref="SnapshotTransfers.Offered"/>
@@ -360,6 +363,7 @@ internal sealed partial class Replica
             TickHandOvers();
             _replies.Tick();
             _check.Tick();
+            _cleanup.Tick();
             if (_upkeep.Tick()) { _jobs.Start(); }
             if (Now % AdaptTicks == 0) { _engine.Adapt(least: Config.Buggify is null ? 0 : 16 * 1024); }
         }

@@ -13,6 +13,9 @@ internal sealed class ShardRestore(ShardLoop loop, Replica replica, IStateMachin
     /// <summary>True if the machine must get no command.</summary>
     public bool RefusesCommands { get; private set; }
 
+    /// <summary>True from the start of a restore until the shard opens.</summary>
+    public bool IsUnderWay => _state is { Stage: RestoreStage.Closed } or { IsFilling: true };
+
     /// <summary>
     /// True while no further entry may be applied. A dump has the newer versions of a key first, but the engine assumes
     /// that memory holds newer versions than files do. So all records go to files before anything looks one up.

@@ -166,13 +166,19 @@ internal sealed class ApplyInvariant(SimCluster cluster)
 
         public bool MaySplit(IStoreReader store) => ((ISplitMachine)machine).MaySplit(store);
 
-        public ImmutableArray<(byte[] Key, byte[] Value)> Split(int slot, IStoreWriter store)
+        public ImmutableArray<(byte[] Key, byte[] Value)> Split(int slot, IStoreWriter store) =>
+            Split(slot, command: default, store);
+
+        public ImmutableArray<(byte[] Key, byte[] Value)> Split(
+            int slot, in CommittedCommand command, IStoreWriter store)
         {
             watch.Transactions?.Splits(shard, machine);
-            return ((ISplitMachine)machine).Split(slot, store);
+            return ((ISplitMachine)machine).Split(slot, command, store);
         }
 
         public long? NextDeadline => machine.NextDeadline;
+
+        public ImmutableArray<Cleanup> Cleanups => machine.Cleanups;
 
         public void NoteTime(long clock, HybridTime stamp, int level, IStoreWriter store) =>
             machine.NoteTime(clock, stamp, level, store);

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using Quorate.Core;
 using Quorate.StateMachines.KeyValue;
@@ -28,6 +29,9 @@ public abstract class KindMachine
     /// <inheritdoc cref="IStateMachine.NextDeadline"/>
     public long? NextDeadline => Earlier(Earlier(_common.NextDeadline, TransactionBook.NextDeadline), OwnDeadline);
 
+    /// <inheritdoc cref="IStateMachine.Cleanups"/>
+    public ImmutableArray<Cleanup> Cleanups => [TransactionBook.Cleanup, .. OwnCleanups];
+
     /// <inheritdoc cref="IStateMachine.Transactions"/>
     public IShardTransactions Transactions => TransactionBook;
 
@@ -52,6 +56,12 @@ public abstract class KindMachine
     /// <summary>When the kind has something to do, by the shard's clock; null if it has nothing.</summary>
     protected virtual long? OwnDeadline => null;
 
+    /// <summary>What frees the kind's rows that expire without a deadline. New ones go to the end.</summary>
+    protected virtual ImmutableArray<Cleanup> OwnCleanups => [];
+
+    /// <summary>Returns the prefix of any slot's <see cref="ClientOutcomes"/>; null for a kind without slots.</summary>
+    protected virtual Func<int, byte[]>? OutcomesOfSlot => null;
+
     /// <summary>True while an alarm forbids commands that take more space.</summary>
     protected bool RefusesWrites => _common.RefusalOfWrites != KvRefusal.None;
 
@@ -62,7 +72,7 @@ public abstract class KindMachine
     public void Open(IStoreReader store)
     {
         _common.Open(store);
-        TransactionBook.Open(store);
+        TransactionBook.Open(store, OutcomesOfSlot);
         OpenOwn(store);
     }
 

@@ -92,6 +92,9 @@ public sealed class KeyValueMachine(KeyCacheMemory memory, Catalog? catalog = nu
     /// <inheritdoc/>
     public IShardTransactions Transactions => _transactions;
 
+    /// <inheritdoc/>
+    public ImmutableArray<Cleanup> Cleanups => [_transactions.Cleanup];
+
     /// <summary>Executes the checked writes of a transaction's part as one revision.</summary>
     internal void WriteRevision(ImmutableArray<KvCommand.Op> operations, IStoreWriter store)
     {

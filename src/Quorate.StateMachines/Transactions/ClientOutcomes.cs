@@ -7,7 +7,7 @@ namespace Quorate.StateMachines.Transactions;
 /// <remarks>
 /// They have no deadline, so that an idle shard can sleep. Instead, each new row examines its next neighbors and
 /// deletes the expired ones. Ids are hashed, so the neighbors are a random sample, and about a third of the rows are
-/// expired.
+/// expired. <see cref="OutcomeCleaner"/> deletes the rest.
 /// </remarks>
 public static class ClientOutcomes
 {

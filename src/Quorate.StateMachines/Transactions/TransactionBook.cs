@@ -19,6 +19,7 @@ public sealed class TransactionBook : IShardTransactions
     private static readonly TransactionReply Aborted = new(TransactionStatus.Aborted);
 
     private readonly Dictionary<AttemptId, long> _preparedAt = [];
+    private readonly OutcomeCleaner _outcomes = new();
     private TransactionHead _head = TransactionHead.Empty;
     private int _locks;
     private long _mismatches;
@@ -46,9 +47,15 @@ public sealed class TransactionBook : IShardTransactions
         Mismatches = _mismatches,
     };
 
+    /// <summary>Frees the expired outcomes of client ids.</summary>
+    public Cleanup Cleanup => _outcomes.Cleanup;
+
     /// <summary>Reads what it keeps in memory.</summary>
-    public void Open(IStoreReader store)
+    /// <param name="store">The shard's state.</param>
+    /// <param name="outcomesOfSlot">Returns the prefix of a slot's outcomes; null for a kind without slots.</param>
+    public void Open(IStoreReader store, Func<int, byte[]>? outcomesOfSlot = null)
     {
+        _outcomes.Open(store, outcomesOfSlot);
         _head = TransactionHead.Read(store);
         _preparedAt.Clear();
         _locks = 0;
@@ -75,7 +82,9 @@ public sealed class TransactionBook : IShardTransactions
         if (IsAboutId(command.Payload) && command.Level < FeatureLevel.StableTransactionIds) { return false; }
         TransactionHead before = _head;
         if (NextDeadline is null) { _head = _head with { ReviewedAt = command.Clock }; }
-        TransactionReply? answer = Decode(command.Payload) switch
+        TransactionCommand? decoded = Decode(command.Payload);
+        if (decoded is Claim or Decide { Client: not null }) { _outcomes.Note(command.Clock); }
+        TransactionReply? answer = decoded switch
         {
             Prepare prepare when isSupported && parts is not null => ApplyPrepare(prepare, command, parts, store),
             Decide { Cursor: not null } when command.Level < FeatureLevel.BucketNotifications => null,

@@ -9,7 +9,6 @@ internal sealed class LiveValues
 
     private readonly ImmutableArray<(ValueFile File, long Live)> _files; // In the order of their numbers.
     private readonly long _live;
-    private readonly long _dead;
 
     private LiveValues(ImmutableArray<(ValueFile File, long Live)> files)
     {
@@ -18,7 +17,7 @@ internal sealed class LiveValues
         {
             Bytes += file.Length;
             _live += live;
-            _dead += DeadOf(file, live);
+            DeadBytes += DeadOf(file, live);
         }
     }
 
@@ -27,8 +26,11 @@ internal sealed class LiveValues
     // Of all of them.
     public long Bytes { get; }
 
+    // The bytes that no table points to.
+    public long DeadBytes { get; }
+
     // More of them is dead than alive: then some file is sparse.
-    public bool AreWasteful => _dead > _live;
+    public bool AreWasteful => DeadBytes > _live;
 
     // As EngineFile.Rest.
     public bool Rest()
@@ -49,7 +51,7 @@ internal sealed class LiveValues
     // whatever its size, and the others as long as no more than maxLive bytes have to be copied.
     public (ImmutableArray<ulong> Files, long Dead) Sparsest(int part, long minDead, long maxLive)
     {
-        if (_dead < Math.Max(minDead, Bytes / part)) { return ([], 0); }
+        if (DeadBytes < Math.Max(minDead, Bytes / part)) { return ([], 0); }
         var files = new List<ulong>();
         long dead = 0;
         foreach ((ValueFile file, long live) in _files.OrderBy(static entry => 1000 * entry.Live / entry.File.Length))

@@ -81,6 +81,9 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     /// <summary>Bytes of all live files; not those that only views and checkpoints still hold.</summary>
     public long DiskBytes => _tables.Bytes + _tables.Values.Bytes;
 
+    /// <summary>The part of <see cref="DiskBytes"/> that lies in value files, and that no table points to.</summary>
+    public long DeadValueBytes => _tables.Values.DeadBytes;
+
     /// <summary>
     /// How far flushes and merges are behind, in thousandths: of the memtables that may wait besides the one being flushed, of
     /// four times the runs of level 0 that start a merge, or of the debt that may be; the greatest. From 500 on writers should be slowed.

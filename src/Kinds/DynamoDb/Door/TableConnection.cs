@@ -173,6 +173,10 @@ internal sealed class TableConnection : HttpSession, IInlineCaller
                 if (run > 1) { throw; }
                 if (!await _authenticator.TryRenewAsync(call, hasBody: true).ConfigureAwait(false)) { throw; }
             }
+            catch (DynamoDbException e) when (e.Outcome == RequestOutcome.OverQuota)
+            {
+                throw await _keyspace.Quota.RefusalAsync().ConfigureAwait(false);
+            }
             catch (Exception e) when (e is DynamoDbException or ValidationException && run < MaxRuns)
             {
                 if (!await call.Keyspace.Tables.WasOutdatedAsync(call, e).ConfigureAwait(false)) { throw; }

@@ -44,6 +44,9 @@ internal sealed class TableKeyspace(INodeClient node, string name, DoorScheduler
     /// <summary>Counts the items of tables and indexes.</summary>
     public TableSizes Sizes => field ??= new(this);
 
+    /// <summary>Explains why writes are refused at the quota.</summary>
+    public QuotaAdvice Quota => field ??= new(this);
+
     /// <summary>Commits the transactions of a sharded keyspace.</summary>
     public TransactionDriver Driver { get; } = new(node, scheduler ?? DoorScheduler.Of(node));
 

@@ -81,14 +81,26 @@ internal static class CommandTable
         CommandCode.TrimOutbox or CommandCode.ReleaseOutbox => true,
         CommandCode.DeleteItem or CommandCode.DeleteBatch or CommandCode.ExpireItems => true,
 
+        // It may delete an index, enable TTL, or end the protection against deletion.
+        CommandCode.UpdateTable => TableCommand.Decode(command) is UpdateTable update
+            && update.Table.Indexes.All(static index => index.Id != 0),
+
         // A site needs these to confirm a deletion, and to drop the logged change that still has the item.
         CommandCode.PromiseTimes or CommandCode.DeliverRecords => true,
         CommandCode.MergeBatch => TableCommand.Decode(Unwrap(command)) is MergeBatch { Batch.MayUseReserve: true },
         _ => false,
     };
 
-    /// <summary>True for commands that are refused over the quota. UpdateTable may delete an index.</summary>
-    public static bool NeedsQuota(ReadOnlySpan<byte> command) => CodeOf(command) switch
+    /// <summary>True for commands that are refused over the quota.</summary>
+    public static bool NeedsQuota(ReadOnlySpan<byte> command) => DecodeItemWrites(command) switch
+    {
+        WriteItem write => write.Request.NeedsQuota,
+        TransactItems transaction => transaction.Writes.Any(static write => write.NeedsQuota),
+        _ => TakesSpace(command),
+    };
+
+    /// <summary>True for commands that an alarm refuses. UpdateTable may delete an index.</summary>
+    public static bool TakesSpace(ReadOnlySpan<byte> command) => CodeOf(command) switch
     {
         CommandCode.CreateTable or CommandCode.WriteItem or CommandCode.WriteBatch => true,
         CommandCode.TransactItems => TableCommand.Decode(Unwrap(command)) is not TransactItems transaction

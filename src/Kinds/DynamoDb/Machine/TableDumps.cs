@@ -45,10 +45,15 @@ internal sealed class TableDumps(ISlotLayout slots) : DumpContent
     public override int LevelOf(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
         TableRows.KindOf(key) switch
         {
+            RowKind.Table when Fields.Whole(value, TableDefinition.Read).Stream is { IsDated: true } =>
+                FeatureLevel.FifthRelease,
             RowKind.Table when value is [TableDefinition.RetiredFormat, ..] => FeatureLevel.TableSettings,
-            RowKind.StreamHead
-                when Fields.Whole(value, StreamHead.Read).Segments[^1].Generation >= HistoryEpoch.MinNumber =>
-                FeatureLevel.HistoryEpochs,
+            RowKind.StreamHead => Fields.Whole(value, StreamHead.Read).Segments[^1].Generation switch
+            {
+                >= StreamSegment.MinDate => FeatureLevel.FifthRelease,
+                >= HistoryEpoch.MinNumber => FeatureLevel.HistoryEpochs,
+                _ => FeatureLevel.First,
+            },
             >= RowKind.ChangeHead and <= RowKind.SitePromises => FeatureLevel.SiteQuorums,
             _ => FeatureLevel.First,
         };

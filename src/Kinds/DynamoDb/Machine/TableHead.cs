@@ -7,7 +7,7 @@ namespace Quorate.DynamoDb.Machine;
 /// <param name="Slots">Its slots. The default value means that it refuses no slot.</param>
 /// <param name="Revision">The shard has every change of the catalogue up to this id or version.</param>
 /// <param name="Clock">A recent time of the shard's clock, by which invocations expire.</param>
-/// <param name="Removals">How often owners of rows were deleted.</param>
+/// <param name="Removals">How often owners of rows were deleted, or all invocations had expired.</param>
 public readonly record struct TableHead(SlotRange Slots, long Revision, long Clock, long Removals)
 {
     private const byte Format = 1;

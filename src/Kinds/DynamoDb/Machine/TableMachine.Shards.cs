@@ -10,6 +10,9 @@ namespace Quorate.DynamoDb.Machine;
 public sealed partial class TableMachine : ISplitMachine
 {
     /// <inheritdoc/>
+    protected override Func<int, byte[]> OutcomesOfSlot => static slot => TableRows.InSlot(slot, RowKind.Outcome);
+
+    /// <inheritdoc/>
     protected override ITransactionParts Parts =>
         field ??= new ItemPartRunner(_state, () => RefusesWrites, bytes => ReplyBytes += bytes);
 
@@ -32,10 +35,13 @@ public sealed partial class TableMachine : ISplitMachine
     public bool MaySplit(IStoreReader store) => true;
 
     /// <inheritdoc/>
-    public ImmutableArray<(byte[] Key, byte[] Value)> Split(int slot, IStoreWriter store)
+    public ImmutableArray<(byte[] Key, byte[] Value)> Split(int slot, IStoreWriter store) =>
+        Split(slot, command: default, store);
+
+    /// <inheritdoc/>
+    public ImmutableArray<(byte[] Key, byte[] Value)> Split(int slot, in CommittedCommand command, IStoreWriter store)
     {
-        // The time of the last command is only in memory, so it differs on a replica that has restarted.
-        _state.Begin(store, clock: 0, stamp: default);
+        _state.Begin(store, command);
         return ShardSplit.Split(_state, slot);
     }
 }

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.DynamoDb.Machine.Tables;
 using Quorate.StateMachines;
@@ -22,6 +23,9 @@ public sealed partial class TableMachine : KindMachine, ISiteMachine
 
     /// <inheritdoc/>
     protected override long? OwnDeadline => Earlier(_state.Backfill.Next, _state.Marks.Next);
+
+    /// <inheritdoc/>
+    protected override ImmutableArray<Cleanup> OwnCleanups => [_state.Retention.Cleanup, _state.Invocations.Cleanup];
 
     /// <inheritdoc/>
     protected override DumpContent Dumps => DynamoDbKind.Machine.Dumps;
@@ -93,6 +97,6 @@ public sealed partial class TableMachine : KindMachine, ISiteMachine
     private TableReply Run(ReadOnlySpan<byte> payload)
     {
         if (TableCommand.Decode(payload) is not { } command) { return new(ReplyStatus.Malformed); }
-        return RefusesWrites && NeedsQuota(payload) ? new(ReplyStatus.NoSpace) : command.Apply(_state);
+        return RefusesWrites && CommandTable.TakesSpace(payload) ? new(ReplyStatus.NoSpace) : command.Apply(_state);
     }
 }

@@ -3,6 +3,7 @@ using Quorate.DynamoDb.Machine.Indexes;
 using Quorate.DynamoDb.Machine.Items;
 using Quorate.DynamoDb.Machine.Shards;
 using Quorate.DynamoDb.Machine.Sites;
+using Quorate.DynamoDb.Machine.Streams;
 using Quorate.DynamoDb.Machine.Tables;
 using Quorate.StateMachines.Transactions;
 
@@ -26,6 +27,7 @@ internal sealed class TableState
         Outbox = new(this);
         Backfill = new(this);
         Sites = new(this);
+        Retention = new(this);
     }
 
     public TransactionBook Transactions { get; }
@@ -43,6 +45,8 @@ internal sealed class TableState
     public Backfill Backfill { get; }
 
     public SiteBook Sites { get; }
+
+    public StreamRetention Retention { get; }
 
     public MarkingStore Marks { get; } = new();
 
@@ -79,6 +83,8 @@ internal sealed class TableState
         Backfill.Open(store);
         Sites.Open(store);
         Marks.Open(store);
+        Retention.Open(store);
+        Invocations.Open();
     }
 
     public void Begin(IStoreWriter store, long clock, HybridTime stamp) =>

@@ -42,6 +42,9 @@ public sealed class KafkaMachine : KindMachine, IStateMachine, ISplitMachine
     protected override long? OwnDeadline => _state.Agenda.Next;
 
     /// <inheritdoc/>
+    protected override Func<int, byte[]> OutcomesOfSlot => StreamRows.Outcomes;
+
+    /// <inheritdoc/>
     protected override ITransactionParts Parts => field ??= new CommitRunner(_state, () => RefusesWrites);
 
     /// <inheritdoc/>

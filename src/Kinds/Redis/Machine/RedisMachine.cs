@@ -47,6 +47,12 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     protected override DumpContent Dumps => RedisKind.Machine.Dumps;
 
     /// <inheritdoc/>
+    protected override ImmutableArray<Cleanup> OwnCleanups => [JournalCleanup];
+
+    /// <inheritdoc/>
+    protected override Func<int, byte[]> OutcomesOfSlot => StoreRows.Outcomes;
+
+    /// <inheritdoc/>
     protected override ITransactionParts Parts => _parts ??= new RedisPartRunner(this, listener);
 
     /// <summary>The slots that the shard has now.</summary>
@@ -58,6 +64,8 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
         : (long)Int128.Clamp((Int128)due + origin - lead, 0, long.MaxValue);
 
     private Pacer Pacer => _pacer ??= new Pacer(Pause);
+
+    private Cleanup JournalCleanup => field ??= new(interval: 10_000, TrimJournal);
 
     /// <inheritdoc/>
     public void Hold(SlotRange slots) => _slots = slots;
@@ -71,6 +79,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
         _isNewlyOpen = true;
         _subscribersDue = new SubscriberTable(store).NextExpiry;
         _head = StateHead.Read(store);
+        JournalCleanup.Open(ChangeJournal.Read(store)?.Expiry);
         (_data, _store, _deferred, _dateLead) = (null, null, default, null);
         if (_head is null)
         {
@@ -239,6 +248,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
         }
 
         if (data.Journal is { IsChanged: true } journal) { journal.WriteHead(store); }
+        if (data.Journal?.Expiry is { } expiry) { JournalCleanup.Expect(expiry); }
         if (!data.IsHeadChanged) { return; }
         data.Head.Write(store);
         data.IsHeadChanged = false;
@@ -522,6 +532,14 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
         data.Level = _head.HasLocks ? Math.Max(command.Level, FeatureLevel.Transactions) : command.Level;
         data.SetTime(command.Clock, command.StampedAt.UnixMilliseconds);
         return data;
+    }
+
+    // Finish notes when the remaining changes expire.
+    private byte[] TrimJournal(ReadOnlySpan<byte> position, long clock, IStoreWriter store)
+    {
+        Pacer.Begin(steps: null);
+        if (_head is not null) { DataOf(store).Journal?.Trim(store, clock); }
+        return [];
     }
 
     private Dataset DataOf(IStoreWriter store)

@@ -2,6 +2,7 @@ using Quorate.Core;
 using Quorate.DynamoDb.Machine;
 using Quorate.DynamoDb.Machine.Sites;
 using Quorate.FrontDoors.Common;
+using Quorate.Replication;
 
 namespace Quorate.DynamoDb.Door.Sites;
 
@@ -9,6 +10,11 @@ namespace Quorate.DynamoDb.Door.Sites;
 /// <param name="keyspace">The keyspace.</param>
 internal sealed class StreamDelivery(TableKeyspace keyspace) : IShardJob
 {
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(5);
+
+    private long _checkedAt = keyspace.Scheduler.GetTimestamp();
+    private (LogIndex? First, LogIndex? Site) _unawaitedAt;
+
     /// <inheritdoc/>
     public async Task<bool> RunAsync(Keyspace map, ShardId shard, CancellationToken stop)
     {
@@ -24,7 +30,30 @@ internal sealed class StreamDelivery(TableKeyspace keyspace) : IShardJob
             if (!isNoted || command.IsComplete) { break; }
         }
 
+        if (AwaitedConfirmation(site, map) is { } confirmation)
+        {
+            await keyspace.Shards.TryProposeAsync(map.Shard, confirmation, stop).ConfigureAwait(false);
+        }
+
         return false;
+    }
+
+    // Records expire only after all sites have delivered again, so a site without changes must say that it has none.
+    private DeliverRecords? AwaitedConfirmation(LocalSite site, Keyspace map)
+    {
+        if (keyspace.Scheduler.GetElapsedTime(_checkedAt) < CheckInterval) { return null; }
+        _checkedAt = keyspace.Scheduler.GetTimestamp();
+        using IReadView? first = keyspace.Shards.ReadNow(map.Shard);
+        (LogIndex?, LogIndex?) now = (first?.AppliedIndex, keyspace.Node.StatusOf(site.Shard)?.Applied);
+        if (first is null || now == _unawaitedAt || !site.IsCaughtUp
+            || site.Look(DeliverRecords.Confirmation) is not { } confirmation)
+        {
+            return null;
+        }
+
+        bool isAwaited = StreamSources.WaitFor(first, ShardClock.Read(first), site.Shard, confirmation.Roster);
+        _unawaitedAt = isAwaited ? default : now;
+        return isAwaited ? confirmation : null;
     }
 
     // Every site delivers every change, and only the first copy needs to go through the log.

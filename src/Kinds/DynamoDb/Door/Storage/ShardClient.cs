@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using Quorate.Core;
 using Quorate.DynamoDb.Machine;
 using Quorate.DynamoDb.Machine.Reads;
+using Quorate.DynamoDb.Machine.Streams;
 using Quorate.FrontDoors.Common;
 using Quorate.Replication;
 
@@ -125,7 +126,7 @@ internal sealed class ShardClient(TableKeyspace keyspace)
         bool respectsLocks = level.Kind == ReadKind.Linearizable;
         try
         {
-            return new(RequestOutcome.Done, read is ScanPage or MeasureTable or CountRows
+            return new(RequestOutcome.Done, read is ScanPage or MeasureTable or CountRows or MeasureStreams
                 ? await ScanAsync(read, view, respectsLocks).ConfigureAwait(false)
                 : read.Run(view, respectsLocks));
         }

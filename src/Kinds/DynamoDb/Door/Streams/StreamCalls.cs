@@ -63,12 +63,14 @@ internal static class StreamCalls
         // A site's own stream from before an upgrade is closed, and the shared stream continues it.
         long? former = heads is [var own, (SharedStream.Origin, _)] ? own.Origin : null;
         List<bool?> enabled = [.. heads.Where(head => head.Origin != former).Select(head => head.Page?.IsEnabled)];
-        Shard[] shards =
+
+        // A consumer lists only what follows its last id, so the first shards must appear together.
+        Shard[] shards = enabled.Contains(null) ? [] :
         [
-            .. heads.SelectMany(head => head.Page is null ? [] : ShardsOf(head.Origin, head.Page, former))
-                .Where(shard => string.CompareOrdinal(shard.Id, after) > 0)
+            .. ShardsOf(stream.Definition, heads, former)
+                .Where(shard => after is null || shard.Id.Follows(after))
                 .Where(shard => parent is null || shard.Parent == parent)
-                .OrderBy(static shard => shard.Id, StringComparer.Ordinal),
+                .OrderBy(static shard => (shard.Id.Generation, shard.Id.Origin)),
         ];
 
         Utf8JsonWriter json = call.Json;
@@ -81,7 +83,7 @@ internal static class StreamCalls
         json.WriteStartArray("Shards");
         foreach (Shard shard in shards.Take(limit)) { shard.Write(json); }
         json.WriteEndArray();
-        if (shards.Length > limit) { json.WriteString("LastEvaluatedShardId", shards[limit - 1].Id); }
+        if (shards.Length > limit) { json.WriteString("LastEvaluatedShardId", shards[limit - 1].Id.ToString()); }
         json.WriteEndObject();
     }
 
@@ -104,18 +106,35 @@ internal static class StreamCalls
         : enabledAtOrigins.Contains(null) ? "ENABLING"
         : "ENABLED";
 
-    private static IEnumerable<Shard> ShardsOf(long origin, StreamPage page, long? former) =>
-        page.Head.Segments.Select((segment, index) =>
+    private static IEnumerable<Shard> ShardsOf(
+        StreamDefinition stream, (long Origin, StreamPage? Page)[] heads, long? former)
+    {
+        foreach ((long origin, StreamPage? page) in heads)
         {
-            var id = new StreamShardId(segment.Generation, origin);
-            StreamShardId? parent = index > 0 ? new(page.Head.Segments[index - 1].Generation, origin)
-                : segment.Generation > 0 ? new(segment.Generation - 1, segment.ParentSlot)
-                : former is { } site && site != origin ? new(0, site)
-                : null;
-            return new Shard(
-                id.ToString(), parent?.ToString(), id.SequenceOf(segment.Start),
-                page.IsClosed(segment) ? id.SequenceOf(segment.Last) : null);
-        });
+            StreamShardId? previous = null;
+            foreach (StreamSegment segment in page?.Head.Segments ?? [])
+            {
+                var id = StreamShardId.Of(stream, segment.Generation, origin);
+                yield return new(
+                    id, (previous ?? ParentOf(segment, origin))?.ToString(), id.SequenceOf(segment.Start),
+                    page!.IsClosed(segment) ? id.SequenceOf(segment.Last) : null);
+                previous = id;
+            }
+        }
+
+        // The first segment of a shard continues the one that its split has closed.
+        StreamShardId? ParentOf(StreamSegment first, long origin)
+        {
+            if (first.Generation == 0)
+            {
+                return former is { } site && site != origin ? StreamShardId.Of(stream, 0, site) : null;
+            }
+
+            StreamSegment? closed = Array.Find(heads, head => head.Origin == first.ParentSlot).Page?.Head.Segments
+                .LastOrDefault(one => one.Generation < first.Generation);
+            return closed is null ? null : StreamShardId.Of(stream, closed.Generation, first.ParentSlot);
+        }
+    }
 
     private static void WriteNames(TableCall call, TableDefinition table)
     {
@@ -124,12 +143,12 @@ internal static class StreamCalls
         call.Json.WriteString("TableName", table.Name);
     }
 
-    private sealed record Shard(string Id, string? Parent, string Start, string? End)
+    private sealed record Shard(StreamShardId Id, string? Parent, string Start, string? End)
     {
         public void Write(Utf8JsonWriter json)
         {
             json.WriteStartObject();
-            json.WriteString("ShardId", Id);
+            json.WriteString("ShardId", Id.ToString());
             if (Parent is not null) { json.WriteString("ParentShardId", Parent); }
             json.WriteStartObject("SequenceNumberRange");
             json.WriteString("StartingSequenceNumber", Start);

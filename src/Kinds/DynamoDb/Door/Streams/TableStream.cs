@@ -14,7 +14,7 @@ namespace Quorate.DynamoDb.Door.Streams;
 /// <summary>Reads the stream that a request names from the shards or sites that have it.</summary>
 internal sealed class TableStream(TableCall call, TableDefinition table)
 {
-    private readonly Keyspace _map = call.Keyspace.Require();
+    private Keyspace _map = call.Keyspace.Require();
 
     public TableDefinition Table => table;
 
@@ -50,35 +50,54 @@ internal sealed class TableStream(TableCall call, TableDefinition table)
     /// <summary>Reads the stream's state at every origin. A page is null where the stream has not begun.</summary>
     public async Task<(long Origin, StreamPage? Page)[]> ReadHeadsAsync()
     {
-        if (!SharedStream.IsUsedBy(call.Keyspace, _map)) { return await ReadHeadsAsync(Origins()); }
+        if (!SharedStream.IsUsedBy(call.Keyspace, _map)) { return await ReadOwnHeadsAsync(); }
         StreamProbe probe = await SharedStream.ProbeAsync(call, table);
         StreamPage? page = probe.HasBegun ? await TryReadAsync(new(0, SharedStream.Origin), after: 0, limit: 0) : null;
-        return [.. await ReadHeadsAsync(probe.HasOwnRecords ? Origins() : []), (SharedStream.Origin, page)];
+        return [.. probe.HasOwnRecords ? await ReadOwnHeadsAsync() : [], (SharedStream.Origin, page)];
     }
 
     /// <summary>Reads one shard of the stream.</summary>
     public async ValueTask<(StreamPage, StreamSegment)> ReadAsync(StreamShardId id, long after = 0, int limit = 0)
     {
-        StreamPage page = await TryReadAsync(id, after, limit) ?? throw Refusals.Of(ReplyStatus.CatalogueBehind);
-        if (!_map.HasSites && page.Slots.First != id.Origin)
+        using var retry = new ShardRetry(call);
+        while (true)
         {
-            // Another member may have named a new shard that is not in this member's map yet.
-            throw id.Origin > page.Slots.Last && _map.IsSpread ? Refusals.Of(ReplyStatus.Moved) : NoSuchShard();
-        }
+            StreamPage page = await TryReadAsync(id, after, limit) ?? throw Refusals.Of(ReplyStatus.CatalogueBehind);
+            if (_map.HasSites || page.Slots.First == id.Origin)
+            {
+                return (page, page.Head.SegmentOf(id.GenerationIn(Definition)) ?? throw NoSuchShard());
+            }
 
-        return (page, page.Head.SegmentOf(id.Generation) ?? throw NoSuchShard());
+            // Another member may have named a new shard that is not in this member's map yet.
+            if (id.Origin <= page.Slots.Last || !_map.IsSpread) { throw NoSuchShard(); }
+            await AwaitMapAsync(retry);
+        }
     }
 
-    private Task<(long Origin, StreamPage? Page)[]> ReadHeadsAsync(IEnumerable<long> origins) =>
-        Task.WhenAll(origins.Select(async origin =>
+    private async Task<(long Origin, StreamPage? Page)[]> ReadOwnHeadsAsync()
+    {
+        using var retry = new ShardRetry(call);
+        while (true)
         {
-            StreamPage? page = await TryReadAsync(new(0, origin), after: 0, limit: 0);
+            (long Origin, StreamPage? Page)[] heads = await Task.WhenAll(
+                Origins().Select(async origin => (origin, await TryReadAsync(new(0, origin), after: 0, limit: 0))));
 
             // Until the map has both halves of a split, a consumer would find only one child of the closed shard.
-            return _map.IsSpread && page is not null && page.Slots != _map.GroupOf((int)origin).Slots
-                ? throw Refusals.Of(ReplyStatus.Moved)
-                : (origin, page);
-        }));
+            bool isComplete = !_map.IsSpread
+                || heads.All(head => head.Page is null || head.Page.Slots == _map.GroupOf((int)head.Origin).Slots);
+            if (isComplete) { return heads; }
+            await AwaitMapAsync(retry);
+        }
+    }
+
+    private async Task AwaitMapAsync(ShardRetry retry)
+    {
+        for (Keyspace old = _map; ReferenceEquals(_map, old);)
+        {
+            if (!await retry.PauseAsync(old.Shard, ReplyStatus.Moved)) { throw Refusals.Of(ReplyStatus.Moved); }
+            _map = call.Keyspace.Node.Keyspaces.Find(old.Shard) ?? throw DynamoDbException.Of(RequestOutcome.NoShard);
+        }
+    }
 
     // Every site has all items, so a consumer must read only one site, and always the same.
     private IEnumerable<long> Origins()
@@ -100,7 +119,7 @@ internal sealed class TableStream(TableCall call, TableDefinition table)
             : null;
         ReadResult result = await call.Keyspace.Shards.ReadAsync(
             shard ?? throw NoSuchShard(),
-            new ReadStream(table.Id, Definition.Id, id.Generation, after, limit),
+            new ReadStream(table.Id, Definition.Id, id.GenerationIn(Definition), after, limit),
             ReadLevel.Linearizable, call);
         if (result.Status == ReplyStatus.CatalogueBehind) { return null; }
         var page = StreamPage.Decode(result.Checked().Payload.Span);

@@ -1,10 +1,11 @@
 using System.Buffers.Binary;
 using Quorate.Core;
+using Quorate.DynamoDb.Machine.Tables;
 
 namespace Quorate.DynamoDb.Machine.Items;
 
 /// <summary>Keeps replies for repeated calls: expiry varuint | hash of the request u64 | reply.</summary>
-/// <remarks>Compactions drop the expired rows, so they need neither a timer nor a deletion.</remarks>
+/// <remarks>Compactions drop the rows that have expired by the head's clock, so they need no deletion.</remarks>
 internal sealed class InvocationBook(TableState state)
 {
     private const long KeptMilliseconds = 10 * 60 * 1000;
@@ -13,10 +14,18 @@ internal sealed class InvocationBook(TableState state)
 
     private readonly ByteWriter _value = new();
 
+    /// <summary>Advances the head's clock after the last write.</summary>
+    public Cleanup Cleanup => field ??= new(KeptMilliseconds, Expire);
+
+    // No row was written more than a step after the head's clock.
+    private long LastExpiry => state.Head.Clock + HeadClockStepMilliseconds + KeptMilliseconds;
+
     public static bool HasExpired(ReadOnlySpan<byte> value, TableHead head) =>
         new ByteReader(value).VarUInt() < (ulong)head.Clock;
 
     public static bool IsWellFormed(ReadOnlySpan<byte> value) => Fields.TryWhole(value, Read, out _);
+
+    public void Open() => Cleanup.Open(state.Head.Revision > TableDefinition.BuiltInId ? LastExpiry : null);
 
     /// <summary>Returns the reply to an earlier attempt, InvocationMismatch, or null if the id is new.</summary>
     public TableReply? Find(int slot, Invocation? invocation)
@@ -35,6 +44,7 @@ internal sealed class InvocationBook(TableState state)
     {
         if (Now - state.Head.Clock >= HeadClockStepMilliseconds) { state.Head = state.Head with { Clock = Now }; }
         if (invocation is null) { return; }
+        Cleanup.Expect(LastExpiry);
         _value.Natural(Now + KeptMilliseconds);
         _value.U64(invocation.Request);
         int start = _value.Length;
@@ -51,6 +61,13 @@ internal sealed class InvocationBook(TableState state)
 
     // A row that a compaction may have dropped must count as expired on every replica, also after a restore.
     private long Now => Math.Max(state.Clock, state.Head.Clock);
+
+    private byte[] Expire(ReadOnlySpan<byte> position, long clock, IStoreWriter store)
+    {
+        if (clock < LastExpiry) { Cleanup.Expect(LastExpiry); }
+        else { state.Head = state.Head with { Clock = clock, Removals = state.Head.Removals + 1 }; }
+        return [];
+    }
 
     private static (long Expiry, ulong Request, TableReply Reply) Read(ref ByteReader from) =>
         (from.Natural(long.MaxValue), from.U64(), TableReply.Read(ref from));

@@ -61,8 +61,11 @@ public sealed record ItemWrite(long TableId, WriteAction Action, Item Item)
     public bool NeedsInvocation =>
         Action == WriteAction.Update || Condition is not null || Returns != ReturnValues.None;
 
-    /// <summary>True if it can add data, so that a quota or an alarm refuses it.</summary>
+    /// <summary>True if it stores an item, so that an alarm refuses it.</summary>
     public bool TakesSpace => Action is WriteAction.Put or WriteAction.Update;
+
+    /// <summary>False if it only reads, or deletes an item or parts of one.</summary>
+    public bool NeedsQuota => TakesSpace && Update is not { Creates: false };
 
     /// <summary>Reads a write.</summary>
     public static ItemWrite Read(ref ByteReader from)

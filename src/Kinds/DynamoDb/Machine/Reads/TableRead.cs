@@ -18,6 +18,7 @@ internal enum ReadCode : byte
     ReadCatalogue = 0x21,
 
     ReadStream = 0x30,
+    MeasureStreams = 0x31,
 
     GetVersions = 0x40,
     ListVersions = 0x41,
@@ -38,6 +39,7 @@ public abstract record TableRead
             ReadCode.GetItems => GetItems.Read(ref from),
             ReadCode.QueryPage => QueryPage.Read(ref from),
             ReadCode.ReadStream => ReadStream.Read(ref from),
+            ReadCode.MeasureStreams => new MeasureStreams(),
             ReadCode.ScanPage => ScanPage.Read(ref from),
             ReadCode.ReadProgress => new ReadProgress(),
             ReadCode.ReadCatalogue => new ReadCatalogue(from.Natural()),

@@ -20,7 +20,7 @@ internal static class ShardSplit
         [
             (TableHead.Row.ToArray(), Fields.Encode(child.Write)),
             (OutboxHead.Row, Fields.Encode(state.Outbox.Head.OfChild(head.Slots.First).Write)),
-            .. StreamJournal.Split(state.Store, head.Slots.First),
+            .. StreamJournal.Split(state),
             .. ExpiryIndex.Split(state.Store),
             .. SlotMarks.Split(state.Store),
             .. Inherited.SelectMany(kind => TableRows.All(state.Store, kind))

@@ -46,13 +46,27 @@ internal sealed record DeliverRecords(
         return changes.Count == 0 ? null : (new(site, links.Roster, isComplete, [.. changes]), last);
     }
 
+    /// <summary>Returns the empty delivery of a site that is caught up, or null if it has changes to deliver.</summary>
+    public static DeliverRecords? Confirmation(IStoreReader view) =>
+        ChangeHead.Of(view) is { Mode: StreamMode.Shared, HasUndelivered: false }
+            ? new(SiteHead.Of(view).Id, SiteLinks.Of(view).Roster, IsComplete: true, [])
+            : null;
+
+    /// <summary>Deletes the version of an item if a trimmed record was its last one.</summary>
+    public static void Forget(TableState state, TableDefinition table, long trimmed, Item key)
+    {
+        if (!table.Key.Accepts(key)) { return; }
+        byte[] latest = LatestRow(table.Stream!.Id, table.RowOf(key));
+        if (FindLatest(state.Store, latest).Number == trimmed) { state.Store.Delete(latest); }
+    }
+
     public static DeliverRecords Read(ref ByteReader from) =>
         new(new(from.VarUInt()), SiteRoster.Read(ref from), from.Bool(), from.List(MaxChanges, LoggedChange.Read));
 
     public static bool IsWellFormed(ReadOnlySpan<byte> row, ReadOnlySpan<byte> value) =>
         TableRows.KindOf(row) == RowKind.StreamVersion
             ? Fields.TryWhole(value, ReadLatest, out _)
-            : Fields.TryWhole(value, ReadSources, out _);
+            : Fields.TryWhole(value, StreamSources.Read, out _);
 
     /// <summary>Leaves out the changes that a replica of the first shard has already.</summary>
     public DeliverRecords Without(IStoreReader first) =>
@@ -68,7 +82,7 @@ internal sealed record DeliverRecords(
 
     internal override TableReply Apply(TableState state)
     {
-        long horizon = NoteSource(state);
+        long horizon = StreamSources.Note(state, this);
         foreach (LoggedChange change in Changes)
         {
             if (TableOf(state, change) is { } table && (change.State.Item ?? change.Old) is { } image
@@ -94,19 +108,12 @@ internal sealed record DeliverRecords(
         (byte[] row, ItemVersion version, Item? item) = change.State;
         var merge = new ItemChange(table, row, change.Old, item, ChangeCause.Merge) { IsExpiry = version.IsExpiry };
         StreamRecord record = StreamJournal.RecordOf(state, merge, table.Stream!.ViewType) with { Wall = change.Wall };
-        long number = StreamJournal.Append(state, table.Stream, record, horizon, Forget);
+        long number = StreamJournal.Append(state, table, record, horizon);
         state.Store.Put(LatestRow(change.StreamId, row), Fields.Encode(to =>
         {
             to.Natural(number);
             version.Write(to);
         }));
-
-        void Forget(long trimmed, Item key)
-        {
-            if (!table.Key.Accepts(key)) { return; }
-            byte[] latest = LatestRow(change.StreamId, table.RowOf(key));
-            if (FindLatest(state.Store, latest).Number == trimmed) { state.Store.Delete(latest); }
-        }
     }
 
     // Concurrent additions to counters change an item without a new stamp.
@@ -127,27 +134,4 @@ internal sealed record DeliverRecords(
         first.TryGet(row, out ReadOnlySpan<byte> value) ? Fields.Whole(value, ReadLatest) : (0, ItemVersion.None);
 
     private static (long, ItemVersion) ReadLatest(ref ByteReader from) => (from.Natural(), ItemVersion.Read(ref from));
-
-    private static ImmutableArray<(ShardId Site, long Clock)> ReadSources(ref ByteReader from) =>
-        from.List(KeyspaceSite.MaxCount, static (ref one) => (new ShardId(one.VarUInt()), one.Natural(long.MaxValue)));
-
-    // Returns the time by which all sites were complete. A site that returns delivers all that it has missed, so the
-    // records and their versions age only up to that time.
-    private long NoteSource(TableState state)
-    {
-        byte[] row = TableRows.InShard(RowKind.StreamSources);
-        ImmutableArray<(ShardId Site, long Clock)> known =
-            state.Store.TryGet(row, out ReadOnlySpan<byte> value) ? Fields.Whole(value, ReadSources) : [];
-        ImmutableArray<(ShardId Site, long Clock)> sources =
-        [
-            .. Roster.Sites.Select(site =>
-                (site, site == Site && IsComplete ? state.Clock : known.FirstOrDefault(one => one.Site == site).Clock)),
-        ];
-        state.Store.Put(row, Fields.Encode(to => to.List(sources, static (source, writer) =>
-        {
-            writer.VarUInt(source.Site.Value);
-            writer.Natural(source.Clock);
-        })));
-        return sources.Select(static source => source.Clock).Append(state.Clock).Min();
-    }
 }

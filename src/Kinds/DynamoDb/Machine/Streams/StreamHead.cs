@@ -5,11 +5,21 @@ using Quorate.DynamoDb.Machine.Tables;
 namespace Quorate.DynamoDb.Machine.Streams;
 
 /// <summary>A shard's records between two splits or epochs, which clients see as one shard of the stream.</summary>
-/// <param name="Generation">Higher than that of its parent.</param>
+/// <param name="Generation">
+/// 0 without a parent, and otherwise higher than the parent's. From feature level 26 on, it is the Unix time of the
+/// segment's start in milliseconds.
+/// </param>
 /// <param name="ParentSlot">The first slot of its parent, if it has one.</param>
 /// <param name="Start">Its first number. No record has it, so that even an empty segment has a range.</param>
 /// <param name="Last">The number of its newest record, or its start.</param>
-public sealed record StreamSegment(long Generation, int ParentSlot, long Start, long Last);
+public sealed record StreamSegment(long Generation, int ParentSlot, long Start, long Last)
+{
+    /// <summary>The lowest generation that is a date. Earlier releases counted generations below it.</summary>
+    public const long MinDate = 10_000_000_000;
+
+    /// <summary>Returns the date of a stream's generation 0.</summary>
+    public static long FirstDateOf(StreamDefinition stream) => Math.Max(stream.Created, MinDate);
+}
 
 /// <summary>The state of one stream in one shard.</summary>
 /// <param name="Segments">The segments, oldest first. New records go to the last.</param>
@@ -42,17 +52,6 @@ public sealed record StreamHead(ImmutableArray<StreamSegment> Segments, long Tri
             new StreamSegment(one.Natural(), one.Count(SlotRange.Count - 1), one.Natural(), one.Natural()));
         from.Require(!segments.IsEmpty && segments.All(static one => one.Start <= one.Last));
         return new(segments, from.Natural(), from.Natural(long.MaxValue));
-    }
-
-    /// <summary>
-    /// Starts a segment if the stream is from an earlier epoch. A lost history may have used the numbers and the
-    /// generations that follow the stored ones.
-    /// </summary>
-    internal StreamHead In(HistoryEpoch epoch, StreamDefinition stream, int firstSlot)
-    {
-        if (Last >= epoch.FirstId || stream.Created >= epoch.Milliseconds) { return this; }
-        long generation = Math.Max(Segments[^1].Generation + 1, epoch.Number);
-        return this with { Segments = Segments.Add(new(generation, firstSlot, epoch.FirstId, epoch.FirstId)) };
     }
 
     /// <summary>Returns the next number to trim. It passes over those that an epoch has skipped.</summary>

@@ -52,7 +52,12 @@ internal sealed class Catalogue(TableState state)
                     index.Id == 0 ? index with { Id = NextRevision(), IsBackfilling = old is not null } : index),
             ],
             Stream = table.Stream is { Id: 0 } stream
-                ? stream with { Id = NextRevision(), Created = NextLabel(table.Name, old) }
+                ? stream with
+                {
+                    Id = NextRevision(),
+                    Created = NextLabel(table.Name, old),
+                    IsDated = state.Level >= FeatureLevel.FifthRelease,
+                }
                 : table.Stream,
             Expiry = table.Expiry is { Id: 0 } ? table.Expiry with { Id = NextRevision() } : table.Expiry,
             Version = NextRevision(),

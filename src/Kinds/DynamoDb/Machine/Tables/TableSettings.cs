@@ -66,13 +66,23 @@ public readonly record struct Tag(string Key, string Value)
 /// <param name="Created">Its label, in Unix milliseconds. The machine sets it.</param>
 public sealed record StreamDefinition(StreamViewType ViewType, bool IsEnabled = true, long Id = 0, long Created = 0)
 {
-    internal static StreamDefinition Read(ref ByteReader from) => new(
-        (StreamViewType)from.Count((int)StreamViewType.NewAndOldImages),
-        from.Bool(), from.Natural(), from.Natural(TableState.MaxWall));
+    private const int DatedFlag = 4;
+
+    /// <summary>True if the ids of its first shards have a date too. The machine sets it for a new stream.</summary>
+    public bool IsDated { get; init; }
+
+    internal static StreamDefinition Read(ref ByteReader from)
+    {
+        int type = from.Count((int)StreamViewType.NewAndOldImages | DatedFlag);
+        return new((StreamViewType)(type & ~DatedFlag), from.Bool(), from.Natural(), from.Natural(TableState.MaxWall))
+        {
+            IsDated = (type & DatedFlag) != 0,
+        };
+    }
 
     internal static void Write(StreamDefinition stream, ByteWriter to)
     {
-        to.U8((byte)stream.ViewType);
+        to.U8((byte)((int)stream.ViewType | (stream.IsDated ? DatedFlag : 0)));
         to.Bool(stream.IsEnabled);
         to.Natural(stream.Id);
         to.Natural(stream.Created);

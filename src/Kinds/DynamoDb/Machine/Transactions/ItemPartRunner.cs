@@ -23,7 +23,7 @@ internal sealed class ItemPartRunner(TableState state, Func<bool> refusesWrites,
 
     /// <inheritdoc/>
     public bool NeedsQuota(ReadOnlyMemory<byte> part) =>
-        !Fields.TryWhole(part.Span, ItemPart.Read, out ItemPart own) || own.Writes.Any(static one => one.TakesSpace);
+        !Fields.TryWhole(part.Span, ItemPart.Read, out ItemPart own) || own.Writes.Any(static one => one.NeedsQuota);
 
     /// <inheritdoc/>
     public TransactionStatus Admit(

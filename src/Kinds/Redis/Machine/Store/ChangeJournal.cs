@@ -46,6 +46,9 @@ public sealed class ChangeJournal
     /// <summary>True if its head has to be written.</summary>
     internal bool IsChanged { get; private set; }
 
+    /// <summary>When the changes of the oldest hour have all expired, by the shard's clock; or null.</summary>
+    internal long? Expiry => _marks.Count == 0 ? null : _marks[0].Clock + MarkMilliseconds + KeptMilliseconds;
+
     /// <summary>How many changes the command under way has made.</summary>
     internal int Made => _made.Count;
 
@@ -155,6 +158,15 @@ public sealed class ChangeJournal
         if (old == 0) { return; }
         _from = _marks[old].Entry;
         _marks.RemoveRange(0, old);
+        store.DeleteRange(Row(0, 0), Row(_from, 0));
+    }
+
+    /// <summary>Deletes the expired changes. The last entry stays, because the end offset lies in it.</summary>
+    internal void Trim(IStoreWriter store, long clock)
+    {
+        if (!(Expiry <= clock)) { return; }
+        while (Expiry <= clock) { _marks.RemoveAt(0); }
+        (_from, IsChanged) = (_marks.Count == 0 ? _last : _marks[0].Entry, true);
         store.DeleteRange(Row(0, 0), Row(_from, 0));
     }
 

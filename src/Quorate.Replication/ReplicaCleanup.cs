@@ -1,0 +1,54 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+
+namespace Quorate.Replication;
+
+/// <summary>Proposes and applies the steps of a machine's cleanups, one at a time. See Time.md.</summary>
+internal sealed class ReplicaCleanup(ShardLoop loop, Replica replica, ImmutableArray<Cleanup> cleanups)
+{
+    // The time that a leader has slept is lost with it, unless an entry has carried that time.
+    private const long MaxPause = TimeSpan.MillisecondsPerHour;
+
+    // When each cleanup last ran, or else when this replica first led, by the shard's clock.
+    private readonly long?[] _ranAt = new long?[cleanups.Length];
+    private bool _isProposed;
+
+    /// <summary>True if this replica leads, and has a step to propose or to wait for.</summary>
+    public bool IsDue => FindDue() is not null;
+
+    /// <summary>Proposes the step that is due.</summary>
+    public void Tick()
+    {
+        if (_isProposed || FindDue() is not { } number) { return; }
+        _isProposed = true;
+        ReadOnlyMemory<byte> command = HostCommand.CleanUp(number, cleanups[number].Position.Span);
+        replica.Propose(new HostRequest(_ => _isProposed = false) { Shard = replica.Shard, Command = command });
+    }
+
+    /// <summary>Applies a host command if it is such a step.</summary>
+    public void Apply(ReadOnlySpan<byte> command, long clock)
+    {
+        if (HostCommand.ReadCleanUp(command) is not [var number, .. var position]) { return; }
+        if (number >= cleanups.Length || !replica.OwnsAllRows) { return; }
+        cleanups[number].Apply(position, clock, replica.Engine);
+        _ranAt[number] = clock;
+    }
+
+    // The cleanup that has waited longest is next, so that a long pass delays no other.
+    private int? FindDue()
+    {
+        if (replica.LeaderClock is null || replica.IsHalted || !replica.OwnsAllRows) { return null; }
+        (long now, int? found) = (replica.ClockNow, null);
+        for (int i = 0; i < cleanups.Length; i++)
+        {
+            Cleanup cleanup = cleanups[i];
+            long last = Math.Min(_ranAt[i] ?? now, now); // A restore may set the clock back.
+            _ranAt[i] = last;
+            bool isDue = !cleanup.Position.IsEmpty
+                || (cleanup.Due is { } due && now >= Math.Clamp(due, last + cleanup.Interval, last + MaxPause));
+            if (isDue && (found is not { } other || last < _ranAt[other])) { found = i; }
+        }
+
+        return loop.Level >= FeatureLevel.FifthRelease ? found : null;
+    }
+}
