@@ -157,6 +157,21 @@ public interface IStateMachine
     {
     }
 
+    /// <summary>True if leaders must record outages in the log, for <see cref="NoteOutage"/>.</summary>
+    bool CountsOutages => false;
+
+    /// <summary>
+    /// Says that the shard's clock has stood still: without a leader, during a pause, or since a backup. The host calls
+    /// it before the next command.
+    /// </summary>
+    /// <param name="clock">As <see cref="CommittedCommand.Clock"/>.</param>
+    /// <param name="now">The Unix time in milliseconds.</param>
+    /// <param name="maxMilliseconds">The outage was no longer than this.</param>
+    /// <param name="store">Reads and writes.</param>
+    void NoteOutage(long clock, long now, long maxMilliseconds, IStoreWriter store)
+    {
+    }
+
     /// <summary>
     /// Does what was due, or the first part of it: as a command, a step of every replica at the same place of the log. The host
     /// sends one some time after <see cref="NextDeadline"/> has come, and the next as long as that is not later.

@@ -20,6 +20,7 @@ internal readonly record struct QueuedCommand(ulong Session, ulong Sequence, Log
 /// The payload of an <see cref="EntryKind.Command"/> entry: version u8 (3) | stamp u64 | elapsed varint | due varint | level varint | count
 /// varint | commands. A command: session u64 | sequence varint | first index varint | length varint | bytes. Little-endian.
 /// Version 2 has no level, and is written as long as that is <see cref="FeatureLevel.First"/>: the first release reads nothing else.
+/// Version 4 has an outage varint after the level, and needs <see cref="FeatureLevel.FifthRelease"/>.
 /// </summary>
 /// <remarks>
 /// Level: what all members can do (<see cref="FeatureLevel"/>). A build that does not know it stops here, before it could apply the entry by other rules.
@@ -30,17 +31,21 @@ internal static class EntryPayload
 {
     private const byte Version = 3;
     private const byte VersionWithoutLevel = 2;
+    private const byte VersionWithOutage = 4;
 
     /// <summary>Bytes that a command adds at most, besides its own.</summary>
     public const int CommandOverhead = 8 + 10 + 10 + 5;
 
-    public static void Begin(ByteWriter writer, HybridTime stamp, long elapsed, long due, int level, int count)
+    public static void Begin(
+        ByteWriter writer, HybridTime stamp, long elapsed, long due, int level, int count, long outage = 0)
     {
-        writer.U8(level == FeatureLevel.First ? VersionWithoutLevel : Version);
+        byte version = outage > 0 ? VersionWithOutage : level == FeatureLevel.First ? VersionWithoutLevel : Version;
+        writer.U8(version);
         writer.U64(stamp.Value);
         writer.VarUInt((ulong)elapsed);
         writer.VarUInt((ulong)due);
-        if (level != FeatureLevel.First) { writer.VarUInt((ulong)level); }
+        if (version >= Version) { writer.VarUInt((ulong)level); }
+        if (outage > 0) { writer.VarUInt((ulong)outage); }
         writer.VarUInt((ulong)count);
     }
 
@@ -58,9 +63,11 @@ internal static class EntryPayload
         var reader = new ByteReader(payload);
         byte version = reader.U8();
         ulong stamp = reader.U64();
-        Invariant.Holds(!reader.Failed && version is VersionWithoutLevel or Version, $"entry of {payload.Length} bytes, version {version}");
+        Invariant.Holds(!reader.Failed && IsKnown(version), $"entry of {payload.Length} bytes, version {version}");
         return new(stamp);
     }
+
+    private static bool IsKnown(byte version) => version is VersionWithoutLevel or Version or VersionWithOutage;
 
     /// <summary>Reads a payload that this or another node of the cluster has built; anything else is a bug, or a newer format.</summary>
     public ref struct Reader
@@ -74,10 +81,11 @@ internal static class EntryPayload
             Stamp = new(_reader.U64());
             Elapsed = (long)_reader.VarUInt();
             Due = (long)_reader.VarUInt();
-            Level = version == Version ? _reader.Count(int.MaxValue) : FeatureLevel.First;
+            Level = version >= Version ? _reader.Count(int.MaxValue) : FeatureLevel.First;
+            Outage = version == VersionWithOutage ? (long)_reader.VarUInt() : 0;
             Remaining = _reader.Count(payload.Length);
             Invariant.Holds(
-                !_reader.Failed && version is VersionWithoutLevel or Version && Level <= FeatureLevel.Newest,
+                !_reader.Failed && IsKnown(version) && Level <= FeatureLevel.Newest,
                 $"entry of {payload.Length} bytes, version {version}, level {Level}; this build knows levels up to {FeatureLevel.Newest}: use the newer one");
         }
 
@@ -88,6 +96,9 @@ internal static class EntryPayload
         public long Due { get; }
 
         public int Level { get; }
+
+        /// <summary>The <see cref="ReplicaClock.Outage"/> before the entry.</summary>
+        public long Outage { get; }
 
         public int Remaining { get; private set; }
 

@@ -21,6 +21,7 @@ internal sealed partial class Replica
         HistoryEpoch.Read(_engine).Next(now, _clock.Applied, HistoryEpoch.ReadDue(_engine) ?? after).Write(_engine);
         _isEpochDue = false;
         _restore.OpenMachine();
+        _machine.NoteOutage(_clock.Applied, now, long.MaxValue, _engine);
     }
 
     private void ReadEpoch() => _isEpochDue = HistoryEpoch.ReadDue(_engine) is not null;

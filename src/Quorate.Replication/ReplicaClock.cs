@@ -10,6 +10,7 @@ namespace Quorate.Replication;
 internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
 {
     private const long MaxStampLead = 1000; // Milliseconds. Stamps wait out a smaller lead, and so stay in order.
+    private const long MinPause = 500; // Milliseconds. A busy loop misses some ticks without a pause.
 
     private long _appliedTick; // When the last entry was applied here.
 
@@ -20,6 +21,7 @@ internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
     private long _sentTicks;
     private long? _ledFrom;
 
+    private (Term Term, long Missed) _lastProposal;
     private LogIndex _timerIndex;
     private bool _isTimerDue;
 
@@ -40,7 +42,18 @@ internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
     /// <summary>True if the leader is to append an entry even without a command.</summary>
     public bool WantsEntry { get; set; }
 
+    /// <summary>
+    /// For how many milliseconds the clock may have stood still since the last entry. A new leader knows no limit.
+    /// </summary>
+    public long Outage => !machine.CountsOutages || replica.Loop.Level < FeatureLevel.FifthRelease ? 0
+        : _lastProposal.Term != replica.Term ? long.MaxValue
+        : Missed - _lastProposal.Missed is > MinPause and long pause ? pause
+        : 0;
+
     private int TickMilliseconds => replica.Config.TickMilliseconds;
+
+    // It grows by the monotonic time in which the loop gets no ticks.
+    private long Missed => replica.Loop.Milliseconds - (replica.Now * TickMilliseconds);
 
     /// <summary>Sets the time as of the last applied entry.</summary>
     public void Set(long time)
@@ -119,6 +132,7 @@ internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
     public void Proposed(LogIndex index, HybridTime stamp, bool withTimer)
     {
         LastStamp = stamp;
+        _lastProposal = (replica.Term, Missed);
         _sentTicks = Math.Max(0, _ledTicks);
         if (!withTimer) { return; }
         if (WantsEntry) { _timerIndex = index; }
@@ -147,5 +161,6 @@ internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
         if (replica.Applied < _timerIndex) { return; }
         _isTimerDue = clock - TickMilliseconds >= deadline;
         WantsEntry = _isTimerDue || _ledTicks - _sentTicks >= replica.Config.Raft.ElectionTicks;
+        WantsEntry |= Outage > 0; // A deadline may have passed in it.
     }
 }

@@ -34,6 +34,10 @@ internal sealed class EntryApplier(
         {
             _entryReplyBytes = 0;
             replica.BeginEntry(entry.Term, reader.Stamp, reader.Level);
+            if (reader.Outage > 0)
+            {
+                machine.NoteOutage(clock.Applied, reader.Stamp.UnixMilliseconds, reader.Outage, replica.Engine);
+            }
         }
 
         int mostAtOnce = reader.Remaining > 1 ? int.MaxValue : replica.Buggify("small-steps") ? 2 : StepKeys;

@@ -259,7 +259,7 @@ internal sealed class LeaderQueue(
         _entry.Clear(MaxKeptBytes);
         (long elapsed, long due) = clock.TimeForEntry(withTimer);
         int level = replica.Buggify("first-level") ? FeatureLevel.First : loop.Level;
-        EntryPayload.Begin(_entry, stamp, elapsed, due, level, count);
+        EntryPayload.Begin(_entry, stamp, elapsed, due, level, count, clock.Outage);
         foreach ((QueuedCommand command, _) in queue)
         {
             if (count-- == 0) { break; }

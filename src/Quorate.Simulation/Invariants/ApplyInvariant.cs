@@ -180,6 +180,11 @@ internal sealed class ApplyInvariant(SimCluster cluster)
 
         public ImmutableArray<Cleanup> Cleanups => machine.Cleanups;
 
+        public bool CountsOutages => machine.CountsOutages;
+
+        public void NoteOutage(long clock, long now, long maxMilliseconds, IStoreWriter store) =>
+            machine.NoteOutage(clock, now, maxMilliseconds, store);
+
         public void NoteTime(long clock, HybridTime stamp, int level, IStoreWriter store) =>
             machine.NoteTime(clock, stamp, level, store);
 

@@ -21,18 +21,18 @@ internal static class LivenessPhase
         cluster.Transactions?.Drain(within);
         foreach (SimWorkload workload in workloads) { workload.Settle(cluster); }
         cluster.RunUntil(c => c.ReplicasAgree(), within);
-        Dictionary<(ShardId, int), State> before = States(cluster, workloads);
+        Dictionary<(ShardId, int), ulong> before = Hashes(cluster);
         foreach (SimNode node in cluster.Nodes) { node.Crash(Disk.SimCrash.LoseUnsynced); }
         foreach (SimNode node in cluster.Nodes) { node.Start(); }
         cluster.RunUntil(c => c.ReplicasAgree(), within);
-        foreach (((ShardId shard, int node), State state) in States(cluster, workloads))
+        foreach (((ShardId shard, int node), ulong hash) in Hashes(cluster))
         {
             // A replica that was placed since then changes the map, and the holders in a volume's state.
             if ((shard == ShardId.Cluster || cluster.IsVolume(shard)) && cluster.Options.PlacesCopies) { continue; }
 
             // A site begins a new epoch whenever it starts.
             if (cluster.IsSite(shard)) { continue; }
-            bool isSame = !before.TryGetValue((shard, node), out State known) || state.IsReplayOf(known);
+            bool isSame = !before.TryGetValue((shard, node), out ulong known) || known == hash;
             cluster.Demand(isSame, SimCheck.States, $"{shard}: member {node + 1} has another state after its log was replayed");
         }
     }
@@ -88,9 +88,9 @@ internal static class LivenessPhase
     private static bool IsMember(SimCluster cluster, ShardId shard, SimNode node) =>
         cluster.LeaderOf(shard)?.Core?.StatusOf(shard)?.Members.Any(member => member.Node == node.Id) ?? false;
 
-    private static Dictionary<(ShardId, int), State> States(SimCluster cluster, ImmutableArray<SimWorkload> workloads)
+    private static Dictionary<(ShardId, int), ulong> Hashes(SimCluster cluster)
     {
-        var states = new Dictionary<(ShardId, int), State>();
+        var hashes = new Dictionary<(ShardId, int), ulong>();
         foreach (SimNode node in cluster.Nodes)
         {
             if (node.Core is not { } core) { continue; }
@@ -98,27 +98,11 @@ internal static class LivenessPhase
             {
                 // A replica that was removed without hearing of it stays where it was, and may stand elsewhere after a restart.
                 if (!IsMember(cluster, shard, node)) { continue; }
-                if (core.StatusOf(shard) is null || node.HashOf(shard) is not (LogIndex applied, ulong hash))
-                {
-                    continue;
-                }
-
-                (long Due, ulong Hash)? split = node.Look(shard, view => workloads
-                    .Select(workload => workload.SplitLastTimer(shard, view)).FirstOrDefault(one => one.HasValue));
-                states[(shard, node.Index)] = new(applied, hash, split);
+                if (core.StatusOf(shard) is not null && node.HashOf(shard) is (_, ulong hash)) { hashes[(shard, node.Index)] = hash; }
             }
         }
 
-        return states;
-    }
-
-    private readonly record struct State(LogIndex Applied, ulong Hash, (long Due, ulong Hash)? Split)
-    {
-        // A machine's next deadline may be too early, and a replay can bring back that of a canceled timer. The new
-        // leader then appends a timer after its empty entry. That timer may store its time, and nothing else.
-        public bool IsReplayOf(State earlier) => Hash == earlier.Hash
-            || (Split is { } now && earlier.Split is { } then && now.Hash == then.Hash && now.Due > then.Due
-                && Applied > earlier.Applied.Next);
+        return hashes;
     }
 
     private sealed class Write : ProposeRequest

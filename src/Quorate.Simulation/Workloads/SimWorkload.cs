@@ -1,4 +1,3 @@
-using Quorate.Core;
 using Quorate.Simulation.Checkers;
 
 namespace Quorate.Simulation;
@@ -38,12 +37,6 @@ public abstract record SimWorkload
     public virtual void Settle(SimCluster cluster)
     {
     }
-
-    /// <summary>For a machine that stores the time of its last timer, separates that time from the state.</summary>
-    /// <param name="shard">The shard.</param>
-    /// <param name="state">Its state on one node.</param>
-    /// <returns>The time, and a hash of everything else; null if the workload has no such machine there.</returns>
-    public virtual (long Due, ulong Hash)? SplitLastTimer(ShardId shard, IStoreReader state) => null;
 
     /// <summary>Reads all there is on every node, when all replicas agree: what was acknowledged must be there at the end.</summary>
     public abstract void Finish(SimCluster cluster);

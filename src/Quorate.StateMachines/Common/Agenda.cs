@@ -30,6 +30,13 @@ public sealed class Agenda
     /// <summary>Reads when the first timer is due.</summary>
     public void Open(IStoreReader store) => FindNext(store, from: 0);
 
+    /// <summary>True if a timer is due by a time. Unlike <see cref="Next"/>, this is alike on all replicas.</summary>
+    public bool HasTimer(IStoreReader store, long due = long.MaxValue)
+    {
+        if (Next is { } first && first <= due) { FindNext(store, first); }
+        return Next <= due;
+    }
+
     /// <summary>Adds a timer.</summary>
     /// <param name="store">Gets the row.</param>
     /// <param name="time">When it is due, by the shard's clock.</param>

@@ -110,6 +110,8 @@ internal sealed class AmqpSample : KindSample
         }
     }
 
+    public override IEnumerable<Removal> Removals() => AmqpRemovals.All();
+
     public override async Task DeleteAsync(KindConnection connection)
     {
         await connection.BeginAsync(

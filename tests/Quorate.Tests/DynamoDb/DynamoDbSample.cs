@@ -89,6 +89,8 @@ internal sealed class DynamoDbSample : KindSample
         return [.. items.GroupBy(item => item.Key, item => item.Piece, (_, pieces) => string.Concat(pieces))];
     }
 
+    public override IEnumerable<Removal> Removals() => DynamoDbRemovals.All();
+
     public override async Task DeleteAsync(KindConnection connection) => Assert.Contains(
         (await connection.AskAsync("DeleteTable", "{'TableName':'list'}")).Code,
         (string[])["", "ResourceNotFoundException"]);

@@ -124,6 +124,8 @@ internal sealed class KafkaSample : KindSample
         }
     }
 
+    public override IEnumerable<Removal> Removals() => KafkaRemovals.All();
+
     public override async Task DeleteAsync(KindConnection connection)
     {
         await connection.SendAsync(Request("DeleteTopics", static to =>

@@ -114,6 +114,9 @@ internal abstract class KindSample
     /// <summary>Deletes the whole list, so that the server may drop its bytes. Fails if the server refuses.</summary>
     public abstract Task DeleteAsync(KindConnection connection);
 
+    /// <summary>Lists the other ways in which its data is deleted or expires.</summary>
+    public virtual IEnumerable<Removal> Removals() => [];
+
     /// <summary>The bytes that a new connection sends to request the whole list so many times.</summary>
     public abstract byte[] Reads(int count);
 

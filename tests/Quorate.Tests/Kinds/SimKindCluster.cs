@@ -128,6 +128,36 @@ internal sealed class SimKindCluster : IKindCluster
         return passed.Task;
     }
 
+    /// <summary>Advances the clocks of a keyspace's shards and then the date, as a user's test does.</summary>
+    public async Task SkipAsync(KindSample kind, TimeSpan time)
+    {
+        foreach (ShardId shard in _cluster.Created.Find(kind.Name)!.AllShards)
+        {
+            (long? until, bool isDone) = (null, false);
+            await Eventually.TrueAsync(() =>
+            {
+                _cluster.LeaderOf(shard)?.Do(core =>
+                {
+                    core.PassTime(shard, until: 0, date: 0); // A sleeping leader has not counted its sleep yet.
+                    until ??= core.ClockOf(shard) + (long)time.TotalMilliseconds;
+                    isDone = until is { } clock && core.PassTime(shard, clock, date: 0);
+                });
+                return isDone;
+            });
+        }
+
+        foreach (SimNode node in _cluster.Nodes) { node.Clock.OffsetMillis += (long)time.TotalMilliseconds; }
+    }
+
+    /// <summary>Kills all members, and starts them again after a time.</summary>
+    public async Task InterruptAsync(TimeSpan time)
+    {
+        foreach (SimNode node in _cluster.Nodes) { node.Kill(); }
+        await PassAsync(time);
+        foreach (SimNode node in _cluster.Nodes) { node.Start(); }
+        await Eventually.TrueAsync(() => _cluster.ReplicasAgree());
+    }
+
     private static long Micros(TimeSpan time) => (long)time.TotalMicroseconds;
 
     private SimNode NodeOf(string member) => _cluster.Nodes[Array.IndexOf(Members, member)];

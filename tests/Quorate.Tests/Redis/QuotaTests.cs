@@ -31,6 +31,22 @@ public sealed class QuotaTests
     }
 
     [Fact]
+    public Task A_script_that_adds_data_at_the_quota_is_undone()
+    {
+        var kind = new RedisSample();
+        return SimKindCluster.RunAsync([kind], shards: 0, async cluster =>
+        {
+            using KindConnection client = cluster.Connect(kind, "a");
+            var ledger = new Ledger(kind);
+            await ledger.BeginAsync(client);
+            await cluster.SetQuotaAsync(kind, 1);
+            await client.SendAsync(RedisSample.Command("EVAL", "redis.call('del','list') redis.pcall('set',1,1)", "0"));
+            Assert.Matches("^-OOM .*--quota-bytes.*nothing of it", await client.ReadLineAsync());
+            await ledger.CheckAsync(client);
+        });
+    }
+
+    [Fact]
     public async Task A_pipeline_reads_and_deletes_between_writes_that_the_quota_refuses()
     {
         var kind = new RedisSample();

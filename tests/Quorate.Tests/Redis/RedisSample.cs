@@ -66,6 +66,8 @@ internal sealed class RedisSample : KindSample
         return string.Join(' ', lines);
     }
 
+    public override IEnumerable<Removal> Removals() => RedisRemovals.All();
+
     public override async Task DeleteAsync(KindConnection connection)
     {
         await connection.SendAsync(Command("DEL", "list"));

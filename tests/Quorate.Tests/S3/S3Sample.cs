@@ -70,6 +70,8 @@ internal sealed class S3Sample : KindSample
         return [.. values];
     }
 
+    public override IEnumerable<Removal> Removals() => S3Removals.All();
+
     public override async Task DeleteAsync(KindConnection connection)
     {
         List<string>? keys = await ListAsync(connection, prefix: "");

@@ -10,7 +10,7 @@ public static class AmqpKind
     public static MachineKind Machine { get; } =
         new(8, "amqp", FeatureLevel.QueueKeyspaces, static (_, _) => new QueueMachine())
         {
-            Dumps = new RecordDumpContent(slots: null, DumpedRows.IsWellFormed),
+            Dumps = new RecordDumpContent(slots: null, DumpedRows.IsWellFormed, levelOf: DumpedRows.LevelOf),
             WhyOneGroup = "a message reaches all of its queues in one log entry",
         };
 }

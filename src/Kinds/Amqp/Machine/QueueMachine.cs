@@ -15,8 +15,11 @@ public sealed class QueueMachine : KindMachine, IStateMachine
     private (long Clock, long Now, int Level) _entry;
 
     /// <inheritdoc/>
+    public bool CountsOutages => true;
+
+    /// <inheritdoc/>
     protected override long? OwnDeadline =>
-        _state.Sweeps.IsBusy ? 0 : Earlier(_state.Agenda.Next, _state.Sessions.NextDeadline);
+        _state.Sweeps.IsBusy ? 0 : Earlier(_state.Agenda.Next, _state.Sessions.NextDeadline) - _state.Head.Downtime;
 
     /// <inheritdoc/>
     protected override DumpContent Dumps => AmqpKind.Machine.Dumps;
@@ -41,8 +44,15 @@ public sealed class QueueMachine : KindMachine, IStateMachine
     public bool NeedsQuota(ReadOnlySpan<byte> command) => command is [(byte)BatchKind.Ordinary, ..];
 
     /// <inheritdoc/>
-    public void NoteTime(long clock, HybridTime stamp, int level, IStoreWriter store) =>
+    public void NoteTime(long clock, HybridTime stamp, int level, IStoreWriter store)
+    {
         _entry = (clock, stamp.UnixMilliseconds, level);
+        Outages.NoteLead(_state, store, _entry.Now - clock, level);
+    }
+
+    /// <inheritdoc/>
+    public void NoteOutage(long clock, long now, long maxMilliseconds, IStoreWriter store) =>
+        Outages.Count(_state, store, clock, now, maxMilliseconds);
 
     /// <inheritdoc/>
     public void Finish(IStoreWriter store) => _state.Finish(store);
@@ -93,7 +103,8 @@ public sealed class QueueMachine : KindMachine, IStateMachine
     protected override void ApplyOwnTimer(LogIndex index, long due, IStoreWriter store)
     {
         _state.Begin(store, Math.Max(due, _entry.Clock), _entry.Now, _entry.Level);
-        Timers.Run(_state, due);
+        Timers.Run(_state, due + _state.Head.Downtime);
+        Outages.NoteLead(_state, store, _entry.Now - _entry.Clock, _entry.Level); // It may have added the only timer.
     }
 
     private void Begin(in CommittedCommand command, IStoreWriter store, bool mayPublish = true)

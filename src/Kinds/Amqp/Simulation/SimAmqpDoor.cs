@@ -18,6 +18,7 @@ internal sealed class SimAmqpDoor
     private readonly List<SimAmqpLink> _links = [];
     private long _lastProposal;
     private LogIndex? _audited;
+    private (Term? Term, long Since) _leadership;
 
     public SimAmqpDoor(SimCluster cluster, ShardId shard)
     {
@@ -56,6 +57,14 @@ internal sealed class SimAmqpDoor
         if (_audited is not null) { return; }
         _audited = LogIndex.Zero;
         Audit();
+    }
+
+    /// <summary>True if wrong wall clocks may have measured the time between two leaders, after this time.</summary>
+    public bool MayHaveMisjudgedOutage(long since)
+    {
+        NoteLeadership();
+        return (_leadership.Term is null || _leadership.Since > since)
+            && (Cluster.MostClocksMayJump || Cluster.Nodes.Any(node => node.Clock.WallMillis != Cluster.Now / 1000));
     }
 
     /// <summary>Returns the microseconds by which a proposal is late. A few also arrive a second time.</summary>
@@ -107,8 +116,16 @@ internal sealed class SimAmqpDoor
         }
     }
 
+    private void NoteLeadership()
+    {
+        Term? term = Cluster.LeaderOf(Shard)?.Core?.StatusOf(Shard)?.Term;
+        if (Cluster.Nodes.Any(node => node.Core?.StatusOf(Shard)?.Term > term)) { term = null; }
+        if (term != _leadership.Term) { _leadership = (term, Cluster.Now); }
+    }
+
     private void Audit()
     {
+        NoteLeadership();
         _audited = Read(
             view =>
             {

@@ -256,6 +256,7 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
                 if (!_firstWrite.HasValue) { WriteCommand(Batch, isTransaction: false); }
                 ProposeResult result = _firstWrite ?? await ProposeAsync(shard).ConfigureAwait(false);
                 _firstWrite = null;
+                if (MayRunWithoutGrowth(result)) { result = await ProposeAsync(shard).ConfigureAwait(false); }
                 if (MayWait(result)) { result = await ProposeAsync(shard).ConfigureAwait(false); }
                 Times = result.Times;
                 if (result.Outcome != RequestOutcome.Done) { return LeaveOrFail(result.Outcome); }
@@ -451,6 +452,19 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
         session.Output.Client.IsWriting = false;
     }
 
+    // Scripts and expiry times can free space, but only the machine sees whether they do.
+    private bool MayRunWithoutGrowth(in ProposeResult result)
+    {
+        if (result.Outcome != RequestOutcome.OverQuota || _keyspace.Node.Level < FeatureLevel.FifthRelease
+            || !CommandBatch.TryForbidGrowth(_buffers.Command))
+        {
+            return false;
+        }
+
+        _buffers.Order = null; // The refusal has broken it.
+        return true;
+    }
+
     // A small command gets an order only when the replica is busy, so that the usual case allocates nothing.
     private bool MayWait(in ProposeResult result)
     {
@@ -567,6 +581,7 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
         do
         {
             result = await ProposeAsync(shard).ConfigureAwait(false);
+            if (MayRunWithoutGrowth(result)) { result = await ProposeAsync(shard).ConfigureAwait(false); }
             if (MayWait(result)) { result = await ProposeAsync(shard).ConfigureAwait(false); }
         }
         while (result.Outcome == RequestOutcome.Done && TakeReply(result.Reply.Span, out _) && IsLocked

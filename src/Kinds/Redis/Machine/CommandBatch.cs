@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Runtime.InteropServices;
 using System.Text;
 using Quorate.Core;
 
@@ -38,6 +39,9 @@ public sealed class CommandBatch
 
     /// <summary>A bit beside the database in the command: <see cref="MayCrossSlots"/>.</summary>
     internal const int MayCross = 0x80;
+
+    /// <summary>A further bit there: see <see cref="TryForbidGrowth"/>.</summary>
+    internal const int WithoutGrowth = 0x40;
 
     internal const int Resp3 = 1;
     internal const int Transaction = 2;
@@ -236,8 +240,25 @@ public sealed class CommandBatch
         return !reader.Failed;
     }
 
+    /// <summary>
+    /// Marks an encoded batch so that the quota admits it, and the machine undoes its scripts if they add data. It
+    /// needs <see cref="FeatureLevel.FifthRelease"/>. Returns false if the batch itself adds data.
+    /// </summary>
+    public static bool TryForbidGrowth(ByteWriter command)
+    {
+        if (TakesSpace(command.Written, isCertain: true)) { return false; }
+        MemoryMarshal.AsMemory(command.WrittenMemory).Span[2] |= WithoutGrowth;
+        return true;
+    }
+
+    /// <summary>True for a command that may write an existing value again, however large it is.</summary>
+    internal static bool Rewrites(CommandSpec spec) => spec.Name is "getex" or "hgetex"
+        || (spec.Group is "generic" or "json" && !spec.IsReadOnly && spec.Name is not ("del" or "unlink"));
+
     /// <summary>False if a command of the log only removes, or takes next to nothing.</summary>
-    internal static bool TakesSpace(ReadOnlySpan<byte> command)
+    /// <param name="command">The command.</param>
+    /// <param name="isCertain">True to leave out scripts, and commands that only write a value again.</param>
+    internal static bool TakesSpace(ReadOnlySpan<byte> command, bool isCertain = false)
     {
         var reader = new ByteReader(command);
         if (!TrySkipHeader(ref reader, out _)) { return true; }
@@ -249,12 +270,9 @@ public sealed class CommandBatch
             ReadOnlySpan<byte> third = words > 2 ? reader.Bytes() : default;
             for (int i = 3; i < words && !reader.Failed; i++) { reader.Bytes(); }
             if (spec is { Subcommands.Count: > 0 }) { spec = spec.Subcommands.GetValueOrDefault(Encoding.Latin1.GetString(second).ToLowerInvariant()); }
-            if (spec is null || spec.Group == "scripting" || (spec.Flags & (CommandFlags.DenyOom | CommandFlags.PubSub)) != 0) { return true; }
-
-            // These write a value anew, however large it is.
-            bool isRemoval = spec.IsReadOnly || spec.Name is "del" or "unlink"
-                || (spec.Name is "json.del" or "json.forget" && third is [] or [(byte)'$' or (byte)'.']);
-            if (spec.Name is "getex" or "hgetex" || (spec.Group is "generic" or "json" && !isRemoval)) { return true; }
+            if (spec is null || (spec.Flags & (CommandFlags.DenyOom | CommandFlags.PubSub)) != 0) { return true; }
+            bool deletesDocument = spec.Name is "json.del" or "json.forget" && third is [] or [(byte)'$' or (byte)'.'];
+            if (!isCertain && (spec.Group == "scripting" || (Rewrites(spec) && !deletesDocument))) { return true; }
         }
 
         return reader.Failed;

@@ -74,6 +74,9 @@ internal sealed class CommandRunner(Dataset data, ulong seed, ScriptHost? script
     /// <summary>False if nobody on this node waits for the replies: then none is made that is longer than what is remembered of it.</summary>
     public bool IsAwaited { get; set; } = true;
 
+    /// <summary>True if the quota has admitted the commands only as long as they add no data.</summary>
+    public bool IsOverQuota { get; set; }
+
     /// <summary>True since a command that writes was done, and its reply had no room: no error may say so, since it would be taken for a refusal.</summary>
     public bool HasCut { get; private set; }
 
@@ -185,8 +188,19 @@ internal sealed class CommandRunner(Dataset data, ulong seed, ScriptHost? script
         }
     }
 
+    // The journal of changes stores a copy of each value that is written again.
+    private bool AddsData(CommandSpec spec) =>
+        (spec.Flags & CommandFlags.DenyOom) != 0 || (data.Journal is not null && CommandBatch.Rewrites(spec));
+
     private void RunAdmitted(Arguments words, CommandSpec spec, ReplyWriter reply)
     {
+        if (IsOverQuota && AddsData(spec))
+        {
+            if (Scope is not null) { throw new LimitReachedException(Errors.OverQuota); }
+            reply.Error(Errors.OverQuota);
+            return;
+        }
+
         if ((spec.Flags & CommandFlags.DenyOom) != 0 && !HasRoom())
         {
             reply.Error(Errors.OutOfMemory);

@@ -12,6 +12,8 @@ internal static class Errors
         "ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807";
     public const string NotAFloat = "ERR value is not a valid float";
     public const string OutOfMemory = "OOM command not allowed when used memory > 'maxmemory'.";
+    public const string OverQuota = OutOfMemory + " The keyspace has reached its quota: delete keys, or raise it with "
+        + "quorate keyspace update NAME --quota-bytes BYTES";
     public const string NoSuchKey = "ERR no such key";
     public const string IndexOutOfRange = "ERR index out of range";
     public const string Overflow = "ERR increment or decrement would overflow";

@@ -141,7 +141,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
         byte format = reader.U8();
         byte flags = reader.U8();
         byte database = reader.U8();
-        data.Database = database & ~CommandBatch.MayCross;
+        data.Database = database & ~(CommandBatch.MayCross | CommandBatch.WithoutGrowth);
         bool mayCross = (database & CommandBatch.MayCross) != 0;
 
         // An entry's level can fall after an election, but the door has seen that all members support this one.
@@ -166,6 +166,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
         reply.U8(0);
         var replies = new ReplyWriter(reply) { Protocol = (flags & CommandBatch.Resp3) != 0 ? 3 : 2 };
         CommandRunner runner = NewRunner(data, flags, mayCross, user, command);
+        runner.IsOverQuota = (database & CommandBatch.WithoutGrowth) != 0;
         if (origin != 0) { listener?.Begins(origin); }
         BatchRun? run = BeginRun(runner, payload, reader, replies);
         if (run?.TryRun() != false) { EndRun(runner, run, store, reply, origin); }
@@ -309,7 +310,8 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
 
     /// <inheritdoc/>
     public bool NeedsQuota(ReadOnlySpan<byte> command) =>
-        command is [CommandBatch.Format, ..] && UrgencyOf(command) == CommandUrgency.Ordinary;
+        command is [CommandBatch.Format, _, var database, ..] && (database & CommandBatch.WithoutGrowth) == 0
+        && UrgencyOf(command) == CommandUrgency.Ordinary;
 
     /// <inheritdoc/>
     public CommandUrgency UrgencyOf(ReadOnlySpan<byte> command) =>

@@ -3,7 +3,6 @@ using System.Text;
 using Quorate.Amqp.Machine;
 using Quorate.Core;
 using Quorate.FrontDoors.Aws;
-using Quorate.Replication;
 
 namespace Quorate.Amqp.Door.Sqs;
 
@@ -35,19 +34,9 @@ internal static class QueueActions
 
         List<(string, string?)> tags = [.. TagsOf(call.Input, "tags")];
         call.About(name);
-        try
-        {
-            await call.RunAsync(batch => batch.CreateQueue(name, attributes, tags)).ConfigureAwait(false);
-        }
-        catch (AwsException e) when (e.Outcome is RequestOutcome.NoSpace or RequestOutcome.OverQuota)
-        {
-            // Consumers create their queues when they start, and must be able to drain them.
-            List<OpResult> results = await call
-                .RunAllAsync(batch => batch.CreateQueue(name, attributes), withoutGrowth: true).ConfigureAwait(false);
-            if (results[0].Outcome == Outcome.NoSpace) { throw; }
-            if (SqsCall.ErrorOf(results[0]) is { } error) { throw error; }
-        }
 
+        // Consumers create their queues when they start, and must be able to drain them.
+        await call.DefineAsync(batch => batch.CreateQueue(name, attributes, tags)).ConfigureAwait(false);
         call.Output.Text("QueueUrl", call.UrlOf(name));
     }
 
@@ -98,7 +87,7 @@ internal static class QueueActions
         SqsCall call, List<(string, string?)> tags, Func<AwsException> ifNone)
     {
         if (tags.Count == 0) { throw ifNone(); }
-        await call.RunAsync(batch => batch.ChangeQueue(call.QueueName(), default, tags)).ConfigureAwait(false);
+        await call.DefineAsync(batch => batch.ChangeQueue(call.QueueName(), default, tags)).ConfigureAwait(false);
     }
 
     private static IEnumerable<(string, string?)> TagsOf(Parameters input, string name) =>

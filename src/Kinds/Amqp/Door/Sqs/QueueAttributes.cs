@@ -52,7 +52,7 @@ internal static class QueueAttributes
     {
         FieldTable attributes = Read(call.Input);
         if (attributes.IsEmpty) { throw SqsErrors.Missing("Attributes"); }
-        await call.RunAsync(batch => batch.ChangeQueue(call.QueueName(), attributes)).ConfigureAwait(false);
+        await call.DefineAsync(batch => batch.ChangeQueue(call.QueueName(), attributes)).ConfigureAwait(false);
     }
 
     /// <summary>Validates the attributes of a request, and returns them in the form in which they are stored.</summary>

@@ -123,6 +123,21 @@ internal sealed class SqsCall(QueueHttpSession session, string id, SqsOutput out
         return ErrorOf(result) is { } error ? throw error : result;
     }
 
+    /// <summary>Creates or changes a queue. For an existing queue, that works without free space too.</summary>
+    public async ValueTask DefineAsync(Action<BatchWriter> add)
+    {
+        try
+        {
+            await RunAsync(add).ConfigureAwait(false);
+        }
+        catch (AwsException e) when (e.Outcome is RequestOutcome.NoSpace or RequestOutcome.OverQuota)
+        {
+            OpResult result = (await RunAllAsync(add, withoutGrowth: true).ConfigureAwait(false))[0];
+            if (result.Outcome == Outcome.NoSpace) { throw; }
+            if (ErrorOf(result) is { } error) { throw error; }
+        }
+    }
+
     /// <summary>Runs operations as one command, and returns their results.</summary>
     public async ValueTask<List<OpResult>> RunAllAsync(Action<BatchWriter> add, bool withoutGrowth = false)
     {

@@ -30,6 +30,11 @@ internal static class DumpedRows
         _ => key[0] < (byte)RowKind.Head, // The shared state checks its own rows.
     };
 
+    public static int LevelOf(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
+        key is [(byte)RowKind.Head] && Rows.Decode(value, Head.Read).DateLead is not null
+            ? FeatureLevel.FifthRelease
+            : FeatureLevel.First;
+
     private static bool Decodes<T>(ReadOnlySpan<byte> value, RowReader<T> read)
     {
         var from = new ByteReader(value);

@@ -14,10 +14,24 @@ internal sealed class Head : CachedRow
     /// <summary>The state of the users against which the connections were last checked.</summary>
     public long Access { get; set; }
 
+    /// <summary>The milliseconds that <see cref="Outages"/> have added to the shard's clock.</summary>
+    public long Downtime { get; set; }
+
+    /// <summary>The Unix time less the shard's clock while a timer last waited; null before feature level 26.</summary>
+    public long? DateLead { get; set; }
+
     internal override byte[] Key => Rows.Key(RowKind.Head);
 
-    public static Head Read(ref ByteReader from) =>
-        new() { LastId = from.VarInt(), Due = from.VarInt(), Access = from.VarInt() };
+    public static Head Read(ref ByteReader from)
+    {
+        var head = new Head { LastId = from.VarInt(), Due = from.VarInt(), Access = from.VarInt() };
+        if (from.Remaining > 0) { (head.Downtime, head.DateLead) = (from.VarInt(), from.VarInt()); }
+        return head;
+    }
 
-    internal override void Write(ByteWriter to) => to.Numbers(LastId, Due, Access);
+    internal override void Write(ByteWriter to)
+    {
+        to.Numbers(LastId, Due, Access);
+        if (DateLead is { } lead) { to.Numbers(Downtime, lead); }
+    }
 }

@@ -63,7 +63,7 @@ internal sealed class QueueState
 
     public IStoreWriter Store { get; private set; } = null!;
 
-    /// <summary>The shard's clock, by which all deadlines are set.</summary>
+    /// <summary>The time of the queues, which all deadlines use: the shard's clock plus its outages.</summary>
     public long Clock { get; private set; }
 
     /// <summary>The Unix time in milliseconds. Users see it, and no deadline depends on it.</summary>
@@ -71,6 +71,9 @@ internal sealed class QueueState
 
     /// <summary>True if the feature level has the rules of <see cref="ServerNamedQueues"/>.</summary>
     public bool ChecksServerNames { get; private set; }
+
+    /// <summary>True if the step has the rules of <see cref="FeatureLevel.FifthRelease"/>.</summary>
+    public bool IsFifthRelease { get; private set; }
 
     /// <summary>How much work this step may still do before it leaves the rest to a timer, in rows.</summary>
     public int Budget { get; set; }
@@ -107,8 +110,9 @@ internal sealed class QueueState
     public void Begin(IStoreWriter store, long clock, long now, int level)
     {
         ChecksServerNames = level >= ServerNamedQueues.Level;
+        IsFifthRelease = level >= FeatureLevel.FifthRelease || Head.DateLead is not null;
         _mayChangeSome.Clear();
-        (Store, Clock, Now, Budget) = (store, clock, now, BudgetPerStep);
+        (Store, Clock, Now, Budget) = (store, clock + Head.Downtime, now, BudgetPerStep);
         (Connection, Channel, Rights, IsShort) = (null, 0, default, false);
         Dispatcher.Begin();
         (Publisher.Copies, Publisher.IsCommitting) = (0, false);

@@ -10,6 +10,8 @@ internal static class Timers
 
     public static void Run(QueueState state, long due)
     {
+        // A leader may send a timer for a deadline that was canceled. That must not change the state.
+        if (state.IsFifthRelease && !HasWork(state, due)) { return; }
         int floor = state.Budget - RowsPerTimer;
         if (due > state.Head.Due) { state.Change(state.Head).Due = due; }
         state.Sessions.EndDueLeases(due);
@@ -27,6 +29,9 @@ internal static class Timers
         state.Sweeps.Continue();
         state.Dispatcher.Run();
     }
+
+    private static bool HasWork(QueueState state, long due) =>
+        state.Sweeps.IsBusy || state.Sessions.NextDeadline <= due || state.Agenda.HasTimer(state.Store, due);
 
     private static void Fire(QueueState state, TimerKind kind, byte[] what)
     {

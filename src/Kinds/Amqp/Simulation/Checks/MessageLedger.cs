@@ -4,10 +4,10 @@ using Quorate.Simulation;
 namespace Quorate.Amqp.Simulation;
 
 /// <summary>Accounts for every message of a workload in every queue, from what its clients sent and received.</summary>
-/// <param name="cluster">The cluster.</param>
+/// <param name="door">The door of the keyspace.</param>
 /// <param name="bound">The queues that are bound to the workload's exchange.</param>
 /// <param name="fastestPercent">The rate of the fastest clock, in percent of simulated time.</param>
-internal sealed class MessageLedger(SimCluster cluster, ImmutableArray<SimQueue> bound, int fastestPercent)
+internal sealed class MessageLedger(SimAmqpDoor door, ImmutableArray<SimQueue> bound, int fastestPercent)
 {
     private readonly List<SimMessage> _messages = [];
     private readonly Dictionary<string, int> _numbers = [];
@@ -21,8 +21,9 @@ internal sealed class MessageLedger(SimCluster cluster, ImmutableArray<SimQueue>
         _messages.Add(message);
     }
 
-    /// <summary>Returns the least simulated time, in microseconds, in which a clock can count a duration.</summary>
-    public long Shortest(int millis) => millis * 100_000L / fastestPercent;
+    /// <summary>True if the keyspace may have counted a duration since a simulated time.</summary>
+    public bool MayHavePassed(int millis, long since) =>
+        door.Cluster.Now - since >= millis * 100_000L / fastestPercent || door.MayHaveMisjudgedOutage(since);
 
     /// <summary>Records a confirm. Only a full queue explains a nack.</summary>
     public void Confirm(SimMessage message, bool isAck)
@@ -45,10 +46,11 @@ internal sealed class MessageLedger(SimCluster cluster, ImmutableArray<SimQueue>
     {
         SimCopy copy = Find(queue, delivery.Body);
         SimMessage message = copy.Message;
-        cluster.Note(-1, $"{copy} is delivered{(delivery.IsRedelivered ? " again" : "")} {delivery.DeathReason}");
+        door.Cluster.Note(
+            -1, $"{copy} is delivered{(delivery.IsRedelivered ? " again" : "")} {delivery.DeathReason}");
         Demand(!(copy.AcknowledgedAt < askedAt), $"{copy} is delivered after its ack");
         Demand(delivery.IsRedelivered || !copy.HasFirstDelivery, $"{copy} is delivered twice without 'redelivered'");
-        Demand(Age(message) >= Shortest(message.DelayMillis), $"{copy} arrives before its delay has passed");
+        Demand(MayHavePassed(message.DelayMillis, message.SentAt), $"{copy} arrives before its delay has passed");
         copy.HasFirstDelivery |= !delivery.IsRedelivered;
         copy.Deliveries++;
         Demand(!(copy.Deliveries > queue.DeliveryLimit + 1), $"{copy} is delivered {copy.Deliveries} times");
@@ -56,7 +58,7 @@ internal sealed class MessageLedger(SimCluster cluster, ImmutableArray<SimQueue>
         {
             Demand(
                 MayLeave(CopyOf(message, source), delivery.DeathReason),
-                $"{message} left {source.Name} as '{delivery.DeathReason}' within {Age(message)} us, for no reason");
+                $"{message} of {message.SentAt} us left {source.Name} as '{delivery.DeathReason}', for no reason");
         }
 
         return copy;
@@ -66,7 +68,7 @@ internal sealed class MessageLedger(SimCluster cluster, ImmutableArray<SimQueue>
     public void Acknowledge(SimCopy copy)
     {
         Demand(copy.AcknowledgedAt is null, $"two acks of {copy} took effect");
-        copy.AcknowledgedAt = cluster.Now;
+        copy.AcknowledgedAt = door.Cluster.Now;
     }
 
     /// <summary>Records all that a queue holds in the end, in the order of delivery.</summary>
@@ -110,7 +112,7 @@ internal sealed class MessageLedger(SimCluster cluster, ImmutableArray<SimQueue>
         }
     }
 
-    public void Demand(bool fact, string failure) => cluster.Demand(fact, SimCheck.Histories, failure);
+    public void Demand(bool fact, string failure) => door.Cluster.Demand(fact, SimCheck.Histories, failure);
 
     private static int? TtlOf(SimCopy copy) => new[] { copy.Message.TtlMillis, copy.Queue.TtlMillis }.Min();
 
@@ -129,13 +131,11 @@ internal sealed class MessageLedger(SimCluster cluster, ImmutableArray<SimQueue>
     {
         null => copy.MayBePassedOn && copy.Queue.Reading == SimReading.Transactions,
         "rejected" => copy.MayBePassedOn,
-        "expired" => TtlOf(copy) is { } ttl && Age(copy.Message) >= Shortest(copy.Message.DelayMillis + ttl),
+        "expired" => TtlOf(copy) is { } ttl && MayHavePassed(copy.Message.DelayMillis + ttl, copy.Message.SentAt),
         "maxlen" => copy.Queue.MaxLength is not null,
         "delivery_limit" => copy.Queue.DeliveryLimit is not null,
         _ => false,
     };
-
-    private long Age(SimMessage message) => cluster.Now - message.SentAt;
 
     private bool WasThere(SimCopy copy) => copy.IsSeen || (NextOf(copy) is { } next && WasThere(next));
 

@@ -22,30 +22,6 @@ internal sealed class RowAudit(SimCluster cluster, IReadView view)
             .Where(kind => Count(view, kind) > 0).Select(static kind => $"a row of type {kind} remains")
             .FirstOrDefault();
 
-    /// <summary>Returns <see cref="Head.Due"/>, and a hash of the machine's rows without that number.</summary>
-    public static (long Due, ulong Hash) SplitLastTimer(IStoreReader state)
-    {
-        byte[] headKey = Rows.Key(RowKind.Head);
-        Head head = Rows.Find(state, headKey, Head.Read) ?? new();
-        long due = head.Due;
-        head.Due = 0;
-        var rest = new ByteWriter();
-        head.Write(rest);
-        var hash = new StateHash();
-        hash.Add(rest.Written);
-
-        byte[] first = [1]; // Keys that begin with 0 are the host's.
-        using ICursor rows = state.OpenCursor(first, default);
-        for (bool isValid = rows.SeekFirst(); isValid; isValid = rows.Next())
-        {
-            if (rows.Key.SequenceEqual(headKey)) { continue; }
-            hash.Add(rows.Key);
-            hash.Add(rows.Value);
-        }
-
-        return (due, hash.Value);
-    }
-
     public void Check()
     {
         CheckBodies();

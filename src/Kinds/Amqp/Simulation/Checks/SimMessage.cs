@@ -63,5 +63,5 @@ internal sealed class SimCopy(SimMessage message, SimQueue queue)
 /// <summary>One delivery to an SQS client.</summary>
 /// <param name="Handle">The receipt handle.</param>
 /// <param name="Count">The receive count of the message.</param>
-/// <param name="HiddenUntil">The earliest time at which its visibility timeout may end.</param>
-internal sealed record SimReceipt(string Handle, int Count, long HiddenUntil);
+/// <param name="AskedAt">The earliest time at which its visibility timeout may have begun.</param>
+internal sealed record SimReceipt(string Handle, int Count, long AskedAt);

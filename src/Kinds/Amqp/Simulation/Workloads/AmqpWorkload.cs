@@ -37,9 +37,6 @@ internal abstract record AmqpWorkload : SimWorkload
 
     public override void Settle(SimCluster cluster) => Door.Settle();
 
-    public override (long Due, ulong Hash)? SplitLastTimer(ShardId shard, IStoreReader state) =>
-        shard == Shard ? RowAudit.SplitLastTimer(state) : null;
-
     /// <summary>Runs an action after a client's pause.</summary>
     public void Later(Prng random, Action act) => Cluster.After(random.Between(1_000, ThinkMillis * 2_000L), act);
 

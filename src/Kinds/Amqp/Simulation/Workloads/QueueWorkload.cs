@@ -24,7 +24,7 @@ internal sealed record QueueWorkload(string Exchange, ImmutableArray<SimQueue> B
     /// <summary>True if some messages have a delay, and some a TTL of their own.</summary>
     public bool HasTimers { get; init; }
 
-    public MessageLedger Ledger => _ledger ??= new(Cluster, Bound, FastestPercent);
+    public MessageLedger Ledger => _ledger ??= new(Door, Bound, FastestPercent);
 
     private IEnumerable<SimQueue> Queues => Bound.SelectMany(static queue => queue.Chain());
 

@@ -41,11 +41,10 @@ internal sealed class SimReceiver(QueueWorkload workload, SimQueue queue, Prng r
     {
         int count = int.Parse((string)message["Attributes"]!["ApproximateReceiveCount"]!, CultureInfo.InvariantCulture);
         SimCopy copy = Ledger.Deliver(queue, new(0, count > 1, (string)message["Body"]!), askedAt);
-        long hiddenUntil = askedAt + Ledger.Shortest(VisibilitySeconds * 1_000);
-        var receipt = new SimReceipt((string)message["ReceiptHandle"]!, count, hiddenUntil);
+        var receipt = new SimReceipt((string)message["ReceiptHandle"]!, count, askedAt);
         SimReceipt? older = copy.Receipts.FindLast(one => one.Count < count);
         Ledger.Demand(copy.Receipts.TrueForAll(one => one.Count != count), $"{copy} has two receipts numbered {count}");
-        Ledger.Demand(!(Cluster.Now < older?.HiddenUntil), $"{copy} is visible again before its timeout");
+        Ledger.Demand(older is null || MayBeVisible(older), $"{copy} is visible again before its timeout");
         copy.Receipts.Add(receipt);
         if (older is not null && random.Chance(1, 2)) { Delete(older, static () => { }); }
         else if (random.Chance(1, 2)) { Start(); }
@@ -54,10 +53,12 @@ internal sealed class SimReceiver(QueueWorkload workload, SimQueue queue, Prng r
             copy.MayBeAcknowledged = true;
             Delete(receipt, () =>
             {
-                if (Cluster.Now < hiddenUntil) { Ledger.Acknowledge(copy); }
+                if (!MayBeVisible(receipt)) { Ledger.Acknowledge(copy); }
             });
         }
     }
+
+    private bool MayBeVisible(SimReceipt receipt) => Ledger.MayHavePassed(VisibilitySeconds * 1_000, receipt.AskedAt);
 
     private void Delete(SimReceipt receipt, Action deleted) =>
         Call("DeleteMessage", $"'ReceiptHandle':'{receipt.Handle}'", answer =>

@@ -90,7 +90,7 @@ public readonly record struct Entry
     /// <summary>The Unix time at which it was published, in milliseconds.</summary>
     public long Time { get; init; }
 
-    /// <summary>When it expires, by the shard's clock; 0 for never.</summary>
+    /// <summary>When it expires, by the queues' time; 0 for never.</summary>
     public long Expiry { get; init; }
 
     /// <summary>How often it was delivered, including a delivery that is in progress.</summary>
@@ -111,7 +111,7 @@ public readonly record struct Entry
     /// <summary>The door's number of the consumer that holds it; 0 if a client asked for this one message.</summary>
     public long Consumer { get; init; }
 
-    /// <summary>When its delay or the timeout of its delivery ends, by the shard's clock; otherwise 0.</summary>
+    /// <summary>When its delay or the timeout of its delivery ends, by the queues' time; otherwise 0.</summary>
     public long Deadline { get; init; }
 
     /// <summary>True if it is acknowledged once the door has sent it.</summary>

@@ -56,6 +56,11 @@ internal sealed class SessionBook
 
     public void Renew(Lease lease) => _state.Change(lease).Deadline = _state.Clock + QueueLimits.LeaseMilliseconds;
 
+    public void ExtendLeases(long milliseconds)
+    {
+        foreach (Lease lease in _leases) { _state.Change(lease).Deadline += milliseconds; }
+    }
+
     public void EndDueLeases(long due)
     {
         foreach (Lease lease in _leases.FindAll(one => one.Deadline <= due)) { End(lease); }
