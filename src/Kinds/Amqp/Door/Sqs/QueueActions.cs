@@ -3,6 +3,7 @@ using System.Text;
 using Quorate.Amqp.Machine;
 using Quorate.Core;
 using Quorate.FrontDoors.Aws;
+using Quorate.Replication;
 
 namespace Quorate.Amqp.Door.Sqs;
 
