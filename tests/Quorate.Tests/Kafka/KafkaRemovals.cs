@@ -15,7 +15,11 @@ internal static class KafkaRemovals
         {
             After = TimeSpan.FromHours(2),
         },
-        new("retention.bytes", static client => SetAsync(client, "retention.bytes", "0")),
+        new("retention.bytes", static client => SetAsync(client, "retention.bytes", "0"))
+        {
+            // A limit on the size never deletes the open segment, so the segments must be small.
+            PrepareAsync = static client => SetAsync(client, "retention.bytes", "200000"),
+        },
     ];
 
     private static async Task DeleteRecordsAsync(KindConnection client)

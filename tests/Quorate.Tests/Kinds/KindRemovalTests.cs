@@ -34,7 +34,7 @@ public sealed class KindRemovalTests
                     await CheckAsync(cluster, kind, removal);
                 }
             },
-            options => options with { Layout = [keyspace] });
+            options => options with { Layout = [keyspace], Transactions = keyspace.Shards > 1 });
     }
 
     [Fact]
