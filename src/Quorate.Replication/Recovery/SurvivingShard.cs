@@ -23,7 +23,8 @@ internal sealed class SurvivingShard
                 (Rank(replica.Last), !replica.Is(ReplicaStates.Halted), replica.Commit)),
         ];
         Best = _logs.FirstOrDefault();
-        HasQuorum = Best is not null && !Best.Is(ReplicaStates.Interrupted) && Best.Memberships.All(CanElect);
+        HasQuorum = Best is not null && !Best.Is(ReplicaStates.Interrupted) && Best.Memberships.All(CanElect)
+            && CanCampaign(_logs.First(replica => Best.Memberships[0].IsVoter(replica.Id)));
     }
 
     public MappedShard Mapped { get; }
@@ -120,6 +121,12 @@ internal sealed class SurvivingShard
     private bool CanElect(Membership membership) =>
         _logs.FirstOrDefault(replica => membership.IsVoter(replica.Id)) is { } candidate &&
         IsQuorum(membership, voter => Live.Any(replica => replica.Id == voter && Reaches(candidate, replica)));
+
+    // Perhaps only a learner knows that the last change is committed. No candidate asks a learner, so the best voter
+    // must also be able to win in the membership that it knows.
+    private bool CanCampaign(ReplicaSurvey voter) =>
+        !voter.Is(ReplicaStates.Interrupted) && voter.Memberships[0].IsVoter(voter.Id)
+        && CanElect(voter.Memberships[0]);
 
     private bool HoldsItsEntries(ReplicaId voter) =>
         Live.Any(replica => replica.Id == voter && Reaches(Best!, replica));
