@@ -170,6 +170,9 @@ internal sealed partial class Replica
     /// <summary>Stops the snapshot that this replica receives.</summary>
     public void AbandonSnapshot() => _snapshots.AbandonReceiver();
 
+    /// <inheritdoc cref="ProposalQueue.FailAll"/>
+    public void FailProposals() => _proposals.FailAll();
+
     /// <summary>The <see cref="IStateMachine.Access"/> of the published state. Any thread.</summary>
     public AccessMark Access { get; private set; } = AccessMark.None;
 

@@ -106,9 +106,17 @@ internal sealed class TransactionDriver(INodeClient node, DoorScheduler schedule
         ulong age = NewAge();
         using var wait = new LockWait(node, scheduler, age);
         TransactionPlan? plan = null;
+        int givenUp = node.GivenUpMembers.Count;
         while (true)
         {
             plan ??= await request.Plan().ConfigureAwait(false);
+
+            // Another member may have refused this id meanwhile, and a recovery may have lost the record of that.
+            if (request.Client is not null && node.GivenUpMembers.Count != givenUp)
+            {
+                return new(TransactionStatus.Unavailable, []);
+            }
+
             TransactionOutcome outcome =
                 plan.Refusal ?? await AttemptAsync(request, plan.Parts, age, wait, trace).ConfigureAwait(false);
             if (outcome.Status == TransactionStatus.Displaced)

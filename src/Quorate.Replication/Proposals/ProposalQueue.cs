@@ -145,16 +145,18 @@ internal sealed class ProposalQueue
         if (request.WasSent) { _unsent.Add(request); }
     });
 
+    /// <summary>Fails the requests that wait now, as their deadlines would. None of them is sent again.</summary>
+    public void FailAll()
+    {
+        ulong last = 0;
+        _pending.ForEach(request => last = request.Sequence);
+        while (_pending.Oldest is { } oldest && oldest.Sequence <= last) { Fail(oldest); }
+    }
+
     /// <summary>Fails the requests that are late, and sends again those that may be lost.</summary>
     public void Tick()
     {
-        while (_pending.Oldest is { } oldest && oldest.DeadlineTick <= _replica.RequestTick)
-        {
-            Remove(oldest);
-            if (oldest is { Order: not null, WasSent: true }) { _pending.GivenUp = oldest.Sequence; }
-            oldest.Complete(oldest.WasSent ? RequestOutcome.Unknown : RequestOutcome.NoLeader, default);
-        }
-
+        while (_pending.Oldest is { } oldest && oldest.DeadlineTick <= _replica.RequestTick) { Fail(oldest); }
         if (_pending.Oldest is null || _loop.Now % Config.Raft.HeartbeatTicks != 0) { return; }
         _pending.ForEach(request =>
         {
@@ -232,6 +234,13 @@ internal sealed class ProposalQueue
         }
 
         _guests.Add((identity.Session, identity.Sequence), request);
+    }
+
+    private void Fail(ProposeRequest oldest)
+    {
+        Remove(oldest);
+        if (oldest is { Order: not null, WasSent: true }) { _pending.GivenUp = oldest.Sequence; }
+        oldest.Complete(oldest.WasSent ? RequestOutcome.Unknown : RequestOutcome.NoLeader, default);
     }
 
     private ProposeRequest? Take(ulong session, ulong sequence)

@@ -138,6 +138,9 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
         }
 
         batch.Then(durable);
+
+        // A waiting command may rely on an entry of another shard that the takeover loses.
+        replica.FailProposals();
         replica.MarkDirty();
     }
 

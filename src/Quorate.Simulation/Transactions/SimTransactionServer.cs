@@ -83,7 +83,7 @@ internal sealed class SimTransactionServer : SimDoorServer
     protected override SimDoorNode Open(Keyspace keyspace)
     {
         Prng life = _random.Split((ulong)Node.Lives);
-        var door = new SimDoorNode(_cluster, Node, life.Split(0));
+        var door = new SimDoorNode(_cluster, Node, life.Split(0)) { SeesRecoveries = true };
         var log = new SimDoorLog(_cluster, Node, door);
         door.Supervisor = new(log, door);
         door.ShardCalls = new SimShardCalls(_cluster, Node, door, doors: [], life.Split(1));

@@ -4,8 +4,9 @@ using static Quorate.StateMachines.Transactions.TransactionCommand;
 namespace Quorate.StateMachines.Transactions;
 
 /// <summary>
-/// The order in which a standby member applies the steps of a transaction across its shards: Prepare, Decide, Settle,
-/// Forget. If the logs end after any of them, <see cref="TransactionRecovery"/> commits all parts or none.
+/// The order in which a standby member applies the steps of a transaction across its shards: Prepare, Decide or
+/// Resolve, Settle, Forget. If the logs end after any of them, <see cref="TransactionRecovery"/> commits all parts or
+/// none.
 /// </summary>
 internal static class StepOrder
 {
@@ -19,11 +20,19 @@ internal static class StepOrder
         _ => true,
     };
 
-    // A Settle that discards its part needs no decision. A Decide cannot commit behind its driver's forgotten number.
     private static bool IsDecided(Settlement settlement, IStoreReader store, IOtherShards others)
     {
         AttemptId attempt = settlement.Attempt;
-        return StoredPart.Find(store, attempt)?.Header is not { } part || part.PreparedIn != settlement.PreparedIn
+        if (StoredPart.Find(store, attempt)?.Header is not { } part) { return true; }
+
+        // A driver on a standby member outlives a takeover. Without the fence, its Decide would then commit.
+        if (settlement.PreparedIn == Settlement.Fenced)
+        {
+            return others.Shows(part.Coordinator, view => Fence.Of(view, attempt.Driver).Sequence >= attempt.Sequence);
+        }
+
+        // No Decide follows any other abort. A Decide cannot commit behind its driver's forgotten number.
+        return part.PreparedIn != settlement.PreparedIn
             || others.Shows(part.Coordinator, view => CommitRecord.Find(view, attempt) is not null
                 || Fence.Of(view, attempt.Driver).Forgotten >= attempt.Sequence);
     }

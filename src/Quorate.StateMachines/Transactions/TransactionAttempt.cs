@@ -272,7 +272,7 @@ public sealed class TransactionAttempt
         }
         else if (reply.Status == TransactionStatus.Aborted)
         {
-            Abort(new(TransactionStatus.Aborted, []));
+            Abort(new(TransactionStatus.Aborted, []), isFenced: true);
         }
         else if (reply.Status != TransactionStatus.Forgotten && mayWait)
         {
@@ -293,11 +293,11 @@ public sealed class TransactionAttempt
         Commands = [.. reply.Participants.Select(one => SettleOf(one.Shard, one.PreparedIn))];
     }
 
-    private void Abort(TransactionOutcome outcome)
+    private void Abort(TransactionOutcome outcome, bool isFenced = false)
     {
         Outcome = outcome;
         Commands = [.. Voted(TransactionStatus.Done).Concat(Voted(TransactionStatus.Unknown))
-            .Select(part => SettleOf(part.Shard, LogIndex.Zero))];
+            .Select(part => SettleOf(part.Shard, isFenced ? Settlement.Fenced : LogIndex.Zero))];
     }
 
     private ShardCommand SettleOf(ShardId shard, LogIndex preparedIn) => new(shard, new Settle([new(_id, preparedIn)]));

@@ -267,9 +267,17 @@ public abstract record TransactionCommand
 
 /// <summary>The outcome of an attempt, for one participant.</summary>
 /// <param name="Attempt">The attempt.</param>
-/// <param name="PreparedIn">The entry that prepared the committed part; zero if the attempt has aborted.</param>
+/// <param name="PreparedIn">
+/// The entry that prepared the committed part. If the attempt has aborted, it is zero or <see cref="Fenced"/>.
+/// </param>
 public readonly record struct Settlement(AttemptId Attempt, LogIndex PreparedIn)
 {
+    /// <summary>
+    /// Marks an abort that relies on the coordinator's fence (<see cref="StepOrder"/>). No entry has this index, so
+    /// every release discards the part, as it does for zero.
+    /// </summary>
+    internal static readonly LogIndex Fenced = new(ulong.MaxValue);
+
     internal static Settlement Read(ref ByteReader reader) => new(AttemptId.Read(ref reader), new(reader.VarUInt()));
 
     internal void Write(ByteWriter writer)

@@ -26,7 +26,7 @@ public static class TransactionRecovery
         {
             TransactionStatus.Done =>
                 new(attempt, resolved.Participants.FirstOrDefault(one => one.Shard == participant).PreparedIn),
-            TransactionStatus.Aborted or TransactionStatus.Forgotten => new(attempt, LogIndex.Zero),
+            TransactionStatus.Aborted or TransactionStatus.Forgotten => new(attempt, Settlement.Fenced),
             _ => null,
         };
 

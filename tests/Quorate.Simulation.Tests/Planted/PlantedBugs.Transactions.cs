@@ -12,7 +12,7 @@ internal static partial class PlantedBugs
         new("2pc-resolve-does-not-fence", 0, "TransactionBook.ApplyResolve",
             "(fence with { Sequence = attempt.Sequence }).Write(store);", "fence.Write(store);"),
         new("2pc-settle-ignores-the-prepare-index", 0, "TransactionBook.ApplySettle",
-            "part.Header.PreparedIn == preparedIn", "preparedIn != LogIndex.Zero"),
+            "part.Header.PreparedIn == preparedIn", "preparedIn != LogIndex.Zero && preparedIn != Settlement.Fenced"),
         new("2pc-a-false-condition-is-not-recorded", 0, "TransactionAttempt.CountVotes",
             "(isRefusal && _client", "(isRefusal && vote == TransactionStatus.Invalid && _client"),
         new("2pc-the-driver-aborts-after-an-unknown-decide", 0, "TransactionAttempt.Decided",
