@@ -50,6 +50,12 @@ public sealed record QuorumLoss : SimFault
 
     internal override void Mend(SimCluster cluster, TimeSpan within)
     {
+        AwaitRecovery(cluster, within);
+        foreach (SimFault fault in Before) { fault.Mend(cluster, within); }
+    }
+
+    private void AwaitRecovery(SimCluster cluster, TimeSpan within)
+    {
         if (_operator is null) { return; }
         long until = cluster.Now + (long)within.TotalMicroseconds;
         cluster.RunUntil(c => _operator.IsDone || c.Now >= until, 2 * within);
