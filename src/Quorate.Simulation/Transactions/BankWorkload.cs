@@ -181,7 +181,7 @@ internal sealed record BankWorkload : TransactionWorkload, ISimLedger
         }
 
         // The order of the parts chooses the coordinator.
-        return new() { Id = request.Id, Parts = [.. request.Parts.OrderBy(_ => session.Random.Next())] };
+        return new() { Id = request.Id, Parts = [.. session.Shuffled(request.Parts)] };
     }
 
     private sealed record Transfer(

@@ -47,7 +47,7 @@ internal sealed record LeasedKeyWorkload : TransactionWorkload
     /// <inheritdoc/>
     protected override void Ask(Session session)
     {
-        string[] keyspaces = [.. Keyspaces.OrderBy(_ => session.Random.Next())];
+        string[] keyspaces = session.Shuffled(Keyspaces);
         long oldest = session.Cluster.Now - (Seconds * 1_000_000);
         if (Array.Find(keyspaces, one => !_leases.ContainsKey(one) || _leases[one].GrantedAt < oldest) is { } bare)
         {

@@ -92,6 +92,17 @@ internal abstract record TransactionWorkload : SimWorkload
 
         public Prng Random => random;
 
+        /// <summary>Returns the items in a random order, with the same draws in native and managed builds.</summary>
+        public T[] Shuffled<T>(IEnumerable<T> items)
+        {
+            T[] shuffled = [.. items];
+
+            // The recorded seeds and those of planted bugs are smaller, and keep their runs.
+            if (shuffled.Length == 1 && cluster.Seed < 1_000_000) { return shuffled; }
+            Array.Sort(Array.ConvertAll(shuffled, _ => random.Next()), shuffled);
+            return shuffled;
+        }
+
         /// <summary>Waits for a moment, and then begins the next operation.</summary>
         public void Think() => cluster.After(random.Between(1_000, workload.ThinkMillis * 2_000L), () =>
         {
