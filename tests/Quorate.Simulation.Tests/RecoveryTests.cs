@@ -10,7 +10,7 @@ using Xunit;
 namespace Quorate.Simulation.Tests;
 
 /// <summary>Cases of recovery from quorum loss that the scenario quorum-loss meets rarely, or does not judge.</summary>
-public sealed class RecoveryTests
+public sealed partial class RecoveryTests
 {
     private static readonly TimeSpan Within = TimeSpan.FromSeconds(60);
     private static readonly SimOptions Waiting =

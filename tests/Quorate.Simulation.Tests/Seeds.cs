@@ -11,6 +11,9 @@ namespace Quorate.Simulation.Tests;
 /// scale 135             RecallTests.A_confirmation_that_is_lost_after_the_questions_is_asked_for_again
 /// scale 267             GroupChangeTests.A_first_voter_is_there_until_the_map_drops_it
 /// scale 1988            SleepTests.A_learner_wakes_a_leader_that_has_stood_still
+/// slots 3200085         RecoveryTests.A_cut_off_member_hands_over_a_shard_that_its_map_has_lost_in_a_restart
+/// standby 55520003      RecoveryTests.A_driver_that_outlives_a_takeover_commits_no_half_of_an_aborted_transaction
+/// standby 55520017      RecoveryTests.A_shard_is_forced_again_if_only_a_learner_knows_of_the_commit
 /// </code>
 /// These seeds showed faults of the simulator: swarm 877, 1492, 1524, 4018, 6924, 8309 and 11236, keyspaces 1350,
 /// salvage 10065 and tables 5134. The other bugs have no test of their own.
@@ -45,6 +48,9 @@ internal static class Seeds
         ("salvage", 10021), // The same, for a chunk that had too few fragments anyway.
         ("salvage", 10058), // Such a replica could never leave, because no member could take its fragments.
         ("salvage", 10065), // A frame for an earlier process ended the wait of a given-up member.
+        ("standby", 55520003), // A takeover kept a participant's abort, and lost the coordinator's fence.
+        ("standby", 55520017), // Only learners knew that a forced change was committed.
+        ("quorum-loss", 55510151), // The scenario left automatic splits enabled during its last checks.
         ("tables", 5134), // The scenario let one read wait, and one background job always took that place.
         ("tables", 3100140), // A replica of a new shard was made after a recovery, and got a later epoch.
         ("silent", 3100005), // A snapshot carried a silent change to a quorum, which the guarantee excludes.

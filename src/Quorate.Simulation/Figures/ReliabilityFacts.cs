@@ -222,7 +222,7 @@ public sealed class FailedRun
     /// <summary>Of the build that ran it: on another one the seed may be another run.</summary>
     public required string Commit { get; init; }
 
-    /// <summary>True if the seed had been counted before, on another build: then this run is in no sum.</summary>
+    /// <summary>True if the run is in no sum: its seed was counted before, or its sweep was not recorded.</summary>
     public bool Again { get; init; }
 
     /// <summary>What the net that caught it said.</summary>

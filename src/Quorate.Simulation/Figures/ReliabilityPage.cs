@@ -82,6 +82,7 @@ public static class ReliabilityPage
         Block(page, $"""
             A failed run can be a bug in the product or in the simulator. `reliability.json` has the seeds and causes
             under `failed`, and the tests replay these seeds. Failed runs without a known cause: {Grouped(unexplained)}.
+            The list includes failures from repeated and unrecorded sweeps, which the totals omit.
             """);
     }
 
