@@ -14,7 +14,7 @@ public class StampBenchmarks
 {
     private const int Together = 64; // Requests in a turn of the loop, as with 64 clients.
 
-    private readonly CallMeter _meter = new("put", measures: false);
+    private readonly CallMeter _meter = new("put");
     private readonly TurnTimes _times = new();
     private readonly SlowRequests _slow = new();
     private ulong _entry;

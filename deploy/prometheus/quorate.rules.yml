@@ -118,7 +118,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} throttles writes because its LSM compactions are behind"
       - alert: QuorateLeaderChanges
-        expr: increase(etcd_server_leader_changes_seen_total{job=~".*quorate.*"}[15m]) >= 4
+        expr: increase(etcd_server_leader_changes_seen_total{job=~".*quorate.*"}[15m]) >= 4 or on (job, instance) max by (job, instance) (increase(quorate_keyspace_leader_changes_total[15m]) / (quorate_keyspace_replicas > 0)) >= 4
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} saw {{ $value | humanize }} leader changes in 15 minutes"

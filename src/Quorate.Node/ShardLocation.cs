@@ -6,6 +6,13 @@ namespace Quorate.Node;
 /// <summary>Tells a member that need not have a shard from one that has yet to get it.</summary>
 public static class ShardLocation
 {
+    /// <summary>The shards of all keyspaces and of the cluster's metadata, wherever their replicas are.</summary>
+    public static IEnumerable<ShardId> AllShards(this INodeClient node)
+    {
+        ArgumentNullException.ThrowIfNull(node);
+        return node.Keyspaces.Shards.Union([ShardId.First, node.ClusterShard]);
+    }
+
     /// <summary>The shard that a member must show to say that a keyspace of which it knows nothing does not exist. While it catches up, one that nobody has.</summary>
     public static ShardId ShardOfUnknown(this INodeClient node)
     {

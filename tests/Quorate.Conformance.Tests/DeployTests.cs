@@ -15,15 +15,19 @@ public sealed partial class DeployTests
     [Fact]
     public async Task Every_series_asked_for_is_on_the_page_of_a_running_cluster()
     {
-        int[] ports = ServerProcess.FreePorts(6);
+        int[] ports = ServerProcess.FreePorts(9);
         string[] first =
         [
-            "--metrics", "extensive", "--redis-listen", $"127.0.0.1:{ports[3]}", "--s3-listen", $"127.0.0.1:{ports[5]}",
+            "--redis-listen", $"127.0.0.1:{ports[3]}", "--s3-listen", $"127.0.0.1:{ports[5]}",
             "--keyspace-listen", $"default=https://127.0.0.1:{ports[4]}", "--auto-tls",
         ];
         using var cluster = new ClusterProcesses(
             3, "start", Directory.CreateTempSubdirectory("quorate-deploy-").FullName,
-            i => ["--kafka-listen", $"127.0.0.1:{ports[i]}", .. i == 0 ? first : []]);
+            i =>
+            [
+                "--kafka-listen", $"127.0.0.1:{ports[i]}", "--amqp-listen", $"127.0.0.1:{ports[6 + i]}",
+                .. i == 0 ? first : [],
+            ]);
         cluster.StartAll();
         Tool.Quorate("kv", "put", "a", "1", "--endpoints", cluster.Servers[0].Endpoint.ToString()).Succeeded();
         string broker = $"127.0.0.1:{ports[0]}";
@@ -36,9 +40,13 @@ public sealed partial class DeployTests
             // Creation is refused until two members have reported, and again once the keyspace exists.
             Tool.Result created = Tool.Quorate(
                 "keyspace", "create", "carts", "--kind", "dynamodb", "--sites", "2", "--endpoints", cluster.Endpoints);
+            Tool.Quorate(
+                "keyspace", "create", "items", "--kind", "dynamodb", "--shards", "2", "--endpoints", cluster.Endpoints);
             page = string.Concat(await Task.WhenAll(cluster.Servers.Select(server =>
                 http.GetStringAsync(new Uri(server.Endpoint, "/metrics"), TestContext.Current.CancellationToken))));
             Assert.True(page.Contains("quorate_dynamodb_site_lag_seconds{", StringComparison.Ordinal), $"{created}");
+            Assert.Contains("quorate_dynamodb_outbox_bytes{", page, StringComparison.Ordinal);
+            Assert.Contains("quorate_queue_messages_ready{", page, StringComparison.Ordinal);
         });
 
         page += await StandbyPageAsync(cluster, http);

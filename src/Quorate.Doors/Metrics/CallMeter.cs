@@ -30,26 +30,22 @@ public class CallMeter
     private static readonly long[] BoundTicks = [.. Bounds.ToArray().Select(static seconds => (long)(seconds * TimeSpan.TicksPerSecond))];
 
     private readonly long[] _ended; // By the door's own number of an ending.
-    private readonly bool _tellsTimes;
     private long[]? _times; // Most kinds are never asked for.
     private long _elapsed;
 
     /// <param name="call">What the door's clients call it: <c>GET</c>.</param>
-    /// <param name="measures">Whether metrics tell how long requests take.</param>
-    public CallMeter(string call, bool measures)
-        : this(call, measures, Outcomes.Length)
+    public CallMeter(string call)
+        : this(call, Outcomes.Length)
     {
     }
 
     /// <summary>Creates one that tells more endings apart than all doors share.</summary>
     /// <param name="call">As above.</param>
-    /// <param name="measures">As above.</param>
     /// <param name="endings">How many there are.</param>
-    protected CallMeter(string call, bool measures, int endings)
+    protected CallMeter(string call, int endings)
     {
         Call = call;
         _ended = new long[endings];
-        _tellsTimes = measures;
     }
 
     /// <summary>All outcomes.</summary>
@@ -61,8 +57,8 @@ public class CallMeter
     /// <summary>What the door's clients call it.</summary>
     public string Call { get; }
 
-    /// <summary>Times by bucket, and their sum in seconds, for metrics; null if these do not tell them.</summary>
-    public (long[] Counts, double Sum)? Times => _tellsTimes ? (Latencies, TimeSpan.FromTicks(Volatile.Read(ref _elapsed)).TotalSeconds) : null;
+    /// <summary>Times by bucket, and their sum in seconds, for metrics.</summary>
+    public (long[] Counts, double Sum) Times => (Latencies, TimeSpan.FromTicks(Volatile.Read(ref _elapsed)).TotalSeconds);
 
     /// <summary>How many requests took how long, by bucket.</summary>
     public long[] Latencies => _times is { } times ? [.. times] : new long[Bounds.Length + 1];

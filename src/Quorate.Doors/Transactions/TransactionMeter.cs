@@ -10,7 +10,7 @@ using Quorate.StateMachines.Transactions;
 namespace Quorate.FrontDoors.Transactions;
 
 /// <summary>Counts the transactions of all drivers of one member, and writes the metrics. Thread-safe.</summary>
-internal sealed class TransactionMeter() : CallMeter("transaction", measures: true, Endings.Length)
+internal sealed class TransactionMeter() : CallMeter("transaction", Endings.Length)
 {
     private static readonly string[] Endings =
         ["committed", "condition_failed", "refused", "conflict", "unavailable", "unknown", "repeated"];
@@ -81,7 +81,7 @@ internal sealed class TransactionMeter() : CallMeter("transaction", measures: tr
         page.One(
             "quorate_transaction_attempts_total", "counter",
             "Attempts of those transactions. A conflict causes another attempt.", Volatile.Read(ref _attempts));
-        (long[] counts, double sum) = Times!.Value;
+        (long[] counts, double sum) = Times;
         page.Begin("quorate_transaction_duration_seconds", "histogram", "Transaction latency, with all attempts.");
         page.Histogram("quorate_transaction_duration_seconds", Bounds, counts, sum);
     }

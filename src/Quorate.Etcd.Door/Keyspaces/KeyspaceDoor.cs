@@ -21,7 +21,7 @@ internal sealed class KeyspaceDoor : IAsyncDisposable
         KeyspaceDoor? ofDefault)
     {
         Service = new EtcdService(options, admin, reportBug);
-        var meters = new DoorMeters(admin.Rpcs, options.MeasuresCalls, options.Slow);
+        var meters = new DoorMeters(admin.Rpcs, options.Slow);
         Calls = new KeyspaceCalls(options.Keyspace, meters.Called);
         Grpc = new GrpcAdaptor(Service, options.MaxRequestBytes + OverheadBytes, meters, router);
         Gateway = new JsonGateway(Service, options.MaxRequestBytes + OverheadBytes, options.Slow.Traces, router);

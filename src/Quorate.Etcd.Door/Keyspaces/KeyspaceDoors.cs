@@ -9,6 +9,7 @@ using Quorate.FrontDoors.Routing;
 using Quorate.FrontDoors.Transactions;
 using Quorate.Node;
 using Quorate.Node.Logging;
+using Quorate.StateMachines;
 using Quorate.StateMachines.Cluster;
 
 namespace Quorate.FrontDoors.Etcd;
@@ -127,8 +128,17 @@ internal sealed class KeyspaceDoors : IHttp2Server, IAsyncDisposable
     /// <summary>The API of a keyspace; null if there is none of that name.</summary>
     public EtcdService? ServiceOf(string? name) => Find(name, out _)?.Service;
 
-    /// <summary>Adds what was counted of calls that others served.</summary>
-    public void WriteMetrics(MetricsText page) => _router?.WriteMetrics(page);
+    /// <summary>Adds what was counted of calls that others served, and the watchers of all keyspaces.</summary>
+    public void WriteMetrics(MetricsText page)
+    {
+        _router?.WriteMetrics(page);
+        IEnumerable<KeyspaceDoor> watched = _others
+            .Where(other => _options.Node.Keyspaces.Find(other.Key)?.Machine == Catalog.KeyValue.Id)
+            .Select(static other => other.Value).Where(static door => door.Service.Watches.Counts is not (0, _));
+        WatchMetrics.Write(
+            page,
+            [.. watched.Prepend(_default).Select(static door => (door.Calls.Keyspace, door.Service.Watches.Counts))]);
+    }
 
     /// <summary>Ends all streams, and refuses new ones: the server is about to stop.</summary>
     public void EndStreams()

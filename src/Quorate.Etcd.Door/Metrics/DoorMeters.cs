@@ -10,15 +10,12 @@ internal sealed class DoorMeters
 {
     private readonly ConcurrentDictionary<string, RpcMeter> _rpcs = new(concurrencyLevel: 1, capacity: 4, StringComparer.Ordinal); // By path.
     private readonly RpcTable _table;
-    private readonly bool _measuresCalls;
     private long _receivedBytes;
     private long _sentBytes;
 
     /// <param name="table">The RPCs that are served.</param>
-    /// <param name="measuresCalls">Whether metrics tell how long calls take.</param>
     /// <param name="slow">Gets those that took long or were refused.</param>
-    public DoorMeters(RpcTable table, bool measuresCalls, SlowRequests slow) =>
-        (_table, _measuresCalls, Slow) = (table, measuresCalls, slow);
+    public DoorMeters(RpcTable table, SlowRequests slow) => (_table, Slow) = (table, slow);
 
     /// <summary>Of every RPC that is served.</summary>
     public IEnumerable<RpcMeter> All => _table.ByPath.Keys.Concat(_table.StreamsByPath.Keys).Select(Of);
@@ -55,7 +52,7 @@ internal sealed class DoorMeters
         Interlocked.Add(ref _sentBytes, bytes);
     }
 
-    private RpcMeter NewMeter(string path) => new(path, _table.StreamsByPath.GetValueOrDefault(path), _measuresCalls);
+    private RpcMeter NewMeter(string path) => new(path, _table.StreamsByPath.GetValueOrDefault(path));
 }
 
 /// <summary>Counts checks of health. Any thread; asked for by probes, so a lock is cheap enough.</summary>

@@ -60,11 +60,11 @@ internal static class DoorMetrics
 
     private static void WriteTimes(MetricsText page, (string Door, string Keyspace, CallMeter Meter)[] calls)
     {
-        if (calls.All(static call => call.Meter.Times is null)) { return; }
         page.Begin("quorate_request_duration_seconds", "histogram", "Request latency.");
         foreach ((string door, string name, CallMeter meter) in calls)
         {
-            if (meter.Times is not var (counts, sum) || counts.Sum() == 0) { continue; }
+            if (meter.Total == 0) { continue; }
+            (long[] counts, double sum) = meter.Times;
             page.Histogram("quorate_request_duration_seconds", CallMeter.Bounds, counts, sum, ("door", door), ("keyspace", name), ("call", meter.Call));
         }
     }

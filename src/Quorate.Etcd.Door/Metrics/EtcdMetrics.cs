@@ -23,12 +23,14 @@ internal sealed class EtcdMetrics
     private readonly EtcdServerOptions _options;
     private readonly DoorMeters _meters;
     private readonly ReplicaMetrics _replicas = new();
+    private readonly StoreMetrics _stores;
 
     public EtcdMetrics(EtcdService service, EtcdServerOptions options, DoorMeters meters)
     {
         _service = service;
         _options = options;
         _meters = meters;
+        _stores = new(options);
     }
 
     /// <summary>Makes the page.</summary>
@@ -43,11 +45,16 @@ internal sealed class EtcdMetrics
         }
 
         NodeCounters? counters = _options.Counters?.Invoke();
+
+        // A busy loop is not waited for. The page then lacks the series that need its report.
+        Task<PlacementReport?> asking = _options.Node.PlacementsAsync().AsTask();
+        PlacementReport? report = asking.Wait(Patience) ? asking.Result : null;
         WriteServer(page);
-        if (_options.Keyspace == KeyspaceRules.DefaultName) { WritePlacements(page); }
+        if (_options.Keyspace == KeyspaceRules.DefaultName) { WritePlacements(page, report); }
         if (_options.Keyspace == KeyspaceRules.DefaultName) { BackupMetrics.Write(page, _options.Node); }
         WriteStore(page, counters);
-        if (_options.Keyspace == KeyspaceRules.DefaultName) { _replicas.Write(page, _options.Node); }
+        _replicas.Write(page, _options.Node, _options.Keyspace == KeyspaceRules.DefaultName ? null : _options.Shard);
+        _stores.Write(page, report);
         if (counters is not null) { WriteNode(page, counters); }
         WriteCalls(page);
         DoorMetrics.Write(page, _options.Doors, _options.Keyspace == KeyspaceRules.DefaultName ? null : _options.Keyspace);
@@ -60,7 +67,13 @@ internal sealed class EtcdMetrics
     private void WriteServer(MetricsText page)
     {
         ShardStatus? status = _options.Node.StatusOf(_options.Shard);
-        page.One("etcd_server_has_leader", "gauge", "Whether or not a leader exists. 1 is existence, 0 is not.", status is { Leader.IsNone: false } ? 1 : 0);
+
+        // A member that forwards the keyspace's requests answers for the cluster's metadata, as its status does.
+        ShardStatus? followed =
+            _service.Served.IsWithOthers(_options.Shard) ? _options.Node.StatusOf(_options.Node.ClusterShard) : status;
+        page.One(
+            "etcd_server_has_leader", "gauge", "Whether or not a leader exists. 1 is existence, 0 is not.",
+            followed is { Leader.IsNone: false } ? 1 : 0);
         page.One("etcd_server_is_leader", "gauge", "Whether or not this member is a leader. 1 if is, 0 otherwise.", status is { Role: Role.Leader } ? 1 : 0);
         page.One("etcd_server_is_learner", "gauge", "Whether or not this member is a learner. 1 if is, 0 otherwise.", status is { IsLearner: true } ? 1 : 0);
         page.One(
@@ -73,19 +86,6 @@ internal sealed class EtcdMetrics
         page.One("etcd_server_proposals_failed_total", "counter",
             "Writes that this member rejected or whose outcome is unknown.",
             _service.Served.FailedProposals);
-        CheckCounts checks = status?.Checks ?? default;
-        page.One(
-            "quorate_replica_checks_total", "counter",
-            "Replica consistency checks started since startup.", checks.Rounds);
-        page.One(
-            "quorate_replica_check_mismatches_total", "counter",
-            "Replicas whose state differed from the state that a quorum agreed on.", checks.Mismatches);
-        page.One(
-            "quorate_replica_check_undecided_total", "counter",
-            "Consistency checks in which no quorum of replicas agreed.", checks.Undecided);
-        page.One(
-            "quorate_replica_repairs_total", "counter",
-            "Times that this member's replica was discarded and rebuilt.", checks.Repairs);
         page.One(
             "etcd_server_id", "gauge", "The member's id, in hexadecimal.", 1,
             ("server_id", _options.Node.Node.Value.ToString("x", CultureInfo.InvariantCulture)));
@@ -95,8 +95,7 @@ internal sealed class EtcdMetrics
         HealthMetrics.Write(page, _options.Node, _options.Keyspace, _options.Shard);
     }
 
-    // A loop that is busy is not waited for: then the page comes without them.
-    private void WritePlacements(MetricsText page)
+    private void WritePlacements(MetricsText page, PlacementReport? report)
     {
         if (_options.Node.StandbyLag is { } lag)
         {
@@ -106,8 +105,7 @@ internal sealed class EtcdMetrics
                 lag == TimeSpan.MaxValue ? double.PositiveInfinity : lag.TotalSeconds);
         }
 
-        Task<PlacementReport?> asking = _options.Node.PlacementsAsync().AsTask();
-        if (!asking.Wait(Patience) || asking.Result is not { } report) { return; }
+        if (report is null) { return; }
         PlacedGroup[] groups = [.. report.Groups()];
         PlacedGroup[] here = [.. groups.Where(group => group.Shard.On(_options.Node.Node) is not null)];
         int led = report.Nodes.FirstOrDefault(member => member.Node == _options.Node.Node)?.Load?.Shards.Count(static held => held.IsLeader) ?? 0;
@@ -168,23 +166,8 @@ internal sealed class EtcdMetrics
     private void WriteStore(MetricsText page, NodeCounters? counters)
     {
         ShardStatus? status = _options.Node.StatusOf(_options.Shard);
-        page.One(
-            "quorate_write_pressure", "gauge",
-            "Backlog of flushes and LSM compactions. Writes are throttled from 0.5 and refused from 1.",
-            (status?.WritePressure ?? 0) / 1000.0);
-        page.One("quorate_merge_debt_bytes", "gauge", "Bytes that are pending LSM compaction.", status?.DebtBytes ?? 0);
-        page.One(
-            "quorate_flushed_bytes_total", "counter", "Bytes written by memtable flushes.", status?.FlushedBytes ?? 0);
-        page.One(
-            "quorate_merged_bytes_total", "counter", "Bytes written by LSM compactions.", status?.MergedBytes ?? 0);
         long bytes = status?.DiskBytes ?? 0;
         page.One("etcd_mvcc_db_total_size_in_bytes", "gauge", "Size of the keyspace on disk, in bytes.", bytes);
-        page.One(
-            "quorate_scrub_bytes_total", "counter",
-            "Bytes of table files that the background scrub has verified.", status?.ScrubbedBytes ?? 0);
-        page.One(
-            "quorate_scrub_damage_total", "counter",
-            "Table files that the background scrub found damaged.", status?.ScrubDamage ?? 0);
         page.One(
             "etcd_mvcc_db_total_size_in_use_in_bytes", "gauge",
             "Size of the keyspace on disk, in bytes. It equals the total size, because the files contain no free "
@@ -343,7 +326,7 @@ internal sealed class EtcdMetrics
         page.Begin("grpc_server_handling_seconds", "histogram", "RPC latency.");
         foreach (RpcMeter rpc in rpcs)
         {
-            (long[] counts, double sum) = rpc.Times!.Value;
+            (long[] counts, double sum) = rpc.Times;
             page.Histogram("grpc_server_handling_seconds", CallMeter.Bounds[FinerBounds..], [counts[..(FinerBounds + 1)].Sum(), .. counts[(FinerBounds + 1)..]], sum, Labels(rpc));
         }
 

@@ -13,9 +13,8 @@ internal sealed class RpcMeter : CallMeter
 
     /// <param name="path"><c>/package.Service/Method</c>.</param>
     /// <param name="stream">The RPC, if it has a stream; null if it is unary.</param>
-    /// <param name="measures">Whether to measure how long calls take.</param>
-    public RpcMeter(string path, EtcdStreamRpc? stream, bool measures)
-        : base(path[(path.LastIndexOf('.') + 1)..], measures, Statuses)
+    public RpcMeter(string path, EtcdStreamRpc? stream)
+        : base(path[(path.LastIndexOf('.') + 1)..], Statuses)
     {
         int slash = path.LastIndexOf('/');
         (Service, Method) = (path[1..slash], path[(slash + 1)..]);

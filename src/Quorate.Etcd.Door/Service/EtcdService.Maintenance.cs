@@ -32,6 +32,7 @@ internal sealed partial class EtcdService
             DbSizeQuota = Quota,
             DowngradeInfo = new DowngradeInfo(),
         };
+        if (request.WithQuorateVersion) { response.Replicas.Add(Replicas()); }
         if (_node.StatusOf(_shard) is { } status)
         {
             response.DbSize = status.DiskBytes + status.HeldBytes;
@@ -161,6 +162,18 @@ internal sealed partial class EtcdService
 
         return IsVersion(request.Version) ? EtcdErrors.InvalidDowngradeTarget : EtcdErrors.WrongDowngradeVersion;
     }
+
+    // The default keyspace answers for the whole member.
+    private IEnumerable<ReplicaFigures> Replicas() =>
+        (_shard == ShardId.First ? _node.AllShards() : _node.Keyspaces.Find(_shard)?.AllShards ?? [])
+            .Select(_node.StatusOf).OfType<ShardStatus>().Select(static replica => new ReplicaFigures
+            {
+                Shard = replica.Shard.Value,
+                DiskBytes = replica.DiskBytes + replica.HeldBytes,
+                Commit = replica.Commit.Value,
+                Applied = replica.Applied.Value,
+                Votes = !replica.IsLearner && replica.Members.Any(member => member.Replica == replica.Replica),
+            });
 
     // 3.5 or 3.5.0, whatever the numbers are.
     private static bool IsVersion(string text) =>

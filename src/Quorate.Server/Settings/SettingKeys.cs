@@ -529,7 +529,7 @@ internal static class SettingKeys
         "Additional addresses that serve only `/metrics` and the health checks, for example `localhost:2381`.");
 
     public static readonly SettingKey Metrics = new(
-        "metrics", "level", "basic", "The level of detail of the metrics. `extensive` adds the latency of each RPC.")
+        "metrics", "level", "basic", "The level of detail of the metrics. `extensive` adds etcd's gRPC histograms.")
     {
         Choices = ["basic", "extensive"],
     };

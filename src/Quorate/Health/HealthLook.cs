@@ -37,8 +37,9 @@ internal sealed record HealthLook(IReadOnlyList<EndpointStatus> Endpoints)
     {
         get
         {
-            ulong term = Endpoints.Max(e => e.Status?.RaftTerm ?? 0);
-            return [.. Endpoints.Where(e => e.Status is { Leader: > 0 } s && s.RaftTerm == term).Select(e => e.Status!.Leader)];
+            ulong term = Endpoints.Max(e => Forwards(e) ? 0 : e.Status?.RaftTerm ?? 0);
+            return [.. Endpoints.Where(e => e.Status is { Leader: > 0 } s && s.RaftTerm == term && !Forwards(e))
+                .Select(e => e.Status!.Leader)];
         }
     }
 
@@ -88,12 +89,20 @@ internal sealed record HealthLook(IReadOnlyList<EndpointStatus> Endpoints)
     private static EndpointStatus Misnamed(Uri endpoint) =>
         new(endpoint, null, UnusableUrl, 0, IsReachable: false);
 
-    /// <summary>Entries that a member has yet to apply of what any member knows to be committed; null if it did not answer.</summary>
+    /// <summary>The committed entries that a member's slowest replica lacks; null if it did not answer.</summary>
     public ulong? Lag(EndpointStatus endpoint)
     {
         if (endpoint.Status is not { } status) { return null; }
-        ulong committed = Endpoints.Max(e => e.Status?.RaftIndex ?? 0);
-        return committed - Math.Min(committed, status.RaftAppliedIndex);
+        ILookup<ulong, ulong> commits = Endpoints.SelectMany(static e => e.Status?.Replicas ?? [])
+            .ToLookup(static replica => replica.Shard, static replica => replica.Commit);
+        ulong newest = Endpoints.Max(e => e.Status?.RaftIndex ?? 0);
+        ulong own = Forwards(endpoint) ? 0 : Behind(newest, status.RaftAppliedIndex);
+
+        // A replica that is still moving to a full member is expected to be behind.
+        return status.Replicas.Where(replica => replica.Votes || status.IsLearner)
+            .Select(replica => Behind(commits[replica.Shard].Max(), replica.Applied)).Append(own).Max();
+
+        static ulong Behind(ulong committed, ulong applied) => committed - Math.Min(committed, applied);
     }
 
     /// <summary>"ok", or what is wrong with an endpoint.</summary>
@@ -157,6 +166,10 @@ internal sealed record HealthLook(IReadOnlyList<EndpointStatus> Endpoints)
             }),
         ]),
     };
+
+    // A member without a replica of the keyspace reports the leader and the term of the cluster's metadata.
+    private static bool Forwards(EndpointStatus endpoint) =>
+        endpoint.Status is { RaftIndex: 0, IsLearner: false, QuorateVersion.Length: > 0 };
 
     private static string Role(EndpointStatus endpoint) => endpoint.Status switch
     {

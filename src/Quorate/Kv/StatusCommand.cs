@@ -178,6 +178,7 @@ internal static class StatusCommand
         ["version"] = e.Status?.Version,
         ["quorateVersion"] = QuorateVersion(e.Status),
         ["dbSize"] = e.Status?.DbSize,
+        ["memberSize"] = MemberSize(e.Status),
         ["revision"] = e.Status?.Header?.Revision,
         ["raftTerm"] = e.Status?.RaftTerm,
         ["raftIndex"] = e.Status?.RaftIndex,
@@ -199,7 +200,7 @@ internal static class StatusCommand
                 :
                 [
                     e.Endpoint.OriginalString, Hex(s.Header.MemberId)!, QuorateVersion(s) ?? s.Version,
-                    Table.Size(s.DbSize),
+                    Table.Size(MemberSize(s) ?? s.DbSize),
                     s.Leader != 0 && s.Leader == s.Header.MemberId ? "yes" : s.IsLearner ? "learner" : "no",
                     Number(s.RaftTerm), Number(s.RaftIndex), Number(s.RaftAppliedIndex), Number((ulong)s.Header.Revision),
                     e.IsHealthy ? string.Create(CultureInfo.InvariantCulture, $"ok, {e.Milliseconds:0.0} ms") : health,
@@ -208,6 +209,10 @@ internal static class StatusCommand
 
         Table.Write(output, rows);
     }
+
+    // etcd and earlier releases report only the size of one shard.
+    private static long? MemberSize(StatusResponse? status) =>
+        status is { Replicas.Count: > 0 } ? status.Replicas.Sum(static replica => replica.DiskBytes) : null;
 
     // etcd and earlier releases report none.
     private static string? QuorateVersion(StatusResponse? status) =>

@@ -36,6 +36,25 @@ public sealed class HealthTests
         Assert.Equal(ExitCode.Ok, new HealthLook([ahead, near]).Code);
     }
 
+    [Theory]
+    [InlineData(true, 9_900UL)]
+    [InlineData(false, 0UL)]
+    public void The_lag_covers_the_voting_replicas_of_all_keyspaces(bool votes, ulong lag)
+    {
+        EndpointStatus ahead = Status("a", leader: 1), behind = Status("b", leader: 1);
+        ahead.Status!.Replicas.Add(new ReplicaFigures { Shard = 5, Commit = 10_000, Applied = 10_000, Votes = true });
+        behind.Status!.Replicas.Add(new ReplicaFigures { Shard = 5, Commit = 100, Applied = 100, Votes = votes });
+        Assert.Equal(lag, new HealthLook([ahead, behind]).Lag(behind));
+    }
+
+    [Fact]
+    public void A_member_without_a_replica_of_the_keyspace_is_neither_behind_nor_of_another_opinion()
+    {
+        EndpointStatus forwarding = Status("b", leader: 2, applied: 0);
+        forwarding.Status!.QuorateVersion = "1.0.0";
+        Assert.Equal(ExitCode.Ok, new HealthLook([Status("a", leader: 1, applied: 10_000), forwarding]).Code);
+    }
+
     // Goal: programs get the same as people do.
     [Fact]
     public void Json_and_table_say_the_same()

@@ -16,13 +16,13 @@ public sealed class DoorTableTests
     [Fact]
     public async Task Metrics_tell_of_all_doors()
     {
-        var get = new CallMeter("GET", measures: true);
+        var get = new CallMeter("GET");
         get.End(CallOutcome.Ok, CallMeter.Begin());
         get.End(CallOutcome.Ok, CallMeter.Begin());
         get.End(CallOutcome.Refused, CallMeter.Begin());
         var other = new TestDoor([Port("cache"), Port("cache"), Port("secret")], static (_, _) => Task.CompletedTask)
         {
-            Calls = [new KeyspaceCalls("cache", [get, new CallMeter("SET", measures: true)]), new KeyspaceCalls("secret", [get])],
+            Calls = [new KeyspaceCalls("cache", [get, new CallMeter("SET")]), new KeyspaceCalls("secret", [get])],
         };
         await using EtcdDoor door = await EtcdDoor.Open(beside: other);
         await door.Call(Rpcs.KeyspaceCreate, new KeyspaceCreateRequest { Name = "cache" });

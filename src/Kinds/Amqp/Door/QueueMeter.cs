@@ -46,7 +46,7 @@ internal readonly record struct CallDetails(ConnectionContext Connection, string
 }
 
 /// <summary>Counts the requests of one method or action, and reports those that are slow, failed or traced.</summary>
-internal sealed class QueueMeter(QueueKeyspace keyspace, string call, CallType type) : CallMeter(call, measures: true)
+internal sealed class QueueMeter(QueueKeyspace keyspace, string call, CallType type) : CallMeter(call)
 {
     /// <inheritdoc/>
     public override bool Writes => type == CallType.Writes;

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Quorate.Core;
 using Quorate.FrontDoors.Dashboard.Reports;
+using Quorate.FrontDoors.Metrics;
 using Quorate.FrontDoors.Traces;
 using Quorate.Node;
 using Quorate.Redis.Machine;
@@ -17,11 +18,12 @@ internal static class BatchStatistics
     {
         RedisKeyspace keyspace = session.Keyspace;
         ReadOnlySpan<CommandSpec> specs = session.Runner.Specs;
+        CallOutcome outcome = session.Runner.Refusal is null ? CallOutcome.Ok : CallOutcome.Unavailable;
         for (int i = 0; i < specs.Length;)
         {
             int first = i;
             while (i < specs.Length && specs[i] == specs[first]) { i++; }
-            Count(keyspace, specs[first], microseconds, i - first);
+            Count(keyspace, specs[first], microseconds, i - first, outcome);
         }
 
         if (!specs.IsEmpty) { NoteRequest(session, begun, TimeSpan.FromMicroseconds(microseconds), blocked); }
@@ -39,7 +41,7 @@ internal static class BatchStatistics
     public static void NoteCommand(
         RedisSession session, CommandSpec spec, Arguments words, long microseconds, ReadOnlySpan<byte> reply)
     {
-        Count(session.Keyspace, spec, microseconds, times: 1);
+        Count(session.Keyspace, spec, microseconds, times: 1, CallOutcome.Ok);
         if (reply.StartsWith("-"u8)) { session.Keyspace.Counters[spec].Fail(); }
         if (session.Keyspace.SlowLog.Wants(microseconds)) { NoteSlow(session, words, microseconds); }
     }
@@ -69,9 +71,9 @@ internal static class BatchStatistics
         keyspace.Counters.CountError(System.Text.Encoding.Latin1.GetString(text[..Math.Clamp(end, 0, MaxWordBytes)]));
     }
 
-    private static void Count(RedisKeyspace keyspace, CommandSpec spec, long microseconds, int times)
+    private static void Count(RedisKeyspace keyspace, CommandSpec spec, long microseconds, int times, CallOutcome outcome)
     {
-        keyspace.Counters.CountCommands(spec, microseconds, times);
+        keyspace.Counters.CountCommands(spec, microseconds, times, outcome);
         keyspace.Latency.Note(spec, microseconds);
     }
 

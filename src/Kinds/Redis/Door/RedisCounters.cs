@@ -118,10 +118,10 @@ internal sealed class RedisCounters(MemberClock clock)
     /// <param name="spec">The command.</param>
     /// <param name="microseconds">How long it took, with others of its batch.</param>
     /// <param name="times">How often.</param>
-    public void CountCommands(CommandSpec spec, long microseconds, int times)
+    public void CountCommands(CommandSpec spec, long microseconds, int times, CallOutcome outcome)
     {
         Interlocked.Add(ref _commands, times);
-        _byCommand[spec.Index].Add(microseconds, times);
+        _byCommand[spec.Index].Add(microseconds, times, outcome);
     }
 
     /// <summary>An error was answered.</summary>
@@ -150,7 +150,7 @@ internal sealed class RedisCounters(MemberClock clock)
 }
 
 /// <summary>How often a command was served, and how long that took. Any thread.</summary>
-internal sealed class CommandCount(CommandSpec spec) : CallMeter(spec.Name, measures: false)
+internal sealed class CommandCount(CommandSpec spec) : CallMeter(spec.Name)
 {
     private readonly long[] _calls = new long[32]; // By the power of two below which they took, in microseconds.
     private long _microseconds;
@@ -187,11 +187,11 @@ internal sealed class CommandCount(CommandSpec spec) : CallMeter(spec.Name, meas
         2 * Distribution().First(step => step.Calls >= Calls * percent / 100).Most;
 
     /// <summary>It was served so many times, each of which took as long.</summary>
-    public void Add(long microseconds, int times)
+    public void Add(long microseconds, int times, CallOutcome outcome)
     {
         Interlocked.Add(ref _calls[Math.Min(BitOperations.Log2((ulong)Math.Max(1, microseconds)), _calls.Length - 1)], times);
         Interlocked.Add(ref _microseconds, microseconds * times);
-        Note((int)CallOutcome.Ok, TimeSpan.FromMicroseconds(microseconds), times);
+        Note((int)outcome, TimeSpan.FromMicroseconds(microseconds), times);
     }
 
     /// <summary>Writes the counts for another member to add.</summary>

@@ -54,7 +54,7 @@ internal sealed class RequestMeters
             $"{exchange.Session.Connection.LocalEndPoint}", exchange.Session.Address, exchange.Keyspace.Name),
     ];
 
-    private sealed class Meter(string name) : CallMeter(name, measures: true)
+    private sealed class Meter(string name) : CallMeter(name)
     {
         private static readonly string[] Reads = ["Get", "Head", "List", "Other", "Preflight"];
 

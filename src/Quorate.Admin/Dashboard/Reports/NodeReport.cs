@@ -118,7 +118,7 @@ public sealed class NodeReport(INodeClient node, Func<NodeCounters> counters, Ev
                 ["requests"] = counted.InboxRequests,
                 ["syncs"] = counted.SyncQueueBatches,
                 ["jobs"] = counted.JobsWaiting + counted.JobsRunning,
-                ["pressure"] = groups.Select(static group => group.WritePressure).DefaultIfEmpty().Max(),
+                ["pressure"] = node.AllShards().Max(shard => node.StatusOf(shard)?.WritePressure ?? 0),
             },
             ["memory"] = Brief.Rough(Environment.WorkingSet, digits: 2),
             ["connections"] = new JsonObject(Doors.Select(static door => KeyValuePair.Create(door.Name, (JsonNode?)door.Ports.Sum(static port => port.Connections)))),

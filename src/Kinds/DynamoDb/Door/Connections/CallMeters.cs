@@ -32,7 +32,7 @@ internal sealed class CallMeters
 }
 
 /// <summary>Counts the requests of one operation, and reports those that are slow, unavailable or traced.</summary>
-internal sealed class OperationMeter(TableOperation? operation) : CallMeter(operation?.Name ?? "Other", measures: true)
+internal sealed class OperationMeter(TableOperation? operation) : CallMeter(operation?.Name ?? "Other")
 {
     /// <summary>The operation, or null.</summary>
     public TableOperation? Operation => operation;

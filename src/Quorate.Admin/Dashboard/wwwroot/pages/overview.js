@@ -40,7 +40,7 @@ export function Overview({ state }) {
 // The first keyspace is the one that every cluster has: who leads it stands out.
 function Node({ node, groups, hasLab }) {
   const led = groups.filter((group) => group.leader === node.name);
-  const first = groups[0]?.replicas.find((replica) => replica.name === node.name) ?? {};
+  const first = groups.flatMap((group) => group.replicas).find((replica) => replica.name === node.name) ?? {};
   return html`<article class=${`tile ${node.up && led[0] && led[0] === groups[0] ? "leads" : ""} ${node.up ? "" : "down"}`}>
     <h2><a href=${link("nodes", [node.name])}>${node.name}</a></h2>
     ${node.up
