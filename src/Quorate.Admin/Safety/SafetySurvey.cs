@@ -16,8 +16,9 @@ internal sealed class SafetySurvey(MemberServices self)
 {
     private const int QuestionsAtOnce = 64;
 
-    // For the map, and again for the members and volumes. Both fit into the default timeout of a command.
-    private static readonly TimeSpan StepTime = TimeSpan.FromSeconds(2);
+    // The whole survey fits into the default timeout of a command. The read of the map leaves time for the rest.
+    private static readonly TimeSpan SurveyTime = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan MapTime = TimeSpan.FromSeconds(3);
 
     private readonly INodeClient _node = self.Node;
 
@@ -64,14 +65,18 @@ internal sealed class SafetySurvey(MemberServices self)
     /// <param name="stop">Gives up.</param>
     public async Task<SafetyFacts?> AllAsync(bool isFresh, CancellationToken stop)
     {
-        ScheduleState? backups = await ReadClusterAsync(isFresh, stop).ConfigureAwait(false);
-        if (await LocalAsync().ConfigureAwait(false) is not { } facts) { return null; }
         using var time = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        time.CancelAfter(StepTime);
+        time.CancelAfter(SurveyTime);
+
+        // The operator must not wait for a read that cannot succeed.
+        bool isHopeless = isFresh
+            && await LocalAsync().ConfigureAwait(false) is { IsHeldBack: true } or { LacksMetadataQuorum: true };
+        ScheduleState? backups = isHopeless ? null : await ReadClusterAsync(isFresh, stop).ConfigureAwait(false);
+        if (await LocalAsync().ConfigureAwait(false) is not { } facts) { return null; }
         PlacementReport map = facts.Placement;
         Dictionary<ShardId, bool> hasQuorum = map.Groups()
             .Where(group => map.Keyspaces.RoleOf(group.Shard.Shard).KeepsFiles && group.Voters.Any(facts.IsReachable))
-            .ToDictionary(static group => group.Shard.Shard, static group => group.HasMajority);
+            .ToDictionary(static group => group.Shard.Shard, group => group.HasMajority && !facts.IsHeldBack);
         Task<ConcurrentDictionary<ShardId, HeldChunks[]>> chunks =
             AskAllAsync(hasQuorum.Keys, (one, end) => ChunksAsync(one, isFresh && hasQuorum[one], end), time.Token);
         return facts with
@@ -127,7 +132,7 @@ internal sealed class SafetySurvey(MemberServices self)
     private async Task<ScheduleState?> ReadClusterAsync(bool isFresh, CancellationToken stop)
     {
         using var time = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        time.CancelAfter(StepTime);
+        time.CancelAfter(MapTime);
         ShardId shard = _node.ClusterShard;
         ReadLevel level = isFresh ? ReadLevel.Linearizable : ReadLevel.Local;
         using IReadView? view = (await _node.ReadAsync(shard, level, time.Token).ConfigureAwait(false)).View;

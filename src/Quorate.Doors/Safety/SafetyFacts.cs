@@ -77,6 +77,9 @@ internal sealed record SafetyFacts(PlacementReport Placement)
 
     public IEnumerable<NodeFacts> StandbyMembers => Placement.Nodes.Where(static member => member.Traits.IsStandby);
 
+    public bool LacksMetadataQuorum => !Placement.Voters.IsEmpty
+        && FaultTolerance.OfQuorum(Placement.Voters.Length, Placement.Voters.Count(IsReachable)) < 0;
+
     /// <summary>The lag is an upper bound, which a healthy member renews after up to three election timeouts.</summary>
     public static double MaxLagFor(TimeSpan electionTimeout) => Math.Max(10, 4 * electionTimeout.TotalSeconds);
 

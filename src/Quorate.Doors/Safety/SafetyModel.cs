@@ -43,7 +43,7 @@ internal static class SafetyModel
         {
             Add(SafetyLevel.Critical, "this member does not serve until a takeover is ruled out");
         }
-        else if (!map.Voters.IsEmpty && 2 * map.Voters.Count(facts.IsReachable) <= map.Voters.Length)
+        else if (facts.LacksMetadataQuorum)
         {
             Add(SafetyLevel.Critical, "there is no quorum for the cluster's metadata");
         }
