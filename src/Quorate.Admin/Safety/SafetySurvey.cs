@@ -39,8 +39,8 @@ internal sealed class SafetySurvey(MemberServices self)
         };
     }
 
-    /// <summary>The volumes that have a replica on a member.</summary>
-    public ShardId[] VolumesOn(NodeId member) =>
+    /// <summary>The volumes that have a replica on a member; none in the simulator, where this has no doors.</summary>
+    public ShardId[] VolumesOn(NodeId member) => self.Doors.Count == 0 ? [] :
     [
         .. from shard in _node.PlacementMap?.All ?? []
            where _node.Keyspaces.RoleOf(shard.Shard).KeepsFiles && shard.Wanted.Any(place => place.Node == member)

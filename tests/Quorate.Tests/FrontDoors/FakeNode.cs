@@ -279,7 +279,12 @@ internal sealed class FakeNode : INodeClient
     /// <summary>True to leave its keyspace out of <see cref="Keyspaces"/>.</summary>
     public bool IsDeleted { get; set; }
 
-    public KeyspaceList Keyspaces => _kind == Catalog.KeyValue ? _machine.Keyspaces : new(
+    /// <summary>Replaces <see cref="Keyspaces"/>, for shards that another fake holds.</summary>
+    public KeyspaceList? OtherKeyspaces { get; set; }
+
+    public KeyspaceList Keyspaces => OtherKeyspaces ?? OwnKeyspaces;
+
+    private KeyspaceList OwnKeyspaces => _kind == Catalog.KeyValue ? _machine.Keyspaces : new(
         new ShardId(Storage is null ? 2UL : 3),
         IsDeleted ? [] :
         [new("cache", Shard, _kind.Id, [], QuotaBytes: 0) { Volumes = Storage is null ? [] : [Storage.Volume] }]);

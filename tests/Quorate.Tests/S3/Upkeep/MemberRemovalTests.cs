@@ -1,15 +1,15 @@
 using System.Collections.Immutable;
+using Microsoft.AspNetCore.Connections;
 using Quorate.Client.Calls;
 using Quorate.Core;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Kinds;
-using Quorate.S3.Door.Backup;
+using Quorate.FrontDoors.Metrics;
+using Quorate.FrontDoors.Safety;
+using Quorate.Replication;
 using Quorate.S3.Door.Upkeep;
-using Quorate.S3.Machine;
 using Quorate.S3.Machine.Bodies;
 using Quorate.S3.Machine.Volumes;
-using Quorate.StateMachines;
 using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.KeyValue;
 using Quorate.Tests.FrontDoors;
@@ -30,10 +30,16 @@ public class MemberRemovalTests
         using var cluster = new UpkeepCluster(new(data, parity));
         ChunkId chunk = UpkeepCluster.IdOf(cluster.Put("key"));
         await using EtcdDoor door = await EtcdDoor.Open(
-            options => options with { Kinds = new(new Kind(cluster)) }, node: new FakeNode { Node = new(77) });
+            beside: new ChunkSource(cluster.Upkeeps[0]), node: new FakeNode { Node = new(77) });
         var seed = new ByteWriter();
         new KvCommand.MemberSeed([new MemberRecord(77, "self", ["http://127.0.0.1:1"], [])]).Encode(seed);
         await door.Node.ProposeAsync(FakeNode.Shard, seed.WrittenMemory);
+        PlacementTable table = cluster.Chunks.Placements.Aggregate(
+            PlacementTable.Empty, static (all, one) => all.With(new(one.Key, one.Value, default, [], default)));
+        (door.Node.PlacementMap, door.Node.OtherKeyspaces) = (table, cluster.Node.Keyspaces);
+        IEnumerable<NodeFacts> members = cluster.Chunks.Members.Select(
+            one => new NodeFacts(table.TraitsOf(one.Node)) { IsVoter = true, Silence = one.IsDown ? 1 : 0 });
+        door.Node.Placements = () => new(table, [.. members]) { Keyspaces = door.Node.Keyspaces };
 
         cluster[2].IsDown = true;
         cluster.Ledger.Apply(LedgerCommands.Lost(cluster[0].Replica, [chunk]));
@@ -56,19 +62,39 @@ public class MemberRemovalTests
             door.ErrorOf(Rpcs.MemberRemove, new MemberRemoveRequest { ID = member.Value });
     }
 
-    private sealed class Kind : DoorKind
+    [Fact]
+    public void A_voter_reports_how_long_it_has_lacked_a_chunk_but_not_directly_after_its_start()
     {
-        public Kind(UpkeepCluster cluster) =>
-            Chunks = new BackupDoor(cluster.Node, cluster[0].Service, cluster.Upkeeps[0]);
+        using var cluster = new UpkeepCluster();
+        cluster.Put("old");
+        cluster.Pass(5);
+        Assert.Equal(double.PositiveInfinity, Lag());
+        cluster.Pass(10);
+        cluster[2].IsDiskFull = true;
+        cluster.Put("new");
+        cluster.Pass(3);
+        Assert.InRange(Lag(), 0, 3);
+        cluster.Pass(10);
+        Assert.InRange(Lag(), 10, 13);
 
-        public override MachineKind Machine => S3Kind.Machine;
+        double Lag() => cluster.Upkeeps[2].Lags().Max(static one => one.Seconds);
+    }
 
-        public override string Title => Name;
+    private sealed class ChunkSource(StorageUpkeep upkeep) : IFrontDoor, ISafetySource
+    {
+        public string Name => "chunks";
 
-        public override ImmutableArray<UrlScheme> Schemes => [];
+        public ImmutableArray<DoorPort> Ports => [];
 
-        public override IFrontDoor Open(DoorContext context) => throw new NotSupportedException();
+        public IEnumerable<KeyspaceCalls> Calls => [];
 
-        public override string Example(int port) => throw new NotSupportedException();
+        public IEnumerable<(ShardId Shard, double Seconds)> Lags() => upkeep.Lags();
+
+        public ValueTask<HeldChunks[]?> ChunksAsync(ShardId volume, bool isFresh, CancellationToken stop) =>
+            upkeep.ChunksAsync(volume, isFresh, stop);
+
+        public Task ServeAsync(ConnectionContext connection, DoorPort port) => throw new NotSupportedException();
+
+        public ValueTask DisposeAsync() => default;
     }
 }
