@@ -29,7 +29,7 @@ internal sealed class AdminService : IAdminService
         Passwords = new Passwords(served.Member.Kinds.Find(served.Machine)?.PasswordForm ?? PasswordForm.Hash);
         var spreader = new UserSpreader(served.Node);
         var safety = new SafetySurvey(served.Member);
-        _verdict = new RecentVerdict(safety);
+        _verdict = new RecentVerdict(safety, served.Node.Time);
         Members = new MemberAdmin(served, records, safety);
         Placement = new PlacementAdmin(served, records, safety);
         Sites = new SiteAdmin(served, records);

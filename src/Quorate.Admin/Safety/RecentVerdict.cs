@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Quorate.FrontDoors.Safety;
 
 namespace Quorate.FrontDoors.Admin;
@@ -7,7 +6,7 @@ namespace Quorate.FrontDoors.Admin;
 /// The verdict for the metrics and the console. Their readers share one survey, which runs only on demand and wakes no
 /// shard. Thread-safe.
 /// </summary>
-internal sealed class RecentVerdict(SafetySurvey survey)
+internal sealed class RecentVerdict(SafetySurvey survey, TimeProvider clock)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MaxAge = TimeSpan.FromSeconds(10);
@@ -22,7 +21,7 @@ internal sealed class RecentVerdict(SafetySurvey survey)
         Task running;
         lock (_gate)
         {
-            if (_running.IsCompleted && Stopwatch.GetElapsedTime(_last.At) > Interval)
+            if (_running.IsCompleted && clock.GetElapsedTime(_last.At) > Interval)
             {
                 _running = Task.Run(RunAsync);
             }
@@ -30,14 +29,14 @@ internal sealed class RecentVerdict(SafetySurvey survey)
             running = _running;
         }
 
-        await running.WaitAsync(wait).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        lock (_gate) { return Stopwatch.GetElapsedTime(_last.At) < MaxAge ? _last.Verdict : SafetyVerdict.Unknown; }
+        await running.WaitAsync(wait, clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        lock (_gate) { return clock.GetElapsedTime(_last.At) < MaxAge ? _last.Verdict : SafetyVerdict.Unknown; }
     }
 
     private async Task RunAsync()
     {
         SafetyFacts? facts = await survey.AllAsync(isFresh: false, CancellationToken.None).ConfigureAwait(false);
         SafetyVerdict verdict = facts is null ? SafetyVerdict.Unknown : SafetyModel.Judge(facts);
-        lock (_gate) { _last = (verdict, Stopwatch.GetTimestamp()); }
+        lock (_gate) { _last = (verdict, clock.GetTimestamp()); }
     }
 }

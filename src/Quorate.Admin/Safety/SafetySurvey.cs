@@ -65,8 +65,7 @@ internal sealed class SafetySurvey(MemberServices self)
     /// <param name="stop">Gives up.</param>
     public async Task<SafetyFacts?> AllAsync(bool isFresh, CancellationToken stop)
     {
-        using var time = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        time.CancelAfter(SurveyTime);
+        using CancellationTokenSource time = _node.Time.Limit(SurveyTime, stop);
 
         // The operator must not wait for a read that cannot succeed.
         bool isHopeless = isFresh
@@ -131,8 +130,7 @@ internal sealed class SafetySurvey(MemberServices self)
     // Null if the read fails. After a linearizable read, this member's map has every finished change.
     private async Task<ScheduleState?> ReadClusterAsync(bool isFresh, CancellationToken stop)
     {
-        using var time = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        time.CancelAfter(MapTime);
+        using CancellationTokenSource time = _node.Time.Limit(MapTime, stop);
         ShardId shard = _node.ClusterShard;
         ReadLevel level = isFresh ? ReadLevel.Linearizable : ReadLevel.Local;
         using IReadView? view = (await _node.ReadAsync(shard, level, time.Token).ConfigureAwait(false)).View;
