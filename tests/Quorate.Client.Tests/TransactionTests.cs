@@ -68,6 +68,29 @@ public sealed class TransactionTests : IDisposable
     }
 
     [Theory]
+    [InlineData(503, 8, true)]
+    [InlineData(503, 10, false)]
+    [InlineData(429, 10, true)]
+    public async Task An_unknown_outcome_is_sent_again_only_while_the_cluster_knows_its_id(
+        int status, int minutes, bool isSentAgain)
+    {
+        var time = new SkippingTime();
+        _servers.OnCall = (_, number) =>
+        {
+            time.Skipped = TimeSpan.FromMinutes(minutes);
+            byte[] body = """{"committed":true}"""u8.ToArray();
+            return Task.FromResult<object>(TransactionRpc.AnswerOf(number == 0 ? status : 200, body));
+        };
+        using QuorateClient client =
+            _servers.Client(options => (options.Time, options.CallTimeout) = (time, TimeSpan.FromHours(1)));
+
+        Exception? failure = await Record.ExceptionAsync(() => client.RunTransactionAsync(Put));
+
+        Assert.Equal(isSentAgain ? null : typeof(OutcomeUnknownException), failure?.GetType());
+        Assert.Equal(isSentAgain ? 2 : 1, _servers.All.Count);
+    }
+
+    [Theory]
     [InlineData(429, typeof(UnavailableException))]
     [InlineData(507, typeof(RefusedException))]
     [InlineData(400, typeof(RefusedException))]
@@ -201,4 +224,11 @@ public sealed class TransactionTests : IDisposable
     private JsonNode Request(int number) => JsonNode.Parse(((BytesValue)_servers.All[number].Request).Value.Span)!;
 
     private string Parts(int number) => Request(number)["parts"]!.ToJsonString().Replace('"', '\'');
+
+    private sealed class SkippingTime : TimeProvider
+    {
+        public TimeSpan Skipped { get; set; }
+
+        public override long GetTimestamp() => base.GetTimestamp() + (long)(Skipped.TotalSeconds * TimestampFrequency);
+    }
 }

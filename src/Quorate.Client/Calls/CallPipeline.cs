@@ -103,12 +103,18 @@ internal sealed class CallPipeline(
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, deadline.Token);
         TimeSpan start = Now;
         TimeSpan asked = start;
+        TimeSpan? inDoubtSince = null;
         var judge = new CallRetries(Rules, Endpoints, repeat, tokens.HasUser);
         RpcFailure? last = null;
         try
         {
             while (true)
             {
+                if (judge.MayHaveHappened && Now - (inDoubtSince ??= asked) >= rpc.RetryWindow)
+                {
+                    return End(last!, isLate: true);
+                }
+
                 TimeSpan most = judge.Begin(Now, Left(), attemptTimeout);
                 asked = Now;
                 record.Attempt(_addresses[judge.Endpoint]);

@@ -24,6 +24,9 @@ internal sealed class Rpc<TRequest, TResponse>(
     /// <summary>True if a member serves it without a quorum; see <see cref="TokenKeeper"/>.</summary>
     public bool NeedsNoQuorum { get; init; }
 
+    /// <summary>How long a request that may have taken effect can be sent again. Default: without a limit.</summary>
+    public TimeSpan RetryWindow { get; init; } = TimeSpan.MaxValue;
+
     /// <summary>True for <see cref="TransactionRpc"/>, which is plain HTTP. Both of its messages wrap JSON.</summary>
     public bool IsJson { get; init; }
 

@@ -8,8 +8,9 @@ namespace Quorate.Client.Calls;
 internal static class TransactionRpc
 {
     /// <summary>The route. Its answer is the body of a commit or of a failed condition.</summary>
+    /// <remarks>The cluster forgets an id after ten minutes, so a later retry could commit a second time.</remarks>
     public static Rpc<BytesValue, BytesValue> Route { get; } =
-        new("v1", "transactions", BytesValue.Parser) { IsJson = true };
+        new("v1", "transactions", BytesValue.Parser) { IsJson = true, RetryWindow = TimeSpan.FromMinutes(9) };
 
     /// <summary>For answers, in which the replies of scripts may be nested deeply.</summary>
     public static JsonDocumentOptions Limits { get; } = new() { MaxDepth = 1000 };
