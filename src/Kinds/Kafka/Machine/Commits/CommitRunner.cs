@@ -18,6 +18,11 @@ internal sealed class CommitRunner(StreamState state, Func<bool> isFull) : ITran
     public byte[] OutcomePrefix(int slot) => StreamRows.Outcomes(slot);
 
     /// <inheritdoc/>
+    /// <remarks>Consumers continue at the quota, so only records need it.</remarks>
+    public bool NeedsQuota(ReadOnlyMemory<byte> part) =>
+        CommitPart.Decode(part.Span)?.Steps.Any(static step => step.Record is not null) != false;
+
+    /// <inheritdoc/>
     public TransactionStatus Admit(
         in CommittedCommand command, ReadOnlyMemory<byte> part, IStoreWriter store, LockSet locks, ByteWriter results)
     {
