@@ -44,7 +44,7 @@ internal static class SampleCalls
     }
 
     /// <summary>Encodes all that a new connection sends before it opens a channel.</summary>
-    public static byte[] Handshake(UserLogin? user)
+    public static byte[] Handshake(UserLogin? user, ushort heartbeatSeconds = 0)
     {
         SimTable capabilities = new() { ["connection.blocked"] = true, ["authentication_failure_close"] = true };
         byte[] login = Encoding.UTF8.GetBytes($"\0{user?.Name ?? "guest"}\0{user?.Password ?? "guest"}");
@@ -52,7 +52,7 @@ internal static class SampleCalls
         [
             .. SimFrames.ProtocolHeader,
             .. Encode(Method.ConnectionStartOk, new SimTable { ["capabilities"] = capabilities }, "PLAIN", login, ""),
-            .. Encode(Method.ConnectionTuneOk, (ushort)1, (uint)FrameBytes, (ushort)0),
+            .. Encode(Method.ConnectionTuneOk, (ushort)1, (uint)FrameBytes, heartbeatSeconds),
             .. Encode(Method.ConnectionOpen, "/", "", (byte)0),
         ];
     }

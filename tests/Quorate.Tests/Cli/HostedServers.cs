@@ -23,6 +23,9 @@ internal sealed class HostedServers : IAsyncDisposable
     /// <summary>Opens the place of scheduled backups. Default: null, the servers take none.</summary>
     public Func<S3Folder, IBackupStore>? BackupStore { get; set; }
 
+    /// <summary>The errors that any of its servers has logged.</summary>
+    public IEnumerable<string> Errors => _servers.SelectMany(static server => server.Errors);
+
     public int Port(string place)
     {
         if (!_ports.TryGetValue(place, out int port)) { _ports[place] = port = ServerProcess.FreePorts(1)[0]; }
@@ -108,8 +111,14 @@ internal sealed class HostedServer : INodeLog, IAsyncDisposable
 
     public string Log => string.Join('\n', _lines);
 
-    public void Write(LogSeverity severity, string name, params ReadOnlySpan<LogField> fields) =>
-        _lines.Enqueue($"{name} {string.Join(' ', fields.ToArray().Select(static field => field.Value))}");
+    public ConcurrentQueue<string> Errors { get; } = [];
+
+    public void Write(LogSeverity severity, string name, params ReadOnlySpan<LogField> fields)
+    {
+        string line = $"{name} {string.Join(' ', fields.ToArray().Select(static field => field.Value))}";
+        _lines.Enqueue(line);
+        if (severity == LogSeverity.Error) { Errors.Enqueue(line); }
+    }
 
     public async Task<HostedServer> ReadyAsync()
     {

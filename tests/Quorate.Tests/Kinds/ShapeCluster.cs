@@ -1,3 +1,4 @@
+using Quorate.Backup;
 using Quorate.Cli;
 using Quorate.Client.Calls;
 using Quorate.Core;
@@ -5,6 +6,7 @@ using Quorate.Doors;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Node;
 using Quorate.Settings;
+using Quorate.StateMachines.Cluster;
 using Quorate.Tests.Cli;
 using Xunit;
 
@@ -31,6 +33,18 @@ internal sealed class ShapeCluster(params string[] founders) : IAsyncDisposable
     /// <summary>The wall clock of member d.</summary>
     public WrongClock Clock { get; } = new();
 
+    /// <summary>The clock of all members. If a test sets it, <see cref="Clock"/> has no effect.</summary>
+    public MemberClock Time { get; init; } = MemberClock.Real;
+
+    /// <summary>Further settings of every member.</summary>
+    public (SettingKey, string)[] Settings { get; init; } = [];
+
+    /// <summary>Opens the place of scheduled backups.</summary>
+    public Func<S3Folder, IBackupStore> BackupStore { init => _servers.BackupStore = value; }
+
+    /// <inheritdoc cref="HostedServers.Errors"/>
+    public IEnumerable<string> Errors => _servers.Errors;
+
     // The member that gets the commands.
     private string First => _running.ContainsKey(founders[0]) ? founders[0] : Members[0];
 
@@ -39,6 +53,17 @@ internal sealed class ShapeCluster(params string[] founders) : IAsyncDisposable
     public string LogOf(string member) => _running[member].Log;
 
     public string PathOf(string file) => _servers.DirectoryOf(file);
+
+    public string ClientUrl(string member) => _servers.ClientUrl(member);
+
+    public KindConnection Connect(KindShape shape, string member) => new(PortOf(shape, member));
+
+    /// <summary>Stops all members, and then starts the founders again.</summary>
+    public async Task RestartAsync()
+    {
+        await Task.WhenAll(_running.Values.Select(static server => server.StopAsync()));
+        await StartAsync();
+    }
 
     /// <summary>Starts the founders.</summary>
     public Task StartAsync() => Task.WhenAll(founders.Select(name => Start(name, _servers.Founders(founders))));
@@ -179,7 +204,8 @@ internal sealed class ShapeCluster(params string[] founders) : IAsyncDisposable
             _ => [],
         };
         (SettingKey, string)[] loops = member is "a" or "d" ? [(SettingKeys.Loops, "3")] : [];
-        _servers.Machine = member == "d" ? new() { Clock = Clock } : null;
+        entry = [.. entry, .. Settings];
+        _servers.Machine = member == "d" && Time == MemberClock.Real ? new() { Clock = Clock } : new() { Time = Time };
         _running[member] = _servers.Start(
             member,
             [.. entry, (SettingKeys.KeyspaceListen, ports), (SettingKeys.ElectionTimeout, "2000"), .. zone, .. loops]);
@@ -188,7 +214,7 @@ internal sealed class ShapeCluster(params string[] founders) : IAsyncDisposable
 
     private int PortOf(KindShape shape, string member) => _servers.Port($"{member} {shape.Name}");
 
-    private string UrlOf(KindShape shape, string member) =>
+    public string UrlOf(KindShape shape, string member) =>
         $"{DoorTable.Kinds.All.SingleOrDefault(one => one.Name == shape.Kind.Name)?.Schemes[0].Clear ?? "http"}"
         + $"://127.0.0.1:{PortOf(shape, member)}";
 }

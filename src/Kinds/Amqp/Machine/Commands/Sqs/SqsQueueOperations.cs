@@ -9,7 +9,7 @@ public static class SqsQueueOperations
     /// <summary>The maximum number of tags of a queue.</summary>
     public const int MaxTags = 50;
 
-    private const string FourDays = "345600";
+    private const string RetentionSeconds = "345600"; // Four days.
 
     /// <summary>Creates a queue, or checks that the existing one has these attributes.</summary>
     public static void CreateQueue(
@@ -51,7 +51,7 @@ public static class SqsQueueOperations
             0, state.Host.Name, name, Traits.Durable, 0, state.Now, default,
             SqsAttributes.WithChanges(
                 FieldTable.Of((QueueSettings.Sqs, FieldValue.Of(true))),
-                SqsAttributes.Table((SqsAttributes.Retention, FourDays)), state.Now));
+                SqsAttributes.Table((SqsAttributes.Retention, RetentionSeconds)), state.Now));
         SortedDictionary<string, string> tags = new SqsAttributes(old).Tags();
         foreach ((string key, string? value) in tagChanges)
         {
