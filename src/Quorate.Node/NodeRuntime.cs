@@ -253,6 +253,14 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
         return true;
     });
 
+    /// <inheritdoc cref="NodeCore.Yield"/>
+    /// <exception cref="OperationCanceledException">The node stopped first.</exception>
+    public Task YieldAsync(NodeId by, ImmutableArray<NodeId> members) => CallSystemLoopAsync(core =>
+    {
+        core.Yield(by, members);
+        return true;
+    });
+
     /// <inheritdoc cref="NodeCore.IsHeldBack"/>
     public bool IsHeldBack => _core.IsHeldBack;
 

@@ -83,4 +83,13 @@ public interface INodeVolumes
 
     /// <summary>A member's zone; empty if it has none.</summary>
     string ZoneOf(NodeId member);
+
+    /// <summary>The gate of an index; null unless this node's replica of it stands by.</summary>
+    ChunkGate? GateOf(ShardId index) => null;
+
+    /// <summary>Keeps the replicas of each volume that may have files which its ledger has yet to record.</summary>
+    /// <param name="hasUnrecordedFiles">Says that of a volume. Any thread calls it.</param>
+    void KeepReplicasWhile(Func<ShardId, bool> hasUnrecordedFiles)
+    {
+    }
 }

@@ -251,6 +251,9 @@ public sealed partial class NodeCore : IDisposable
     /// <inheritdoc cref="MemberRecovery.LearnGivenUp"/>
     public void LearnGivenUp(NodeId by, ImmutableArray<NodeId> members) => Recovery.LearnGivenUp(by, members);
 
+    /// <inheritdoc cref="MemberRecovery.Yield"/>
+    public void Yield(NodeId by, ImmutableArray<NodeId> members) => Recovery.Yield(by, members);
+
     /// <summary>Takes the operator's word, for this run, that the standby region has not taken over.</summary>
     public void RuleOutTakeover() => TakeoverWait.Clear();
 

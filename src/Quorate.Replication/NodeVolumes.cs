@@ -16,6 +16,9 @@ internal sealed class NodeVolumes(NodeCore node, PlacementRunner? placement) : I
 
     public IFileSystem Files { get; } = node.Config.VolumeFiles(node.Files);
 
+    /// <summary>See <see cref="KeepReplicasWhile"/>.</summary>
+    public Func<ShardId, bool> HasUnrecordedFiles { get; private set; } = static _ => false;
+
     public long MoveBytesPerSecond => (node.Config.Placement ?? new()).MoveBytesPerSecond;
 
     public long ScrubBytesPerSecond => node.Config.ScrubBytesPerSecond;
@@ -38,6 +41,11 @@ internal sealed class NodeVolumes(NodeCore node, PlacementRunner? placement) : I
     public MemberDisk DiskOf(NodeId member) => _disks.GetValueOrDefault(member);
 
     public string ZoneOf(NodeId member) => node.Map.Placements?.Traits.GetValueOrDefault(member)?.Zone ?? "";
+
+    public ChunkGate? GateOf(ShardId index) =>
+        node.Peek(index) is { IsTombstoned: false, Gate: { AwaitsChunks: true } gate } ? gate.Chunks : null;
+
+    public void KeepReplicasWhile(Func<ShardId, bool> hasUnrecordedFiles) => HasUnrecordedFiles = hasUnrecordedFiles;
 
     /// <summary>Takes the report of a member, which may be this one.</summary>
     public void Heard(NodeId member, NodeLoad load)

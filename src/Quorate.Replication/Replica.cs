@@ -396,7 +396,7 @@ internal sealed partial class Replica
         {
             Ready ready = _raft.TakeReady();
             if (ready.Snapshot is { } snapshot) { UseSnapshot(snapshot, batch); }
-            if (ready.HardState is { } state) { batch.AddHardState(Shard, state); }
+            if (ready.HardState is { } state) { batch.AddHardState(Shard, Gate.ToSave(state)); }
             foreach (LogEntry entry in ready.Entries)
             {
                 batch.AddEntry(Shard, entry);

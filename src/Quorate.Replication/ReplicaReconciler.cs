@@ -28,6 +28,9 @@ internal sealed class ReplicaReconciler(NodeCore node)
     /// <summary>True while files are being created, or are yet to be deleted.</summary>
     public bool IsBusy => _noted.Count + _gone.Count + _working.Count > 0;
 
+    private bool IsRemovedStandby => node.View.Standby is StandbyState.CatchingUp or StandbyState.Consistent
+        && node.Peek(ShardId.Cluster) is { IsTombstoned: true };
+
     /// <summary>Acts on what the map says. In a control turn.</summary>
     public void Look()
     {
@@ -35,7 +38,7 @@ internal sealed class ReplicaReconciler(NodeCore node)
         ShardMap map = node.Map;
         IEnumerable<ShardId> shards = (_seen is null ? null : map.ChangedSince(_seen)) ?? [.. node.Shards, .. map.Keyspaces.Shards, ShardId.First];
         _seen = map;
-        ShardId[] looked = [.. _noted.Union(shards)];
+        ShardId[] looked = [.. _noted.Union(IsRemovedStandby ? node.Shards : shards)];
         _noted.Clear();
         foreach (ShardId shard in looked) { Compare(shard); }
         WorkNext();
@@ -118,6 +121,14 @@ internal sealed class ReplicaReconciler(NodeCore node)
     private void Compare(ShardId shard)
     {
         if (node.FindAny(shard) is { } here && node.Map.IsDoneWith(node.Config.Node, shard, here.Id, here.IsTombstoned)) { Discard(here); }
+        if (IsRemovedStandby)
+        {
+            // No quorum needs its replicas, so it does not wait until each shard has told it of the removal.
+            Replica? left = node.Map.Places(shard) ? node.FindAny(shard) : null;
+            if (left is { IsVoter: false, Volume: null or { IsSpare: true } }) { Discard(left); }
+            return;
+        }
+
         if (node.Map.ReplicaOn(node.Config.Node, shard) is { IsNone: false } self) { Want(shard, self); }
     }
 

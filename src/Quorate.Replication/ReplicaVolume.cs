@@ -14,6 +14,9 @@ internal sealed class ReplicaVolume(ShardLoop loop, Replica replica, IVolumeMach
     /// <summary>The size of its files once it has all of them.</summary>
     public long FileBytes { get; private set; }
 
+    /// <summary>True if the ledger counts on none of this replica's files.</summary>
+    public bool IsSpare => machine.CanSpare(replica.Id, replica.Membership.Voters, static _ => true);
+
     /// <summary>Creates the directory of its files durably, unless it exists.</summary>
     public void CreateDirectory()
     {
@@ -38,6 +41,7 @@ internal sealed class ReplicaVolume(ShardLoop loop, Replica replica, IVolumeMach
 
         // The membership is that of the last applied entry, so the state includes the demotion.
         return replica is { CanChangeMembers: true, IsHalted: false, IsUnfinished: false }
+            && !loop.Volumes.HasUnrecordedFiles(replica.Shard)
             && machine.CanSpare(learner, replica.Membership.Voters, other => isAlive(replica.PlaceOf(other)));
     }
 

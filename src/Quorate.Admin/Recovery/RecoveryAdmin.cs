@@ -41,7 +41,15 @@ internal sealed class RecoveryAdmin(ServedKeyspace served)
         RecoveryPlan plan = await _driver.PlanAsync(call.Stop).ConfigureAwait(false);
         if (plan.Objection is { } objection) { return Refusal(members, objection); }
         ShardRecovery[] volumes = [.. ShortOfFragments(served.Node.Keyspaces, PlacesOf, plan)];
-        List<RecoveryChunks> chunks = plan.IsTakeover ? await CountChunksAsync(plan, call).ConfigureAwait(false) : [];
+        bool isBegun = !plan.GivenUp.IsEmpty && _driver.IsBegun(plan);
+        bool counts = plan.IsTakeover
+            || ((request.CountChunks || !plan.IsDone) && served.Node.Level >= FeatureLevel.FifthRelease);
+        List<RecoveryChunks> chunks = counts ? await CountChunksAsync(plan, call).ConfigureAwait(false) : [];
+        if (!plan.IsTakeover && !isBegun && !request.CountChunks)
+        {
+            chunks.RemoveAll(one => one.Missing == 0 && !plan.Shards.Any(shard => shard.Keyspace == one.Keyspace));
+        }
+
         return EtcdResult.Of(new RecoveryPlanResponse
         {
             Header = served.ClusterHeader(),
@@ -54,7 +62,7 @@ internal sealed class RecoveryAdmin(ServedKeyspace served)
             IsTakeover = plan.IsTakeover,
             KeepsTransactions = plan.KeepsTransactions,
             Chunks = { chunks },
-            IsBegun = !plan.GivenUp.IsEmpty && _driver.IsBegun(plan),
+            IsBegun = isBegun,
         });
     }
 
@@ -86,7 +94,7 @@ internal sealed class RecoveryAdmin(ServedKeyspace served)
     private static EtcdError Refusal(RecoveryMembers members, string objection) =>
         new(GrpcStatus.FailedPrecondition, members.WithNames(objection));
 
-    // Standby members copy chunks apart from the logs, so the last writes of the shards do not cover them.
+    // Chunks travel apart from the logs, so the last writes of the shards do not cover them.
     private async Task<List<RecoveryChunks>> CountChunksAsync(RecoveryPlan plan, EtcdCall call)
     {
         List<RecoveryChunks> all = [];

@@ -31,7 +31,7 @@ internal interface IChunkDoor
     Task<ExternalChunk> WriteAsync(
         ShardId keyspace, ExternalChunk chunk, uint attempt, ReadOnlyMemory<byte> bytes, CancellationToken stop);
 
-    /// <summary>Counts the chunks of each keyspace that a takeover would lose, within a few seconds.</summary>
+    /// <summary>Counts the chunks of each keyspace that a recovery would lose, within a few seconds.</summary>
     Task<List<MissingChunks>> CountMissingAsync(RecoveryPlan plan, CancellationToken stop);
 }
 

@@ -44,12 +44,19 @@ internal abstract class KeyspaceHandle(INodeClient node, string name, int kind, 
     /// <summary>True if other members serve the keyspace and this member does not.</summary>
     public bool IsElsewhere => IsHeldByOthers(node, Name);
 
+    /// <inheritdoc cref="INodeClient.HoldReason"/>
+    public string? HoldReason => node.HoldReason;
+
     /// <summary>Stores this member's address in a shard. It is null if the door has no address to publish.</summary>
     public Func<ShardId, Task<bool>>? AddressPublisher { get; set; }
 
     /// <summary>True if other members serve a keyspace and this member does not. Only the first shard counts.</summary>
-    public static bool IsHeldByOthers(INodeClient node, string keyspace) =>
-        node.Calls is not null && !node.Shows(node.Keyspaces.Find(keyspace)?.Shard ?? node.ClusterShard);
+    public static bool IsHeldByOthers(INodeClient node, string keyspace)
+    {
+        if (node.Calls is null) { return false; }
+        ShardId shard = node.Keyspaces.Find(keyspace)?.Shard ?? node.ClusterShard;
+        return !node.Shows(shard) || (node.StandbyLag is not null && LeavesToFirstRegion(node, shard));
+    }
 
     /// <summary>
     /// Publishes this member's address now. A new or restored keyspace has no addresses at first, and clients stall or
@@ -110,4 +117,9 @@ internal abstract class KeyspaceHandle(INodeClient node, string name, int kind, 
         exists = keyspace is not null;
         return keyspace?.Machine == kind ? keyspace : null;
     }
+
+    // A standby member's index waits for chunks, which can take longer than any request may.
+    private static bool LeavesToFirstRegion(INodeClient node, ShardId shard) => node.Volumes.GateOf(shard) is not null
+        && node.HoldersOf(shard).Any(member =>
+            member != node.Node && node.PlacementMap?.IsStandby(member) == false && node.IsConnectedTo(member));
 }

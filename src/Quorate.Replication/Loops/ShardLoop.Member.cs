@@ -29,7 +29,7 @@ public sealed partial class ShardLoop
 
     internal ulong Session => _member.Session;
 
-    internal INodeVolumes Volumes => _member.Volumes;
+    internal NodeVolumes Volumes => _member.VolumeHost;
 
     /// <summary>The agreed time as of the last tick; 0 before the first.</summary>
     internal long UnixMilliseconds => Now > 0 && View.Clock.Base is { } known ? Milliseconds + known : 0;
@@ -138,6 +138,9 @@ public sealed partial class ShardLoop
     internal long SizeOf(ShardId shard) => _member.Peek(shard) is { IsBlank: false } replica
         ? (replica.Loop == this ? replica.MeasureSize() : replica.LastSize)
         : View.ReportedSizes.GetValueOrDefault(shard);
+
+    // No election is coming while the member waits to rule out a takeover, so a request need not wait for one.
+    private bool IsInDoubt(ShardId shard) => View.AwaitsStandby && Find(shard) is { Leader.IsNone: true };
 
     // The session knows a shard that this node does not know, so the requested one may have moved or been deleted.
     private void ReadMapFirst(ReadRequest request)

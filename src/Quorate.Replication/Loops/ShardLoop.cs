@@ -160,6 +160,7 @@ public sealed partial class ShardLoop
         {
             request.Reject(RequestOutcome.NoShard);
         }
+        else if (request.Identity is null && IsInDoubt(request.Shard)) { request.Reject(RequestOutcome.NoLeader); }
         else if (replica is { IsTombstoned: false }) { replica.Propose(request); }
         else if (request.Identity is not null || !TryGoOn(request, replica)) { request.Reject(RequestOutcome.NoShard); }
     }
@@ -169,6 +170,10 @@ public sealed partial class ShardLoop
     {
         bool isDeleted = request.Level.Kind == ReadKind.Session && Keyspaces.IsDeleted(request.Shard);
         if (View.IsStopping) { request.Complete(RequestOutcome.Stopping, null); }
+        else if (request.Level.Kind == ReadKind.Linearizable && IsInDoubt(request.Shard))
+        {
+            request.Complete(RequestOutcome.NoLeader, null);
+        }
         else if (request.Level.Seen is { } seen && seen.IsAheadOf(Keyspaces)) { ReadMapFirst(request); }
         else if (!isDeleted && Find(request.Shard) is { } one && !one.AwaitsLock(Keyspaces)) { one.Read(request); }
         else { request.Complete(RequestOutcome.NoShard, null); }

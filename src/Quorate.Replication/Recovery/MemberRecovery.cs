@@ -44,6 +44,15 @@ internal sealed class MemberRecovery(NodeCore node)
             return;
         }
 
+        Yield(by, members);
+    }
+
+    /// <summary>Records that this member was given up, tells the others on its side, and falls silent.</summary>
+    /// <param name="by">A member of the side that continues, even one that this member has given up in turn.</param>
+    /// <param name="members">The members that must stop.</param>
+    public void Yield(NodeId by, ImmutableArray<NodeId> members)
+    {
+        if (Record.By != NodeId.None) { return; }
         Record = Record with { By = by };
         _ = TryWrite(Record);
 

@@ -67,7 +67,7 @@ public sealed record RecoverySurvey(NodeId Member)
             NextReplica = map.Placements?.Next ?? ReplicaId.None,
             Heirs = node.FindAny(ShardId.First)?.ClusterRecords.Heirs ?? [],
             Map = [.. shards.Union(map.Keyspaces.Shards).Select(shard => MappedShard.Of(map, shard))],
-            Replicas = [.. replicas.Select(static replica => replica.Survey())],
+            Replicas = [.. replicas.Select(replica => node.Standby.WithFreshness(replica.Survey()))],
         };
     }
 }
@@ -164,7 +164,7 @@ internal sealed record ReplicaSurvey(ShardId Shard, ReplicaPlace Place, Term Ter
     /// <summary>The nodes of all their members.</summary>
     public ImmutableArray<ReplicaPlace> Places { get; init; } = [];
 
-    /// <summary>The timestamp of its newest command.</summary>
+    /// <summary>The timestamp of its newest command, or the later time up to which a standby replica has all.</summary>
     public HybridTime LastStamp { get; init; }
 
     /// <summary>See <see cref="ShardStatus.Revision"/>.</summary>

@@ -29,6 +29,12 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     /// <summary>True if it holds entries back.</summary>
     public bool IsOn => loop.View.Standby is StandbyState.CatchingUp or StandbyState.Consistent && !replica.IsVoter;
 
+    /// <summary>Holds back what names chunks; null unless the shard is the index of volumes. Any thread.</summary>
+    public ChunkGate? Chunks { get; private set; } = ChunkGateOf(replica);
+
+    /// <summary>True if <see cref="Chunks"/> is in use. Any thread.</summary>
+    public bool AwaitsChunks => Chunks is not null && IsOn && loop.Level >= FeatureLevel.FifthRelease;
+
     /// <summary>True if the next entry waits, and nothing has happened since that was decided.</summary>
     public bool IsClosed { get; private set; }
 
@@ -47,15 +53,28 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
 
     /// <summary>True if the replica has applied all that it can apply without news from a leader.</summary>
     public bool IsAtRest => !replica.IsUnfinished && !raft.HasReady && replica.ReceivingJobs == 0
-        && (!committed.TryPeek(out LogEntry next) || (next.Index <= _saved && !IsInTurn(next)));
+        && (!committed.TryPeek(out LogEntry next) || next.Index > Chunks?.Limit
+            || (next.Index <= _saved && !IsInTurn(next)));
 
     private long Timeout => (long)loop.Config.Raft.ElectionTicks * loop.Config.TickMilliseconds;
+
+    // The commit index on the disk never passes an entry that waits for chunks, so it records what was released.
+    private LogIndex Savable => Chunks?.Limit ?? _newest;
+
+    /// <summary>Returns the state to store. A restart applies all entries up to its commit index.</summary>
+    public HardState ToSave(HardState state)
+    {
+        if (!AwaitsChunks) { return state; }
+        LogIndex released = LogIndex.Max(Savable, LogIndex.Max(_saved, replica.Engine.Applied.Index));
+        return new(state.Term, state.Vote, LogIndex.Min(state.Commit, released));
+    }
 
     /// <summary>Takes a committed entry.</summary>
     public void Enqueue(in LogEntry entry)
     {
         if (committed.Count == 0) { (_queuedBytes, _admittedBytes) = (0, 0); }
         committed.Enqueue(entry);
+        if (AwaitsChunks && entry.Index > _saved) { Chunks!.Add(entry); }
         _newest = entry.Index;
         DelaysSnapshot = false;
         _queuedBytes += entry.Payload.Length;
@@ -83,6 +102,13 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     /// </summary>
     public bool AdmitsSnapshot(LogIndex index)
     {
+        if (AwaitsChunks && !replica.KnowsNoMembers && !replica.IsHalted && index > Chunks!.ReleasedSnapshot
+            && index > replica.Applied)
+        {
+            Chunks.OfferedSnapshot = index;
+            return false;
+        }
+
         GroupSplit? origin = loop.Keyspaces.Find(replica.Shard)?.SplitInto(replica.Shard);
 
         // An empty new shard counts too, because its parent may hold the only rows of its own new shards.
@@ -106,6 +132,8 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     /// <summary>Tries again. A forced change ends the wait, because the awaited entries may be lost.</summary>
     public void Tick()
     {
+        Chunks?.Advance(replica.Applied);
+        Chunks?.IsFull = IsFull && !LacksSpace;
         if (!IsClosed) { return; }
         bool isDue = IsOverdue && loop.Now % loop.Config.Raft.HeartbeatTicks == 0;
         foreach ((LogIndex index, MembershipChange change, _) in isDue ? raft.UnappliedChanges() : [])
@@ -121,6 +149,7 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     public void Rewind(Action durable)
     {
         replica.AbandonSnapshot();
+        Chunks = ChunkGateOf(replica);
         LogPosition applied = replica.Engine.Applied;
         long dropped = raft.LastIndex - applied.Index;
         LogBatch batch = replica.Log.Open;
@@ -164,12 +193,15 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
         }
     }
 
+    private static ChunkGate? ChunkGateOf(Replica owner) =>
+        owner.Machine is IChunkIndexMachine index ? new(index) : null;
+
     // A restart must apply at least as much again, because other shards may have relied on it.
     private bool IsSaved(in LogEntry entry)
     {
-        if (!_isSaving && _newest > _saved)
+        if (!_isSaving && Savable > _saved)
         {
-            LogIndex commit = _newest;
+            LogIndex commit = Savable;
             _isSaving = true;
             replica.Log.Open.Records.AddHardState(replica.Shard, new(raft.Term, raft.Vote, commit));
             replica.Log.Open.Then(() =>
@@ -179,6 +211,7 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
             });
         }
 
+        if (entry.Index > Chunks?.Limit && entry.Index > _wait.Through) { _wait = (_newest, loop.Milliseconds); }
         return entry.Index <= _saved;
     }
 

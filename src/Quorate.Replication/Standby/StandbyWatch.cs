@@ -68,6 +68,16 @@ internal sealed class StandbyWatch(NodeCore node)
             ? StandbyState.CatchingUp
             : _file.State;
 
+    /// <summary>Moves the time in a replica's survey up to when the replica last lacked nothing.</summary>
+    public ReplicaSurvey WithFreshness(ReplicaSurvey replica)
+    {
+        if (!_shards.TryGetValue(replica.Shard, out var known) || known.FreshAt == Never) { return replica; }
+        long time = node.SystemLoop.UnixMilliseconds - (node.Milliseconds - known.FreshAt);
+        return time > replica.LastStamp.UnixMilliseconds
+            ? replica with { LastStamp = HybridTime.FromUnixMilliseconds(time) }
+            : replica;
+    }
+
     /// <summary>Drops all entries that are not applied, unless some can still be. It needs a control turn.</summary>
     public void Seal()
     {

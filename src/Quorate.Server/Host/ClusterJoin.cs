@@ -43,10 +43,14 @@ internal static class ClusterJoin
 
         using RpcClient client = Connect(settings);
         long said = 0;
+        bool mayBeReplacement = settings.Standby
+            && NodeCore.OwnerOf(new RealFileSystem(Path.GetFullPath(settings.DataDir))) is null;
         while (true)
         {
             try
             {
+                if (mayBeReplacement) { RefuseReplacement(settings, await ListAsync(client, stop)); }
+                mayBeReplacement = false;
                 return settings with { InitialClusterState = "existing", InitialCluster = await EnterAsync(client, settings, log, stop) };
             }
             catch (RpcFailure e) when (stop.IsCancellationRequested)
@@ -103,6 +107,19 @@ internal static class ClusterJoin
                 "the cluster now has two members, so writes stop if either one fails; add a third member";
             log.Write(LogSeverity.Warning, "two-members", new LogField("message", Message));
         }
+    }
+
+    // A standby member adds itself. After a takeover or a switch, a full member's settings may still ask for one.
+    private static void RefuseReplacement(ServerSettings settings, MemberListResponse list)
+    {
+        IEnumerable<string> own = settings.AdvertisePeerUrls.Select(static url => url.Text);
+        Member? added = list.Members.FirstOrDefault(one => one.Name.Length == 0 && one.PeerURLs.Intersect(own).Any());
+        if (added is null) { return; }
+        string flag = settings.Written(SettingKeys.Standby);
+        throw new ClusterStartException(
+            $"{flag} is set, but the cluster expects a full member ({added.ID:x}) at this address, as after 'quorate "
+            + $"member replace'. To take that place, start this server without {flag}. To join as a standby member "
+            + $"instead, first run: quorate member remove {added.ID:x}");
     }
 
     // A server that has run alone has a cluster of its own, and would go on serving that in place of the one to join.

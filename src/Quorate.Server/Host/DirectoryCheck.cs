@@ -136,7 +136,7 @@ internal sealed class DirectoryCheck(
         $"{doubt}. If this directory is to be the member nevertheless, start it once with "
         + $"--{SettingKeys.ConfirmIdentity.Flag} {CodeOf(doubt)}";
 
-    // If two sides have given up each other, they are two clusters, and neither stops the other.
+    // If two sides have given up each other, GivenUpWatch decides which one stops.
     private void RefuseIfGivenUp(IFileSystem files, IEnumerable<RunAnswer> answers)
     {
         RunAnswer? survivor = answers.FirstOrDefault(answer =>

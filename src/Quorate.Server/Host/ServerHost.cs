@@ -37,6 +37,7 @@ internal static class ServerHost
         PeerTable table;
         FeatureLevelPoller levels;
         IdentityWatch identity;
+        GivenUpWatch givenUp;
         PeerOptions peer;
         BackupLocations locations;
         bool isForced;
@@ -85,12 +86,13 @@ internal static class ServerHost
 
             isForced = ForcedRecovery.IsDue(settings, files, log);
             identity = new IdentityWatch(settings, start, runs, check, peer.Streams, time, log);
+            givenUp = new GivenUpWatch(files, peer.Streams);
             table = new PeerTable(settings, start.Peers, peer.Streams, log);
             levels = new FeatureLevelPoller(peer.Streams, log);
             PeerOptions answering = peer with
             {
                 Answer = question => FeatureLevelPoller.Answer(question.Span) ?? identity.Answer(question.Span)
-                    ?? table.Answer(question),
+                    ?? givenUp.Answer(question.Span) ?? table.Answer(question),
                 AnswerMember = question => report?.Answer(question.Span),
             };
             node = NodeRuntime.Start(
@@ -121,12 +123,14 @@ internal static class ServerHost
         await using (table)
         await using (levels)
         await using (identity)
+        await using (givenUp)
         using (tls.WatchExpiry(node.Supervisor))
         using (surroundings.IsGuest ? null : new IdleMemory(node))
         {
             table.Start(node);
             levels.Start(node);
             identity.Start(node);
+            givenUp.Start(node);
             await using var source = new NodeSource(
                 report, () => ReportedMembers.Of(node), peer.Streams, node.Supervisor);
             using OtlpExporter? exporter = ServerTraces.Exporter(settings, log);

@@ -7,7 +7,10 @@ internal static class ClusterRules
     public static IEnumerable<string> Problems(ServerSettings settings)
     {
         string cluster = settings.Written(SettingKeys.InitialCluster);
-        if (!settings.Join.IsEmpty && settings.WrittenAs.ContainsKey(SettingKeys.InitialCluster.Flag))
+
+        // A founder that returns as a standby member still has the list in its settings, and can only join.
+        if (!settings.Join.IsEmpty && !settings.Standby
+            && settings.WrittenAs.ContainsKey(SettingKeys.InitialCluster.Flag))
         {
             yield return $"{settings.Written(SettingKeys.Join)} and {cluster} cannot be combined. "
                 + "Use the first to join a running cluster, or the second to found one.";

@@ -28,6 +28,9 @@ public sealed record QuorumLoss : SimFault
     /// </summary>
     public bool LosesWrites { get; init; }
 
+    /// <summary>The least time until the loss. Default: none.</summary>
+    internal TimeSpan NotBefore { get; init; }
+
     /// <summary>With a standby region, the bank whose transfers must be whole after the takeover.</summary>
     internal BankWorkload? Bank { get; init; }
 
@@ -43,7 +46,7 @@ public sealed record QuorumLoss : SimFault
             if (change.Name != NodeEvent.GivenUp) { return; }
             cluster.Nodes[node].Later(random.Between(1, 300_000), cluster.Nodes[node].Kill);
         };
-        long wait = (end - cluster.Now) * random.Between(1, 40) / 100;
+        long wait = (long)NotBefore.TotalMicroseconds + ((end - cluster.Now) * random.Between(1, 40) / 100);
         foreach (SimFault fault in Before) { fault.Start(cluster, cluster.StreamFor(fault.Name), cluster.Now + wait); }
         cluster.After(wait, () => Choose(cluster, random, end));
     }

@@ -23,6 +23,7 @@ internal sealed class ApplyInvariant(SimCluster cluster)
     /// <summary>A machine that tells of what it is given.</summary>
     public IStateMachine Watched(IStateMachine machine, ShardId shard, int node) => machine is IVolumeMachine volume
         ? new Volume(this, volume, shard, node)
+        : machine is IChunkIndexMachine index ? new ChunkIndex(this, index, shard, node)
         : new Machine(this, machine, shard, node);
 
     /// <summary>Forgets the entries that a quorum loss may replace.</summary>
@@ -48,6 +49,14 @@ internal sealed class ApplyInvariant(SimCluster cluster)
             isSame, SimCheck.Logs,
             $"{shard}: members {known.Node + 1} and {node + 1} applied different commands at entry {index} (after {known.Before} and {before})");
         if (known.Before == LogIndex.Zero) { _applied[(shard, index)] = (commands, before, node); }
+    }
+
+    private sealed class ChunkIndex(ApplyInvariant watch, IChunkIndexMachine machine, ShardId shard, int node)
+        : Machine(watch, machine, shard, node), IChunkIndexMachine
+    {
+        private readonly IChunkIndexMachine _index = machine;
+
+        public void WriteChunks(ReadOnlySpan<byte> command, ByteWriter chunks) => _index.WriteChunks(command, chunks);
     }
 
     private sealed class Volume(ApplyInvariant watch, IVolumeMachine machine, ShardId shard, int node)

@@ -7,12 +7,16 @@ namespace Quorate.Simulation;
 
 /// <summary>
 /// A cluster with a standby region. Two of three runs lose the first region under load, and no transfer of the bank may
-/// be half applied afterwards. In the others the regions switch roles, which must lose nothing.
+/// be half applied afterwards, and no object may lack a chunk. In the others the regions switch roles, which must lose
+/// nothing.
 /// </summary>
 internal static class StandbyScenario
 {
     public static SimPlan Plan(ulong seed) =>
-        seed % 12 == 0 ? OfAllKinds(seed) : seed % 3 == 0 ? WithSwitches(seed) : WithLoss(seed);
+        seed % 12 == 0 ? OfAllKinds(seed)
+        : seed % 3 == 0 ? WithSwitches(seed)
+        : seed % 7 is 1 or 4 or 6 ? WithLossOfChunks(seed)
+        : WithLoss(seed);
 
     private static SimPlan OfAllKinds(ulong seed)
     {
@@ -47,6 +51,38 @@ internal static class StandbyScenario
         {
             Options = plan.Options with { StartWaitTicks = QuorumLossScenario.StartWaitTicks(plan.Options) },
             Faults = [new QuorumLoss { Before = plan.Faults, LosesWrites = true, Bank = bank }],
+            Span = TimeSpan.FromSeconds(12),
+            LosesWrites = true,
+        };
+    }
+
+    // The region has enough members for each erasure code, and sometimes more than a volume keeps after the takeover.
+    private static SimPlan WithLossOfChunks(ulong seed)
+    {
+        var random = new Prng(seed ^ 0xC4A2C5);
+        int standbys = 1 + random.Below(4);
+        SimShape[] shapes =
+        [
+            .. SimKinds.All.Where(static kind => kind.Kind.Volumes is not null).SelectMany(kind => kind.Shapes(random))
+                .Where(shape => shape.Keyspace.Erasure.Data <= standbys),
+        ];
+        SimPlan plan = Bank(seed, standbys);
+        ImmutableArray<SimFault> faults =
+            plan.Faults.RemoveAll(static fault => fault is CrashInTransactions or TransactionMessages or GroupSplits);
+        return plan with
+        {
+            Options = plan.Options with
+            {
+                Layout = [.. shapes.Select(static shape => shape.Keyspace)],
+                Transactions = false,
+                StartWaitTicks = QuorumLossScenario.StartWaitTicks(plan.Options),
+            },
+            Workloads =
+            [
+                .. shapes.Select(static (shape, i) =>
+                    shape.Workload(new(ShardId.First.Value + 1 + (ulong)i)) with { Clients = 4 }),
+            ],
+            Faults = [new QuorumLoss { Before = faults, LosesWrites = true, NotBefore = TimeSpan.FromSeconds(4) }],
             Span = TimeSpan.FromSeconds(12),
             LosesWrites = true,
         };

@@ -23,7 +23,10 @@ internal sealed class OfflineRestore
 
     // What a member keeps about itself. The restored member would take such a file for its own.
     private static readonly string[] MemberFiles =
-        ["identity", "wal", "shards", "peers", "runs", "told", "given-up", "in-doubt", "forced", "removed", "standby"];
+    [
+        "identity", "wal", "shards", "peers", "runs", "told", "given-up", "in-doubt", "forced", "removed", "standby",
+        "known-members",
+    ];
 
     private readonly Option<string[]> _others = new("--keyspace-from")
     {

@@ -33,7 +33,7 @@ internal static class VerbCalls
         catch (RpcFailure e)
         {
             bool isSilence = e.WasSent && e.Status is StatusCode.DeadlineExceeded or StatusCode.Unavailable;
-            if (!isWrite && isSilence && request is not StatusRequest
+            if (isSilence && request is not StatusRequest
                 && await FindStatusAsync(client, cancellationToken) is { Leader: 0 } status)
             {
                 if (StandbyAdvice.Hold(status) is { } hold)
@@ -41,6 +41,7 @@ internal static class VerbCalls
                     throw new CliException(CliException.CodeOf(e, isWrite), $"{e.Message}. {hold}", e);
                 }
 
+                if (isWrite) { throw Explain(e, isWrite); }
                 throw new CliException(
                     CliException.CodeOf(e, isWrite),
                     $"{e.Message} (the member has no leader: it is cut off, or the cluster has lost its quorum; "

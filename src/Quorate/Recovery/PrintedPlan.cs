@@ -102,6 +102,17 @@ internal sealed record PrintedPlan(RecoveryPlanResponse Plan, bool StartsEmpty)
         }
     }
 
+    /// <summary>Takes later counts of the chunks. One that is incomplete can only add to the loss.</summary>
+    public void TakeCounts(IEnumerable<RecoveryChunks> counts)
+    {
+        foreach (RecoveryChunks now in counts)
+        {
+            if (Plan.Chunks.FirstOrDefault(one => one.Keyspace == now.Keyspace) is not { } known) { continue; }
+            known.Missing = now.NotChecked == 0 ? now.Missing : Math.Max(known.Missing, now.Missing);
+            known.NotChecked = Math.Min(known.NotChecked, now.NotChecked);
+        }
+    }
+
     /// <summary>Writes the result of the plan, and returns true if everything can be read again.</summary>
     /// <param name="output">Gets the text.</param>
     /// <param name="waiting">The keyspaces that still have too few sites.</param>
@@ -109,7 +120,10 @@ internal sealed record PrintedPlan(RecoveryPlanResponse Plan, bool StartsEmpty)
     {
         int unavailable = StartsEmpty ? 0 : Lost.Length;
         string[] unreadable = [.. Plan.Shards.Where(LacksFragments).Select(static one => one.Keyspace).Distinct()];
-        bool isWhole = unavailable + waiting.Length + unreadable.Length == 0;
+        RecoveryChunks[] lacking =
+            [.. Plan.Chunks.Where(one => one.Missing + one.NotChecked > 0 && !unreadable.Contains(one.Keyspace))];
+        bool isWhole = unavailable + waiting.Length + unreadable.Length + lacking.Length == 0;
+        if (Plan.IsTakeover) { output.WriteLine("Remove --standby from the settings of the new full members."); }
         output.WriteLine(unavailable > 0
             ? $"The recovery is complete, but shards without a replica stay unavailable: {unavailable}"
             : isWhole ? "The recovery is complete, and all shards serve again. Add members to restore fault tolerance."
@@ -128,6 +142,15 @@ internal sealed record PrintedPlan(RecoveryPlanResponse Plan, bool StartsEmpty)
                 + $"read, run: quorate s3 check --keyspace {keyspace}");
         }
 
+        foreach (RecoveryChunks chunks in lacking)
+        {
+            output.WriteLine(
+                $"Keyspace {chunks.Keyspace} {(chunks.Missing > 0 ? "has" : "may have")} lost objects. Chunks that the "
+                + $"survivors lack: {CountOf(chunks)}. To list the objects, run: quorate s3 check --keyspace "
+                + chunks.Keyspace);
+        }
+
+        if (Empties) { output.WriteLine($"Shards that have lost all their data and started empty: {Lost.Length}"); }
         return isWhole;
     }
 

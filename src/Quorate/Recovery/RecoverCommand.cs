@@ -48,7 +48,7 @@ internal sealed class RecoverCommand
             + "and continues each shard from its best surviving replica. It first prints a plan with what may be lost, "
             + "and acts only when you confirm it. Any surviving member can be the endpoint. If the command is "
             + "interrupted, run it again. Exit code 3 if it refuses or is not confirmed, 10 if a shard stays "
-            + "unavailable or an erasure-coded volume is lost.",
+            + "unavailable, or if objects are lost or could not be checked.",
             "quorate recover", "quorate recover --user root --dry-run", "quorate recover --yes 5c1e07aa")
         {
             command._dryRun, command._confirm, command._startEmpty, command._endpoints, command._timeout,
@@ -148,6 +148,21 @@ internal sealed class RecoverCommand
         }
     }
 
+    // The recovered shards may have applied more entries than those that the plan has counted by.
+    private static async Task RecountChunksAsync(RpcClient client, PrintedPlan plan, CancellationToken stop)
+    {
+        if (plan.Plan.Chunks.Count == 0) { return; }
+        try
+        {
+            var request = new RecoveryPlanRequest { CountChunks = true };
+            plan.TakeCounts((await client.CallAsync(Rpcs.RecoveryPlan, request, CallTime, stop)).Chunks);
+        }
+        catch (RpcFailure)
+        {
+            // The plan's counts stand.
+        }
+    }
+
     // The cluster rebuilds lost sites by itself, which takes long if they are large. Returns what does not serve yet.
     private static async Task<string[]> AwaitSitesAsync(RpcClient client, PrintedPlan plan, CancellationToken stop)
     {
@@ -222,6 +237,7 @@ internal sealed class RecoverCommand
         }
 
         await CarryOutAsync(client, plan, timeout, error, stop);
+        await RecountChunksAsync(client, plan, stop);
         bool isWhole = plan.WriteResult(text, await AwaitSitesAsync(client, plan, stop));
         if (isJson) { output.WriteLine(plan.ToJson("recovered").ToJsonString()); }
         return isWhole ? ExitCode.Ok : ExitCode.Unhealthy;

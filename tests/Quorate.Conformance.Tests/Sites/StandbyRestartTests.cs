@@ -164,6 +164,7 @@ public sealed partial class StandbyRestartTests : IDisposable
         Assert.Contains(advice.Value, await readiness.Content.ReadAsStringAsync(Stop), StringComparison.Ordinal);
         Tool.Result write = Tool.Quorate("kv", "put", "k", "v", "--timeout", "1", $"--endpoints={server.Endpoint}");
         Assert.NotEqual(0, write.ExitCode);
+        Assert.Contains(advice.Value, write.Error, StringComparison.Ordinal);
         Assert.DoesNotContain("became-leader", server.Log[from..], StringComparison.Ordinal);
         return advice.Groups[1].Value;
     }

@@ -10,6 +10,15 @@ internal static partial class PlantedBugs
         .. InVolumes.Select(static bug => bug with { Scenario = "volumes" }),
         .. InErasure.Select(static bug => bug with { Scenario = "erasure" }),
         .. InNotifications.Select(static bug => bug with { Scenario = "notifications" }),
+        .. InTakeovers.Select(static bug => bug with { Scenario = "standby" }),
+    ];
+
+    private static ImmutableArray<PlantedBug> InTakeovers =>
+    [
+        new("s3-a-standby-index-does-not-wait-for-chunks", 0, "StandbyIndex.FindArrivedAsync",
+            "ChunkCensus.Has(files, i, needed)", "true"),
+        new("s3-a-standby-member-deletes-files-ahead-of-its-index", 0, "DroppedFiles.HandleAsync",
+            "node.IsStandby()", "false"),
     ];
 
     private static ImmutableArray<PlantedBug> InNotifications =>

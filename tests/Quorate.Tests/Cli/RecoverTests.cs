@@ -124,6 +124,62 @@ public sealed class RecoverTests : IAsyncDisposable
         Assert.Empty(a.Node!.GivenUpMembers.Intersect([d.Node!.Node]));
     }
 
+    // Only one side runs at a time, as if the link were down. Each has restarted before they meet.
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_given_up_member_stops_although_it_has_removed_or_given_up_the_survivor(bool isStandby)
+    {
+        await StartPairAsync(isStandby);
+        await StopAsync("b");
+        if (isStandby) { await Eventually.HoldsAsync(() => RunAsync("a", "member remove b")); }
+        await StopAsync("a");
+        await RecoverAloneAsync("b");
+        await StopAsync("b");
+        if (!isStandby)
+        {
+            await RecoverAloneAsync("a");
+            await StopAsync("a");
+        }
+
+        HostedServer a = _running["a"] = await _servers.Start("a").ReadyAsync();
+        await RunAsync("a", "kv put owner a");
+        _running["b"] = await _servers.Start("b").ReadyAsync();
+        await a.RefusedAsync("was given up");
+        await RunAsync("b", "kv put owner b");
+    }
+
+    [Fact]
+    public async Task A_removed_standby_member_deletes_its_shards_and_cannot_take_the_place_of_a_full_member()
+    {
+        await StartPairAsync(isStandby: true);
+        string shard = Path.Combine(_servers.DirectoryOf("b"), "shards", "1");
+        Assert.True(Directory.Exists(shard));
+        await RunAsync("a", "member remove b");
+        await Eventually.TrueAsync(() => !Directory.Exists(shard));
+
+        await Eventually.HoldsAsync(() => RunAsync("a", $"member add c --learner --peer-urls {_servers.PeerUrl("c")}"));
+        await Start("c", (SettingKeys.Join, _servers.ClientUrl("a")), (SettingKeys.Standby, "true"))
+            .RefusedAsync("expects a full member");
+    }
+
+    // A standby member keeps the list of founders, as one of the first region does on the way back.
+    private async Task StartPairAsync(bool isStandby)
+    {
+        _running["a"] = await _servers.Start("a").ReadyAsync();
+        (SettingKey, string)[] role = isStandby ? [(SettingKeys.Standby, "true"), _servers.Founders(Names)] : [];
+        HostedServer b = _running["b"] = _servers.Start("b", [(SettingKeys.Join, _servers.ClientUrl("a")), .. role]);
+        await b.ReadyAsync();
+        await Eventually.TrueAsync(() => (!isStandby || b.Log.Contains("consistent", StringComparison.Ordinal))
+            && _running.Keys.All(name => File.Exists(Path.Combine(_servers.DirectoryOf(name), "known-members"))));
+    }
+
+    private async Task RecoverAloneAsync(string name)
+    {
+        _running[name] = _servers.Start(name);
+        await Eventually.HoldsAsync(async () => await RunAsync(name, $"recover --yes {await CodeAsync(name, "")}"));
+    }
+
     // A partition is simulated by a plan that gives up a member which runs.
     private async Task AssertLiveMemberIsNotGivenUpAsync()
     {

@@ -154,6 +154,8 @@ public sealed class VolumePlacesTests
         plan.Write(output);
         Assert.Contains($"Chunks of keyspace photos that the survivors lack: {count}{output.NewLine}", $"{output}");
         Assert.Equal(missing > 0, output.ToString().Contains("quorate s3 check", StringComparison.Ordinal));
+        Assert.Equal(missing == 0, plan.WriteResult(output, waiting: []));
+        Assert.Equal(missing == 0, output.ToString().Contains("all shards serve", StringComparison.Ordinal));
     }
 
     // Seven of eleven replicas are a quorum, so the volume itself needs no recovery.

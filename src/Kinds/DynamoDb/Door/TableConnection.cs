@@ -89,6 +89,11 @@ internal sealed class TableConnection : HttpSession, IInlineCaller
             catch (Exception e) when ((error = Translate(e, meter.Writes)) is not null)
             {
                 if (e is CorruptFileException damage) { _keyspace.ReportDamage(damage); }
+                if (error.Outcome == RequestOutcome.NoLeader && _keyspace.HoldReason is { } reason)
+                {
+                    error = DynamoDbException.Of(RequestOutcome.NoLeader, reason);
+                }
+
                 _response.Fail(error, DynamoDbException.Service);
             }
 

@@ -172,7 +172,7 @@ internal sealed partial class BatchRunner
             }
 
             if (outcome == RequestOutcome.Done) { continue; }
-            if (ErrorOf(outcome) is not { } error) { return false; }
+            if (Explain(outcome) is not { } error) { return false; }
             Refusal = error;
             group.Refuse(error);
         }

@@ -376,11 +376,17 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
         return true;
     }
 
+    /// <summary>The same as <see cref="ErrorOf"/>, with the reason if this member refuses to serve.</summary>
+    private string? Explain(RequestOutcome outcome) =>
+        outcome == RequestOutcome.NoLeader && _keyspace.HoldReason is { } reason
+            ? $"NOREPLICAS {reason}"
+            : ErrorOf(outcome);
+
     /// <summary>Answers commands that have failed. False: their outcome is unknown, so the connection ends.</summary>
     public bool Fail(RequestOutcome outcome, int replies)
     {
         if (outcome is RequestOutcome.NoSpace or RequestOutcome.OverQuota) { _keyspace.IsShortOfSpace = true; }
-        string? error = ErrorOf(outcome);
+        string? error = Explain(outcome);
         Refusal = error ?? "no answer in time, outcome unknown";
         if (error is not null)
         {

@@ -69,6 +69,8 @@ internal sealed record S3Error(string Code, int Status, string Message)
     public static readonly S3Error NotImplemented = Of(501, "This server does not implement the request.");
     public static readonly S3Error ObjectLockConfigurationNotFoundError =
         Of(404, "The bucket has no object lock configuration.");
+    public static readonly S3Error ObjectLost = Of(
+        410, "A part of this object's data is lost. Upload the object again, restore it from a backup, or delete it.");
     public static readonly S3Error OwnershipControlsNotFoundError = Of(404, "The bucket has no ownership controls.");
     public static readonly S3Error PreconditionFailed = Of(412, "At least one of the preconditions did not hold.");
     public static readonly S3Error ReplicationConfigurationNotFoundError =

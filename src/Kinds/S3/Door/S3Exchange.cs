@@ -126,8 +126,8 @@ internal sealed class S3Exchange(S3Session session) : IDisposable
         ReleaseView();
         ReadResult read = await Keyspace.ReadAsync(Shard, ReadLevel.Linearizable, Inline).ConfigureAwait(false);
         (Times, Clock) = (read.Times ?? Times, read.Clock);
-        session.View = read.View
-            ?? throw S3Exception.Of(read.Outcome == RequestOutcome.Unknown ? RequestOutcome.NoLeader : read.Outcome);
+        session.View = read.View ?? throw S3Exception.Of(
+            read.Outcome == RequestOutcome.Unknown ? RequestOutcome.NoLeader : read.Outcome, Keyspace.HoldReason);
     }
 
     /// <summary>Opens a new view, and updates <see cref="Caller"/> from it.</summary>

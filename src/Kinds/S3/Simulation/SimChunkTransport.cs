@@ -12,6 +12,7 @@ internal sealed class SimChunkTransport(SimS3Door doors, SimNode node, SimDoorNo
 {
     private const long ConnectMicros = 2_000_000;
     private const long RetransmitMicros = 200_000;
+    private const long CongestionMicros = 4_000_000;
 
     private readonly SimCluster _cluster = doors.Cluster;
     private readonly SimNode _node = node;
@@ -21,6 +22,10 @@ internal sealed class SimChunkTransport(SimS3Door doors, SimNode node, SimDoorNo
     public Action<IChunkLink>? Taker { private get; set; }
 
     public bool IsAlive => _node.Lives == _life;
+
+    // Half of the time, a standby member gets the logs but no chunks, for longer than a grace period.
+    private bool IsCongested => _cluster is { Options.HasStandby: true, IsHealed: false, Recovery: not null }
+        && _cluster.Now / CongestionMicros % 2 == 1 && _node.Core?.Map.IsStandby(_node.Id) == true;
 
     public ValueTask<IChunkLink?> ConnectAsync(NodeId member)
     {
@@ -113,7 +118,7 @@ internal sealed class SimChunkTransport(SimS3Door doors, SimNode node, SimDoorNo
 
         private void Deliver()
         {
-            bool isCut = Cluster.Network.IsCut(Place, Peer!.Place);
+            bool isCut = Cluster.Network.IsCut(Place, Peer!.Place) || Peer._owner.IsCongested;
             if (!Cluster.IsHealed && _owner._random.Chance(1, isCut ? 20 : 200))
             {
                 Break();

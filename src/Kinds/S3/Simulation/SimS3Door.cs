@@ -34,6 +34,11 @@ internal sealed class SimS3Door
         cluster.ClientLinks.LongestHeldMicros = 4_000_000;
         _chunks = new(cluster, index);
         if (cluster.Options.ChecksEachChange) { _chunks.Watch(); }
+        if (cluster.Options is { ChecksEachChange: true, HasStandby: true })
+        {
+            new TakeoverInvariant(cluster, index, _chunks).Watch();
+        }
+
         Servers = [.. cluster.Nodes.Select(node => new SimS3Server(this, node, random.Split((ulong)node.Index)))];
     }
 

@@ -54,7 +54,12 @@ internal sealed class SimS3Server : SimDoorServer
     private Services Start(Prng life)
     {
         SimCluster cluster = _doors.Cluster;
-        var door = new SimDoorNode(cluster, Node, life.Split(0)) { SeesLinks = true, UnknownPercent = life.Below(4) };
+        var door = new SimDoorNode(cluster, Node, life.Split(0))
+        {
+            SeesLinks = true,
+            SeesRecoveries = true,
+            UnknownPercent = life.Below(4),
+        };
         var log = new SimDoorLog(cluster, Node, door);
         door.Supervisor = new(log, door);
         door.ShardCalls = new SimShardCalls(cluster, Node, door, _doors.Servers, life.Split(1));

@@ -6,6 +6,7 @@ using Quorate.S3.Door.Chunks;
 using Quorate.S3.Door.Upkeep;
 using Quorate.S3.Machine.Bodies;
 using Quorate.S3.Machine.Chunks;
+using Quorate.S3.Machine.Volumes;
 using Quorate.Tests.S3.Chunks;
 using Xunit;
 
@@ -35,6 +36,57 @@ public class StandbyChunkTests
         TakeOver(cluster);
         cluster.Pass(20);
         Assert.All(cluster.HealthChecks[3..], static check => Assert.Single(check()));
+    }
+
+    [Fact]
+    public void A_chunk_that_only_the_index_names_is_counted_and_reported_as_lost()
+    {
+        using var cluster = new UpkeepCluster(standbys: 3);
+        Array.ForEach(cluster.Chunks.Members[3..], static member => member.IsDiskFull = true);
+        StoredBody body = cluster.Put(key: null, isAdded: false);
+        Array.ForEach(cluster.Chunks.Members[..3], member => member.Disk.Delete(ChunkMember.PathOf(body)));
+        cluster.Commit("key", body);
+        cluster.Pass(3);
+        Assert.Equal(new MissingChunks("objects", 1, 0), CountMissing(cluster, survivors: 3));
+        TakeOver(cluster);
+        cluster.Pass(10);
+        ChunkId[] ids = [UpkeepCluster.IdOf(body)];
+        Task<ChunkId[]> lost = cluster.Upkeeps[3].FindLostAsync(body.Chunks[0].Volume, ids, CancellationToken.None);
+        Assert.Equal(ids, cluster.Chunks.Run(lost));
+    }
+
+    [Fact]
+    public void The_chunks_of_a_lost_write_never_count_as_lost()
+    {
+        using var cluster = new UpkeepCluster(standbys: 3);
+        Array.ForEach(cluster.Chunks.Members[3..], static member => member.IsDiskFull = true);
+        cluster.Put(key: null);
+        cluster.Pass(3);
+        Assert.Equal(new MissingChunks("objects", 0, 0), CountMissing(cluster, survivors: 3));
+        TakeOver(cluster);
+        for (int step = 0; step < 100; step++)
+        {
+            cluster.Pass(0.1);
+            Assert.Empty(cluster.HealthChecks[3..].SelectMany(static check => check()));
+        }
+
+        Assert.Equal(0, cluster.Ledger.Head.Chunks);
+    }
+
+    [Theory]
+    [InlineData(0, 0)]
+    [InlineData(2, 1)]
+    public void An_object_survives_a_takeover_after_only_the_ledger_has_dropped_its_chunk(int data, int parity)
+    {
+        using var cluster = new UpkeepCluster(new(data, parity), standbys: 3);
+        StoredBody body = cluster.Put("key");
+        cluster.Pass(10);
+        cluster.Ledger.Apply(LedgerCommands.Drop([UpkeepCluster.IdOf(body)]));
+        cluster.Pass(3);
+        Assert.Equal((3, 0), cluster.StateOf(body));
+        TakeOver(cluster);
+        cluster.Pass(10);
+        Assert.Equal((3, 3), cluster.StateOf(body));
     }
 
     [Fact]

@@ -158,12 +158,17 @@ internal sealed class UpkeepCluster : IDisposable
 
         public TimeSpan? StandbyLag => cluster.StandbyLag;
 
+        public ImmutableSortedSet<NodeId> GivenUpMembers =>
+            [.. cluster.Chunks.Members.Except(cluster._group).Select(static one => one.Node)];
+
         public PlacementTable? PlacementMap => cluster._standbys.Length == 0 || cluster.IsMapPromoted
             ? null
             : PlacementTable.Empty.WithTraits(cluster._standbys
                 .Select(static (one, i) =>
                     new MemberTraits(one.Node, "", Weight: 1) { Standby = StandbyRole.Standby, StandbyNumber = i + 1 })
                 .ToImmutableSortedDictionary(static traits => traits.Node, static traits => traits));
+
+        private ChunkMember Leader => cluster._group[0];
 
         public ValueTask<ProposeResult?> AskAsync(
             ShardRequest question, CancellationToken cancellationToken = default) => throw new NotSupportedException();
@@ -211,8 +216,8 @@ internal sealed class UpkeepCluster : IDisposable
         }
 
         public ShardStatus? StatusOf(ShardId shard) => new(
-            shard, member.Replica, member == cluster[0] ? Role.Leader : Role.Follower, default, cluster[0].Replica,
-            cluster[0].Node, default, cluster._applied, default, cluster._standbys.Contains(member), 0,
+            shard, member.Replica, member == Leader ? Role.Leader : Role.Follower, default, Leader.Replica,
+            Leader.Node, default, cluster._applied, default, cluster._standbys.Contains(member), 0,
             [.. cluster._group.Select(static one => new ReplicaPlace(one.Replica, one.Node))])
         {
             Learners = [.. cluster._standbys.Select(static one => one.Node)],

@@ -160,5 +160,7 @@ internal sealed class SqsCall(QueueHttpSession session, string id, SqsOutput out
 
     private AwsException Unavailable(RequestOutcome outcome) => SqsErrors.Of(
         outcome,
-        outcome == RequestOutcome.NoShard && session.Keyspace.Find() is null ? session.Keyspace.WhyMissing : null);
+        outcome == RequestOutcome.NoShard && session.Keyspace.Find() is null
+            ? session.Keyspace.WhyMissing
+            : session.Keyspace.HoldReason);
 }

@@ -98,6 +98,10 @@ internal sealed class ChunkFiles(ChunkServiceOptions options, ChunkDisk disk, IC
         return status == ChunkStatus.Ok ? header : null;
     }
 
+    /// <summary>Makes the names of a replica's files durable. Returns false if that fails.</summary>
+    public async ValueTask<bool> SyncNamesAsync(ShardId volume) => options.Volumes.ReplicaOf(volume) is { } replica
+        && await disk.SyncAsync(replica.Directory).ConfigureAwait(false) == ChunkStatus.Ok;
+
     /// <summary>Deletes a file. It may return after a power cut.</summary>
     public async ValueTask<ChunkStatus> UnlinkAsync(ShardId volume, ChunkId id) =>
         (await ClaimAsync(volume, id, (_, path) => DeleteAsync(path)).ConfigureAwait(false)).Status;

@@ -3,11 +3,12 @@ using Quorate.Core;
 using Quorate.FrontDoors.Common;
 using Quorate.Replication;
 using Quorate.S3.Machine.Bodies;
+using Quorate.S3.Machine.Index;
 using Quorate.S3.Machine.Volumes;
 
 namespace Quorate.S3.Door.Upkeep;
 
-/// <summary>Counts the chunks that the survivors of a takeover cannot supply. It needs no quorum.</summary>
+/// <summary>Counts the chunks that the survivors of a recovery cannot supply. It needs no quorum.</summary>
 internal sealed class ChunkCensus(UpkeepContext context, ReplicaClient replicas)
 {
     private const int VolumesAtOnce = 64;
@@ -15,44 +16,61 @@ internal sealed class ChunkCensus(UpkeepContext context, ReplicaClient replicas)
 
     // The command waits 10 s for its plan, and the survey of the members may take half of that.
     private static readonly TimeSpan TotalTime = TimeSpan.FromSeconds(4);
-    private static readonly TimeSpan VolumeTime = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan ShardTime = TimeSpan.FromSeconds(3);
 
-    /// <summary>Has each volume counted by the member from whose ledger it will continue.</summary>
+    /// <summary>True if the answers of some members have enough distinct fragments of one of the chunks.</summary>
+    public static bool Has(int?[]?[] files, int chunk, int fragments) =>
+        files.Select(one => one?[chunk]).OfType<int>().Distinct().Count() >= Math.Max(1, fragments);
+
+    /// <summary>Has each keyspace counted by the members from whose replicas it will continue.</summary>
     public async Task<List<MissingChunks>> CountAsync(Keyspace[] keyspaces, RecoveryPlan plan, CancellationToken stop)
     {
         using var time = new CancellationTokenSource(TotalTime, context.Scheduler);
         using var ends = CancellationTokenSource.CreateLinkedTokenSource(time.Token, stop);
-        NodeId[] survivors = [.. plan.Survivors];
-        ILookup<ShardId, NodeId> sources = plan.Shards.ToLookup(static one => one.Shard, static one => one.Source);
-        List<MissingChunks> counts = [];
-        foreach (Keyspace keyspace in keyspaces)
+        return [.. await Task.WhenAll(keyspaces.Select(CountOneAsync)).ConfigureAwait(false)];
+
+        async Task<MissingChunks> CountOneAsync(Keyspace keyspace)
         {
-            List<ChunkShortfall> found = [];
-            foreach (KeyspaceVolume[] batch in keyspace.Volumes.Chunk(VolumesAtOnce))
+            // The ledgers are quicker for a large keyspace. They cover the index only if it has waited for its chunks.
+            bool isGated = plan.KeepsTransactions && context.Node.Volumes.GateOf(keyspace.Shard) is { } gate
+                && gate.IncompleteUntil <= context.Node.StatusOf(keyspace.Shard)?.Applied;
+            Task<ChunkShortfall>? ledgers = isGated ? AskLedgersAsync(keyspace, plan, ends.Token) : null;
+            ChunkShortfall count = await AskIndexAsync(keyspace, plan, ends.Token).ConfigureAwait(false);
+            if (ledgers is not null && await ledgers.ConfigureAwait(false) is var quick && count.Unchecked > 0)
             {
-                found.AddRange(await Task.WhenAll(batch.Select(one => AskAsync(one.Shard))).ConfigureAwait(false));
+                count = quick with { Missing = Math.Max(quick.Missing, count.Missing) };
             }
 
-            counts.Add(
-                new(keyspace.Name, found.Sum(static one => one.Missing), found.Sum(static one => one.Unchecked)));
+            return new(keyspace.Name, count.Missing, count.Unchecked);
         }
+    }
 
-        return counts;
-
-        // A volume that does not answer must not look complete, even if this member knows of no chunk in it.
-        async Task<ChunkShortfall> AskAsync(ShardId volume)
+    /// <summary>Counts the chunks of the objects and uploads in a view of the index.</summary>
+    public async Task<ChunkShortfall> CountAsync(
+        Keyspace keyspace, IReadView index, ImmutableArray<NodeId> survivors, CancellationToken stop)
+    {
+        using var time = new CancellationTokenSource(ShardTime, context.Scheduler);
+        using var ends = CancellationTokenSource.CreateLinkedTokenSource(time.Token, stop);
+        (long missing, long done) = (0, 0);
+        foreach (IGrouping<ShardId, ChunkId> ids in BodyQueries.ChunksInUse(index).Chunk(PageChunks)
+            .SelectMany(static page => page.GroupBy(static one => one.Chunk.Volume, static one => one.Id)))
         {
-            NodeId source = sources[volume].FirstOrDefault(static one => one != NodeId.None, context.Node.Node);
-            return await replicas.ShortfallAsync(source, volume, survivors, ends.Token).ConfigureAwait(false)
-                ?? new(0, Math.Max(1, context.Node.Volumes.SizeOf(volume).Chunks));
+            ChunkId[] page = [.. ids];
+            ChunkId[] absent = keyspace.VolumeOf(ids.Key) is { } volume
+                ? await FindMissingAsync(volume, page, survivors, ends.Token).ConfigureAwait(false)
+                : page;
+            if (ends.IsCancellationRequested) { return new(missing, Math.Max(page.Length, SizeOf(keyspace) - done)); }
+            (missing, done) = (missing + absent.Length, done + page.Length);
         }
+
+        return new(missing, 0);
     }
 
     /// <summary>Counts by this member's ledger. Returns null if the replica has no state.</summary>
     public async Task<ChunkShortfall?> CountAsync(
         LocalVolume volume, ImmutableArray<NodeId> survivors, CancellationToken stop)
     {
-        using var time = new CancellationTokenSource(VolumeTime, context.Scheduler);
+        using var time = new CancellationTokenSource(ShardTime, context.Scheduler);
         using var ends = CancellationTokenSource.CreateLinkedTokenSource(time.Token, stop);
         ReplicaProgress?[] progress = await Task.WhenAll(survivors
             .Select(member => replicas.ProgressAsync(member, volume.Shard, ends.Token).AsTask())).ConfigureAwait(false);
@@ -64,11 +82,10 @@ internal sealed class ChunkCensus(UpkeepContext context, ReplicaClient replicas)
         (long missing, long left) = (0, recent?.Length ?? status.Head.Chunks);
         foreach (ChunkId[] page in ids.Chunk(PageChunks))
         {
-            int?[]?[] files = await Task.WhenAll(survivors.Select(member =>
-                replicas.FragmentsAsync(member, volume.Shard, page, ends.Token).AsTask())).ConfigureAwait(false);
+            ChunkId[] absent = await FindMissingAsync(volume.Volume, page, survivors, ends.Token).ConfigureAwait(false);
             if (ends.IsCancellationRequested) { break; }
-            missing += Enumerable.Range(0, page.Length)
-                .Count(i => files.Select(one => one?[i]).OfType<int>().Distinct().Count() < Math.Max(1, code.Data));
+            using IReadView? index = context.ReadLocal(volume.Index);
+            missing += absent.Count(id => index is null || volume.IsListedIn(index, id));
             left -= page.Length;
         }
 
@@ -87,5 +104,46 @@ internal sealed class ChunkCensus(UpkeepContext context, ReplicaClient replicas)
             ? null
             : LedgerQueries.ChangedSince(ledger, copiedAt)?.Distinct()
                 .Where(id => LedgerQueries.Find(ledger, id) is not null).ToArray();
+    }
+
+    private long SizeOf(Keyspace keyspace) =>
+        keyspace.Volumes.Sum(volume => context.Node.Volumes.SizeOf(volume.Shard).Chunks);
+
+    // A takeover continues from the replica that has applied the most.
+    private async Task<ChunkShortfall> AskIndexAsync(Keyspace keyspace, RecoveryPlan plan, CancellationToken stop)
+    {
+        IndexProgress?[] all = await Task.WhenAll(plan.Survivors.Select(member =>
+            replicas.IndexProgressAsync(member, keyspace.Shard, isFresh: false, stop).AsTask())).ConfigureAwait(false);
+        NodeId best = plan.Survivors.Zip(all).MaxBy(static one => one.Second?.Applied ?? LogIndex.Zero).First;
+        return await replicas.ShortfallAsync(best, keyspace.Shard, plan.Survivors, stop).ConfigureAwait(false)
+            ?? new(0, Math.Max(keyspace.Volumes.Length, SizeOf(keyspace)));
+    }
+
+    private async Task<ChunkShortfall> AskLedgersAsync(Keyspace keyspace, RecoveryPlan plan, CancellationToken stop)
+    {
+        ILookup<ShardId, NodeId> sources = plan.Shards.ToLookup(static one => one.Shard, static one => one.Source);
+        List<ChunkShortfall> found = [];
+        foreach (KeyspaceVolume[] batch in keyspace.Volumes.Chunk(VolumesAtOnce))
+        {
+            found.AddRange(await Task.WhenAll(batch.Select(one => AskAsync(one.Shard))).ConfigureAwait(false));
+        }
+
+        return new(found.Sum(static one => one.Missing), found.Sum(static one => one.Unchecked));
+
+        // A volume that does not answer must not look complete, even if this member knows of no chunk in it.
+        async Task<ChunkShortfall> AskAsync(ShardId volume)
+        {
+            NodeId source = sources[volume].FirstOrDefault(static one => one != NodeId.None, context.Node.Node);
+            return await replicas.ShortfallAsync(source, volume, plan.Survivors, stop).ConfigureAwait(false)
+                ?? new(0, Math.Max(1, context.Node.Volumes.SizeOf(volume).Chunks));
+        }
+    }
+
+    private async Task<ChunkId[]> FindMissingAsync(
+        KeyspaceVolume volume, ChunkId[] ids, ImmutableArray<NodeId> survivors, CancellationToken stop)
+    {
+        int?[]?[] files = await Task.WhenAll(survivors
+            .Select(member => replicas.FragmentsAsync(member, volume.Shard, ids, stop).AsTask())).ConfigureAwait(false);
+        return [.. ids.Where((_, i) => !Has(files, i, volume.Erasure.Data))];
     }
 }

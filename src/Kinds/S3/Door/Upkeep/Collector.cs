@@ -18,6 +18,9 @@ internal sealed class Collector : IShardJob
     // When space gets low, the downloads on all members have this long to take their holds.
     private static readonly TimeSpan HoldTime = TimeSpan.FromSeconds(2);
 
+    // A standby member's index is delayed by each chunk that is dropped before the member has fetched it.
+    private static readonly TimeSpan StandbyTime = TimeSpan.FromSeconds(3);
+
     private readonly UpkeepContext _context;
     private readonly ShardId _index;
     private readonly Dictionary<ShardId, TimeSpan> _retryAt = [];
@@ -56,6 +59,10 @@ internal sealed class Collector : IShardJob
         List<StoredBody> trash;
         using (IReadView? view = read.View) { trash = view is null ? [] : BodyQueries.Trash(view, _after); }
         _after = trash is [.., var last] ? last.Id : null;
+        if (trash.Count is > 0 and < IndexLimits.Batch)
+        {
+            await AwaitStandbyAsync(keyspace, stop).ConfigureAwait(false);
+        }
 
         HashSet<ShardId> done = [];
         foreach (IGrouping<ShardId, ChunkId> ids in
@@ -71,6 +78,17 @@ internal sealed class Collector : IShardJob
         if (trash.Count == 0) { return hasSkipped; }
         var clear = new ClearTrash([.. trash.Select(static body => body.Id)]);
         return await _context.Index.ProposeAsync(_index, clear, stop).ConfigureAwait(false) is not null;
+    }
+
+    private async Task AwaitStandbyAsync(Keyspace keyspace, CancellationToken stop)
+    {
+        INodeClient node = _context.Node;
+        TimeSpan end = _context.Now + _context.WithinEpoch(StandbyTime);
+        while (_context.Now < end && node.PlacementMap?.StandbyMembers.Any(node.IsConnectedTo) == true
+            && SpacePressure.Of(node.Volumes, keyspace) != SpaceLevel.Scarce)
+        {
+            await _context.PauseAsync(UpkeepContext.Tick / 5, stop).ConfigureAwait(false);
+        }
     }
 
     private bool TryLook()

@@ -3,6 +3,7 @@ using Quorate.Node.Logging;
 using Quorate.S3.Door.Chunks;
 using Quorate.S3.Machine.Bodies;
 using Quorate.S3.Machine.Chunks;
+using Quorate.S3.Machine.Index;
 using Quorate.S3.Machine.Volumes;
 
 namespace Quorate.S3.Door.Upkeep;
@@ -21,6 +22,10 @@ internal sealed record LocalVolume(
         file is { Status: ChunkStatus.Ok, Header: { } header } && file.Replica == Replica && shape.Accepts(header)
             ? header.Fragment
             : null;
+
+    /// <summary>True if a view of the index lists a chunk of this volume.</summary>
+    public bool IsListedIn(IStoreReader index, ChunkId id) =>
+        DeletionRules.Judge(Shard, id, indexEpoch: 0, BodyQueries.Find(index, id.Body)).Fate == ChunkFate.Listed;
 
     public async ValueTask<ChunkReport> InspectAsync(ChunkId id, ChunkCheck check) =>
         await Context.Chunks.Files.InspectAsync(Shard, id, check).ConfigureAwait(false);

@@ -19,6 +19,8 @@ internal enum ShardQuestion : byte
     Fragments = 0x23,
     Progress = 0x24,
     Shortfall = 0x25,
+    IndexProgress = 0x26,
+    IndexShortfall = 0x27,
     Verdicts = 0x30,
 }
 

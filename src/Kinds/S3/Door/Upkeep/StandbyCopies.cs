@@ -27,6 +27,7 @@ internal sealed class StandbyCopies(LocalVolume volume, RepairQueue queue)
     private readonly ConcurrentQueue<(ChunkId Id, bool IsDamaged)> _doubts = new();
     private readonly Dictionary<ChunkId, ChunkCheck> _doubtful = []; // Files that may be damaged or duplicates.
     private (NodeId Node, int Number)[] _members = []; // The reachable standby members, as of the last scan.
+    private ChunkId[] _preferred = [];
     private long _behindSince = Unknown;
     private long _copiedAt = ReplicaProgress.NotYet;
     private bool _isBacklogged;
@@ -43,7 +44,7 @@ internal sealed class StandbyCopies(LocalVolume volume, RepairQueue queue)
         !_members.SequenceEqual(FindMembers()) || (Fragment is not null && !_hasScannedAll && HasCurrentLedger);
 
     /// <summary>True if <see cref="TakeDoubts"/> has work.</summary>
-    public bool HasDoubts => !_doubts.IsEmpty;
+    public bool HasDoubts => !_doubts.IsEmpty || Volatile.Read(ref _preferred).Length > 0;
 
     /// <summary>The seconds that the oldest missing chunk has waited; infinity if unknown. Any thread.</summary>
     public double LagSeconds => Volatile.Read(ref _behindSince) switch
@@ -85,9 +86,17 @@ internal sealed class StandbyCopies(LocalVolume volume, RepairQueue queue)
     /// <summary>Notes a file that is damaged, or that another standby member may have too. Any thread.</summary>
     public void Doubt(ChunkId id, bool isDamaged) => _doubts.Enqueue((id, isDamaged));
 
+    /// <summary>Notes the chunks that the index waits for, which are fetched first. Any thread.</summary>
+    public void Prefer(ChunkId[] ids) => Volatile.Write(ref _preferred, ids);
+
     /// <summary>Queues the files that were noted.</summary>
     public void TakeDoubts()
     {
+        ChunkId[] preferred = Interlocked.Exchange(ref _preferred, []);
+
+        // Until the member has caught up once, the objects that its index already has need their chunks first.
+        bool hasCaughtUp = Fragment is not null && CopiedAt != ReplicaProgress.NotYet;
+        foreach (ChunkId id in hasCaughtUp ? preferred : []) { queue.Add(id, spare: -1, _context.Now); }
         while (_doubts.TryDequeue(out (ChunkId Id, bool IsDamaged) doubt))
         {
             if (Fragment is null) { continue; }

@@ -52,7 +52,7 @@ internal static class StorageMetrics
                 "How long the oldest chunk that this standby member lacks has waited.",
                 keyspaces.SelectMany(static keyspace => keyspace.Volumes)
                     .Select(volume => keepers.Find(volume.Shard)?.Standby.LagSeconds ?? double.PositiveInfinity)
-                    .DefaultIfEmpty().Max());
+                    .Append(IndexLagOf(context.Node, keyspaces)).Max());
         }
 
         foreach ((string name, string help, UpkeepCount count) in Counters)
@@ -60,4 +60,10 @@ internal static class StorageMetrics
             page.One(name, "counter", help, context.Counters[count]);
         }
     }
+
+    // An object is safe only once the index has applied it, so the lag is not zero while an index waits.
+    private static double IndexLagOf(INodeClient node, Keyspace[] keyspaces) =>
+        !keyspaces.Any(one => node.Volumes.GateOf(one.Shard) is { IsWaiting: true }) ? 0
+        : node.StandbyLag is { } lag && lag != TimeSpan.MaxValue ? lag.TotalSeconds
+        : double.PositiveInfinity;
 }

@@ -10,6 +10,8 @@ using Quorate.Replication;
 using Quorate.S3.Door.Chunks;
 using Quorate.S3.Door.Lifecycle;
 using Quorate.S3.Machine;
+using Quorate.S3.Machine.Bodies;
+using Quorate.S3.Machine.Volumes;
 
 namespace Quorate.S3.Door.Upkeep;
 
@@ -24,6 +26,8 @@ internal sealed class StorageUpkeep
     private readonly UpkeepContext _context;
     private readonly KeeperSet _keepers;
     private readonly ReplicaAnswers _answers;
+    private readonly ReplicaClient _replicas;
+    private readonly Dictionary<ShardId, Task> _standbys = [];
     private volatile Selection _selection = new(KeyspaceList.Empty, []);
 
     public StorageUpkeep(
@@ -32,6 +36,7 @@ internal sealed class StorageUpkeep
         _context = new(node, chunks, scheduler, limits, log ?? NoLog.Instance);
         _keepers = new(_context);
         _answers = new(_context, _keepers);
+        _replicas = new(node, _answers);
         chunks.Files.Damaged = (volume, id) => _keepers.Find(volume)?.Suspects.Add(id);
         node.AddHealthCheck(Problems);
     }
@@ -53,6 +58,8 @@ internal sealed class StorageUpkeep
     public async Task RunAsync(CancellationToken stop)
     {
         while (Keyspaces.Length == 0) { await _context.Scheduler.NextPassAsync(Tick, stop).ConfigureAwait(false); }
+        _context.Node.Volumes.KeepReplicasWhile(volume =>
+            UpkeepContext.WasRecovered(_context.Node) && _keepers.Find(volume)?.MayHaveUnrecordedFiles != false);
         using var ends = CancellationTokenSource.CreateLinkedTokenSource(stop);
         Func<CancellationToken, Task>[] loops =
             [FollowAsync, CompareAsync, CompareAsync, RepairAsync, RepairAsync, ScrubAsync];
@@ -73,6 +80,20 @@ internal sealed class StorageUpkeep
     /// <summary>How far this member has come with its files of a volume; null if it has no replica.</summary>
     public ReplicaProgress? ProgressOf(ShardId volume) => _keepers.Find(volume)?.Progress;
 
+    /// <summary>False if this member has no reason to think that an index has lost chunks.</summary>
+    public bool MayHaveLostChunks(ShardId index) =>
+        UpkeepContext.WasRecovered(_context.Node) || _context.HadLostChunks.ContainsKey(index);
+
+    /// <summary>Returns those of some chunks that their ledger counts as lost.</summary>
+    public async Task<ChunkId[]> FindLostAsync(ShardId volume, IEnumerable<ChunkId> ids, CancellationToken stop)
+    {
+        var volumes = new VolumeClient(_context.Node, this);
+        VolumeStatus? status = await volumes.StatusAsync(volume, stop).ConfigureAwait(false);
+        if (status is null || status.Count(ChunkHealth.Lost) == 0) { return []; }
+        List<LedgerRow> rows = await volumes.FindAsync(volume, ids, isFresh: false, stop).ConfigureAwait(false) ?? [];
+        return [.. rows.Where(row => status.HealthOf(row.Set) == ChunkHealth.Lost).Select(static row => row.Id)];
+    }
+
     /// <inheritdoc cref="IShardDoor.AnswerAsync"/>
     public ValueTask<ShardAnswer> AnswerAsync(ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop) =>
         ReplicaAnswers.Takes(question.Span)
@@ -81,7 +102,7 @@ internal sealed class StorageUpkeep
 
     /// <inheritdoc cref="IChunkDoor.CountMissingAsync"/>
     public Task<List<MissingChunks>> CountMissingAsync(RecoveryPlan plan, CancellationToken stop) =>
-        new ChunkCensus(_context, new(_context.Node, _answers)).CountAsync(Keyspaces, plan, stop);
+        new ChunkCensus(_context, _replicas).CountAsync(Keyspaces, plan, stop);
 
     /// <inheritdoc cref="ISafetySource.Lags"/>
     public IEnumerable<(ShardId Shard, double Seconds)> Lags() =>
@@ -112,13 +133,32 @@ internal sealed class StorageUpkeep
         [
             IndexJobs("s3-collector", index => new Collector(_context, index), isSerial: false),
             IndexJobs("s3-collector", _ => new LedgerSweep(_context), isSerial: true),
+            IndexJobs("s3-repair", _ => new LedgerRecovery(_context, _replicas), isSerial: false),
             IndexJobs("s3-lifecycle", _ => new LifecycleTask(_context), isSerial: true),
         ];
         while (true)
         {
             _keepers.Follow(Keyspaces);
             foreach (LeaderJobs each in jobs) { each.StartDue(stop); }
+            await OpenGatesAsync(stop).ConfigureAwait(false);
             await _context.PauseAsync(Tick, stop).ConfigureAwait(false);
+        }
+    }
+
+    // It waits for no index, so that one whose chunks are late delays no other.
+    private async ValueTask OpenGatesAsync(CancellationToken stop)
+    {
+        foreach ((ShardId index, Task ended) in _standbys.Where(static one => one.Value.IsCompleted).ToArray())
+        {
+            _standbys.Remove(index);
+            await ended.ConfigureAwait(false);
+        }
+
+        foreach (ShardId index in Keyspaces.Select(static one => one.Shard).Except(_standbys.Keys))
+        {
+            if (_context.Node.Volumes.GateOf(index) is not { IsWaiting: true } gate) { continue; }
+            var standby = new StandbyIndex(_context, _keepers, _replicas, index, gate);
+            _standbys[index] = _context.GuardAsync("s3-keeper", index, () => standby.RunAsync(stop), stop);
         }
     }
 

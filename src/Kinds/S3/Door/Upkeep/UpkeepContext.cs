@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Quorate.Core;
 using Quorate.FrontDoors.Common;
 using Quorate.Node;
@@ -41,6 +42,21 @@ internal sealed class UpkeepContext(
 
     /// <summary>The monotonic time since the start.</summary>
     public TimeSpan Now => scheduler.GetElapsedTime(_started);
+
+    /// <summary>For each index, how many members were given up before its last <see cref="LedgerRecovery"/>.</summary>
+    public ConcurrentDictionary<ShardId, int> Reconciled { get; } = [];
+
+    /// <summary>The indexes in whose volumes this member has seen lost chunks since its start.</summary>
+    public ConcurrentDictionary<ShardId, bool> HadLostChunks { get; } = [];
+
+    /// <summary>True if a recovery may have left indexes and ledgers at different moments.</summary>
+    public static bool WasRecovered(INodeClient node) =>
+        !node.GivenUpMembers.IsEmpty && node.Level >= FeatureLevel.FifthRelease;
+
+    /// <summary>True if a <see cref="LedgerRecovery"/> is due for an index, as far as this member knows.</summary>
+    public bool NeedsReconciling(ShardId index) => WasRecovered(node)
+        && Reconciled.GetValueOrDefault(index) < node.GivenUpMembers.Count
+        && node.Keyspaces.Find(index) is { IsRestoring: false };
 
     /// <summary>Shortens a period to a quarter of an epoch, which matters only where epochs are tiny.</summary>
     public TimeSpan WithinEpoch(TimeSpan period) => period < limits.Epoch / 4 ? period : limits.Epoch / 4;

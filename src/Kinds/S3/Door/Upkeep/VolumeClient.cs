@@ -78,6 +78,10 @@ internal sealed class VolumeClient(INodeClient node, StorageUpkeep? upkeep = nul
         };
     }
 
+    /// <summary>The totals and the replicas from a linearizable view, and by the ledger alone.</summary>
+    public ValueTask<VolumeStatus?> FreshStatusAsync(ShardId volume, CancellationToken stop) => ShardAnswers.AskAsync(
+        node, volume, ShardAnswers.Begin(ShardQuestion.VolumeStatus, isFresh: true), VolumeStatus.Read, stop);
+
     /// <summary>The next page of a ledger's rows. It is empty at the end.</summary>
     public ValueTask<LedgerRow[]?> ListAsync(ShardId volume, ChunkId? after, bool isFresh, CancellationToken stop)
     {

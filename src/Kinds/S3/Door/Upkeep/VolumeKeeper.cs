@@ -22,6 +22,7 @@ internal sealed class VolumeKeeper : IDisposable
     private readonly UpkeepContext _context;
     private readonly ChunkRepair _repair;
     private readonly StrayFiles _strays;
+    private readonly DroppedFiles _dropped;
     private readonly IDisposable _subscription;
     private volatile VolumeStatus? _status;
     private volatile bool _hasNews;
@@ -36,7 +37,7 @@ internal sealed class VolumeKeeper : IDisposable
     public VolumeKeeper(LocalVolume volume)
     {
         (Volume, _context) = (volume, volume.Context);
-        (_repair, _strays, Suspects) = (new(volume), new(volume), new(volume));
+        (_repair, _strays, _dropped, Suspects) = (new(volume), new(volume), new(volume), new(volume));
         Standby = new(volume, _repair.Queue);
         _subscription = _context.Node.Subscribe(volume.Shard, () => _hasNews = true);
     }
@@ -65,12 +66,20 @@ internal sealed class VolumeKeeper : IDisposable
 
     public bool NeedsComparison => _context.Now >= ComparedAt + (UpkeepContext.Tick / 2)
         && (_hasNews || !Suspects.IsEmpty || Standby.HasDoubts || _status is { IsVerifying: true }
-            || _context.Now >= _scanAt || NeedsScan);
+            || _dropped.HasWork || AwaitsReconciling || _context.Now >= _scanAt || NeedsScan);
+
+    /// <summary>True until the ledger has all files that the survivors of a recovery hold. Any thread.</summary>
+    public bool MayHaveUnrecordedFiles => _context.NeedsReconciling(Volume.Index)
+        || _status is not { IsVerifying: false } status || status.Replicas.Any(IsGivenUp);
 
     /// <summary>How many holders the most endangered chunk can still lose; null if no repair is due.</summary>
     public int? RepairUrgency => _repair.Queue.Count == 0 || _status is null || !Volume.HasLeader
         ? null
         : _repair.Queue.Due(_context.Now).Select(static one => (int?)one.Spare).FirstOrDefault();
+
+    // Only the removal of a learner depends on it.
+    private bool AwaitsReconciling =>
+        _context.NeedsReconciling(Volume.Index) && _status?.Replicas.Any(static one => !one.IsVoter) == true;
 
     // False until a scan that has become necessary has succeeded.
     private bool IsQueueCurrent => _scanAt != default;
@@ -96,14 +105,12 @@ internal sealed class VolumeKeeper : IDisposable
             Standby.TakeDoubts();
             if (IsQueueCurrent) { NoteProgress(status, hasScanned: found.Strays is not null); }
             if (status.IsVerifying) { await AwaitVotersAsync(status, stop).ConfigureAwait(false); }
-            foreach (ChunkId id in found.Dropped.Distinct())
-            {
-                stop.ThrowIfCancellationRequested();
-                await Volume.UnlinkAsync(id).ConfigureAwait(false);
-            }
-
+            if (AwaitsReconciling) { await AskIfReconciledAsync(stop).ConfigureAwait(false); }
+            await _dropped.HandleAsync(found.Dropped, stop).ConfigureAwait(false);
             await Suspects.CheckAsync(found.Missing, stop).ConfigureAwait(false);
-            if (found.Strays is { } strays)
+
+            // Strays need a current index, which may in turn wait for this keeper.
+            if (found.Strays is { } strays && _context.Node.Volumes.GateOf(Volume.Index) is not { IsWaiting: true })
             {
                 await _strays.HandleAsync(strays, status.Head.Epoch, stop).ConfigureAwait(false);
             }
@@ -127,6 +134,13 @@ internal sealed class VolumeKeeper : IDisposable
     private static ulong Fingerprint(List<ChunkId> files) => files.Aggregate(0UL, static (sum, id) =>
         unchecked(sum + ((id.Body.Run ^ (id.Body.Counter * 0x9E3779B97F4A7C15)) * ((2UL * id.Number) + 1)) + 1));
 
+    private bool IsGivenUp(VolumeMember member) => _context.Node.GivenUpMembers.Contains(member.Node);
+
+    // After a takeover, a replica that gets no vote may have the only file of a chunk.
+    private bool ReportsFiles(VolumeStatus status) => status.Voters.Contains(Volume.Replica)
+        || (UpkeepContext.WasRecovered(_context.Node) && Standby.Fragment is null
+            && !status.Replicas.Any(one => one.IsVoter && IsGivenUp(one)));
+
     private void NoteProgress(VolumeStatus status, bool hasScanned)
     {
         if (_context.Now > _backlogUntil && !_repair.Queue.HasOverflowed && status.Voters.Contains(Volume.Replica))
@@ -139,7 +153,7 @@ internal sealed class VolumeKeeper : IDisposable
         {
             Volatile.Write(ref _verifiedAt, ReplicaProgress.NotYet);
         }
-        else if (_verifiedAt == ReplicaProgress.NotYet && status.Voters.Contains(Volume.Replica)
+        else if (_verifiedAt == ReplicaProgress.NotYet && ReportsFiles(status)
             && !_repair.Queue.HasUnreadable && (hasScanned || !_repair.Queue.HasOverflowed))
         {
             // A takeover changes the map before the volume's voters. The queue is empty until this replica votes.
@@ -152,10 +166,36 @@ internal sealed class VolumeKeeper : IDisposable
     private async Task AwaitVotersAsync(VolumeStatus status, CancellationToken stop)
     {
         long sequence = status.Head.Sequence;
-        if (status.Voters.Contains(Volume.Replica) && Progress.IsVerifyingAt(sequence)) { return; }
+        if (ReportsFiles(status) && Progress.IsVerifyingAt(sequence)) { return; }
         ReplicaProgress[] others =
             await _context.Replicas.AskVotersAsync(Volume.Shard, status, stop).ConfigureAwait(false);
-        if (!others.Any(one => one.IsVerifyingAt(sequence))) { Publish(status with { IsVerifying = false }); }
+        if (others.Any(one => one.IsVerifyingAt(sequence))) { return; }
+        status = status with { IsVerifying = false };
+        if (!await HasUnlistedOrphansAsync(status, stop).ConfigureAwait(false)) { Publish(status); }
+    }
+
+    // The chunks of the writes that a recovery has lost are garbage, so it drops them before they count as lost.
+    private async Task<bool> HasUnlistedOrphansAsync(VolumeStatus status, CancellationToken stop)
+    {
+        INodeClient node = _context.Node;
+        if (!UpkeepContext.WasRecovered(node) || node.IsVacant(Volume.Index)) { return false; }
+        using IReadView? ledger = _context.ReadLocal(Volume.Shard);
+        if (ledger is null) { return true; }
+        ChunkId[] lost = [.. LedgerQueries.Rows(ledger)
+            .Where(row => status.HealthOf(row.Set) == ChunkHealth.Lost).Select(static row => row.Id)];
+        return lost.Length != status.Count(ChunkHealth.Lost) || await LedgerRecovery
+            .DropUnlistedAsync(_context, Volume.Index, Volume.Shard, lost, stop).ConfigureAwait(false) != 0;
+    }
+
+    private async Task AskIfReconciledAsync(CancellationToken stop)
+    {
+        foreach (NodeId member in _context.Node.HoldersOf(Volume.Index))
+        {
+            IndexProgress? progress = await _context.Replicas
+                .IndexProgressAsync(member, Volume.Index, isFresh: false, stop).ConfigureAwait(false);
+            int count = progress?.Reconciled ?? 0;
+            _context.Reconciled.AddOrUpdate(Volume.Index, count, (_, known) => Math.Max(known, count));
+        }
     }
 
     // Returns false if only a scan can tell what has changed.
@@ -267,6 +307,7 @@ internal sealed class VolumeKeeper : IDisposable
         long before = _status?.Count(ChunkHealth.Lost) ?? 0;
         _status = status;
         long lost = status?.Count(ChunkHealth.Lost) ?? 0;
+        if (lost > 0) { _context.HadLostChunks[Volume.Index] = true; }
         if (lost > before) { Volume.Log(LogSeverity.Error, "chunks-lost", lost); }
     }
 

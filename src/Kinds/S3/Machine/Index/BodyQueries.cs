@@ -61,6 +61,18 @@ public static class BodyQueries
         return Page(rows, RowKind.Body, max);
     }
 
+    /// <summary>Returns the chunks of all bodies that have a reference, while the view is open.</summary>
+    public static IEnumerable<(ChunkId Id, ChunkRef Chunk)> ChunksInUse(IStoreReader view)
+    {
+        for (List<StoredBody> page = Bodies(view); page.Count > 0; page = Bodies(view, page[^1].Id))
+        {
+            foreach (StoredBody body in page.Where(body => Use(view, new(ContentKind.Chunks, body.Id)).References > 0))
+            {
+                foreach (ChunkRef chunk in body.Chunks) { yield return (new(body.Id, chunk.Number), chunk); }
+            }
+        }
+    }
+
     private static List<StoredBody> Page(ICursor rows, RowKind kind, int max)
     {
         var bodies = new List<StoredBody>();

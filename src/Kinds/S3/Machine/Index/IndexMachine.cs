@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.S3.Machine.Bodies;
 using Quorate.S3.Machine.Events;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Common;
@@ -6,7 +7,7 @@ using Quorate.StateMachines.Common;
 namespace Quorate.S3.Machine.Index;
 
 /// <summary>The index of an S3 keyspace: buckets, objects, uploads, and the bodies that they refer to.</summary>
-public sealed class IndexMachine : KindMachine, IStateMachine
+public sealed class IndexMachine : KindMachine, IChunkIndexMachine, IStateMachine
 {
     private readonly IndexState _state = new();
     private ByteWriter? _inlineBytes;
@@ -16,6 +17,34 @@ public sealed class IndexMachine : KindMachine, IStateMachine
 
     /// <inheritdoc/>
     protected override DumpContent Dumps => S3Kind.Machine.Dumps;
+
+    /// <summary>Reads what <see cref="WriteChunks"/> wrote.</summary>
+    public static List<(ShardId Volume, ChunkId Id)> ReadChunks(ReadOnlySpan<byte> bytes)
+    {
+        List<(ShardId, ChunkId)> chunks = [];
+        for (var from = new ByteReader(bytes); from.Remaining > 0;)
+        {
+            chunks.Add((new(from.VarUInt()), ChunkId.Read(ref from)));
+        }
+
+        return chunks;
+    }
+
+    /// <inheritdoc/>
+    public void WriteChunks(ReadOnlySpan<byte> command, ByteWriter chunks)
+    {
+        var from = new ByteReader(command);
+        var code = (CommandCode)from.U8();
+        if (code is not (CommandCode.PutObject or CommandCode.PutPart)) { return; }
+        IndexCaller.Read(ref from);
+        from.Time();
+        if (CommandTable.Read(code, ref from, new())?.Offered is not { } body || from.Failed) { return; }
+        foreach (ChunkRef chunk in body.Chunks)
+        {
+            chunks.VarUInt(chunk.Volume.Value);
+            new ChunkId(body.Id, chunk.Number).Write(chunks);
+        }
+    }
 
     /// <inheritdoc/>
     public CommandUrgency UrgencyOf(ReadOnlySpan<byte> command) =>

@@ -51,6 +51,13 @@ internal sealed class LedgerBook
         NoteChange(store, id);
     }
 
+    public void Reinstate(IStoreWriter store, LedgerRow row)
+    {
+        store.Delete(LedgerKeys.Tombstone(Head.Epoch, row.Id));
+        if (Head.Epoch > 0) { store.Delete(LedgerKeys.Tombstone(Head.Epoch - 1, row.Id)); }
+        Put(store, old: null, row);
+    }
+
     public void RaiseEpoch(IStoreWriter store, long clock)
     {
         store.DeleteRange([LedgerKeys.Tombstones], LedgerKeys.Tombstone(Head.Epoch, id: null));

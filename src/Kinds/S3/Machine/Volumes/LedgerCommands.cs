@@ -53,6 +53,7 @@ internal enum LedgerOperation : byte
     Drop = 5,
     Adopt = 6,
     RaiseEpoch = 7,
+    Reinstate = 8,
 }
 
 /// <summary>Encodes the commands of a volume. Each may be repeated.</summary>
@@ -111,6 +112,17 @@ public static class LedgerCommands
         id.Write(command);
         shape.Write(command);
         receipt.Write(command);
+        return command.WrittenMemory;
+    }
+
+    /// <summary>
+    /// Gives rows back to chunks that the index lists after a recovery, even if they were dropped or have no holders.
+    /// It needs <see cref="FeatureLevel.FifthRelease"/>.
+    /// </summary>
+    public static ReadOnlyMemory<byte> Reinstate(IReadOnlyCollection<LedgerRow> rows)
+    {
+        ByteWriter command = Begin(LedgerOperation.Reinstate);
+        ListCodec.Write(command, rows, static (row, to) => row.Write(to));
         return command.WrittenMemory;
     }
 

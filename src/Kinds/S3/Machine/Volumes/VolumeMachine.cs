@@ -30,7 +30,7 @@ public sealed class VolumeMachine : KindMachine, IVolumeMachine
 
     /// <inheritdoc/>
     public CommandUrgency UrgencyOf(ReadOnlySpan<byte> command) =>
-        IsAboutUsers(command) || command is [> (byte)LedgerOperation.Add and <= (byte)LedgerOperation.RaiseEpoch, ..]
+        IsAboutUsers(command) || command is [> (byte)LedgerOperation.Add and <= (byte)LedgerOperation.Reinstate, ..]
             ? CommandUrgency.FreesSpace
             : CommandUrgency.Ordinary;
 
@@ -62,6 +62,8 @@ public sealed class VolumeMachine : KindMachine, IVolumeMachine
             LedgerOperation.Drop => Drop(ref reader, store),
             LedgerOperation.Adopt => Adopt(ref reader, store, voters),
             LedgerOperation.RaiseEpoch => RaiseEpoch(ref reader, store, command.Clock),
+            LedgerOperation.Reinstate when command.Level >= FeatureLevel.FifthRelease =>
+                Reinstate(ref reader, store, voters),
             _ => LedgerStatus.Malformed,
         };
         reply.U8((byte)status);
@@ -146,6 +148,23 @@ public sealed class VolumeMachine : KindMachine, IVolumeMachine
         if (LedgerQueries.Find(store, id) is not { } row) { _book.Put(store, old: null, new(id, shape, [holder])); }
         else if (row.Shape.Matches(shape)) { AddHolder(store, row, holder, voters); }
         else { return LedgerStatus.Conflict; }
+        return LedgerStatus.Done;
+    }
+
+    private LedgerStatus Reinstate(ref ByteReader reader, IStoreWriter store, ImmutableArray<ReplicaId> voters)
+    {
+        ImmutableArray<LedgerRow> rows = ListCodec.Read(ref reader, LedgerCommands.MaxBatch, LedgerRow.Read);
+        if (!reader.AtEnd || rows.Any(static row => !row.Shape.IsValid || row.Holders.Any(one => one.Replica.IsNone)))
+        {
+            return LedgerStatus.Malformed;
+        }
+
+        foreach (LedgerRow row in rows)
+        {
+            if (LedgerQueries.Find(store, row.Id) is null) { _book.Reinstate(store, row with { Holders = [] }); }
+            foreach (Holder one in row.Holders) { AddHolder(store, LedgerQueries.Find(store, row.Id)!, one, voters); }
+        }
+
         return LedgerStatus.Done;
     }
 

@@ -21,6 +21,7 @@ internal sealed class ObjectReader(S3Keyspace keyspace, ShardId index, Cancellat
     private long _heldAt;
     private bool _needsProtection;
     private ITimer? _protection;
+    private List<StoredBody>? _doubtful; // The chunks of the range, if some of them may be lost.
 
     // The part that contains the position, or the whole object. Its bytes are in the body, or else in the array.
     private ByteRange _piece;
@@ -39,11 +40,23 @@ internal sealed class ObjectReader(S3Keyspace keyspace, ShardId index, Cancellat
         _needsProtection = _content.Kind is ContentKind.Chunks or ContentKind.Parts;
         if (_content.Kind != ContentKind.Parts) { Load(view, _content, new(0, version.Size)); }
         else if (range.Offset < version.Size) { LoadPart(view); }
+
+        // Once the first bytes are sent, an error can only break the connection.
+        bool hasSeveralChunks = _content.Kind == ContentKind.Parts || _body?.Chunks.Length > 1;
+        _doubtful = hasSeveralChunks && keyspace.Upkeep?.MayHaveLostChunks(index) == true
+            ? ChunksIn(BodiesIn(view, range), range)
+            : null;
     }
 
     /// <summary>Passes the next bytes to a sink. The version must have that many.</summary>
     public async ValueTask ReadAsync(long length, BodySink sink)
     {
+        if (_doubtful is { } chunks)
+        {
+            _doubtful = null;
+            await RefuseIfLostAsync(chunks).ConfigureAwait(false);
+        }
+
         for (long end = _position + length; _position < end;)
         {
             if (_position == _piece.End) { await NextPartAsync().ConfigureAwait(false); }
@@ -62,10 +75,76 @@ internal sealed class ObjectReader(S3Keyspace keyspace, ShardId index, Cancellat
         ReplaceInline([]);
     }
 
+    // Each chunk becomes a body of its own, so that it can be read alone.
+    private static List<StoredBody> ChunksIn(IEnumerable<(StoredBody, long Offset)> bodies, ByteRange range)
+    {
+        List<StoredBody> chunks = [];
+        foreach ((StoredBody body, long offset) in bodies)
+        {
+            long start = offset;
+            foreach (ChunkRef chunk in body.Chunks)
+            {
+                if (start < range.End && start + chunk.Length > range.Offset) { chunks.Add(new(body.Id, [chunk])); }
+                start += chunk.Length;
+            }
+        }
+
+        return chunks;
+    }
+
+    private IEnumerable<(StoredBody, long Offset)> BodiesIn(IStoreReader view, ByteRange range)
+    {
+        if (_content.Kind != ContentKind.Parts)
+        {
+            yield return (_body!, 0);
+            yield break;
+        }
+
+        for (long at = range.Offset; at < range.End && ObjectQueries.PartAt(view, _content, at) is { } part;)
+        {
+            foreach (StoredBody body in BodyQueries.BodiesOf(view, part.Content)) { yield return (body, part.Offset); }
+            at = part.Offset + part.Size;
+        }
+    }
+
+    // A chunk that its ledger calls lost may still be readable, from a standby member or from damaged files.
+    private async Task RefuseIfLostAsync(List<StoredBody> chunks)
+    {
+        if (keyspace.Upkeep is not { } upkeep) { return; }
+        foreach (IGrouping<ShardId, StoredBody> some in chunks.GroupBy(static one => one.Chunks[0].Volume))
+        {
+            Dictionary<ChunkId, StoredBody> byId =
+                some.ToDictionary(static one => new ChunkId(one.Id, one.Chunks[0].Number));
+            try
+            {
+                foreach (ChunkId id in await upkeep.FindLostAsync(some.Key, byId.Keys, stop).ConfigureAwait(false))
+                {
+                    await keyspace.BodiesOf(index).ReadAsync(byId[id], 0, byId[id].Length, static _ => default, stop)
+                        .ConfigureAwait(false);
+                }
+            }
+            catch (BodyStoreException)
+            {
+                throw new S3Exception(S3Error.ObjectLost);
+            }
+        }
+    }
+
     private bool IsStalled() => keyspace.Scheduler.GetElapsedTime(_heldAt) >= keyspace.Limits.Grace;
 
-    private ValueTask ReadChunksAsync(StoredBody body, long offset, long count, BodySink sink) =>
-        keyspace.BodiesOf(index).ReadAsync(body, offset, count, bytes => PassAsync(bytes, sink), stop);
+    private async ValueTask ReadChunksAsync(StoredBody body, long offset, long count, BodySink sink)
+    {
+        try
+        {
+            await keyspace.BodiesOf(index).ReadAsync(body, offset, count, bytes => PassAsync(bytes, sink), stop)
+                .ConfigureAwait(false);
+        }
+        catch (BodyStoreException)
+        {
+            await RefuseIfLostAsync(ChunksIn([(body, 0)], new(offset, count))).ConfigureAwait(false);
+            throw;
+        }
+    }
 
     private ValueTask PassAsync(ReadOnlyMemory<byte> bytes, BodySink sink) =>
         _needsProtection && bytes.Length < _length ? ProtectAndPassAsync(bytes, sink)

@@ -1,0 +1,184 @@
+using Quorate.Core;
+using Quorate.Node;
+using Quorate.Node.Logging;
+using Quorate.Replication;
+using Quorate.S3.Machine.Bodies;
+using Quorate.S3.Machine.Index;
+using Quorate.S3.Machine.Volumes;
+
+namespace Quorate.S3.Door.Upkeep;
+
+/// <summary>
+/// Opens the <see cref="ChunkGate"/> of one index as far as the standby region can read all objects. See Standby.md in
+/// Replication.
+/// </summary>
+internal sealed class StandbyIndex(
+    UpkeepContext context, KeeperSet keepers, ReplicaClient replicas, ShardId index, ChunkGate gate)
+{
+    private const int PageChunks = 512;
+    private const int CopyPolls = 10;
+
+    // For each chunk that is awaited no longer: zero if it has arrived, or else the entry by which it was deleted.
+    private readonly Dictionary<ChunkId, LogIndex> _settled = [];
+
+    /// <summary>Works until nothing waits any more.</summary>
+    public async Task RunAsync(CancellationToken stop)
+    {
+        while (gate.IsWaiting && context.Node.Volumes.GateOf(index) == gate)
+        {
+            LogIndex offered = gate.OfferedSnapshot;
+            if (offered > gate.ReleasedSnapshot && await HasAllChunksAsync(stop).ConfigureAwait(false))
+            {
+                gate.ReleasedSnapshot = offered;
+            }
+
+            await ReleaseEntriesAsync(gate.Held, stop).ConfigureAwait(false);
+            await context.PauseAsync(UpkeepContext.Tick / 5, stop).ConfigureAwait(false);
+        }
+    }
+
+    private static List<(ShardId Volume, ChunkId Id)> ChunksOf(HeldEntry entry) =>
+        IndexMachine.ReadChunks(entry.Chunks.Span);
+
+    private IEnumerable<HeldEntry> Waiting(HeldLog log) => log.Entries.Where(entry => entry.Index > gate.Released);
+
+    private async Task ReleaseEntriesAsync(HeldLog log, CancellationToken stop)
+    {
+        ILookup<ShardId, ChunkId> awaited = Waiting(log).SelectMany(ChunksOf)
+            .Where(chunk => !_settled.ContainsKey(chunk.Id)).Take(PageChunks)
+            .ToLookup(static chunk => chunk.Volume, static chunk => chunk.Id);
+        foreach (IGrouping<ShardId, ChunkId> ids in awaited)
+        {
+            await FindArrivedAsync(ids.Key, [.. ids], stop).ConfigureAwait(false);
+        }
+
+        // The entry that deleted a chunk may be further ahead than the replica can hold in memory.
+        if (Release(log) is { } needed && gate.IsFull && await HasAllChunksAsync(stop).ConfigureAwait(false))
+        {
+            gate.IncompleteUntil = LogIndex.Max(gate.IncompleteUntil, needed);
+            ReleaseThrough(log, log.Newest);
+            context.Log.Write(LogSeverity.Warning, "standby-skips-chunks", new LogField("shard", (long)index.Value));
+            return;
+        }
+
+        if (gate.Released >= log.Newest) { return; }
+        HashSet<ChunkId> left = [.. Waiting(log).SelectMany(ChunksOf).Select(static chunk => chunk.Id)
+            .Where(id => !_settled.ContainsKey(id)).Take(PageChunks)];
+        foreach (IGrouping<ShardId, ChunkId> ids in awaited.Where(ids => ids.Any(left.Contains)))
+        {
+            await FindDeletedAsync(ids.Key, [.. ids.Where(left.Contains)], stop).ConfigureAwait(false);
+        }
+    }
+
+    // Releases up to the last entry after which no object lacks a chunk. If the rest waits only for a later entry, it
+    // returns that one.
+    private LogIndex? Release(HeldLog log)
+    {
+        (LogIndex whole, LogIndex needed) = (LogIndex.Zero, LogIndex.Zero);
+        foreach (HeldEntry entry in Waiting(log))
+        {
+            if (entry.Index > needed) { whole = entry.Index.Previous; }
+            foreach ((_, ChunkId id) in ChunksOf(entry))
+            {
+                if (!_settled.TryGetValue(id, out LogIndex deletedBy))
+                {
+                    ReleaseThrough(log, whole);
+                    return null;
+                }
+
+                needed = LogIndex.Max(needed, deletedBy);
+            }
+        }
+
+        ReleaseThrough(log, needed <= log.Newest ? log.Newest : whole);
+        return needed <= log.Newest ? null : needed;
+    }
+
+    private void ReleaseThrough(HeldLog log, LogIndex last)
+    {
+        foreach ((_, ChunkId id) in Waiting(log).TakeWhile(entry => entry.Index <= last).SelectMany(ChunksOf))
+        {
+            _settled.Remove(id);
+        }
+
+        gate.Released = LogIndex.Max(gate.Released, last);
+    }
+
+    // The members whose files count, beginning with this one, and how many of them a read needs.
+    private (NodeId[] Members, int Needed) HoldersOf(KeyspaceVolume volume)
+    {
+        IEnumerable<NodeId> others = volume.Erasure.IsNone ? [] : context.Node.PlacementMap?.StandbyMembers ?? [];
+        NodeId[] members = [.. others.Prepend(context.Node.Node).Distinct()];
+
+        // A region that is too small for the code can never read the chunk.
+        return (members, members.Length < volume.Erasure.Data ? 1 : Math.Max(1, volume.Erasure.Data));
+    }
+
+    private async Task FindArrivedAsync(ShardId volume, ChunkId[] ids, CancellationToken stop)
+    {
+        if (keepers.Find(volume) is not { } keeper) { return; }
+        (NodeId[] members, int needed) = HoldersOf(keeper.Volume.Volume);
+        int?[]?[] files = await Task.WhenAll(members.Select(member =>
+            replicas.FragmentsAsync(member, volume, ids, isDurable: true, stop).AsTask())).ConfigureAwait(false);
+        foreach (ChunkId id in ids.Where((_, i) => ChunkCensus.Has(files, i, needed))) { _settled[id] = LogIndex.Zero; }
+        keeper.Standby.Prefer([.. ids.Where((_, i) => files[0]?[i] is null)]);
+    }
+
+    // A chunk is added to its ledger before the index names it. If a current ledger lacks it, it will never arrive.
+    private async Task FindDeletedAsync(ShardId volume, ChunkId[] ids, CancellationToken stop)
+    {
+        if (keepers.Find(volume) is { Status: { } status } keeper)
+        {
+            foreach (bool isFresh in (bool[])[false, true])
+            {
+                List<LedgerRow>? rows = keeper.Volume.HasLeader
+                    ? await context.Volumes.FindAsync(volume, ids, isFresh, stop).ConfigureAwait(false)
+                    : null;
+                if (rows is null) { return; }
+                rows.RemoveAll(row => status.HealthOf(row.Set) == ChunkHealth.Lost);
+                ids = [.. ids.Except(rows.Select(static row => row.Id))];
+            }
+        }
+        else if (await ReadKeyspaceAsync(stop).ConfigureAwait(false) is not { } map || map.VolumeOf(volume) is not null)
+        {
+            return;
+        }
+
+        if (ids.Length == 0 || await replicas.CommittedAsync(index, stop).ConfigureAwait(false) is not { } committed)
+        {
+            return;
+        }
+
+        foreach (ChunkId id in ids) { _settled[id] = committed; }
+    }
+
+    // True if, within a few seconds, the region has all chunks that the volumes have now.
+    private async Task<bool> HasAllChunksAsync(CancellationToken stop)
+    {
+        if (await ReadKeyspaceAsync(stop).ConfigureAwait(false) is not { } keyspace) { return false; }
+        return !(await Task.WhenAll(keyspace.Volumes.Select(IsCopiedAsync)).ConfigureAwait(false)).Contains(false);
+
+        async Task<bool> IsCopiedAsync(KeyspaceVolume volume)
+        {
+            VolumeStatus? status = await context.Volumes.FreshStatusAsync(volume.Shard, stop).ConfigureAwait(false);
+            (NodeId[] members, int needed) = HoldersOf(volume);
+            for (int poll = 0; status is not null && poll < CopyPolls; poll++)
+            {
+                ReplicaProgress?[] all = await Task.WhenAll(members
+                    .Select(one => replicas.ProgressAsync(one, volume.Shard, stop).AsTask())).ConfigureAwait(false);
+                if (all.Count(one => one?.CopiedAt >= status.Head.Sequence) >= needed) { return true; }
+                await context.PauseAsync(UpkeepContext.Tick, stop).ConfigureAwait(false);
+            }
+
+            return false;
+        }
+    }
+
+    private async Task<Keyspace?> ReadKeyspaceAsync(CancellationToken stop)
+    {
+        INodeClient node = context.Node;
+        ReadResult read = await node.ReadAsync(node.ClusterShard, ReadLevel.Linearizable, stop).ConfigureAwait(false);
+        using IReadView? map = read.View;
+        return map is null ? null : node.Keyspaces.Find(index);
+    }
+}

@@ -1,0 +1,64 @@
+using Quorate.Core;
+using Quorate.Replication;
+using Quorate.S3.Machine.Bodies;
+using Quorate.S3.Machine.Index;
+using Quorate.Simulation;
+
+namespace Quorate.S3.Simulation;
+
+/// <summary>
+/// A takeover loses the last writes and nothing older: the survivors can read every object, version and part of the
+/// index that continues. <see cref="ChunkInvariant"/> then checks that those chunks stay and are repaired.
+/// </summary>
+internal sealed class TakeoverInvariant(SimCluster cluster, ShardId index, ChunkInvariant chunks)
+{
+    private readonly Dictionary<int, (LogIndex Applied, ChunkId[] InUse)> _sealed = [];
+    private LogIndex _incompleteUntil;
+    private bool _isChecked;
+
+    /// <summary>Starts to check the keyspace.</summary>
+    public void Watch()
+    {
+        cluster.Changed += Heard;
+        foreach (SimNode node in cluster.Nodes)
+        {
+            node.OnPublished(_ => _incompleteUntil =
+                LogIndex.Max(_incompleteUntil, node.Core?.Volumes.GateOf(index)?.IncompleteUntil ?? LogIndex.Zero));
+        }
+    }
+
+    private void Heard(int node, NodeEvent change)
+    {
+        if (change is { Name: "standby-state", Detail: "state=sealed" })
+        {
+            using IDisposable aside = cluster.Nodes[node].Disk.Aside();
+            using IReadView? view = cluster.Nodes[node].Core?.OpenLocalView(index);
+            if (view is null) { return; }
+            _sealed[node] = (view.AppliedIndex, [.. BodyQueries.ChunksInUse(view).Select(static one => one.Id)]);
+        }
+        else if (change.Name == "shard-forced" && change.Shard == index && !_isChecked)
+        {
+            _isChecked = true;
+            if (_sealed.TryGetValue(node, out var state)) { Check(state.Applied, state.InUse); }
+        }
+    }
+
+    private void Check(LogIndex applied, ChunkId[] inUse)
+    {
+        // The promise excludes a member that is still catching up from a snapshot or from a gap that it has logged.
+        bool isPromised = !cluster.Recovery!.MayTearTransactions && applied >= _incompleteUntil;
+        SimNode[] survivors = [.. cluster.Nodes.Where(static node => !node.IsGivenUp)];
+        cluster.Note(-1, $"{index} continues with {inUse.Length} chunks; they are promised: {isPromised}");
+        foreach (ChunkId id in inUse)
+        {
+            SimChunk? chunk = chunks.Find(id);
+            bool isReadable = chunk is not null && chunk.CountOn(survivors) >= chunk.Needed;
+            cluster.Demand(
+                isReadable || !isPromised, SimCheck.Protocol,
+                $"{index} continues from entry {applied} with an object whose chunk {id} the survivors lack");
+
+            // Only the lost history has released it.
+            if (isReadable) { chunk!.IsReleased = false; }
+        }
+    }
+}

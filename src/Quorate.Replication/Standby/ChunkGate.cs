@@ -1,0 +1,74 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+
+namespace Quorate.Replication;
+
+/// <summary>A committed entry that names chunks.</summary>
+/// <param name="Index">The entry.</param>
+/// <param name="Chunks">What <see cref="IChunkIndexMachine.WriteChunks"/> wrote for its commands.</param>
+public sealed record HeldEntry(LogIndex Index, ReadOnlyMemory<byte> Chunks);
+
+/// <summary>What a <see cref="ChunkGate"/> holds back at one moment.</summary>
+/// <param name="Entries">The entries that wait for chunks, in their order.</param>
+/// <param name="Newest">The last committed entry that the replica has.</param>
+public sealed record HeldLog(ImmutableList<HeldEntry> Entries, LogIndex Newest);
+
+/// <summary>
+/// Holds the entries and snapshots of a standby member's index back until the kind's door has found their chunks in the
+/// standby region. Each property has one writer, the loop or the door, and the other one polls it. See Standby.md.
+/// </summary>
+public sealed class ChunkGate
+{
+    private readonly IChunkIndexMachine _machine;
+
+    internal ChunkGate(IChunkIndexMachine machine) => _machine = machine;
+
+    /// <summary>The entries that wait.</summary>
+    public HeldLog Held { get; private set; } = new([], LogIndex.Zero);
+
+    /// <summary>True if the replica accepts no more entries until it has applied some.</summary>
+    public bool IsFull { get; internal set; }
+
+    /// <summary>The position of the snapshot that waits; zero if there is none.</summary>
+    public LogIndex OfferedSnapshot { get; internal set; }
+
+    /// <summary>The door lets the entries up to here pass. The replica applies all of them or none.</summary>
+    public LogIndex Released { get; set; }
+
+    /// <summary>The door lets snapshots up to this position pass.</summary>
+    public LogIndex ReleasedSnapshot { get; set; }
+
+    /// <summary>The door has let entries pass whose chunks are gone. The index may name those up to here.</summary>
+    public LogIndex IncompleteUntil { get; set; }
+
+    /// <summary>True if an entry or a snapshot waits for the door.</summary>
+    public bool IsWaiting => !Held.Entries.IsEmpty || OfferedSnapshot > ReleasedSnapshot;
+
+    /// <summary>The last entry before those that wait; null if none waits.</summary>
+    internal LogIndex? Limit => Held.Entries is [var first, ..] ? first.Index.Previous : null;
+
+    /// <summary>Takes the next committed entry.</summary>
+    internal void Add(in LogEntry entry)
+    {
+        var chunks = new ByteWriter();
+        if (entry.Kind == EntryKind.Command)
+        {
+            var reader = new EntryPayload.Reader(entry.Payload.Span);
+            while (reader.TryNext(out _, out _, out _, out ReadOnlySpan<byte> command))
+            {
+                _machine.WriteChunks(command, chunks);
+            }
+        }
+
+        ImmutableList<HeldEntry> entries = Held.Entries;
+        Held = new(chunks.Written.IsEmpty ? entries : entries.Add(new(entry.Index, chunks.ToArray())), entry.Index);
+    }
+
+    /// <summary>Forgets what the door has released, and what the replica has applied without it.</summary>
+    internal void Advance(LogIndex applied)
+    {
+        LogIndex passed = LogIndex.Max(applied, Released);
+        if (OfferedSnapshot <= applied) { OfferedSnapshot = LogIndex.Zero; }
+        while (Limit < passed) { Held = Held with { Entries = Held.Entries.RemoveAt(0) }; }
+    }
+}

@@ -1,0 +1,80 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using Quorate.Core;
+using Quorate.Replication;
+
+namespace Quorate.Host;
+
+/// <summary>A present or former member of the cluster.</summary>
+/// <param name="Id">The member.</param>
+/// <param name="GivenUpAt">The Unix time in milliseconds at which a recovery gave it up; 0 if none has.</param>
+/// <param name="PeerUrls">Where it last ran, separated by spaces; empty if that is unknown.</param>
+internal sealed record KnownMember(NodeId Id, long GivenUpAt, string PeerUrls);
+
+/// <summary>
+/// The file "known-members", which keeps the addresses of members after their removal. Each line has the fields of a
+/// <see cref="KnownMember"/>, with the numbers in hexadecimal. One thread uses it.
+/// </summary>
+internal sealed class KnownMembers
+{
+    private const string FileName = "known-members";
+    private const string Format = "quorate-known-members 1";
+    private const int MaxRemoved = 64;
+
+    private readonly IFileSystem _files;
+    private ImmutableList<KnownMember> _saved = [];
+
+    /// <summary>Reads the file. A damaged one counts as empty, and the other members fill it again.</summary>
+    public KnownMembers(IFileSystem files)
+    {
+        _files = files;
+        try
+        {
+            if (!files.Exists(FileName) || CheckedText.Read(files, FileName) is not [Format, .. var lines]) { return; }
+            All = _saved = [.. lines.Select(static line => line.Split(' ', 3))
+                .Select(static words => new KnownMember(new(Hex(words[0])), (long)Hex(words[1]), words[2]))];
+        }
+        catch (CorruptFileException)
+        {
+            // The next change writes the file again.
+        }
+    }
+
+    /// <summary>The other members, in the order in which this one has heard of them.</summary>
+    public ImmutableList<KnownMember> All { get; private set; } = [];
+
+    /// <summary>Adds what is known of a member. The earliest time and the latest address count.</summary>
+    public void Note(KnownMember member)
+    {
+        if (All.Find(one => one.Id == member.Id) is not { } old)
+        {
+            All = All.Add(member);
+            return;
+        }
+
+        bool isEarlier = member.GivenUpAt != 0 && (old.GivenUpAt == 0 || member.GivenUpAt < old.GivenUpAt);
+        var merged = new KnownMember(
+            old.Id, (isEarlier ? member : old).GivenUpAt, (member.PeerUrls.Length > 0 ? member : old).PeerUrls);
+        if (merged != old) { All = All.Replace(old, merged); }
+    }
+
+    /// <summary>Writes the changes, without the oldest of the members that were removed in the ordinary way.</summary>
+    public void Save(ImmutableArray<NodeId> present)
+    {
+        if (All == _saved) { return; }
+        All = All.RemoveRange(All.Where(one => one.GivenUpAt == 0 && !present.Contains(one.Id)).SkipLast(MaxRemoved));
+        try
+        {
+            CheckedText.Write(_files, FileName, [Format, .. All.Select(Line)]);
+            _saved = All;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // The disk refused, perhaps because it is full. The next call tries again.
+        }
+    }
+
+    private static ulong Hex(string word) => ulong.Parse(word, NumberStyles.HexNumber, CultureInfo.InvariantCulture);
+
+    private static string Line(KnownMember member) => $"{member.Id.Value:x} {member.GivenUpAt:x} {member.PeerUrls}";
+}
