@@ -47,7 +47,7 @@ public sealed class BackupRoutines : Routine
             "xargs rm -r < old; mv next backup.key",
             "quorate backup prune ./backups --backup-key-file backup.key");
         StartEmptyCluster();
-        Type("quorate restore ./backups --backup-key-file backup.key");
+        Type("quorate restore ./backups --backup-key-file backup.key --endpoints new1:2379");
         await Data.CheckAsync("c");
     }
 
@@ -71,7 +71,7 @@ public sealed class BackupRoutines : Routine
 
         Follow("Schedule backups");
         StartEmptyCluster();
-        Type("quorate restore s3://backups/quorate --backup-key-file backup.key");
+        Type("quorate restore s3://backups/quorate --backup-key-file backup.key --endpoints new1:2379");
         await Data.CheckAsync("b");
     }
 
@@ -83,7 +83,7 @@ public sealed class BackupRoutines : Routine
         Machines.Kill("n1");
         Follow("Export a stopped member");
         Machines.Found("a");
-        Type("quorate restore ./exported");
+        Type("quorate restore ./exported --endpoints new1:2379");
         await Data.CheckAsync("a");
     }
 
