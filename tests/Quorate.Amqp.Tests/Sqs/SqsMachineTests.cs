@@ -119,7 +119,6 @@ public sealed class SqsMachineTests
 
         Send("q", "old", "g", "4");
         _queues.Pass(60_000);
-        _queues.Timer();
         Change("q", ("MessageRetentionPeriod", "60"));
         Assert.Empty(Receive("q"));
     }

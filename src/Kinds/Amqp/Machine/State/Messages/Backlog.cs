@@ -22,7 +22,9 @@ internal sealed class Backlog(QueueState state)
         else { Offer(queue, entry); }
     }
 
-    public bool IsExpired(in Entry entry) => entry.Expiry != 0 && HasPassed(Retained(entry).Expiry);
+    // A shorter retention period applies at once, although the message has no timer for it yet.
+    public bool IsExpired(in Entry entry) => entry.Expiry != 0 && Retained(entry).Expiry is var expiry
+        && (HasPassed(expiry) || (state.IsFifthRelease && expiry < entry.Expiry && expiry <= state.Clock));
 
     /// <summary>Makes a message ready, at its place in the order.</summary>
     public void Insert(LiveQueue queue, in Entry entry)
