@@ -27,8 +27,19 @@ internal static class S3Removals
                 "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"),
             StoreAsync = static (client, i, value) => SendAsync(client, "PUT /list/k", Sized(i, value)),
         };
+
+        // Small objects share a value file, which is not rewritten while most of it is live.
+        var third = new Removal("deleting a third of a value file", static async client =>
+        {
+            await SendAsync(client, "DELETE /list/k0");
+            await SendAsync(client, "DELETE /list/k1");
+        })
+        {
+            StoreAsync = static (client, i, value) => SendAsync(client, $"PUT /list/k{i % 6}", value),
+        };
         return
         [
+            third,
             parts, ByRule(parts, "AbortIncompleteMultipartUpload", "DaysAfterInitiation"),
             objects, ByRule(objects, "Expiration", "Days"),
             versions, ByRule(versions, "NoncurrentVersionExpiration", "NoncurrentDays"),

@@ -192,6 +192,12 @@ internal sealed partial class BatchRunner
         {
             ProposeResult result = await RedisNodeClient
                 .ProposeOrWaitAsync(_keyspace.Node, group.Shard, command.WrittenMemory).ConfigureAwait(false);
+            if (TryForbidGrowth(result.Outcome, command))
+            {
+                result = await RedisNodeClient
+                    .ProposeOrWaitAsync(_keyspace.Node, group.Shard, command.WrittenMemory).ConfigureAwait(false);
+            }
+
             if (result.Outcome != RequestOutcome.Done) { return result.Outcome; }
             if (!group.Take(result.Reply.Span, out bool hasRead)) { return RequestOutcome.Unknown; }
             if (hasRead) { session.Tracking.NoteScriptRead(); }

@@ -459,14 +459,12 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
     }
 
     // Scripts and expiry times can free space, but only the machine sees whether they do.
+    private bool TryForbidGrowth(RequestOutcome outcome, ByteWriter command) => outcome == RequestOutcome.OverQuota
+        && _keyspace.Node.Level >= FeatureLevel.FifthRelease && CommandBatch.TryForbidGrowth(command);
+
     private bool MayRunWithoutGrowth(in ProposeResult result)
     {
-        if (result.Outcome != RequestOutcome.OverQuota || _keyspace.Node.Level < FeatureLevel.FifthRelease
-            || !CommandBatch.TryForbidGrowth(_buffers.Command))
-        {
-            return false;
-        }
-
+        if (!TryForbidGrowth(result.Outcome, _buffers.Command)) { return false; }
         _buffers.Order = null; // The refusal has broken it.
         return true;
     }
