@@ -20,7 +20,7 @@ client() { echo "http://127.0.0.1:$((port + 2 * $1))"; }
 peer() { echo "http://127.0.0.1:$((port + 2 * $1 + 1))"; }
 # listener KEYSPACE NUMBER prints the port of that keyspace at a member.
 declare -A first_port=([redis]=8 [sharded]=12 [kafka]=16 [cache]=20 [single]=24 [topics]=28 [s3]=32 [coded]=36
-  [dynamodb]=40 [tables]=44 [sites]=48 [regions]=52)
+  [dynamodb]=40 [tables]=44 [sites]=48 [regions]=52 [amqp]=56)
 listener() { echo $((port + first_port[$1] + $2)); }
 
 # start DIRECTORY NUMBER new|existing NUMBERS [FLAG...]: starts member m0, m1, ... of those members.
@@ -358,6 +358,28 @@ if [ ! -e "$data/shapes.jsonl" ] && [[ $(quorate start --help) == *--dynamodb-li
   } >"$data/shapes.jsonl"
   quorate backup --all --to "$data/shapes-backup" --endpoints "$(client 0)"
   end KILL 0 1 2
+fi
+
+# Message queues, a Redis key and an object on an encrypted member that was killed, and an encrypted backup of it.
+# Encrypted files do not compress, so there is one member with little data. The keys are public test values.
+if [ ! -e "$data/encrypted.jsonl" ] && [[ $(quorate start --help) == *--amqp-listen* ]]; then
+  for key in master backup; do (umask 077 && printf '%-32s' "public test $key key" | base64 >"$data/$key.key"); done
+  start "$data/encrypted" 0 new 0 --encryption-key-file "$data/master.key" \
+    --amqp-listen "127.0.0.1:$(listener amqp 0)" --redis-listen "127.0.0.1:$(listener redis 0)" \
+    --s3-listen "127.0.0.1:$(listener s3 0)"
+  ready 0
+  serving redis
+  echo 'SET secret value' | record redis "${redis_cli[@]}" >/dev/null
+  run amqp /usr/bin/python3 eng/stored-queues.py fill PORT
+  run s3 curl -sSf -X PUT http://127.0.0.1:PORT/files
+  seq 9000 | run s3 curl -sSf -X PUT --data-binary @- -H Content-Type:text/plain http://127.0.0.1:PORT/files/chunked
+  {
+    echo 'GET secret' | record redis "${redis_cli[@]}"
+    record amqp /usr/bin/python3 - read PORT <eng/stored-queues.py
+    record s3 curl -sSf http://127.0.0.1:PORT/files/chunked </dev/null
+  } >"$data/encrypted.jsonl"
+  quorate backup --all --to "$data/encrypted-backup" --backup-key-file "$data/backup.key" --endpoints "$(client 0)"
+  end KILL 0
 fi
 
 find "$data" -name LOCK -delete

@@ -24,6 +24,9 @@ public sealed class StoredDataTests
     public static TheoryData<string> ReleasesWithShapes =>
         [.. StoredData.Releases.Except([Release.First[..7], Release.Second[..7]])];
 
+    public static TheoryData<string> ReleasesWithEncryption =>
+        [.. StoredData.Releases.Except([Release.First[..7], Release.Second[..7], Release.Third[..7]])];
+
     // Goal: keys, history, leases and keyspaces of a member that was stopped, of one that was killed, and of three; from that release's files, and again from what this build
     // has made of them.
     [Theory]
@@ -173,6 +176,33 @@ public sealed class StoredDataTests
         Tool.Quorate("restore", stored["shapes-backup"], "--endpoints", servers[0].Endpoint.ToString()).Succeeded();
         await stored.DemandClientOutputAsync(ports[0]);
         await DemandWritesOfShapesAsync(ports[1]);
+    }
+
+    [Theory]
+    [MemberData(nameof(ReleasesWithEncryption))]
+    public async Task Queues_and_objects_open_whole_from_an_encrypted_disk_and_an_encrypted_backup(string release)
+    {
+        using var stored = new StoredData(release);
+        foreach (string directory in (string[])["encrypted", "restored"])
+        {
+            KindPorts ports = KindPorts.OfEncrypted();
+            ServerProcess server =
+                stored.Members(directory, _ => ["--encryption-key-file", stored["master.key"], .. ports.Flags], "m0")[0];
+            ServerProcess.StartAll([server]);
+            server.WaitForLog($"feature-level level={FeatureLevel.Newest}");
+            if (directory == "restored")
+            {
+                Tool.Quorate(
+                    "restore", stored["encrypted-backup"], "--backup-key-file", stored["backup.key"],
+                    "--endpoints", server.Endpoint.ToString()).Succeeded();
+            }
+
+            await stored.DemandClientOutputAsync(ports);
+            await HttpWriter.OfObjects("s3", ports["s3"]).WriteOnceAsync();
+            server.Kill();
+            ServerProcess.StartAll([server]);
+            await stored.DemandClientOutputAsync(ports);
+        }
     }
 
     // Goal: who may do what, and their passwords.

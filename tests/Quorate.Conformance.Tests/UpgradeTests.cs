@@ -132,12 +132,14 @@ public sealed class UpgradeTests
     [Theory]
     [InlineData(Release.Second)]
     [InlineData(Release.Third)]
+    [InlineData(Release.Fourth)]
     public async Task No_protocol_loses_a_write_while_members_of_a_release_are_upgraded(string release)
     {
         (string released, string current) = (Release.Build(release), ServerProcess.Binary);
         bool isSecond = release == Release.Second;
         (string Name, string Kind)[] further =
             isSecond ? [] : [("s3", "s3"), ("dynamodb", "dynamodb"), ("sites", "dynamodb")];
+        if (release == Release.Fourth) { further = [.. further, ("amqp", "amqp")]; }
         string newestLevel = $"feature-level level={FeatureLevel.Newest}";
         KindPorts[] ports = [new(further), new(further), new(further)];
         using var cluster = new ClusterProcesses(
@@ -165,9 +167,7 @@ public sealed class UpgradeTests
             [
                 new ListWriter("redis", member["redis"]),
                 new ListWriter("sharded", member["sharded"]),
-                .. further.Select(keyspace => keyspace.Kind == "s3"
-                    ? HttpWriter.OfObjects(keyspace.Name, member[keyspace.Name])
-                    : HttpWriter.OfItems(keyspace.Name, member[keyspace.Name])),
+                .. further.Select(keyspace => IPortWriter.Of(keyspace.Kind, keyspace.Name, member[keyspace.Name])),
             ]),
         ];
         using var stop = new CancellationTokenSource();

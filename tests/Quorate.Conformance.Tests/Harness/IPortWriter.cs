@@ -1,3 +1,6 @@
+using Quorate.Conformance.Tests.Amqp;
+using Quorate.Conformance.Tests.Redis;
+
 namespace Quorate.Conformance.Tests;
 
 /// <summary>A client that writes through one member's port across restarts, and checks its writes later.</summary>
@@ -7,6 +10,16 @@ internal interface IPortWriter
 
     /// <summary>How many writes were acknowledged so far.</summary>
     int Acknowledged { get; }
+
+    /// <summary>Creates the writer for a kind of keyspace.</summary>
+    static IPortWriter Of(string kind, string keyspace, int port) => kind switch
+    {
+        "redis" => new ListWriter(keyspace, port),
+        "s3" => HttpWriter.OfObjects(keyspace, port),
+        "dynamodb" => HttpWriter.OfItems(keyspace, port),
+        "amqp" => new QueueWriter(keyspace, port),
+        _ => throw new ArgumentOutOfRangeException(nameof(kind)),
+    };
 
     /// <summary>Writes until it is stopped.</summary>
     Task RunAsync(CancellationToken stop);

@@ -44,6 +44,9 @@ internal sealed class KindPorts
             ("regions", "dynamodb"),
         ]);
 
+    /// <summary>Ports for the encrypted data of the fourth release and later ones.</summary>
+    public static KindPorts OfEncrypted() => new("encrypted", [("redis", "redis"), ("amqp", "amqp"), ("s3", "s3")]);
+
     public string Address(string keyspace) =>
         string.Create(CultureInfo.InvariantCulture, $"127.0.0.1:{this[keyspace]}");
 }

@@ -14,6 +14,9 @@ internal static class Release
     /// <summary>The commit of the third release, the first with S3, DynamoDB and transactions.</summary>
     public const string Third = "577889d0581a615bcbf8901283dffc3516850812";
 
+    /// <summary>The commit of the fourth release, the first with message queues and encryption.</summary>
+    public const string Fourth = "eada930dc5c9f2f5f7fcf5690e84502f10c1c688";
+
     private const int NotInThisClone = 3;
     private const int MostSeconds = 1200; // A minute is usual, the first time; then it is there.
 
