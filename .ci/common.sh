@@ -11,6 +11,7 @@ declare -A soak=(
   [planted]='Every_planted_bug_is_caught'
   [faults]='Promises_hold_under_faults_of A_planted_bug_is_found Random_faults'
   [routines]='Quorate.Tests.Routines.'
+  [dev]='DevSoakTests'
   [seven-nodes]='SevenNodesTests'
   [kafka-shards]='Sharded_transactions_are_whole'
   [kafka-clients]='Platformatic_loses_nothing Groups_read_every_record_whoever_is_killed Librdkafka_sends_offsets'

@@ -48,27 +48,42 @@ public sealed partial class FirstStepsTests : IDisposable
         Follow(Page.Steps("docs/getting-started.md"));
     }
 
-    // The first step starts the cluster, and the others run in a second terminal.
-    private void Follow(Page.Step[] steps)
+    /// <summary>The first step starts the cluster, and the others run in a second terminal.</summary>
+    /// <returns>The running <c>dev</c>.</returns>
+    internal static RunningTool Follow(string directory, Page.Step[] steps)
     {
         Assert.Contains(steps, static step => step.Output.Length > 0);
         Assert.EndsWith(" dev\n", steps[0].Commands, StringComparison.Ordinal);
-        ServerProcess.ChooseDevPorts(_directory);
-        using var dev = new RunningTool(
-            "/bin/bash", "-c", $"exec {Built(steps[0].Commands).TrimEnd()} --no-keys --data-dir \"{_directory}\"");
-        Eventually.True(
-            () => dev.Output.Contains("Ctrl-C", StringComparison.Ordinal),
-            detail: () => dev.Output + dev.Error);
-
-        string terminal = Terminal + WithPorts(_directory, "export QUORATE_ENDPOINTS=http://127.0.0.1:2379\n");
-        foreach (Page.Step step in steps[1..])
+        ServerProcess.ChooseDevPorts(directory);
+        var dev = new RunningTool(
+            "/bin/bash", "-c", $"exec {Built(steps[0].Commands).TrimEnd()} --no-keys --data-dir \"{directory}\"");
+        try
         {
-            string commands = Built(WithPorts(_directory, step.Commands))
-                .Replace(ReleaseBuild, Path.GetDirectoryName(ServerProcess.Binary), StringComparison.Ordinal);
-            Assert.Equal(step.Output, Tool.Run("/bin/bash", ["-c", terminal + commands]).Succeeded());
-            terminal += string.Concat(Export().Matches(commands).Select(static line => line.Value));
-        }
+            Eventually.True(
+                () => dev.Output.Contains("Ctrl-C", StringComparison.Ordinal),
+                detail: () => dev.Output + dev.Error);
 
+            string terminal = Terminal + WithPorts(directory, "export QUORATE_ENDPOINTS=http://127.0.0.1:2379\n");
+            foreach (Page.Step step in steps[1..])
+            {
+                string commands = Built(WithPorts(directory, step.Commands))
+                    .Replace(ReleaseBuild, Path.GetDirectoryName(ServerProcess.Binary), StringComparison.Ordinal);
+                Assert.Equal(step.Output, Tool.Run("/bin/bash", ["-c", terminal + commands]).Succeeded());
+                terminal += string.Concat(Export().Matches(commands).Select(static line => line.Value));
+            }
+
+            return dev;
+        }
+        catch
+        {
+            dev.Dispose();
+            throw;
+        }
+    }
+
+    private void Follow(Page.Step[] steps)
+    {
+        using RunningTool dev = Follow(_directory, steps);
         dev.Terminate();
         Assert.Equal(0, dev.WaitForExit());
     }
