@@ -14,6 +14,7 @@ using Xunit;
 namespace Quorate.Conformance.Tests;
 
 [Trait("Category", "Long")]
+[ExpectsErrors("replica-damaged", "state-differs")]
 public sealed class CorruptCheckTests
 {
     private const string Prefix = "check/";

@@ -86,7 +86,9 @@ public sealed partial class DevTests
             all += line + "\n";
         }
 
-        return (DevOutput.ClientUrls(all), DevOutput.ProcessIds(all), StartingLine().Match(all).Groups[1].Value);
+        string directory = StartingLine().Match(all).Groups[1].Value;
+        Array.ForEach(Directory.GetFiles(directory, "*.log"), ErrorWatch.Current.Follow);
+        return (DevOutput.ClientUrls(all), DevOutput.ProcessIds(all), directory);
     }
 
     // By its command line: an id may belong to another process soon, and one that nobody has waited for yet has none.

@@ -7,6 +7,7 @@ namespace Quorate.Conformance.Tests;
 
 /// <summary>A disk that fills: a small file system in memory, so that it can be mounted and filled in no time.</summary>
 [Trait("Category", "Long")]
+[ExpectsErrors("fatal", "disk-nearly-full", "out-of-file-descriptors")]
 public sealed class FullDiskTests : IDisposable
 {
     private const int DiskMegabytes = 64;

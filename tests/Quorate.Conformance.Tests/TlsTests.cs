@@ -12,6 +12,7 @@ namespace Quorate.Conformance.Tests;
 
 /// <summary>Clients that somebody else wrote, and faults, against three processes with mutual TLS everywhere.</summary>
 [Trait("Category", "Long")]
+[ExpectsErrors("certificate-not-reloaded")]
 public sealed class TlsTests(TlsCluster cluster) : IClassFixture<TlsCluster>
 {
     private const string Script = """

@@ -7,6 +7,7 @@ namespace Quorate.TestKit;
 /// <summary>A program that runs on while a test goes on.</summary>
 public sealed class RunningTool : IDisposable
 {
+    private readonly ErrorWatch _errors = ErrorWatch.Current;
     private readonly Process _process;
     private readonly StringBuilder _output = new();
     private readonly StringBuilder _error = new();
@@ -71,9 +72,10 @@ public sealed class RunningTool : IDisposable
         _process.Dispose();
     }
 
-    private static void Add(StringBuilder text, string? line)
+    private void Add(StringBuilder text, string? line)
     {
         if (line is null) { return; }
+        _errors.Read(line);
         lock (text) { text.Append(line).Append('\n'); }
     }
 }

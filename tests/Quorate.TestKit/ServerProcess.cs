@@ -29,6 +29,7 @@ public sealed class ServerProcess : IDisposable
 
     private readonly string[] _arguments;
     private readonly StringBuilder _log = new();
+    private readonly ErrorWatch _errors = ErrorWatch.Current;
     private Process? _process;
     private volatile bool _isReady;
 
@@ -119,10 +120,15 @@ public sealed class ServerProcess : IDisposable
     /// Gives the nodes of a <c>dev</c> such ports, in the file where it remembers its own. Of those that it would choose, the kernel gives some to others while a node is dead, which
     /// then cannot come back.
     /// </summary>
-    public static void ChooseDevPorts(string directory, int nodes = 3) => File.WriteAllText(
-        Path.Combine(directory, "dev.json"),
-        JsonSerializer.Serialize(FreePorts(DevPortNames.Length * nodes).Chunk(DevPortNames.Length)
-            .Select(static ports => DevPortNames.Zip(ports).ToDictionary())));
+    /// <remarks>It also watches the logs of those members for errors.</remarks>
+    public static void ChooseDevPorts(string directory, int nodes = 3)
+    {
+        File.WriteAllText(
+            Path.Combine(directory, "dev.json"),
+            JsonSerializer.Serialize(FreePorts(DevPortNames.Length * nodes).Chunk(DevPortNames.Length)
+                .Select(static ports => DevPortNames.Zip(ports).ToDictionary())));
+        for (int i = 1; i <= nodes; i++) { ErrorWatch.Current.Follow(Path.Combine(directory, $"n{i}.log")); }
+    }
 
     /// <summary>The end of the log of every server that a test is using, for the message of a failure.</summary>
     public static string RecentLogs() => string.Concat(
@@ -249,6 +255,7 @@ public sealed class ServerProcess : IDisposable
         if (line.Data is null) { return; }
         lock (_log) { _log.AppendLine(line.Data); }
         if (line.Data.Contains("ready to serve client requests", StringComparison.Ordinal)) { _isReady = true; }
+        if (Build == Binary) { _errors.Read(line.Data); }
         Hears?.Invoke(line.Data);
     }
 }

@@ -8,6 +8,7 @@ using Xunit;
 namespace Quorate.Conformance.Tests.Sites;
 
 /// <summary>One full member and one standby member on loopback, in a cluster that requires encryption.</summary>
+[ExpectsErrors("takeover-in-doubt")]
 public sealed partial class StandbyRestartTests : IDisposable
 {
     private const string Marker = "marmalade";

@@ -2,6 +2,7 @@ using System.Net;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Quorate.Client;
 using Quorate.Doors;
@@ -179,6 +180,7 @@ public sealed class EmbeddedServerTests : IDisposable
     public async Task A_client_with_a_name_needs_no_endpoints()
     {
         var builder = new HostApplicationBuilder(new HostApplicationBuilderSettings { DisableDefaults = true });
+        builder.Logging.AddProvider(new WatchedLogs());
         builder.AddQuorateServer(server => Configure(server, 0, one => AddMembers(one, 1)));
         builder.Services.AddKeyedQuorateClient("cache", static _ => { });
         IHost host = builder.Build();
@@ -198,6 +200,7 @@ public sealed class EmbeddedServerTests : IDisposable
     private IHost NewHost(int node, Action<QuorateServerOptions> configure)
     {
         var builder = new HostApplicationBuilder(new HostApplicationBuilderSettings { DisableDefaults = true });
+        builder.Logging.AddProvider(new WatchedLogs());
         builder.AddQuorateServer(server => Configure(server, node, configure));
         builder.Services.AddQuorateClient(static client => client.CallTimeout = Eventually.Deadline);
         return builder.Build();

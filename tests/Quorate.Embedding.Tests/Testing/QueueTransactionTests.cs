@@ -25,7 +25,8 @@ public sealed class QueueTransactionTests : IDisposable
     public async Task A_redelivered_message_takes_effect_once_in_every_keyspace()
     {
         await using TestCluster cluster = await TestCluster.StartAsync(
-            new() { Nodes = 1, Redis = true, Kafka = true, DynamoDb = true, Amqp = true }, Stop);
+            new() { Nodes = 1, Redis = true, Kafka = true, DynamoDb = true, Amqp = true, Output = ErrorWatch.Current.Read },
+            Stop);
         await CallAsync(
             cluster.DynamoDbEndpoints[0], "DynamoDB_20120810.CreateTable",
             "{'TableName':'sales','BillingMode':'PAY_PER_REQUEST','KeySchema':[{'AttributeName':'id',"

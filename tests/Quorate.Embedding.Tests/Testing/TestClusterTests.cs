@@ -264,7 +264,8 @@ public sealed class TestClusterTests(ITestOutputHelper output)
     private Task<TestCluster> StartAsync(TestClusterOptions? options = null)
     {
         options ??= new();
-        options.Output = output.WriteLine;
+        options.Output = ErrorWatch.Current.Read;
+        options.Output += output.WriteLine;
         options.Client = static client => client.CallTimeout = TimeSpan.FromMinutes(1); // There may be many clusters on few processors.
         return TestCluster.StartAsync(options, Stop);
     }

@@ -5,8 +5,8 @@ using System.Globalization;
 using Quorate.Client.Calls;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Host;
-using Quorate.Node.Logging;
 using Quorate.Settings;
+using Quorate.Tests.Node;
 using Xunit;
 
 namespace Quorate.Tests.Cli;
@@ -16,7 +16,7 @@ public sealed class MovedMemberTests : IAsyncLifetime
     private readonly string _path = Directory.CreateTempSubdirectory("quorate-moved-").FullName;
     private readonly Server?[] _servers = new Server?[3];
     private readonly int[] _peerPorts = ServerProcess.FreePorts(3);
-    private readonly LineLog _log = new(Stream.Null, LogFormat.Logfmt);
+    private readonly RecordingLog _log = new();
 
     [Fact]
     [Trait("Category", "Long")]
@@ -41,7 +41,6 @@ public sealed class MovedMemberTests : IAsyncLifetime
     public async ValueTask DisposeAsync()
     {
         foreach (Server server in _servers.OfType<Server>()) { await server.StopAsync(); }
-        _log.Dispose();
         Directory.Delete(_path, recursive: true);
     }
 

@@ -11,6 +11,7 @@ using Xunit;
 
 namespace Quorate.Tests.FrontDoors;
 
+[ExpectsErrors("audit-log-failed")]
 public sealed class AuditLogTests
 {
     private static readonly AuditEvent Change = new("user-add", "etcd", "default", "root", "[::1]:7", AuditOutcome.Ok);

@@ -222,6 +222,7 @@ internal sealed class EtcdDoor : IAsyncDisposable
     internal sealed class Lines : INodeLog
     {
         private readonly ConcurrentQueue<string> _lines = new();
+        private readonly ErrorWatch _errors = ErrorWatch.Current;
 
         public IEnumerable<string> All => _lines;
 
@@ -229,6 +230,7 @@ internal sealed class EtcdDoor : IAsyncDisposable
         {
             string line = $"{severity} {name}";
             foreach (LogField field in fields) { line += $" {field.Key}={field.Value}"; }
+            if (severity == LogSeverity.Error) { _errors.Add(name, line); }
             _lines.Enqueue(line);
         }
     }

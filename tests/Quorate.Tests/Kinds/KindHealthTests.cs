@@ -13,6 +13,7 @@ using Xunit;
 namespace Quorate.Tests.Kinds;
 
 /// <summary>What every kind of keyspace promises about quotas and health.</summary>
+[ExpectsErrors("quota-reached", "disk-nearly-full")]
 public sealed class KindHealthTests
 {
     private static readonly string[] Three = ["a", "b", "c"];
@@ -88,6 +89,7 @@ public sealed class KindHealthTests
     }
 
     [Fact]
+    [ExpectsErrors("fatal")]
     public async Task No_kind_acknowledges_a_write_after_the_data_directory_was_moved()
     {
         Assert.SkipWhen(Platform.IsWindows, "Windows does not rename a directory with open files");

@@ -14,6 +14,7 @@ namespace Quorate.Tests.Kinds;
 /// alone in its region, so the zone rules give it a replica of every shard and a site of every available keyspace.
 /// </summary>
 [Trait("Category", "Long")]
+[ExpectsErrors("quota-reached")]
 public sealed class KindShapeTests
 {
     private static readonly string[] East = ["a", "b", "c"];

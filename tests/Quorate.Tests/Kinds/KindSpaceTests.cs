@@ -10,6 +10,7 @@ using Xunit;
 namespace Quorate.Tests.Kinds;
 
 /// <summary>What every kind of keyspace promises about disk space.</summary>
+[ExpectsErrors("disk-nearly-full")]
 public sealed class KindSpaceTests
 {
     private const int ValueBytes = 100_000;

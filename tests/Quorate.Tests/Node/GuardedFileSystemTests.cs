@@ -7,6 +7,7 @@ using Xunit;
 namespace Quorate.Tests.Node;
 
 /// <summary>The files of volumes leave the disk's reserve to the log.</summary>
+[ExpectsErrors("disk-nearly-full")]
 public sealed class GuardedFileSystemTests
 {
     private const long MiB = 1024 * 1024;

@@ -5,6 +5,7 @@ using Xunit;
 namespace Quorate.Tests.Node;
 
 /// <summary>A node stops when its files are deleted, moved or replaced.</summary>
+[ExpectsErrors("fatal")]
 public sealed class LostFileTests
 {
     [Theory]

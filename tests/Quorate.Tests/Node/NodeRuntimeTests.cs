@@ -11,6 +11,7 @@ using Xunit;
 
 namespace Quorate.Tests.Node;
 
+[ExpectsErrors("fatal", "disk-nearly-full")]
 public sealed class NodeRuntimeTests
 {
     [Fact]

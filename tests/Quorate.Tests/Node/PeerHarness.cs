@@ -86,12 +86,15 @@ internal sealed class PeerEnd : IPeerReceiver, IDisposable
 
 internal sealed class RecordingLog : INodeLog
 {
+    private readonly ErrorWatch _errors = ErrorWatch.Current;
+
     public ConcurrentQueue<string> Lines { get; } = new();
 
     public void Write(LogSeverity severity, string name, params ReadOnlySpan<LogField> fields)
     {
         var line = new StringBuilder(name);
         foreach (LogField field in fields) { line.Append(' ').Append(field.Key).Append('=').Append(field.Value); }
+        if (severity == LogSeverity.Error) { _errors.Add(name, line.ToString()); }
         Lines.Enqueue(line.ToString());
     }
 

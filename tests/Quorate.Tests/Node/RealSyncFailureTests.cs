@@ -15,6 +15,7 @@ namespace Quorate.Tests.Node;
  *
  * The child is this test assembly, running one of the two methods at the end.
  */
+[ExpectsErrors("fatal")]
 public sealed class RealSyncFailureTests
 {
     private const string ReportVariable = "QUORATE_TEST_CHILD_REPORT";

@@ -4,6 +4,7 @@ using Xunit;
 namespace Quorate.Tests.Node;
 
 /// <summary>How background tasks are restarted and reported.</summary>
+[ExpectsErrors("task-failed")]
 public sealed class SupervisorTests
 {
     private readonly FakeTime _time = new();

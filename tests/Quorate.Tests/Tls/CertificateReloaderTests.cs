@@ -8,6 +8,7 @@ using Xunit;
 
 namespace Quorate.Tests.Tls;
 
+[ExpectsErrors("certificate-expired", "certificate-not-reloaded")]
 public sealed class CertificateReloaderTests : IDisposable
 {
     private readonly TestAuthority _authority = new();

@@ -13,6 +13,7 @@ using Xunit;
 namespace Quorate.Tests.S3.Notifications;
 
 /// <summary>The rules, the messages and the sender, with queues in memory.</summary>
+[ExpectsErrors("s3-events-dropped")]
 public sealed class NotificationTests : IAsyncDisposable
 {
     private const string Put = "PUT /box?notification";
