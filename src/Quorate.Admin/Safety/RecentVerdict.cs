@@ -11,6 +11,9 @@ internal sealed class RecentVerdict(SafetySurvey survey, TimeProvider clock)
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MaxAge = TimeSpan.FromSeconds(10);
 
+    // If a survey takes longer than a scrape waits, the scrape reports the survey that the previous one started.
+    private static readonly TimeSpan MaxAgeAfterWait = TimeSpan.FromSeconds(90);
+
     private readonly Lock _gate = new();
     private (SafetyVerdict Verdict, long At) _last = (SafetyVerdict.Unknown, 0);
     private Task _running = Task.CompletedTask;
@@ -30,7 +33,8 @@ internal sealed class RecentVerdict(SafetySurvey survey, TimeProvider clock)
         }
 
         await running.WaitAsync(wait, clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        lock (_gate) { return clock.GetElapsedTime(_last.At) < MaxAge ? _last.Verdict : SafetyVerdict.Unknown; }
+        TimeSpan maxAge = wait >= Interval ? MaxAgeAfterWait : MaxAge;
+        lock (_gate) { return clock.GetElapsedTime(_last.At) < maxAge ? _last.Verdict : SafetyVerdict.Unknown; }
     }
 
     private async Task RunAsync()

@@ -6,6 +6,9 @@ namespace Quorate.FrontDoors.Safety;
 /// <summary>Judges the chunks of volumes, which are files beside the logs.</summary>
 internal static class ChunkSafety
 {
+    /// <summary>The start of the finding about chunks that no member can bring back.</summary>
+    public const string Lost = "the cluster has lost";
+
     // An upload waits for a quorum only. The ledger learns of the other copies within this many seconds.
     private const double ArrivalSeconds = 5;
 
@@ -66,7 +69,7 @@ internal static class ChunkSafety
 
         if (IsLost(facts, chunks))
         {
-            return Of(SafetyLevel.Critical, "the cluster has lost #; for the objects, run: quorate s3 check");
+            return Of(SafetyLevel.Critical, $"{Lost} #; for the objects, run: quorate s3 check");
         }
 
         if (chunks.CountOn(facts.IsReachable) < chunks.Needed)
@@ -85,9 +88,12 @@ internal static class ChunkSafety
         if (chunks.Erasure.IsNone && 2 * held > wanted && held + arriving >= wanted) { return null; }
         return Of(SafetyLevel.Degraded, "copies or fragments are missing for #") with
         {
-            IsHealing = group.HasMajority && held < voters.Length,
+            IsHealing = group.HasMajority && held < voters.Length
+                && (lacking.Length == 0 || !lacking.All(HasDiskProblem)),
             Receivers = [.. lacking],
         };
+
+        bool HasDiskProblem(NodeId member) => facts.Reports?.GetValueOrDefault(member)?.DiskProblem is [_, ..];
 
         bool Serves(NodeId member) => facts.IsReachable(member) && !facts.Placement.Table.IsStandby(member);
 

@@ -50,9 +50,7 @@ internal static class ClusterCommand
     private static bool IsSafe(PlacementStatusResponse status, TextWriter error)
     {
         if (status.Safety is { } safety) { return safety.IsSafe; }
-        error.WriteLine(
-            "warning: the member runs an earlier release, which checks neither chunks nor lag; also run: quorate s3 "
-            + "status");
+        error.WriteLine(SafetyText.EarlierRelease);
         return status.UnderReplicated + status.WithoutMajority == 0 && !QuorumAdvice.IsMetadataLost(status)
             && status.HoldReason.Length == 0 && StandbyAdvice.Unreachable(status).Length == 0;
     }

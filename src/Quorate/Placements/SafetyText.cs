@@ -6,6 +6,10 @@ namespace Quorate.Placements;
 /// <summary>Prints the cluster's safety verdict.</summary>
 internal static class SafetyText
 {
+    /// <summary>The warning for an answer without a verdict.</summary>
+    public const string EarlierRelease =
+        "warning: the member runs an earlier release, which checks neither chunks nor lag; also run: quorate s3 status";
+
     /// <summary>One line for each finding.</summary>
     public static IEnumerable<string> Findings(ClusterSafety safety) =>
         safety.Findings.Select(static finding => TerminalText.Clean($"{finding.Level}: {finding.Text}"));

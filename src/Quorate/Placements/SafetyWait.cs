@@ -48,8 +48,7 @@ internal sealed class SafetyWait(Func<ClusterFinding, bool> isAwaited)
                 answeredAt = Stopwatch.GetTimestamp();
                 if (Pending(status) is not { } pending)
                 {
-                    if (status.Safety is not { IsSafe: false }) { return; }
-                    foreach (string line in SafetyText.Of(status)) { progress.WriteLine(line); }
+                    Conclude(status, done, progress);
                     return;
                 }
 
@@ -74,10 +73,7 @@ internal sealed class SafetyWait(Func<ClusterFinding, bool> isAwaited)
             if (stop.IsCancellationRequested || Stopwatch.GetElapsedTime(start) > timeout
                 || Stopwatch.GetElapsedTime(answeredAt) > MaxSilence)
             {
-                throw new CliException(
-                    ExitCode.Unhealthy,
-                    $"{done}, but {waiting}. Stop no member and erase no disk until 'quorate cluster status' exits "
-                    + "with code 0.");
+                throw Unfinished(done, waiting);
             }
         }
     }
@@ -88,6 +84,22 @@ internal sealed class SafetyWait(Func<ClusterFinding, bool> isAwaited)
         && status.Safety?.Findings.FirstOrDefault(one => IsCutOff(one) || isAwaited(one)) is { } finding
             ? TerminalText.Clean(finding.Text)
             : null;
+
+    /// <summary>Prints what the cluster cannot repair, and fails if objects may still need the old disks.</summary>
+    public void Conclude(PlacementStatusResponse status, string done, TextWriter progress)
+    {
+        if (status.Safety is null) { progress.WriteLine(SafetyText.EarlierRelease); }
+        if (status.Safety is not { IsSafe: false }) { return; }
+        foreach (string line in SafetyText.Of(status)) { progress.WriteLine(line); }
+        ClusterFinding? endangered = status.Safety.Findings.FirstOrDefault(one => Is(one, SafetyCheck.Chunks)
+            && (this == ForBothRegions || one.Level == SafetyVerdict.WordOf(SafetyLevel.Critical))
+            && !one.Text.StartsWith(ChunkSafety.Lost, StringComparison.Ordinal));
+        if (endangered is not null) { throw Unfinished(done, TerminalText.Clean(endangered.Text)); }
+    }
+
+    private static CliException Unfinished(string done, string reason) => new(
+        ExitCode.Unhealthy,
+        $"{done}, but {reason}. Stop no member and erase no disk until 'quorate cluster status' exits with code 0.");
 
     // A member without a quorum, such as one that was just removed, does not know what the others still repair.
     private static bool IsCutOff(ClusterFinding finding) =>
