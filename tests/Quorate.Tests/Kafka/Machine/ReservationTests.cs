@@ -138,6 +138,24 @@ public sealed class ReservationTests
     }
 
     [Fact]
+    public void Released_records_stay_protected_when_the_first_ones_are_deleted()
+    {
+        Action release = Reserve(commits: true);
+        for (int i = 0; i < 6; i++)
+        {
+            Append("plain");
+            Pass(100_000);
+        }
+
+        release();
+        _shard.Do(static to => DeleteRecords.Write(to, "t", 0, 3));
+        Pass(63_000);
+        Assert.Equal("3:plain 4:plain 5:plain 6:plain", Log());
+        Pass(300_000);
+        Assert.Equal("", Log());
+    }
+
+    [Fact]
     public void The_compaction_lag_of_held_records_counts_from_their_release()
     {
         _shard.Set("t", ("cleanup.policy", "compact"), ("min.compaction.lag.ms", "60000"));

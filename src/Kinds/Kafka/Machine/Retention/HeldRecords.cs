@@ -6,7 +6,7 @@ namespace Quorate.Kafka.Machine.Retention;
 
 /// <summary>
 /// Protects the records that an undecided transaction hides from consumers, until consumers have had time to read them.
-/// Retention deletes from the front, so it is enough to protect the first of their segments.
+/// Retention deletes from the front, so only their first segment is marked. It passes the mark on when it goes.
 /// </summary>
 internal static class HeldRecords
 {
@@ -35,6 +35,26 @@ internal static class HeldRecords
         if (Segment.Find(state.Store, partition.Number, first, out long last) is not { } closed) { return; }
         var row = new ByteWriter(40);
         (closed with { Ended = state.Clock, ReleasedBytes = BytesFrom(state.Store, partition, last) }).Write(row);
+        state.Store.Put(StreamRows.Segment(partition.Number, last), row.Written);
+    }
+
+    /// <summary>Gives a segment the protection of the one before it, if both were released together.</summary>
+    public static Segment Inherit(in Segment segment, in Segment before) =>
+        before.ReleasedBytes > 0 && before.Ended >= segment.Ended
+            ? segment with { Ended = before.Ended, ReleasedBytes = before.ReleasedBytes }
+            : segment;
+
+    /// <summary>Stores the protection of a deleted segment in its successor, which begins at an offset.</summary>
+    public static void PassOn(StreamState state, Partition partition, in Segment gone, long offset)
+    {
+        if (gone.ReleasedBytes == 0
+            || Segment.Find(state.Store, partition.Number, offset, out long last) is not { } next)
+        {
+            return;
+        }
+
+        var row = new ByteWriter(40);
+        Inherit(next, gone).Write(row);
         state.Store.Put(StreamRows.Segment(partition.Number, last), row.Written);
     }
 

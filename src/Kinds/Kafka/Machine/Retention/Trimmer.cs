@@ -75,11 +75,12 @@ internal static class Trimmer
         int left = MostSegments;
         long firstHeld = HeldRecords.FirstIn(state, partition);
         bool isHeld = false;
+        Segment gone = default; // The last one that goes.
         using (ICursor segments = state.Store.OpenCursor(StreamRows.Segment(partition.Number, 0), StreamRows.Segment(partition.Number, long.MaxValue)))
         {
             for (bool isValid = segments.SeekFirst(); isValid && next is null; isValid = segments.Next())
             {
-                Segment segment = Segment.Read(segments.Value);
+                Segment segment = HeldRecords.Inherit(Segment.Read(segments.Value), gone);
                 long last = StreamRows.LastOffsetIn(segments.Key);
                 bool isOld = last < start || state.Clock - segment.Ended >= rules.KeptMilliseconds;
                 bool goes = isOld || bytes - segment.Bytes >= rules.KeptBytes;
@@ -91,9 +92,11 @@ internal static class Trimmer
                 }
 
                 (end, start, bytes) = (last + 1, Math.Max(start, last + 1), bytes - segment.Bytes);
+                gone = segment;
             }
         }
 
+        HeldRecords.PassOn(state, partition, gone, end);
         if (next is null && partition.Segment.Bytes > 0)
         {
             next = partition.Segment;
