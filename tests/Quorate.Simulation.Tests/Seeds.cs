@@ -51,6 +51,9 @@ internal static class Seeds
         ("standby", 55520003), // A takeover kept a participant's abort, and lost the coordinator's fence.
         ("standby", 55520017), // Only learners knew that a forced change was committed.
         ("quorum-loss", 55510151), // The scenario left automatic splits enabled during its last checks.
+        ("quorum-loss", 55510009), // After a recovery, a Kafka batch that overtook earlier ones locked them out.
+        ("quorum-loss", 55520017), // The same, within one entry.
+        ("quorum-loss", 55520188), // The same, for three earlier batches.
         ("tables", 5134), // The scenario let one read wait, and one background job always took that place.
         ("tables", 3100140), // A replica of a new shard was made after a recovery, and got a later epoch.
         ("silent", 3100005), // A snapshot carried a silent change to a quorum, which the guarantee excludes.
