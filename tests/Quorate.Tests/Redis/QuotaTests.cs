@@ -42,6 +42,8 @@ public sealed class QuotaTests
             await cluster.SetQuotaAsync(kind, 1);
             await client.SendAsync(RedisSample.Command("EVAL", "redis.call('del','list') redis.pcall('set',1,1)", "0"));
             Assert.Matches("^-OOM .*--quota-bytes.*nothing of it", await client.ReadLineAsync());
+            await client.SendAsync(RedisSample.Command("SCRIPT", "LOAD", "return 1"));
+            Assert.Matches("^-OOM ", await client.ReadLineAsync());
             await ledger.CheckAsync(client);
         });
     }

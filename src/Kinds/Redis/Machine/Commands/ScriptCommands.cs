@@ -47,7 +47,7 @@ internal static class ScriptCommands
         if (Compile(call, hash, call.Words.Memory(1), out LuaChunk? chunk, out ScriptFlags flags))
         {
             // Storing a script would change what another prepared part finds under its hash.
-            if (!call.Runner.IsAcrossSlots) { ScriptBook.Keep(call.Data, hash, call[1]); }
+            if (!call.Runner.IsAcrossSlots && !call.Runner.IsOverQuota) { ScriptBook.Keep(call.Data, hash, call[1]); }
             if (isReadOnly && !MayRunReadOnly(call, call[1], flags)) { return; }
             call.Runner.Scripts.Run(call, chunk!, hash, isReadOnly || (flags & ScriptFlags.NoWrites) != 0, keys);
         }
