@@ -11,6 +11,7 @@ declare -A soak=(
   [planted]='Every_planted_bug_is_caught'
   [faults]='Promises_hold_under_faults_of A_planted_bug_is_found Random_faults'
   [routines]='Quorate.Tests.Routines.'
+  [ageing]='Full_keyspaces_serve_reads_for_a_month'
   [dev]='DevSoakTests'
   [seven-nodes]='SevenNodesTests'
   [kafka-shards]='Sharded_transactions_are_whole'

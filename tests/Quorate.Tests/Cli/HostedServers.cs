@@ -90,6 +90,7 @@ internal sealed class HostedServers : IAsyncDisposable
 internal sealed class HostedServer : INodeLog, IAsyncDisposable
 {
     private readonly ConcurrentQueue<string> _lines = [];
+    private readonly ErrorWatch _watch = ErrorWatch.Current;
     private readonly CancellationTokenSource _stop = new();
     private readonly TaskCompletionSource _ready = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Task<ExitCode> _running;
@@ -117,7 +118,9 @@ internal sealed class HostedServer : INodeLog, IAsyncDisposable
     {
         string line = $"{name} {string.Join(' ', fields.ToArray().Select(static field => field.Value))}";
         _lines.Enqueue(line);
-        if (severity == LogSeverity.Error) { Errors.Enqueue(line); }
+        if (severity != LogSeverity.Error) { return; }
+        Errors.Enqueue(line);
+        _watch.Add(name, line);
     }
 
     public async Task<HostedServer> ReadyAsync()
