@@ -57,14 +57,15 @@ internal sealed record ClusterSide(
     public bool HasGivenUp(NodeId member) => GivenUp.Any(one => one.Id == member);
 
     /// <summary>
-    /// True if this member must stop. If the sides have given up each other, the earlier recovery stands, because the
-    /// later one ran on members that were given up already. Both sides come to the same result.
+    /// True if this member must stop. If the sides have given up each other, the one that has given up fewer members
+    /// continues, or else the one that recovered first. Both sides come to the same result.
     /// </summary>
     public bool YieldsTo(ClusterSide other) => other.Cluster == Cluster && other.HasGivenUp(Node)
-        && other.FirstGivenUpOf(this).CompareTo(FirstGivenUpOf(other)) < 0;
+        && other.RankAgainst(this).CompareTo(RankAgainst(other)) < 0;
 
+    // The present sizes do not count, because a member that joins or leaves could make both sides stop.
     // A member that both sides have given up is on neither side, so the id breaks every tie.
-    private (long Time, ulong Id) FirstGivenUpOf(ClusterSide other) => GivenUp
-        .Where(one => other.Members.Contains(one.Id)).Select(static one => (one.GivenUpAt, one.Id.Value))
-        .DefaultIfEmpty((long.MaxValue, 0UL)).Min();
+    private (int Losses, long Time, ulong Id) RankAgainst(ClusterSide other) => GivenUp
+        .Where(one => other.Members.Contains(one.Id)).Select(one => (GivenUp.Length, one.GivenUpAt, one.Id.Value))
+        .DefaultIfEmpty((int.MaxValue, 0L, 0UL)).Min();
 }

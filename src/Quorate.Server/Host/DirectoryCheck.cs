@@ -83,6 +83,7 @@ internal sealed class DirectoryCheck(
         string[] formerUrls = [.. runs.Own.PeerUrls.Union(told?.PeerUrls ?? [])];
         (string Url, RunAnswer Answer)[] answers = AskAll(formerUrls);
         RefuseIfGivenUp(files, answers.Select(static one => one.Answer));
+        RefuseIfOtherSideRuns(files);
         IsTakeoverRuledOut = settings.ConfirmIdentity == TakeoverCode;
         bool hasPeers = HasMetPeers(settings.DataDir);
         string? twin =
@@ -136,7 +137,6 @@ internal sealed class DirectoryCheck(
         $"{doubt}. If this directory is to be the member nevertheless, start it once with "
         + $"--{SettingKeys.ConfirmIdentity.Flag} {CodeOf(doubt)}";
 
-    // If two sides have given up each other, GivenUpWatch decides which one stops.
     private void RefuseIfGivenUp(IFileSystem files, IEnumerable<RunAnswer> answers)
     {
         RunAnswer? survivor = answers.FirstOrDefault(answer =>
@@ -144,6 +144,20 @@ internal sealed class DirectoryCheck(
         if (survivor is null) { return; }
         NodeCore.RecordGivenUp(files, survivor.Node);
         throw new ClusterStartException(GivenUp(start.Node));
+    }
+
+    // GivenUpWatch might stop the side that is in use. Nothing is recorded, because that side may be the outdated one.
+    private void RefuseIfOtherSideRuns(IFileSystem files)
+    {
+        string[] urls = [.. new KnownMembers(files).All.Where(one => GivenUpMembers.Contains(one.Id))
+            .SelectMany(static one => one.PeerUrls.Split(' ')).Distinct()];
+        string? url = Ask(urls).FirstOrDefault(one => one.Answer.GivenUp.Contains(start.Node)).Url;
+        if (url is null) { return; }
+        throw new ClusterStartException(
+            $"member {start.Node.Value:x} was given up by the member that runs at {url}. Both sides have run 'quorate "
+            + "recover', and only one may serve. To join the running side, start this server with an empty data "
+            + "directory and --join. To continue with this member's data instead, stop all members of the other side "
+            + "for good, and start this one again");
     }
 
     private void DemandConfirmation(string doubt)
@@ -171,7 +185,11 @@ internal sealed class DirectoryCheck(
     {
         IEnumerable<string> listed = settings.InitialCluster.Where(member => member.Name != settings.Name)
             .Select(static member => member.PeerUrl.Text);
-        string[] urls = [.. formerUrls.Union(runs.PeerUrls).Union(listed)];
+        return Ask([.. formerUrls.Union(runs.PeerUrls).Union(listed)]);
+    }
+
+    private (string Url, RunAnswer Answer)[] Ask(string[] urls)
+    {
         var question = new RunQuestion(start.Cluster, start.Node, NodeId.None, runs.Own);
         var answers = new RunAnswer?[urls.Length];
         Parallel.For(0, urls.Length, i =>

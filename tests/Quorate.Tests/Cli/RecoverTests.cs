@@ -144,6 +144,15 @@ public sealed class RecoverTests : IAsyncDisposable
 
         HostedServer a = _running["a"] = await _servers.Start("a").ReadyAsync();
         await RunAsync("a", "kv put owner a");
+        if (!isStandby)
+        {
+            await _servers.Start("b").RefusedAsync("only one may serve");
+            await RunAsync("a", "kv put owner a");
+
+            // Without the other side's address, it starts as it would while the link is down.
+            File.Delete(Path.Combine(_servers.DirectoryOf("b"), "known-members"));
+        }
+
         _running["b"] = await _servers.Start("b").ReadyAsync();
         await a.RefusedAsync("was given up");
         await RunAsync("b", "kv put owner b");
