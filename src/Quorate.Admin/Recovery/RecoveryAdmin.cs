@@ -42,8 +42,8 @@ internal sealed class RecoveryAdmin(ServedKeyspace served)
         if (plan.Objection is { } objection) { return Refusal(members, objection); }
         ShardRecovery[] volumes = [.. ShortOfFragments(served.Node.Keyspaces, PlacesOf, plan)];
         bool isBegun = !plan.GivenUp.IsEmpty && _driver.IsBegun(plan);
-        bool counts = plan.IsTakeover
-            || ((request.CountChunks || !plan.IsDone) && served.Node.Level >= FeatureLevel.FifthRelease);
+        bool counts = plan.IsTakeover || (request.CountChunks && served.Node.Level >= FeatureLevel.StandbyMembers)
+            || (!plan.IsDone && served.Node.Level >= FeatureLevel.FifthRelease);
         List<RecoveryChunks> chunks = counts ? await CountChunksAsync(plan, call).ConfigureAwait(false) : [];
         if (!plan.IsTakeover && !isBegun && !request.CountChunks)
         {

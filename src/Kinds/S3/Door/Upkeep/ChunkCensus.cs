@@ -18,6 +18,9 @@ internal sealed class ChunkCensus(UpkeepContext context, ReplicaClient replicas)
     private static readonly TimeSpan TotalTime = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan ShardTime = TimeSpan.FromSeconds(3);
 
+    // At a lower level, a member can ask only its own index, which may be older than the one that continues.
+    private bool CanFindBestIndex => context.Node.Level >= FeatureLevel.FifthRelease;
+
     /// <summary>True if the answers of some members have enough distinct fragments of one of the chunks.</summary>
     public static bool Has(int?[]?[] files, int chunk, int fragments) =>
         files.Select(one => one?[chunk]).OfType<int>().Distinct().Count() >= Math.Max(1, fragments);
@@ -31,6 +34,14 @@ internal sealed class ChunkCensus(UpkeepContext context, ReplicaClient replicas)
 
         async Task<MissingChunks> CountOneAsync(Keyspace keyspace)
         {
+            if (!CanFindBestIndex)
+            {
+                ChunkShortfall[] both = await Task.WhenAll(
+                    AskLedgersAsync(keyspace, plan, ends.Token), AskIndexAsync(keyspace, plan, ends.Token))
+                    .ConfigureAwait(false);
+                return new(keyspace.Name, both.Max(static one => one.Missing), both.Max(static one => one.Unchecked));
+            }
+
             // The ledgers are quicker for a large keyspace. They cover the index only if it has waited for its chunks.
             bool isGated = plan.KeepsTransactions && context.Node.Volumes.GateOf(keyspace.Shard) is { } gate
                 && gate.IncompleteUntil <= context.Node.StatusOf(keyspace.Shard)?.Applied;
@@ -84,7 +95,7 @@ internal sealed class ChunkCensus(UpkeepContext context, ReplicaClient replicas)
         {
             ChunkId[] absent = await FindMissingAsync(volume.Volume, page, survivors, ends.Token).ConfigureAwait(false);
             if (ends.IsCancellationRequested) { break; }
-            using IReadView? index = context.ReadLocal(volume.Index);
+            using IReadView? index = CanFindBestIndex ? context.ReadLocal(volume.Index) : null;
             missing += absent.Count(id => index is null || volume.IsListedIn(index, id));
             left -= page.Length;
         }
