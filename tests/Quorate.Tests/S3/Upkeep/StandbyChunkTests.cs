@@ -56,6 +56,28 @@ public class StandbyChunkTests
     }
 
     [Fact]
+    public void Copies_make_progress_while_the_queue_is_never_empty_but_not_past_a_forgotten_chunk()
+    {
+        var queue = new RepairQueue(capacity: 2);
+        Assert.Null(Add(1));
+        Assert.Null(Add(2));
+        queue.Remove(new(default, 1));
+        Assert.Equal(1, Add(3));
+
+        queue.Add(new(default, 4), spare: -1, TimeSpan.FromSeconds(4)); // This displaces chunk 3.
+        queue.Remove(new(default, 2));
+        queue.HasOverflowed = false;
+        queue.Add(new(default, 3), spare: 0, TimeSpan.FromSeconds(5));
+        Assert.Null(queue.TakeProgress(5));
+
+        long? Add(byte number)
+        {
+            queue.Add(new(default, number), spare: 0, TimeSpan.FromSeconds(number));
+            return queue.TakeProgress(number);
+        }
+    }
+
+    [Fact]
     public void The_chunks_of_a_lost_write_never_count_as_lost()
     {
         using var cluster = new UpkeepCluster(standbys: 3);

@@ -11,6 +11,7 @@ internal sealed class RepairQueue(int capacity)
         static (one, other) => (one.Spare, one.Order).CompareTo((other.Spare, other.Order))));
 
     private long _order;
+    private (long Sequence, TimeSpan Time)? _mark; // All that was missing at the sequence was first due by the time.
 
     public int Count => _byId.Count;
 
@@ -38,7 +39,21 @@ internal sealed class RepairQueue(int capacity)
         if (Count <= capacity) { return; }
         Remove(_ordered.Max!.Id);
         HasOverflowed = true;
+        ForgetProgress();
     }
+
+    /// <summary>Returns a sequence of this or an earlier call once all chunks of that time have left.</summary>
+    /// <param name="sequence">It was given all that is missing as of this sequence of the ledger.</param>
+    public long? TakeProgress(long sequence)
+    {
+        if (HasOverflowed || (_mark is { } mark && Oldest <= mark.Time)) { return null; }
+        long? reached = Count == 0 ? sequence : _mark?.Sequence;
+        _mark = Count == 0 ? null : (sequence, _byId.Values.Max(static entry => entry.FirstDueAt));
+        return reached;
+    }
+
+    /// <summary>Forgets the earlier calls of <see cref="TakeProgress"/>.</summary>
+    public void ForgetProgress() => _mark = null;
 
     public void Remove(ChunkId id)
     {

@@ -69,6 +69,7 @@ internal sealed class StandbyCopies(LocalVolume volume, RepairQueue queue)
         if (hasChanged)
         {
             Volatile.Write(ref _copiedAt, ReplicaProgress.NotYet);
+            queue.ForgetProgress();
             if (fragment is null) { _doubtful.Clear(); }
             foreach (ChunkId id in fragment is null || _fragments == 1 ? [] : files)
             {
@@ -138,7 +139,8 @@ internal sealed class StandbyCopies(LocalVolume volume, RepairQueue queue)
     public void NoteProgress(long sequence)
     {
         bool isComplete = Fragment is not null && queue.Count == 0 && !queue.HasOverflowed;
-        if (isComplete) { Volatile.Write(ref _copiedAt, sequence); }
+        long? copiedAt = Fragment is null ? null : queue.TakeProgress(sequence);
+        if (copiedAt is not null) { Volatile.Write(ref _copiedAt, copiedAt.Value); }
         long oldest = queue.Oldest?.Ticks ?? long.MaxValue;
         _isBacklogged = queue.HasOverflowed || (_isBacklogged && queue.Count > 0);
         bool isUnknown = Fragment is null || (_behindSince == Unknown && !(isComplete && _hasScannedAll));
