@@ -109,6 +109,10 @@ internal sealed class ChunkMember : INodeClient, INodeVolumes, IChunkTransport, 
 
     public string ZoneOf(NodeId member) => "";
 
+    public ChunkGate? Gate { get; set; }
+
+    public ChunkGate? GateOf(ShardId index) => Gate;
+
     public bool IsConnectedTo(NodeId member) => !_cluster[(int)member.Value - 1].IsDown;
 
     public IReadOnlyList<NodeId> HoldersOf(ShardId shard) =>

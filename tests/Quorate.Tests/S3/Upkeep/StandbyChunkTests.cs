@@ -78,6 +78,21 @@ public class StandbyChunkTests
     }
 
     [Fact]
+    public void A_member_fetches_no_fragments_while_its_index_waits_for_other_members()
+    {
+        using var cluster = new UpkeepCluster(new(2, 1), standbys: 3);
+        Array.ForEach(cluster.Chunks.Members[4..], static member => member.IsDown = true);
+        cluster[3].Gate = new(null!) { OfferedSnapshot = new(1) };
+        StoredBody body = cluster.Put("key");
+        cluster.Pass(10);
+        Assert.Equal(ChunkStatus.Missing, Inspect(cluster, cluster[3], body).Status);
+        cluster[4].IsDown = false;
+        cluster.Pass(20);
+        Assert.Equal(ChunkStatus.Ok, Inspect(cluster, cluster[3], body).Status);
+        Assert.False(cluster[3].Gate!.IsWaiting);
+    }
+
+    [Fact]
     public void The_chunks_of_a_lost_write_never_count_as_lost()
     {
         using var cluster = new UpkeepCluster(standbys: 3);

@@ -155,6 +155,11 @@ internal sealed class StandbyCopies(LocalVolume volume, RepairQueue queue)
                 .Select(id => (id, map.TraitsOf(id).StandbyNumber))]
             : [];
 
+    // The index waits for k members, and no file is deleted meanwhile, so further copies would fill the disk.
+    private bool IsIndexStalled() => _members.Length < volume.Volume.Erasure.Data
+        && _context.Node.PlacementMap?.StandbyMembers.Count() >= volume.Volume.Erasure.Data
+        && _context.Node.Volumes.GateOf(volume.Index) is { IsWaiting: true };
+
     private bool IsWanted(LedgerRow row, VolumeStatus status) =>
         row.Set.FragmentOf(volume.Replica) is null && status.HealthOf(row.Set) != ChunkHealth.Lost;
 
@@ -185,6 +190,7 @@ internal sealed class StandbyCopies(LocalVolume volume, RepairQueue queue)
         if (file.Status is not (ChunkStatus.Ok or ChunkStatus.Missing or ChunkStatus.Damaged)) { return false; }
         int? held = volume.FragmentIn(file, row.Shape);
         if (held == Fragment) { return true; }
+        if (file.Status == ChunkStatus.Missing && IsIndexStalled()) { return false; }
         int wanted = 0;
         if (_fragments > 1)
         {
