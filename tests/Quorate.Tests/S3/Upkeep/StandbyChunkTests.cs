@@ -93,6 +93,16 @@ public class StandbyChunkTests
     }
 
     [Fact]
+    public void At_an_older_level_a_missing_chunk_counts_although_the_own_index_does_not_name_it()
+    {
+        using var cluster = new UpkeepCluster(standbys: 3) { Level = FeatureLevel.StandbyMembers };
+        Array.ForEach(cluster.Chunks.Members[3..], static member => member.IsDiskFull = true);
+        cluster.Put(key: null);
+        cluster.Pass(3);
+        Assert.Equal(new MissingChunks("objects", 1, 0), CountMissing(cluster, survivors: 3));
+    }
+
+    [Fact]
     public void The_chunks_of_a_lost_write_never_count_as_lost()
     {
         using var cluster = new UpkeepCluster(standbys: 3);

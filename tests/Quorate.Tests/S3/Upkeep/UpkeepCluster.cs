@@ -55,6 +55,8 @@ internal sealed class UpkeepCluster : IDisposable
 
     public List<Func<IEnumerable<HealthProblem>>> HealthChecks { get; } = [];
 
+    public int Level { get; set; } = FeatureLevel.Newest;
+
     public bool IsRestoring { get; set; }
 
     public bool HasLedgerState { get; set; } = true;
@@ -138,6 +140,8 @@ internal sealed class UpkeepCluster : IDisposable
         public ClusterId Cluster => default;
 
         public NodeId Node => member.Node;
+
+        public int Level => cluster.Level;
 
         public INodeVolumes Volumes => member;
 
