@@ -77,7 +77,9 @@ internal sealed partial class EtcdService
             : null;
 
         // The first shard holds the users, so it decides whether the caller may go on.
-        EtcdResult first = await (change is null ? ListAlarms(call) : Propose(change, call)).ConfigureAwait(false);
+        EtcdResult first = change is null
+            ? await ListAlarms(call).ConfigureAwait(false)
+            : await Propose(change, call).ConfigureAwait(false);
         if (first.Response is not AlarmResponse response) { return first; }
         (KvAlarm[] others, EtcdError? error) =
             await ShardAlarms.AskAllAsync(_node, _shard, change, call.Stop).ConfigureAwait(false);

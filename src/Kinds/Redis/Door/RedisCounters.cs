@@ -118,6 +118,7 @@ internal sealed class RedisCounters(MemberClock clock)
     /// <param name="spec">The command.</param>
     /// <param name="microseconds">How long it took, with others of its batch.</param>
     /// <param name="times">How often.</param>
+    /// <param name="outcome">How they ended.</param>
     public void CountCommands(CommandSpec spec, long microseconds, int times, CallOutcome outcome)
     {
         Interlocked.Add(ref _commands, times);
