@@ -46,12 +46,17 @@ internal static class SafetyQuestion
     private static MemberReport Read(MemberSafety answer) => new(
         answer.Replicas.DistinctBy(static one => one.Shard).ToDictionary(
             static one => new ShardId(one.Shard),
-            static one => new ReplicaFacts(one.LastIndex, one.Commit, one.HasLeader, one.HasLag ? one.Lag : null)))
+            static one => new ReplicaFacts(
+                one.LastIndex, one.Commit, one.HasLeader, one.HasLag ? Seconds(one.Lag) : null)))
     {
-        StandbyLag = answer.HasStandbyLag ? answer.StandbyLag : double.PositiveInfinity,
+        StandbyLag = answer.HasStandbyLag ? Seconds(answer.StandbyLag) : double.PositiveInfinity,
         Disconnected = [.. answer.Disconnected.Select(static id => new NodeId(id))],
         DiskProblem = answer.DiskProblem,
     };
+
+    private static double Seconds(long lag) => lag < 0 ? double.PositiveInfinity : lag / 1000.0;
+
+    private static long Milliseconds(double lag) => double.IsFinite(lag) ? (long)(Math.Max(0, lag) * 1000) : -1;
 
     private static async Task<MemberSafety> DescribeAsync(MemberServices self)
     {
@@ -74,7 +79,7 @@ internal static class SafetyQuestion
                 Commit = status.Commit.Value,
                 HasLeader = !status.Leader.IsNone,
             };
-            if (lags.Contains(shard)) { replica.Lag = lags[shard].Max(); }
+            if (lags.Contains(shard)) { replica.Lag = Milliseconds(lags[shard].Max()); }
             answer.Replicas.Add(replica);
         }
 
@@ -82,7 +87,7 @@ internal static class SafetyQuestion
         if (node.StandbyLag is { } lag && lag != TimeSpan.MaxValue && node is IRecoverableNode own
             && (await own.SurveyAsync().ConfigureAwait(false)).IsConsistentStandby)
         {
-            answer.StandbyLag = lag.TotalSeconds;
+            answer.StandbyLag = Milliseconds(lag.TotalSeconds);
         }
 
         return answer;
