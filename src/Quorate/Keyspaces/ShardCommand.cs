@@ -3,6 +3,7 @@ using System.Diagnostics;
 using System.Globalization;
 using Quorate.Cli;
 using Quorate.Client.Calls;
+using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Kv;
 using Quorate.Members;
@@ -146,7 +147,8 @@ internal static class ShardCommand
             (ulong split, TimeSpan wait) = (parsed.GetValue(number), Common.TimeoutOf(parsed, timeout));
             using RpcClient client = Common.Client(parsed, endpoints);
             long start = Stopwatch.GetTimestamp();
-            KeyspaceResponse begun = await VerbCalls.CallAsync(client, Rpcs.ShardSplit, new ShardSplitRequest { Shard = split, Slot = parsed.GetValue(at) }, wait, isWrite: true, cancellationToken);
+            KeyspaceResponse begun = await BeginSplitAsync(
+                client, new() { Shard = split, Slot = parsed.GetValue(at) }, wait, cancellationToken);
             GroupInfo? made = null;
             while (made is null)
             {
@@ -179,6 +181,25 @@ internal static class ShardCommand
             return (int)ExitCode.Ok;
         });
         return verb;
+    }
+
+    // An earlier split or a move may still be ending. The wait for it leaves half of the time to this split.
+    private static async Task<KeyspaceResponse> BeginSplitAsync(
+        RpcClient client, ShardSplitRequest request, TimeSpan wait, CancellationToken stop)
+    {
+        long start = Stopwatch.GetTimestamp();
+        while (true)
+        {
+            try
+            {
+                return await VerbCalls.CallAsync(client, Rpcs.ShardSplit, request, wait, isWrite: true, stop);
+            }
+            catch (CliException e) when (e.InnerException?.Message == EtcdErrors.ShardBusy.Message
+                && Stopwatch.GetElapsedTime(start) < wait / 2)
+            {
+                await Task.Delay(5 * BetweenLooks, stop);
+            }
+        }
     }
 
     private static Argument<ulong> Number() => new("shard")
