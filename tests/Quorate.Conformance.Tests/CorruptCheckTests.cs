@@ -84,6 +84,7 @@ public sealed class CorruptCheckTests
     }
 
     [Fact]
+    [ExpectsErrors("etcd-rpc-failed", "state-unreadable", "task-failed")]
     public async Task A_read_of_a_damaged_block_starts_the_mending()
     {
         using ClusterProcesses cluster = NewCluster("--corrupt-check-time", "0", "--scrub-bytes-per-second", "0");

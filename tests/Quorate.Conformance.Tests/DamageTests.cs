@@ -45,7 +45,7 @@ public sealed class StoppedNode : IAsyncLifetime
 
 /// <summary>Damaged files: the node refuses to start, says where, and leaves all as it was.</summary>
 [Trait("Category", "Long")]
-[ExpectsErrors("replica-damaged", "etcd-rpc-failed", "fatal")]
+[ExpectsErrors("replica-damaged", "etcd-rpc-failed", "fatal", "state-unreadable", "task-failed")]
 public sealed class DamageTests(StoppedNode node) : IClassFixture<StoppedNode>
 {
     private const int Integrity = 12;

@@ -13,6 +13,9 @@ public sealed class FailsOnLoggedErrorsAttribute : BeforeAfterTestAttribute
         // A busy test machine can cause these in any test.
         "loop-stalled", "disk-stalled",
 
+        // Only a test that sets a quota can reach one.
+        "quota-reached",
+
         // These say why a member refuses to run. A test that needs the member fails without it.
         "start-failed", "removed", "given-up", "identity-in-doubt",
     ];

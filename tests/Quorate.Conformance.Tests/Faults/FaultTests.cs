@@ -11,6 +11,7 @@ namespace Quorate.Conformance.Tests.Faults;
 /// rounds that failed.
 /// </remarks>
 [Trait("Category", "Long")]
+[ExpectsErrors("fatal", "disk-nearly-full", "replica-damaged")]
 public sealed class FaultTests(ITestOutputHelper output)
 {
     private const string Variables = "QUORATE_FAULT_";

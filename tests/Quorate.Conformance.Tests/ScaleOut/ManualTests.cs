@@ -10,6 +10,7 @@ namespace Quorate.Conformance.Tests.ScaleOut;
 
 /// <summary>An operator follows docs/operations/scaling.md, with the command line and the metrics.</summary>
 [Trait("Category", "Long")]
+[ExpectsErrors("outage")]
 public sealed class ManualTests(ITestOutputHelper output) : IDisposable
 {
     private const int Groups = 4; // Of the Redis keyspace, before its split.

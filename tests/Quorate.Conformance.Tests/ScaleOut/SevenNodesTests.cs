@@ -13,6 +13,7 @@ namespace Quorate.Conformance.Tests.ScaleOut;
 /// chooses what operators do, and <c>QUORATE_FAULT_KEEP</c> keeps the histories.
 /// </remarks>
 [Trait("Category", "Long")]
+[ExpectsErrors("outage")]
 public sealed class SevenNodesTests(ITestOutputHelper output)
 {
     private const int LeastAnswers = 50; // Of each kind of clients: below that they saw too little.

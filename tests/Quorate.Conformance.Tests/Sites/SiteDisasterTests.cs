@@ -4,6 +4,7 @@ namespace Quorate.Conformance.Tests.Sites;
 
 /// <summary>An available keyspace on three processes loses members, disks, or the whole cluster.</summary>
 [Trait("Category", "Long")]
+[ExpectsErrors("site-damaged", "replica-damaged")]
 public sealed class SiteDisasterTests : IDisposable
 {
     private static readonly string[] All = ["n0", "n1", "n2"];

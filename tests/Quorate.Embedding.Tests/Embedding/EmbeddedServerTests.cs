@@ -138,6 +138,7 @@ public sealed class EmbeddedServerTests : IDisposable
 
     // Goal: a server that fails for good takes its application along, which a supervisor starts anew, and is not started again in the same process.
     [Fact]
+    [ExpectsErrors("fatal")]
     public async Task A_fatal_error_stops_the_application()
     {
         int exitCode = Environment.ExitCode;

@@ -30,6 +30,7 @@ internal static partial class PlantedBugs
                 """
                 ProposeResult result = _firstWrite ?? await ProposeAsync(shard).ConfigureAwait(false);
                 _firstWrite = null;
+                if (MayRunWithoutGrowth(result)) { result = await ProposeAsync(shard).ConfigureAwait(false); }
                 if (MayWait(result)) { result = await ProposeAsync(shard).ConfigureAwait(false); }
                 Times = result.Times;
                 if (result.Outcome != RequestOutcome.Done) { return LeaveOrFail(result.Outcome); }

@@ -10,6 +10,7 @@ namespace Quorate.Tests.Cli;
 
 /// <summary><c>quorate recover</c> and <c>--force-new-cluster</c> against whole servers.</summary>
 [Trait("Category", "Long")]
+[ExpectsErrors("takeover-in-doubt")]
 public sealed class RecoverTests : IAsyncDisposable
 {
     private static readonly string[] Names = ["a", "b", "c"];

@@ -126,6 +126,7 @@ public sealed class DoorHostTests : IDisposable
 
     // Goal: what cannot start leaves nothing behind, and says why.
     [Fact]
+    [ExpectsErrors("http-server")]
     public async Task A_failed_start_disposes_of_the_doors()
     {
         var first = new TestDoor([Port("redis")], AnswerLinesAsync);

@@ -12,6 +12,7 @@ public class EtcdMaintenanceTests
 
     // Goal: damage that a read meets is told to the client, and to the node, which heals.
     [Fact]
+    [ExpectsErrors("etcd-rpc-failed")]
     public async Task The_node_is_told_of_damage_that_a_read_has_met()
     {
         await using EtcdDoor door = await EtcdDoor.Open();

@@ -60,6 +60,7 @@ public class EtcdWatchTests
 
     // Goal: a watch whose changes cannot be read ends with an error, and does not fall silent.
     [Fact]
+    [ExpectsErrors("etcd-rpc-failed", "task-failed")]
     public async Task A_watch_that_cannot_be_read_ends()
     {
         await using EtcdDoor door = await EtcdDoor.Open();

@@ -72,6 +72,7 @@ public sealed class HttpExchangeTests : IDisposable
     [Theory]
     [InlineData("1.1")]
     [InlineData("2.0")]
+    [ExpectsErrors("etcd-rpc-failed")]
     public async Task A_page_that_fails_says_so(string version)
     {
         await using EtcdDoor door = await EtcdDoor.Open();

@@ -13,7 +13,7 @@ using Xunit;
 namespace Quorate.Tests.Kinds;
 
 /// <summary>What every kind of keyspace promises about quotas and health.</summary>
-[ExpectsErrors("quota-reached", "disk-nearly-full")]
+[ExpectsErrors("disk-nearly-full")]
 public sealed class KindHealthTests
 {
     private static readonly string[] Three = ["a", "b", "c"];
@@ -161,6 +161,7 @@ public sealed class KindHealthTests
     }
 
     [Fact]
+    [ExpectsErrors("task-failed")]
     public async Task Health_needs_no_login_and_shows_a_background_task_that_fails()
     {
         await using var cluster = new KindCluster(KindSample.All, "a");

@@ -8,7 +8,6 @@ namespace Quorate.Tests.Kinds;
 /// How closely the kinds whose quota the host enforces keep to it. One list lies in one shard, and may use the quota of
 /// all of them.
 /// </summary>
-[ExpectsErrors("quota-reached")]
 public sealed class KindQuotaTests
 {
     private const int ValueBytes = 100_000;

@@ -14,7 +14,6 @@ namespace Quorate.Tests.Kinds;
 /// alone in its region, so the zone rules give it a replica of every shard and a site of every available keyspace.
 /// </summary>
 [Trait("Category", "Long")]
-[ExpectsErrors("quota-reached")]
 public sealed class KindShapeTests
 {
     private static readonly string[] East = ["a", "b", "c"];
@@ -42,6 +41,7 @@ public sealed class KindShapeTests
     }
 
     [Fact]
+    [ExpectsErrors("chunks-lost")]
     public async Task Every_shape_is_recovered_and_is_restored_on_one_member_where_its_quota_holds()
     {
         await using var cluster = new ShapeCluster("a", "b", "c", "d");

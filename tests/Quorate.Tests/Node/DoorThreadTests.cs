@@ -48,6 +48,7 @@ public sealed class DoorThreadTests
     }
 
     [Fact]
+    [ExpectsErrors("fatal")]
     public void A_sync_that_fails_on_a_lent_thread_ends_the_node_and_nothing_is_written_after_it()
     {
         using var nodes = new Nodes(1);

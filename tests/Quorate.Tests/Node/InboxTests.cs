@@ -6,6 +6,7 @@ using Xunit;
 
 namespace Quorate.Tests.Node;
 
+[ExpectsErrors("disk-nearly-full")]
 public sealed class InboxTests
 {
     private static readonly InboxItem Request = new(InboxKind.Proposal, "request");

@@ -9,6 +9,7 @@ using Xunit;
 namespace Quorate.Tests.Node;
 
 /// <summary>Leases on nodes that refuse ordinary writes.</summary>
+[ExpectsErrors("disk-nearly-full")]
 public sealed class LeaseShortageTests
 {
     private readonly long[] _free = [500_000, 500_000, 500_000];

@@ -7,7 +7,6 @@ using Xunit;
 namespace Quorate.Tests.Redis;
 
 /// <summary>What Redis clients see of a keyspace's quota.</summary>
-[ExpectsErrors("quota-reached")]
 public sealed class QuotaTests
 {
     // The keys spread over the shards, so each member holds only a part of the keyspace.

@@ -3,6 +3,7 @@ using Xunit;
 namespace Quorate.Tests.Routines;
 
 /// <summary>A cluster loses a keyspace, a zone, its quorum or all members.</summary>
+[ExpectsErrors("chunks-lost")]
 public sealed class DisasterRoutines : Routine
 {
     [Fact]

@@ -3,6 +3,7 @@ using Xunit;
 namespace Quorate.Tests.Routines;
 
 /// <summary>A standby region is added, takes over, and hands the cluster back.</summary>
+[ExpectsErrors("takeover-in-doubt")]
 public sealed class StandbyRoutines : Routine
 {
     private static readonly string[] West = ["d", "e", "f"];

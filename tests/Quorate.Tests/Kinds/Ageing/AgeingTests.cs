@@ -52,7 +52,6 @@ public sealed class AgeingTests : IAsyncDisposable
     public Task An_idle_cluster_stays_healthy_and_right_for_a_month() => AgeAsync(isAtQuota: false);
 
     [Fact]
-    [ExpectsErrors("quota-reached")]
     public Task Full_keyspaces_serve_reads_for_a_month_and_free_what_expires() => AgeAsync(isAtQuota: true);
 
     public ValueTask DisposeAsync() => _cluster.DisposeAsync();

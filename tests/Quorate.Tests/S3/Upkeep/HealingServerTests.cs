@@ -17,6 +17,7 @@ public sealed class HealingServerTests : IAsyncDisposable
 
     [Fact]
     [Trait("Category", "Long")]
+    [ExpectsErrors("chunks-lost")]
     public async Task Damaged_files_heal_a_drain_moves_them_and_a_loss_is_reported()
     {
         HostedServer[] running = await Task.WhenAll(Members.Select(StartAsync));

@@ -17,6 +17,7 @@ using Xunit;
 
 namespace Quorate.Tests.S3.Upkeep;
 
+[ExpectsErrors("chunks-lost")]
 public class MemberRemovalTests
 {
     // The door's own node does not list the member, so this answer shows that the removal was proposed.
