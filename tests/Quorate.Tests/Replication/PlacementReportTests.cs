@@ -32,6 +32,8 @@ public sealed class PlacementReportTests
         var zones = new PlannedCluster(5, shards: 4, copies: 3, zones: ["a/1", "b/1", "b/2", "c/1", "c/2"]);
         Assert.Contains("only 2 zones", Objection(zones, isForced: false), StringComparison.Ordinal);
         Assert.Null(Objection(zones, isForced: true));
+        zones.Silence(new(1));
+        Assert.Null(Objection(zones, isForced: false));
     }
 
     // Goal: groups that lack copies, or their majority, are seen as soon as members are silent.
