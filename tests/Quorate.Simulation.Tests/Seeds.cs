@@ -50,6 +50,7 @@ internal static class Seeds
         ("salvage", 10065), // A frame for an earlier process ended the wait of a given-up member.
         ("standby", 55520003), // A takeover kept a participant's abort, and lost the coordinator's fence.
         ("standby", 55520017), // Only learners knew that a forced change was committed.
+        ("standby", 88100009), // The sweep of one S3 keyspace was always due, and starved that of another.
         ("quorum-loss", 55510151), // The scenario left automatic splits enabled during its last checks.
         ("quorum-loss", 55510009), // After a recovery, a Kafka batch that overtook earlier ones locked them out.
         ("quorum-loss", 55520017), // The same, within one entry.

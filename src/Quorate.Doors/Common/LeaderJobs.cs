@@ -63,6 +63,9 @@ internal sealed class LeaderJobs(
                 if (isSerial && !_lastRun.IsCompleted) { return; }
                 if (!worker.Running.IsCompleted || worker.IdleAt == now || !worker.Job.IsDue(status)) { continue; }
                 _lastRun = worker.Running = StartAsync(worker, shard, now, stop);
+
+                // The shard goes last, because one that is due in every pass would otherwise starve the others.
+                if (isSerial && !_lastRun.IsCompleted) { _selected = [.. _selected.Except([shard]), shard]; }
             }
         }
     }

@@ -102,6 +102,23 @@ public sealed class LeaderJobsTests
     }
 
     [Fact]
+    public void A_serial_job_that_is_always_due_starves_no_other()
+    {
+        var node = new ScriptedNode();
+        node.Hold(First, Role.Leader);
+        node.Hold(Second, Role.Leader);
+        var run = new TaskCompletionSource<bool>();
+        LeaderJobs jobs = JobsOf(node, _ => (run = new()).Task, isSerial: true);
+        Eventually.True(() =>
+        {
+            run.TrySetResult(false);
+            jobs.StartDue(default);
+            return _runs.Count == 4;
+        });
+        Assert.Equal([First, Second, First, Second], _runs);
+    }
+
+    [Fact]
     public void The_jobs_of_a_shard_are_kept_until_it_is_deleted()
     {
         var node = new ScriptedNode();
