@@ -43,6 +43,10 @@ internal sealed class EtcdDoor : IAsyncDisposable
     /// <summary>All addresses, in the order of the options.</summary>
     public IReadOnlyList<IPEndPoint> Addresses => _host.Addresses;
 
+    /// <summary>Opens a door whose background tasks survive failing reads, as those of a server do.</summary>
+    public static Task<EtcdDoor> OpenSupervised() =>
+        Open(node: new() { Supervisor = new(new Lines(), TimeProvider.System) });
+
     public static async Task<EtcdDoor> Open(
         Func<EtcdServerOptions, EtcdServerOptions>? change = null, DoorHostOptions? host = null, IFrontDoor? beside = null, FakeNode? node = null)
     {

@@ -12,10 +12,10 @@ public class EtcdMaintenanceTests
 
     // Goal: damage that a read meets is told to the client, and to the node, which heals.
     [Fact]
-    [ExpectsErrors("etcd-rpc-failed")]
+    [ExpectsErrors("etcd-rpc-failed", "task-failed")]
     public async Task The_node_is_told_of_damage_that_a_read_has_met()
     {
-        await using EtcdDoor door = await EtcdDoor.Open();
+        await using EtcdDoor door = await EtcdDoor.OpenSupervised();
         await door.Put("a", "1");
         var damage = new CorruptFileException("shards/1/gen-000001/000001.sst", 4096, "the checksum disagrees");
         door.Node.BeforeRead = () => throw damage;

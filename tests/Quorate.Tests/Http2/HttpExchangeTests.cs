@@ -72,10 +72,10 @@ public sealed class HttpExchangeTests : IDisposable
     [Theory]
     [InlineData("1.1")]
     [InlineData("2.0")]
-    [ExpectsErrors("etcd-rpc-failed")]
+    [ExpectsErrors("etcd-rpc-failed", "task-failed")]
     public async Task A_page_that_fails_says_so(string version)
     {
-        await using EtcdDoor door = await EtcdDoor.Open();
+        await using EtcdDoor door = await EtcdDoor.OpenSupervised();
         door.Node.BeforeRead = static () => throw new CorruptFileException("000001.sst", 4096, "the checksum disagrees");
         Assert.StartsWith("500 ", await Ask(version == "2.0" ? _http2 : _http1, door, HttpMethod.Get, "/health", null), StringComparison.Ordinal);
         Assert.Single(door.Node.Damages);
