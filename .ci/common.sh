@@ -12,6 +12,7 @@ declare -A soak=(
   [faults]='Promises_hold_under_faults_of A_planted_bug_is_found Random_faults'
   [routines]='Quorate.Tests.Routines.'
   [ageing]='Full_keyspaces_serve_reads_for_a_month'
+  [upgrades]='Older_releases_are_upgraded_directly'
   [dev]='DevSoakTests'
   [seven-nodes]='SevenNodesTests'
   [kafka-shards]='Sharded_transactions_are_whole'

@@ -131,8 +131,6 @@ public sealed class UpgradeTests
     // restart, and this build leads the release after the third. The release serves beside members with three loops,
     // and opens the data of one of them. In the end the members have four loops, three and one.
     [Theory]
-    [InlineData(Release.Second)]
-    [InlineData(Release.Third)]
     [InlineData(Release.Fourth)]
     public async Task No_protocol_loses_a_write_while_members_of_a_release_are_upgraded(string release)
     {
@@ -275,6 +273,13 @@ public sealed class UpgradeTests
             ]);
         }
     }
+
+    // The soak runs these, because members of a release need the JIT and so take much CPU time.
+    [Theory]
+    [InlineData(Release.Second)]
+    [InlineData(Release.Third)]
+    public Task Older_releases_are_upgraded_directly(string release) =>
+        No_protocol_loses_a_write_while_members_of_a_release_are_upgraded(release);
 
     // One client for each member: none is served by another one while its own does not.
     private static IEnumerable<Task> StartClients(ClusterProcesses cluster, Journal journal, CancellationToken stop)
