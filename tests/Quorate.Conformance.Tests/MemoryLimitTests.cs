@@ -26,21 +26,15 @@ public sealed class LimitedServer : IAsyncLifetime
         Server.Launch = static start => Limited(start, 0xC000000); // Three quarters of the container's, as .NET takes it.
         _cluster.StartAll();
         Server.WaitUntilReady();
-        using var client = new RpcClient([Server.Endpoint]);
-        await Parallel.ForEachAsync(Enumerable.Range(0, Keys / 125), new ParallelOptions { MaxDegreeOfParallelism = 16 }, async (part, stop) =>
+        try
         {
-            var txn = new TxnRequest();
-            for (int i = part * 125; i < (part + 1) * 125; i++)
-            {
-                txn.Success.Add(new RequestOp { RequestPut = new() { Key = ByteString.CopyFromUtf8($"key/{i:00000}"), Value = ByteString.CopyFrom(new byte[100]) } });
-            }
-
-            await client.CallAsync(Rpcs.Txn, txn, TimeSpan.FromSeconds(60), stop);
-        });
-        await client.CallAsync(Rpcs.Put, new PutRequest { Key = MemoryLimitTests.Large, Value = ByteString.CopyFrom(new byte[1_400_000]) }, TimeSpan.FromSeconds(60));
-        for (int i = 0; i < 60; i++)
+            await FillAsync();
+        }
+        catch (RpcFailure failure)
         {
-            await client.CallAsync(Rpcs.Put, new PutRequest { Key = ByteString.CopyFromUtf8($"wide/{i}"), Value = ByteString.CopyFrom(new byte[1_000_000]) }, TimeSpan.FromSeconds(60));
+            // The first lines of a failure must name its cause, because the gate repeats only those.
+            string[] last = [.. Server.Log.Split('\n').Reverse().Skip(1).Take(5)];
+            Assert.Fail($"{failure.Message}\nThe server runs: {Server.IsRunning}\n{string.Join('\n', last)}");
         }
     }
 
@@ -66,6 +60,26 @@ public sealed class LimitedServer : IAsyncLifetime
     {
         _cluster.Dispose();
         return ValueTask.CompletedTask;
+    }
+
+    private async Task FillAsync()
+    {
+        using var client = new RpcClient([Server.Endpoint]);
+        await Parallel.ForEachAsync(Enumerable.Range(0, Keys / 125), new ParallelOptions { MaxDegreeOfParallelism = 16 }, async (part, stop) =>
+        {
+            var txn = new TxnRequest();
+            for (int i = part * 125; i < (part + 1) * 125; i++)
+            {
+                txn.Success.Add(new RequestOp { RequestPut = new() { Key = ByteString.CopyFromUtf8($"key/{i:00000}"), Value = ByteString.CopyFrom(new byte[100]) } });
+            }
+
+            await client.CallAsync(Rpcs.Txn, txn, TimeSpan.FromSeconds(60), stop);
+        });
+        await client.CallAsync(Rpcs.Put, new PutRequest { Key = MemoryLimitTests.Large, Value = ByteString.CopyFrom(new byte[1_400_000]) }, TimeSpan.FromSeconds(60));
+        for (int i = 0; i < 60; i++)
+        {
+            await client.CallAsync(Rpcs.Put, new PutRequest { Key = ByteString.CopyFromUtf8($"wide/{i}"), Value = ByteString.CopyFrom(new byte[1_000_000]) }, TimeSpan.FromSeconds(60));
+        }
     }
 }
 
