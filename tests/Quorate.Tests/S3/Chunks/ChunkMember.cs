@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.FrontDoors.Common;
 using Quorate.Node;
@@ -65,6 +66,8 @@ internal sealed class ChunkMember : INodeClient, INodeVolumes, IChunkTransport, 
     public Action<IChunkLink>? Taker { get; set; }
 
     public Supervisor Supervisor { get; }
+
+    public ImmutableSortedSet<NodeId> GivenUpMembers { get; set; } = [];
 
     public ClusterId Cluster => default;
 

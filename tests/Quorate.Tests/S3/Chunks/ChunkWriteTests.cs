@@ -46,6 +46,23 @@ public sealed class ChunkWriteTests
         cluster.AssertReads(bytes, body);
     }
 
+    [Fact]
+    public void An_upload_that_spans_a_recovery_fails()
+    {
+        using var cluster = new ChunkCluster(3, limits: new() { ChunkBytes = 50_000 });
+        BodySource source = ChunkCluster.SourceOf(Small);
+        BodyStoreException failure = Assert.Throws<BodyStoreException>(
+            () => cluster.Run(cluster[0].Bodies.WriteAsync(cluster.NewId(), Small.Length, ReadAsync, default)));
+        Assert.Contains("recovered during the upload", failure.Message, StringComparison.Ordinal);
+        cluster.AssertReads(Small, cluster.Put(Small));
+
+        ValueTask<int> ReadAsync(Memory<byte> buffer)
+        {
+            if (cluster.Rows.Count > 0) { cluster[0].GivenUpMembers = [cluster[2].Node]; }
+            return source(buffer);
+        }
+    }
+
     [Theory]
     [InlineData(SimIoKind.Create, DiskFault.Full)]
     [InlineData(SimIoKind.Write, DiskFault.Full)]

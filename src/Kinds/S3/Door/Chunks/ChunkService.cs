@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Quorate.Core;
+using Quorate.Replication;
 using Quorate.S3.Machine.Bodies;
 using Quorate.S3.Machine.Chunks;
 using Quorate.S3.Machine.Volumes;
@@ -85,7 +86,14 @@ internal sealed class ChunkService : IDisposable
         {
             Writer.CheckQuota();
             using var upload = new BodyUpload(service._options, service._uploads, Writer, id, stop);
-            return await upload.RunAsync(source, length).ConfigureAwait(false);
+            int givenUp = service._options.Node.GivenUpMembers.Count;
+            StoredBody body = await upload.RunAsync(source, length).ConfigureAwait(false);
+            if (service._options.Node.GivenUpMembers.Count == givenUp) { return body; }
+
+            // The members that have stored the first chunks may be gone.
+            Abandon(body);
+            throw new BodyStoreException(
+                RequestOutcome.NoLeader, "The cluster was recovered during the upload. Upload the object again.");
         }
     }
 }
