@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Quorate.Cli;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.FrontDoors.Safety;
 
 namespace Quorate.Recovery;
 
@@ -39,6 +40,8 @@ internal sealed record PrintedPlan(RecoveryPlanResponse Plan, bool StartsEmpty)
     }
 
     private bool Empties => StartsEmpty && Lost.Length > 0;
+
+    private int Unavailable => StartsEmpty ? 0 : Lost.Length;
 
     /// <summary>The names of members, in order.</summary>
     public static string Names(IEnumerable<RecoveryMember> members) =>
@@ -113,21 +116,30 @@ internal sealed record PrintedPlan(RecoveryPlanResponse Plan, bool StartsEmpty)
         }
     }
 
+    /// <summary>True if the cluster should soon serve more than it does in this status after the recovery.</summary>
+    public bool Awaits(PlacementStatusResponse? status) =>
+        ShortOfSites(status).Length > 0 || (Unavailable == 0 && HasOutage(status));
+
     /// <summary>Writes the result of the plan, and returns true if everything can be read again.</summary>
     /// <param name="output">Gets the text.</param>
-    /// <param name="waiting">The keyspaces that still have too few sites.</param>
-    public bool WriteResult(TextWriter output, string[] waiting)
+    /// <param name="status">The status with the safety verdict after the recovery; null if there is none.</param>
+    public bool WriteResult(TextWriter output, PlacementStatusResponse? status)
     {
-        int unavailable = StartsEmpty ? 0 : Lost.Length;
+        string[] waiting = ShortOfSites(status);
         string[] unreadable = [.. Plan.Shards.Where(LacksFragments).Select(static one => one.Keyspace).Distinct()];
         RecoveryChunks[] lacking =
             [.. Plan.Chunks.Where(one => one.Missing + one.NotChecked > 0 && !unreadable.Contains(one.Keyspace))];
-        bool isWhole = unavailable + waiting.Length + unreadable.Length + lacking.Length == 0;
+        bool isWhole = Unavailable + waiting.Length + unreadable.Length + lacking.Length == 0 && !HasOutage(status);
         if (Plan.IsTakeover) { output.WriteLine("Remove --standby from the settings of the new full members."); }
-        output.WriteLine(unavailable > 0
-            ? $"The recovery is complete, but shards without a replica stay unavailable: {unavailable}"
+        output.WriteLine(Unavailable > 0
+            ? $"The recovery is complete, but shards without a replica stay unavailable: {Unavailable}"
             : isWhole ? "The recovery is complete, and all shards serve again. Add members to restore fault tolerance."
             : "The recovery is complete. Add members to restore fault tolerance.");
+        if (Unavailable + waiting.Length == 0 && HasOutage(status))
+        {
+            output.WriteLine("Some data is still unavailable. For the reason, run: quorate cluster status");
+        }
+
         foreach (string keyspace in waiting)
         {
             output.WriteLine(
@@ -209,6 +221,11 @@ internal sealed record PrintedPlan(RecoveryPlanResponse Plan, bool StartsEmpty)
             ? $"at most {chunks.Missing + chunks.NotChecked} ({chunks.NotChecked} could not be checked in time)"
             : chunks.Missing > 0 ? $"{chunks.Missing}" : "none";
 
+    // The plan counts lost chunks itself, and leaves out those that no object needs.
+    private static bool HasOutage(PlacementStatusResponse? status) => status?.Safety?.Findings.Any(static one =>
+        one.Level == SafetyVerdict.WordOf(SafetyLevel.Critical)
+        && !one.Text.StartsWith(ChunkSafety.Lost, StringComparison.Ordinal)) == true;
+
     private static bool LacksFragments(RecoveryShard shard) => shard.SurvivingVoters < shard.NeededFragments;
 
     private static string LossOf(RecoveryShard shard)
@@ -225,6 +242,12 @@ internal sealed record PrintedPlan(RecoveryPlanResponse Plan, bool StartsEmpty)
     [
         site.Keyspace, $"{site.Shard}", $"0 of {site.Voters}", "other sites",
         site.MayLoseWrites ? "writes that reached no surviving site" : "nothing that W sites have acknowledged",
+    ];
+
+    private string[] ShortOfSites(PlacementStatusResponse? status) =>
+    [
+        .. Plan.LostSites.Select(static site => site.Keyspace).Distinct().Where(keyspace =>
+            status?.Notable.Any(one => one.Keyspace == keyspace && one is { IsSite: true, IsCovered: false }) != false),
     ];
 
     private string NameOf(ulong id) => Names(Plan.Survivors.Where(member => member.Id == id));

@@ -15,7 +15,7 @@ internal sealed class RecoverCommand
 {
     private static readonly TimeSpan CallTime = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan BetweenSteps = TimeSpan.FromMilliseconds(200);
-    private static readonly TimeSpan SiteTime = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan VerdictTime = TimeSpan.FromSeconds(30);
 
     private readonly Option<bool> _dryRun = new("--dry-run")
     {
@@ -163,19 +163,17 @@ internal sealed class RecoverCommand
         }
     }
 
-    // The cluster rebuilds lost sites by itself, which takes long if they are large. Returns what does not serve yet.
-    private static async Task<string[]> AwaitSitesAsync(RpcClient client, PrintedPlan plan, CancellationToken stop)
+    // The plan knows what was lost, and the verdict says whether the rest serves again. The cluster rebuilds lost
+    // sites by itself, which takes long if they are large. Returns the last status; null if the cluster gave none.
+    private static async Task<PlacementStatusResponse?> AwaitVerdictAsync(
+        RpcClient client, PrintedPlan plan, CancellationToken stop)
     {
-        string[] waiting = [.. plan.Plan.LostSites.Select(static site => site.Keyspace).Distinct()];
-        for (long start = Stopwatch.GetTimestamp(); waiting.Length > 0 && Stopwatch.GetElapsedTime(start) < SiteTime;)
+        PlacementStatusResponse? status = null;
+        for (long start = Stopwatch.GetTimestamp(); ; await Task.Delay(BetweenSteps, stop))
         {
-            await Task.Delay(BetweenSteps, stop);
-            if (await QuorumAdvice.FindStatusAsync(client, stop) is not { } status) { continue; }
-            IEnumerable<GroupPlacement> needed = status.Notable.Where(static one => one.IsSite && !one.IsCovered);
-            waiting = [.. waiting.Intersect(needed.Select(static site => site.Keyspace))];
+            status = await QuorumAdvice.FindSafetyAsync(client, CallTime, stop) ?? status;
+            if (!plan.Awaits(status) || Stopwatch.GetElapsedTime(start) > VerdictTime) { return status; }
         }
-
-        return waiting;
     }
 
     private async Task<ExitCode> RunAsync(ParseResult parsed, CancellationToken stop)
@@ -238,7 +236,9 @@ internal sealed class RecoverCommand
 
         await CarryOutAsync(client, plan, timeout, error, stop);
         await RecountChunksAsync(client, plan, stop);
-        bool isWhole = plan.WriteResult(text, await AwaitSitesAsync(client, plan, stop));
+        PlacementStatusResponse? after = await AwaitVerdictAsync(client, plan, stop);
+        foreach (string line in SafetyText.Of(after ?? new())) { error.WriteLine(line); }
+        bool isWhole = plan.WriteResult(text, after);
         if (isJson) { output.WriteLine(plan.ToJson("recovered").ToJsonString()); }
         return isWhole ? ExitCode.Ok : ExitCode.Unhealthy;
 

@@ -137,7 +137,7 @@ public sealed class VolumePlacesTests
         var plan = new PrintedPlan(new() { Shards = { volume } }, StartsEmpty: false);
         plan.Write(output);
         Assert.Contains("all its data (its erasure code needs 4 replicas)", output.ToString());
-        Assert.False(plan.WriteResult(output, waiting: []));
+        Assert.False(plan.WriteResult(output, status: null));
         Assert.Contains("quorate s3 check", output.ToString());
         Assert.DoesNotContain("all shards serve", output.ToString());
     }
@@ -154,8 +154,22 @@ public sealed class VolumePlacesTests
         plan.Write(output);
         Assert.Contains($"Chunks of keyspace photos that the survivors lack: {count}{output.NewLine}", $"{output}");
         Assert.Equal(missing > 0, output.ToString().Contains("quorate s3 check", StringComparison.Ordinal));
-        Assert.Equal(missing == 0, plan.WriteResult(output, waiting: []));
+        Assert.Equal(missing == 0, plan.WriteResult(output, status: null));
         Assert.Equal(missing == 0, output.ToString().Contains("all shards serve", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("degraded", "replicas are missing in 1 shard", true)]
+    [InlineData("critical", "there is no quorum for 1 shard", false)]
+    public void A_recovery_succeeds_only_if_the_verdict_finds_no_outage(string level, string text, bool isWhole)
+    {
+        using var output = new StringWriter();
+        var plan = new PrintedPlan(new(), StartsEmpty: false);
+        var finding = new ClusterFinding { Level = level, Text = text };
+        var status = new PlacementStatusResponse { Safety = new() { Findings = { finding } } };
+        Assert.Equal(!isWhole, plan.Awaits(status));
+        Assert.Equal(isWhole, plan.WriteResult(output, status));
+        Assert.Equal(isWhole, output.ToString().Contains("all shards serve", StringComparison.Ordinal));
     }
 
     // Seven of eleven replicas are a quorum, so the volume itself needs no recovery.
