@@ -1,21 +1,20 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using Quorate.Core;
-using Quorate.Replication;
 
-namespace Quorate.Host;
+namespace Quorate.Replication;
 
 /// <summary>A present or former member of the cluster.</summary>
 /// <param name="Id">The member.</param>
 /// <param name="GivenUpAt">The Unix time in milliseconds at which a recovery gave it up; 0 if none has.</param>
 /// <param name="PeerUrls">Where it last ran, separated by spaces; empty if that is unknown.</param>
-internal sealed record KnownMember(NodeId Id, long GivenUpAt, string PeerUrls);
+public sealed record KnownMember(NodeId Id, long GivenUpAt, string PeerUrls);
 
 /// <summary>
 /// The file "known-members", which keeps the addresses of members after their removal. Each line has the fields of a
 /// <see cref="KnownMember"/>, with the numbers in hexadecimal. One thread uses it.
 /// </summary>
-internal sealed class KnownMembers
+public sealed class KnownMembers
 {
     private const string FileName = "known-members";
     private const string Format = "quorate-known-members 1";

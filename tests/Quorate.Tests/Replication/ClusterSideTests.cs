@@ -1,8 +1,8 @@
 using Quorate.Core;
-using Quorate.Host;
+using Quorate.Replication;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Tests.Replication;
 
 /// <summary>Which of two sides continues. Each letter is a member.</summary>
 public class ClusterSideTests

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Quorate.Core;
 
-namespace Quorate.Host;
+namespace Quorate.Replication;
 
 /// <summary>The members with which one member continues the cluster, and those that they have given up.</summary>
 /// <remarks>

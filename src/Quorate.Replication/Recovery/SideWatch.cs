@@ -1,0 +1,99 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+
+namespace Quorate.Replication;
+
+/// <summary>
+/// Keeps telling the members that a recovery has given up, and finds out whether this member is one of them. They may
+/// have removed the survivors or given them up in turn, and then no longer look for them. The host carries the
+/// questions and the answers, and runs a round every second.
+/// </summary>
+/// <remarks>
+/// A member believes only a <see cref="ClusterSide"/> from an address that it has on record, where TLS proves who
+/// answers. A question merely prompts it to ask back. Its format: u8 (0x47) | u8 (1) | cluster u64 | the given-up
+/// member that the asker expects u64, or 0.
+/// </remarks>
+/// <param name="files">The data directory.</param>
+public sealed class SideWatch(IFileSystem files)
+{
+    private const byte Kind = 0x47;
+    private const byte Format = 1;
+
+    private readonly KnownMembers _known = new(files);
+    private readonly Dictionary<NodeId, int> _compared = []; // How many given-up members each peer has described.
+    private volatile ClusterSide? _side;
+    private volatile bool _isPrompted;
+
+    /// <summary>Answers the question of another watch; null if the bytes are another question. Any thread.</summary>
+    public byte[]? Answer(ReadOnlySpan<byte> question)
+    {
+        if (question is not [Kind, Format, ..]) { return null; }
+        var reader = new ByteReader(question[2..]);
+        (ClusterId cluster, NodeId givenUp) = (new(reader.U64()), new(reader.U64()));
+        if (!reader.AtEnd || _side is not { } side || cluster != side.Cluster) { return []; }
+        if (givenUp == side.Node) { _isPrompted = true; }
+        return side.Write();
+    }
+
+    /// <summary>Begins a round with what this member knows now.</summary>
+    /// <param name="cluster">The cluster.</param>
+    /// <param name="self">This member.</param>
+    /// <param name="peers">The other members.</param>
+    /// <param name="givenUp">The members that this one has given up.</param>
+    /// <param name="givenUpAt">Returns the Unix time in milliseconds at which it gave up the last of them.</param>
+    public void Describe(
+        ClusterId cluster, NodeId self, IReadOnlyList<KnownMember> peers, ImmutableSortedSet<NodeId> givenUp,
+        Func<long> givenUpAt)
+    {
+        foreach (KnownMember peer in peers) { _known.Note(peer); }
+        foreach (NodeId member in givenUp.Where(member => _side?.HasGivenUp(member) != true))
+        {
+            _known.Note(new(member, Math.Max(1, givenUpAt()), ""));
+        }
+
+        ImmutableArray<NodeId> members = [self, .. peers.Select(static one => one.Id).Except(givenUp)];
+        _known.Save(members);
+        _side = new(cluster, self, members, [.. _known.All.Where(one => givenUp.Contains(one.Id))]);
+    }
+
+    /// <summary>Takes an answer. If this member must stop, returns the arguments of <c>NodeCore.Yield</c>.</summary>
+    public (NodeId By, ImmutableArray<NodeId> Members)? Take(ReadOnlySpan<byte> answer)
+    {
+        if (_side is not { } side || ClusterSide.Read(answer) is not { } other || other.Cluster != side.Cluster)
+        {
+            return null;
+        }
+
+        // This includes the members that have joined this side since, of which the other side knows nothing.
+        if (side.YieldsTo(other)) { return (other.Node, [.. side.Members.Except(other.Members)]); }
+        if (!side.Members.Contains(other.Node)) { return null; }
+
+        // The side agrees on the earliest times, and a member that joins later gets the addresses.
+        foreach (KnownMember one in other.GivenUp.Where(one => side.HasGivenUp(one.Id))) { _known.Note(one); }
+        _compared[other.Node] = other.GivenUp.Count(one => side.HasGivenUp(one.Id));
+        return null;
+    }
+
+    /// <summary>Ends a round. Returns the members to ask, each with its question.</summary>
+    public List<(KnownMember Member, byte[] Question)> Questions()
+    {
+        List<(KnownMember, byte[])> questions = [];
+        bool isPrompted = _isPrompted;
+        if (isPrompted) { _isPrompted = false; }
+        if (_side is not { } side) { return questions; }
+        foreach (KnownMember member in _known.All)
+        {
+            bool isGivenUp = side.HasGivenUp(member.Id);
+            bool mayKnowMore = side.Members.Contains(member.Id)
+                && _compared.GetValueOrDefault(member.Id) < side.GivenUp.Length;
+            if (!(isPrompted || isGivenUp || mayKnowMore)) { continue; }
+            var question = new ByteWriter();
+            question.Raw([Kind, Format]);
+            question.U64(side.Cluster.Value);
+            question.U64(isGivenUp ? member.Id.Value : NodeId.None.Value);
+            questions.Add((member, question.ToArray()));
+        }
+
+        return questions;
+    }
+}
