@@ -360,10 +360,10 @@ public sealed partial class SimCluster : IDisposable
         }
     }
 
-    /// <summary>The node that leads a shard in the highest term, or null.</summary>
+    /// <summary>The node that leads a shard in the highest term, or null. A given-up node does not count.</summary>
     public SimNode? LeaderOf(ShardId shard) => Nodes
         .Select(node => (Node: node, Status: node.Core?.StatusOf(shard)))
-        .Where(pair => pair.Status is { Role: Role.Leader })
+        .Where(pair => pair.Status is { Role: Role.Leader } && !pair.Node.IsGivenUp)
         .OrderByDescending(pair => pair.Status!.Term)
         .Select(pair => pair.Node)
         .FirstOrDefault();

@@ -55,6 +55,7 @@ internal static class Seeds
         ("quorum-loss", 55510009), // After a recovery, a Kafka batch that overtook earlier ones locked them out.
         ("quorum-loss", 55520017), // The same, within one entry.
         ("quorum-loss", 55520188), // The same, for three earlier batches.
+        ("quorum-loss", 88200636), // The one wrong clock belonged to the only survivor, so keys expired late.
         ("tables", 5134), // The scenario let one read wait, and one background job always took that place.
         ("tables", 3100140), // A replica of a new shard was made after a recovery, and got a later epoch.
         ("silent", 3100005), // A snapshot carried a silent change to a quorum, which the guarantee excludes.

@@ -8,6 +8,8 @@ public sealed record ClockJumps : SimFault
 {
     private const long Hour = 3_600_000;
 
+    private bool _isOver;
+
     /// <summary>Mean time between two.</summary>
     public TimeSpan Interval { get; init; } = TimeSpan.FromSeconds(5);
 
@@ -21,6 +23,16 @@ public sealed record ClockJumps : SimFault
     internal static void SetAllAhead(SimCluster cluster)
     {
         foreach (SimNode node in cluster.Nodes) { node.Clock.OffsetMillis = Hour; }
+    }
+
+    /// <summary>
+    /// Corrects the one clock that has jumped, as the manual asks before a recovery. Among the survivors of a quorum
+    /// loss it might be the majority.
+    /// </summary>
+    internal void KeepMostClocksRight(SimCluster cluster)
+    {
+        _isOver = HitsOneNode;
+        foreach (SimNode node in HitsOneNode ? cluster.Nodes : []) { node.Clock.OffsetMillis = 0; }
     }
 
     internal override void Start(SimCluster cluster, Prng random, long end)
@@ -43,8 +55,9 @@ public sealed record ClockJumps : SimFault
         if (node.Core is not null) { cluster.Strike("C1", "clock-jumps", node.Index); }
     }
 
-    private static void Strobe(SimCluster cluster, SimNode node, long from, long to, int left, long end)
+    private void Strobe(SimCluster cluster, SimNode node, long from, long to, int left, long end)
     {
+        if (_isOver) { return; }
         Jump(cluster, node, to);
         if (left > 0 && cluster.Now < end) { cluster.After(200_000, () => Strobe(cluster, node, to, from, left - 1, end)); }
     }

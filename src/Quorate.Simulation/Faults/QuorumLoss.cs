@@ -16,6 +16,7 @@ public sealed record QuorumLoss : SimFault
 
     private SimNode[] _survivors = [];
     private RecoveryOperator? _operator;
+    private DividedRegions? _division;
     private int _crashes; // Those that are yet to come.
     private bool _hasReturned;
 
@@ -34,6 +35,9 @@ public sealed record QuorumLoss : SimFault
     /// <summary>With a standby region, the bank whose transfers must be whole after the takeover.</summary>
     internal BankWorkload? Bank { get; init; }
 
+    /// <summary>If set, the lost members return only after the run, and serve behind a partition.</summary>
+    internal OldRegion? OldRegion { get; init; }
+
     /// <inheritdoc/>
     public override ImmutableArray<string> Rows => ["O8"];
 
@@ -46,6 +50,8 @@ public sealed record QuorumLoss : SimFault
             if (change.Name != NodeEvent.GivenUp) { return; }
             cluster.Nodes[node].Later(random.Between(1, 300_000), cluster.Nodes[node].Kill);
         };
+        _division = OldRegion is null ? null : new(cluster, cluster.StreamFor(nameof(DividedRegions)));
+        _division?.Watch();
         long wait = (long)NotBefore.TotalMicroseconds + ((end - cluster.Now) * random.Between(1, 40) / 100);
         foreach (SimFault fault in Before) { fault.Start(cluster, cluster.StreamFor(fault.Name), cluster.Now + wait); }
         cluster.After(wait, () => Choose(cluster, random, end));
@@ -64,6 +70,12 @@ public sealed record QuorumLoss : SimFault
         cluster.RunUntil(c => _operator.IsDone || c.Now >= until, 2 * within);
         cluster.Demand(
             _operator.IsDone, SimCheck.Liveness, $"the recovery does not end: {_operator.State}{cluster.Standing()}");
+        if (OldRegion is { } behavior)
+        {
+            _hasReturned = true;
+            _division!.Run(behavior, within);
+        }
+
         cluster.RunUntil(c => _hasReturned && c.Nodes.All(static node => !node.IsGivenUp || node.Core is null), within);
     }
 
@@ -135,6 +147,8 @@ public sealed record QuorumLoss : SimFault
             node.Resume();
         }
 
+        foreach (ClockJumps jumps in Before.OfType<ClockJumps>()) { jumps.KeepMostClocksRight(cluster); }
+
         // A member that is added after the recovery would be a lost one.
         _operator = new(cluster, random.Split(1), survivors, () => Before.All(static fault => fault.IsIdle));
         _crashes = random.Below(4);
@@ -151,7 +165,7 @@ public sealed record QuorumLoss : SimFault
             foreach (SimNode node in _operator.IsDone ? survivors : [any]) { Crash(cluster, random, node); }
         };
         _operator.Start(AnySpan(random, 10_000, TimeSpan.FromSeconds(2)));
-        Return(cluster, random, waitsForEnd: random.Chance(2, 3));
+        if (_division is null) { Return(cluster, random, waitsForEnd: random.Chance(2, 3)); }
     }
 
     private void Crash(SimCluster cluster, Prng random, SimNode node) =>

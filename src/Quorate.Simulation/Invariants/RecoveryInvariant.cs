@@ -22,6 +22,9 @@ internal sealed class RecoveryInvariant(SimCluster cluster, bool losesWrites)
     /// <summary>True if a standby member has reported before its takeover that it is still catching up.</summary>
     public bool MayTearTransactions { get; private set; }
 
+    /// <summary>True while an operator lets the given-up members serve behind a partition.</summary>
+    public bool IsDivided { get; set; }
+
     /// <summary>The operator has surveyed the survivors.</summary>
     public void Surveyed(List<RecoverySurvey> surveys) =>
         MayTearTransactions |= surveys.Exists(static survey => survey.Standby == StandbyState.CatchingUp);
@@ -29,6 +32,7 @@ internal sealed class RecoveryInvariant(SimCluster cluster, bool losesWrites)
     /// <summary>A replica's log has advanced.</summary>
     public void Progressed(int node, ShardId shard, LogIndex durable, LogIndex commit)
     {
+        if (IsDivided && cluster.Nodes[node].IsGivenUp) { return; }
         LogIndex kept = LogIndex.Max(_replicas.GetValueOrDefault((node, shard)).Kept, LogIndex.Min(durable, commit));
         _replicas[(node, shard)] = (durable, kept);
         _committed[shard] = LogIndex.Max(_committed.GetValueOrDefault(shard), commit);
@@ -64,6 +68,7 @@ internal sealed class RecoveryInvariant(SimCluster cluster, bool losesWrites)
     /// <summary>A node reports a change of its state.</summary>
     public void Heard(int node, NodeEvent change)
     {
+        if (IsDivided && node >= 0 && cluster.Nodes[node].IsGivenUp) { return; }
         switch (change.Name)
         {
             case "replica-removed" or "replica-left" or "keyspace-deleted":

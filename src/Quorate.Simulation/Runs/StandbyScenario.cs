@@ -47,10 +47,11 @@ internal static class StandbyScenario
     {
         SimPlan plan = Bank(seed, standbys: 1 + (int)(seed / 3 % 3));
         var bank = (BankWorkload)plan.Workloads[0];
+        OldRegion? old = seed % 5 == 4 ? (OldRegion)(seed / 45 % 3) : null;
         return plan with
         {
             Options = plan.Options with { StartWaitTicks = QuorumLossScenario.StartWaitTicks(plan.Options) },
-            Faults = [new QuorumLoss { Before = plan.Faults, LosesWrites = true, Bank = bank }],
+            Faults = [new QuorumLoss { Before = plan.Faults, LosesWrites = true, Bank = bank, OldRegion = old }],
             Span = TimeSpan.FromSeconds(12),
             LosesWrites = true,
         };

@@ -15,6 +15,8 @@ internal static partial class PlantedBugs
         {
             Scenario = "quorum-loss",
         },
+        new("given-up-members-are-not-called", 0, "SideWatch.Questions",
+            "isPrompted || isGivenUp || mayKnowMore", "isPrompted || mayKnowMore") { Scenario = "standby" },
         new("standby-decides-before-the-prepare", 0, "StepOrder.IsInTurn",
             "view.AppliedIndex >= one.PreparedIn", "true") { Scenario = "standby" },
         new("standby-settles-before-the-decision", 0, "StepOrder.IsInTurn",

@@ -17,6 +17,11 @@ public sealed class PlatformSeedTests
     [Trait("Category", "Long")]
     public void The_first_seeds_hold(string scenario, int seeds) => Sweep.First(scenario, seeds);
 
+    // The old region only serves, removes its standby members, or recovers too.
+    [Fact]
+    [Trait("Category", "Long")]
+    public void An_old_region_that_serves_stops_when_the_link_returns() => Sweep.Run("standby", [14, 59, 94]);
+
     // This is the scenario of a hundred nodes with thirty, which take seconds and not a minute.
     [Fact]
     [Trait("Category", "Long")]
