@@ -23,6 +23,8 @@ internal static class RedisRemovals
         Of(Set, "EVAL return(redis.call('del',KEYS[1],KEYS[2])) 2 k# other"),
         Of(Hash, "HDEL h f#"),
         Of(Hash, "HGETEX h EX 30 FIELDS 1 f#"),
+        Of(Hash, "HEXPIRE h 30 FIELDS 1 f#"),
+        Of(Hash, "HPEXPIREAT h 1 FIELDS 1 f#"),
         Of("RPUSH l %", "LPOP l"),
         Of("RPUSH l %", "LTRIM l 1 -1"),
         Of("SADD s %", "SPOP s"),

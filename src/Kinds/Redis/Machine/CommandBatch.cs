@@ -252,8 +252,11 @@ public sealed class CommandBatch
     }
 
     /// <summary>True for a command that may write an existing value again, however large it is.</summary>
-    internal static bool Rewrites(CommandSpec spec) => spec.Name is "getex" or "hgetex"
+    internal static bool Rewrites(CommandSpec spec) => spec.Name is "getex" or "hgetex" || ExpiresFields(spec)
         || (spec.Group is "generic" or "json" && !spec.IsReadOnly && spec.Name is not ("del" or "unlink"));
+
+    /// <summary>True for a command that may add data without bound. A field has one expiry time at most.</summary>
+    internal static bool Grows(CommandSpec spec) => (spec.Flags & CommandFlags.DenyOom) != 0 && !ExpiresFields(spec);
 
     /// <summary>False if a command of the log only removes, or takes next to nothing.</summary>
     /// <param name="command">The command.</param>
@@ -270,11 +273,14 @@ public sealed class CommandBatch
             ReadOnlySpan<byte> third = words > 2 ? reader.Bytes() : default;
             for (int i = 3; i < words && !reader.Failed; i++) { reader.Bytes(); }
             if (spec is { Subcommands.Count: > 0 }) { spec = spec.Subcommands.GetValueOrDefault(Encoding.Latin1.GetString(second).ToLowerInvariant()); }
-            if (spec is null || (spec.Flags & (CommandFlags.DenyOom | CommandFlags.PubSub)) != 0) { return true; }
+            if (spec is null || Grows(spec) || (spec.Flags & CommandFlags.PubSub) != 0) { return true; }
             bool deletesDocument = spec.Name is "json.del" or "json.forget" && third is [] or [(byte)'$' or (byte)'.'];
             if (!isCertain && (spec.Group == "scripting" || (Rewrites(spec) && !deletesDocument))) { return true; }
         }
 
         return reader.Failed;
     }
+
+    private static bool ExpiresFields(CommandSpec spec) =>
+        spec.Name is "hexpire" or "hexpireat" or "hpexpire" or "hpexpireat";
 }

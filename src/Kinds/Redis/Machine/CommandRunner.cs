@@ -190,7 +190,7 @@ internal sealed class CommandRunner(Dataset data, ulong seed, ScriptHost? script
 
     // The journal of changes stores a copy of each value that is written again.
     private bool AddsData(CommandSpec spec) =>
-        (spec.Flags & CommandFlags.DenyOom) != 0 || spec.Name is "script|load" or "rename" or "renamenx"
+        CommandBatch.Grows(spec) || spec.Name is "script|load" or "rename" or "renamenx"
         || (data.Journal is not null && CommandBatch.Rewrites(spec));
 
     private void RunAdmitted(Arguments words, CommandSpec spec, ReplyWriter reply)
