@@ -63,6 +63,19 @@ public sealed class OffsetExpiryTests
         Assert.Equal(-1, Committed);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void An_offset_of_an_earlier_release_stays_after_an_operator_has_reset_it(bool isSharded)
+    {
+        Start(isSharded, OldLevel);
+        Consume();
+        _offsets.Level = FeatureLevel.FifthRelease;
+        CommitPlainly(1);
+        Pass(days: 8);
+        Assert.Equal(30, Consume());
+    }
+
     [Fact]
     public void An_offset_that_a_tool_has_set_stays_once_a_transaction_has_read_it()
     {

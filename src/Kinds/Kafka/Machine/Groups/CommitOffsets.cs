@@ -48,7 +48,7 @@ public static class CommitOffsets
         {
             var told = ToldOffset.Read(ref command);
             StreamError error = judged != StreamError.None ? judged : OffsetBook.Check(state, name, told);
-            if (error == StreamError.None && OffsetBook.Commit(state, name, told, keptFor))
+            if (error == StreamError.None && OffsetBook.Commit(state, name, told, keptFor, who.Generation < 0))
             {
                 (staged ??= []).Add((told.Topic, told.Partition));
             }

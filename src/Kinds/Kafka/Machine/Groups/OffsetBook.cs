@@ -58,15 +58,20 @@ internal static class OffsetBook
     /// <param name="name">The group's name.</param>
     /// <param name="told">One that <see cref="Check"/> has found good.</param>
     /// <param name="keptFor">As <see cref="GroupOffset.KeptFor"/>.</param>
+    /// <param name="isReset">True if the sender is no member of the group, as an operator's tool.</param>
     /// <returns>True if open transactions have staged an offset for the same partition.</returns>
-    public static bool Commit(StreamState state, string name, in ToldOffset told, long keptFor = 0)
+    public static bool Commit(
+        StreamState state, string name, in ToldOffset told, long keptFor = 0, bool isReset = false)
     {
         if (TopicOf(state, told.Topic, told.Partition) is not { } topic) { return false; }
         Group group = state.Groups.Find(state.Store, name) ?? state.Groups.Create(state, name);
         GroupOffset? known = Find(state.Store, group, told.Topic, told.Partition, topic);
 
         // An operator who resets the offset of a transactional consumer does not mean it to expire.
-        OffsetUse use = known is { Use: OffsetUse.Transactional } && keptFor == 0 ? OffsetUse.Transactional
+        // An offset of unknown use may belong to such a consumer.
+        bool keepsUse = known is { Use: OffsetUse.Transactional }
+            || (isReset && known is { Use: OffsetUse.Unknown, Offset: >= 0, KeptFor: 0 });
+        OffsetUse use = keepsUse && keptFor == 0 ? known!.Use
             : state.Level >= FeatureLevel.FifthRelease ? OffsetUse.Plain : OffsetUse.Unknown;
         GroupOffset offset = new(topic, told.Offset, told.Epoch, told.Metadata, state.Clock, keptFor, Pending: 0);
         Put(state, group, told.Topic, told.Partition, offset with { Pending = known?.Pending ?? 0, Use = use });
