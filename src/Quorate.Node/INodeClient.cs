@@ -125,6 +125,9 @@ public interface INodeClient
     /// <summary>What is wrong with this member and its keyspaces now.</summary>
     IReadOnlyList<HealthProblem> Problems => [];
 
+    /// <summary>True if the keyspace of a shard had reached its quota when it was last measured.</summary>
+    bool IsOverQuota(ShardId shard) => false;
+
     /// <summary>Adds a door's check to <see cref="Problems"/>. It must be thread-safe and read only memory.</summary>
     void AddHealthCheck(Func<IEnumerable<HealthProblem>> check)
     {

@@ -216,6 +216,9 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     public IReadOnlyList<HealthProblem> Problems => _health.Problems();
 
     /// <inheritdoc/>
+    public bool IsOverQuota(ShardId shard) => Volumes.IsOverQuota(shard);
+
+    /// <inheritdoc/>
     public void AddHealthCheck(Func<IEnumerable<HealthProblem>> check) => _health.DoorChecks.Enqueue(check);
 
     /// <summary>Where it listens for peers.</summary>

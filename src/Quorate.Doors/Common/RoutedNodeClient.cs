@@ -66,6 +66,9 @@ internal class RoutedNodeClient(INodeClient node, string door) : INodeClient
     /// <inheritdoc/>
     public INodeVolumes Volumes => node.Volumes;
 
+    /// <inheritdoc/>
+    public bool IsOverQuota(ShardId shard) => node.IsOverQuota(shard);
+
     /// <summary>
     /// Creates a client for work that runs on any member, and that repeats refused requests itself. It forwards even to
     /// the first shard of a keyspace, and neither follows a shard that has just left nor waits for a split.

@@ -103,6 +103,9 @@ internal sealed class SimDoorNode(SimCluster cluster, SimNode node, Prng random)
     public INodeVolumes Volumes => node.Core!.Volumes;
 
     /// <inheritdoc/>
+    public bool IsOverQuota(ShardId shard) => node.Core?.Volumes.IsOverQuota(shard) == true;
+
+    /// <inheritdoc/>
     public ValueTask<PlacementReport?> PlacementsAsync() => new(SeesPlacements ? node.Core?.Placements() : null);
 
     /// <inheritdoc/>

@@ -38,7 +38,7 @@ internal static class KafkaRemovals
         Assert.Equal(0, answer.Int16());
     }
 
-    private static async Task SetAsync(KindConnection client, string setting, string value)
+    public static async Task SetAsync(KindConnection client, string setting, string value)
     {
         await client.SendAsync(KafkaSample.Request("AlterConfigs", to =>
         {

@@ -82,11 +82,21 @@ internal sealed class KafkaSample : KindSample
         return (StreamError)answer.Int16() is StreamError.None or StreamError.TopicAlreadyExists;
     }
 
-    private static byte[] Produce(string topic, string value) => Request("Produce", to =>
+    /// <summary>Appends one record to the list, and returns the error.</summary>
+    public static async Task<StreamError> ProduceAsync(KindConnection connection, StreamRecord record)
+    {
+        await connection.SendAsync(Produce(Topic, record));
+        return ErrorOfPartition(await AnswerAsync(connection));
+    }
+
+    private static byte[] Produce(string topic, string value) =>
+        Produce(topic, new StreamRecord(null, Encoding.Latin1.GetBytes(value)));
+
+    private static byte[] Produce(string topic, StreamRecord record) => Request("Produce", to =>
     {
         var batch = new ByteWriter();
         long now = Eventually.Clock.GetUtcNow().ToUnixTimeMilliseconds(); // Retention would delete an old record.
-        RecordBatch.Write(batch, [new(null, Encoding.Latin1.GetBytes(value)) { Time = now }]);
+        RecordBatch.Write(batch, [record with { Time = now }]);
         to.String(null);
         to.Int16(-1); // All replicas acknowledge.
         to.Int32(60_000);

@@ -55,6 +55,7 @@ internal static class DumpedRows
             [0x02, _, _, (byte)'o', ..] => GroupOffset.Read(value).Use != OffsetUse.Unknown,
             [0x02, _, _, (byte)'i', ..] => ProducerState.Read(value).Gap is not null,
             [0x02, _, _, (byte)'t', ..] => Segment.Read(value).ReleasedBytes > 0,
+            [0x02, _, _, (byte)'p', ..] => Partition.Read(number: 0, value).QuotaLimit is not null,
             [0x03, (byte)'d'] => true,
             _ => false,
         };

@@ -104,13 +104,16 @@ public sealed class KafkaMachine : KindMachine, IStateMachine, ISplitMachine
 
     /// <inheritdoc/>
     public CommandUrgency UrgencyOf(ReadOnlySpan<byte> command) =>
-        IsAboutUsers(command) ? CommandUrgency.FreesSpace : StreamWorks.UrgencyOf(NumberOf(command));
+        IsAboutUsers(command) ? CommandUrgency.FreesSpace : StreamWorks.UrgencyOf(NumberOf(command, out _));
 
     /// <inheritdoc/>
     /// <remarks>Consumer groups and compaction continue over the quota, because they help to free space.</remarks>
-    public bool NeedsQuota(ReadOnlySpan<byte> command) =>
-        NumberOf(command) is Produce.Number or CreateTopic.Number or AddPartitions.Number or ImportBatches.Number
-            or Groups.GroupSettings.Number;
+    public bool NeedsQuota(ReadOnlySpan<byte> command) => NumberOf(command, out ByteReader rest) switch
+    {
+        Produce.Number => Produce.NeedsQuota(rest),
+        CreateTopic.Number or AddPartitions.Number or ImportBatches.Number or Groups.GroupSettings.Number => true,
+        _ => false,
+    };
 
     /// <inheritdoc/>
     public void ApplyTimer(LogIndex index, long due, int level, IStoreWriter store)
@@ -161,11 +164,11 @@ public sealed class KafkaMachine : KindMachine, IStateMachine, ISplitMachine
     public ImmutableArray<(byte[] Key, byte[] Value)> Split(int slot, IStoreWriter store) =>
         ShardSlots.Split(_state.Slots, slot, store);
 
-    private static byte NumberOf(ReadOnlySpan<byte> command)
+    private static byte NumberOf(ReadOnlySpan<byte> command, out ByteReader rest)
     {
-        ByteReader reader = AfterSender(command);
-        OrderedCommand.Skip(ref reader);
-        return reader.U8();
+        rest = AfterSender(command);
+        OrderedCommand.Skip(ref rest);
+        return rest.U8();
     }
 
     private static ByteReader AfterSender(ReadOnlySpan<byte> command)

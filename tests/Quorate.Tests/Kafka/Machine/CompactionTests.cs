@@ -283,6 +283,52 @@ public sealed class CompactionTests
 
     private static StreamRecord Record(string? key, string? value) => new(Bytes(key), Bytes(value)) { Time = 1000 };
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public void Tombstones_at_the_quota_remove_their_keys_without_further_records(int count)
+    {
+        _streams.Create("t", 1, ("cleanup.policy", "compact"), ("min.compaction.lag.ms", "1000"));
+        for (int i = 0; i < 5; i++) { Append($"k{i}", new string('v', 1000)); }
+        _streams.Clock += 1000;
+        Assert.True(Compact());
+        for (int i = 0; i < count; i++) { Assert.Equal(StreamError.None, DeleteAtQuota($"k{i}")); }
+        Assert.False(Compact());
+        _streams.Restart();
+        foreach (long time in (long[])[1000, Day, Day])
+        {
+            _streams.Clock += time;
+            for (int passes = 0; Compact(); passes++) { Assert.InRange(passes, 0, 2); }
+            Assert.Equal(
+                Enumerable.Range(count, 5 - count).Select(static i => $"k{i}"),
+                _streams.Read("t").Where(static record => record.Value is not null).Select(Key));
+        }
+    }
+
+    [Fact]
+    public void Tombstones_at_the_quota_cannot_grow_a_partition_without_bound()
+    {
+        _streams.Create("t");
+        Append("k", new string('v', 1000));
+        Assert.Equal(StreamError.StorageError, DeleteAtQuota("k")); // Only compaction makes it a deletion.
+        _streams.Set("t", ("cleanup.policy", "compact"));
+        long before = _streams.ExtentOf("t").Bytes;
+        for (int i = 0; i < 100; i++)
+        {
+            DeleteAtQuota($"absent{i}");
+            Compact();
+            _streams.Restart();
+        }
+
+        Assert.InRange(_streams.ExtentOf("t").Bytes, (2 * before) - 100, 2 * before);
+        Assert.Equal(FeatureLevel.FifthRelease, _streams.RestoreLevel);
+        Append("k", "there is room again");
+        Assert.Equal(StreamError.None, DeleteAtQuota("k"));
+    }
+
+    private StreamError DeleteAtQuota(string key) =>
+        _streams.Append("t", 0, StreamsHarness.Batch(0, Record(key, null)), deletesAtQuota: true).Error;
+
     private static ReadOnlyMemory<byte>? Bytes(string? text) => text is null ? default(ReadOnlyMemory<byte>?) : Encoding.UTF8.GetBytes(text);
 
     private static string Key(StreamRecord record) => Encoding.UTF8.GetString(record.Key!.Value.Span);

@@ -80,12 +80,12 @@ internal sealed class StreamsHarness
 
     public PartitionExtent ExtentOf(string topic, int partition = 0) => StreamQueries.Extent(Store, PartitionOf(topic, partition));
 
-    public AppendResult Append(string topic, int partition, byte[] batch)
+    public AppendResult Append(string topic, int partition, byte[] batch, bool deletesAtQuota = false)
     {
         var reply = new ByteReader(Do(to =>
         {
             Produce.Begin(to);
-            Produce.Add(to, Encoding.ASCII.GetBytes(topic), partition, batch);
+            Produce.Add(to, Encoding.ASCII.GetBytes(topic), partition, batch, deletesAtQuota: deletesAtQuota);
         }));
         return Produce.ReadReply(ref reply);
     }

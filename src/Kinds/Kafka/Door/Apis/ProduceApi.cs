@@ -117,12 +117,17 @@ internal static class ProduceApi
             if (batch.Error != StreamError.None) { continue; }
             (ShardId? shard, uint topicId) = route.Of(sent.Index);
             Appending append = CommandFor(appends, shard, batch.Bytes.Length);
-            Produce.Add(append.Buffers.Command, name, sent.Index, batch.Bytes, batch.Summary, topicId);
+            bool deletesAtQuota = batch.OnlyDeletes && IsOverQuota(call.Session.Keyspace);
+            Produce.Add(append.Buffers.Command, name, sent.Index, batch.Bytes, batch.Summary, topicId, deletesAtQuota);
             append.Results.Add(results[i]);
         }
 
         return new() { Name = topic.Name, Partitions = results };
     }
+
+    // A refusal would break the order of the connection's commands, so the door cannot wait for one.
+    private static bool IsOverQuota(KafkaKeyspace keyspace) => keyspace.Node.Level >= FeatureLevel.FifthRelease
+        && keyspace.Find() is { } first && keyspace.Node.IsOverQuota(first);
 
     // Returns the last command for the shard, or a new one if that has no room.
     private static Appending CommandFor(List<Appending> appends, ShardId? shard, int bytes)

@@ -127,11 +127,12 @@ internal sealed class BatchValidator(short version, bool hasTransactionalId)
     {
         var scanner = new RecordScanner(records, header.FirstTime);
         (long earliest, long latest) = (BatchSummary.NoTime, BatchSummary.NoTime);
-        (bool hasAllKeys, bool isNumbered) = (true, true);
+        (bool hasAllKeys, bool isNumbered, bool onlyDeletes) = (true, true, true);
         for (int i = 0; i < header.Count; i++)
         {
             if (!scanner.Next()) { return Invalid($"Record {i} of {header.Count} is missing or malformed."); }
             hasAllKeys &= scanner.HasKey;
+            onlyDeletes &= scanner.IsTombstone;
             isNumbered &= scanner.OffsetDelta == i;
             latest = Math.Max(latest, scanner.Time);
             if (scanner.Time != BatchSummary.NoTime && (earliest == BatchSummary.NoTime || scanner.Time < earliest))
@@ -142,7 +143,7 @@ internal sealed class BatchValidator(short version, bool hasTransactionalId)
 
         if (!scanner.IsAtEnd) { return Invalid($"Bytes follow the {header.Count} records that the batch declares."); }
         var summary = new BatchSummary(earliest, hasAllKeys);
-        if (isNumbered && latest == header.GreatestTime) { return new(batch, summary); }
+        if (isNumbered && latest == header.GreatestTime) { return new(batch, summary) { OnlyDeletes = onlyDeletes }; }
 
         // Searches by time rely on the maximum timestamp, which some producers leave at -1.
         ReadOnlySpan<byte> body = isNumbered ? batch[BatchHeader.Bytes..] : Renumber(header, records);
@@ -156,7 +157,7 @@ internal sealed class BatchValidator(short version, bool hasTransactionalId)
         Span<byte> whole = completed.Reserve(BatchHeader.Bytes + body.Length);
         body.CopyTo(whole[BatchHeader.Bytes..]);
         BatchHeader.Write(whole, header with { GreatestTime = latest });
-        return new(completed.Written, summary);
+        return new(completed.Written, summary) { OnlyDeletes = onlyDeletes };
     }
 
     private static byte[] Renumber(scoped in BatchHeader header, ReadOnlySpan<byte> records)

@@ -51,6 +51,10 @@ internal sealed class RecordErrors(KafkaCall call)
                 result.RecordErrors = OffendersIn(batch);
                 result.ErrorMessage = error == StreamError.InvalidRecord ? NoKey : OutOfRange;
             }
+            else if (error == StreamError.StorageError && _explained++ < MaxBatches)
+            {
+                result.ErrorMessage = Objection.NoSpace;
+            }
         }
     }
 

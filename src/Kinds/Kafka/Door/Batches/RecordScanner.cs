@@ -29,6 +29,9 @@ internal ref struct RecordScanner(ReadOnlySpan<byte> records, long firstTime)
     /// <summary>Whether the current record has a key.</summary>
     public bool HasKey { get; private set; }
 
+    /// <summary>Whether the current record has a key and no value.</summary>
+    public bool IsTombstone { get; private set; }
+
     /// <summary>Whether no byte follows the current record.</summary>
     public readonly bool IsAtEnd => _rest.IsEmpty;
 
@@ -45,10 +48,8 @@ internal ref struct RecordScanner(ReadOnlySpan<byte> records, long firstTime)
         OffsetDelta = VarInt(record, ref at, IntBits);
         _deltaEnd = at;
         long key = Skip(record, ref at);
-        if (timeDelta == Malformed || OffsetDelta == Malformed || key < -1 || Skip(record, ref at) < -1)
-        {
-            return false;
-        }
+        long value = Skip(record, ref at);
+        if (timeDelta == Malformed || OffsetDelta == Malformed || key < -1 || value < -1) { return false; }
 
         long headers = VarInt(record, ref at, IntBits);
         for (; headers > 0; headers--)
@@ -59,6 +60,7 @@ internal ref struct RecordScanner(ReadOnlySpan<byte> records, long firstTime)
         if (headers < 0 || at != record.Length) { return false; }
         Time = unchecked(firstTime + timeDelta);
         HasKey = key >= 0;
+        IsTombstone = HasKey && value < 0;
         _record = record;
         _rest = _rest[(begin + record.Length)..];
         return true;

@@ -30,6 +30,9 @@ internal readonly ref struct ValidatedBatch
     /// <summary>What its records contain; null if a member could not read a summary.</summary>
     public BatchSummary? Summary { get; }
 
+    /// <summary>True if all its records are tombstones.</summary>
+    public bool OnlyDeletes { get; init; }
+
     /// <summary>
     /// Drops the summary while the cluster has members of a release without summaries. Replicas then check the keys of
     /// uncompressed batches only, so this member checks those of compressed batches.

@@ -36,6 +36,7 @@ public sealed class CompactionPass
     private int _nextRange;
     private long _end;
     private long? _learnedEnd; // The first offset whose key it does not know, if that is within the last batch.
+    private long? _lastBatch; // The last offset of the partition's last batch, if the pass learns only its keys.
     private long _written;
     private long _at;
     private bool _knowsKeys;
@@ -68,12 +69,26 @@ public sealed class CompactionPass
         if (partition.Written == state.Written && !hasOldTombstones) { return null; }
         long from = Math.Max(partition.Extent.Start, state.End);
         (long end, long left) = EndOf(view, rules, partition, from, clock);
+
+        // Tombstones at the quota are too small for the dirty ratio, and no batch may follow the last of them.
+        bool isUrgent = partition.QuotaLimit is not null && partition.Written != state.Written;
+        long next = partition.Extent.Next;
+        if (isUrgent && end <= from && Reservation.Visible(view, number, partition.Extent).Stable == next
+            && OldEnd(view, rules, partition, from, clock) == next)
+        {
+            return new(topic, partition, from, from, partition.Written, state, hasOldTombstones, mostKeys)
+            {
+                _lastBatch = next - 1,
+            };
+        }
+
         long added = partition.Written - left - state.Written;
         double part = double.Parse(TopicSettings.Of(topic, "min.cleanable.dirty.ratio"), CultureInfo.InvariantCulture);
 
         // As in Kafka, what cannot be cleaned yet counts on neither side of the ratio.
         bool isDue = end > from && added > 0 && (added >= part * (partition.Extent.Bytes - left)
             || clock - (Segment.Find(view, number, from, out _) ?? partition.Segment).Begun >= rules.MostCompactionLag);
+        isDue |= isUrgent && end > from;
         return isDue || hasOldTombstones ? new(topic, partition, from, Math.Max(from, end), partition.Written - left, state, hasOldTombstones, mostKeys) : null;
     }
 
@@ -140,6 +155,12 @@ public sealed class CompactionPass
         if (command.Length > 0) { return true; }
         if (!_knowsKeys)
         {
+            if (_lastBatch is { } last && view.TryGet(StreamRows.Batch(_partition, last), out ReadOnlySpan<byte> tail))
+            {
+                Learn(view, tail, records);
+                _learnedEnd = null; // The batch itself stays new, for the pass that can replace it.
+            }
+
             (_knowsKeys, _at) = (true, _start);
             return true;
         }

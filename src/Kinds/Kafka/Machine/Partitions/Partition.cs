@@ -46,6 +46,8 @@ public readonly record struct PartitionExtent(long Start, long Next, long Bytes)
 /// <summary>A partition while the machine works on it; written when what was applied is published.</summary>
 internal sealed class Partition(uint number)
 {
+    private const long MinTombstoneRoom = 1024 * 1024; // A batch of the default maximum size.
+
     /// <summary>Its number.</summary>
     public uint Number { get; } = number;
 
@@ -63,6 +65,11 @@ internal sealed class Partition(uint number)
 
     /// <summary>The first offset of each leader epoch after 0 in which the partition has changed.</summary>
     public ImmutableArray<EpochStart> Epochs { get; set; } = [];
+
+    /// <summary>
+    /// The size to which tombstones may grow it; null unless its last records are tombstones that came at the quota.
+    /// </summary>
+    public long? QuotaLimit { get; set; }
 
     /// <summary>Whether it has to be written.</summary>
     public bool IsChanged { get; set; }
@@ -83,9 +90,22 @@ internal sealed class Partition(uint number)
         partition.Segment = Segment.Read(ref reader);
         partition.LookAt = (long)reader.VarUInt();
         partition.Written = (long)reader.VarUInt();
+
+        // No epoch 0 is ever stored, so that number marks the optional limit.
+        ByteReader rest = reader;
+        if (rest.Remaining > 0 && rest.U8() == 0)
+        {
+            partition.QuotaLimit = (long)rest.VarUInt();
+            reader = rest;
+        }
+
         partition.Epochs = EpochStart.ReadAll(ref reader);
         return partition;
     }
+
+    /// <summary>Returns the <see cref="QuotaLimit"/>. The first tombstone at the quota fixes it.</summary>
+    public long LimitForTombstones() =>
+        QuotaLimit ?? (Extent.Bytes + Math.Min(Extent.Bytes, MinTombstoneRoom + (Extent.Bytes / 10)));
 
     /// <summary>Writes its row.</summary>
     public void Write(ByteWriter to)
@@ -94,6 +114,12 @@ internal sealed class Partition(uint number)
         Segment.Write(to);
         to.VarUInt((ulong)LookAt);
         to.VarUInt((ulong)Written);
+        if (QuotaLimit is { } limit)
+        {
+            to.U8(0);
+            to.VarUInt((ulong)limit);
+        }
+
         EpochStart.WriteAll(to, Epochs);
     }
 }

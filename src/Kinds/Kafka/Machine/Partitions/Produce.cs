@@ -10,7 +10,7 @@ namespace Quorate.Kafka.Machine.Partitions;
 /// Appends batches, at most one to a partition. Each: topic bytes | partition varuint | batch bytes, until the end. Reply, for each: error u16 | first offset varint | start of
 /// the partition varint | time of the append varint. What is refused of one touches no other.
 /// If bit 32 of the partition is set, a summary follows it: earliest time varint | has all keys bool.
-/// If bit 33 is set, the topic's id follows as a varuint.
+/// If bit 33 is set, the topic's id follows as a varuint. Bit 34 is <see cref="ProducedBatch.DeletesAtQuota"/>.
 /// </summary>
 public static class Produce
 {
@@ -19,6 +19,7 @@ public static class Produce
 
     private const ulong HasSummary = 1UL << 32;
     private const ulong HasTopicId = 1UL << 33;
+    private const ulong DeletesAtQuota = 1UL << 34;
 
     /// <summary>Begins the command.</summary>
     public static void Begin(ByteWriter to) => to.U8(Number);
@@ -30,16 +31,19 @@ public static class Produce
     /// <param name="batch">One that <see cref="BatchHeader.Check"/> has found good.</param>
     /// <param name="summary">Of its records. Must be null below <see cref="FeatureLevel.KafkaValidation"/>.</param>
     /// <param name="topicId">In a sharded keyspace, the id of the topic by which the shard was chosen.</param>
+    /// <param name="deletesAtQuota">Must be false below <see cref="FeatureLevel.FifthRelease"/>.</param>
     public static void Add(
         ByteWriter to,
         ReadOnlySpan<byte> topic,
         int partition,
         ReadOnlySpan<byte> batch,
         BatchSummary? summary = null,
-        uint topicId = 0)
+        uint topicId = 0,
+        bool deletesAtQuota = false)
     {
         to.Bytes(topic);
-        to.VarUInt((uint)partition | (summary is null ? 0 : HasSummary) | (topicId == 0 ? 0 : HasTopicId));
+        to.VarUInt((uint)partition | (summary is null ? 0 : HasSummary) | (topicId == 0 ? 0 : HasTopicId)
+            | (deletesAtQuota ? DeletesAtQuota : 0));
         if (summary is { } known)
         {
             to.VarInt(known.EarliestTime);
@@ -59,7 +63,8 @@ public static class Produce
         return new()
         {
             Topic = topic,
-            Partition = partition & ~(HasSummary | HasTopicId),
+            Partition = partition & ~(HasSummary | HasTopicId | DeletesAtQuota),
+            DeletesAtQuota = (partition & DeletesAtQuota) != 0,
             Summary = summary,
             TopicId = (partition & HasTopicId) == 0 ? 0 : (uint)command.Count(int.MaxValue),
             Bytes = command.Bytes(),
@@ -68,6 +73,17 @@ public static class Produce
 
     /// <summary>Reads what became of the next batch.</summary>
     public static AppendResult ReadReply(ref ByteReader reply) => new((StreamError)reply.U16(), reply.VarInt(), reply.VarInt(), reply.VarInt());
+
+    /// <summary>False if the quota admits all batches of a command, which is read after its first byte.</summary>
+    internal static bool NeedsQuota(ByteReader command)
+    {
+        while (command.Remaining > 0)
+        {
+            if (!ReadBatch(ref command).DeletesAtQuota || command.Failed) { return true; }
+        }
+
+        return false;
+    }
 
     internal static void Apply(ref ByteReader command, StreamState state, ByteWriter reply)
     {
@@ -118,11 +134,17 @@ public static class Produce
             if (judged != StreamError.None || stored >= 0) { return new(judged, stored, extent.Start, TimeOf(state, topic, partition, stored)); }
         }
 
-        if (state.IsFull) { return new(StreamError.StorageError, -1, extent.Start); }
+        long? limit = produced.DeletesAtQuota ? partition.LimitForTombstones() : null;
+        if (state.IsFull || (limit is not null && (!topic.Rules.Compacts || extent.Bytes + batch.Length > limit)))
+        {
+            return new(StreamError.StorageError, -1, extent.Start);
+        }
+
         StreamError objection = Objection(state, topic.Rules, header, batch, produced.Summary);
         if (objection != StreamError.None) { return new(objection, -1, extent.Start); }
         long first = Reservation.NextFree(state, partition);
         long time = Store(state, topic, partition, batch, header, first);
+        partition.QuotaLimit = limit;
         if (header.Producer < 0) { return new(StreamError.None, first, extent.Start, time); }
         producer ??= ProducerState.FindOrAdd(state, partition, header.Producer);
         bool isOpen = producer.FirstOpen is not null;
@@ -151,6 +173,7 @@ public static class Produce
         if (time >= 0) { BatchHeader.Stamp(placed, time); }
         state.Store.Put(StreamRows.Batch(partition.Number, last), placed);
         partition.Extent = extent with { Next = Math.Max(extent.Next, last + 1), Bytes = extent.Bytes + batch.Length };
+        partition.QuotaLimit = null;
         state.Partitions.Change(partition);
         long latest = time >= 0 ? time : header.GreatestTime;
         if (isAtEnd) { Segment.Note(state, topic, partition, extent.Next, batch.Length, latest); }

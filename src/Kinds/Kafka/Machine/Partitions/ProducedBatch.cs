@@ -17,4 +17,7 @@ public readonly ref struct ProducedBatch
 
     /// <summary>What its records contain; null in the commands of releases without summaries.</summary>
     public BatchSummary? Summary { get; init; }
+
+    /// <summary>True if it has only tombstones, and its keyspace has reached its quota.</summary>
+    public bool DeletesAtQuota { get; init; }
 }
