@@ -32,7 +32,13 @@ internal static class DynamoDbRemovals
             After = TimeSpan.FromMinutes(11),
         },
         Records with { PrepareAsync = static client => client.DemandAsync("UpdateTable", $"{{{Table},{Stream}}}") },
-        Records with { Name = "deleting a table with a stream", RemoveAsync = DeleteTableAsync },
+        Records with { Name = "deleting a table with a stream", RemoveAsync = DeleteTableAsync, After = default },
+        new("disabling a stream", static client => client.DemandAsync(
+            "UpdateTable", $"{{{Table},'StreamSpecification':{{'StreamEnabled':false}}}}"))
+        {
+            PrepareAsync = static client => client.DemandAsync("UpdateTable", $"{{{Table},{Stream}}}"),
+            StoreAsync = Records.StoreAsync,
+        },
         new("TTL", static client => client.DemandAsync(
             "UpdateTimeToLive", $"{{{Table},'TimeToLiveSpecification':{{'Enabled':true,'AttributeName':'t'}}}}"))
         {
@@ -54,7 +60,7 @@ internal static class DynamoDbRemovals
     private static async Task DeleteTableAsync(KindConnection client)
     {
         RawTableResponse refusal = await client.AskAsync("PutItem", $"{{{Table},{Item(0, "v")}}}");
-        Assert.Matches(@"LimitExceeded.*Stream records take about 2\d{5} bytes", refusal.Json.ToJsonString());
+        Assert.Matches(@"LimitExceeded.*Stream records take about 2\d{5} bytes.*disable", refusal.Json.ToJsonString());
         await client.DemandAsync("DeleteTable", $"{{{Table}}}");
     }
 

@@ -5,7 +5,7 @@ using Quorate.Replication;
 
 namespace Quorate.DynamoDb.Door.Storage;
 
-/// <summary>Tells a refused writer how much of the quota streams take, which no deletion frees. Thread-safe.</summary>
+/// <summary>Tells a refused writer how much of the quota streams take, and how to free it. Thread-safe.</summary>
 /// <param name="keyspace">The keyspace.</param>
 internal sealed class QuotaAdvice(TableKeyspace keyspace)
 {
@@ -24,8 +24,9 @@ internal sealed class QuotaAdvice(TableKeyspace keyspace)
 
         long bytes = await last.Bytes.ConfigureAwait(false);
         string advice = $"The keyspace has reached its quota of {map.QuotaBytes} bytes. Stream records take about "
-            + $"{bytes} bytes before compression. They expire after 24 hours, and deleting items or tables does not "
-            + $"free them. Raise the quota with: quorate keyspace update {map.Name} --quota-bytes BYTES";
+            + $"{bytes} bytes before compression. They expire after 24 hours, and deleting items does not free them. "
+            + "To free them now, disable their stream or delete their table. "
+            + $"Or raise the quota with: quorate keyspace update {map.Name} --quota-bytes BYTES";
         return DynamoDbException.Of(RequestOutcome.OverQuota, bytes > 0 ? advice : null);
     }
 

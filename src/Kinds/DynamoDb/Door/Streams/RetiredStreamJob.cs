@@ -7,7 +7,7 @@ using Quorate.Replication;
 
 namespace Quorate.DynamoDb.Door.Streams;
 
-/// <summary>The job of the first shard's leader that deletes retired streams after 24 hours.</summary>
+/// <summary>The job of the first shard's leader that deletes retired streams after 24 hours, or at the quota.</summary>
 /// <param name="keyspace">The keyspace.</param>
 internal sealed class RetiredStreamJob(TableKeyspace keyspace) : IShardJob
 {
@@ -16,8 +16,12 @@ internal sealed class RetiredStreamJob(TableKeyspace keyspace) : IShardJob
     private TableDefinition? _oldest;
 
     // A minority of wrong clocks cannot advance this time.
-    private bool IsOldestDue =>
-        _oldest?.Retirement is { } end && end.Due <= keyspace.Node.ReachedTime.ToUnixTimeMilliseconds();
+    private bool IsOldestDue => _oldest?.Retirement is { } end
+        && (end.Due <= keyspace.Node.ReachedTime.ToUnixTimeMilliseconds() || IsOverQuota);
+
+    // No request deletes a retired stream, so users could not free its space otherwise.
+    private bool IsOverQuota => keyspace.Node.Level >= FeatureLevel.FifthRelease
+        && keyspace.Current is { } map && keyspace.Node.IsOverQuota(map.Shard);
 
     /// <inheritdoc/>
     public bool IsDue(ShardStatus status) =>
