@@ -13,7 +13,7 @@ internal sealed class QuotaWatch(NodeCore node)
     private const int MinReclaimPauseMilliseconds = 2000;
     private const int ReclaimBytesPerMillisecond = 8 * 1024; // Bounds the average cost of rewriting a full keyspace.
 
-    private readonly Dictionary<ShardId, (long NextTick, LogIndex Applied)> _reclaims = [];
+    private readonly Dictionary<ShardId, (long NextTick, LogIndex Applied, ulong? Changes)> _reclaims = [];
     private readonly ImmutableSortedDictionary<ShardId, long>.Builder _reported =
         ImmutableSortedDictionary.CreateBuilder<ShardId, long>();
 
@@ -88,22 +88,24 @@ internal sealed class QuotaWatch(NodeCore node)
         foreach (Replica replica in replicas) { replica.MeasureSize(); }
         bool isReached = Gate.TotalOf(keyspace) >= keyspace.QuotaBytes;
         long share = keyspace.QuotaBytes / keyspace.Shards.Count();
-        foreach (Replica replica in replicas)
-        {
-            // A memtable keeps every overwritten value, and may be larger than a small quota.
-            if (isReached || replica.Engine.UnflushedBytes > share / 4) { ReclaimIfDue(replica); }
-        }
-
+        foreach (Replica replica in replicas) { ReclaimIfDue(replica, isReached, share); }
         return isReached;
     }
 
     // Overwritten and deleted data counts until the files are rewritten, and no further write may come to cause that.
-    private void ReclaimIfDue(Replica replica)
+    private void ReclaimIfDue(Replica replica, bool isReached, long share)
     {
-        (long next, LogIndex applied) = _reclaims.GetValueOrDefault(replica.Shard);
-        if (node.Now < next || replica.Applied == applied || node.DiskNearlyFull) { return; }
+        (long next, LogIndex applied, ulong? changes) = _reclaims.GetValueOrDefault(replica.Shard);
+
+        // Entries that only carry the time leave no garbage, but their records in the memtable may reach the quota.
+        if (!isReached && changes is not null) { _reclaims[replica.Shard] = (next, applied, null); }
+
+        // A memtable keeps every overwritten value, and may be larger than a small quota.
+        bool isWorthIt = isReached ? replica.Changes != changes : replica.Engine.UnflushedBytes > share / 4;
+        if (!isWorthIt || node.Now < next || replica.Applied == applied || node.DiskNearlyFull) { return; }
         long pause = Math.Max(MinReclaimPauseMilliseconds, replica.LastSize / ReclaimBytesPerMillisecond);
-        _reclaims[replica.Shard] = (node.Now + (pause / node.Config.TickMilliseconds), replica.Applied);
+        next = node.Now + (pause / node.Config.TickMilliseconds);
+        _reclaims[replica.Shard] = (next, replica.Applied, isReached ? replica.Changes : null);
         replica.Reclaim();
     }
 }

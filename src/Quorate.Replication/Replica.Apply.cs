@@ -128,6 +128,9 @@ internal sealed partial class Replica
     /// <summary>The <see cref="IStateMachine.Revision"/> of the published state.</summary>
     public long Revision { get; private set; }
 
+    /// <summary>Changes with the published state, but not with an entry that only carries the time.</summary>
+    public ulong Changes { get; private set; }
+
     /// <summary>The transactions in the published state.</summary>
     public TransactionCounts Transactions { get; private set; }
 
@@ -208,6 +211,7 @@ internal sealed partial class Replica
     {
         (Access, Revision, Transactions) =
             (_machine.Access, _machine.Revision, _machine.Transactions?.Counts ?? default);
+        Changes = unchecked(_engine.Writes - _applied.Writes);
         Volume?.Published();
         bool isKeeper = Shard == _loop.Map.Keeper ? _records.State is ClusterRecordsState.Kept or ClusterRecordsState.Frozen
             : Shard == ShardId.Cluster && _records.State == ClusterRecordsState.Kept;

@@ -18,6 +18,9 @@ internal sealed class AppliedCommands(int window)
     private uint _recordCount;
     private LogIndex _firstRecord; // The records before it are deleted.
 
+    /// <summary>The share of these records in <see cref="StorageEngine.Writes"/>.</summary>
+    public ulong Writes { get; private set; }
+
     /// <summary>Reads the stored reply of an applied command; null if the record or the reply was not kept.</summary>
     public static byte[]? FindReply(StorageEngine engine, ulong session, ulong sequence, LogIndex firstIndex)
     {
@@ -93,11 +96,14 @@ internal sealed class AppliedCommands(int window)
         BinaryPrimitives.WriteUInt32LittleEndian(_record.Patch(8, 4), _recordCount);
         _record.VarUInt((ulong)clock);
         Span<byte> key = stackalloc byte[16];
+        ulong before = engine.Writes;
         engine.Put(HostRecords.AppliedKey(index, key), _record.Written);
         if (index - _firstRecord >= window + (window / ForgetAtPart))
         {
             ForgetRecords(engine, new(index.Value - (ulong)window), key);
         }
+
+        Writes += engine.Writes - before;
     }
 
     /// <summary>Releases its buffer if that is larger than this.</summary>

@@ -129,6 +129,9 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
 
     private long MaxLevel0Runs => 4L * _context.Options.Level0Files;
 
+    /// <summary>A number that grows by one with each put and each deletion.</summary>
+    public ulong Writes => _sequence;
+
     /// <summary>True while writers should be refused: flushes or merges are far behind.</summary>
     public bool IsOverloaded => Pressure >= 1000;
 

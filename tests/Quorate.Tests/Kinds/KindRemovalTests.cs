@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.Replication;
 using Quorate.Simulation;
 using Quorate.StateMachines;
 using Xunit;
@@ -35,6 +36,44 @@ public sealed class KindRemovalTests
                 }
             },
             options => options with { Layout = [keyspace], Transactions = keyspace.Shards > 1 });
+    }
+
+    [Theory]
+    [MemberData(nameof(Shapes))]
+    public Task An_idle_full_keyspace_does_not_rewrite_its_tables(string name, string shape)
+    {
+        KindSample kind = Kinds.Single(one => one.Name == name);
+        SimKeyspace keyspace = ShapesOf(kind).Single(one => one.Name == shape).Keyspace;
+        return SimKindCluster.RunAsync(
+            [kind], shards: 0,
+            async cluster =>
+            {
+                using (KindConnection client = cluster.Connect(kind, "b"))
+                {
+                    await new Ledger(kind).BeginAsync(client);
+                    Removal? expiring = kind.Removals()
+                        .LastOrDefault(static one => one.RemoveAsync is null && one.After > TimeSpan.Zero);
+                    await StoreAsync(kind, client, expiring ?? new("no timer"));
+                }
+
+                await cluster.SetQuotaAsync(kind, 1);
+                await cluster.PassAsync(TimeSpan.FromSeconds(25));
+                string[] before = Tables(cluster);
+                Assert.NotEmpty(before);
+                await cluster.PassAsync(TimeSpan.FromSeconds(15));
+                Assert.Equal(before, Tables(cluster));
+            },
+            options => options with { Layout = [keyspace], Transactions = keyspace.Shards > 1 });
+
+        string[] Tables(SimKindCluster cluster) =>
+        [
+            .. from node in cluster.Simulator.Nodes
+               from shard in cluster.Simulator.Created.Find(name)!.AllShards
+               from file in node.Disk.OpenFiles.Order(StringComparer.Ordinal)
+               where file.Contains($"{ReplicaStore.DirectoryOf(shard)}/", StringComparison.Ordinal)
+                   && file.EndsWith(".sst", StringComparison.Ordinal)
+               select $"{node.Id} {file}",
+        ];
     }
 
     [Fact]
