@@ -46,6 +46,9 @@ public sealed record MachineKind(int Id, string Name, int Level, Func<ShardId, M
     /// <summary>True if a keyspace of this kind may have sites. They run the same machine as its first shard.</summary>
     public bool AllowsSites { get; init; }
 
+    /// <summary>What a restored keyspace of this kind drops by itself. Default: null, nothing unexpected.</summary>
+    public string? RestoreWarning { get; init; }
+
     /// <summary>The users that its own protocol manages. Default: null, it has only those of every kind.</summary>
     public IProtocolUsers? ProtocolUsers { get; init; }
 

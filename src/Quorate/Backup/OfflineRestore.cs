@@ -191,6 +191,7 @@ internal sealed class OfflineRestore
                 + (plan.IsOneOfSeveral ? " Its directory also has backups of other keyspaces or clusters." : "");
         }
 
+        if (plan.Kind.RestoreWarning is { } loss) { yield return $"Warning: keyspace {name}: {loss}"; }
         string tie = MemberLabels.IsLabel(plan.Label) ? $" --label {plan.Label}" : "";
         if (!plan.Sites.IsEmpty)
         {

@@ -132,6 +132,7 @@ internal sealed class OnlineRestore(RpcClient client, TextWriter output, TextWri
             Say(error, $"Warning: {SiteAdvice.Crowded(target.Name)}.");
         }
 
+        if (plan.Kind.RestoreWarning is { } loss) { Say(error, $"Warning: keyspace {target.Name}: {loss}"); }
         if (result.KeptUsers)
         {
             Say(error, "Note: Authentication was off in the backup, so the cluster keeps its current users.");

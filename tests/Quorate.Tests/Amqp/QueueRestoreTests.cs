@@ -1,0 +1,28 @@
+using Quorate.Cli;
+using Quorate.Tests.Kinds;
+using Xunit;
+
+namespace Quorate.Tests.Amqp;
+
+/// <summary>What an operator is told about restored queues.</summary>
+[Trait("Category", "Long")]
+public sealed class QueueRestoreTests
+{
+    private const string Warning = "Warning: keyspace copy: Messages keep their expiry times.";
+
+    [Fact]
+    public async Task Both_forms_of_restore_warn_that_messages_expire()
+    {
+        var kind = new AmqpSample();
+        await using var cluster = new KindCluster([kind], "a");
+        await cluster.CreateAsync();
+        using (KindConnection client = cluster.Connect(kind, "a")) { await new Ledger(kind).BeginAsync(client); }
+        (string file, _) = await cluster.DumpAsync(kind);
+        Assert.Contains(Warning, await cluster.RunAsync($"restore {file} --as copy"), StringComparison.Ordinal);
+
+        using var output = new StringWriter();
+        string[] offline = ["restore", "--keyspace-from", $"copy={file}", "--data-dir", cluster.PathOf("new")];
+        Assert.Equal(0, await CommandLine.RunAsync(offline, output, output));
+        Assert.Contains(Warning, output.ToString(), StringComparison.Ordinal);
+    }
+}
