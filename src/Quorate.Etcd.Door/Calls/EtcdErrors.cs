@@ -51,6 +51,9 @@ internal static class EtcdErrors
     public static readonly EtcdError NoDowngrade = Of(GrpcStatus.FailedPrecondition, "no inflight downgrade job");
     public static readonly EtcdError NotSupportedForLearner =
         Of(GrpcStatus.FailedPrecondition, "rpc not supported for learner");
+    public static readonly EtcdError LacksShards = Of(
+        GrpcStatus.FailedPrecondition,
+        "this member lacks some shards of the keyspace, so it cannot hash it; ask a member that holds all of them");
 
     // Of members.
     public static readonly EtcdError MemberBadUrls = Invalid("given member URLs are invalid");

@@ -115,7 +115,8 @@ internal sealed partial class EtcdService
     public async ValueTask<string?> Health(bool isLocal, IReadOnlyCollection<string?> excluded, CancellationToken stop)
     {
         bool skipsSpace = excluded.Contains(HealthProblems.NameOf(KvAlarmType.NoSpace));
-        HealthProblem? problem = isLocal ? null : Problems.FirstOrDefault(one => !one.IsLatent
+        IEnumerable<HealthProblem> problems = isLocal ? [] : await AllProblemsAsync(stop).ConfigureAwait(false);
+        HealthProblem? problem = problems.FirstOrDefault(one => !one.IsLatent
             && !excluded.Contains(one.Check)
             && !(skipsSpace && one.Check is HealthProblem.DiskSpace or HealthProblem.Quota));
         return problem?.Reason ?? await Unhealthy(
@@ -125,6 +126,11 @@ internal sealed partial class EtcdService
     }
 
     private IEnumerable<HealthProblem> Problems => _node.ProblemsOf(_options.Keyspace);
+
+    private async ValueTask<IEnumerable<HealthProblem>> AllProblemsAsync(CancellationToken stop) =>
+        _node.StatusOf(_shard) is null && Served.IsWithOthers(_shard)
+            ? Problems.Union(await HolderHealth.AskAsync(_node, _shard, stop).ConfigureAwait(false))
+            : Problems;
 
     /// <summary>Makes one of the checks.</summary>
     /// <returns>Why it failed, in etcd's words; null if it passed.</returns>

@@ -58,7 +58,7 @@ internal sealed partial class EtcdService
         else if (_node.StartObjection is { } starting) { response.Errors.Add(starting); }
         if (_node.HoldReason is { } held) { response.Errors.Add(held); }
         response.Errors.Add(alarms.Union(_node.AlarmsOfOtherShards(_shard)).Select(EtcdErrors.AlarmText));
-        response.Errors.Add(Problems.Select(static problem => problem.Reason));
+        response.Errors.Add((await AllProblemsAsync(call.Stop).ConfigureAwait(false)).Select(static one => one.Reason));
         if (ShardHealth.Objection(_node, _options.Keyspace) is { } missing) { response.Errors.Add(missing); }
         foreach (IFrontDoor door in CheckedDoors)
         {
@@ -109,7 +109,7 @@ internal sealed partial class EtcdService
         return new(EtcdResult.Of(new DefragmentResponse())); // Without a header, as in etcd.
     }
 
-    /// <summary>Of everything that this member holds now. Members agree on it only while nothing is written.</summary>
+    /// <summary>Hashes all shards but volumes. Members agree on it only while nothing is written.</summary>
     public async ValueTask<EtcdResult> Hash(HashRequest request, EtcdCall call)
     {
         (IReadView? view, EtcdError? error) = await Served.Read(
@@ -117,13 +117,31 @@ internal sealed partial class EtcdService
         if (view is null) { return error!; }
         using (view)
         {
-            IStateHasher hash = Served.Kinds.Find(Served.Machine)!.Create().NewHasher();
-            await _options.Memory.Turns.RunAsync(view, hash.Step, call.Stop).ConfigureAwait(false);
+            ulong hash = await HashOf(view).ConfigureAwait(false);
+
+            // Members of two releases must give the same value.
+            Keyspace? keyspace = _node.Level >= FeatureLevel.FifthRelease ? _node.Keyspaces.Find(_shard) : null;
+            foreach (ShardId shard in keyspace?.ShardsWhere(static role => !role.KeepsFiles && !role.IsPlanned) ?? [])
+            {
+                if (shard == _shard) { continue; }
+                ReadResult read = await _node.ReadAsync(shard, ReadLevel.Local, call.Stop).ConfigureAwait(false);
+                using IReadView? other = read.View;
+                if (other is null) { return EtcdErrors.LacksShards; }
+                hash = unchecked((hash * 31) + await HashOf(other).ConfigureAwait(false));
+            }
+
             return EtcdResult.Of(new HashResponse
             {
                 Header = Served.Header(Served.RevisionOf(view)),
-                Hash = (uint)(hash.Value >> 32) ^ (uint)hash.Value,
+                Hash = (uint)(hash >> 32) ^ (uint)hash,
             });
+        }
+
+        async Task<ulong> HashOf(IReadView state)
+        {
+            IStateHasher hasher = Served.Kinds.Find(Served.Machine)!.Create().NewHasher();
+            await _options.Memory.Turns.RunAsync(state, hasher.Step, call.Stop).ConfigureAwait(false);
+            return hasher.Value;
         }
     }
 

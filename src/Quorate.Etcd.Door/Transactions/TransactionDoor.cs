@@ -92,6 +92,12 @@ internal sealed class TransactionDoor(
             return new(alarms.Outcome, alarms.Reply);
         }
 
+        if (question.Span is [HolderHealth.Mark])
+        {
+            ProposeResult problems = await HolderHealth.AnswerAsync(node, shard, stop).ConfigureAwait(false);
+            return new(problems.Outcome, problems.Reply);
+        }
+
         if (question.Span is not [RoutedNodeClient.Propose, .. var command] || !TransactionCommand.Is(command))
         {
             return new(RequestOutcome.NoShard, default);

@@ -193,7 +193,8 @@ internal static class MemberCommand
                 // A member without a replica has no Raft index, and reports the leader of the cluster.
                 if (status.Leader != status.Header.MemberId || status.RaftIndex == 0) { continue; }
                 await VerbCalls.CallAsync(one, Rpcs.MoveLeader, new MoveLeaderRequest { TargetID = to.ID }, wait, isWrite: true, cancellationToken);
-                parsed.InvocationConfiguration.Output.WriteLine($"member {Table.Hex(to.ID)} is the leader");
+                string scope = access.Keyspace is { } name ? $" of the first shard of {name}" : "";
+                parsed.InvocationConfiguration.Output.WriteLine($"member {Table.Hex(to.ID)} is the leader{scope}");
                 return (int)ExitCode.Ok;
             }
 

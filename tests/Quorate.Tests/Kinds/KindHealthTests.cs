@@ -48,8 +48,16 @@ public sealed class KindHealthTests
                 await ledger.CheckAsync(client);
             }
 
-            // The keyspace is unhealthy, and its member is not.
-            Assert.StartsWith("503", await GetAsync(cluster, holder, $"/keyspaces/{kind.Name}/health"));
+            // The keyspace is unhealthy at every member, and the members are not.
+            string page = $"/keyspaces/{kind.Name}/health";
+            await Task.WhenAll(Three.Select(member => Eventually.HoldsAsync(async () =>
+            {
+                Assert.Matches("^503 .*(quota|NOSPACE)", await GetAsync(cluster, member, page));
+                Assert.StartsWith("200", await GetAsync(cluster, member, $"{page}?exclude=NOSPACE"));
+                (int code, string output) = await HealthAsync(cluster, member, "--keyspace", kind.Name);
+                Assert.Equal(10, code);
+                Assert.Matches("quota|NOSPACE", output);
+            })));
             Assert.Contains(
                 $"keyspace=\"{kind.Name}\"}} 1",
                 Failing(await GetAsync(cluster, holder, $"/keyspaces/{kind.Name}/metrics")));
@@ -65,7 +73,10 @@ public sealed class KindHealthTests
                 }
 
                 Assert.Equal([Answer.Done], await ledger.AppendAsync(first, 10));
-                Assert.Equal(0, (await HealthAsync(cluster, holder, "--keyspace", kind.Name)).Code);
+                foreach (string member in Three)
+                {
+                    Assert.Equal(0, (await HealthAsync(cluster, member, "--keyspace", kind.Name)).Code);
+                }
             });
             await ledger.CheckAsync(first);
         }));
