@@ -24,6 +24,9 @@ internal sealed partial class EtcdService
     /// <summary>The gRPC health service that answers as <c>/health</c> does.</summary>
     public const string HealthService = "health";
 
+    /// <summary>The gRPC health service that serves while the safety verdict finds all data safe.</summary>
+    public const string SafetyService = "safe";
+
     /// <summary>The prefix of the gRPC health services that answer as <c>/readyz/CHECK</c> does.</summary>
     public const string CheckService = "readyz/";
 
@@ -37,6 +40,9 @@ internal sealed partial class EtcdService
     // What gRPC's probes may ask for. etcd has the empty one alone, which serves as long as the server does: liveness probes ask for it, and must not
     // restart a member for want of a leader. The others are its pages'.
     private static readonly ImmutableArray<string> HealthServices = ["", "livez", "readyz"];
+
+    // This outlasts a survey, so the verdict is never an older one.
+    private static readonly TimeSpan SafetyWait = TimeSpan.FromSeconds(6);
 
     public async ValueTask<EtcdResult> HealthCheck(HealthCheckRequest request, EtcdCall call)
     {
@@ -85,6 +91,11 @@ internal sealed partial class EtcdService
 
     private async ValueTask<HealthCheckResponse> HealthOf(string service, CancellationToken stop)
     {
+        if (service == SafetyService && _options.Keyspace == KeyspaceRules.DefaultName)
+        {
+            return StatusOf((await Admin.SafetyAsync(SafetyWait).ConfigureAwait(false)).IsSafe);
+        }
+
         string[] checks = service switch
         {
             "" or "livez" => [.. LivenessChecks],
@@ -99,13 +110,17 @@ internal sealed partial class EtcdService
 
         foreach (string check in checks)
         {
-            if (await Objection(check, stop).ConfigureAwait(false) is not null)
-            {
-                return new HealthCheckResponse { Status = HealthCheckResponse.Types.ServingStatus.NotServing };
-            }
+            if (await Objection(check, stop).ConfigureAwait(false) is not null) { return StatusOf(passes: false); }
         }
 
-        return new HealthCheckResponse { Status = HealthCheckResponse.Types.ServingStatus.Serving };
+        return StatusOf(passes: true);
+
+        static HealthCheckResponse StatusOf(bool passes) => new()
+        {
+            Status = passes
+                ? HealthCheckResponse.Types.ServingStatus.Serving
+                : HealthCheckResponse.Types.ServingStatus.NotServing,
+        };
     }
 
     /// <summary>Makes the checks of <c>/health</c>. Returns the first reason of a failure, or null.</summary>

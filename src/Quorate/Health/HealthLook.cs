@@ -2,10 +2,12 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using Quorate.Cli;
 using Quorate.Client.Calls;
+using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.FrontDoors.Safety;
 using Quorate.Kv;
 using Quorate.Placements;
+using StatusCode = Quorate.Client.StatusCode;
 
 namespace Quorate.Health;
 
@@ -20,7 +22,7 @@ internal sealed record HealthLook(IReadOnlyList<EndpointStatus> Endpoints)
     // A container's health check must not fail because another member is slow.
     private static readonly TimeSpan OptionalWait = TimeSpan.FromSeconds(1);
 
-    /// <summary>The cluster's safety verdict; null if the user may not read it, or the server has none.</summary>
+    /// <summary>The cluster's safety verdict; null if it was not read, or the server has none.</summary>
     public ClusterSafety? Safety { get; init; }
 
     /// <summary>True if the whole cluster is checked, so the verdict counts for the exit code.</summary>
@@ -55,28 +57,50 @@ internal sealed record HealthLook(IReadOnlyList<EndpointStatus> Endpoints)
     {
         if (access.Keyspace is not null) { return this; }
         HealthLook look = this with { IsOfCluster = isOfCluster };
-        if (Endpoints.FirstOrDefault(static e => e.IsHealthy && e.Status is not null) is not { } asked) { return look; }
+        EndpointStatus? asked = Endpoints.FirstOrDefault(e => e.IsHealthy && (isOfCluster || e.Status is not null));
+        if (asked is null) { return look; }
         using RpcClient client = access.Connect(asked.Endpoint);
         try
         {
-            PlacementStatusResponse status = await client.CallAsync(
-                Rpcs.PlacementStatus, new() { WithSafety = true }, isOfCluster ? timeout : OptionalWait);
-            return look with { Safety = status.Safety };
+            return look with { Safety = await AskSafetyAsync(client, isOfCluster, timeout) };
         }
-        catch (RpcFailure e) when (!isOfCluster || e.IsDenied || e.Status == Client.StatusCode.Unimplemented)
+        catch (RpcFailure e) when (!isOfCluster || e.Status is StatusCode.Unimplemented or StatusCode.NotFound)
         {
             return look;
         }
         catch (RpcFailure e)
         {
-            var unknown = new ClusterFinding
-            {
-                Check = SafetyVerdict.WordOf(SafetyCheck.Members),
-                Level = SafetyVerdict.WordOf(SafetyLevel.Degraded),
-                Text = $"it is unknown whether the data is safe: {e.Message}",
-            };
-            return look with { Safety = new() { Findings = { unknown } } };
+            return look with { Safety = NotSafe($"it is unknown whether the data is safe: {e.Message}") };
         }
+    }
+
+    // The findings need the role root, but everyone may learn the result.
+    private static async Task<ClusterSafety?> AskSafetyAsync(RpcClient client, bool isOfCluster, TimeSpan timeout)
+    {
+        try
+        {
+            var request = new PlacementStatusRequest { WithSafety = true };
+            return (await client.CallAsync(Rpcs.PlacementStatus, request, isOfCluster ? timeout : OptionalWait)).Safety;
+        }
+        catch (RpcFailure e) when (isOfCluster && e.IsDenied)
+        {
+            HealthCheckResponse answer =
+                await client.CallAsync(Rpcs.HealthCheck, new() { Service = EtcdService.SafetyService }, timeout);
+            return answer.Status == HealthCheckResponse.Types.ServingStatus.Serving
+                ? new() { IsSafe = true }
+                : NotSafe("the data is not safe; for the reasons, run: quorate cluster status --user root");
+        }
+    }
+
+    private static ClusterSafety NotSafe(string text)
+    {
+        var finding = new ClusterFinding
+        {
+            Check = SafetyVerdict.WordOf(SafetyCheck.Members),
+            Level = SafetyVerdict.WordOf(SafetyLevel.Degraded),
+            Text = text,
+        };
+        return new() { Findings = { finding } };
     }
 
     private static async Task<EndpointStatus> AskAsync(
@@ -138,7 +162,7 @@ internal sealed record HealthLook(IReadOnlyList<EndpointStatus> Endpoints)
         foreach (string line in SafetyText.Findings(Safety ?? new())) { output.WriteLine(line); }
         if (IsOfCluster && Safety is null && well == Endpoints.Count)
         {
-            output.WriteLine("The safety of the data was not checked. That needs the role root and this release.");
+            output.WriteLine("The safety of the data was not checked, because the member runs an earlier release.");
         }
     }
 

@@ -69,6 +69,21 @@ public sealed class SafetyServerTests : IAsyncDisposable
         }
     }
 
+    [Fact]
+    public async Task Health_of_the_cluster_follows_the_verdict_without_a_login()
+    {
+        await _servers.Start("a", _servers.Founders("a")).ReadyAsync();
+        await Eventually.HoldsAsync(() => ExpectAsync("cluster status", 0, "safe"));
+        await ExpectAsync("user add root:pw", 0, "");
+        await ExpectAsync("user grant-role root root", 0, "");
+        await ExpectAsync("auth enable", 0, "");
+        await Eventually.HoldsAsync(() => ExpectAsync("health --cluster --format json", 0, "\"safe\":true"));
+
+        // A learner that has never started is no endpoint, so only the verdict knows of it.
+        await ExpectAsync($"member add b --learner --peer-urls {_servers.PeerUrl("b")} --user root:pw", 0, "");
+        await Eventually.HoldsAsync(() => ExpectAsync("health --cluster", 10, "the data is not safe"));
+    }
+
     // Without a login, health learns neither the cluster nor the leader of an endpoint.
     [Fact]
     public async Task Endpoints_that_serve_with_different_voters_are_unhealthy()
