@@ -9,6 +9,9 @@ internal static class ChunkSafety
     /// <summary>The start of the finding about chunks that no member can bring back.</summary>
     public const string Lost = "the cluster has lost";
 
+    /// <summary>The start of the finding about files that their members have not read since a recovery.</summary>
+    public const string Verifying = "the members still verify";
+
     // An upload waits for a quorum only. The ledger learns of the other copies within this many seconds.
     private const double ArrivalSeconds = 5;
 
@@ -64,7 +67,7 @@ internal static class ChunkSafety
     {
         if (chunks.IsVerifying)
         {
-            return Of(SafetyLevel.Degraded, "the members still verify their files of #") with { IsHealing = true };
+            return Of(SafetyLevel.Degraded, $"{Verifying} their files of #") with { IsHealing = true };
         }
 
         if (IsLost(facts, chunks))

@@ -23,6 +23,9 @@ internal static class SafetyText
         string next = safety.FaultTolerance > 0
             ? $"{safety.FaultTolerance} {(safety.FaultTolerance == 1 ? "member" : "members")} can fail"
             : safety.Needed.Count > 0 ? $"{string.Join(", ", needed)} must keep running" : "no member can fail";
-        return [.. Findings(safety), TerminalText.Clean($"{(safety.IsSafe ? "safe" : "not safe")}: {next}")];
+
+        // The line must not contain the one that operators wait for.
+        string verdict = safety.IsSafe ? "safe:" : safety.FaultTolerance > 0 ? "not safe, although" : "not safe:";
+        return [.. Findings(safety), TerminalText.Clean($"{verdict} {next}")];
     }
 }

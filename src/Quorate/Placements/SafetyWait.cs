@@ -38,6 +38,7 @@ internal sealed class SafetyWait(Func<ClusterFinding, bool> isAwaited)
     {
         long start = Stopwatch.GetTimestamp();
         (long answeredAt, long printedAt, string printed, int turn) = (start, start, "", 0);
+        PlacementStatusResponse? first = null;
         while (true)
         {
             string waiting;
@@ -46,9 +47,10 @@ internal sealed class SafetyWait(Func<ClusterFinding, bool> isAwaited)
                 PlacementStatusResponse status = await clients[turn % clients.Length].CallAsync(
                     Rpcs.PlacementStatus, new() { WithSafety = true }, CallTime, CancellationToken.None);
                 answeredAt = Stopwatch.GetTimestamp();
+                first ??= status;
                 if (Pending(status) is not { } pending)
                 {
-                    Conclude(status, done, progress);
+                    Conclude(status, done, progress, first);
                     return;
                 }
 
@@ -86,15 +88,26 @@ internal sealed class SafetyWait(Func<ClusterFinding, bool> isAwaited)
             : null;
 
     /// <summary>Prints what the cluster cannot repair, and fails if objects may still need the old disks.</summary>
-    public void Conclude(PlacementStatusResponse status, string done, TextWriter progress)
+    /// <param name="status">The status at the end of the waiting.</param>
+    /// <param name="done">What the command has done, as the start of a sentence.</param>
+    /// <param name="progress">Receives the text.</param>
+    /// <param name="first">The status at the start of the waiting, if there was any waiting.</param>
+    public void Conclude(
+        PlacementStatusResponse status, string done, TextWriter progress, PlacementStatusResponse? first = null)
     {
         if (status.Safety is null) { progress.WriteLine(SafetyText.EarlierRelease); }
         if (status.Safety is not { IsSafe: false }) { return; }
         foreach (string line in SafetyText.Of(status)) { progress.WriteLine(line); }
         ClusterFinding? endangered = status.Safety.Findings.FirstOrDefault(one => Is(one, SafetyCheck.Chunks)
             && (this == ForBothRegions || one.Level == SafetyVerdict.WordOf(SafetyLevel.Critical))
-            && !one.Text.StartsWith(ChunkSafety.Lost, StringComparison.Ordinal));
+            && !IsEarlierLoss(one));
         if (endangered is not null) { throw Unfinished(done, TerminalText.Clean(endangered.Text)); }
+
+        // A rebuild can find a damaged file whose only good copy is on the old disk. That of a replacement begins
+        // before the waiting.
+        bool IsEarlierLoss(ClusterFinding finding) => this != ForRedundancy
+            && finding.Text.StartsWith(ChunkSafety.Lost, StringComparison.Ordinal)
+            && (first ?? status).Safety?.Findings.Contains(finding) == true;
     }
 
     private static CliException Unfinished(string done, string reason) => new(

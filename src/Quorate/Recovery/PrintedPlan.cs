@@ -43,6 +43,9 @@ internal sealed record PrintedPlan(RecoveryPlanResponse Plan, bool StartsEmpty)
 
     private int Unavailable => StartsEmpty ? 0 : Lost.Length;
 
+    private bool KnowsLoss =>
+        Unavailable > 0 || Plan.Shards.Any(LacksFragments) || Plan.Chunks.Any(static one => one.Missing > 0);
+
     /// <summary>The names of members, in order.</summary>
     public static string Names(IEnumerable<RecoveryMember> members) =>
         TerminalText.Clean(string.Join(", ", members.Select(static one => one.Name).Order(StringComparer.Ordinal)));
@@ -118,7 +121,7 @@ internal sealed record PrintedPlan(RecoveryPlanResponse Plan, bool StartsEmpty)
 
     /// <summary>True if the cluster should soon serve more than it does in this status after the recovery.</summary>
     public bool Awaits(PlacementStatusResponse? status) =>
-        ShortOfSites(status).Length > 0 || (Unavailable == 0 && HasOutage(status));
+        ShortOfSites(status).Length > 0 || (!KnowsLoss && (HasOutage(status) || IsVerifying(status)));
 
     /// <summary>Writes the result of the plan, and returns true if everything can be read again.</summary>
     /// <param name="output">Gets the text.</param>
@@ -129,15 +132,17 @@ internal sealed record PrintedPlan(RecoveryPlanResponse Plan, bool StartsEmpty)
         string[] unreadable = [.. Plan.Shards.Where(LacksFragments).Select(static one => one.Keyspace).Distinct()];
         RecoveryChunks[] lacking =
             [.. Plan.Chunks.Where(one => one.Missing + one.NotChecked > 0 && !unreadable.Contains(one.Keyspace))];
-        bool isWhole = Unavailable + waiting.Length + unreadable.Length + lacking.Length == 0 && !HasOutage(status);
+        bool isWhole = !KnowsLoss && lacking.Length == 0 && !Awaits(status);
+        string advice = status?.Safety?.FaultTolerance > 0 ? "" : " Add members to restore fault tolerance.";
         if (Plan.IsTakeover) { output.WriteLine("Remove --standby from the settings of the new full members."); }
         output.WriteLine(Unavailable > 0
             ? $"The recovery is complete, but shards without a replica stay unavailable: {Unavailable}"
-            : isWhole ? "The recovery is complete, and all shards serve again. Add members to restore fault tolerance."
-            : "The recovery is complete. Add members to restore fault tolerance.");
-        if (Unavailable + waiting.Length == 0 && HasOutage(status))
+            : $"The recovery is complete{(isWhole ? ", and all shards serve again" : "")}.{advice}");
+        if (!KnowsLoss && waiting.Length == 0 && Awaits(status))
         {
-            output.WriteLine("Some data is still unavailable. For the reason, run: quorate cluster status");
+            output.WriteLine(
+                (HasOutage(status) ? "Some data is unavailable or lost." : "Some chunk files are not verified yet.")
+                + " Erase no old disk while 'quorate cluster status' reports this.");
         }
 
         foreach (string keyspace in waiting)
@@ -221,10 +226,12 @@ internal sealed record PrintedPlan(RecoveryPlanResponse Plan, bool StartsEmpty)
             ? $"at most {chunks.Missing + chunks.NotChecked} ({chunks.NotChecked} could not be checked in time)"
             : chunks.Missing > 0 ? $"{chunks.Missing}" : "none";
 
-    // The plan counts lost chunks itself, and leaves out those that no object needs.
-    private static bool HasOutage(PlacementStatusResponse? status) => status?.Safety?.Findings.Any(static one =>
-        one.Level == SafetyVerdict.WordOf(SafetyLevel.Critical)
-        && !one.Text.StartsWith(ChunkSafety.Lost, StringComparison.Ordinal)) == true;
+    private static bool HasOutage(PlacementStatusResponse? status) =>
+        status?.Safety?.Findings.Any(static one => one.Level == SafetyVerdict.WordOf(SafetyLevel.Critical)) == true;
+
+    // The plan reads only the headers of files, so their content may still turn out to be damaged.
+    private static bool IsVerifying(PlacementStatusResponse? status) => status?.Safety?.Findings
+        .Any(static one => one.Text.StartsWith(ChunkSafety.Verifying, StringComparison.Ordinal)) == true;
 
     private static bool LacksFragments(RecoveryShard shard) => shard.SurvivingVoters < shard.NeededFragments;
 

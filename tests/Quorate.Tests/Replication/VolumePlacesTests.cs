@@ -160,7 +160,9 @@ public sealed class VolumePlacesTests
 
     [Theory]
     [InlineData("degraded", "replicas are missing in 1 shard", true)]
+    [InlineData("degraded", "the members still verify their files of 1 chunk", false)]
     [InlineData("critical", "there is no quorum for 1 shard", false)]
+    [InlineData("critical", "the cluster has lost 1 chunk", false)]
     public void A_recovery_succeeds_only_if_the_verdict_finds_no_outage(string level, string text, bool isWhole)
     {
         using var output = new StringWriter();

@@ -37,7 +37,7 @@ public sealed class SafetyModelTests
             "not safe: 1, 2, 3 must keep running"),
         ["a replacement is not promoted"] = (
             Changing(Cluster(1), 4, static one => one with { Traits = new(one.Node, "", 1) }),
-            "degraded: member 4 is still a learner", "not safe: 1 member can fail"),
+            "degraded: member 4 is still a learner", "not safe, although 1 member can fail"),
         ["a replica is empty"] = (
             Replica(Cluster(), 1, ShardId.First, null), "degraded: replicas are catching up in 1 shard (default)",
             "not safe: 2, 3 must keep running"),
@@ -49,46 +49,46 @@ public sealed class SafetyModelTests
             "not safe: 2, 3 must keep running"),
         ["a new member lacks its copies"] = (
             Replica(Holding(Cluster(), default, 2, 3), 1, Volume, Current with { Lag = double.PositiveInfinity }),
-            "degraded: copies or fragments are missing", "not safe: 1 member can fail"),
+            "degraded: copies or fragments are missing", "not safe, although 1 member can fail"),
         ["two members have the same fragment"] = (
             Holding(Cluster(), new HeldChunks(Code, [(new(1), 0), (new(2), 0), (new(3), 1)], 16)),
             "degraded: copies or fragments are missing", "not safe: 3 must keep running"),
         ["the old region has the chunks after a switch"] = (
             Holding(Cluster(3), Code, 4, 5, 6), "degraded: copies or fragments are missing",
-            "not safe: 1 member can fail"),
+            "not safe, although 1 member can fail"),
         ["a volume does not answer"] = (
             Cluster() with { Chunks = ImmutableDictionary<ShardId, HeldChunks[]>.Empty },
             "degraded: the chunks of 1 volume (archive) are unknown", "not safe: 1, 2, 3 must keep running"),
         ["chunks are on removed members"] = (
             Holding(Cluster(), Code, 1, 8, 9), "critical: the cluster has lost 16 chunks",
-            "not safe: 1 member can fail"),
+            "not safe, although 1 member can fail"),
         ["chunks are on a member that is down"] = (
             Down(Holding(Cluster(), Code, 2, 3), 3), "critical: 16 chunks (archive) cannot be read",
             "not safe: 1, 2 must keep running"),
         ["a site is behind"] = (
             Replica(Cluster(), 1, FirstSite, Current with { Lag = 60 }), "degraded: 1 site (carts) may lack writes",
-            "not safe: 1 member can fail"),
+            "not safe, although 1 member can fail"),
         ["a site is down"] =
             (Down(Cluster(), 1), "degraded: 1 site (carts) cannot serve", "not safe: 2, 3 must keep running"),
         ["a standby member is down"] =
-            (Down(Cluster(3), 4), "degraded: the standby member 4 is unreachable", "not safe: 1 member can fail"),
+            (Down(Cluster(3), 4), "degraded: the standby member 4 is unreachable", "not safe, although 1 member can fail"),
         ["a standby member is behind"] = (
             Reporting(Cluster(3), 4, static one => one with { StandbyLag = 22 }),
-            "degraded: the standby member 4 is 22 s behind", "not safe: 1 member can fail"),
+            "degraded: the standby member 4 is 22 s behind", "not safe, although 1 member can fail"),
         ["a standby member does not report its chunks"] = (
             Replica(Cluster(3), 4, Volume, null), "degraded: the standby member 4 has not caught up",
-            "not safe: 1 member can fail"),
+            "not safe, although 1 member can fail"),
         ["a standby member has a broken link"] = (
             Reporting(Cluster(3), 4, static one => one with { Disconnected = [new(2)] }),
-            "degraded: the standby member 4 cannot reach 2", "not safe: 1 member can fail"),
+            "degraded: the standby member 4 cannot reach 2", "not safe, although 1 member can fail"),
         ["the standby region cannot decode"] = (
             Cluster(1), "degraded: a takeover would lose the erasure-coded objects of archive",
-            "not safe: 1 member can fail"),
+            "not safe, although 1 member can fail"),
         ["the standby region is smaller"] =
             (Cluster(2), "warning: a takeover would lower the fault tolerance", "safe: 1 member can fail"),
         ["a standby member's disk is too small"] = (
             Using(Using(Cluster(3), 1, 50, 2), 4, 1, 0), "degraded: the standby member 4 has room for 1024 MiB",
-            "not safe: 1 member can fail"),
+            "not safe, although 1 member can fail"),
         ["a disk fills up"] =
             (Using(Cluster(), 1, 10, 0), "warning: the disk of member 1 is 90 % full", "safe: 1 member can fail"),
         ["a disk accepts no writes"] = (

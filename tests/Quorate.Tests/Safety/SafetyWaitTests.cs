@@ -24,4 +24,14 @@ public sealed class SafetyWaitTests
         Assert.Equal(fails ? typeof(CliException) : null, failure?.GetType());
         Assert.Contains(text, output.ToString(), StringComparison.Ordinal);
     }
+
+    [Fact]
+    public void A_command_fails_if_its_rebuild_may_have_lost_chunks()
+    {
+        var finding = new ClusterFinding { Check = "chunks", Level = "critical", Text = ChunkSafety.Lost };
+        var lost = new PlacementStatusResponse { Safety = new() { Findings = { finding } } };
+        var whole = new PlacementStatusResponse { Safety = new() };
+        Assert.Throws<CliException>(() => SafetyWait.ForRepairs.Conclude(lost, "It is done", TextWriter.Null, whole));
+        Assert.Throws<CliException>(() => SafetyWait.ForRedundancy.Conclude(lost, "It is done", TextWriter.Null, lost));
+    }
 }
