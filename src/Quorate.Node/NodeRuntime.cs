@@ -73,7 +73,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
         {
             _loops = new NodeLoops(options, log, surroundings, Fail);
             var self = PeerIdentity.New(options.Node.Cluster, options.Node.Node);
-            _network = new PeerNetwork(self, options.Peer, _loops, log);
+            _network = new PeerNetwork(self, options.Peer, _loops, log, surroundings.Time);
             try
             {
                 // The session names this run in the deduplication of commands; the incarnation is as unique, but may be seen by anyone.

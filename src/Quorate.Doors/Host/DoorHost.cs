@@ -26,8 +26,6 @@ namespace Quorate.FrontDoors.Host;
 /// <summary>What all doors of a node need, once: ports in the clear and over TLS, a limit on connections, and an end that lets requests end.</summary>
 public sealed class DoorHost : IAsyncDisposable
 {
-    private static readonly TimeSpan KeepAliveTimeout = TimeSpan.FromMinutes(10);
-
     private readonly INodeLog _log;
     private readonly LineLimiter _limiter = new(TimeSpan.FromMinutes(1));
     private readonly List<IFrontDoor> _doors = [];
@@ -186,7 +184,8 @@ public sealed class DoorHost : IAsyncDisposable
     /// <summary>Has Kestrel speak HTTP/1.1 on a door's connection.</summary>
     /// <param name="connection">Nothing of it has been consumed.</param>
     /// <param name="serve">Serves each request.</param>
-    internal Task ServeHttp1Async(ConnectionContext connection, RequestDelegate serve) => _http1.TakeAsync(connection, serve);
+    internal Task ServeHttp1Async(ConnectionContext connection, RequestDelegate serve) =>
+        _http1.TakeAsync(connection, serve, Options.Time.Connections);
 
     private async Task StartAsync(CancellationToken cancellationToken)
     {
@@ -245,7 +244,7 @@ public sealed class DoorHost : IAsyncDisposable
         KestrelServerLimits limits = kestrel.Limits;
         limits.MaxRequestBodySize = null; // Who serves a request compares it with a limit of his own.
         limits.RequestHeadersTimeout = TimeSpan.FromSeconds(10);
-        limits.KeepAliveTimeout = KeepAliveTimeout;
+        limits.KeepAliveTimeout = Http1Transport.IdleTimeout; // With an infinite one, Kestrel closes in seconds.
         kestrel.Listen(_http1.EndPoint, static inner => inner.Protocols = HttpProtocols.Http1);
         kestrel.Listen(_members, endpoint =>
         {

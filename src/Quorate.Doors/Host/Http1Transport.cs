@@ -3,6 +3,7 @@ using System.IO.Pipelines;
 using System.Net;
 using System.Threading.Channels;
 using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 
@@ -11,19 +12,30 @@ namespace Quorate.FrontDoors.Host;
 /// <summary>A transport without sockets: Kestrel accepts from it the connections on which doors have it speak HTTP/1.1.</summary>
 internal sealed class Http1Transport : IConnectionListenerFactory, IConnectionListenerFactorySelector
 {
+    /// <summary>How long a connection stays open after its last request.</summary>
+    public static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(10);
+
     /// <summary>Where they are accepted.</summary>
     public VirtualEndPoint EndPoint { get; } = new("http/1.1");
 
     /// <summary>Hands a connection over; completes when Kestrel is done with it.</summary>
     /// <param name="connection">Nothing of it has been consumed.</param>
     /// <param name="serve">Serves each request.</param>
-    public Task TakeAsync(ConnectionContext connection, RequestDelegate serve)
+    /// <param name="clock">Measures how long the connection is idle. Kestrel's limit knows only real time.</param>
+    public async Task TakeAsync(ConnectionContext connection, RequestDelegate serve, TimeProvider clock)
     {
-        connection.Features.Set(serve);
         var forwarded = new ForwardedConnection(connection);
-        if (EndPoint.Accepted.Writer.TryWrite(forwarded)) { return forwarded.Done; }
-        connection.Abort(); // The server stops.
-        return Task.CompletedTask;
+        using ITimer idle = clock.CreateTimer(
+            _ => forwarded.Features.Get<IConnectionLifetimeNotificationFeature>()?.RequestClose(), state: null,
+            Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        connection.Features.Set<RequestDelegate>(async context =>
+        {
+            idle.Change(Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+            try { await serve(context).ConfigureAwait(false); }
+            finally { idle.Change(IdleTimeout, Timeout.InfiniteTimeSpan); }
+        });
+        if (EndPoint.Accepted.Writer.TryWrite(forwarded)) { await forwarded.Done.ConfigureAwait(false); }
+        else { connection.Abort(); } // The server stops.
     }
 
     /// <summary>Serves a request of a connection that was handed over.</summary>

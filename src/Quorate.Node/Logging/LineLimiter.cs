@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace Quorate.Node.Logging;
 
 /// <summary>Lets one line per key and interval through, for lines that a remote side can cause. Any thread.</summary>
@@ -16,17 +14,19 @@ public sealed class LineLimiter
     /// <param name="interval">Least time between two lines of a key.</param>
     public LineLimiter(TimeSpan interval) => _interval = interval;
 
+    internal MemberClock Clock { get; init; } = MemberClock.Real;
+
     /// <summary>True if a line of this key may be written now.</summary>
     /// <param name="key">Event and subject.</param>
     /// <param name="suppressed">Lines of this key that were held back since the last one.</param>
     public bool MayWrite(string key, out long suppressed)
     {
-        long now = Stopwatch.GetTimestamp();
+        long now = Clock.GetTimestamp();
         lock (_gate)
         {
             bool known = _lines.TryGetValue(key, out (long LastWritten, long Suppressed) line);
             suppressed = line.Suppressed;
-            if (known && Stopwatch.GetElapsedTime(line.LastWritten, now) < _interval)
+            if (known && Clock.GetElapsedTime(line.LastWritten, now) < _interval)
             {
                 _lines[key] = (line.LastWritten, line.Suppressed + 1);
                 return false;

@@ -28,14 +28,15 @@ internal sealed partial class PeerNetwork : IDisposable
     private volatile bool _isClosing;
 
     // Binds at once, so that a port in use is told before anything else is started; Start begins to accept and to call.
-    public PeerNetwork(PeerIdentity self, PeerOptions options, IPeerReceiver receiver, INodeLog log)
+    public PeerNetwork(
+        PeerIdentity self, PeerOptions options, IPeerReceiver receiver, INodeLog log, MemberClock? logClock = null)
     {
         _self = self;
         _options = options;
         _receiver = receiver;
         _log = log;
-        _limiter = new LineLimiter(options.LogInterval);
-        _changeLimiter = new LineLimiter(options.LogInterval / 12);
+        _limiter = new LineLimiter(options.LogInterval) { Clock = logClock ?? MemberClock.Real };
+        _changeLimiter = new LineLimiter(options.LogInterval / 12) { Clock = _limiter.Clock };
         _listeners = Listen([options.Listen, .. options.ListenToo.Where(address => !address.Equals(options.Listen)).Distinct()]);
         Locals = [.. _listeners.Select(static listener => (IPEndPoint)listener.LocalEndPoint!)];
     }
