@@ -7,15 +7,19 @@ namespace Quorate.Tests.Kinds.Ageing;
 /// <summary>What the cluster does for its operator over time. Each recipe runs once.</summary>
 internal static class OperatorRecipes
 {
-    [Recipe("etcd-plain")]
+    [Recipe("etcd-plain", "operations/backup.md#schedule-backups")]
     public static async IAsyncEnumerable<Age> ScheduledBackups(RecipeClient client)
     {
         using var store = new DirectoryBackupStore(client.Cluster.PathOf("backups"));
         yield return Age.TenMinutes;
-        await client.Cluster.RunAsync("backup schedule set --to s3://backups --every 26d --keep 1");
+        await client.Cluster.RunAsync("backup schedule set --to s3://backups --every 40d --keep 1");
         yield return Age.EightDays;
         string first = await OnlyBackupAsync();
         yield return Age.Month;
+        Assert.Equal(first, await OnlyBackupAsync());
+
+        // No backup may become due within a skip: the agreed time follows a moment later, and would end its claim.
+        await client.Cluster.RunAsync("backup schedule set --to s3://backups --every 30d --keep 1");
         await client.UntilAsync(async () => Assert.NotEqual(first, await OnlyBackupAsync()));
         await client.Cluster.RunAsync("backup schedule show");
 
