@@ -101,6 +101,30 @@ public sealed class PlacementTests
         cluster.RunUntil(_ => IsGone(going), TimeSpan.FromSeconds(30));
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(10_000)]
+    public void A_dead_member_is_replaced_after_its_silence_and_maintenance(long maintenance)
+    {
+        using var cluster = SimCluster.Start(7, Options with { Nodes = 4, PlacesCopies = true });
+        Fill(cluster);
+        Do(cluster, ShardId.Cluster, new KvCommand.KeyspaceCopies("a", 3));
+        cluster.RunUntil(c => c.Nodes.Count(IsGone) == 1 && c.ReplicasAgree(), TimeSpan.FromSeconds(30));
+        SimNode spare = cluster.Nodes.Single(IsGone);
+        SimNode dead = cluster.Nodes.First(node => node != spare && node != cluster.LeaderOf(ShardId.Cluster));
+        long period = Math.Max(maintenance, dead.Core!.Config.Placement!.ReplaceAfter);
+        if (maintenance > 0)
+        {
+            var mode = new KvCommand.MemberSetMode(dead.Id.Value, MemberMode.Maintenance, maintenance);
+            Do(cluster, ShardId.Cluster, mode);
+        }
+
+        dead.Crash(SimCrash.LoseUnsynced);
+        long crashed = cluster.Now;
+        cluster.RunUntil(_ => ValueOf(spare) == "v", TimeSpan.FromSeconds(30));
+        Assert.InRange((cluster.Now - crashed) / 1000, period - 500, period + 2000);
+    }
+
     // Goal: a cluster that shrinks to one member keeps every shard, though that one was just giving it up: the other is not removed before it has come back.
     [Fact]
     public void The_last_member_keeps_what_it_was_about_to_give_up()

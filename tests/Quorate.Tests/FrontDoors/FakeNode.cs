@@ -43,6 +43,8 @@ internal sealed class FakeNode : INodeClient
 
     public NodeId Node { get; init; } = new(0xA1);
 
+    public MemberClock Time { get; init; } = MemberClock.Real;
+
     /// <summary>The volume of its keyspace. Default: null, it has none.</summary>
     public FakeVolumes? Storage { get; set; }
 

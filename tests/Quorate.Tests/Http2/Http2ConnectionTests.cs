@@ -5,6 +5,7 @@ using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.FrontDoors.Http2;
 using Quorate.Node.Loop;
 using Quorate.Tests.FrontDoors;
+using Quorate.Tests.Kafka;
 using Xunit;
 
 namespace Quorate.Tests.Http2;
@@ -234,6 +235,22 @@ public class Http2ConnectionTests
         {
             if (frame.Kind == FrameKind.Data) { body.AddRange(frame.Payload); }
         }
+    }
+
+    [Fact]
+    public async Task An_unread_answer_is_reset_after_a_minute()
+    {
+        var clock = new TestScheduler();
+        await using EtcdDoor door =
+            await EtcdDoor.Open(options => options with { Scheduler = clock, KeepAliveInterval = TimeSpan.Zero });
+        await door.Put("large", new string('v', 1000));
+        using EtcdDoor.RawConnection raw = await door.Connect();
+        byte[] window = Http2Bytes.Frame(4, 0, 0, [0, 4, 0, 0, 0, 10]);
+        byte[] call = [.. Http2Bytes.Headers(1, Range), .. Request(1, EtcdDoor.NewRange("large"))];
+        await raw.Send((byte[])[.. Http2Bytes.Preface, .. window, .. call]);
+        await Eventually.TrueAsync(() => clock.Time.NextDue == TimeSpan.FromMinutes(1));
+        clock.Time.Advance(TimeSpan.FromMinutes(1));
+        Assert.Equal(1, (await new FrameReader(raw).Next(FrameKind.RstStream)).Stream);
     }
 
     // Goal: calls beyond the limit are refused in a way that says that nothing happened (REFUSED_STREAM), and those before go on.

@@ -22,13 +22,15 @@ namespace Quorate.Tests.Kafka;
 /// <summary>The changes of an etcd keyspace, as a consumer gets them.</summary>
 public sealed class KeyChangesTests : IDisposable
 {
-    private readonly FakeNode _node = new();
+    private readonly SkippingClock _clock = new();
+    private readonly FakeNode _node;
     private readonly KafkaKeyspace _keyspace;
     private readonly ChangesFeed _feed;
     private readonly KafkaSession _session;
 
     public KeyChangesTests()
     {
+        _node = new() { Time = _clock };
         _keyspace = new KafkaKeyspace(_node, "kafka", NoLog.Instance);
         _feed = new ChangesFeed(_node, FakeNode.Shard, Catalog.KeyValue);
         _session = new KafkaSession(_keyspace, "kafka", remote: null, CancellationToken.None);
@@ -116,6 +118,31 @@ public sealed class KeyChangesTests : IDisposable
         _node.CompactAll();
         await Do(KeyValueHarness.Delete("c"));
         Assert.Equal(["c=old revision=2", "b=old revision=5", "a=new revision=8", "c deleted revision=9 previous=old"], (await ReadAll(0)).Select(Text));
+    }
+
+    [Fact]
+    public async Task A_reader_keeps_its_view_for_an_hour_or_an_idle_minute()
+    {
+        foreach (string key in new[] { "a", "b", "c" }) { await Do(KeyValueHarness.Put(key)); }
+        await Do(new KvCommand.Compact(4, Physical: true));
+        _node.CompactAll();
+        StateReading first = await ReadForAsync(minutes: 1);
+        Assert.Same(first, await ReadForAsync(minutes: 55));
+        Assert.NotSame(first, await ReadForAsync(minutes: 5));
+        Assert.Equal(1, _node.OpenViews);
+        _clock.Skip(TimeSpan.FromMinutes(1));
+        await Eventually.TrueAsync(() => _node.OpenViews == 0);
+
+        async Task<StateReading> ReadForAsync(int minutes)
+        {
+            for (int i = 0; i < 6 * minutes; i++)
+            {
+                _clock.Skip(TimeSpan.FromSeconds(10));
+                Assert.NotEmpty(await Read(0, mostBytes: 1));
+            }
+
+            return _feed.ReadingOf(_session)!;
+        }
     }
 
     // Goal: a consumer that applies what it reads ends with the keyspace's state, in pieces of any size, though what it has got already is deleted and that compacted while it reads. Method:

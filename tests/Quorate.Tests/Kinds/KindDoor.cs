@@ -25,9 +25,10 @@ internal sealed class KindDoor(FakeNode node, DoorHost host, EtcdDoor.Lines log)
         KindSample sample, RequestMemory? memory = null, DoorHostOptions? options = null, IFrontDoor? beside = null)
     {
         memory ??= new(64 << 20);
+        options ??= new();
         DoorKinds kinds = DoorTable.NewKinds();
         DoorKind? kind = kinds.All.SingleOrDefault(one => one.Name == sample.Name); // The etcd door has no descriptor.
-        var node = new FakeNode(kind?.Machine) { Commands = [] };
+        var node = new FakeNode(kind?.Machine) { Commands = [], Time = options.Time };
         if (kind?.Machine.Volumes is { } volumes) { node.Storage = new(volumes, node.Node); }
         var log = new EtcdDoor.Lines();
         var port = new DoorPort(kind?.Schemes[0].Clear ?? "http", new IPEndPoint(IPAddress.Loopback, 0))
@@ -35,7 +36,7 @@ internal sealed class KindDoor(FakeNode node, DoorHost host, EtcdDoor.Lines log)
             Keyspace = node.Keyspaces.Find(FakeNode.Shard)?.Name,
         };
         DoorHost started = await DoorHost.StartAsync(
-            options ?? new(), host => beside is null ? [Open(host)] : [Open(host), beside], log);
+            options, host => beside is null ? [Open(host)] : [Open(host), beside], log);
         return new KindDoor(node, started, log) { Kind = kind };
 
         IFrontDoor Open(DoorHost host) => kind is null

@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Quorate.Core;
+using Quorate.Node;
 using Quorate.Node.Logging;
 using Quorate.Node.Peers;
 
@@ -30,7 +31,7 @@ internal sealed class PeerEnd : IPeerReceiver, IDisposable
             ReconnectMost = TimeSpan.FromMilliseconds(20),
             LogInterval = TimeSpan.FromHours(1), // Tests count lines: a second one of a key never comes, however long a test takes.
         };
-        Network = new PeerNetwork(PeerIdentity.New(Cluster, Node), change?.Invoke(options) ?? options, this, Log);
+        Network = new(PeerIdentity.New(Cluster, Node), change?.Invoke(options) ?? options, this, Log, Clock);
         Network.Start();
     }
 
@@ -41,6 +42,8 @@ internal sealed class PeerEnd : IPeerReceiver, IDisposable
     public PeerNetwork Network { get; }
 
     public RecordingLog Log { get; } = new();
+
+    public SkippingClock Clock { get; } = new();
 
     public ConcurrentQueue<string> Frames { get; } = new();
 

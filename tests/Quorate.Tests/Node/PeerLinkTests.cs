@@ -425,6 +425,18 @@ public sealed class PeerLinkTests
     }
 
     [Fact]
+    public void A_warning_is_repeated_after_a_minute()
+    {
+        using var one = new PeerEnd(1, static options => new() { Listen = options.Listen });
+        foreach ((int seconds, int warnings) in new[] { (0, 1), (10, 1), (50, 2) })
+        {
+            one.Clock.Skip(TimeSpan.FromSeconds(seconds));
+            one.Send(2, "lost");
+            Assert.Equal(warnings, one.Log.Count("peer-without-address"));
+        }
+    }
+
+    [Fact]
     public void An_inquiry_that_times_out_reports_the_timeout()
     {
         // The listener accepts nothing. The first inquiry times out while it reads. It then fills the listener's queue,

@@ -251,6 +251,21 @@ public sealed class PollTests
         Assert.Matches("^\\*1 ", await DoAsync("XINFO CONSUMERS q g"));
     }
 
+    [Fact]
+    public void A_poll_is_forgotten_after_two_generations()
+    {
+        var time = new FakeTime();
+        var polls = new ConsumerPolls(time);
+        var gone = new ConsumerId(1, 1, 1);
+        polls.Note(gone, 7);
+        foreach ((int minutes, long? last) in new (int, long?)[] { (11, 7), (10, 7), (1, null) })
+        {
+            time.Advance(TimeSpan.FromMinutes(minutes));
+            polls.Note(gone with { Name = 2 }, 8);
+            Assert.Equal(last, polls.LastOf(gone));
+        }
+    }
+
     private RedisKeyspace Open(INodeClient node) =>
         new(node, new ShardListeners(), "cache", RedisKind.Machine.Id, _scheduler);
 

@@ -121,6 +121,14 @@ public sealed class SafetyModelTests
         [Cluster(), Cluster(3) with { Backups = Hourly }, Holding(Cluster(), default, 2, 3)],
         static facts => Assert.Equal(["safe: 1 member can fail"], SafetyText.Of(StatusOf(facts))));
 
+    [Theory]
+    [InlineData(60_000, false)]
+    [InlineData(60_001, true)]
+    public void No_backup_is_overdue_within_a_minute(long age, bool isOverdue) => Assert.Equal(
+        isOverdue,
+        SafetyText.Of(StatusOf(Cluster() with { Backups = new() { Interval = 1000 }, Now = age }))
+            .Any(static line => line.Contains("no backup has succeeded", StringComparison.Ordinal)));
+
     [Fact]
     public void No_member_can_fail_if_writes_need_all_sites() =>
         Assert.Equal(["safe: 1, 2, 3 must keep running"], SafetyText.Of(StatusOf(Cluster(writeSites: 3))));

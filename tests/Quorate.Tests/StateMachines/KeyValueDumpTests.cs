@@ -193,6 +193,9 @@ public class KeyValueDumpTests
         Import(restored.Writer, [Dump(kv, 0)], 2, -1);
         Assert.Equal([new KvLease(7, KvImport.UnknownLeaseSeconds, KvImport.UnknownLeaseSeconds * 1000)], LeaseQueries.All(restored.Writer));
         Assert.Equal("a", System.Text.Encoding.ASCII.GetString(LeaseQueries.KeysOf(restored.Writer, 7).Single().Span));
+        restored.Machine.Open(restored.Writer);
+        restored.Timer(60_000);
+        Assert.Equal("0@3", restored.Ask("a"));
     }
 
     [Fact]

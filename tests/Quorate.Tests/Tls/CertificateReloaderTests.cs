@@ -101,6 +101,23 @@ public sealed class CertificateReloaderTests : IDisposable
         }
     }
 
+    [Theory]
+    [InlineData(14.1, "Info", false)]
+    [InlineData(13.9, "Info", true)]
+    [InlineData(7.1, "Info", true)]
+    [InlineData(6.9, "Warning", true)]
+    public void Warnings_begin_two_weeks_and_a_week_ahead(double daysLeft, string severityOfLoad, bool isAnnounced)
+    {
+        (DateTimeOffset now, TimeSpan life) = (DateTimeOffset.UtcNow, TimeSpan.FromDays(365));
+        CertificateFiles.WriteNew(_authority.Where, "year", CertificateMaker.SelfSigned("x", ["localhost"], now, life));
+        var log = new FrontDoors.EtcdDoor.Lines();
+        var clock = new CalendarClock { Now = now + life - TimeSpan.FromDays(daysLeft) };
+        TlsIdentity files = _authority.Options("year") with { TrustedCaFile = _authority.CertFile("year") };
+        new CertificateReloader(files, "client", log, clock).WarnOfExpiry();
+        Assert.StartsWith($"{severityOfLoad} certificate-loaded", log.All.First(), StringComparison.Ordinal);
+        Assert.Equal(isAnnounced, log.All.Any(static line => line.Contains("expires-soon", StringComparison.Ordinal)));
+    }
+
     private sealed class CalendarClock : TimeProvider
     {
         public DateTimeOffset Now { get; set; }

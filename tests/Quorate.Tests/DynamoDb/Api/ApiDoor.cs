@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Quorate.Node;
 using Quorate.Tests.Kinds;
 using Xunit;
 
@@ -29,13 +30,15 @@ public abstract class ApiDoor : IAsyncLifetime
         ("$2", "'p':{'S':'a'},'s':{'N':'2'}"),
     ];
 
+    internal SkippingClock Clock { get; } = new();
+
     internal KindDoor Door { get; private set; } = null!;
 
     internal KindConnection Client { get; private set; } = null!;
 
     public async ValueTask InitializeAsync()
     {
-        Door = await KindDoor.OpenAsync(new DynamoDbSample(), new(512 << 20));
+        Door = await KindDoor.OpenAsync(new DynamoDbSample(), new(512 << 20), new() { Time = Clock });
         Client = Door.Connect();
         await DoAsync("CreateTable", "$shop");
     }

@@ -80,6 +80,30 @@ public sealed class CatalogueCallTests : ApiDoor
         Assert.Equal("20", $"{(await DoAsync("DescribeTable", "$T"))["Table"]!["ItemCount"]}");
     }
 
+    // A request counts ten pages, and each has eleven of these items.
+    [Fact]
+    public async Task An_old_count_stands_in_for_six_hours()
+    {
+        string value = new('x', 390_000);
+        for (int i = 0; i < 111; i++)
+        {
+            await DoAsync("PutItem", "$T,'Item':{'p':{'S':'a'},'s':{'N':'" + i + "'},'v':{'S':'" + value + "'}}");
+        }
+
+        Assert.Equal(110, await CountAfterAsync(hours: 0));
+        await Eventually.TrueAsync(async () => await CountAfterAsync(hours: 0) == 111);
+        Assert.Equal(111, await CountAfterAsync(hours: 5));
+
+        // The new count may end after the first skip.
+        await Eventually.TrueAsync(async () => await CountAfterAsync(hours: 7) == 110);
+
+        async Task<int> CountAfterAsync(int hours)
+        {
+            Clock.Skip(TimeSpan.FromHours(hours));
+            return (int)(await DoAsync("DescribeTable", "$T"))["Table"]!["ItemCount"]!;
+        }
+    }
+
     [Fact]
     public async Task Missing_features_have_empty_lists_and_are_refused_by_name()
     {

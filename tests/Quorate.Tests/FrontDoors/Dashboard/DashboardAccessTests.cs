@@ -6,6 +6,7 @@ using System.Text.Json.Nodes;
 using Google.Protobuf;
 using Quorate.Client.Calls;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Node;
 using Quorate.Replication;
 using Xunit;
 
@@ -182,6 +183,20 @@ public sealed class DashboardAccessTests
         string last = await door.Login("root", "r");
         await root.CallAsync(Rpcs.AuthDisable, new AuthDisableRequest(), TimeSpan.FromSeconds(30));
         Assert.Equal(401, (await door.Ask("state", last)).Status);
+    }
+
+    [Fact]
+    public async Task A_session_ends_after_twelve_idle_hours()
+    {
+        var clock = new SkippingClock();
+        await using DashboardDoor door = await DashboardDoor.Open(time: clock);
+        await AddUsers(door);
+        string alice = await door.Login("alice", "a");
+        foreach ((double hours, int status) in new[] { (11.9, 200), (11.9, 200), (12.1, 401), (0, 401) })
+        {
+            clock.Skip(TimeSpan.FromHours(hours));
+            Assert.Equal(status, (await door.Ask("state", alice)).Status);
+        }
     }
 
     // Goal: whoever looks for the reason why there is no leader is let in.

@@ -10,6 +10,7 @@ using Quorate.FrontDoors.Dashboard;
 using Quorate.FrontDoors.Dashboard.Keys;
 using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Host;
+using Quorate.Node;
 using Quorate.Redis.Door;
 using Quorate.StateMachines;
 
@@ -45,7 +46,8 @@ internal sealed class DashboardDoor : IAsyncDisposable
     /// <summary>How often the one action was done that there is beside those on keys: POST api/touch.</summary>
     public int Touches { get; private set; }
 
-    public static async Task<DashboardDoor> Open(MachineKind? kind = null, Func<DashboardOptions, DashboardOptions>? change = null)
+    public static async Task<DashboardDoor> Open(
+        MachineKind? kind = null, Func<DashboardOptions, DashboardOptions>? change = null, MemberClock? time = null)
     {
         var node = new FakeNode(kind);
         var log = new EtcdDoor.Lines();
@@ -57,7 +59,7 @@ internal sealed class DashboardDoor : IAsyncDisposable
         })
         { IsAction = true };
         DoorHost host = await DoorHost.StartAsync(
-            new DoorHostOptions { DrainTimeout = TimeSpan.FromSeconds(5) },
+            new DoorHostOptions { DrainTimeout = TimeSpan.FromSeconds(5), Time = time ?? MemberClock.Real },
             owner =>
             {
                 var options = new DashboardOptions

@@ -86,13 +86,17 @@ internal sealed class ChunkCluster : DoorScheduler, IChunkLedger, IDisposable
 
     public void Pass(double seconds) => Run(PauseAsync(seconds));
 
+    /// <summary>Moves the clock at once. The work that becomes due runs in the next pass.</summary>
+    public void Skip(TimeSpan time) => Now += time;
+
     public void Run(Task task)
     {
+        TimeSpan limit = Now + TimeSpan.FromHours(1);
         while (!task.IsCompleted)
         {
             Assert.True(_events.TryDequeue(out Action? work, out (TimeSpan At, long) when), "the task is stuck");
-            Now = when.At;
-            Assert.True(Now < TimeSpan.FromHours(1), "the task does not end");
+            if (when.At > Now) { Now = when.At; }
+            Assert.True(Now < limit, "the task does not end");
             work();
         }
 

@@ -215,6 +215,21 @@ public sealed class NotificationTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_blocked_destination_is_logged_once_a_minute()
+    {
+        _server.Node.StampsTime = true;
+        await Client.OkAsync(Put, Rules(Rule("missing", Created)), "x-amz-skip-destination-validation: true");
+        await Client.OkAsync("PUT /box/k", "x");
+        var sender = new OutboxSender(_relay, _server.Node.Keyspaces.Find(FakeNode.Shard)!);
+        foreach ((int seconds, int warnings) in new[] { (0, 1), (59, 1), (1, 2) })
+        {
+            _server.Pass(TimeSpan.FromSeconds(seconds));
+            await sender.RunAsync(Outboxes.Single(), TestContext.Current.CancellationToken);
+            Assert.Equal(warnings, _log.Count("s3-events-blocked"));
+        }
+    }
+
+    [Fact]
     public async Task Events_that_are_deleted_with_their_keyspace_are_reported()
     {
         CancellationToken stop = TestContext.Current.CancellationToken;

@@ -3,6 +3,7 @@ using Quorate.Core;
 using Quorate.FrontDoors.Common;
 using Quorate.S3.Door.Chunks;
 using Quorate.S3.Door.Upkeep;
+using Quorate.S3.Machine;
 using Quorate.S3.Machine.Bodies;
 using Quorate.S3.Machine.Chunks;
 using Quorate.S3.Machine.Index;
@@ -81,6 +82,23 @@ public class StorageUpkeepTests
         cluster.Commit("slow", slow);
         cluster.Pass(ManyEpochs);
         Assert.Equal(((0, 0), (3, 3)), (cluster.StateOf(dead), cluster.StateOf(slow)));
+    }
+
+    // The sweep finds a chunk that has a row in the ledger, and the search for stray files finds one that has none.
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_dead_upload_stays_for_two_epochs(bool isAdded)
+    {
+        using var cluster = new UpkeepCluster(limits: S3Limits.Default);
+        StoredBody dead = cluster.Put(null, isAdded);
+        while (cluster.StateOf(dead).Files > 0 && cluster.Chunks.Now.Days == 0)
+        {
+            cluster.Chunks.Skip(TimeSpan.FromMinutes(10));
+            cluster.Pass(2);
+        }
+
+        Assert.InRange(cluster.Chunks.Now.TotalHours, 12, 16);
     }
 
     [Theory]

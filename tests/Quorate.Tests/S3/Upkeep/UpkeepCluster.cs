@@ -31,15 +31,16 @@ internal sealed class UpkeepCluster : IDisposable
     private Action? _published;
     private LogIndex _applied;
 
-    public UpkeepCluster(ErasureScheme erasure = default, int standbys = 0)
+    public UpkeepCluster(ErasureScheme erasure = default, int standbys = 0, S3Limits? limits = null)
     {
+        limits ??= Limits;
         int voters = Math.Max(3, erasure.Fragments);
-        Chunks = new(voters + standbys, erasure, Limits) { Standbys = standbys };
+        Chunks = new(voters + standbys, erasure, limits) { Standbys = standbys };
         (_group, _standbys) = (Chunks.Members, Chunks.Members[voters..]);
         Ledger.Voters = [.. Chunks.Members.Take(voters).Select(static member => member.Replica)];
         while (Ledger.Head.Epoch < ChunkCluster.Epoch) { Ledger.RaiseEpoch(); }
         Upkeeps = [.. Chunks.Members.Select(member =>
-            new StorageUpkeep(new Member(this, member), member.Service, Chunks, Limits))];
+            new StorageUpkeep(new Member(this, member), member.Service, Chunks, limits))];
         _running = [.. Upkeeps.Select(upkeep => upkeep.RunAsync(_stop.Token))];
     }
 
