@@ -17,7 +17,7 @@ public sealed partial class GuaranteesTests
     private const string NotTested = "Not tested";
     private const string Head = "# Heading\n| what | etcd |\n|---|---|\n";
 
-    private static readonly SortedSet<string> Tests = TestsInSources();
+    internal static readonly SortedSet<string> Tests = TestsInSources();
     private static readonly SortedSet<string> Scripts = new(
         Directory.EnumerateFiles(Repository.Path("tests", "Quorate.Tests", "Raft", "Scripts"), "*.txt").Select(static path => Path.GetFileNameWithoutExtension(path)),
         StringComparer.Ordinal);

@@ -67,24 +67,53 @@ internal static class DynamoDbRecipes
         }
     }
 
+    // One call has a token of the application, and the other one the id that an SDK gives to its retries.
     [Recipe("dynamodb-plain", "protocols/dynamodb.md#retry-safely")]
-    [Recipe("dynamodb-sharded")]
-    public static async IAsyncEnumerable<Age> RequestToken(RecipeClient client)
+    [Recipe("dynamodb-sharded", "protocols/dynamodb-sharding.md#transactions")]
+    [Recipe("dynamodb-everywhere", "available-keyspaces.md#retry-a-transaction")]
+    public static async IAsyncEnumerable<Age> RetriedCalls(RecipeClient client)
     {
         await CreateAsync(client, "stock");
-        Assert.Equal("1", await AddAsync());
-        Assert.Equal("1", await AddAsync());
-        yield return Age.Month;
         Assert.Equal("2", await AddAsync());
+        Assert.Equal("2", await AddAsync());
+        yield return Age.Month;
+        Assert.Equal("4", await AddAsync());
 
         async Task<string> AddAsync()
         {
             const string Key = "'TableName':'stock','Key':{'p':{'S':'p'},'s':{'S':'s'}}";
-            const string Add = "'UpdateExpression':'ADD n :n','ExpressionAttributeValues':{':n':{'N':'1'}}";
-            const string Call = "'ClientRequestToken':'once','TransactItems':[{'Update':{" + Key + "," + Add + "}}]";
+            const string Add =
+                "{" + Key + ",'UpdateExpression':'ADD n :n','ExpressionAttributeValues':{':n':{'N':'1'}}}";
+            const string Call = "'ClientRequestToken':'once','TransactItems':[{'Update':" + Add + "}]";
             await CallAsync(client, "TransactWriteItems", Call);
+            await client.Connection.DemandAsync("UpdateItem", Add, ("amz-sdk-invocation-id", "once"));
             return $"{(await CallAsync(client, "GetItem", Key + ",'ConsistentRead':true"))["Item"]!["n"]!["N"]}";
         }
+    }
+
+    [Recipe("dynamodb-regions", "available-keyspaces.md#read-conflicts")]
+    public static async IAsyncEnumerable<Age> Conflicts(RecipeClient client)
+    {
+        await CreateAsync(client, "seats");
+        using (KindConnection other = client.Cluster.Connect(client.Shape, "d"))
+        {
+            await Eventually.TrueAsync(async () =>
+            {
+                await Task.WhenAll(ReserveAsync(client.Connection), ReserveAsync(other));
+                return await HasConflictsAsync();
+            });
+        }
+
+        yield return Age.Day;
+        await client.ExpectAsync(true, HasConflictsAsync);
+        yield return Age.EightDays;
+        await client.ExpectAsync(false, HasConflictsAsync);
+
+        static Task ReserveAsync(KindConnection site) => site.AskUntilServedAsync(
+            "PutItem", "{'TableName':'seats','Item':{'p':{'S':'p'},'s':{'S':'s'},'v':{'S':'" + Guid.NewGuid() + "'}}}");
+
+        async Task<bool> HasConflictsAsync() =>
+            (int)(await CallAsync(client, "Scan", "'TableName':'quorate.conflicts','Select':'COUNT'"))["Count"]! > 0;
     }
 
     private static Task<JsonNode> CallAsync(RecipeClient client, string operation, string fields) =>

@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using Quorate.Client.Calls;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.FrontDoors.Http2;
 using Xunit;
 
 namespace Quorate.Tests.Kinds.Ageing;
@@ -50,7 +51,7 @@ internal static class EtcdRecipes
     }
 
     // It uses the keyspace default, whose history the test never compacts.
-    [Recipe("etcd-plain")]
+    [Recipe("etcd-plain", "operations/sizing.md#compact-etcd-history")]
     public static async IAsyncEnumerable<Age> AutoCompaction(RecipeClient client)
     {
         const string Put = "{'key':'aw==','value':'dg=='}";
@@ -85,6 +86,32 @@ internal static class EtcdRecipes
 
         async Task<int> ReadAsync(string? shown) =>
             (await client.PostAsync($"{Api}/kv/range", "{'key':'aw=='}", shown)).Status;
+    }
+
+    [Recipe("etcd-plain")]
+    public static async IAsyncEnumerable<Age> SilentClients(RecipeClient client)
+    {
+        using KindConnection http1 = client.Connect(), http2 = client.Connect();
+        await http1.SendAsync([.. "GET /version HTTP/1.1\r\nHost: localhost\r\n\r\n"u8]);
+        Assert.Equal("HTTP/1.1 200 OK", await http1.ReadLineAsync());
+        await http2.SendAsync([.. Http2Bytes.Preface, .. Http2Bytes.Settings]);
+        await ReadUntilAsync(FrameKind.Settings, flags: 1);
+        yield return Age.TenMinutes;
+        await Assert.ThrowsAnyAsync<IOException>(() => http1.ReadAsync(10_000));
+        await ReadUntilAsync(FrameKind.Ping, flags: 0);
+        yield return Age.Day;
+        await Assert.ThrowsAnyAsync<IOException>(() => http2.ReadAsync(10_000));
+
+        async Task ReadUntilAsync(FrameKind kind, int flags)
+        {
+            byte[] header;
+            do
+            {
+                header = await http2.ReadAsync(9);
+                await http2.ReadAsync(header[2]);
+            }
+            while (((FrameKind)header[3], header[4]) != (kind, flags));
+        }
     }
 
     /// <summary>Does what the manual asks for after the alarm NOSPACE.</summary>

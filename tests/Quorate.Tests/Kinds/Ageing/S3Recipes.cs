@@ -32,6 +32,23 @@ internal static class S3Recipes
         await ExpectAsync(client, "GET /photos/cat", 200);
     }
 
+    // The size identifies the object's files. A full keyspace or disk shortens the grace period, so it has no minimum.
+    [Recipe("s3", "operations/object-storage.md#when-space-returns")]
+    public static async IAsyncEnumerable<Age> DeletedObject(RecipeClient client)
+    {
+        int kilobytes = 40 + Array.IndexOf(ShapeCluster.Shapes, client.Shape);
+        await CreateAsync(client, "drafts");
+        await PutAsync(client, "/drafts/old", new string('v', kilobytes * 1000));
+        await Eventually.TrueAsync(HasFiles);
+        await ExpectAsync(client, "DELETE /drafts/old", 204);
+        yield return Age.Day;
+        await Eventually.TrueAsync(() => !HasFiles());
+
+        bool HasFiles() => client.Cluster.Members
+            .SelectMany(one => new DirectoryInfo(client.Cluster.PathOf(one)).GetFiles("*", SearchOption.AllDirectories))
+            .Any(file => file is { Directory.Name: "chunks", Exists: true } && file.Length / 1000 == kilobytes);
+    }
+
     [Recipe("s3", "protocols/s3.md#lock-objects")]
     public static async IAsyncEnumerable<Age> ObjectLock(RecipeClient client)
     {
