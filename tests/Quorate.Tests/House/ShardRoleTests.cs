@@ -23,7 +23,7 @@ public sealed partial class ShardRoleTests
 
         // These fill or print RPC messages, which have fields for each model.
         "KeyspaceCommand.cs", "KeyspaceListing.cs", "KeyspaceTables.cs", "PlacementAnswer.cs", "PlacementTables.cs",
-        "QuorumAdvice.cs", "RecoverCommand.cs", "ShardCommand.cs",
+        "PrintedPlan.cs", "QuorumAdvice.cs", "ShardCommand.cs",
 
         // These hand a site to SiteCensus, which judges it by W and R.
         "LeaveRules.cs", "PlacementReport.cs", "RemovalRules.cs",
