@@ -13,6 +13,7 @@ declare -A soak=(
   [routines]='Quorate.Tests.Routines.'
   [ageing]='Full_keyspaces_serve_reads_for_a_month'
   [upgrades]='Older_releases_are_upgraded_directly'
+  [heap]='HeapReserveTests'
   [dev]='DevSoakTests'
   [seven-nodes]='SevenNodesTests'
   [kafka-shards]='Sharded_transactions_are_whole'

@@ -30,6 +30,7 @@ internal static class ServerMemory
     /// <param name="beside">Bytes that may lie beside the heap, at most.</param>
     public static void Prepare(long beside)
     {
+        HeapReserve.Enable();
         GCMemoryInfo memory = GC.GetGCMemoryInfo();
         long whole = memory.HighMemoryLoadThresholdBytes / 9 * 10; // The threshold is nine tenths of what there is.
         if (HeapBytes(whole, memory.TotalAvailableMemoryBytes, beside) is not { } heap) { return; }

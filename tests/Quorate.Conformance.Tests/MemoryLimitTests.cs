@@ -28,13 +28,34 @@ public sealed class LimitedServer : IAsyncLifetime
         Server.WaitUntilReady();
         try
         {
-            await FillAsync();
+            await FillAsync(Server);
         }
         catch (RpcFailure failure)
         {
             // The first lines of a failure must name its cause, because the gate repeats only those.
             string[] last = [.. Server.Log.Split('\n').Reverse().Skip(1).Take(5)];
             Assert.Fail($"{failure.Message}\nThe server runs: {Server.IsRunning}\n{string.Join('\n', last)}");
+        }
+    }
+
+    /// <summary>Writes many small values, and then 60 large ones.</summary>
+    internal static async Task FillAsync(ServerProcess server)
+    {
+        using var client = new RpcClient([server.Endpoint]);
+        await Parallel.ForEachAsync(Enumerable.Range(0, Keys / 125), new ParallelOptions { MaxDegreeOfParallelism = 16 }, async (part, stop) =>
+        {
+            var txn = new TxnRequest();
+            for (int i = part * 125; i < (part + 1) * 125; i++)
+            {
+                txn.Success.Add(new RequestOp { RequestPut = new() { Key = ByteString.CopyFromUtf8($"key/{i:00000}"), Value = ByteString.CopyFrom(new byte[100]) } });
+            }
+
+            await client.CallAsync(Rpcs.Txn, txn, TimeSpan.FromSeconds(60), stop);
+        });
+        await client.CallAsync(Rpcs.Put, new PutRequest { Key = MemoryLimitTests.Large, Value = ByteString.CopyFrom(new byte[1_400_000]) }, TimeSpan.FromSeconds(60));
+        for (int i = 0; i < 60; i++)
+        {
+            await client.CallAsync(Rpcs.Put, new PutRequest { Key = ByteString.CopyFromUtf8($"wide/{i}"), Value = ByteString.CopyFrom(new byte[1_000_000]) }, TimeSpan.FromSeconds(60));
         }
     }
 
@@ -60,26 +81,6 @@ public sealed class LimitedServer : IAsyncLifetime
     {
         _cluster.Dispose();
         return ValueTask.CompletedTask;
-    }
-
-    private async Task FillAsync()
-    {
-        using var client = new RpcClient([Server.Endpoint]);
-        await Parallel.ForEachAsync(Enumerable.Range(0, Keys / 125), new ParallelOptions { MaxDegreeOfParallelism = 16 }, async (part, stop) =>
-        {
-            var txn = new TxnRequest();
-            for (int i = part * 125; i < (part + 1) * 125; i++)
-            {
-                txn.Success.Add(new RequestOp { RequestPut = new() { Key = ByteString.CopyFromUtf8($"key/{i:00000}"), Value = ByteString.CopyFrom(new byte[100]) } });
-            }
-
-            await client.CallAsync(Rpcs.Txn, txn, TimeSpan.FromSeconds(60), stop);
-        });
-        await client.CallAsync(Rpcs.Put, new PutRequest { Key = MemoryLimitTests.Large, Value = ByteString.CopyFrom(new byte[1_400_000]) }, TimeSpan.FromSeconds(60));
-        for (int i = 0; i < 60; i++)
-        {
-            await client.CallAsync(Rpcs.Put, new PutRequest { Key = ByteString.CopyFromUtf8($"wide/{i}"), Value = ByteString.CopyFrom(new byte[1_000_000]) }, TimeSpan.FromSeconds(60));
-        }
     }
 }
 

@@ -214,6 +214,7 @@ internal sealed class NodeLoop : INodeHost
     // Returns true if there is more to do. The inbox lets one thread in at a time.
     private bool RunTurn(ReadOnlySpan<InboxItem> items)
     {
+        HeapReserve.Keep();
         Guard.Times.BeginTurn();
         Volatile.Write(ref _stallsAt, Environment.TickCount64 + (StallSeconds * 1000));
         TimeSpan? began = _turns % TurnsPerSample == 0 ? Libc.ThreadTime() : null;

@@ -1,0 +1,42 @@
+namespace Quorate.Node;
+
+/// <summary>Collects garbage before the heap reaches a small limit. Any thread may call it.</summary>
+/// <remarks>
+/// The collector keeps free regions, which count against the limit and suit either small or large objects. Even its
+/// last collection before a refusal releases only some of them. At the limit it can therefore refuse a tiny object
+/// while most of the heap is free, which ends the member. An aggressive collection releases all of them.
+/// </remarks>
+internal static class HeapReserve
+{
+    // The collection of a larger heap might last until the other members hold an election.
+    private const long MaxLimit = 1L << 30;
+
+    private static long _nextCheck = long.MaxValue; // In bytes that the process has allocated.
+
+    /// <summary>Begins to watch the heap. Only a process that does nothing but serve calls it.</summary>
+    public static void Enable() => Volatile.Write(ref _nextCheck, 0);
+
+    /// <summary>Keeps a tenth of the heap uncommitted. Most calls only compare two numbers.</summary>
+    public static void Keep()
+    {
+        long due = Volatile.Read(ref _nextCheck);
+        if (due == long.MaxValue || GC.GetTotalAllocatedBytes() < due) { return; }
+        if (Interlocked.CompareExchange(ref _nextCheck, long.MaxValue, due) != due) { return; }
+        GCMemoryInfo last = GC.GetGCMemoryInfo();
+        long limit = last.TotalAvailableMemoryBytes;
+        if (limit > MaxLimit) { return; }
+
+        // The runtime reports the committed memory only as of the last collection.
+        long growth = GC.GetTotalMemory(forceFullCollection: false) - (last.HeapSizeBytes - last.FragmentedBytes);
+        long interval = limit / 64;
+        if (last.TotalCommittedBytes + growth > limit / 10 * 9)
+        {
+            GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
+
+            // A heap that is really this full would be collected again and again for little gain.
+            if (GC.GetTotalMemory(forceFullCollection: false) > limit / 3 * 2) { interval = 2 * limit; }
+        }
+
+        Volatile.Write(ref _nextCheck, GC.GetTotalAllocatedBytes() + interval);
+    }
+}
