@@ -56,6 +56,7 @@ internal static class Seeds
         ("quorum-loss", 55520017), // The same, within one entry.
         ("quorum-loss", 55520188), // The same, for three earlier batches.
         ("quorum-loss", 88200636), // The one wrong clock belonged to the only survivor, so keys expired late.
+        ("quorum-loss", 99301134), // The planner counted a learner, and kept trying to drain a shard's only voter.
         ("tables", 5134), // The scenario let one read wait, and one background job always took that place.
         ("tables", 3100140), // A replica of a new shard was made after a recovery, and got a later epoch.
         ("silent", 3100005), // A snapshot carried a silent change to a quorum, which the guarantee excludes.

@@ -91,7 +91,11 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
             foreach (ShardPlacements shard in draft.Shards.Where(shard => shard.On(leaving.Node) is not null && draft.IsSettled(shard)))
             {
                 if (draft.IsFull) { return; }
-                NodeId[] others = [.. PlanDraft.HoldersOf(shard).Where(holder => holder != leaving.Node)];
+                NodeId[] others =
+                [
+                    .. shard.Wanted.Where(one => one.Part == ReplicaPart.Voter && one.Node != leaving.Node)
+                        .Select(static one => one.Node),
+                ];
                 bool areEnough = others.Length >= (shard.Copies > 0 ? shard.Copies : fewest);
                 bool areMajority = 2 * others.Count(holder => draft.Find(holder) is { IsHeard: true }) > others.Length;
                 NodeId receiver = areEnough ? NodeId.None : Successor(draft, shard, leaving.Node);

@@ -42,6 +42,21 @@ public sealed class PlacementPlanTests
         }
     }
 
+    // A recovery can leave a drained member as the only voter.
+    [Fact]
+    public void A_learner_does_not_take_the_place_of_a_drained_voter()
+    {
+        ImmutableArray<Placement> replicas =
+            [new(new(1), new(1), ReplicaPart.Voter), new(new(2), new(2), ReplicaPart.Learner)];
+        PlacementTable table = PlacementTable.Empty.With(new(ShardId.First, replicas, new(1), replicas, new(1)));
+        ImmutableArray<NodeFacts> members =
+        [
+            new(new(new(1), "", 1)) { IsVoter = true, Mode = MemberMode.Leaving },
+            new(new(new(2), "", 1)),
+        ];
+        Assert.Empty(PlacementPlan.Make(table, members, new(), ImmutableHashSet<ShardId>.Empty).Steps);
+    }
+
     // Goal: what is to be on all members, and is on three so far, is not left with two by one that leaves.
     [Fact]
     public void Who_leaves_waits_for_a_third_copy_of_what_all_are_to_hold()
