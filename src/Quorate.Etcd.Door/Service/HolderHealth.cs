@@ -5,7 +5,6 @@ using Quorate.Node;
 using Quorate.Node.Health;
 using Quorate.Replication;
 using Quorate.StateMachines.Cluster;
-using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 
 namespace Quorate.FrontDoors.Etcd;
