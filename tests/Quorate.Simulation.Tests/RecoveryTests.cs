@@ -247,13 +247,15 @@ public sealed partial class RecoveryTests
         cluster.Network.Partition(new HashSet<int> { survivors[0].Index });
         foreach (SimNode node in cluster.Nodes[..2]) { node.StartAnyway(); }
         Pass(cluster, silentSeconds);
-        Assert.Equal(leads, cluster.LeaderOf(lone) is not null);
+        Assert.Equal(leads, HasLeader());
 
         cluster.Network.MendCuts();
         cluster.RunUntil(static c => c.Reported.GetValueOrDefault(NodeEvent.GivenUp) == 2, Within);
         Pass(cluster, seconds: 10);
-        Assert.Equal(leads, cluster.LeaderOf(lone) is not null);
+        Assert.Equal(leads, HasLeader());
         Assert.Equal(survivors[0].Id, Assert.Single(survivors[0].Core!.Map.Members).Node);
+
+        bool HasLeader() => cluster.Nodes.Any(node => node.Core?.StatusOf(lone) is { Role: Role.Leader });
     }
 
     [Fact]
