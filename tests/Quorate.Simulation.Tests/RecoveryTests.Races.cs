@@ -184,6 +184,19 @@ public sealed partial class RecoveryTests
         Assert.Null(member.Core!.Keyspaces.Find(shard));
     }
 
+    // The member holds no entry back before it has recorded its role, so it must not seem to have caught up.
+    [Fact]
+    public void A_new_standby_member_reports_an_unknown_lag_as_soon_as_the_map_lists_it()
+    {
+        using SimCluster cluster =
+            Start(new() { ClusterGroup = true, PlacesCopies = true, Spares = 1, HasStandby = true });
+        SimNode standby = cluster.Nodes[^1];
+        cluster.AddStandby(Within);
+        cluster.RunUntil(_ => standby.Core!.Map.IsStandby(standby.Id), Within);
+        Assert.Equal(StandbyState.None, standby.Core!.Survey().Standby);
+        Assert.Equal(TimeSpan.MaxValue, standby.Core.StandbyLag);
+    }
+
     private static SimCluster StartWithStandby(int standbys)
     {
         var options = new SimOptions { ClusterGroup = true, PlacesCopies = true, Transactions = true };

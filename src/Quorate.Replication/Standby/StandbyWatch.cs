@@ -26,8 +26,10 @@ internal sealed class StandbyWatch(NodeCore node)
     private bool _isEnrolling;
 
     /// <inheritdoc cref="NodeCore.StandbyLag"/>
-    public TimeSpan? Lag => node.View.Standby == StandbyState.None ? null
-        : AgeOf(_freshAt);
+    /// <remarks>The gates work only once the member has recorded its role, which the map shows earlier.</remarks>
+    public TimeSpan? Lag => node.View.Standby != StandbyState.None ? AgeOf(_freshAt)
+        : node.Map.IsStandby(Self) ? TimeSpan.MaxValue
+        : null;
 
     private NodeId Self => node.Config.Node;
 
