@@ -70,8 +70,9 @@ internal static class LeaveRules
         bool isSpread = report.Table.All.Any(static shard => shard.Copies >= FewestZones);
 
         // The zone of an unreachable member protects nothing, and the drain restores the lost replicas.
-        return isSpread && leaving.IsHeard && ZonesOf([.. others, leaving]) >= FewestZones
-            && ZonesOf(others) < FewestZones
+        // A member that has just joined has not reported its zone yet, which is no zone of its own.
+        return isSpread && leaving is { IsHeard: true, Traits.Zone.Length: > 0 }
+            && ZonesOf([.. others, leaving]) >= FewestZones && ZonesOf(others) < FewestZones
             ? $"only {ZonesOf(others)} zones would remain, so the loss of one zone could make keyspaces unavailable; "
                 + $"add a member in zone {leaving.Traits.Zone} first, or use --force"
             : null;

@@ -34,6 +34,8 @@ public sealed class PlacementReportTests
         Assert.Null(Objection(zones, isForced: true));
         zones.Silence(new(1));
         Assert.Null(Objection(zones, isForced: false));
+        var joined = new PlannedCluster(5, shards: 4, copies: 3, zones: ["", "b/1", "b/2", "c/1", "c/2"]);
+        Assert.Null(Objection(joined, isForced: false));
     }
 
     // Goal: groups that lack copies, or their majority, are seen as soon as members are silent.
