@@ -56,9 +56,20 @@ public sealed class DisasterRoutines : Routine
         await BeginAsync(members);
         Follow("Use erasure coding");
         Type("quorate keyspace delete archive --yes"); // It needs all six members.
+
+        // The section assumes that each shard is spread over the zones.
+        Terminal.ExitCodes["cluster status"] = [0, 10];
+        Eventually.True(
+            () => Type("quorate cluster status").Contains("all replicas in place", StringComparison.Ordinal));
         await Data.WhileWritingAsync(() =>
         {
             Machines.Lose("b", "f");
+            string status = "";
+            Eventually.True(() => (status = Type("quorate cluster status")).Split("unreachable for").Length > 2);
+            Terminal.ExitCodes.Remove("cluster status");
+            Read("Recover from the loss of a zone", "replace that site");
+            Type([.. status.Split('\n').Where(static line => line.Contains("site replace", StringComparison.Ordinal))
+                .Select(static line => line[line.LastIndexOf("quorate", StringComparison.Ordinal)..])]);
             Follow("Recover from the loss of a zone");
         });
     }
