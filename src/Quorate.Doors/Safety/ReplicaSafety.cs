@@ -29,10 +29,11 @@ internal static class ReplicaSafety
         (PlacementReport map, ShardId shard) = (facts.Placement, group.Shard.Shard);
         ShardRole role = map.Keyspaces.RoleOf(shard);
         NodeId[] current = CurrentVoters(facts, group);
+        bool hasQuorum = group.HasMajority && !IsStuckInChange(facts, group);
         if (!role.IsRedundant)
         {
-            draft.Limit(FaultTolerance.OfQuorum(group.Voters.Length, current.Length), current);
-            if (!group.HasMajority) { Add(SafetyLevel.Critical, "there is no quorum for #", isHealing: false, []); }
+            draft.Limit(hasQuorum ? FaultTolerance.OfQuorum(group.Voters.Length, current.Length) : 0, current);
+            if (!hasQuorum) { Add(SafetyLevel.Critical, "there is no quorum for #", isHealing: false, []); }
         }
 
         if (!group.HasMajority) { return; }
@@ -69,4 +70,13 @@ internal static class ReplicaSafety
     public static bool IsUnborn(SafetyFacts facts, ShardId shard) =>
         facts.Placement.Keyspaces.Find(shard) is { } keyspace
         && (keyspace.IsRestoring || keyspace.RoleOf(shard).IsPlanned);
+
+    // Once the removal of a voter has begun, an election needs a quorum of the voters that stay too.
+    private static bool IsStuckInChange(SafetyFacts facts, PlacedGroup group)
+    {
+        NodeId[] staying = [.. group.Voters.Except(group.Going)];
+        return staying.Length > 0 && 2 * staying.Count(facts.IsReachable) <= staying.Length
+            && group.Voters.Where(facts.IsReachable)
+                .All(voter => facts.ReplicaOn(voter, group.Shard.Shard) is { HasLeader: false });
+    }
 }

@@ -29,6 +29,8 @@ public sealed class SafetyModelTests
             (Down(Cluster(), 3), "degraded: member 3 is unreachable", "not safe: 1, 2 must keep running"),
         ["two members are down"] =
             (Down(Down(Cluster(), 3), 2), "critical: there is no quorum for", "not safe: 1 must keep running"),
+        ["a member goes down while another voter leaves"] =
+            (Down(WhileFirstLeaves(), 3), "critical: there is no quorum for", "not safe: 1, 2 must keep running"),
         ["a member does not answer"] = (
             Reporting(Cluster(), 3, static _ => null), "degraded: member 3 has not reported",
             "not safe: 1, 2 must keep running"),
@@ -70,8 +72,9 @@ public sealed class SafetyModelTests
             "not safe, although 1 member can fail"),
         ["a site is down"] =
             (Down(Cluster(), 1), "degraded: 1 site (carts) cannot serve", "not safe: 2, 3 must keep running"),
-        ["a standby member is down"] =
-            (Down(Cluster(3), 4), "degraded: the standby member 4 is unreachable", "not safe, although 1 member can fail"),
+        ["a standby member is down"] = (
+            Down(Cluster(3), 4), "degraded: the standby member 4 is unreachable",
+            "not safe, although 1 member can fail"),
         ["a standby member is behind"] = (
             Reporting(Cluster(3), 4, static one => one with { StandbyLag = 22 }),
             "degraded: the standby member 4 is 22 s behind", "not safe, although 1 member can fail"),
@@ -206,6 +209,16 @@ public sealed class SafetyModelTests
             Reports = members.ToDictionary(static one => one.Node, _ => report with { StandbyLag = 1 }),
         };
         return Holding(facts, code, 1, 2, 3);
+    }
+
+    // Member 1 is leaving the default keyspace, whose replicas have lost their leader.
+    private static SafetyFacts WhileFirstLeaves()
+    {
+        ReplicaFacts leaderless = Current with { HasLeader = false };
+        SafetyFacts facts = Replica(Replica(Cluster(), 1, ShardId.First, leaderless), 2, ShardId.First, leaderless);
+        ShardPlacements shard = Shard(1, 0, 1, 2, 3);
+        shard = shard with { Wanted = shard.Wanted.SetItem(0, shard.Wanted[0] with { Part = ReplicaPart.None }) };
+        return facts with { Placement = facts.Placement with { Table = facts.Placement.Table.With(shard) } };
     }
 
     private static ShardPlacements Shard(ulong shard, int copies, params ulong[] members)
