@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Quorate.Tests.Amqp;
 
-/// <summary>What an operator is told about restored queues.</summary>
+/// <summary>The warning that a restore prints for queues.</summary>
 [Trait("Category", "Long")]
 public sealed class QueueRestoreTests
 {
