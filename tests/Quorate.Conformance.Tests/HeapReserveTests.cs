@@ -2,11 +2,11 @@ using Xunit;
 
 namespace Quorate.Conformance.Tests;
 
-/// <summary>A server whose heap is small, but at most half full.</summary>
+/// <summary>A server with a heap of 100 MiB.</summary>
 [Trait("Category", "Long")]
 public sealed class HeapReserveTests
 {
-    // Without a reserve, the runtime refuses an allocation in about one of twenty rounds.
+    // The runtime keeps free regions for small and for large objects apart, so each turn can reach the limit.
     [Fact]
     public async Task A_server_survives_small_and_large_values_in_turns()
     {
