@@ -226,7 +226,13 @@ internal sealed class PeerTable : IAsyncDisposable
         PeerAnswer[] answers = AskAll(node);
         if (_stop.IsCancellationRequested) { return; }
         Roster[] ours = [.. answers.Select(static answer => answer.Roster).OfType<Roster>().Where(roster => roster.Cluster == node.Cluster)];
-        if (ours.Any(static roster => roster.AskerWasRemoved)) { _removed.TrySetResult(); }
+
+        // Members that a recovery has given up may have removed the survivors in turn.
+        if (ours.Any(roster => roster.AskerWasRemoved && node.GivenUpMembers.All(lost => roster.Find(lost) is null)))
+        {
+            _removed.TrySetResult();
+        }
+
         MemberRecord[] told = [.. ours.Where(roster => roster.Find(node.Node) is not null).SelectMany(static roster => roster.Members).Select(static member => member.Record)];
         if (told.Length > 0)
         {

@@ -114,6 +114,9 @@ internal sealed class HostedServer : INodeLog, IAsyncDisposable
 
     public ConcurrentQueue<string> Errors { get; } = [];
 
+    // The gate repeats only the first lines of a failure, so the errors come before the log.
+    private string Explanation => string.Join('\n', [$"It has ended: {_running.IsCompleted}", .. Errors, Log]);
+
     public void Write(LogSeverity severity, string name, params ReadOnlySpan<LogField> fields)
     {
         string line = $"{name} {string.Join(' ', fields.ToArray().Select(static field => field.Value))}";
@@ -126,7 +129,7 @@ internal sealed class HostedServer : INodeLog, IAsyncDisposable
     public async Task<HostedServer> ReadyAsync()
     {
         await Ended(Task.WhenAny(_ready.Task, _running));
-        Assert.True(_ready.Task.IsCompleted, Log);
+        Assert.True(_ready.Task.IsCompleted, $"The server did not become ready. {Explanation}");
         return this;
     }
 
@@ -134,7 +137,9 @@ internal sealed class HostedServer : INodeLog, IAsyncDisposable
     public async Task<string> RefusedAsync(string words)
     {
         await Ended(_running);
-        Assert.True(_running.IsCompleted && await _running == ExitCode.Precondition, Log);
+        Assert.True(
+            _running.IsCompleted && await _running == ExitCode.Precondition,
+            $"The server was not refused. {Explanation}");
         Assert.Contains(words, Log, StringComparison.Ordinal);
         return _lines.First(line => line.Contains(words, StringComparison.Ordinal));
     }

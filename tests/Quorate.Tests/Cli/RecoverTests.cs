@@ -159,6 +159,33 @@ public sealed class RecoverTests : IAsyncDisposable
         await RunAsync("b", "kv put owner b");
     }
 
+    // A member that has no leader asks the others whether it was removed.
+    [Fact]
+    public async Task A_survivor_without_a_leader_ignores_its_removal_by_a_given_up_member()
+    {
+        (SettingKey, string) standby = (SettingKeys.Standby, "true");
+        await StartPairAsync(isStandby: true);
+        HostedServer c = _running["c"] = _servers.Start("c", (SettingKeys.Join, _servers.ClientUrl("a")), standby);
+        await c.ReadyAsync();
+        await Eventually.TrueAsync(() => c.Log.Contains("consistent", StringComparison.Ordinal));
+        await RunAsync("a", "kv put owner a");
+        await Eventually.HoldsAsync(() => RunAsync("b", "kv get owner --serializable"));
+        await StopAsync("b", "c");
+        await Eventually.HoldsAsync(() => RunAsync("a", "member remove b"));
+        await Eventually.HoldsAsync(() => RunAsync("a", "member remove c"));
+        await StopAsync("a");
+        _running["c"] = _servers.Start("c");
+        await RecoverAloneAsync("b");
+        await StopAsync("b", "c");
+
+        HostedServer a = _running["a"] = await _servers.Start("a").ReadyAsync();
+        HostedServer b = Start("b", (SettingKeys.HeartbeatInterval, "20"), (SettingKeys.ElectionTimeout, "200"));
+        await a.RefusedAsync("was given up");
+        _running["c"] = await _servers.Start("c").ReadyAsync();
+        await b.ReadyAsync();
+        await RunAsync("b", "kv put owner b");
+    }
+
     [Fact]
     public async Task A_removed_standby_member_deletes_its_shards_and_cannot_take_the_place_of_a_full_member()
     {
