@@ -213,9 +213,19 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
     private void Receive()
     {
         int most = _receivesBursts ? MaxBurstBytes / _burstBytes : MostReceivesAtOnce;
-        for (int i = 0; i == 0 || (i < most && !DoorThread.IsOwing); i++)
+        try
         {
-            if (!TryReceive()) { return; }
+            for (int i = 0; i == 0 || (i < most && !DoorThread.IsOwing); i++)
+            {
+                if (!TryReceive()) { return; }
+            }
+        }
+        catch (OutOfMemoryException e)
+        {
+            // Otherwise no thread would serve the connection again, or a thread of the pool would end the process.
+            Abort(new ConnectionAbortedException("the server has no memory to receive the request", e));
+            EndReceiving(_abortReason);
+            return;
         }
 
         ServeAside(SocketCalls.Readable);

@@ -352,6 +352,19 @@ public sealed class SocketTransportTests : IAsyncDisposable
         }
     }
 
+    [Fact]
+    public async Task A_connection_that_gets_no_memory_is_closed()
+    {
+        using var memory = new ExhaustedPool();
+        _listener = await new SocketTransport(_ => _threads, memory).BindAsync(new IPEndPoint(IPAddress.Loopback, 0));
+        (Socket client, ConnectionContext server) = await Connect();
+        using Socket closing = client;
+        await using ConnectionContext ending = server;
+        await Assert.ThrowsAsync<SocketException>(() => client.ReceiveAsync(new byte[1]).WaitAsync(Longest));
+        await Assert.ThrowsAsync<ConnectionAbortedException>(
+            () => server.Transport.Input.ReadAsync().AsTask().WaitAsync(Longest));
+    }
+
     private static void GoInline(ConnectionContext connection)
     {
         IInlineSocket socket = connection.Features.Get<IInlineSocket>()!;
@@ -367,6 +380,17 @@ public sealed class SocketTransportTests : IAsyncDisposable
         await client.ConnectAsync(_listener.EndPoint);
         ConnectionContext? server = await _listener.AcceptAsync().AsTask().WaitAsync(Longest);
         return (client, server!);
+    }
+
+    private sealed class ExhaustedPool : MemoryPool<byte>
+    {
+        public override int MaxBufferSize => int.MaxValue;
+
+        public override IMemoryOwner<byte> Rent(int minBufferSize = -1) => throw new InsufficientMemoryException();
+
+        protected override void Dispose(bool disposing)
+        {
+        }
     }
 
     private sealed class HastyKeyspace() : KeyspaceHandle(new FakeNode(), "any", kind: 0, new HastyClock())
