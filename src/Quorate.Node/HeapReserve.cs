@@ -11,12 +11,16 @@ internal static class HeapReserve
     // The collection of a larger heap might last until the other members hold an election.
     private const long MaxLimit = 1L << 30;
 
+    // Requests, flushes and merges of large values allocate this much between two turns of a loop.
+    private const long MinReserve = 32L << 20;
+
     private static long _nextCheck = long.MaxValue; // In bytes that the process has allocated.
+    private static long _committed; // After the last collection that this class ran.
 
     /// <summary>Begins to watch the heap. Only a process that does nothing but serve calls it.</summary>
     public static void Enable() => Volatile.Write(ref _nextCheck, 0);
 
-    /// <summary>Keeps a tenth of the heap uncommitted. Most calls only compare two numbers.</summary>
+    /// <summary>Keeps a part of the heap uncommitted. Most calls only compare two numbers.</summary>
     public static void Keep()
     {
         long due = Volatile.Read(ref _nextCheck);
@@ -28,15 +32,15 @@ internal static class HeapReserve
 
         // The runtime reports the committed memory only as of the last collection.
         long growth = GC.GetTotalMemory(forceFullCollection: false) - (last.HeapSizeBytes - last.FragmentedBytes);
-        long interval = limit / 64;
-        if (last.TotalCommittedBytes + growth > limit / 10 * 9)
+
+        // A heap that is really full gets half of what is left, or it would be collected again and again.
+        long reserve = Math.Min(Math.Max(limit / 10, MinReserve), (limit - _committed) / 2);
+        if (last.TotalCommittedBytes + growth > limit - reserve)
         {
             GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
-
-            // A heap that is really this full would be collected again and again for little gain.
-            if (GC.GetTotalMemory(forceFullCollection: false) > limit / 3 * 2) { interval = 2 * limit; }
+            _committed = GC.GetGCMemoryInfo().TotalCommittedBytes;
         }
 
-        Volatile.Write(ref _nextCheck, GC.GetTotalAllocatedBytes() + interval);
+        Volatile.Write(ref _nextCheck, GC.GetTotalAllocatedBytes() + (limit / 64));
     }
 }

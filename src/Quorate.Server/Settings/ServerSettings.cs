@@ -147,7 +147,8 @@ internal sealed record ServerSettings
     public TimeSpan CompactHashCheckTime { get; init; } = TimeSpan.FromMinutes(1); // etcd's default.
 
     /// <summary>Sizes of tables.</summary>
-    public EngineOptions Engine { get; init; } = new();
+    public EngineOptions Engine { get; init; } =
+        new() { MemTableBytes = MemTableShare(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes) };
 
     /// <summary>Bytes of tables' blocks kept in memory, for all keyspaces.</summary>
     public long BlockCacheBytes { get; init; } = BlockCacheShare(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes);
@@ -309,6 +310,9 @@ internal sealed record ServerSettings
 
     /// <summary>The same for the age of keys. The first 192 MiB are for what a small server needs in any case.</summary>
     internal static long KeyCacheShare(long memory) => Math.Clamp((memory - (192L << 20)) / 3, 1L << 22, 1L << 30);
+
+    /// <summary>The size of a memtable. The heap holds the log entries of up to six of them.</summary>
+    internal static int MemTableShare(long memory) => (int)Math.Clamp(memory / 24, 1 << 20, 1 << 24);
 
     /// <summary>The same for answers to clients.</summary>
     internal static long RequestMemoryShare(long memory) => Math.Clamp(memory / 4, 1L << 25, 1L << 32);

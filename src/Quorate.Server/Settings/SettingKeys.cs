@@ -256,7 +256,8 @@ internal static class SettingKeys
 
     // The maximum keeps a typo from exhausting the machine's memory.
     public static readonly SettingKey MemTableBytes = new(
-        "mem-table-bytes", "size", "16MiB", "The size at which a memtable is flushed to a table on disk.")
+        "mem-table-bytes", "size", "16MiB",
+        "The size at which a memtable is flushed to a table on disk. The default is smaller below 384 MiB of memory.")
     {
         Range = ("64KiB", "1GiB"),
     };

@@ -125,6 +125,13 @@ public class SettingsTests
     public void The_key_cache_takes_a_share_of_what_is_left(long memory, long share) =>
         Assert.Equal(share, ServerSettings.KeyCacheShare(memory));
 
+    [Theory]
+    [InlineData(64L << 30, 16 << 20)]
+    [InlineData(384L << 20, 16 << 20)]
+    [InlineData(96L << 20, 4 << 20)]
+    public void Only_a_very_small_server_has_smaller_memtables(long memory, int size) =>
+        Assert.Equal(size, ServerSettings.MemTableShare(memory));
+
     // Goal: the operator's word goes before the share.
     [Fact]
     public void The_caches_are_as_large_as_the_operator_says()
