@@ -54,7 +54,7 @@ internal static class OtlpMessage
 
     private static IEnumerable<(string Node, bool IsSender, Action<ByteWriter> Write)> SpansOf(RequestTrace trace)
     {
-        var request = ActivitySpanId.CreateRandom();
+        ActivitySpanId request = trace.Request.Span?.SpanId ?? ActivitySpanId.CreateRandom();
         string self = trace.Parts[0].Node;
         for (int i = 0; i < trace.Parts.Length; i++)
         {

@@ -100,7 +100,8 @@ public sealed class RequestTraces(INodeClient node, Func<IReadOnlyList<ReportedN
                 EntryMoments moments = one.Moments.GetValueOrDefault(EntryOf(request));
                 return one.Node.IsSelf ? TraceParts.Own(one.Node.Name, request, moments, clock) : TraceParts.Other(one.Node.Name, moments, Leads(one.Node));
             });
-            ActivityTraceId id = request.Parent.TraceId == default ? ActivityTraceId.CreateRandom() : request.Parent.TraceId;
+            ActivityTraceId id = request.Span?.TraceId
+                ?? (request.Parent.TraceId == default ? ActivityTraceId.CreateRandom() : request.Parent.TraceId);
             return new RequestTrace(request, id, all.FirstOrDefault(Leads)?.Name, [.. parts]);
         }
     }

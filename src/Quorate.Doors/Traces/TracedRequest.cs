@@ -19,6 +19,9 @@ public sealed record TracedRequest(string Name, SlowRequest Request, long Begun,
 
     /// <summary>The calls that the member made for the request. Each becomes a span.</summary>
     public ImmutableArray<TracedStep> Steps { get; init; } = [];
+
+    /// <summary>The ids of its span, if others know them already. Default: null, they are chosen afterwards.</summary>
+    internal ActivityContext? Span { get; init; }
 }
 
 /// <summary>A call that a member made for a request.</summary>

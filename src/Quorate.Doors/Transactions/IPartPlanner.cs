@@ -4,6 +4,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Unicode;
 using Quorate.Core;
+using Quorate.FrontDoors.Traces;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.Transactions;
 
@@ -51,6 +52,14 @@ internal sealed record PartRequest(
 
     /// <summary>A number that is the same whenever the request is repeated, for choosing a partition.</summary>
     public ulong Seed { get; init; }
+
+    /// <summary>
+    /// The trace that records and messages continue, if there is one. It can differ when the request is repeated.
+    /// </summary>
+    public TraceHeaders? Trace { get; init; }
+
+    /// <summary>True if the operations carry the events of another keyspace, and no client wrote them.</summary>
+    public bool IsRelayed { get; init; }
 
     /// <summary>The feature level that all members have.</summary>
     public int Level { get; init; } = FeatureLevel.Newest;

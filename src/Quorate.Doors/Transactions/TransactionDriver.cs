@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Diagnostics;
 using Quorate.Core;
 using Quorate.FrontDoors.Common;
 using Quorate.Node;
@@ -42,6 +43,9 @@ internal sealed record TransactionRequest(Func<ValueTask<TransactionPlan>> Plan)
     /// <summary>The client's <c>traceparent</c> header, if it sent one.</summary>
     public string? TraceParent { get; init; }
 
+    /// <summary>Called with the transaction's span before it is planned, if this member traces it.</summary>
+    public Action<ActivityContext>? OnTraced { get; init; }
+
     /// <summary>Called with each round's commands. The driver sends them once the task completes.</summary>
     public Func<ImmutableArray<ShardCommand>, ValueTask>? BeforeRound { get; init; }
 
@@ -76,6 +80,7 @@ internal sealed class TransactionDriver(INodeClient node, DoorScheduler schedule
     {
         long began = scheduler.GetTimestamp();
         var trace = TransactionTrace.Begin(node, Meter.Traces, request.TraceParent);
+        if (trace is not null) { request.OnTraced?.Invoke(trace.Span); }
         TransactionOutcome outcome = await RunAttemptsAsync(request, trace).ConfigureAwait(false);
         Meter.NoteOutcome(outcome, scheduler.GetElapsedTime(began));
         _ = trace?.EndAsync(outcome);

@@ -25,8 +25,15 @@ internal sealed class TransactionTrace
     private Task _lastRound = Task.CompletedTask;
     private ShardId _coordinator;
 
-    private TransactionTrace(INodeClient node, RequestTraces traces, ActivityContext parent) =>
+    private TransactionTrace(INodeClient node, RequestTraces traces, ActivityContext parent)
+    {
         (_node, _traces, _parent) = (node, traces, parent);
+        ActivityTraceId trace = parent.TraceId == default ? ActivityTraceId.CreateRandom() : parent.TraceId;
+        Span = new(trace, ActivitySpanId.CreateRandom(), ActivityTraceFlags.Recorded);
+    }
+
+    /// <summary>The ids of the transaction's own span.</summary>
+    public ActivityContext Span { get; }
 
     /// <summary>Begins a trace. Returns null if the transaction is not sampled.</summary>
     public static TransactionTrace? Begin(INodeClient node, RequestTraces? traces, string? traceParent) =>
@@ -55,6 +62,7 @@ internal sealed class TransactionTrace
         {
             Error = outcome.IsTransient || outcome.Status == TransactionStatus.Unknown ? word : null,
             Steps = [.. _steps.OrderBy(static step => step.Begun)],
+            Span = Span,
         });
     }
 

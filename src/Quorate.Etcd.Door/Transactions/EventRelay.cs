@@ -41,7 +41,10 @@ internal sealed class EventRelay(INodeClient node, DoorKinds kinds, TransactionD
         async ValueTask<TransactionPlan> PlanAsync()
         {
             // Only the first shard checks rights again, so a stale view must not decide for the others.
-            var question = new PlanQuestion(Position: 0, part, Seed: 0, From: "", IsLinearizable: true);
+            var question = new PlanQuestion(Position: 0, part, Seed: 0, From: "", IsLinearizable: true)
+            {
+                IsRelayed = true,
+            };
             PlanAnswer answer = await planning.PlanAsync(question, stop).ConfigureAwait(false);
             Keyspace? keyspace = answer.Error is null ? node.Keyspaces.Find(answer.Parts[0].Shard) : null;
             error = node.Keyspaces.Find(target.Keyspace) is { } named && named.Machine != kind.Machine.Id

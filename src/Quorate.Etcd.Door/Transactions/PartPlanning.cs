@@ -48,7 +48,8 @@ internal sealed class PartPlanning(INodeClient node, Func<string, EtcdService?> 
 
         var router = RoutedNodeClient.ForAnyMember(node, TransactionDoor.DoorName);
         if (router.IsAway(keyspace.Shard)
-            && await router.AskAsync(keyspace.Shard, question.Encode(), stop).ConfigureAwait(false) is { } answer)
+            && await router.AskAsync(keyspace.Shard, question.Encode(node.Level), stop).ConfigureAwait(false)
+                is { } answer)
         {
             return (answer.Outcome == RequestOutcome.Done ? PlanAnswer.Decode(answer.Reply.Span) : null)
                 ?? Unavailable(name);
@@ -167,6 +168,8 @@ internal sealed class PartPlanning(INodeClient node, Func<string, EtcdService?> 
                 ProtocolLogin = login.OfProtocol,
                 ClientHost = question.From,
                 Seed = question.Seed,
+                Trace = question.Trace,
+                IsRelayed = question.IsRelayed,
                 Level = node.Level,
             });
         }

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using System.Text.Json;
 using Quorate.Core;
+using Quorate.FrontDoors.Traces;
 using Quorate.StateMachines.Transactions;
 
 namespace Quorate.FrontDoors.Transactions;
@@ -17,6 +18,12 @@ internal sealed record PlanQuestion(int Position, RequestedPart Part, ulong Seed
     /// <summary>The first byte of the question.</summary>
     public const byte Mark = 16;
 
+    /// <inheritdoc cref="PartRequest.Trace"/>
+    public TraceHeaders? Trace { get; init; }
+
+    /// <inheritdoc cref="PartRequest.IsRelayed"/>
+    public bool IsRelayed { get; init; }
+
     /// <summary>Reads another member's question; null if it is malformed.</summary>
     public static PlanQuestion? Decode(ReadOnlySpan<byte> bytes)
     {
@@ -28,12 +35,14 @@ internal sealed record PlanQuestion(int Position, RequestedPart Part, ulong Seed
                 new(reader.Text(), ReadElements(ref reader), ReadElements(ref reader),
                     new(ReadText(ref reader), ReadText(ref reader)) { IsOfPart = reader.Bool() }),
                 reader.U64(), reader.Text(), reader.Bool());
-            if (reader.Remaining > 0)
+            if (reader.Remaining > 0 && reader.Text() is { Length: > 0 } user)
             {
-                PartCredentials relayed = new(Token: null) { OnBehalfOf = reader.Text() };
+                PartCredentials relayed = new(Token: null) { OnBehalfOf = user };
                 question = question with { Part = question.Part with { Credentials = relayed } };
             }
 
+            if (reader.Remaining > 0) { question = question with { IsRelayed = reader.Bool() }; }
+            if (reader.Remaining > 0) { question = question with { Trace = new(reader.Text(), ReadText(ref reader)) }; }
             return reader.AtEnd ? question : null;
         }
         catch (JsonException)
@@ -43,7 +52,8 @@ internal sealed record PlanQuestion(int Position, RequestedPart Part, ulong Seed
     }
 
     /// <summary>Writes it for another member.</summary>
-    public ReadOnlyMemory<byte> Encode()
+    /// <param name="level">The feature level of all members. Older ones would refuse the last fields.</param>
+    public ReadOnlyMemory<byte> Encode(int level = FeatureLevel.Newest)
     {
         var writer = new ByteWriter();
         writer.U8(Mark);
@@ -55,18 +65,33 @@ internal sealed record PlanQuestion(int Position, RequestedPart Part, ulong Seed
             foreach (JsonElement element in list) { writer.Bytes(JsonMarshal.GetRawUtf8Value(element)); }
         }
 
-        foreach (string? text in new[] { Part.Credentials.Token, Part.Credentials.CertificateUser })
-        {
-            writer.Bool(text is not null);
-            if (text is not null) { writer.Text(text); }
-        }
-
+        WriteText(writer, Part.Credentials.Token);
+        WriteText(writer, Part.Credentials.CertificateUser);
         writer.Bool(Part.Credentials.IsOfPart);
         writer.U64(Seed);
         writer.Text(From);
         writer.Bool(IsLinearizable);
-        if (Part.Credentials.OnBehalfOf is { } user) { writer.Text(user); }
+        if (level < FeatureLevel.FifthRelease || (Trace is null && !IsRelayed))
+        {
+            if (Part.Credentials.OnBehalfOf is { } user) { writer.Text(user); }
+            return writer.WrittenMemory;
+        }
+
+        writer.Text(Part.Credentials.OnBehalfOf ?? "");
+        writer.Bool(IsRelayed);
+        if (Trace is not null)
+        {
+            writer.Text(Trace.Parent);
+            WriteText(writer, Trace.State);
+        }
+
         return writer.WrittenMemory;
+    }
+
+    private static void WriteText(ByteWriter writer, string? text)
+    {
+        writer.Bool(text is not null);
+        if (text is not null) { writer.Text(text); }
     }
 
     private static string? ReadText(ref ByteReader reader) => reader.Bool() ? reader.Text() : null;

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Limits;
+using Quorate.FrontDoors.Traces;
 using Quorate.Node;
 using Quorate.StateMachines.Transactions;
 
@@ -16,6 +17,9 @@ internal sealed record TransactionCall(PartCredentials Credentials = default)
 
     /// <summary>Its <c>traceparent</c> header, if it has one.</summary>
     public string? TraceParent { get; init; }
+
+    /// <summary>Its <c>tracestate</c> header, if it has one.</summary>
+    public string? TraceState { get; init; }
 
     /// <summary>The only keyspace that its port or its URL reaches. Default: null, all of them.</summary>
     public string? OnlyKeyspace { get; init; }
@@ -128,6 +132,7 @@ internal sealed class TransactionApi(
     {
         ulong seed = id is { } known ? (ulong)(known.Id >> 64) : scheduler.NextRandom();
         TransactionError? error = null;
+        TraceHeaders? trace = TraceHeaders.Parse(call.TraceParent, call.TraceState);
         TransactionOutcome outcome = await driver.RunAsync(new(PlanAsync)
         {
             Client = id,
@@ -135,6 +140,7 @@ internal sealed class TransactionApi(
             Memory = call.Memory,
             AwaitsRevisions = request.WaitsForRevisions,
             TraceParent = call.TraceParent,
+            OnTraced = span => trace = TraceHeaders.Of(span, trace?.State),
             BeforeRound = BeforeRound,
         }).ConfigureAwait(false);
         return (outcome, error);
@@ -146,7 +152,7 @@ internal sealed class TransactionApi(
             for (int i = 0; i < request.Parts.Length && error is null; i++)
             {
                 PlanAnswer answer = await planning
-                    .PlanAsync(new(i, request.Parts[i], seed, call.From, isLinearizable), call.Stop)
+                    .PlanAsync(new(i, request.Parts[i], seed, call.From, isLinearizable) { Trace = trace }, call.Stop)
                     .ConfigureAwait(false);
                 parts.AddRange(answer.Parts);
                 error = answer.Error ?? ProblemOf(parts);

@@ -118,6 +118,7 @@ internal sealed class TransactionRoute(ServedKeyspace served)
                 ? $"{(address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address)}"
                 : "",
             TraceParent = request.Headers.TraceParent,
+            TraceState = request.Headers.TraceState,
             OnlyKeyspace = context.Features.Get<SoughtKeyspace>()?.Name,
             AdmitsResults = bytes => bytes <= RequestMemory.SmallBytes
                 || (bytes <= TransactionLimits.MaxResultBytes && memory.Replies.TryOverdraw(ResultCopies * bytes)),
