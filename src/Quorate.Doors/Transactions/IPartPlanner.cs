@@ -1,8 +1,6 @@
 using System.Collections.Immutable;
-using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using System.Text.Unicode;
 using Quorate.Core;
 using Quorate.FrontDoors.Traces;
 using Quorate.StateMachines.Common;
@@ -86,38 +84,7 @@ internal sealed class PartRefusedException(string message, TransactionStatus sta
 
     /// <summary>True if the <see cref="PartRequest.ProtocolLogin"/> is wrong, which the audit log records.</summary>
     public bool IsLoginFailure { get; init; }
-}
 
-/// <summary>Keys and values in JSON: a string for UTF-8 text, and <c>{"base64":"..."}</c> for any bytes.</summary>
-internal static class JsonBytes
-{
-    /// <summary>Reads a value. A number stands for its own text.</summary>
-    /// <exception cref="PartRefusedException">The element is no value.</exception>
-    public static byte[] Read(JsonElement value)
-    {
-        try
-        {
-            return value.ValueKind switch
-            {
-                JsonValueKind.String => Encoding.UTF8.GetBytes(value.GetString()!),
-                JsonValueKind.Number => Encoding.UTF8.GetBytes(value.GetRawText()),
-                JsonValueKind.Object when value.GetPropertyCount() == 1
-                    && value.TryGetProperty("base64", out JsonElement text)
-                    && text.ValueKind == JsonValueKind.String && text.TryGetBytesFromBase64(out byte[]? bytes) => bytes,
-                _ => throw NoValue(),
-            };
-        }
-        catch (InvalidOperationException)
-        {
-            throw NoValue(); // The string has half of a surrogate pair, or is not UTF-8.
-        }
-    }
-
-    /// <summary>Writes a value.</summary>
-    public static JsonNode Write(ReadOnlySpan<byte> value) => Utf8.IsValid(value)
-        ? JsonValue.Create(Encoding.UTF8.GetString(value))
-        : new JsonObject { ["base64"] = Convert.ToBase64String(value) };
-
-    private static PartRefusedException NoValue() =>
-        new("""A key or a value must be a Unicode string, a number, or {"base64":"..."}.""");
+    /// <summary>True if the part exceeds the size limit of a whole transaction.</summary>
+    public bool IsTooLarge { get; init; }
 }

@@ -84,7 +84,7 @@ internal sealed class KvPlanner(Func<string, EtcdService?> serviceOf) : IPartPla
             if (target is { } known)
             {
                 var compare =
-                    new KvCompare { Target = known, Result = KvCompareResult.Equal, Key = JsonBytes.Read(key) };
+                    new KvCompare { Target = known, Result = KvCompareResult.Equal, Key = JsonBytes.ReadName(key) };
                 return known == KvCompareTarget.Value
                     ? compare with { Value = JsonBytes.Read(field.Value) }
                     : compare with { Number = NumberOf(field.Value, field.Name) };
@@ -99,15 +99,15 @@ internal sealed class KvPlanner(Func<string, EtcdService?> serviceOf) : IPartPla
     private static KvCommand.Op OperationOf(JsonElement operation, int position) =>
         (operation[0].GetString(), operation.GetArrayLength()) switch
         {
-            ("put", 3) => new KvCommand.Put(JsonBytes.Read(operation[1]), JsonBytes.Read(operation[2])),
+            ("put", 3) => new KvCommand.Put(JsonBytes.ReadName(operation[1]), JsonBytes.Read(operation[2])),
             ("put", 4) when operation[3] is { ValueKind: JsonValueKind.Object } options
                 && options.GetPropertyCount() == 1 && options.TryGetProperty("lease", out JsonElement lease) =>
-                new KvCommand.Put(JsonBytes.Read(operation[1]), JsonBytes.Read(operation[2]))
+                new KvCommand.Put(JsonBytes.ReadName(operation[1]), JsonBytes.Read(operation[2]))
                 {
                     Lease = NumberOf(lease, "lease"),
                 },
-            ("get", 2) => new KvCommand.Range(new RangeQuery { Key = JsonBytes.Read(operation[1]) }),
-            ("delete", 2) => new KvCommand.DeleteRange(JsonBytes.Read(operation[1]), RangeEnd: default),
+            ("get", 2) => new KvCommand.Range(new RangeQuery { Key = JsonBytes.ReadName(operation[1]) }),
+            ("delete", 2) => new KvCommand.DeleteRange(JsonBytes.ReadName(operation[1]), RangeEnd: default),
             _ => throw new PartRefusedException(
                 $"Operation {position} must be "
                 + """["put",KEY,VALUE], ["put",KEY,VALUE,{"lease":ID}], ["get",KEY] or ["delete",KEY]."""),

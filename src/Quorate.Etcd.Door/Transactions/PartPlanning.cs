@@ -175,8 +175,8 @@ internal sealed class PartPlanning(INodeClient node, Func<string, EtcdService?> 
         }
         catch (PartRefusedException refusal)
         {
-            return new([], refusal.IsLoginFailure
-                ? NotAccepted(question)
+            return new([], refusal.IsLoginFailure ? NotAccepted(question)
+                : refusal.IsTooLarge ? TransactionError.TooLarge(refusal.Message)
                 : TransactionError.Of(refusal.Status, part, refusal.Message));
         }
 

@@ -68,12 +68,7 @@ internal sealed record RequestedTransaction(string? Id, ImmutableArray<Requested
     {
         JsonElement root = ReadJson(body);
         CheckFields(root, "The request", "id", "parts", "waitForRevisions");
-        string? id = TextOf(root, "id", "The request");
-        if (id is not null && Encoding.UTF8.GetByteCount(id) is 0 or > MaxIdBytes)
-        {
-            throw Invalid($"The \"id\" must have from 1 to {MaxIdBytes} bytes.");
-        }
-
+        string? id = IdOf(root);
         ImmutableArray<RequestedPart> parts =
         [
             .. ListOf(root, "parts", "The request", TransactionLimits.MaxShards)
@@ -122,7 +117,8 @@ internal sealed record RequestedTransaction(string? Id, ImmutableArray<Requested
     {
         if (body.Length > MaxBodyBytes) { throw new TransactionRefusedException(BodyTooLarge); }
         if (!Utf8.IsValid(body)) { throw Invalid("The request is not UTF-8."); }
-        var reader = new Utf8JsonReader(body, new JsonReaderOptions { MaxDepth = MaxDepth });
+        if (body.StartsWith(Encoding.UTF8.Preamble)) { body = body[Encoding.UTF8.Preamble.Length..]; }
+        var reader = new Utf8JsonReader(body, new JsonReaderOptions { MaxDepth = MaxDepth + 1 });
         bool isWellFormed = false;
         try
         {
@@ -132,6 +128,12 @@ internal sealed record RequestedTransaction(string? Id, ImmutableArray<Requested
                 {
                     throw new TransactionRefusedException(TransactionError.TooLarge(
                         $"The request has more than {MaxTokens} JSON tokens. Divide the transaction."));
+                }
+
+                if (reader.CurrentDepth == MaxDepth
+                    && reader.TokenType is JsonTokenType.StartObject or JsonTokenType.StartArray)
+                {
+                    throw Invalid($"The request is nested more than {MaxDepth} levels deep.");
                 }
 
                 if (reader.ValueIsEscaped && reader.ValueSpan.IndexOf("\\u"u8) >= 0) { _ = reader.GetString(); }
@@ -145,8 +147,7 @@ internal sealed record RequestedTransaction(string? Id, ImmutableArray<Requested
             // The exception's message quotes the request, which may hold a password.
             throw Invalid(isWellFormed
                 ? "An object of the request has the same field twice."
-                : $"The request is not valid JSON, or is nested more than {MaxDepth} levels deep. See line "
-                    + $"{e.LineNumber + 1}, byte {e.BytePositionInLine + 1}.");
+                : $"The request is not valid JSON. See line {e.LineNumber + 1}, byte {e.BytePositionInLine + 1}.");
         }
         catch (InvalidOperationException)
         {
@@ -205,6 +206,13 @@ internal sealed record RequestedTransaction(string? Id, ImmutableArray<Requested
                 + $"Its fields are: {string.Join(", ", known)}.");
         }
     }
+
+    private static string? IdOf(JsonElement request) =>
+        !request.TryGetProperty("id", out JsonElement value) || value.ValueKind == JsonValueKind.Null ? null
+        : value.ValueKind == JsonValueKind.String && JsonMarshal.GetRawUtf8Value(value).Length <= MaxCredentialLength
+            && value.GetString() is { } id && Encoding.UTF8.GetByteCount(id) is > 0 and <= MaxIdBytes
+            ? id
+            : throw Invalid($"The \"id\" must be a string that has from 1 to {MaxIdBytes} bytes.");
 
     private static string? TextOf(JsonElement element, string field, string name) =>
         !element.TryGetProperty(field, out JsonElement value) || value.ValueKind == JsonValueKind.Null ? null

@@ -14,13 +14,14 @@ using Settlement = Quorate.Amqp.Machine.Settlement;
 namespace Quorate.Amqp.Tests.Transactions;
 
 /// <summary>Queue parts, from their JSON to the machine's state. Single quotes stand for double quotes.</summary>
-public sealed class QueuePartTests
+public sealed partial class QueuePartTests
 {
     private const string Forward = "['publish','','out','next']";
 
     private readonly TestQueues _queues = new();
     private readonly QueuePartPlanner _planner = new();
     private readonly TestClient _client;
+    private PartRequest _request = new(Catalog.DefaultKeyspace, [], []);
     private ulong _attempts;
 
     public QueuePartTests()
@@ -90,8 +91,9 @@ public sealed class QueuePartTests
     [Theory]
     [InlineData("['publish','x','k','']", "Invalid A message cannot be published: no exchange 'x' in vhost '/'.")]
     [InlineData("['publish','','k','',{'mandatory':true}]", "Invalid A message is mandatory, but the queue 'k'")]
-    [InlineData("['publish','amq.topic','k','',{'mandatory':true}]", "Invalid A message is mandatory, but the exch")]
-    [InlineData("['publish','later','k','',{'mandatory':true,'headers':{'x-delay':5}}]", "Invalid A delayed message")]
+    [InlineData("['publish','','k','']", "Invalid A message is mandatory, but the queue 'k'")]
+    [InlineData("['publish','amq.topic','k','']", "Invalid A message is mandatory, but the exchange")]
+    [InlineData("['publish','later','k','',{'headers':{'x-delay':5}}]", "Invalid A message is mandatory, but the exch")]
     [InlineData("['publish','','out','',{'vhost':'v'}]", "Invalid The virtual host 'v' does not exist.")]
     [InlineData("['publish','','out','',{'expiration':'soon'}]", "Invalid A message cannot be published: invalid exp")]
     [InlineData("['publish','','short',''],['publish','','short','']", "NoSpace The queue 'short' is full.")]
@@ -119,7 +121,7 @@ public sealed class QueuePartTests
     public void A_message_has_its_properties_and_an_unroutable_one_reports_no_queue()
     {
         Assert.Equal("Done {'queues':0} {'queues':1}", Decide(
-            "['publish','','nowhere','lost'],['publish','','out',{'base64':'/w=='},"
+            "['publish','','nowhere','lost',{'mandatory':false}],['publish','','out',{'base64':'/w=='},"
             + "{'messageId':'m','priority':3,'expiration':500,'headers':{'s':'text','n':-7,'b':true}}]"));
 
         Message message = _queues.MessageOf(_queues.Entries("out")[0]);
@@ -186,7 +188,11 @@ public sealed class QueuePartTests
     [InlineData("['publish','','out','',{'priority':256}]", "from 0 to 255")]
     [InlineData("['publish','','out','',{'type':'LONG'}]", "The type can have at most 255 bytes.")]
     [InlineData("['publish','','out','',{'headers':{'LONG':1}}]", "The name of a header")]
-    [InlineData("['publish','','out','',{'headers':{'h':1.5}}]", "The header 'h' must be")]
+    [InlineData("['publish','','out','',{'headers':{'h':null}}]", "The header 'h' must be")]
+    [InlineData("['publish','','out','',{'group':'a b'}]", "The option group must have 1 to 128")]
+    [InlineData("['publish','','out','',{'deduplicationId':''}]", "The option deduplicationId must have 1 to 128")]
+    [InlineData("['publish','','out','',{'delaySeconds':901}]", "from 0 to 900")]
+    [InlineData("['publish','',['out'],'']", "A key or a name must be")]
     [InlineData("['publish','','out','',{'replyTo':'amq.rabbitmq.reply-to'}]", "needs an AMQP channel")]
     public void A_malformed_operation_is_explained(string operation, string expected) => Assert.Contains(
         expected,
@@ -210,7 +216,7 @@ public sealed class QueuePartTests
     private ReadOnlyMemory<byte> Plan(string operations, KvCaller? caller = null)
     {
         JsonElement json = JsonElement.Parse($"[{operations}]".Replace('\'', '"'));
-        var request = new PartRequest(Catalog.DefaultKeyspace, [], [.. json.EnumerateArray()]) { Caller = caller };
+        PartRequest request = _request with { Operations = [.. json.EnumerateArray()], Caller = caller };
         return Assert.Single(_planner.Plan(view: null!, request)).Part.Payload;
     }
 

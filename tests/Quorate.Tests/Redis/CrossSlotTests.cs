@@ -308,7 +308,7 @@ public sealed class CrossSlotTests
     [InlineData("[]", """[["GET"]]""", "wrong number of arguments")]
     [InlineData("""[{"read":["INCR","a"],"equals":1}]""", "[]", "may write")]
     [InlineData("""[{"read":["GET","a"]}]""", "[]", "has the form")]
-    [InlineData("""[{"read":["GET","a"],"equals":true}]""", "[]", "must be a Unicode string")]
+    [InlineData("""[{"read":["GET",true],"equals":1}]""", "[]", "must be a Unicode string")]
     public async Task The_planner_says_why_it_refuses_a_request(string conditions, string operations, string reason) =>
         Assert.Contains(
             reason, (await Assert.ThrowsAsync<PartRefusedException>(() => Commit(conditions, operations))).Message,

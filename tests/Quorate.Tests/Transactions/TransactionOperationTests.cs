@@ -155,10 +155,17 @@ public sealed class TransactionOperationTests
             [.. ((ShardId[])[ShardId.First, cluster.ShardOf("team")]).Select(static shard =>
                 new PlannedPart(shard, OperatedCluster.Put("t")) { Rank = PartRank.Preferred })])));
         await driver.RunAsync(request with { AwaitsRevisions = true });
-        await driver.RunAsync(request with { TraceParent = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01" });
+        string announced = "";
+        await driver.RunAsync(request with
+        {
+            TraceParent = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01",
+            OnTraced = span => announced = $"{span.SpanId}",
+        });
         await Eventually.HoldsAsync(() => Assert.Single(exported));
         RequestTrace trace = exported.Single();
         Assert.Equal("4bf92f3577b34da6a3ce929d0e0e4736", trace.Id.ToHexString());
+        byte[] sent = OtlpMessage.Write([trace], new("service", "instance", "version"));
+        Assert.True(sent.AsSpan().IndexOf(Convert.FromHexString(announced)) > 0);
         Assert.Equal(
             ["transaction", "prepare team", "decide default", "settle team"],
             trace.Parts.Select(static part => part.Name).Distinct());

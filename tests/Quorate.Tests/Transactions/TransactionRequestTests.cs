@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.Json;
 using Quorate.Core;
 using Quorate.FrontDoors.Transactions;
 using Xunit;
@@ -26,6 +27,8 @@ public sealed class TransactionRequestTests
     [InlineData("[]", "must be a JSON object")]
     [InlineData("{'parts':[]}", "needs \"parts\"")]
     [InlineData("{'id':'','parts':[]}", "from 1 to 256 bytes")]
+    [InlineData("{'id':7,'parts':[]}", "a string that has from 1 to 256 bytes")]
+    [InlineData("{'parts':[1,]}", "not valid JSON. See line 1")]
     [InlineData("{'waitForRevisions':0,'parts':[{'keyspace':'a','if':[{}]}]}", "true or false")]
     [InlineData("{'id':'a','id':'b'}", "same field twice")]
     [InlineData("{'parts':[{'keyspace':'a'}]}", "needs a condition")]
@@ -41,6 +44,53 @@ public sealed class TransactionRequestTests
         Assert.Equal(400, error.Status);
         Assert.Contains(reason, error.Message, StringComparison.Ordinal);
         Assert.DoesNotContain("secret", error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_byte_order_mark_is_ignored() =>
+        Assert.Equal(Parse(Valid).Identify(), Parse($"\uFEFF{Valid}").Identify());
+
+    [Fact]
+    public void A_request_has_at_most_80_levels()
+    {
+        Assert.Single(Parse(Nested(75)).Parts);
+        Assert.Contains(
+            "more than 80 levels", Assert.Throws<TransactionRefusedException>(() => Parse(Nested(76))).Error.Message,
+            StringComparison.Ordinal);
+
+        static string Nested(int levels) =>
+            $"{{'parts':[{{'keyspace':'a','then':[['put','k',{new('[', levels)}1{new(']', levels)}]]}}]}}";
+    }
+
+    [Theory]
+    [InlineData("true", "true")]
+    [InlineData("[ 1.50, null,\n\t{ } ]", "[1.50,null,{}]")]
+    [InlineData(@"{ 'b \' ': ' \\', 'a' : 'é \u00e9' }", @"{'b \' ':' \\','a':'é \u00e9'}")]
+    [InlineData("{'base64':'YQ==', 'n':1}", "{'base64':'YQ==','n':1}")]
+    [InlineData("{'base64':'YQ=='}", "a")]
+    public void A_value_is_its_compact_text(string json, string expected) =>
+        Assert.Equal(Bytes(expected), JsonBytes.Read(JsonElement.Parse(Bytes(json))));
+
+    [Theory]
+    [InlineData("null")]
+    [InlineData("{'base64':'!'}")]
+    [InlineData("{'base64':7}")]
+    public void Null_and_malformed_base64_are_no_values(string json) =>
+        Assert.Throws<PartRefusedException>(() => JsonBytes.Read(JsonElement.Parse(Bytes(json))));
+
+    [Theory]
+    [InlineData(null, false)]
+    [InlineData("ann", true)]
+    public void Only_upgraded_members_get_the_trace_of_a_part(string? user, bool isRelayed)
+    {
+        RequestedPart part = Parse(Valid).Parts[1] with { Credentials = new(Token: null) { OnBehalfOf = user } };
+        var plain = new PlanQuestion(1, part, 2, "from", IsLinearizable: true);
+        PlanQuestion traced = plain with { Trace = new("parent", "state"), IsRelayed = isRelayed };
+        PlanQuestion received = PlanQuestion.Decode(traced.Encode().Span)!;
+        Assert.Equal(
+            (traced.Trace, isRelayed, part.Credentials),
+            (received.Trace, received.IsRelayed, received.Part.Credentials));
+        Assert.Equal(plain.Encode().ToArray(), traced.Encode(FeatureLevel.FifthRelease - 1).ToArray());
     }
 
     [Fact]

@@ -14,7 +14,9 @@ namespace Quorate.Amqp.Door.Sqs;
 [SuppressMessage("Security", "CA5351", Justification = "The protocol prescribes MD5 as a checksum.")]
 internal sealed record MessageField(string Name, string Type, byte[] Value)
 {
-    private const int MaxCount = 10;
+    /// <summary>The maximum number of attributes in a send.</summary>
+    public const int MaxCount = 10;
+
     private const int MaxNameLength = 256;
     private const int MaxTypeLength = 256;
 

@@ -110,7 +110,7 @@ internal static class ReceiveAction
             new("ApproximateFirstReceiveTimestamp", $"{entry.FirstReceived}"),
             new("SequenceNumber", isFifo ? SendActions.SequenceNumber(entry.Message) : ""),
             new("MessageGroupId", message.Group ?? (isFifo ? "amqp" : "")),
-            new("MessageDeduplicationId", message.Deduplication),
+            new("MessageDeduplicationId", isFifo ? message.Deduplication : ""),
             new("AWSTraceHeader", message.Trace),
             new("DeadLetterQueueSourceArn", source == request.Queue ? "" : call.ArnOf(source)),
         ];

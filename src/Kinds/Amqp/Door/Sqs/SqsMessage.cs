@@ -9,7 +9,8 @@ namespace Quorate.Amqp.Door.Sqs;
 /// <summary>What SQS shows of a stored message, apart from its body and its deliveries.</summary>
 /// <remarks>
 /// A message from SQS keeps all of this in its notes, so it returns exactly as it was sent. Its attributes are also
-/// headers, for AMQP consumers. A message from AMQP has no notes, and its attributes come from its headers.
+/// headers, for AMQP consumers. A message from AMQP has no notes, and its attributes come from its headers. So do those
+/// of a transaction's message, whose notes end after the deduplication id.
 /// </remarks>
 /// <param name="Id">Its id.</param>
 /// <param name="Fields">Its attributes.</param>
@@ -49,8 +50,33 @@ internal sealed record SqsMessage(string Id, List<MessageField> Fields)
             Trace = notes.Text(),
         };
         while (notes.Remaining > 0) { read.Fields.Add(new(notes.Text(), notes.Text(), notes.Bytes().ToArray())); }
-        if (!notes.AtEnd) { read = new(IdOf(entry, message.Properties), FieldsOf(headers)); }
+        if (!notes.AtEnd) { read = read with { Id = IdOf(entry, message.Properties), Fields = FieldsOf(headers) }; }
         return read with { Group = message.Group, Source = headers["x-last-death-queue"]?.Text };
+    }
+
+    /// <summary>Returns the notes of a transaction's message.</summary>
+    public static byte[] NotesOf(string deduplication)
+    {
+        if (deduplication.Length == 0) { return []; }
+        var notes = new ByteWriter();
+        notes.Text("");
+        notes.Text(deduplication);
+        return notes.ToArray();
+    }
+
+    /// <summary>Returns the size of a message as SQS counts it, and why SendMessage would refuse its content.</summary>
+    public static (int Size, string Objection) Judge(ReadOnlySpan<byte> body, FieldTable headers)
+    {
+        List<MessageField> fields = FieldsOf(headers);
+        int given = headers.Fields().Count(static header => !IsOfBroker(header.Name));
+        string objection = !SqsText.IsText(body)
+                ? "SQS needs a body of Unicode text that is not empty and has only the characters of XML."
+            : given > MessageField.MaxCount ? $"SQS allows at most {MessageField.MaxCount} headers."
+            : given > fields.Count
+                ? "SQS needs headers with a value that is not empty, and with the name of a message attribute: "
+                    + "letters, digits, underscores, hyphens and inner periods, without the prefix AWS. or Amazon."
+            : "";
+        return (body.Length + fields.Sum(static field => field.Size), objection);
     }
 
     /// <summary>Returns a data URL with a body, so that no client can mistake it for the original text.</summary>
@@ -132,6 +158,6 @@ internal sealed record SqsMessage(string Id, List<MessageField> Fields)
         string given = Encoding.UTF8.GetString(properties[MessageProperty.MessageId]);
         return Guid.TryParse(given, out _) && SqsText.IsWord(given)
             ? given
-            : SqsCall.TextOf(new((ulong)entry.Time << 16, (ulong)entry.Message));
+            : SqsCall.TextOf(SqsMessageOperations.DefaultId(entry.Time, entry.Message));
     }
 }

@@ -105,6 +105,7 @@ internal sealed class QueuePartRunner(QueuePartRunner.Beginning begin) : ITransa
     private Refusal? CheckMessages(QueuePart part)
     {
         var added = new Dictionary<long, (long Bytes, long Messages)>();
+        var memos = new HashSet<string>(StringComparer.Ordinal);
         int copies = 0;
         foreach (PublishStep publish in part.Steps.OfType<PublishStep>())
         {
@@ -116,6 +117,7 @@ internal sealed class QueuePartRunner(QueuePartRunner.Beginning begin) : ITransa
                 return Invalid($"Its messages would have more than {QueueLimits.CopiesPerCommand} copies in queues.");
             }
 
+            if (publish.Terms is { } terms) { SendRules.SkipDuplicates(_state, message.Group, terms, memos); }
             if (_state.Publisher.FindFull(added, message.Body.Length) is { } queue)
             {
                 return new(TransactionStatus.NoSpace, $"The queue '{queue.Definition.Name}' is full.");
@@ -136,15 +138,14 @@ internal sealed class QueuePartRunner(QueuePartRunner.Beginning begin) : ITransa
         _state.Host = host;
         OpResult result = _state.Publisher.Check(message);
         if (result.Outcome == Outcome.Failed) { return Invalid($"A message cannot be published: {result.Text}."); }
-        if (!publish.IsMandatory) { return null; }
-        if (result.Outcome == Outcome.Unroutable)
+        if (publish.Terms is { } terms)
         {
-            return Invalid(message.Exchange.IsEmpty
-                ? $"A message is mandatory, but the queue '{Text(message.RoutingKey)}' does not exist."
-                : $"A message is mandatory, but the exchange '{Text(message.Exchange)}' routes the key "
-                    + $"'{Text(message.RoutingKey)}' to no queue.");
+            string? problem = SendRules.ProblemOf(_state, message, publish.IsMandatory, terms);
+            return problem is null ? null : Invalid(problem);
         }
 
+        if (!publish.IsMandatory) { return null; }
+        if (result.Outcome == Outcome.Unroutable) { return Invalid(SendRules.Unroutable(message)); }
         return _state.Publisher.Router.Targets.TrueForAll(static target => target is LiveQueue)
             ? null
             : Invalid("A delayed message cannot be mandatory, because it is routed only when its delay ends.");
@@ -162,7 +163,9 @@ internal sealed class QueuePartRunner(QueuePartRunner.Beginning begin) : ITransa
         }
 
         _state.Host = _state.Topology.Host(publish.VirtualHost)!;
-        _state.Publisher.Publish(Message.Read(publish.Encoded.Span), publish.Encoded.Span);
+        if (publish.Terms is { } terms) { SendRules.Publish(_state, publish.Encoded.Span, terms); }
+        else { _state.Publisher.Publish(Message.Read(publish.Encoded.Span), publish.Encoded.Span); }
+
         return 1 + (ulong)_state.Publisher.Router.Targets.Count;
     }
 

@@ -50,6 +50,7 @@ internal sealed class TablePartPlanner : IPartPlanner
         }
 
         TableWrite[] writes = ReadAll(view, request);
+        CheckReads(writes.Take(operations));
         var plans = new List<ShardPlan>();
         foreach (IGrouping<ShardId, int> places in
             Enumerable.Range(0, writes.Length).GroupBy(place => request.Keyspace.ShardOf(writes[place].Slot)))
@@ -80,11 +81,13 @@ internal sealed class TablePartPlanner : IPartPlanner
     {
         try
         {
-            return
-            [
-                .. request.Operations.Select(ReadOperation).Concat(request.Conditions.Select(ReadCondition))
-                    .Select(one => Bind(view, request.Caller ?? KvCaller.Nobody, one.Table, one.Write)),
-            ];
+            Step[] steps =
+                [.. request.Operations.Select(ReadOperation), .. request.Conditions.Select(ReadCondition)];
+
+            // Each use of a placeholder becomes a copy in the part, so this check must precede the encoding.
+            return steps.Sum(static step => step.Bytes) > TransactItems.MaxBytes
+                ? throw TooLarge()
+                : [.. steps.Select(one => Bind(view, request.Caller ?? KvCaller.Nobody, one.Table, one.Write))];
         }
         catch (Exception invalid) when (invalid is DynamoDbException or ValidationException)
         {
@@ -96,12 +99,35 @@ internal sealed class TablePartPlanner : IPartPlanner
         }
     }
 
+    // A shard evaluates all operations against the state before the transaction.
+    private static void CheckReads(IEnumerable<TableWrite> operations)
+    {
+        var written = new HashSet<string>(StringComparer.Ordinal);
+        foreach ((int position, (TableDefinition table, ItemWrite write)) in operations.Index())
+        {
+            string row = Convert.ToBase64String(table.RowOf(write.Item));
+            if (write.Action != WriteAction.Check) { written.Add(row); }
+            else if (written.Contains(row))
+            {
+                throw new PartRefusedException(
+                    $"Operation {position} gets an item that an earlier operation writes. To read the item as it was "
+                    + "before the transaction, put the \"get\" before the write.");
+            }
+        }
+    }
+
+    private static PartRefusedException TooLarge() => new(
+        $"The items and expression values exceed {TransactItems.MaxBytes >> 20} MiB. Divide the transaction.")
+    {
+        IsTooLarge = true,
+    };
+
     private static PartRefusedException NotUnicode() => new("All strings must be valid Unicode.");
 
-    private static (string Table, ItemWrite Write) ReadCondition(JsonElement condition) =>
+    private static Step ReadCondition(JsonElement condition) =>
         Read(condition, WriteAction.Check, "Key", "ConditionExpression");
 
-    private static (string Table, ItemWrite Write) ReadOperation(JsonElement operation) =>
+    private static Step ReadOperation(JsonElement operation) =>
         (operation.GetArrayLength() == 2 ? operation[0].GetString() : null) switch
         {
             "put" => Read(operation[1], WriteAction.Put, "Item"),
@@ -112,7 +138,7 @@ internal sealed class TablePartPlanner : IPartPlanner
                 """An operation is "put", "update", "delete" or "get", followed by an object with its parameters."""),
         };
 
-    private static (string Table, ItemWrite Write) Read(JsonElement json, WriteAction action, params string[] required)
+    private static Step Read(JsonElement json, WriteAction action, params string[] required)
     {
         if (!Utf8.IsValid(JsonMarshal.GetRawUtf8Value(json))) { throw NotUnicode(); }
         Parameters parameters = new Parameters(Parameters.Expect(json, JsonValueKind.Object)).Require(required);
@@ -127,19 +153,20 @@ internal sealed class TablePartPlanner : IPartPlanner
             string advice = other switch
             {
                 "ConditionExpression" => "Conditions belong in \"if\".",
-                "ReturnValues" => "A write returns nothing. Add a \"get\" for the item before the transaction.",
+                "ReturnValues" => "A write returns nothing. Add a \"get\" before it for the old item.",
                 _ => $"The parameters are: {string.Join(", ", allowed)}.",
             };
             throw new PartRefusedException($"The parameter {PartRequest.Quote(other)} is not allowed there. {advice}");
         }
 
         var expressions = RequestExpressions.Parse(json, ExpressionKinds.Condition | ExpressionKinds.Update);
-        return (table, new(TableId: 0, action, parameters.Item(required[0])!)
+        var write = new ItemWrite(TableId: 0, action, parameters.Item(required[0])!)
         {
             Condition = expressions.Condition,
             Update = action == WriteAction.Update ? expressions.Update : null,
             Returns = action == WriteAction.Check && expressions.Condition is null ? ReturnValues.AllOld : default,
-        });
+        };
+        return new(table, write, write.Item.Size + expressions.SubstitutedBytes);
     }
 
     private static TableWrite Bind(IReadView view, KvCaller caller, string name, ItemWrite write)
@@ -168,4 +195,6 @@ internal sealed class TablePartPlanner : IPartPlanner
         ItemRequests.ThrowIfInvalid(ItemRules.CheckWrite(table, write));
         return new(table, write with { TableId = table.Id });
     }
+
+    private sealed record Step(string Table, ItemWrite Write, long Bytes);
 }

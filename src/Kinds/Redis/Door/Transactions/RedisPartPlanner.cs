@@ -26,8 +26,12 @@ internal sealed class RedisPartPlanner : IPartPlanner
 
         // The first key decides where a client id is stored, so the parts keep the order of their first keys.
         var parts = new OrderedDictionary<ShardId, (RedisPart Part, int Slot, List<int> If, List<int> Then)>();
-        for (int i = 0; i < request.Conditions.Length; i++) { Add(ConditionOf(request.Conditions[i], isStrict), i); }
-        for (int i = 0; i < request.Operations.Length; i++) { Add(new(0, WordsOf(request.Operations[i])), i); }
+        foreach ((int i, JsonElement one) in request.Conditions.Index())
+        {
+            Add(ConditionOf(one, isStrict), one.GetProperty("read"), i);
+        }
+
+        foreach ((int i, JsonElement one) in request.Operations.Index()) { Add(new(0, WordsOf(one)), one, i); }
         return
         [
             .. parts.Select(static one => new ShardPlan(
@@ -35,9 +39,11 @@ internal sealed class RedisPartPlanner : IPartPlanner
                 [.. one.Value.If], [.. one.Value.Then])),
         ];
 
-        void Add(PartStep.Command step, int position)
+        void Add(PartStep.Command step, JsonElement command, int position)
         {
             CommandSpec spec = SpecOf(step);
+            JsonElement[] words = [.. command.EnumerateArray()];
+            foreach ((int place, _) in CommandKeys.Of(spec, step.Words)) { JsonBytes.RequireName(words[place]); }
             if (user?.Judge(spec, step.Words) is { } denial)
             {
                 throw new PartRefusedException($"{denial.Sentence}.", TransactionStatus.Denied);

@@ -23,7 +23,10 @@ public sealed record SqsSend(UInt128 Id, ReadOnlyMemory<byte> Encoded, int Size)
 /// <param name="Outcome">Done; Rejected if the queue is full; Failed if the message is too large.</param>
 /// <param name="Id">Its id.</param>
 /// <param name="Number">Its sequence number in a FIFO queue; for a message that is too large, the limit.</param>
-public readonly record struct SqsSent(Outcome Outcome, UInt128 Id, long Number);
+public readonly record struct SqsSent(Outcome Outcome, UInt128 Id, long Number)
+{
+    internal long[] ToNumbers() => [(long)Outcome, unchecked((long)(Id >> 64)), unchecked((long)Id), Number];
+}
 
 /// <summary>Sends and receives with the rules of an SQS queue.</summary>
 public static class SqsMessageOperations
@@ -55,6 +58,9 @@ public static class SqsMessageOperations
         .. result.Numbers.Chunk(4).Select(static one =>
             new SqsSent((Outcome)one[0], unchecked(new((ulong)one[1], (ulong)one[2])), one[3])),
     ];
+
+    /// <summary>Returns the id of a message that came without one, from its time and its number.</summary>
+    public static UInt128 DefaultId(long time, long number) => new((ulong)time << 16, (ulong)number);
 
     /// <summary>Takes messages. <see cref="ReceiptOperations.Received"/> reads the result.</summary>
     /// <param name="batch">The batch.</param>
@@ -153,7 +159,7 @@ public static class SqsMessageOperations
         int limit = attributes.Number("MaximumMessageSize");
         if (send.Size > limit) { return [(long)Outcome.Failed, 0, 0, limit]; }
         bool isFifo = attributes.IsFifo;
-        string scope = attributes["DeduplicationScope"] == "messageGroup" ? send.Message.Group! : "";
+        string scope = attributes.ScopeOf(send.Message.Group);
         byte[] memo = isFifo ? Memos.OfSend(queue.Id, scope, send.Deduplication) : [];
         if (isFifo && Memos.Find(state.Store, memo) is { } original) { return original; }
 

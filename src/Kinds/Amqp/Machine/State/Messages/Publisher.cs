@@ -58,6 +58,10 @@ internal sealed class Publisher(QueueState state)
         };
     }
 
+    /// <summary>Finds the queues that a checked message would reach if its delay ended now.</summary>
+    public void RouteAfterDelay(scoped in Message message) => Router.Route(
+        state.Host.Exchanges[Encoding.UTF8.GetString(message.Exchange)], HideBlindCopies(message), isDue: true);
+
     /// <summary>Counts the routed message, and returns a queue that would refuse it after the earlier ones.</summary>
     public LiveQueue? FindFull(Dictionary<long, (long Bytes, long Messages)> added, int size)
     {
@@ -79,7 +83,12 @@ internal sealed class Publisher(QueueState state)
     public OpResult Publish(scoped in Message message, scoped ReadOnlySpan<byte> encoded, long? delay = null)
     {
         OpResult result = Check(message);
-        if (result.Outcome != Outcome.Done) { return result; }
+        return result.Outcome == Outcome.Done ? PublishRouted(message, encoded, delay) : result;
+    }
+
+    /// <summary>The same, for a message that has just passed <see cref="Check"/>, to the router's targets.</summary>
+    public OpResult PublishRouted(scoped in Message message, scoped ReadOnlySpan<byte> encoded, long? delay)
+    {
         if (message.Properties.HasHeader("BCC"u8)) { encoded = HideBlindCopies(message).Encode(); }
         return Distribute(message, encoded, state.Now, delay, mayReject: !IsCommitting)
             ? default

@@ -60,6 +60,12 @@ public sealed class SqsAttributes(QueueDefinition queue)
         return tags;
     }
 
+    /// <summary>True if an SQS client has set the attribute.</summary>
+    internal bool IsSet(string name) => _stored[name] is not null;
+
+    /// <summary>Returns the group within which a FIFO queue deduplicates a message; empty for all groups.</summary>
+    internal string ScopeOf(string? group) => this["DeduplicationScope"] == "messageGroup" ? group ?? "" : "";
+
     /// <summary>True if a queue only has this attribute if it is a FIFO queue.</summary>
     internal static bool IsOfFifo(string name) => FifoDefaults[name] is not null;
 

@@ -26,7 +26,7 @@ internal sealed class Router
     public static IEnumerable<string> KeysIn(FieldValue? header) =>
         header?.Items().Select(static item => item.Text).OfType<string>() ?? [];
 
-    public void Route(Exchange first, scoped in Message message)
+    public void Route(Exchange first, scoped in Message message, bool isDue = false)
     {
         _visit++;
         Targets.Clear();
@@ -38,7 +38,7 @@ internal sealed class Router
         Reach(first);
         while (_pending.TryPop(out Exchange? exchange))
         {
-            if (exchange.IsDelayed && DelayOf(message.Properties) > 0) { Targets.Add(exchange); }
+            if (exchange.IsDelayed && !isDue && DelayOf(message.Properties) > 0) { Targets.Add(exchange); }
             else if (exchange.Definition.Name.Length == 0) { ReachByName(exchange.Host); }
             else { Follow(exchange, exchange.Type == "headers" ? headers ??= HeadersOf(message.Properties) : null); }
         }
