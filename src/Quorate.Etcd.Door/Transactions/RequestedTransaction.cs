@@ -155,6 +155,13 @@ internal sealed record RequestedTransaction(string? Id, ImmutableArray<Requested
         }
     }
 
+    private static string? IdOf(JsonElement request) =>
+        !request.TryGetProperty("id", out JsonElement value) || value.ValueKind == JsonValueKind.Null ? null
+        : value.ValueKind == JsonValueKind.String && JsonMarshal.GetRawUtf8Value(value).Length <= MaxCredentialLength
+            && value.GetString() is { } id && Encoding.UTF8.GetByteCount(id) is > 0 and <= MaxIdBytes
+            ? id
+            : throw Invalid($"The \"id\" must be a string that has from 1 to {MaxIdBytes} bytes.");
+
     private static RequestedPart ReadPart(JsonElement part, string name, PartCredentials credentials)
     {
         CheckFields(part, name, "keyspace", "if", "then", "token", "user", "password");
@@ -206,13 +213,6 @@ internal sealed record RequestedTransaction(string? Id, ImmutableArray<Requested
                 + $"Its fields are: {string.Join(", ", known)}.");
         }
     }
-
-    private static string? IdOf(JsonElement request) =>
-        !request.TryGetProperty("id", out JsonElement value) || value.ValueKind == JsonValueKind.Null ? null
-        : value.ValueKind == JsonValueKind.String && JsonMarshal.GetRawUtf8Value(value).Length <= MaxCredentialLength
-            && value.GetString() is { } id && Encoding.UTF8.GetByteCount(id) is > 0 and <= MaxIdBytes
-            ? id
-            : throw Invalid($"The \"id\" must be a string that has from 1 to {MaxIdBytes} bytes.");
 
     private static string? TextOf(JsonElement element, string field, string name) =>
         !element.TryGetProperty(field, out JsonElement value) || value.ValueKind == JsonValueKind.Null ? null
