@@ -5,6 +5,7 @@ using Quorate.FrontDoors.Audit;
 using Quorate.FrontDoors.Common;
 using Quorate.Kafka.Door.Access;
 using Quorate.Kafka.Door.Apis;
+using Quorate.Kafka.Door.Batches;
 using Quorate.Kafka.Door.Fetching;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
@@ -53,6 +54,9 @@ internal sealed class KafkaSession(KafkaKeyspace keyspace, string listener, EndP
 
     /// <summary>Applies the keyspace's limits to the connection.</summary>
     public SessionThrottle Throttle => field ??= new(keyspace.Throttle, keyspace.Scheduler);
+
+    /// <summary>Learns how the client places its keys.</summary>
+    public KeyWitness Keys => field ??= new(this);
 
     /// <summary>Who the client is.</summary>
     public StreamCaller Caller { get; set; } = StreamCaller.Nobody;

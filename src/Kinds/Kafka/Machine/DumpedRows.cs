@@ -52,11 +52,14 @@ internal static class DumpedRows
     {
         bool isOfFifthRelease = row switch
         {
-            [0x02, _, _, (byte)'o', ..] => GroupOffset.Read(value).Use != OffsetUse.Unknown,
+            [0x02, _, _, (byte)'o', ..] =>
+                GroupOffset.Read(value) is not { Use: OffsetUse.Unknown, Writer: OffsetWriter.Other },
             [0x02, _, _, (byte)'i', ..] => ProducerState.Read(value).Gap is not null,
             [0x02, _, _, (byte)'t', ..] => Segment.Read(value).ReleasedBytes > 0,
             [0x02, _, _, (byte)'p', ..] => Partition.Read(number: 0, value).QuotaLimit is not null,
-            [0x03, (byte)'d'] => true,
+            [0x03, (byte)'d'] or [0x03, (byte)'k', ..] => true,
+            [0x03, (byte)'t', ..] =>
+                Topic.Read(StreamRows.TopicIn(row), value).Settings.ContainsKey(TopicHash.SettingName),
             _ => false,
         };
         if (isOfFifthRelease) { return FeatureLevel.FifthRelease; }

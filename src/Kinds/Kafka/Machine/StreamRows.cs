@@ -15,6 +15,7 @@ namespace Quorate.Kafka.Machine;
 /// <code>
 /// head       01                                 StreamHead
 /// topic      03 't' name                        Topic
+/// key hash   03 'k' name                        TopicHash
 /// broker     03 'n' node u64                    Broker
 /// settings   03 'c'                             BrokerSettings
 /// overrides  03 'h' group name                  GroupSettings
@@ -142,6 +143,9 @@ internal static class StreamRows
 
     /// <summary>The row of a topic.</summary>
     public static byte[] Topic(string name) => [.. Topics, .. Encoding.ASCII.GetBytes(name)];
+
+    /// <summary>The row of what was learned about a topic's keys.</summary>
+    public static byte[] TopicHash(string name) => [0x03, (byte)'k', .. Encoding.ASCII.GetBytes(name)];
 
     /// <summary>The name in a topic's row.</summary>
     public static string TopicIn(ReadOnlySpan<byte> row) => Encoding.ASCII.GetString(row[2..]);

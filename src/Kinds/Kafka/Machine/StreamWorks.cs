@@ -45,10 +45,12 @@ internal static class StreamWorks
         (GroupSettings.Number, GroupSettings.Apply),
         (LeaveGroup.Number, LeaveGroup.Apply),
         (CommitOffsets.Number, CommitOffsets.Apply),
+        (CommitOffsets.ConsumerNumber, CommitOffsets.ApplyOfConsumer),
         (DeleteGroup.Number, DeleteGroup.Apply),
         (DeleteOffsets.Number, DeleteOffsets.Apply),
         (ChangeSettings.Number, ChangeSettings.Apply),
         (AddPartitions.Number, AddPartitions.Apply),
+        (TopicHash.Number, TopicHash.Apply),
         (DeleteRecords.Number, DeleteRecords.Apply),
         (ReplaceBatches.Number, ReplaceBatches.Apply),
         (EndPass.Number, EndPass.Apply),
@@ -96,7 +98,7 @@ internal static class StreamWorks
 
         // Consumers must be able to read a full topic before an operator deletes it.
         JoinGroup.Number or SyncGroup.Number or CommitOffsets.Number or TellPlace.Number => CommandUrgency.FreesSpace,
-        ResolveTopics.Number => CommandUrgency.FreesSpace,
+        ResolveTopics.Number or CommitOffsets.ConsumerNumber => CommandUrgency.FreesSpace,
 
         // These complete the deletion of a topic or the end of a transaction.
         CopyTopics.Number or ConfirmTopics.Number or ResyncShards.Number => CommandUrgency.FreesSpace,

@@ -171,7 +171,10 @@ internal sealed class GroupMember(StreamClient client, string group, StreamTopic
             return false;
         }
 
-        KafkaClient.Demand(error, $"group {group}");
+        string? reason = error == StreamError.PolicyViolation
+            ? "transactions commit this group's offsets, so a consumer cannot move them. Use another group."
+            : null;
+        KafkaClient.Demand(error, $"group {group}", reason);
         return true;
     }
 }

@@ -37,11 +37,10 @@ internal static class ProduceCommand
                 + "Default: by the hash of the key, or round-robin without keys.",
             HelpName = "number",
         };
-        var hash = new Option<string>("--partitioner")
+        var hash = new Option<string?>("--partitioner")
         {
             Description = "Hash by which a key chooses its partition: murmur2 as in the Java client, "
-                + "or crc32 as in librdkafka and kcat.",
-            DefaultValueFactory = static _ => "murmur2",
+                + "or crc32 as in librdkafka and kcat. Default: the topic's hash, or murmur2 if it has none.",
         };
         var binary = new Option<bool>("--binary")
         {
@@ -69,7 +68,10 @@ internal static class ProduceCommand
             StreamPartition[] partitions = found.Partitions(parsed.GetValue(partition));
             var written = new SortedDictionary<int, (long First, long Count)>();
             var producer = new StreamProducer(client, name);
-            Partitioner partitioner = KeyPartitions.Named(parsed.GetValue(hash)).GetValueOrDefault();
+            Partitioner partitioner = KeyPartitions.Named(parsed.GetValue(hash))
+                ?? (between is not null && partitions.Length > 1 && client.Serves(TopicCommands.DescribeConfigs, 1)
+                    ? await client.PartitionerAsync(name, stop)
+                    : Partitioner.Murmur2);
             long lines = 0;
             int turn = 0;
             await foreach (List<byte[]> some in

@@ -13,8 +13,8 @@ internal static class StreamCommand
         "seq 5 | quorate stream produce numbers", "quorate stream consume numbers --from-beginning",
         "quorate stream lag")
     {
-        TopicCommands.List(), TopicCommands.Describe(), TopicCommands.Create(), TopicCommands.Delete(),
-        ProduceCommand.Create(), ConsumeCommand.Create(),
+        TopicCommands.List(), TopicCommands.Describe(), TopicCommands.Create(), TopicCommands.Update(),
+        TopicCommands.Delete(), ProduceCommand.Create(), ConsumeCommand.Create(),
         GroupCommands.Groups(), GroupCommands.Lag(), ResetOffsetsCommand.Create(),
     };
 }

@@ -7,10 +7,11 @@ using Quorate.Settings;
 
 namespace Quorate.Kafka.Verbs;
 
-/// <summary><c>quorate stream list</c>, <c>describe</c>, <c>create</c> and <c>delete</c>.</summary>
+/// <summary><c>quorate stream list</c>, <c>describe</c>, <c>create</c>, <c>update</c> and <c>delete</c>.</summary>
 internal static class TopicCommands
 {
-    private const short DescribeConfigs = 32;
+    /// <summary>The API key of the request for settings.</summary>
+    public const short DescribeConfigs = 32;
 
     /// <summary>Creates <c>list</c>.</summary>
     public static Verb List() => new Verb(
@@ -104,6 +105,34 @@ internal static class TopicCommands
             string name = parsed.GetValue(topic)!;
             await run.Client.CreateTopicAsync(name, count, settings, run.Stop);
             Report(run, name, "created");
+        });
+    }
+
+    /// <summary>Creates <c>update</c>.</summary>
+    public static Verb Update()
+    {
+        Argument<string> topic = TopicArgument();
+        var config = new Option<string[]>("--config")
+        {
+            Description = "A topic setting by its Kafka name, such as retention.ms=3600000. Can be repeated.",
+            HelpName = "name=value",
+            Required = true,
+        };
+        var verb = new Verb(
+            "update",
+            "Change settings of a topic, and keep its other settings. "
+            + "Exits with 3 if the topic does not exist, and with 5 if the outcome is unknown.",
+            "quorate stream update orders --config partitioner=crc32")
+        {
+            topic, config,
+        };
+        return verb.Runs(async run =>
+        {
+            string name = run.Parsed.GetValue(topic)!;
+            StreamSetting[] settings = [.. run.Parsed.GetValue(config)!.Select(SettingOf)
+                .Select(static one => new StreamSetting(one.Name, one.Value, IsDefault: false))];
+            await run.Client.ChangeSettingsAsync(name, settings, run.Stop);
+            Report(run, name, "updated");
         });
     }
 

@@ -43,6 +43,11 @@ internal static class AlterConfigsApi
             {
                 objection = await CheckBrokerAsync(call, one).ConfigureAwait(false);
             }
+            else if (objection.Error == StreamError.None)
+            {
+                objection = SettingRequests.ObjectionToLevel(
+                    call.Session.Keyspace, one.Changes.Select(static change => change.Name));
+            }
 
             if (objection.Error == StreamError.None) { objection = isTrial ? await TryAsync(call, one).ConfigureAwait(false) : await ChangeAsync(call, one, !isIncremental).ConfigureAwait(false); }
             results.Add(new()

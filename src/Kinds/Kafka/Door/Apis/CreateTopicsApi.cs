@@ -24,6 +24,12 @@ internal static class CreateTopicsApi
         {
             Objection objection = repeated.Contains(topic.Name) ? Repeated.Refusal
                 : ObjectionTo(topic, Administration.CopiesOf(call.Session.Keyspace));
+            if (objection.Error == StreamError.None)
+            {
+                objection = SettingRequests.ObjectionToLevel(
+                    call.Session.Keyspace, topic.Configs.Select(static config => config.Name));
+            }
+
             if (objection.Error == StreamError.None && topic.Assignments.Count > 0)
             {
                 objection = await CheckAssignmentsAsync(call, topic).ConfigureAwait(false);

@@ -9,6 +9,9 @@ namespace Quorate.Kafka.Door.Apis;
 /// <summary>Commits the offsets of a group.</summary>
 internal static class OffsetCommitApi
 {
+    // The clients that send this version commit a consumed record with its leader epoch.
+    private const short FirstVersionWithReliableEpochs = 8;
+
     /// <summary>Serves the request.</summary>
     public static async ValueTask ServeAsync(KafkaCall call)
     {
@@ -19,13 +22,14 @@ internal static class OffsetCommitApi
             each => new ToldOffset(topic.Name, each.Index, each.Offset, each.LeaderEpoch, each.Metadata ?? "")));
         var errors = new Queue<StreamError>();
         StreamError failure = StreamError.None;
-        bool isStored =
-            request.RetentionMs <= 0 && await IsStoredAsync(call, group, who, offsets).ConfigureAwait(false);
+        bool isConsumer = call.Session.Keyspace.Node.Level >= FeatureLevel.FifthRelease && !IsReset(call, who, offsets);
+        bool isStored = request.RetentionMs <= 0
+            && await IsStoredAsync(call, group, who, offsets, isConsumer).ConfigureAwait(false);
         IEnumerable<ToldOffset[]> parts = offsets.Chunk(GroupRequests.MaxOffsetsPerCommand).DefaultIfEmpty([]);
         foreach (ToldOffset[] part in isStored ? [] : parts)
         {
             var command = new ByteWriter();
-            CommitOffsets.Write(command, group, who, request.RetentionMs, part);
+            CommitOffsets.Write(command, group, who, request.RetentionMs, part, isConsumer);
             (failure, ReadOnlyMemory<byte> reply) =
                 await GroupRequests.ProposeAsync(call, command).ConfigureAwait(false);
             if (failure != StreamError.None) { break; }
@@ -48,13 +52,18 @@ internal static class OffsetCommitApi
             : error == StreamError.StaleMemberEpoch && call.Version < 9 ? StreamError.IllegalGeneration : error;
     }
 
+    // A consumer that assigns its own partitions has no generation either, so only the epoch tells it from a tool.
+    private static bool IsReset(KafkaCall call, MemberClaim who, IEnumerable<ToldOffset> offsets) =>
+        who.Generation < 0 && (call.Session.ClientId == Listings.CommandLineClientId
+            || (call.Version >= FirstVersionWithReliableEpochs && offsets.All(static told => told.Epoch < 0)));
+
     // An idle consumer with auto-commit sends the same offsets again and again.
     private static ValueTask<bool> IsStoredAsync(
-        KafkaCall call, string group, MemberClaim who, IEnumerable<ToldOffset> offsets)
+        KafkaCall call, string group, MemberClaim who, IEnumerable<ToldOffset> offsets, bool isConsumer)
     {
         WatchedMember? watched = IdleCalls.KeeperOf(call)?.Find(group, who.Id);
         return watched is null && !who.IsNone ? default : IdleCalls.HoldsAsync(call, group, (view, clock) =>
-            IdleRequests.IsCommitted(view, group, who, watched, offsets, clock) && offsets.All(told =>
+            IdleRequests.IsCommitted(view, group, who, watched, offsets, clock, isConsumer) && offsets.All(told =>
                 call.Session.Keyspace.Allows(view, AclOperation.Read, AclResource.Topic, told.Topic)));
     }
 }

@@ -63,6 +63,12 @@ internal static class ProduceApi
                 (recordErrors ??= new(call)).NoteNoSpace(append.Results);
             }
 
+            foreach ((KeyWitness.Watch watch, ProduceResponse.Partition result) in append.Evidence)
+            {
+                if (result.Error != StreamError.None) { continue; }
+                await call.Session.Keys.ReportAsync(watch).ConfigureAwait(false);
+            }
+
             Appending.GiveBack(append, call.Session.Keyspace.Memory);
         }
 
@@ -106,9 +112,13 @@ internal static class ProduceApi
         byte[] name = Encoding.UTF8.GetBytes(call.About(AclResource.Topic, topic.Name));
         var route = new ProduceRoute(call.Session.Keyspace, name);
         var results = new ProduceResponse.Partition[topic.Partitions.Count];
+        KeyWitness keys = call.Session.Keys;
+        validator.Witness = keys.Begin(topic.Name) ? keys : null;
+        (Appending Append, ProduceResponse.Partition Result)? last = null;
         for (int i = 0; i < results.Length; i++)
         {
             ProduceRequest.Partition sent = topic.Partitions[i];
+            keys.Partition = sent.Index;
             ValidatedBatch batch = refusal != StreamError.None ? new(refusal)
                 : sent.Index < 0 ? new(StreamError.UnknownTopicOrPartition)
                 : validator.Validate(sent.Records).ForLevelOf(call.Session.Keyspace, name);
@@ -120,6 +130,13 @@ internal static class ProduceApi
             bool deletesAtQuota = batch.OnlyDeletes && IsOverQuota(call.Session.Keyspace);
             Produce.Add(append.Buffers.Command, name, sent.Index, batch.Bytes, batch.Summary, topicId, deletesAtQuota);
             append.Results.Add(results[i]);
+            last = (append, results[i]);
+        }
+
+        // Only a producer that may write to the topic is believed, so the report waits for a stored batch.
+        if (last is { } batchOf && keys.End(topic.Name) is { } watch)
+        {
+            batchOf.Append.Evidence.Add((watch, batchOf.Result));
         }
 
         return new() { Name = topic.Name, Partitions = results };
@@ -168,6 +185,7 @@ internal static class ProduceApi
         public static void GiveBack(Appending append, RequestMemory memory)
         {
             append.Results.Clear();
+            append.Evidence.Clear();
             int bytes = append.Buffers.Command.Capacity;
             if (bytes <= MostKeptBytes) { Free.Add(append, bytes, memory); }
         }
@@ -181,5 +199,8 @@ internal static class ProduceApi
 
         /// <summary>The part of the response for each batch.</summary>
         public List<ProduceResponse.Partition> Results { get; } = [];
+
+        /// <summary>The hashes to report, each with the batch that must be stored first.</summary>
+        public List<(KeyWitness.Watch Watch, ProduceResponse.Partition Result)> Evidence { get; } = [];
     }
 }

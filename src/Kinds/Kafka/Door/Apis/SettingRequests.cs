@@ -47,6 +47,12 @@ internal static class SettingRequests
         : value is null ? $"{name} needs a value."
         : setting.Objection(value);
 
+    /// <summary>Refuses a topic setting that members of an earlier release would ignore.</summary>
+    public static Objection ObjectionToLevel(KafkaKeyspace keyspace, IEnumerable<string> names) =>
+        keyspace.Node.Level < FeatureLevel.FifthRelease && names.Contains(TopicHash.SettingName, StringComparer.Ordinal)
+            ? new(StreamError.InvalidConfig, $"{TopicHash.SettingName} can be set once all members are upgraded.")
+            : default;
+
     /// <summary>Refuses an illegal topic name, or the id of no broker. An empty id means all brokers.</summary>
     public static Objection ObjectionToName(IStoreReader view, SettingOwner owner, string name)
     {
@@ -71,7 +77,7 @@ internal static class SettingRequests
         if (owner == SettingOwner.Topic)
         {
             return StreamQueries.FindTopic(view, name) is { } topic
-                ? new(TopicSettings.All, topic.Settings, topic.Inherited)
+                ? new(WithLearnedHash(view, topic), topic.Settings, topic.Inherited)
                 : keyspace.Changes.Find(name) is null ? null : new(TopicSettings.All, OfChanges, OfChanges.Clear());
         }
 
@@ -82,5 +88,14 @@ internal static class SettingRequests
 
         Setting copies = BrokerSettings.All[BrokerSettings.Copies] with { Default = Administration.CopiesOf(keyspace).ToString(CultureInfo.InvariantCulture) };
         return new(BrokerSettings.All.SetItem(BrokerSettings.Copies, copies), OfTopic: null, BrokerSettings.Read(view));
+    }
+
+    // The hash that the server has learned appears as the default of its setting.
+    private static ImmutableSortedDictionary<string, Setting> WithLearnedHash(IStoreReader view, Topic topic)
+    {
+        const string Name = TopicHash.SettingName;
+        KeyHashes seen = topic.Settings.ContainsKey(Name) ? KeyHashes.None : TopicHash.Of(view, topic).Seen;
+        return seen is KeyHashes.None or KeyHashes.Both ? TopicSettings.All : TopicSettings.All.SetItem(
+            Name, TopicSettings.All[Name] with { Default = seen == KeyHashes.Crc32 ? "crc32" : "murmur2" });
     }
 }

@@ -42,6 +42,9 @@ internal sealed class BatchValidator(short version, bool hasTransactionalId)
     /// <summary>True if the last batch was not validated, because of <see cref="IsOrdinaryOnly"/>.</summary>
     public bool NeedsMemory { get; private set; }
 
+    /// <summary>Gets the first keys of each batch. Default: null, nobody wants them.</summary>
+    public KeyWitness? Witness { get; set; }
+
     /// <summary>Validates what a request has for one partition.</summary>
     /// <returns>The batch to store, which is valid until this thread validates the next one, or the refusal.</returns>
     public ValidatedBatch Validate(ReadOnlyMemory<byte> sent)
@@ -122,7 +125,7 @@ internal sealed class BatchValidator(short version, bool hasTransactionalId)
             : Invalid($"The records are not valid {header.Codec} data.");
     }
 
-    private static ValidatedBatch ValidateRecords(
+    private ValidatedBatch ValidateRecords(
         scoped in BatchHeader header, ReadOnlySpan<byte> batch, scoped ReadOnlySpan<byte> records)
     {
         var scanner = new RecordScanner(records, header.FirstTime);
@@ -131,6 +134,7 @@ internal sealed class BatchValidator(short version, bool hasTransactionalId)
         for (int i = 0; i < header.Count; i++)
         {
             if (!scanner.Next()) { return Invalid($"Record {i} of {header.Count} is missing or malformed."); }
+            if (i < KeyWitness.RecordsPerBatch) { Witness?.See(scanner.Key); }
             hasAllKeys &= scanner.HasKey;
             onlyDeletes &= scanner.IsTombstone;
             isNumbered &= scanner.OffsetDelta == i;

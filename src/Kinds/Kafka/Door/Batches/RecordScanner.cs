@@ -19,6 +19,7 @@ internal ref struct RecordScanner(ReadOnlySpan<byte> records, long firstTime)
     private ReadOnlySpan<byte> _record; // Without its length.
     private int _deltaBegin;
     private int _deltaEnd;
+    private Range _key;
 
     /// <summary>The timestamp of the current record.</summary>
     public long Time { get; private set; }
@@ -28,6 +29,9 @@ internal ref struct RecordScanner(ReadOnlySpan<byte> records, long firstTime)
 
     /// <summary>Whether the current record has a key.</summary>
     public bool HasKey { get; private set; }
+
+    /// <summary>The key of the current record; empty if it has none.</summary>
+    public readonly ReadOnlySpan<byte> Key => _record[_key];
 
     /// <summary>Whether the current record has a key and no value.</summary>
     public bool IsTombstone { get; private set; }
@@ -48,6 +52,7 @@ internal ref struct RecordScanner(ReadOnlySpan<byte> records, long firstTime)
         OffsetDelta = VarInt(record, ref at, IntBits);
         _deltaEnd = at;
         long key = Skip(record, ref at);
+        int keyEnd = at;
         long value = Skip(record, ref at);
         if (timeDelta == Malformed || OffsetDelta == Malformed || key < -1 || value < -1) { return false; }
 
@@ -61,6 +66,7 @@ internal ref struct RecordScanner(ReadOnlySpan<byte> records, long firstTime)
         Time = unchecked(firstTime + timeDelta);
         HasKey = key >= 0;
         IsTombstone = HasKey && value < 0;
+        _key = (keyEnd - (int)Math.Max(0, key))..keyEnd;
         _record = record;
         _rest = _rest[(begin + record.Length)..];
         return true;

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.IO.Hashing;
+using Quorate.Kafka.Machine.Topics;
 
 namespace Quorate.Kafka.Door.Client;
 
@@ -11,6 +12,19 @@ internal enum Partitioner
 
     /// <summary>The default of librdkafka. It treats an empty key as none.</summary>
     Crc32,
+}
+
+/// <summary>Both hashes of a key that is not empty.</summary>
+/// <param name="key">The key.</param>
+internal readonly struct HashedKey(ReadOnlySpan<byte> key)
+{
+    private readonly int _murmur2 = KeyPartitions.Hash(key) & int.MaxValue;
+    private readonly uint _crc32 = Crc32.HashToUInt32(key);
+
+    /// <summary>Returns the hashes that put the key into this partition, given the number of partitions.</summary>
+    public KeyHashes Fits(int partition, int partitions) =>
+        (_murmur2 % partitions == partition ? KeyHashes.Murmur2 : KeyHashes.None)
+        | (_crc32 % partitions == partition ? KeyHashes.Crc32 : KeyHashes.None);
 }
 
 /// <summary>Chooses the partition of a key as Kafka's clients do.</summary>

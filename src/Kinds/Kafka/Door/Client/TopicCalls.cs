@@ -3,6 +3,7 @@ using Quorate.Kafka.Door.Apis;
 using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
+using Quorate.Kafka.Machine.Topics;
 
 namespace Quorate.Kafka.Door.Client;
 
@@ -166,6 +167,22 @@ internal static class TopicCalls
                 config.Name, config.Value ?? "", config.Source != (sbyte)SettingSource.Topic)).ToList();
         },
         stop);
+
+    /// <summary>Returns a topic's hash. It is murmur2 if the server knows none, or the user may not ask.</summary>
+    public static async Task<Partitioner> PartitionerAsync(
+        this KafkaClient client, string topic, CancellationToken stop)
+    {
+        try
+        {
+            List<StreamSetting> settings = await client.SettingsAsync(topic, stop).ConfigureAwait(false);
+            return KeyPartitions.Named(settings.Find(static one => one.Name == TopicHash.SettingName)?.Value)
+                ?? Partitioner.Murmur2;
+        }
+        catch (StreamException refusal) when (refusal.Error == StreamError.TopicAuthorizationFailed)
+        {
+            return Partitioner.Murmur2;
+        }
+    }
 
     /// <summary>Changes some settings of a topic, and leaves the others as they are.</summary>
     public static Task ChangeSettingsAsync(

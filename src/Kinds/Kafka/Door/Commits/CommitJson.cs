@@ -62,11 +62,11 @@ internal static class CommitJson
                 + """["commit", group, topic, partition, offset] or ["offset", group, topic, partition].""");
     }
 
-    /// <summary>Returns the partitioner of a "produce" that <see cref="ReadOperation"/> has accepted.</summary>
-    public static Partitioner PartitionerOf(JsonElement produce) =>
+    /// <summary>Returns the partitioner of a "produce" that <see cref="ReadOperation"/> has accepted, if any.</summary>
+    public static Partitioner? PartitionerOf(JsonElement produce) =>
         produce.GetArrayLength() == 5 && produce[4].TryGetProperty("partitioner", out JsonElement name)
             ? ReadPartitioner(name)
-            : Partitioner.Murmur2;
+            : null;
 
     private static Partitioner ReadPartitioner(JsonElement name) =>
         KeyPartitions.Named(Encoding.UTF8.GetString(name.ValueKind == JsonValueKind.String ? JsonBytes.Read(name) : []))

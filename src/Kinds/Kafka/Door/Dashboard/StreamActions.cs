@@ -23,8 +23,10 @@ internal static class StreamActions
         StreamTopic topic =
             await call.Client.TopicAsync(question.Required("topic"), makes: false, call.Stop).ConfigureAwait(false);
         StreamPartition[] partitions = topic.Partitions(question.Partition());
-        Partitioner partitioner = KeyPartitions.Named(question.Text("partitioner") ?? "murmur2")
-            ?? throw StreamQuestion.Invalid($"'partitioner' must be {KeyPartitions.Choices}.");
+        Partitioner partitioner = question.Text("partitioner") is { } named
+            ? KeyPartitions.Named(named)
+                ?? throw StreamQuestion.Invalid($"'partitioner' must be {KeyPartitions.Choices}.")
+            : await call.Client.PartitionerAsync(topic.Name, call.Stop).ConfigureAwait(false);
         StreamPartition partition = partitions[
             KeyPartitions.Of(record.Key, partitions.Length, partitioner) ?? Random.Shared.Next(partitions.Length)];
         var records = new Dictionary<int, List<StreamRecord>> { [partition.Number] = [record] };

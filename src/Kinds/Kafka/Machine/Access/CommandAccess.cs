@@ -41,6 +41,7 @@ internal sealed class CommandAccess(AuthBook users)
         [GroupSettings.Number] = new(AclOperation.AlterConfigs, AclResource.Group),
         [LeaveGroup.Number] = new(AclOperation.Read, AclResource.Group),
         [CommitOffsets.Number] = new(AclOperation.Read, AclResource.Group),
+        [CommitOffsets.ConsumerNumber] = new(AclOperation.Read, AclResource.Group),
         [DeleteGroup.Number] = new(AclOperation.Delete, AclResource.Group),
         [DeleteOffsets.Number] = new(AclOperation.Delete, AclResource.Group),
         [TakeTransactionalId.Number] = new(AclOperation.Write, AclResource.TransactionalId),

@@ -69,6 +69,11 @@ internal sealed class CommitRunner(StreamState state, Func<bool> isFull) : ITran
         state.Access.BeNode();
         ILookup<bool, CommitStep> steps =
             CommitPart.Decode(part.Span)!.Steps.ToLookup(static step => step.Action == CommitAction.Expect);
+        if (run.Mode != PartMode.Settle && steps[true].FirstOrDefault(one => MaySkip(one, steps[false])) is { } moved)
+        {
+            return Refuse(results, TransactionStatus.Invalid, SkipWarning(moved));
+        }
+
         foreach ((int position, CommitStep condition) in steps[true].Index())
         {
             if ((Committed(condition)?.Offset ?? -1) != condition.Offset) { FailedConditions.Add(results, position); }
@@ -159,8 +164,25 @@ internal sealed class CommitRunner(StreamState state, Func<bool> isFull) : ITran
     private void Commit(CommitStep step)
     {
         if (OffsetBook.TopicOf(state, step.Topic, step.Partition) != step.TopicId) { return; }
-        OffsetBook.Commit(state, step.Group, new(step.Topic, step.Partition, step.Offset, Epoch: -1, Metadata: ""));
+        var told = new ToldOffset(step.Topic, step.Partition, step.Offset, Epoch: -1, Metadata: "");
+        OffsetBook.Commit(state, step.Group, told, writer: OffsetWriter.Transaction);
     }
+
+    // An automatic commit can come before the first transaction. An offset from an earlier generation belongs to a
+    // consumer that has handed the partition over. For a consumer outside the group, that cannot be known.
+    private bool MaySkip(CommitStep condition, IEnumerable<CommitStep> operations) =>
+        Committed(condition) is { Writer: OffsetWriter.Consumer, Offset: > 0 } known
+        && operations.Any(step => step.Action == CommitAction.Commit
+            && (step.Group, step.Topic, step.Partition) == (condition.Group, condition.Topic, condition.Partition))
+        && (known.Generation < 0
+            || (state.Groups.Find(state.Store, condition.Group)!.State is { Phase: GroupPhase.Stable } group
+                && group.Generation == known.Generation));
+
+    private string SkipWarning(CommitStep step) =>
+        $"A consumer's own commit has moved the offset of the group '{step.Group}' in partition {step.Partition} of "
+        + $"the topic '{step.Topic}' to {Committed(step)!.Offset}, so it may have passed records that no transaction "
+        + "has applied. Set enable.auto.commit=false, and commit only in transactions. Then stop the consumers, and "
+        + "set the offset to the first record that was not applied with 'quorate stream reset-offsets'.";
 
     private string? ProblemOf(CommitStep step, int batchBytes)
     {

@@ -9,6 +9,12 @@ public static class CommitOffsets
     /// <summary>First byte of the command.</summary>
     internal const byte Number = 0x24;
 
+    /// <summary>First byte of the same command if it is a consumer's position, and not a deliberate reset.</summary>
+    internal const byte ConsumerNumber = 0x2C;
+
+    /// <summary>What a consumer gets for an offset that transactions own. No client retries or rejoins.</summary>
+    private const StreamError Owned = StreamError.PolicyViolation;
+
     private const long MostKeptFor = 100L * 365 * 24 * 60 * 60 * 1000;
 
     /// <summary>Writes the command.</summary>
@@ -17,16 +23,25 @@ public static class CommitOffsets
     /// <param name="who">Whom the client says to be.</param>
     /// <param name="keptFor">Milliseconds; 0 or less: as long as all are.</param>
     /// <param name="offsets">How far it is.</param>
-    public static void Write(ByteWriter to, string group, in MemberClaim who, long keptFor, IEnumerable<ToldOffset> offsets)
+    /// <param name="isConsumer">Must be false below <see cref="FeatureLevel.FifthRelease"/>.</param>
+    public static void Write(
+        ByteWriter to, string group, in MemberClaim who, long keptFor, IEnumerable<ToldOffset> offsets,
+        bool isConsumer = false)
     {
-        to.U8(Number);
+        to.U8(isConsumer ? ConsumerNumber : Number);
         to.Text(group);
         who.Write(to);
         to.VarInt(keptFor);
         foreach (ToldOffset offset in offsets) { offset.Write(to); }
     }
 
-    internal static void Apply(ref ByteReader command, StreamState state, ByteWriter reply)
+    internal static void Apply(ref ByteReader command, StreamState state, ByteWriter reply) =>
+        Commit(ref command, state, reply, OffsetWriter.Other);
+
+    internal static void ApplyOfConsumer(ref ByteReader command, StreamState state, ByteWriter reply) =>
+        Commit(ref command, state, reply, OffsetWriter.Consumer);
+
+    private static void Commit(ref ByteReader command, StreamState state, ByteWriter reply, OffsetWriter writer)
     {
         string name = command.Text();
         var who = MemberClaim.Read(ref command);
@@ -48,7 +63,13 @@ public static class CommitOffsets
         {
             var told = ToldOffset.Read(ref command);
             StreamError error = judged != StreamError.None ? judged : OffsetBook.Check(state, name, told);
-            if (error == StreamError.None && OffsetBook.Commit(state, name, told, keptFor, who.Generation < 0))
+            if (error == StreamError.None && writer == OffsetWriter.Consumer
+                && OffsetBook.Find(state, name, told.Topic, told.Partition)
+                    is { Writer: OffsetWriter.Transaction } owned)
+            {
+                error = owned.Offset == told.Offset ? StreamError.None : Owned;
+            }
+            else if (error == StreamError.None && OffsetBook.Commit(state, name, told, keptFor, who.Generation, writer))
             {
                 (staged ??= []).Add((told.Topic, told.Partition));
             }

@@ -15,6 +15,19 @@ public enum OffsetUse : byte
     Transactional = 2,
 }
 
+/// <summary>Who has moved a committed offset. The numbers are stored.</summary>
+public enum OffsetWriter : byte
+{
+    /// <summary>An operator's reset, a transaction of Kafka's own, or an earlier release.</summary>
+    Other = 0,
+
+    /// <summary>A consumer's ordinary commit, which may have been automatic.</summary>
+    Consumer = 1,
+
+    /// <summary>A transaction across keyspaces. Consumers cannot move the offset until it is deleted.</summary>
+    Transaction = 2,
+}
+
 /// <summary>How far a group has come in a partition. Times are the shard's clock, in milliseconds.</summary>
 /// <param name="Topic">The topic's id, since another of the same name begins anew; 0 for the changes of a keyspace.</param>
 /// <param name="Offset">The next that it wants; -1 if it has told none yet.</param>
@@ -25,8 +38,14 @@ public enum OffsetUse : byte
 /// <param name="Pending">How many open transactions are about to change it.</param>
 public sealed record GroupOffset(uint Topic, long Offset, int Epoch, string Metadata, long ToldAt, long KeptFor, int Pending)
 {
-    /// <summary>Whether transactions rely on it. The row ends with it, unless it is unknown.</summary>
+    /// <summary>Whether transactions rely on it. The row may end before it.</summary>
     public OffsetUse Use { get; init; }
+
+    /// <summary>Who has moved it. The row may end before it.</summary>
+    public OffsetWriter Writer { get; init; }
+
+    /// <summary>The generation of the consumer that has moved it; negative if that is no member of the group.</summary>
+    public int Generation { get; init; }
 
     /// <summary>Reads the row.</summary>
     public static GroupOffset Read(ReadOnlySpan<byte> value)
@@ -37,6 +56,8 @@ public sealed record GroupOffset(uint Topic, long Offset, int Epoch, string Meta
             (long)reader.VarUInt(), (int)reader.VarUInt())
         {
             Use = reader.Remaining > 0 ? (OffsetUse)reader.U8() : OffsetUse.Unknown,
+            Writer = reader.Remaining > 0 ? (OffsetWriter)reader.U8() : OffsetWriter.Other,
+            Generation = reader.Remaining > 0 ? (int)reader.VarInt() : 0,
         };
     }
 
@@ -50,7 +71,9 @@ public sealed record GroupOffset(uint Topic, long Offset, int Epoch, string Meta
         to.VarUInt((ulong)ToldAt);
         to.VarUInt((ulong)KeptFor);
         to.VarUInt((ulong)Pending);
-        if (Use != OffsetUse.Unknown) { to.U8((byte)Use); }
+        if (Use != OffsetUse.Unknown || Writer != OffsetWriter.Other) { to.U8((byte)Use); }
+        if (Writer != OffsetWriter.Other) { to.U8((byte)Writer); }
+        if (Writer == OffsetWriter.Consumer) { to.VarInt(Generation); }
     }
 }
 

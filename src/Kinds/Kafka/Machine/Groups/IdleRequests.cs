@@ -34,9 +34,10 @@ public static class IdleRequests
     /// <param name="watched">The sender as a watched member; null if it is none.</param>
     /// <param name="offsets">The offsets.</param>
     /// <param name="clock">The shard's clock, or an earlier time.</param>
+    /// <param name="isConsumer">False for a reset, which confirms an offset that a consumer has moved.</param>
     public static bool IsCommitted(
         IStoreReader store, string name, in MemberClaim who, WatchedMember? watched, IEnumerable<ToldOffset> offsets,
-        long clock)
+        long clock, bool isConsumer)
     {
         if (GroupQueries.Find(store, name) is not { } group) { return false; }
         bool mayCommit = watched is null
@@ -45,6 +46,7 @@ public static class IdleRequests
         return mayCommit && offsets.All(told =>
             GroupQueries.FindOffset(store, group.Number, told.Topic, told.Partition) is { KeptFor: 0, Pending: 0 } known
             && (known.Offset, known.Epoch, known.Metadata) == (told.Offset, told.Epoch, told.Metadata)
+            && (isConsumer || known.Writer != OffsetWriter.Consumer)
             && clock - known.ToldAt < MaxOffsetAge && !OffsetLocks.Block(store, name, told.Topic, told.Partition));
     }
 

@@ -51,17 +51,25 @@ internal static class OffsetBook
 
     /// <summary>How far a group is in a partition; -1 if it has not said so.</summary>
     public static long OffsetOf(StreamState state, string name, string topic, int partition) =>
-        TopicOf(state, topic, partition) is { } id && state.Groups.Find(state.Store, name) is { } group && Find(state.Store, group, topic, partition, id) is { } known ? known.Offset : -1;
+        Find(state, name, topic, partition)?.Offset ?? -1;
+
+    /// <summary>Returns a group's offset in a partition; null if it has none.</summary>
+    public static GroupOffset? Find(StreamState state, string name, string topic, int partition) =>
+        TopicOf(state, topic, partition) is { } id && state.Groups.Find(state.Store, name) is { } group
+            ? Find(state.Store, group, topic, partition, id)
+            : null;
 
     /// <summary>Keeps an offset. The group is made if there is none. Nothing happens if the topic is gone.</summary>
     /// <param name="state">The state.</param>
     /// <param name="name">The group's name.</param>
     /// <param name="told">One that <see cref="Check"/> has found good.</param>
     /// <param name="keptFor">As <see cref="GroupOffset.KeptFor"/>.</param>
-    /// <param name="isReset">True if the sender is no member of the group, as an operator's tool.</param>
+    /// <param name="generation">The sender's generation; negative if it is no member of the group.</param>
+    /// <param name="writer">The kind of sender.</param>
     /// <returns>True if open transactions have staged an offset for the same partition.</returns>
     public static bool Commit(
-        StreamState state, string name, in ToldOffset told, long keptFor = 0, bool isReset = false)
+        StreamState state, string name, in ToldOffset told, long keptFor = 0, int generation = 0,
+        OffsetWriter writer = OffsetWriter.Other)
     {
         if (TopicOf(state, told.Topic, told.Partition) is not { } topic) { return false; }
         Group group = state.Groups.Find(state.Store, name) ?? state.Groups.Create(state, name);
@@ -70,10 +78,20 @@ internal static class OffsetBook
         // An operator who resets the offset of a transactional consumer does not mean it to expire.
         // An offset of unknown use may belong to such a consumer.
         bool keepsUse = known is { Use: OffsetUse.Transactional }
-            || (isReset && known is { Use: OffsetUse.Unknown, Offset: >= 0, KeptFor: 0 });
+            || (generation < 0 && known is { Use: OffsetUse.Unknown, Offset: >= 0, KeptFor: 0 });
         OffsetUse use = keepsUse && keptFor == 0 ? known!.Use
             : state.Level >= FeatureLevel.FifthRelease ? OffsetUse.Plain : OffsetUse.Unknown;
         GroupOffset offset = new(topic, told.Offset, told.Epoch, told.Metadata, state.Clock, keptFor, Pending: 0);
+        if (known is { Writer: OffsetWriter.Transaction }
+            || (writer == OffsetWriter.Consumer && known?.Offset == told.Offset))
+        {
+            offset = offset with { Writer = known!.Writer, Generation = known.Generation };
+        }
+        else if (state.Level >= FeatureLevel.FifthRelease)
+        {
+            offset = offset with { Writer = writer, Generation = generation };
+        }
+
         Put(state, group, told.Topic, told.Partition, offset with { Pending = known?.Pending ?? 0, Use = use });
         return known?.Pending > 0;
     }

@@ -30,6 +30,7 @@ public static class DeleteTopic
         if (!state.IsFirstOfSeveral) { state.Partitions.Remove(state.Store, topic!.Partitions.AsSpan()); }
         TopicLog.NoteTopic(state, name, topic: null);
         state.Topics.Remove(state.Store, name);
+        TopicHash.Remove(state.Store, name);
         state.Head.Partitions -= topic!.Partitions.Length;
         state.Head.LastForgottenProducer = state.Head.LastProducer; // Who goes on writing when the topic is made anew does not begin with 0.
         state.IsHeadChanged = true;

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.Kafka.Machine.Records;
 using Quorate.Kafka.Machine.Shards;
 
 namespace Quorate.Kafka.Machine.Topics;
@@ -34,6 +35,14 @@ public sealed record Topic(uint Id, ImmutableArray<uint> Partitions, ImmutableSo
     public StreamError CheckRecord(bool hasKey, long time, long now) =>
         Rules.Compacts && !hasKey ? StreamError.InvalidRecord
         : Rules.AllowsTime(time, now) ? StreamError.None : StreamError.InvalidTimestamp;
+
+    /// <summary>True if a batch of this one record is within <c>max.message.bytes</c>.</summary>
+    public bool HasRoomFor(StreamRecord record)
+    {
+        var batch = new ByteWriter();
+        RecordBatch.Write(batch, [record]);
+        return batch.Length <= Rules.MostBatchBytes;
+    }
 
     /// <summary>Whether a partition, by its number, is one of it.</summary>
     internal bool Has(uint partition) => PartitionSlots.SlotOf(partition) == 0

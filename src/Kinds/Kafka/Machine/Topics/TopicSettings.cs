@@ -8,6 +8,9 @@ public static class TopicSettings
     /// <summary>The largest batch that fits into a request, and so into an entry of the log.</summary>
     public const int MaxBatchBytes = (16 * 1024 * 1024) - (128 * 1024);
 
+    /// <summary>The value of <see cref="TopicHash.SettingName"/> with which the server learns the hash.</summary>
+    public const string Automatic = "auto";
+
     private const string Forever = "9223372036854775807";
     private const string Week = "604800000";
     private const string Ignored = "Has no effect. It exists for compatibility with Kafka tools.";
@@ -51,6 +54,9 @@ public static class TopicSettings
             "The minimum time before a record is compacted.") { Least = 0 },
         NoEffect("min.insync.replicas", SettingType.Int, "1",
             "Has no effect: a quorum always stores every acknowledged record.") with { Least = 1 },
+        new(TopicHash.SettingName, SettingType.String, Automatic,
+            "The hash by which transactions and Quorate's tools place keys. auto follows the topic's producers.")
+            { Choices = [Automatic, "murmur2", "crc32"] },
         NoEffect("preallocate", SettingType.Boolean, "false", Ignored),
         NoEffect("remote.log.copy.disable", SettingType.Boolean, "false", NoTiers),
         NoEffect("remote.log.delete.on.disable", SettingType.Boolean, "false", NoTiers),

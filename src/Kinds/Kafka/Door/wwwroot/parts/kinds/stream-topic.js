@@ -126,9 +126,9 @@ function Produce({ topic, numbers, stream, close }) {
   const [isTombstone, setTombstone] = useState(false);
   const [headers, setHeaders] = useState("");
   const [partition, setPartition] = useState("");
-  const [partitioner, setPartitioner] = useState("murmur2");
+  const [partitioner, setPartitioner] = useState("");
   const send = () => stream.ask("produce", {
-    partitioner,
+    partitioner: partitioner || null,
     topic, partition: partition || null, key64: encoded(key) || null, value64: isTombstone ? null : encoded(value),
     headers: pairsOf(headers).map(({ name, value: text }) => ({ name, value64: encoded({ text }) })),
   });
@@ -143,7 +143,8 @@ function Produce({ topic, numbers, stream, close }) {
         any="By key; random without one" />
     </div>
     ${!partition && html`<div class="field"><${Select} label="Hash" value=${partitioner} set=${setPartitioner}
-      options=${[["murmur2", "murmur2, as in Java clients"], ["crc32", "CRC32, as in librdkafka clients"]]} /></div>`}
+      options=${[["", "The topic's hash"], ["murmur2", "murmur2, as in Java clients"],
+        ["crc32", "CRC32, as in librdkafka clients"]]} /></div>`}
     ${!isTombstone && html`<${BytesField} label="Value" draft=${value} set=${setValue} hasLines />`}
     <div class="field"><label>
       <input type="checkbox" checked=${isTombstone} onChange=${(event) => setTombstone(event.target.checked)} />
