@@ -55,21 +55,21 @@ public sealed class KafkaPartTests(KafkaPartTests.Servers servers) : IClassFixtu
     [Fact]
     public async Task Consumers_cannot_move_the_offset_of_transactions_but_operators_can()
     {
-        string python = KafkaCluster.FindNewerPython();
         Stream("create sales");
         Kafka.Kcat("a\nb\nc\n", "-P", "-t", "sales");
         Assert.Equal("[null]", (await RunAsync("['commit','sales','sales',0,1]")).Summary);
         Assert.Equal("b\nPOLICY_VIOLATION\n", Client("subscribe"));
         Assert.Equal("b\nPOLICY_VIOLATION\n", Client("assign"));
-        Assert.Equal("b\nc\n", Kafka.Kcat(null, "-C", "-t", "sales", "-o", "stored", "-X", "group.id=sales", "-eq"));
+        Assert.Equal("b\nPOLICY_VIOLATION\n", Client("assign", KafkaCluster.FindPython())); // It sends no epoch.
         Assert.Equal("[1]", await OffsetAsync());
 
         Assert.Equal(("None\n", "[2]"), (Client("reset"), await OffsetAsync()));
         Stream("reset-offsets sales --to-earliest --yes");
         Assert.Equal("[0]", await OffsetAsync());
 
-        string Client(string mode) =>
-            Tool.Run(python, [KafkaCluster.Script("owned_offsets.py"), Kafka.Brokers, "sales", mode]).Succeeded();
+        string Client(string mode, string? python = null) => Tool.Run(
+            python ?? KafkaCluster.FindNewerPython(),
+            [KafkaCluster.Script("owned_offsets.py"), Kafka.Brokers, "sales", mode]).Succeeded();
 
         async Task<string> OffsetAsync() => (await RunAsync("['offset','sales','sales',0]")).Summary;
     }

@@ -4,11 +4,13 @@ Arguments: the brokers, the name of the topic and the group, and subscribe, assi
 """
 import sys
 
-from confluent_kafka import Consumer, ConsumerGroupTopicPartitions, KafkaException, TopicPartition
+from confluent_kafka import Consumer, KafkaException, TopicPartition
 from confluent_kafka.admin import AdminClient
 
 brokers, name, mode = sys.argv[1:]
 if mode == "reset":
+    from confluent_kafka import ConsumerGroupTopicPartitions  # Old versions lack it.
+
     admin = AdminClient({"bootstrap.servers": brokers})
     wanted = ConsumerGroupTopicPartitions(name, [TopicPartition(name, 0, 2)])
     print(admin.alter_consumer_group_offsets([wanted])[name].result().topic_partitions[0].error)
