@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Host;
 using Quorate.Node;
 using Quorate.Replication;
 using Quorate.StateMachines.Transactions;
