@@ -82,6 +82,9 @@ internal abstract class ConnectionDoor<T>(ConnectionDoorOptions options) : IMovi
         _stops.Dispose();
     }
 
+    /// <summary>Returns the shared state for a keyspace, and opens it on first use.</summary>
+    public T KeyspaceOf(string name) => _keyspaces.GetOrAdd(name, static (key, door) => door.Open(key), this);
+
     /// <summary>Creates the shared state for a keyspace, which need not exist yet.</summary>
     protected abstract T Open(string name);
 
@@ -93,9 +96,6 @@ internal abstract class ConnectionDoor<T>(ConnectionDoorOptions options) : IMovi
     /// <see cref="Supervisor"/> runs them.
     /// </summary>
     protected abstract IEnumerable<(string Name, Func<Task> Run)> Tasks();
-
-    /// <summary>Returns the shared state for a keyspace, and opens it on first use.</summary>
-    protected T KeyspaceOf(string name) => _keyspaces.GetOrAdd(name, static (key, door) => door.Open(key), this);
 
     /// <summary>
     /// Publishes this member's address in a keyspace as soon as the keyspace exists, and again if it is deleted and

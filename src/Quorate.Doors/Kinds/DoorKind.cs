@@ -41,6 +41,9 @@ internal abstract class DoorKind
     /// <summary>Translates its parts of transactions, once its door is open. Default: null, it has none.</summary>
     public IPartPlanner? Planner { get; protected set; }
 
+    /// <summary>Serves consumers over HTTP, once its door is open. Default: null, it has no messages.</summary>
+    public IMessageSource? Messages { get; protected set; }
+
     /// <summary>How its queues or topics receive the events of other kinds. Default: null, it has none.</summary>
     public virtual EventSink? Sink => null;
 

@@ -22,13 +22,21 @@ internal sealed class PartPlanning(INodeClient node, Func<string, EtcdService?> 
 {
     private readonly KvPlanner _etcd = new(serviceOf);
 
+    /// <summary>The memory budget of all doors.</summary>
+    public RequestMemory Memory => serviceOf(KeyspaceRules.DefaultName)!.Served.Member.Memory;
+
+    /// <summary>The topics or queues of a kind; null if it has neither.</summary>
+    public IMessageSource? MessagesOf(int machine) =>
+        serviceOf(KeyspaceRules.DefaultName)?.Served.Member.Kinds.Find(machine)?.Messages;
+
     /// <summary>The planner of a kind; null if the kind takes no part in transactions.</summary>
     public IPartPlanner? PlannerOf(int machine) => machine == Catalog.KeyValue.Id
         ? _etcd
         : serviceOf(KeyspaceRules.DefaultName)?.Served.Member.Kinds.Find(machine)?.Planner;
 
-    /// <summary>Plans a part, here or on another member.</summary>
-    public async ValueTask<PlanAnswer> PlanAsync(PlanQuestion question, CancellationToken stop)
+    /// <summary>Returns the keyspace of a part, or else the answer for the client.</summary>
+    public async ValueTask<(Keyspace? Keyspace, PlanAnswer? Missing)> FindAsync(
+        PlanQuestion question, CancellationToken stop)
     {
         string name = question.Part.Keyspace;
         if (Find(name) is null)
@@ -36,25 +44,45 @@ internal sealed class PartPlanning(INodeClient node, Func<string, EtcdService?> 
             // The keyspace may be newer than this member's state.
             ReadResult read =
                 await node.ReadAsync(node.ClusterShard, ReadLevel.Linearizable, stop).ConfigureAwait(false);
-            if (read.View is null) { return Unavailable(name); }
+            if (read.View is null) { return (null, Unavailable(name)); }
             read.View.Dispose();
         }
 
-        if (Find(name) is not { } keyspace)
-        {
-            return new([], node.Keyspaces.IsLocked ? NotAccepted(question) : new(
-                404, "keyspace-not-found", $"The keyspace {PartRequest.Quote(name)} does not exist."));
-        }
+        if (Find(name) is { } keyspace) { return (keyspace, null); }
+        return (null, new([], node.Keyspaces.IsLocked ? NotAccepted(question) : new(
+            404, "keyspace-not-found", $"The keyspace {PartRequest.Quote(name)} does not exist.")));
+    }
 
+    /// <summary>Checks the credentials of a part without planning it. This member must hold the first shard.</summary>
+    public async ValueTask<(KvCaller? Caller, TransactionError? Error)> LogInAsync(
+        Keyspace keyspace, PlanQuestion question, CancellationToken stop)
+    {
+        KvCaller? caller = null;
+        PlanAnswer answer = await PlanHereAsync(keyspace, question, Accept, stop).ConfigureAwait(false);
+        return (caller, answer.Error);
+
+        // No kind with topics or queues has users of its protocol, so their passwords are never compared.
+        PlanAnswer Accept(PartLogin login)
+        {
+            caller = login.Caller;
+            return new([], login.OfProtocol is null ? null : NotAccepted(question));
+        }
+    }
+
+    /// <summary>Plans a part, here or on another member.</summary>
+    public async ValueTask<PlanAnswer> PlanAsync(PlanQuestion question, CancellationToken stop)
+    {
+        (Keyspace? keyspace, PlanAnswer? missing) = await FindAsync(question, stop).ConfigureAwait(false);
+        if (keyspace is null) { return missing!; }
         var router = RoutedNodeClient.ForAnyMember(node, TransactionDoor.DoorName);
         if (router.IsAway(keyspace.Shard)
             && await router.AskAsync(keyspace.Shard, question.Encode(), stop).ConfigureAwait(false) is { } answer)
         {
             return (answer.Outcome == RequestOutcome.Done ? PlanAnswer.Decode(answer.Reply.Span) : null)
-                ?? Unavailable(name);
+                ?? Unavailable(keyspace.Name);
         }
 
-        return await PlanHereAsync(keyspace, question, stop).ConfigureAwait(false);
+        return await PlanHereAsync(keyspace, question, accept: null, stop).ConfigureAwait(false);
     }
 
     /// <summary>Answers another member.</summary>
@@ -62,7 +90,9 @@ internal sealed class PartPlanning(INodeClient node, Func<string, EtcdService?> 
         ShardId shard, ReadOnlyMemory<byte> bytes, CancellationToken stop) =>
         PlanQuestion.Decode(bytes.Span) is { } question && Find(question.Part.Keyspace) is { } keyspace
         && keyspace.Shard == shard && node.Shows(shard)
-            ? new(RequestOutcome.Done, (await PlanHereAsync(keyspace, question, stop).ConfigureAwait(false)).Encode())
+            ? new(
+                RequestOutcome.Done,
+                (await PlanHereAsync(keyspace, question, accept: null, stop).ConfigureAwait(false)).Encode())
             : new(RequestOutcome.NoShard, default);
 
     private static PlanAnswer Unavailable(string keyspace) => new([], TransactionError.Unavailable(
@@ -89,9 +119,10 @@ internal sealed class PartPlanning(INodeClient node, Func<string, EtcdService?> 
                 + "token.");
     }
 
-    private async ValueTask<PlanAnswer> PlanHereAsync(Keyspace keyspace, PlanQuestion question, CancellationToken stop)
+    private async ValueTask<PlanAnswer> PlanHereAsync(
+        Keyspace keyspace, PlanQuestion question, Func<PartLogin, PlanAnswer>? accept, CancellationToken stop)
     {
-        try { return await LogInAndPlanAsync(keyspace, question, stop).ConfigureAwait(false); }
+        try { return await LogInAndPlanAsync(keyspace, question, accept, stop).ConfigureAwait(false); }
         catch (PasswordsBusyException)
         {
             return new([], TransactionError.Unavailable("Too many logins are waiting. Try again later."));
@@ -99,7 +130,7 @@ internal sealed class PartPlanning(INodeClient node, Func<string, EtcdService?> 
     }
 
     private async ValueTask<PlanAnswer> LogInAndPlanAsync(
-        Keyspace keyspace, PlanQuestion question, CancellationToken stop)
+        Keyspace keyspace, PlanQuestion question, Func<PartLogin, PlanAnswer>? accept, CancellationToken stop)
     {
         if (serviceOf(keyspace.Name) is not { } service || service.Shard != keyspace.Shard)
         {
@@ -122,8 +153,9 @@ internal sealed class PartPlanning(INodeClient node, Func<string, EtcdService?> 
                 ? null
                 : await PartLogin.CheckAsync(service, view, credentials, stop).ConfigureAwait(false);
             if (login is null) { refusedAt = revision; }
-            PlanAnswer answer =
-                login is null ? new([], NotAccepted(question)) : Plan(service, view, keyspace, question, login);
+            PlanAnswer answer = login is null
+                ? new([], NotAccepted(question))
+                : accept?.Invoke(login) ?? Plan(service, view, keyspace, question, login);
             if (answer.Error is not null && !isLast) { continue; }
 
             TransactionError? denial = answer.Error is { Status: 401 } ? answer.Error : null;

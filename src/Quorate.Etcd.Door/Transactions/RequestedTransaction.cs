@@ -118,7 +118,7 @@ internal sealed record RequestedTransaction(string? Id, ImmutableArray<Requested
 
     private static TransactionRefusedException Invalid(string message) => new(TransactionError.Invalid(message));
 
-    private static JsonElement ReadJson(ReadOnlySpan<byte> body)
+    internal static JsonElement ReadJson(ReadOnlySpan<byte> body)
     {
         if (body.Length > MaxBodyBytes) { throw new TransactionRefusedException(BodyTooLarge); }
         if (!Utf8.IsValid(body)) { throw Invalid("The request is not UTF-8."); }
@@ -176,7 +176,7 @@ internal sealed record RequestedTransaction(string? Id, ImmutableArray<Requested
             : new(keyspace, conditions, operations, CredentialsOf(part, name) ?? credentials);
     }
 
-    private static PartCredentials? CredentialsOf(JsonElement part, string name)
+    internal static PartCredentials? CredentialsOf(JsonElement part, string name)
     {
         (string? token, string? user, string? password) =
             (TextOf(part, "token", name), TextOf(part, "user", name), TextOf(part, "password", name));
@@ -194,7 +194,7 @@ internal sealed record RequestedTransaction(string? Id, ImmutableArray<Requested
         return token is null ? null : new(token) { IsOfPart = true };
     }
 
-    private static void CheckFields(JsonElement element, string name, params string[] known)
+    internal static void CheckFields(JsonElement element, string name, params string[] known)
     {
         if (element.ValueKind != JsonValueKind.Object) { throw Invalid($"{name} must be a JSON object."); }
         foreach (JsonProperty field in element.EnumerateObject())
@@ -206,7 +206,7 @@ internal sealed record RequestedTransaction(string? Id, ImmutableArray<Requested
         }
     }
 
-    private static string? TextOf(JsonElement element, string field, string name) =>
+    internal static string? TextOf(JsonElement element, string field, string name) =>
         !element.TryGetProperty(field, out JsonElement value) || value.ValueKind == JsonValueKind.Null ? null
         : value.ValueKind == JsonValueKind.String && JsonMarshal.GetRawUtf8Value(value).Length <= MaxCredentialLength
             ? value.GetString()

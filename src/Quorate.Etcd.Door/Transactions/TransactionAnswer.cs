@@ -44,7 +44,8 @@ internal sealed record TransactionAnswer(int Status, ReadOnlyMemory<byte> Body)
     private static JsonObject BodyOf(TransactionError error) =>
         new() { ["error"] = new JsonObject { ["code"] = error.Code, ["message"] = error.Message } };
 
-    private static TransactionAnswer Of(int status, JsonObject body)
+    /// <summary>The answer with this body.</summary>
+    public static TransactionAnswer Of(int status, JsonObject body)
     {
         var bytes = new ByteWriter();
         using (var json = new Utf8JsonWriter(bytes, Options)) { body.WriteTo(json); }

@@ -159,7 +159,8 @@ internal sealed class TransactionApi(
         }
     }
 
-    private TransactionError? Objection(RequestedTransaction request, TransactionCall call)
+    /// <summary>Says why a request is refused before any keyspace sees it; null if it is not.</summary>
+    public TransactionError? Objection(RequestedTransaction request, TransactionCall call)
     {
         if (node.Keyspaces.IsLocked && request.Parts.Any(static part => part.Credentials.IsAnonymous))
         {

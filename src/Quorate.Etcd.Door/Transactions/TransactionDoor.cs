@@ -29,6 +29,7 @@ internal sealed class TransactionDoor(
     public const string DoorName = DoorNames.Transactions;
 
     private readonly CancellationTokenSource _stop = new();
+    private readonly CancellationTokenSource _polls = new();
     private readonly TransactionReconciler _recovery = new(node, scheduler, log);
     private Task _running = Task.CompletedTask;
     private long _inconsistentBackups;
@@ -51,6 +52,9 @@ internal sealed class TransactionDoor(
     /// <summary>Serves the requests of clients; null without <see cref="Planning"/>.</summary>
     public TransactionApi? Api => field ??= Planning is null ? null : new(node, scheduler, Driver, Planning);
 
+    /// <summary>Serves the requests of consumers; null without <see cref="Planning"/>.</summary>
+    public MessageApi? Messages => field ??= Planning is null ? null : new(node, scheduler, this, _polls.Token);
+
     /// <inheritdoc/>
     public string Name => DoorName;
 
@@ -68,6 +72,9 @@ internal sealed class TransactionDoor(
         node.Supervisor.RunAsync(TransactionReconciler.TaskName, () => _recovery.RunAsync(_stop.Token), _stop.Token);
 
     /// <inheritdoc/>
+    public void EndStreams() => _polls.Cancel();
+
+    /// <inheritdoc/>
     public Task ServeAsync(ConnectionContext connection, DoorPort port) =>
         throw new NotSupportedException("The door of transactions has no port.");
 
@@ -78,6 +85,11 @@ internal sealed class TransactionDoor(
         if (question.Span is [PlanQuestion.Mark, ..] && Planning is not null)
         {
             return await Planning.AnswerAsync(shard, question, stop).ConfigureAwait(false);
+        }
+
+        if (question.Span is [MessageQuestion.Mark, ..] && Messages is not null)
+        {
+            return await Messages.AnswerAsync(shard, question, stop).ConfigureAwait(false);
         }
 
         if (question.Span is [ShardInspector.Mark, ..])
@@ -130,6 +142,7 @@ internal sealed class TransactionDoor(
         await _stop.CancelAsync().ConfigureAwait(false);
         await _running.ConfigureAwait(false);
         Pins.Dispose();
+        _polls.Dispose();
         _stop.Dispose();
     }
 }

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Collections.Immutable;
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Http;
 using Quorate.FrontDoors.Common;
@@ -10,18 +11,31 @@ using Quorate.StateMachines.Transactions;
 
 namespace Quorate.FrontDoors.Transactions;
 
-/// <summary>The HTTP side of <see cref="TransactionApi"/>.</summary>
+/// <summary>The HTTP side of <see cref="TransactionApi"/> and <see cref="MessageApi"/>.</summary>
 /// <param name="served">The default keyspace, for the node's doors and memory.</param>
 internal sealed class TransactionRoute(ServedKeyspace served)
 {
     /// <summary>The path on the client port.</summary>
     public const string Path = "/v1/transactions";
 
+    /// <summary>The path of the OpenAPI document, which describes all of these routes.</summary>
+    public const string DocumentPath = "/v1/openapi.json";
+
     private const int BodyCopies = 5; // As received, parsed, decoded, planned, and as a command.
     private const int ResultCopies = 5; // As received, as UTF-16 text, and as JSON in a buffer that doubles.
 
-    /// <summary>True if a request is for this route.</summary>
-    public static bool Claims(HttpContext context) => context.Request.Path.Value == Path;
+    private static readonly ImmutableDictionary<string, MessageAction> Actions = new Dictionary<string, MessageAction>
+    {
+        ["/v1/messages/receive"] = MessageAction.Receive,
+        ["/v1/messages/reject"] = MessageAction.Reject,
+        ["/v1/messages/leave"] = MessageAction.Leave,
+    }.ToImmutableDictionary(StringComparer.Ordinal);
+
+    /// <summary>The paths of all routes.</summary>
+    public static ImmutableArray<string> Paths { get; } = [Path, DocumentPath, .. Actions.Keys];
+
+    /// <summary>True if a request is for one of the routes.</summary>
+    public static bool Claims(HttpContext context) => Paths.Contains(context.Request.Path.Value!);
 
     /// <summary>Serves one request, whatever is wrong with it.</summary>
     public async Task ServeAsync(HttpContext context)
@@ -48,11 +62,19 @@ internal sealed class TransactionRoute(ServedKeyspace served)
             // The client cannot know the outcome, and a broken connection says so.
             if (e is not (OperationCanceledException or TimeoutException) && !BrokenConnection.IsCauseOf(e))
             {
-                served.Failed(Path, e);
+                served.Failed(context.Request.Path.Value!, e);
             }
 
             context.Abort();
         }
+    }
+
+    private static byte[] ReadDocument()
+    {
+        using Stream stream = typeof(TransactionRoute).Assembly.GetManifestResourceStream("openapi.json")!;
+        byte[] bytes = new byte[stream.Length];
+        stream.ReadExactly(bytes);
+        return bytes;
     }
 
     // Returns null if the body is too large.
@@ -93,14 +115,18 @@ internal sealed class TransactionRoute(ServedKeyspace served)
     private async Task<TransactionAnswer> AnswerAsync(HttpContext context, MemoryClient memory)
     {
         HttpRequest request = context.Request;
-        if (request.Method != HttpMethods.Post)
+        string path = request.Path.Value!;
+        string method = path == DocumentPath ? HttpMethods.Get : HttpMethods.Post;
+        if (request.Method != method)
         {
-            context.Response.Headers.Allow = HttpMethods.Post;
+            context.Response.Headers.Allow = method;
             return TransactionAnswer.Of(
-                new TransactionError(405, "method-not-allowed", "Send a transaction with POST."));
+                new TransactionError(405, "method-not-allowed", $"Send this request with {method}."));
         }
 
-        if (served.Member.Doors.OfType<TransactionDoor>().FirstOrDefault()?.Api is not { } api)
+        if (path == DocumentPath) { return new(200, ReadDocument()); }
+        if (served.Member.Doors.OfType<TransactionDoor>().FirstOrDefault()
+            is not { Api: { } api, Messages: { } messages })
         {
             return TransactionAnswer.Of(new TransactionError(400, "not-supported", "This server has no transactions."));
         }
@@ -112,7 +138,7 @@ internal sealed class TransactionRoute(ServedKeyspace served)
 
         // A browser presents its certificate for any page that makes it send a request.
         string? certified = request.Headers.Origin.Count == 0 ? context.Features.Get<CertificateUser>()?.Name : null;
-        return await api.RunAsync(body, new(new(TokenHeader.Of(request.Headers, TokenHeader.Json), certified))
+        var call = new TransactionCall(new(TokenHeader.Of(request.Headers, TokenHeader.Json), certified))
         {
             From = context.Connection.RemoteIpAddress is { } address
                 ? $"{(address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address)}"
@@ -125,6 +151,9 @@ internal sealed class TransactionRoute(ServedKeyspace served)
             BodyMemory = memory.Requests,
             Memory = new(memory.Replies, context.RequestAborted),
             Stop = context.RequestAborted,
-        });
+        };
+        return Actions.TryGetValue(path, out MessageAction action)
+            ? await messages.RunAsync(action, body, call, memory.Replies)
+            : await api.RunAsync(body, call);
     }
 }

@@ -6,6 +6,7 @@ using Quorate.FrontDoors.Kinds;
 using Quorate.FrontDoors.Transactions;
 using Quorate.Kafka.Door.Access;
 using Quorate.Kafka.Door.Commits;
+using Quorate.Kafka.Door.Consumers;
 using Quorate.Kafka.Door.Dashboard;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Brokers;
@@ -40,23 +41,28 @@ internal sealed class KafkaDoorKind : DoorKind
     public override EventSink Sink { get; } =
         new("kafka", static (topic, sent) => new("produce", topic, sent.Key, sent.Json));
 
-    public override IFrontDoor Open(DoorContext context) => new KafkaServer(new KafkaServerOptions
+    public override IFrontDoor Open(DoorContext context)
     {
-        Node = context.Node,
-        Catalog = context.Catalog,
-        Changes = _changes,
-        Ports = context.Ports,
-        Log = context.Log,
-        Slow = context.Host.Slow,
-        Audit = context.Host.Options.Audit,
-        Memory = context.Memory,
-        PlaceOf = port =>
+        var door = new KafkaServer(new KafkaServerOptions
         {
-            (string host, int number) = context.PlaceOf(port);
-            return new BrokerPlace(host, number);
-        },
-        MakeKeyspaces = context.MakeKeyspaces,
-    });
+            Node = context.Node,
+            Catalog = context.Catalog,
+            Changes = _changes,
+            Ports = context.Ports,
+            Log = context.Log,
+            Slow = context.Host.Slow,
+            Audit = context.Host.Options.Audit,
+            Memory = context.Memory,
+            PlaceOf = port =>
+            {
+                (string host, int number) = context.PlaceOf(port);
+                return new BrokerPlace(host, number);
+            },
+            MakeKeyspaces = context.MakeKeyspaces,
+        });
+        Messages = new TopicSource(door.KeyspaceOf, Planner!);
+        return door;
+    }
 
     public override string Example(int port) => $"echo hello | kcat -P -b 127.0.0.1:{port} -t greetings";
 

@@ -38,17 +38,22 @@ internal sealed class AmqpDoorKind : DoorKind
         "publish", "", queue, sent.Json,
         new JsonObject { ["mandatory"] = true, ["contentType"] = "application/json" }));
 
-    public override IFrontDoor Open(DoorContext context) => new QueueServer(new QueueOptions
+    public override IFrontDoor Open(DoorContext context)
     {
-        Node = context.Node,
-        Ports = context.Ports,
-        Log = context.Log,
-        Slow = context.Host.Slow,
-        Audit = context.Host.Options.Audit,
-        Memory = context.Memory,
-        MakeKeyspaces = context.MakeKeyspaces,
-        AllowedHosts = context.AllowedHosts,
-    });
+        var door = new QueueServer(new QueueOptions
+        {
+            Node = context.Node,
+            Ports = context.Ports,
+            Log = context.Log,
+            Slow = context.Host.Slow,
+            Audit = context.Host.Options.Audit,
+            Memory = context.Memory,
+            MakeKeyspaces = context.MakeKeyspaces,
+            AllowedHosts = context.AllowedHosts,
+        });
+        Messages = new QueueSource(door.KeyspaceOf);
+        return door;
+    }
 
     public override string Example(int port) => $"amqp-declare-queue -u amqp://127.0.0.1:{port} -d -q greetings";
 }

@@ -17,7 +17,7 @@ public static class OffsetLocks
         LockTable.Blocks(store, Begin(group, 1).Written, Begin(group, 2).Written, isWrite);
 
     /// <summary>True if a lock forbids changing an offset.</summary>
-    internal static bool Block(IStoreReader store, string group, string topic, int partition) =>
+    public static bool Block(IStoreReader store, string group, string topic, int partition) =>
         LockTable.Blocks(store, NameOf(group, topic, partition), isWrite: true);
 
     internal static ReadOnlySpan<byte> NameOf(string group, string topic, int partition)

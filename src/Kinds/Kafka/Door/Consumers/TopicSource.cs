@@ -1,0 +1,211 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using System.Text.Json;
+using Quorate.Core;
+using Quorate.FrontDoors.Transactions;
+using Quorate.Kafka.Door.Client;
+using Quorate.Kafka.Door.Wire;
+using Quorate.Kafka.Machine;
+using Quorate.Kafka.Machine.Access;
+using Quorate.Kafka.Machine.Records;
+using Quorate.Kafka.Machine.Topics;
+using Quorate.StateMachines.Transactions;
+
+namespace Quorate.Kafka.Door.Consumers;
+
+/// <summary>Serves <c>/v1/messages</c> for topics.</summary>
+/// <param name="keyspaceOf">Returns the door's state of a keyspace.</param>
+/// <param name="planner">Plans the commits.</param>
+internal sealed class TopicSource(Func<string, KafkaKeyspace> keyspaceOf, IPartPlanner planner) : IMessageSource
+{
+    private const string Suffix = ".dead-letters";
+    private const int MaxGroupBytes = 1000;
+
+    /// <inheritdoc/>
+    public ImmutableArray<string> Fields => ["topic", "group"];
+
+    /// <inheritdoc/>
+    public Task<(string Cursor, List<ReceivedMessage> Messages)> ReceiveAsync(MessageCall call) =>
+        ServeAsync(call, static consumer => consumer.ReceiveAsync());
+
+    /// <inheritdoc/>
+    public Task LeaveAsync(MessageCall call) => ServeAsync(call, static async consumer =>
+    {
+        await consumer.LeaveAsync().ConfigureAwait(false);
+        return true;
+    });
+
+    /// <inheritdoc/>
+    public Task<string> RejectAsync(MessageCall call)
+    {
+        (var receipt, string reason) = (RecordReceipt.Decode(call.Request.Receipt), call.Request.Reason);
+        string topic = receipt.Partition.Topic;
+        string target = topic[..Math.Min(topic.Length, TopicNames.MostCharacters - Suffix.Length)] + Suffix;
+        return ServeAsync(call, receipt.Group, topic, async client =>
+        {
+            StreamRecord record = await FindAsync(client, receipt).ConfigureAwait(false);
+            await CreateAsync(client, target).ConfigureAwait(false);
+            PartRequest part = call.Sender with
+            {
+                Conditions = [RecordReceipt.ElementOf(receipt.Condition())],
+                Operations = [Produce(target, record, receipt, reason), RecordReceipt.ElementOf(receipt.Operation())],
+            };
+            return await call.CommitAsync(view => planner.Plan(view, part)).ConfigureAwait(false)
+                ? target
+                : throw MessageException.Stale();
+        });
+    }
+
+    // Compaction or retention may have removed the record. The next receive then continues, or reports the loss.
+    private static async Task<StreamRecord> FindAsync(SessionClient client, RecordReceipt receipt)
+    {
+        StreamPartition partition = receipt.Partition;
+        Dictionary<StreamPartition, long> offsets =
+            await GroupConsumer.CommittedAsync(client, receipt.Group, [partition]).ConfigureAwait(false);
+        if (offsets[partition] != receipt.Committed) { throw MessageException.Stale(); }
+        offsets[partition] = receipt.Offset;
+        Dictionary<StreamPartition, Fetched> all;
+        try
+        {
+            all = await client.FetchAsync(offsets, maxBytes: 1, TimeSpan.Zero, client.Call.Stop).ConfigureAwait(false);
+        }
+        catch (StreamException e) when (e.Error == StreamError.OffsetOutOfRange)
+        {
+            throw MessageException.Stale();
+        }
+
+        if (!all.TryGetValue(partition, out Fetched? fetched) || fetched.Bytes == 0)
+        {
+            throw MessageException.Unavailable("The record cannot be read at the moment.");
+        }
+
+        (List<StreamRecord> records, _) =
+            await new RecordPage(client.Call).ReadAsync(fetched, receipt.Offset, max: 1).ConfigureAwait(false);
+        return records is [var record] && record.Offset == receipt.Offset ? record : throw MessageException.Stale();
+    }
+
+    // Dead letters stay until an operator has seen them, and must take any record that a transaction can move.
+    private static async Task CreateAsync(SessionClient client, string topic)
+    {
+        using (IReadView? view = client.Keyspace.ReadNow())
+        {
+            if (view is not null && StreamQueries.TopicIdOf(view, topic) != 0) { return; }
+        }
+
+        string maxBytes = (2 * TransactionLimits.MaxBytes).ToString(CultureInfo.InvariantCulture);
+        (string, string)[] settings =
+        [
+            ("cleanup.policy", "delete"), ("retention.ms", "-1"), ("retention.bytes", "-1"),
+            ("max.message.bytes", maxBytes),
+        ];
+        try
+        {
+            await client.CreateTopicAsync(topic, partitions: 1, settings, client.Call.Stop).ConfigureAwait(false);
+        }
+        catch (StreamException e) when (AccessBook.IsRefusal(e.Error))
+        {
+            throw MessageException.Denied(
+                $"The topic '{topic}' does not exist, and the user may not create it. Create it, or grant the "
+                + "permission Create.");
+        }
+        catch (StreamException e) when (e.Error == StreamError.TopicAlreadyExists)
+        {
+            // Another consumer was faster.
+        }
+    }
+
+    // A writer keeps the headers that have the same name, which a JsonObject would not.
+    private static JsonElement Produce(string target, StreamRecord record, RecordReceipt receipt, string reason)
+    {
+        var bytes = new ByteWriter();
+        using (var json = new Utf8JsonWriter(bytes))
+        {
+            json.WriteStartArray();
+            json.WriteStringValue("produce");
+            json.WriteStringValue(target);
+            Write(json, record.Key);
+            Write(json, record.Value);
+            json.WriteStartObject();
+            json.WriteStartObject("headers");
+            foreach ((string name, ReadOnlyMemory<byte>? value) in record.Headers)
+            {
+                json.WritePropertyName(name);
+                Write(json, value);
+            }
+
+            json.WriteString("dead-letter-reason", reason);
+            json.WriteString("dead-letter-group", receipt.Group);
+            json.WriteString("dead-letter-topic", receipt.Partition.Topic);
+            json.WriteNumber("dead-letter-partition", receipt.Partition.Number);
+            json.WriteNumber("dead-letter-offset", receipt.Offset);
+            json.WriteEndObject();
+            json.WriteEndObject();
+            json.WriteEndArray();
+        }
+
+        return JsonElement.Parse(bytes.Written);
+    }
+
+    private static void Write(Utf8JsonWriter json, ReadOnlyMemory<byte>? value)
+    {
+        if (value is not { } bytes)
+        {
+            json.WriteNullValue();
+            return;
+        }
+
+        json.WriteStartObject();
+        json.WriteBase64String("base64", bytes.Span);
+        json.WriteEndObject();
+    }
+
+    private static MessageException ErrorOf(StreamException e) => e.Error switch
+    {
+        StreamError.UnknownTopicOrPartition => new(404, "topic-not-found", Sentence(e.Message)),
+        StreamError.RequestTimedOut => MessageException.Unavailable(Sentence(e.Message)),
+        StreamError.StorageError => MessageException.NoSpace(),
+        _ when AccessBook.IsRefusal(e.Error) => MessageException.Denied(Sentence(e.Message)),
+        _ => MessageException.Invalid(Sentence(e.Message)),
+    };
+
+    private static string Sentence(string text) => $"{char.ToUpperInvariant(text[0])}{text[1..].TrimEnd('.')}.";
+
+    private Task<T> ServeAsync<T>(MessageCall call, Func<GroupConsumer, Task<T>> serve)
+    {
+        string topic = call.Request.Required("topic", TopicNames.MostCharacters);
+        string group = call.Request.Required("group", MaxGroupBytes);
+        return ServeAsync(call, group, topic, client => serve(new(client, planner, group, topic)));
+    }
+
+    private async Task<T> ServeAsync<T>(MessageCall call, string group, string topic, Func<SessionClient, Task<T>> serve)
+    {
+        if (!TopicNames.IsLegal(topic))
+        {
+            throw MessageException.Invalid(
+                "The name of a topic can have only ASCII letters, digits, dots, underscores and hyphens.");
+        }
+
+        // A consumer that starts before the retained changes must read the state from one view, or it misses deletions.
+        if (topic.StartsWith(TopicNames.Changes, StringComparison.Ordinal))
+        {
+            throw MessageException.Invalid(
+                $"The topic '{topic}' reports changes, which needs a lasting connection. Use a Kafka client.");
+        }
+
+        using var client = new SessionClient(keyspaceOf(call.Sender.Keyspace.Name), call);
+        try
+        {
+            await client.LogInAsync(group, topic).ConfigureAwait(false);
+            return await serve(client).ConfigureAwait(false);
+        }
+        catch (StreamException e)
+        {
+            throw ErrorOf(e);
+        }
+        catch (Exception e) when (e is MalformedRequestException or (IOException and not (DiskException or CorruptFileException)))
+        {
+            // If the user's password has changed, the login of the next request reports that.
+            throw MessageException.Unavailable(Sentence(e.Message));
+        }
+    }
+}
