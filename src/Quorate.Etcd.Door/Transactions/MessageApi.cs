@@ -69,7 +69,7 @@ internal sealed class MessageApi(
     {
         if (stopping.IsCancellationRequested || !node.Shows(shard)
             || MessageQuestion.Decode(bytes.Span) is not { } question
-            || node.Keyspaces.Find(question.Keyspace) is not { } keyspace || keyspace.Shard != shard)
+            || Planning.Find(question.Keyspace) is not { } keyspace || keyspace.Shard != shard)
         {
             return new(RequestOutcome.NoShard, default);
         }

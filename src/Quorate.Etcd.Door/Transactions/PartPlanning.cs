@@ -105,7 +105,8 @@ internal sealed class PartPlanning(INodeClient node, Func<string, EtcdService?> 
         service.Served.Member.Audit.Write(login with { Reason = denial?.Message });
     }
 
-    private Keyspace? Find(string name) =>
+    /// <summary>Returns a keyspace that this member knows, or null.</summary>
+    public Keyspace? Find(string name) =>
         name == KeyspaceRules.DefaultName ? Catalog.DefaultKeyspace : node.Keyspaces.Find(name);
 
     // A locked cluster does not reveal which keyspaces exist.

@@ -39,7 +39,11 @@ internal sealed record QueueCall(QueueKeyspace Keyspace, MessageCall Call, strin
         var batch = new BatchWriter(Host, Caller);
         add(batch);
         ProposeResult proposed = await Keyspace.RunAsync(batch.Finish(), Call.Stop).ConfigureAwait(false);
-        if (proposed.Outcome is RequestOutcome.NoSpace or RequestOutcome.OverQuota) { throw MessageException.NoSpace(); }
+        if (proposed.Outcome is RequestOutcome.NoSpace or RequestOutcome.OverQuota)
+        {
+            throw MessageException.NoSpace();
+        }
+
         if (proposed.Outcome != RequestOutcome.Done) { throw NoLeader(); }
         var reply = new BatchReply(proposed.Reply.Span);
         OpResult result = reply.Status switch

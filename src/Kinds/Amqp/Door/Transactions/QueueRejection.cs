@@ -109,6 +109,7 @@ internal static class QueueRejection
             if (field.ValueProblem() is null) { message.Fields.Add(field); }
         }
 
-        return Message.TryParse(message.Encode(queue, body: default).Span, out Message encoded) ? encoded.Notes : default;
+        ReadOnlyMemory<byte> encoded = message.Encode(queue, body: default);
+        return Message.TryParse(encoded.Span, out Message parsed) ? parsed.Notes : default;
     }
 }

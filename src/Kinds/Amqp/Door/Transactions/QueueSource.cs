@@ -92,8 +92,8 @@ internal sealed class QueueSource(Func<string, QueueKeyspace> keyspaceOf) : IMes
             if (taken.Count > 0) { return taken; }
         }
 
-        async ValueTask<List<Entry>> TakeAsync() => ReceiptOperations.Received(
-            await queue.RunAsync(batch => batch.Receive(queue.Name, max, 1000L * seconds!.Value)).ConfigureAwait(false));
+        async ValueTask<List<Entry>> TakeAsync() => ReceiptOperations.Received(await queue
+            .RunAsync(batch => batch.Receive(queue.Name, max, 1000L * seconds!.Value)).ConfigureAwait(false));
     }
 
     private static ReceivedMessage? MessageOf(QueueCall queue, IReadView view, Entry entry)
@@ -101,7 +101,10 @@ internal sealed class QueueSource(Func<string, QueueKeyspace> keyspaceOf) : IMes
         if (!QueueQueries.TryReadMessage(view, entry.Message, out Message stored)) { return null; }
         var shown = SqsMessage.Of(entry, stored);
         var headers = new JsonObject();
-        foreach ((string name, FieldValue value) in stored.Properties.Headers.Fields()) { headers[name] = TextOf(value); }
+        foreach ((string name, FieldValue value) in stored.Properties.Headers.Fields())
+        {
+            headers[name] = TextOf(value);
+        }
 
         // Some attributes of an SQS message are too large for headers.
         foreach (MessageField field in shown.Fields) { headers[field.Name] ??= JsonBytes.Write(field.Value); }

@@ -57,6 +57,7 @@ internal sealed class GroupConsumer(SessionClient client, IPartPlanner planner, 
                 hasAdvanced = await FetchAsync(partitions, max, pause, messages).ConfigureAwait(false);
             }
 
+            // Passing a gap is no wait, so it may take a little longer than the client would wait.
             if (messages.Count > 0 || Left() < (hasAdvanced ? -interval : TimeSpan.FromMilliseconds(1)))
             {
                 return (string.Create(CultureInfo.InvariantCulture, $"{_epoch}.{turn}"), messages);
@@ -88,9 +89,9 @@ internal sealed class GroupConsumer(SessionClient client, IPartPlanner planner, 
                 ?? throw SessionClient.NoLeader();
             if (partitions.Any(one => OffsetLocks.Block(view, group, one.Topic, one.Number))) { continue; }
             GroupState? state = GroupQueries.Find(view, group);
-            return partitions.ToDictionary(
-                static one => one,
-                one => state is null ? -1 : GroupQueries.FindOffset(view, state.Number, one.Topic, one.Number)?.Offset ?? -1);
+            return partitions.ToDictionary(static one => one, one => state is null
+                ? -1
+                : GroupQueries.FindOffset(view, state.Number, one.Topic, one.Number)?.Offset ?? -1);
         }
         while (await wait.PauseAsync(keyspace.Find(), stop).ConfigureAwait(false));
         throw MessageException.Unavailable("A transaction has kept a committed offset locked for too long.");

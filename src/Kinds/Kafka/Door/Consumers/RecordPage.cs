@@ -20,7 +20,7 @@ internal sealed class RecordPage(MessageCall call)
     private long _bytes;
     private long _unpackedBytes;
 
-    /// <summary>Returns up to <paramref name="max"/> records of a partition, and the offset that follows them.</summary>
+    /// <summary>Returns the next records of a partition, and the offset that follows them.</summary>
     /// <remarks>That offset is behind any markers, aborted records and gaps that the fetch has shown.</remarks>
     public async Task<(List<StreamRecord> Records, long Next)> ReadAsync(Fetched fetched, long from, int max)
     {
@@ -37,7 +37,8 @@ internal sealed class RecordPage(MessageCall call)
             (List<Range> chosen, long? next) = Choose(header, all.Span, from, max - records.Count);
             await call.ReserveAsync(chosen.Count, _bytes - before).ConfigureAwait(false);
             BatchHeader single = header with { Count = 1 };
-            records.AddRange(chosen.Select(one => RecordBatch.Read(single, all.Span[one])?[0] ?? throw Damaged(header)));
+            records.AddRange(
+                chosen.Select(one => RecordBatch.Read(single, all.Span[one])?[0] ?? throw Damaged(header)));
             if (next is not null) { return (records, next.Value); }
         }
 

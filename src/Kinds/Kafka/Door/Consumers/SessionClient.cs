@@ -74,8 +74,8 @@ internal sealed class SessionClient : KafkaClient, IDisposable
         KafkaApi api = KafkaApi.Find(key)!;
         var request = new WireWriter { IsFlexible = version >= api.Flexible };
         write(request);
-        var call = new KafkaCall(
-            _session, api, version, correlation: 0, new(request.Bytes.WrittenMemory) { IsFlexible = request.IsFlexible });
+        var written = new WireReader(request.Bytes.WrittenMemory) { IsFlexible = request.IsFlexible };
+        var call = new KafkaCall(_session, api, version, correlation: 0, written);
         await KafkaCalls.ServeAsync(call).ConfigureAwait(false);
 
         // The memory passes from the session to the request, which must not wait for it while it holds the other.

@@ -177,7 +177,8 @@ internal sealed class TopicSource(Func<string, KafkaKeyspace> keyspaceOf, IPartP
         return ServeAsync(call, group, topic, client => serve(new(client, planner, group, topic)));
     }
 
-    private async Task<T> ServeAsync<T>(MessageCall call, string group, string topic, Func<SessionClient, Task<T>> serve)
+    private async Task<T> ServeAsync<T>(
+        MessageCall call, string group, string topic, Func<SessionClient, Task<T>> serve)
     {
         if (!TopicNames.IsLegal(topic))
         {
@@ -202,7 +203,8 @@ internal sealed class TopicSource(Func<string, KafkaKeyspace> keyspaceOf, IPartP
         {
             throw ErrorOf(e);
         }
-        catch (Exception e) when (e is MalformedRequestException or (IOException and not (DiskException or CorruptFileException)))
+        catch (Exception e)
+            when (e is MalformedRequestException or (IOException and not (DiskException or CorruptFileException)))
         {
             // If the user's password has changed, the login of the next request reports that.
             throw MessageException.Unavailable(Sentence(e.Message));
