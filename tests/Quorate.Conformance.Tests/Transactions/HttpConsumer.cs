@@ -27,7 +27,7 @@ internal sealed class HttpConsumer(Uri endpoint, string keyspace, string source)
     /// <summary>The status, and the code if it is an error.</summary>
     public static string OutcomeOf(Answered answer) => answer.Status == 200 ? "200" : answer.Summary;
 
-    public static string[] ValuesOf(IEnumerable<JsonNode> messages) =>
+    public static List<string> ValuesOf(IEnumerable<JsonNode> messages) =>
         [.. messages.Select(static message => $"{message["value"]}")];
 
     /// <summary>Sends a request, and repeats it while the server asks for that.</summary>

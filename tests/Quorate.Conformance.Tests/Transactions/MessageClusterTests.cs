@@ -32,8 +32,8 @@ public sealed class MessageClusterTests : IDisposable
         _cluster.Run("keyspace create events --kind kafka --shards 3 --replicas 1");
         _cluster.Run("keyspace create jobs --kind amqp --replicas 1");
         await _cluster.SettledAsync();
-        await new PatientKafkaClient(_ports[0])
-            .CreateTopicAsync("shop.orders", Partitions, [], TestContext.Current.CancellationToken);
+        using var kafka = new PatientKafkaClient(_ports[0]);
+        await kafka.CreateTopicAsync("shop.orders", Partitions, [], TestContext.Current.CancellationToken);
         MessageServer.Import(_cluster, "jobs", $"'queues':[{MessageServer.Queue("shop.mail")}]");
         HttpConsumer topic = OfTopic(_cluster.Servers[0].Endpoint, "events", "shop.orders");
         var queue = new HttpConsumer(_cluster.Servers[0].Endpoint, "jobs", "'queue':'shop.mail'");
@@ -112,7 +112,7 @@ public sealed class MessageClusterTests : IDisposable
         topic.Endpoint = member.Endpoint;
         Assert.Equal("200", await topic.LeaveAsync());
         Task<Answered> poll = topic.PostOnceAsync("messages/receive", topic.Request("'waitMs':20000"));
-        var kafka = new PatientKafkaClient(_ports[0]);
+        using var kafka = new PatientKafkaClient(_ports[0]);
         await Eventually.TrueAsync(
             async () => await kafka.AskAsync(
                 new ConsumerGroupDescribeRequest { Groups = ["shop.orders"] }, version: 0,

@@ -1,7 +1,3 @@
-using System.Net.Sockets;
-using Quorate.Kafka.Door.Client;
-using Quorate.Kafka.Door.Wire;
-
 namespace Quorate.Conformance.Tests.Transactions;
 
 /// <summary>One member with a keyspace of each kind that takes part in transactions.</summary>
@@ -34,33 +30,4 @@ public sealed class MessageServer : IDisposable
 
     internal static string Queue(string name, string arguments = "") =>
         $"{{'name':'{name}','durable':true,'auto_delete':false,'arguments':{{{arguments}}}}}";
-}
-
-/// <summary>Sends each request on a new connection, and repeats it while the keyspace has no leader.</summary>
-internal sealed class PatientKafkaClient(int port) : KafkaClient
-{
-    public override async Task<T> AskAsync<T>(
-        short key, short version, Action<WireWriter> write, Func<WireReader, T> read, CancellationToken stop,
-        TimeSpan more = default)
-    {
-        T result = default!;
-        await Eventually.TrueAsync(
-            async () =>
-            {
-                using var connection = new TcpClient();
-                await connection.ConnectAsync("127.0.0.1", port, stop);
-                var channel = new RequestChannel(connection.GetStream(), connection.GetStream());
-                try
-                {
-                    result = read(await channel.CallAsync(key, version, write, stop));
-                    return true;
-                }
-                catch (IOException)
-                {
-                    return false;
-                }
-            },
-            "a leader of the Kafka keyspace");
-        return result;
-    }
 }

@@ -134,7 +134,8 @@ public sealed partial class OpenApiTests(MessageServer server) : IClassFixture<M
 
     private async Task CreateAsync()
     {
-        await new PatientKafkaClient(server.KafkaPort).CreateTopicAsync("t", partitions: 1, [], Stop);
+        using var kafka = new PatientKafkaClient(server.KafkaPort);
+        await kafka.CreateTopicAsync("t", partitions: 1, [], Stop);
         const string Full = "'x-max-length':0,'x-overflow':'reject-publish'";
         MessageServer.Import(
             server.Cluster, "amqp",

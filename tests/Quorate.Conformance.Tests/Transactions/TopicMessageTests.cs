@@ -13,11 +13,13 @@ using static Quorate.Conformance.Tests.Transactions.HttpConsumer;
 namespace Quorate.Conformance.Tests.Transactions;
 
 /// <summary><c>/v1/messages</c> for topics, on one member. Each group has the name of its topic.</summary>
-public sealed class TopicMessageTests(MessageServer server) : IClassFixture<MessageServer>
+public sealed class TopicMessageTests(MessageServer server) : IClassFixture<MessageServer>, IDisposable
 {
     private readonly PatientKafkaClient _kafka = new(server.KafkaPort);
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
+
+    public void Dispose() => _kafka.Dispose();
 
     [Fact]
     public async Task Records_return_until_they_are_acknowledged_in_their_order()
@@ -50,7 +52,7 @@ public sealed class TopicMessageTests(MessageServer server) : IClassFixture<Mess
             Enumerable.Range(0, 4).Select(static number => $"['produce','shared',null,'v',{{'partition':{number}}}]"));
         await SharedAsync();
         Assert.Equal("200", await second.LeaveAsync());
-        Assert.Equal([0, 1, 2, 3], await PartitionsAsync(first));
+        Assert.Equal(Enumerable.Range(0, 4), await PartitionsAsync(first));
 
         // A consumer that falls silent loses its partitions when its session ends, and can join again.
         await SharedAsync();
