@@ -76,7 +76,8 @@ internal sealed class PartPlanning(INodeClient node, Func<string, EtcdService?> 
         if (keyspace is null) { return missing!; }
         var router = RoutedNodeClient.ForAnyMember(node, TransactionDoor.DoorName);
         if (router.IsAway(keyspace.Shard)
-            && await router.AskAsync(keyspace.Shard, question.Encode(), stop).ConfigureAwait(false) is { } answer)
+            && await router.AskAsync(keyspace.Shard, question.Encode(node.Level), stop).ConfigureAwait(false)
+                is { } answer)
         {
             return (answer.Outcome == RequestOutcome.Done ? PlanAnswer.Decode(answer.Reply.Span) : null)
                 ?? Unavailable(keyspace.Name);
@@ -200,13 +201,15 @@ internal sealed class PartPlanning(INodeClient node, Func<string, EtcdService?> 
                 ProtocolLogin = login.OfProtocol,
                 ClientHost = question.From,
                 Seed = question.Seed,
+                Trace = question.Trace,
+                IsRelayed = question.IsRelayed,
                 Level = node.Level,
             });
         }
         catch (PartRefusedException refusal)
         {
-            return new([], refusal.IsLoginFailure
-                ? NotAccepted(question)
+            return new([], refusal.IsLoginFailure ? NotAccepted(question)
+                : refusal.IsTooLarge ? TransactionError.TooLarge(refusal.Message)
                 : TransactionError.Of(refusal.Status, part, refusal.Message));
         }
 

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Amazon.DynamoDBv2;
@@ -54,7 +53,8 @@ public sealed partial class OpenApiTests(MessageServer server) : IClassFixture<M
         Assert.Equal(Sorted(TransactionRoute.Paths), Sorted(read.Document!.Paths.Keys));
 
         IEnumerable<string> codes =
-            from file in Directory.EnumerateFiles(SourceFolder(), "*.cs", SearchOption.AllDirectories)
+            from file in Directory.EnumerateFiles(
+                Path.Combine(Sources.Directory, "src"), "*.cs", SearchOption.AllDirectories)
             let source = File.ReadAllText(file)
             where source.Contains("TransactionError", StringComparison.Ordinal)
                 || source.Contains("MessageException", StringComparison.Ordinal)
@@ -117,9 +117,6 @@ public sealed partial class OpenApiTests(MessageServer server) : IClassFixture<M
     }
 
     private static string[] Sorted(IEnumerable<string> names) => [.. names.Distinct().Order(StringComparer.Ordinal)];
-
-    private static string SourceFolder([CallerFilePath] string file = "") =>
-        Path.Combine(Path.GetDirectoryName(file)!, "../../../src");
 
     private static string Part(string keyspace, string fields) => $"{{'keyspace':'{keyspace}',{fields}}}";
 
