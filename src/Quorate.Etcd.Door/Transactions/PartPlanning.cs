@@ -9,6 +9,7 @@ using Quorate.Replication;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.Common;
+using Quorate.StateMachines.Transactions;
 
 namespace Quorate.FrontDoors.Transactions;
 
@@ -157,7 +158,8 @@ internal sealed class PartPlanning(INodeClient node, Func<string, EtcdService?> 
             if (login is null) { refusedAt = revision; }
             PlanAnswer answer = login is null
                 ? new([], NotAccepted(question))
-                : accept?.Invoke(login) ?? Plan(service, view, keyspace, question, login);
+                : accept?.Invoke(login)
+                    ?? await PlanAsync(service, view, keyspace, question, login, stop).ConfigureAwait(false);
             if (answer.Error is not null && !isLast) { continue; }
 
             TransactionError? denial = answer.Error is { Status: 401 } ? answer.Error : null;
@@ -181,8 +183,9 @@ internal sealed class PartPlanning(INodeClient node, Func<string, EtcdService?> 
         }
     }
 
-    private PlanAnswer Plan(
-        EtcdService service, IReadView view, Keyspace keyspace, PlanQuestion question, PartLogin login)
+    private async ValueTask<PlanAnswer> PlanAsync(
+        EtcdService service, IReadView view, Keyspace keyspace, PlanQuestion question, PartLogin login,
+        CancellationToken stop)
     {
         RequestedPart part = question.Part;
         if (PlannerOf(keyspace.Machine) is not { } planner)
@@ -195,7 +198,7 @@ internal sealed class PartPlanning(INodeClient node, Func<string, EtcdService?> 
         ImmutableArray<ShardPlan> plans;
         try
         {
-            plans = planner.Plan(view, new(keyspace, part.Conditions, part.Operations)
+            var request = new PartRequest(keyspace, part.Conditions, part.Operations)
             {
                 Caller = login.Caller,
                 ProtocolLogin = login.OfProtocol,
@@ -204,7 +207,14 @@ internal sealed class PartPlanning(INodeClient node, Func<string, EtcdService?> 
                 Trace = question.Trace,
                 IsRelayed = question.IsRelayed,
                 Level = node.Level,
-            });
+            };
+            plans = planner is IShardPlanner wide && request.Level >= FeatureLevel.FifthRelease
+                ? await wide.PlanAsync(view, request, new(node, wide, stop)).ConfigureAwait(false)
+                : planner.Plan(view, request);
+        }
+        catch (PartRefusedException refusal) when (refusal.Status == TransactionStatus.Unavailable)
+        {
+            return new([], TransactionError.Unavailable(refusal.Message));
         }
         catch (PartRefusedException refusal)
         {

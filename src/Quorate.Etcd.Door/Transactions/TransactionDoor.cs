@@ -92,6 +92,14 @@ internal sealed class TransactionDoor(
             return await Messages.AnswerAsync(shard, question, stop).ConfigureAwait(false);
         }
 
+        if (question.Span is [PlannerShards.Mark, ..] && node.Keyspaces.Find(shard) is { } keyspace
+            && Planning?.PlannerOf(keyspace.Machine) is IShardPlanner planner)
+        {
+            ProposeResult answer =
+                await new PlannerShards(node, planner, stop).AnswerAsync(shard, question).ConfigureAwait(false);
+            return new(answer.Outcome, answer.Reply);
+        }
+
         if (question.Span is [ShardInspector.Mark, ..])
         {
             ShardQuestion asked = ShardQuestion.Parser.ParseFrom(question.Span[1..]);
