@@ -3,6 +3,7 @@ using System.CommandLine.Completions;
 using Quorate.Cli;
 using Quorate.FrontDoors.Admin;
 using Quorate.FrontDoors.Etcd;
+using Quorate.FrontDoors.Transactions;
 using Quorate.Host;
 using Quorate.Settings;
 
@@ -42,6 +43,12 @@ internal static class Surface
             "/v1/transactions", new StringContent("""{"parts":[{"keyspace":"default","then":[["get","a"]]}]}""")))
         {
             if (answer.IsSuccessStatusCode) { lines.Add("route POST /v1/transactions"); }
+        }
+
+        foreach (string path in TransactionRoute.Paths.Except([TransactionRoute.Path]))
+        {
+            using HttpResponseMessage answer = await http.DeleteAsync(path);
+            lines.AddRange(answer.Content.Headers.Allow.Select(method => $"route {method} {path}"));
         }
 
         foreach (string page in Pages)

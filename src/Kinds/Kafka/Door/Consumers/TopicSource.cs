@@ -74,9 +74,9 @@ internal sealed class TopicSource(Func<string, KafkaKeyspace> keyspaceOf, IPartP
             throw MessageException.Stale();
         }
 
-        if (!all.TryGetValue(partition, out Fetched? fetched) || fetched.Bytes == 0)
+        if (!all.TryGetValue(partition, out Fetched? fetched))
         {
-            throw MessageException.Unavailable("The record cannot be read at the moment.");
+            throw MessageException.Unavailable("The keyspace has reached its limit of requests or bytes.");
         }
 
         (List<StreamRecord> records, _) =
