@@ -13,6 +13,9 @@ internal sealed class OpenApiDocumentCheck(string text)
 
     private readonly HashSet<string> _used = [];
     private readonly HashSet<string> _answers = [];
+    private readonly Dictionary<JsonNode, JsonSchema> _parsed = [];
+    private readonly EvaluationOptions _options =
+        new() { EvaluateAs = SpecVersion.Draft202012, OutputFormat = OutputFormat.Hierarchical };
 
     /// <summary>The document, whose schemas refer to each other as those of a JSON Schema do.</summary>
     public JsonNode Json { get; } =
@@ -77,10 +80,13 @@ internal sealed class OpenApiDocumentCheck(string text)
 
     private void Validate(JsonNode schema, string body)
     {
-        var root = new JsonObject { ["$defs"] = Schemas.DeepClone(), ["allOf"] = new JsonArray(schema.DeepClone()) };
-        EvaluationResults results = JsonSchema.FromText(root.ToJsonString()).Evaluate(
-            JsonNode.Parse(body),
-            new EvaluationOptions { EvaluateAs = SpecVersion.Draft202012, OutputFormat = OutputFormat.Hierarchical });
+        if (!_parsed.TryGetValue(schema, out JsonSchema? parsed))
+        {
+            _parsed[schema] = parsed = JsonSchema.FromText(
+                $$"""{"$defs":{{Schemas.ToJsonString()}},"allOf":[{{schema.ToJsonString()}}]}""");
+        }
+
+        EvaluationResults results = parsed.Evaluate(JsonNode.Parse(body), _options);
         Assert.True(results.IsValid, $"{body} does not match {schema.ToJsonString()}.");
         Note(results, "");
     }

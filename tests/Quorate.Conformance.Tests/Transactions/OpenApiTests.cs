@@ -125,8 +125,8 @@ public sealed partial class OpenApiTests(MessageServer server) : IClassFixture<M
     [GeneratedRegex("""\b([45]\d\d),\s+"([a-z]+(?:-[a-z]+)*)",""")]
     private static partial Regex ErrorCode();
 
-    // It leaves out the operation that has the options, and the fields within an operation.
-    [GeneratedRegex("""(?<!options of |,\{)"(\w+)"(?!\w)""")]
+    // It leaves out the operation that has the options, the fields within an operation, and sample values.
+    [GeneratedRegex("""(?<!options of |,\{|":\[?|",)"(\w+)"(?!\w)""")]
     private static partial Regex QuotedName();
 
     private async Task CreateAsync()
@@ -158,7 +158,7 @@ public sealed partial class OpenApiTests(MessageServer server) : IClassFixture<M
                 {'key':{'base64':'/w=='},'lease':0}],
               'then':[['put','k',{'any':['json',true]}],['put','b',{'base64':'/w=='},{'lease':0}],['put','d',1]]},
             {'keyspace':'redis','user':'default','password':'','if':[{'read':['GET','k'],'equals':null}],
-              'then':[['SET','k',[1]],['INCR','n'],['MGET','no'],['EVAL','return {redis.error_reply(KEYS[1])}',1,'k']]},
+              'then':[['SET','k',[1]],['INCR','n'],['MGET','no'],['GET','no']]},
             {'keyspace':'kafka',LOGIN,'if':[{'group':'other','topic':'t','partition':0,'offset':null}],
               'then':[['produce','t',null,null,{'partition':0,'headers':{'a':'1','b':null}}],
                 ['produce','t','k',false,{'partitioner':'crc32'}],['commit','other','t',0,1],['offset','other','t',0]]},
@@ -205,8 +205,8 @@ public sealed partial class OpenApiTests(MessageServer server) : IClassFixture<M
             JsonNode messages =
                 (await SendAsync(200, Receive, Part(keyspace, $"{source},{Poll},{Login}")))["messages"]!;
             string rejection = $"'receipt':'{messages[0]!["receipt"]}','reason':'poison'";
-            await SendAsync(200, Reject, Part(keyspace, $"{rejection},{Login}"));
-            await SendAsync(409, Reject, Part(keyspace, $"{rejection},{Token}"));
+            await SendAsync(200, Reject, Part(keyspace, $"{rejection},{(keyspace == "kafka" ? Login : Token)}"));
+            await SendAsync(409, Reject, Part(keyspace, rejection));
             string acknowledgement = Parts(Part(keyspace, messages[1]!["acknowledge"]!.ToJsonString()[1..^1]));
             await SendAsync(200, Commit, acknowledgement);
             await SendAsync(409, Commit, acknowledgement);

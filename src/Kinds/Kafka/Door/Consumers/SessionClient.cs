@@ -18,13 +18,12 @@ namespace Quorate.Kafka.Door.Consumers;
 internal sealed class SessionClient : KafkaClient, IDisposable
 {
     private readonly KafkaKeyspace _keyspace;
-    private readonly MessageCall _call;
     private readonly KafkaSession _session;
 
     /// <summary>Creates an anonymous client.</summary>
     public SessionClient(KafkaKeyspace keyspace, MessageCall call)
     {
-        (_keyspace, _call) = (keyspace, call);
+        (_keyspace, Call) = (keyspace, call);
         IPEndPoint? remote = IPAddress.TryParse(call.Sender.ClientHost, out IPAddress? host) ? new(host, 0) : null;
         _session = new(keyspace, KafkaKind.Machine.Name, remote, call.Stop) { ClientId = Listings.CommandLineClientId };
     }
@@ -33,7 +32,7 @@ internal sealed class SessionClient : KafkaClient, IDisposable
     public KafkaKeyspace Keyspace => _session.Keyspace;
 
     /// <summary>The request.</summary>
-    public MessageCall Call => _call;
+    public MessageCall Call { get; }
 
     /// <summary>The error for a keyspace that cannot be read now.</summary>
     public static MessageException NoLeader() => MessageException.Unavailable("The keyspace has no leader.");
@@ -42,10 +41,10 @@ internal sealed class SessionClient : KafkaClient, IDisposable
     public async Task LogInAsync(string group, string topic)
     {
         using IReadView view =
-            await _keyspace.ReadAsync(ReadLevel.Linearizable, _call.Stop).ConfigureAwait(false) ?? throw NoLeader();
+            await _keyspace.ReadAsync(ReadLevel.Linearizable, Call.Stop).ConfigureAwait(false) ?? throw NoLeader();
         if (AccessState.Read(view) is { IsOn: true } state)
         {
-            if (_call.Sender.Caller is not { User.Length: > 0 } known) { throw MessageException.NoLogin(); }
+            if (Call.Sender.Caller is not { User.Length: > 0 } known) { throw MessageException.NoLogin(); }
             long password = known.IsCertified
                 ? StreamCaller.Certificate
                 : new KvAccessCache().Find(view, state.Users, known.User, isCertified: false)?.PasswordRevision ?? 0;
@@ -79,7 +78,7 @@ internal sealed class SessionClient : KafkaClient, IDisposable
         await KafkaCalls.ServeAsync(call).ConfigureAwait(false);
 
         // The memory passes from the session to the request, which must not wait for it while it holds the other.
-        if (!_call.Memory.TryOverdraw(_call.Memory.Bytes + call.Answer.Bytes.Length))
+        if (!Call.Memory.TryOverdraw(Call.Memory.Bytes + call.Answer.Bytes.Length))
         {
             throw MessageException.Unavailable("The member is short of memory.");
         }
