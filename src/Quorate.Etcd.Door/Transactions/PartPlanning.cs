@@ -9,6 +9,7 @@ using Quorate.Replication;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.Common;
+using Quorate.StateMachines.Transactions;
 
 namespace Quorate.FrontDoors.Transactions;
 
@@ -22,13 +23,21 @@ internal sealed class PartPlanning(INodeClient node, Func<string, EtcdService?> 
 {
     private readonly KvPlanner _etcd = new(serviceOf);
 
+    /// <summary>The memory budget of all doors.</summary>
+    public RequestMemory Memory => serviceOf(KeyspaceRules.DefaultName)!.Served.Member.Memory;
+
+    /// <summary>The topics or queues of a kind; null if it has neither.</summary>
+    public IMessageSource? MessagesOf(int machine) =>
+        serviceOf(KeyspaceRules.DefaultName)?.Served.Member.Kinds.Find(machine)?.Messages;
+
     /// <summary>The planner of a kind; null if the kind takes no part in transactions.</summary>
     public IPartPlanner? PlannerOf(int machine) => machine == Catalog.KeyValue.Id
         ? _etcd
         : serviceOf(KeyspaceRules.DefaultName)?.Served.Member.Kinds.Find(machine)?.Planner;
 
-    /// <summary>Plans a part, here or on another member.</summary>
-    public async ValueTask<PlanAnswer> PlanAsync(PlanQuestion question, CancellationToken stop)
+    /// <summary>Returns the keyspace of a part, or else the answer for the client.</summary>
+    public async ValueTask<(Keyspace? Keyspace, PlanAnswer? Missing)> FindAsync(
+        PlanQuestion question, CancellationToken stop)
     {
         string name = question.Part.Keyspace;
         if (Find(name) is null)
@@ -36,26 +45,46 @@ internal sealed class PartPlanning(INodeClient node, Func<string, EtcdService?> 
             // The keyspace may be newer than this member's state.
             ReadResult read =
                 await node.ReadAsync(node.ClusterShard, ReadLevel.Linearizable, stop).ConfigureAwait(false);
-            if (read.View is null) { return Unavailable(name); }
+            if (read.View is null) { return (null, Unavailable(name)); }
             read.View.Dispose();
         }
 
-        if (Find(name) is not { } keyspace)
-        {
-            return new([], node.Keyspaces.IsLocked ? NotAccepted(question) : new(
-                404, "keyspace-not-found", $"The keyspace {PartRequest.Quote(name)} does not exist."));
-        }
+        if (Find(name) is { } keyspace) { return (keyspace, null); }
+        return (null, new([], node.Keyspaces.IsLocked ? NotAccepted(question) : new(
+            404, "keyspace-not-found", $"The keyspace {PartRequest.Quote(name)} does not exist.")));
+    }
 
+    /// <summary>Checks the credentials of a part without planning it. This member must hold the first shard.</summary>
+    public async ValueTask<(KvCaller? Caller, TransactionError? Error)> LogInAsync(
+        Keyspace keyspace, PlanQuestion question, CancellationToken stop)
+    {
+        KvCaller? caller = null;
+        PlanAnswer answer = await PlanHereAsync(keyspace, question, Accept, stop).ConfigureAwait(false);
+        return (caller, answer.Error);
+
+        // No kind with topics or queues has users of its protocol, so their passwords are never compared.
+        PlanAnswer Accept(PartLogin login)
+        {
+            caller = login.Caller;
+            return new([], login.OfProtocol is null ? null : NotAccepted(question));
+        }
+    }
+
+    /// <summary>Plans a part, here or on another member.</summary>
+    public async ValueTask<PlanAnswer> PlanAsync(PlanQuestion question, CancellationToken stop)
+    {
+        (Keyspace? keyspace, PlanAnswer? missing) = await FindAsync(question, stop).ConfigureAwait(false);
+        if (keyspace is null) { return missing!; }
         var router = RoutedNodeClient.ForAnyMember(node, TransactionDoor.DoorName);
         if (router.IsAway(keyspace.Shard)
             && await router.AskAsync(keyspace.Shard, question.Encode(node.Level), stop).ConfigureAwait(false)
                 is { } answer)
         {
             return (answer.Outcome == RequestOutcome.Done ? PlanAnswer.Decode(answer.Reply.Span) : null)
-                ?? Unavailable(name);
+                ?? Unavailable(keyspace.Name);
         }
 
-        return await PlanHereAsync(keyspace, question, stop).ConfigureAwait(false);
+        return await PlanHereAsync(keyspace, question, accept: null, stop).ConfigureAwait(false);
     }
 
     /// <summary>Answers another member.</summary>
@@ -63,7 +92,9 @@ internal sealed class PartPlanning(INodeClient node, Func<string, EtcdService?> 
         ShardId shard, ReadOnlyMemory<byte> bytes, CancellationToken stop) =>
         PlanQuestion.Decode(bytes.Span) is { } question && Find(question.Part.Keyspace) is { } keyspace
         && keyspace.Shard == shard && node.Shows(shard)
-            ? new(RequestOutcome.Done, (await PlanHereAsync(keyspace, question, stop).ConfigureAwait(false)).Encode())
+            ? new(
+                RequestOutcome.Done,
+                (await PlanHereAsync(keyspace, question, accept: null, stop).ConfigureAwait(false)).Encode())
             : new(RequestOutcome.NoShard, default);
 
     private static PlanAnswer Unavailable(string keyspace) => new([], TransactionError.Unavailable(
@@ -76,7 +107,8 @@ internal sealed class PartPlanning(INodeClient node, Func<string, EtcdService?> 
         service.Served.Member.Audit.Write(login with { Reason = denial?.Message });
     }
 
-    private Keyspace? Find(string name) =>
+    /// <summary>Returns a keyspace that this member knows, or null.</summary>
+    public Keyspace? Find(string name) =>
         name == KeyspaceRules.DefaultName ? Catalog.DefaultKeyspace : node.Keyspaces.Find(name);
 
     // A locked cluster does not reveal which keyspaces exist.
@@ -90,9 +122,10 @@ internal sealed class PartPlanning(INodeClient node, Func<string, EtcdService?> 
                 + "token.");
     }
 
-    private async ValueTask<PlanAnswer> PlanHereAsync(Keyspace keyspace, PlanQuestion question, CancellationToken stop)
+    private async ValueTask<PlanAnswer> PlanHereAsync(
+        Keyspace keyspace, PlanQuestion question, Func<PartLogin, PlanAnswer>? accept, CancellationToken stop)
     {
-        try { return await LogInAndPlanAsync(keyspace, question, stop).ConfigureAwait(false); }
+        try { return await LogInAndPlanAsync(keyspace, question, accept, stop).ConfigureAwait(false); }
         catch (PasswordsBusyException)
         {
             return new([], TransactionError.Unavailable("Too many logins are waiting. Try again later."));
@@ -100,7 +133,7 @@ internal sealed class PartPlanning(INodeClient node, Func<string, EtcdService?> 
     }
 
     private async ValueTask<PlanAnswer> LogInAndPlanAsync(
-        Keyspace keyspace, PlanQuestion question, CancellationToken stop)
+        Keyspace keyspace, PlanQuestion question, Func<PartLogin, PlanAnswer>? accept, CancellationToken stop)
     {
         if (serviceOf(keyspace.Name) is not { } service || service.Shard != keyspace.Shard)
         {
@@ -123,8 +156,10 @@ internal sealed class PartPlanning(INodeClient node, Func<string, EtcdService?> 
                 ? null
                 : await PartLogin.CheckAsync(service, view, credentials, stop).ConfigureAwait(false);
             if (login is null) { refusedAt = revision; }
-            PlanAnswer answer =
-                login is null ? new([], NotAccepted(question)) : Plan(service, view, keyspace, question, login);
+            PlanAnswer answer = login is null
+                ? new([], NotAccepted(question))
+                : accept?.Invoke(login)
+                    ?? await PlanAsync(service, view, keyspace, question, login, stop).ConfigureAwait(false);
             if (answer.Error is not null && !isLast) { continue; }
 
             TransactionError? denial = answer.Error is { Status: 401 } ? answer.Error : null;
@@ -148,8 +183,9 @@ internal sealed class PartPlanning(INodeClient node, Func<string, EtcdService?> 
         }
     }
 
-    private PlanAnswer Plan(
-        EtcdService service, IReadView view, Keyspace keyspace, PlanQuestion question, PartLogin login)
+    private async ValueTask<PlanAnswer> PlanAsync(
+        EtcdService service, IReadView view, Keyspace keyspace, PlanQuestion question, PartLogin login,
+        CancellationToken stop)
     {
         RequestedPart part = question.Part;
         if (PlannerOf(keyspace.Machine) is not { } planner)
@@ -162,7 +198,7 @@ internal sealed class PartPlanning(INodeClient node, Func<string, EtcdService?> 
         ImmutableArray<ShardPlan> plans;
         try
         {
-            plans = planner.Plan(view, new(keyspace, part.Conditions, part.Operations)
+            var request = new PartRequest(keyspace, part.Conditions, part.Operations)
             {
                 Caller = login.Caller,
                 ProtocolLogin = login.OfProtocol,
@@ -171,7 +207,14 @@ internal sealed class PartPlanning(INodeClient node, Func<string, EtcdService?> 
                 Trace = question.Trace,
                 IsRelayed = question.IsRelayed,
                 Level = node.Level,
-            });
+            };
+            plans = planner is IShardPlanner wide && request.Level >= FeatureLevel.FifthRelease
+                ? await wide.PlanAsync(view, request, new(node, wide, stop)).ConfigureAwait(false)
+                : planner.Plan(view, request);
+        }
+        catch (PartRefusedException refusal) when (refusal.Status == TransactionStatus.Unavailable)
+        {
+            return new([], TransactionError.Unavailable(refusal.Message));
         }
         catch (PartRefusedException refusal)
         {
