@@ -23,6 +23,9 @@ public readonly record struct TransactionCounts(int Prepared, int Locks, long Re
 
     /// <summary>The parts whose results at commit differed from their trial run, since the node started.</summary>
     public long Mismatches { get; init; }
+
+    /// <summary>The keys with the latest conflicts; null if the replica has seen none.</summary>
+    public Contention? Contention { get; init; }
 }
 
 /// <summary>A standby member's replicas of the other shards.</summary>

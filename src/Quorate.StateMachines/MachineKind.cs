@@ -49,6 +49,12 @@ public sealed record MachineKind(int Id, string Name, int Level, Func<ShardId, M
     /// <summary>What a restored keyspace of this kind drops by itself. Default: null, nothing unexpected.</summary>
     public string? RestoreWarning { get; init; }
 
+    /// <summary>
+    /// Turns the name of a transaction's lock, which may be cut, into a title for people. Default: the name is one
+    /// letter and the key.
+    /// </summary>
+    public Func<IStoreReader, byte[], byte[]> LockTitle { get; init; } = static (_, name) => name[1..];
+
     /// <summary>The users that its own protocol manages. Default: null, it has only those of every kind.</summary>
     public IProtocolUsers? ProtocolUsers { get; init; }
 

@@ -31,6 +31,9 @@ internal sealed class TransactionAdmin(ServedKeyspace served)
     /// <summary>The door of transactions; null if the server has none.</summary>
     public TransactionDoor? Door => served.Member.Doors.OfType<TransactionDoor>().FirstOrDefault();
 
+    /// <summary>True once all members report their contended keys.</summary>
+    public bool ReportsContention => _node.Level >= FeatureLevel.FifthRelease;
+
     private IEnumerable<ShardId> AllShards =>
         _node.Keyspaces.All.SelectMany(static keyspace => keyspace.Shards).Prepend(ShardId.First);
 
@@ -69,6 +72,14 @@ internal sealed class TransactionAdmin(ServedKeyspace served)
             return await Door!.Inspector.InspectAsync(new(question) { Shard = shard.Value }, limit.Token)
                 .ConfigureAwait(false);
         });
+
+    /// <summary>Reads the prepared parts and the contended keys of some keyspaces, for the console.</summary>
+    public async Task<ImmutableArray<ShardTransactions>> SurveyAsync(Func<string, bool> sees, CancellationToken stop) =>
+        Door is { } door && _node.Level >= FeatureLevel.Transactions
+            ? await InspectAsync(
+                AllShards.Where(shard => sees(door.Inspector.KeyspaceOf(shard))),
+                new() { WithDetails = true, WithContention = ReportsContention }, stop).ConfigureAwait(false)
+            : [];
 
     /// <summary>Sends commands, each with a time limit.</summary>
     public Task<ImmutableArray<TransactionReply>> SendAsync(

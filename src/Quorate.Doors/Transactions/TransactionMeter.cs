@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.FrontDoors.Metrics;
 using Quorate.FrontDoors.Traces;
@@ -12,13 +13,17 @@ namespace Quorate.FrontDoors.Transactions;
 /// <summary>Counts the transactions of all drivers of one member, and writes the metrics. Thread-safe.</summary>
 internal sealed class TransactionMeter() : CallMeter("transaction", Endings.Length)
 {
-    private static readonly string[] Endings =
+    /// <summary>The words for the outcomes that it counts.</summary>
+    public static readonly ImmutableArray<string> Endings =
         ["committed", "condition_failed", "refused", "conflict", "unavailable", "unknown", "repeated"];
 
     private long _attempts;
 
     /// <summary>Takes the transactions that are traced; null if tracing is off.</summary>
     public RequestTraces? Traces { get; init; }
+
+    /// <summary>The transactions with each of the <see cref="Endings"/>, and then the attempts.</summary>
+    public IEnumerable<long> Counts => Endings.Select((_, i) => Ended(i)).Append(Volatile.Read(ref _attempts));
 
     /// <summary>The word by which metrics and traces name an outcome.</summary>
     public static string WordOf(TransactionOutcome outcome) => Endings[EndingOf(outcome)];
@@ -86,7 +91,7 @@ internal sealed class TransactionMeter() : CallMeter("transaction", Endings.Leng
         page.Histogram("quorate_transaction_duration_seconds", Bounds, counts, sum);
     }
 
-    private static int EndingOf(TransactionOutcome outcome) => Array.IndexOf(Endings, outcome.Status switch
+    private static int EndingOf(TransactionOutcome outcome) => Endings.IndexOf(outcome.Status switch
     {
         TransactionStatus.IdReused or TransactionStatus.Displaced => "refused",
         TransactionStatus.Passed => "repeated",

@@ -144,11 +144,35 @@ internal sealed class ShardInspector(INodeClient node, Catalog catalog, PinnedVi
     // It fails if a split has taken slots from the shard since the backup listed the shards.
     private bool TryPin(ShardId shard, IReadView view, ShardQuestion question)
     {
-        int? machine = shard == ShardId.First ? Catalog.KeyValue.Id : node.Keyspaces.Find(shard)?.Machine;
-        return machine is { } id && catalog.Find(id) is { } kind
+        return KindOf(shard) is { } kind
             && GroupDump.Describe(node, view, shard, kind, GroupDump.Read(question.Group.Span), since: 0)
                 is (var header, null)
             && pins.TryAdd(question.Pin, new(view, header));
+    }
+
+    private MachineKind? KindOf(ShardId shard) =>
+        (shard == ShardId.First ? Catalog.KeyValue.Id : node.Keyspaces.Find(shard)?.Machine) is { } id
+            ? catalog.Find(id)
+            : null;
+
+    private IEnumerable<ContendedKeyInfo> ContendedIn(ShardId shard, IReadView view)
+    {
+        if (node.StatusOf(shard)?.Transactions.Contention is not { } contention || KindOf(shard) is not { } kind)
+        {
+            return [];
+        }
+
+        long now = node.AgreedTime.ToUnixTimeMilliseconds();
+        return contention.At(now).Select(key => new ContendedKeyInfo
+        {
+            Title = key.Name.IsEmpty ? ByteString.Empty : ByteString.CopyFrom(kind.LockTitle(view, [.. key.Name])),
+            Cut = key.IsCut,
+            WholeShard = key.Name.IsEmpty,
+            Locked = key.Locked,
+            FalseConditions = key.FalseConditions,
+            FirstAgeMs = Math.Max(0, now - key.Since),
+            LastAgeMs = Math.Max(0, now - key.Last),
+        });
     }
 
     private ShardTransactions Describe(ShardId shard, IReadView view, ShardQuestion question)
@@ -167,6 +191,7 @@ internal sealed class ShardInspector(INodeClient node, Catalog catalog, PinnedVi
                 .Any(record => record.Reply.Participants.Any(one => KeyspaceOf(one.Shard) != keyspace)),
             Gates = { head.Gates.Select(InfoOf) },
         };
+        if (question.WithContention) { report.Contended.Add(ContendedIn(shard, view)); }
         if (!question.WithDetails || (parts.Count == 0 && head.Records == 0)) { return report; }
         long clock = ShardClock.Read(view);
         report.Parts.Add(parts

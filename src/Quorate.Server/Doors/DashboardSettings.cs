@@ -67,6 +67,7 @@ internal static class DashboardSettings
         .. UserRoutes.Of(host),
         LimitRoute.Of(host),
         SecurityRoute.Of(host),
+        TransactionsRoute.Of(host),
     ];
 
     // By which the operator himself calls this machine.

@@ -93,6 +93,12 @@ internal sealed class KvPartRunner(KeyValueMachine machine, AuthBook users, Alar
         return TransactionStatus.Done;
     }
 
+    /// <inheritdoc/>
+    public byte[]? LockOfCondition(ReadOnlyMemory<byte> part, int position) =>
+        Decode(part, out _) is { } txn && position < txn.Compares.Length
+            ? KvLocks.OfKey(txn.Compares[position].Key.Span)
+            : null;
+
     private static KvCommand.Txn? Decode(ReadOnlyMemory<byte> part, out KvCaller caller) =>
         KvCommand.TryDecode(part[^KvCommand.Unwrap(part.Span, out caller).Length..], out KvCommand? command)
             ? command as KvCommand.Txn

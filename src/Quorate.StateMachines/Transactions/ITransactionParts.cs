@@ -50,6 +50,11 @@ public interface ITransactionParts
     /// <summary>False for a part that only reads or deletes, which works over the quota. Reads no state.</summary>
     bool NeedsQuota(ReadOnlyMemory<byte> part) => true;
 
+    /// <summary>Returns the lock of a condition that has just failed, for <see cref="Contention"/>; or null.</summary>
+    /// <param name="part">The part that has run.</param>
+    /// <param name="position">The first number of its results, which may be anything.</param>
+    byte[]? LockOfCondition(ReadOnlyMemory<byte> part, int position) => null;
+
     /// <summary>Checks the part's form, the shard's slots, the sender's rights and the alarms, in this order.</summary>
     /// <param name="command">The command that brought the part.</param>
     /// <param name="part">The part.</param>

@@ -94,13 +94,15 @@ public static class LockTable
     /// <param name="wanted">The locks.</param>
     /// <param name="age">The transaction's age.</param>
     /// <param name="own">The transaction's reservation, whose locks do not count; or null.</param>
-    /// <returns>Done, Wait or Conflict.</returns>
-    internal static TransactionStatus Check(IStoreReader store, LockSet wanted, ulong age, AttemptId? own)
+    /// <returns>Done, or Wait or Conflict with the name of a lock that is in the way.</returns>
+    internal static (TransactionStatus Status, byte[]? Name) Check(
+        IStoreReader store, LockSet wanted, ulong age, AttemptId? own)
     {
         TransactionStatus status = TransactionStatus.Done;
+        byte[]? met = null;
         if (wanted.All.Count > 0 && store.TryGet(TransactionRows.Lock(WholeShard), out ReadOnlySpan<byte> row))
         {
-            Meet(row, wanted.All.Values.Contains(true));
+            Meet([], row, wanted.All.Values.Contains(true));
         }
 
         foreach ((byte[] name, bool isExclusive) in wanted.All)
@@ -110,19 +112,20 @@ public static class LockTable
                 using ICursor locks = store.OpenCursor(TransactionRows.Lock(WholeShard), TransactionRows.AfterLocks);
                 for (bool isValid = locks.SeekFirst(); isValid; isValid = locks.Next())
                 {
-                    Meet(locks.Value, isExclusive);
+                    Meet(name, locks.Value, isExclusive);
                 }
             }
-            else if (store.TryGet(TransactionRows.Lock(name), out row)) { Meet(row, isExclusive); }
+            else if (store.TryGet(TransactionRows.Lock(name), out row)) { Meet(name, row, isExclusive); }
         }
 
-        return status;
+        return (status, met);
 
-        void Meet(ReadOnlySpan<byte> held, bool isExclusive)
+        void Meet(byte[] name, ReadOnlySpan<byte> held, bool isExclusive)
         {
             if (status == TransactionStatus.Conflict || (!isExclusive && held[0] == 0)) { return; }
             foreach (Holder holder in HoldersIn(held).Where(holder => holder.Attempt != own))
             {
+                met = name;
                 status = holder.Age <= age ? TransactionStatus.Conflict : TransactionStatus.Wait;
                 if (status == TransactionStatus.Conflict) { return; }
             }

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text;
 using Quorate.Core;
+using Quorate.StateMachines.Common;
 using static Quorate.StateMachines.Transactions.TransactionCommand;
 
 namespace Quorate.StateMachines.Transactions;
@@ -23,6 +24,7 @@ public sealed class TransactionBook : IShardTransactions
     private TransactionHead _head = TransactionHead.Empty;
     private int _locks;
     private long _mismatches;
+    private Contention? _contention;
 
     /// <inheritdoc cref="ITransactionParts.NeedsQuota"/>
     public Func<ReadOnlyMemory<byte>, bool> PartNeedsQuota { get; init; } = static _ => true;
@@ -45,6 +47,7 @@ public sealed class TransactionBook : IShardTransactions
         ClosedGates = _head.Gates.Length,
         IsDraining = _head.Gates.Any(static gate => gate is { Owner: Gate.DrainOwner, Age: 0 }),
         Mismatches = _mismatches,
+        Contention = _contention,
     };
 
     /// <summary>Frees the expired outcomes of client ids.</summary>
@@ -199,10 +202,10 @@ public sealed class TransactionBook : IShardTransactions
             return Conflict;
         }
 
-        status = Enter(GateLevel.Prepare, locks, prepare.Age, reserved, store);
+        status = Enter(GateLevel.Prepare, locks, prepare.Age, reserved, command.StampedAt, store);
         if (status != TransactionStatus.Done) { return new(status); }
         PartRun trial = RunOf(PartMode.Trial, prepare.Attempt, command.Clock, command.StampedAt);
-        status = parts.Run(command, prepare.Part, trial, store, results);
+        status = Run(command, prepare.Part, trial, parts, store, results);
         if (status != TransactionStatus.Done) { return Reply(status, results.WrittenMemory); }
         if (results.Length > TransactionLimits.MaxResultBytes)
         {
@@ -255,10 +258,14 @@ public sealed class TransactionBook : IShardTransactions
             }
         }
 
-        if (status == TransactionStatus.Done) { status = Enter(GateLevel.Decide, locks, decide.Age, reserved, store); }
+        if (status == TransactionStatus.Done)
+        {
+            status = Enter(GateLevel.Decide, locks, decide.Age, reserved, command.StampedAt, store);
+        }
+
         if (status != TransactionStatus.Done) { return Reply(status, results.WrittenMemory); }
         PartRun run = RunOf(PartMode.Decide, decide.Attempt, command.Clock, command.StampedAt);
-        if (hasPart) { status = parts.Run(command, decide.Part, run, store, results); }
+        if (hasPart) { status = Run(command, decide.Part, run, parts, store, results); }
         TransactionReply reply = Reply(status, results.WrittenMemory, parts.Revision);
         if (status == TransactionStatus.Done)
         {
@@ -294,7 +301,8 @@ public sealed class TransactionBook : IShardTransactions
         return reservation is not { PreparedIn.Value: > 0 } needed || part?.Header.PreparedIn == needed.PreparedIn;
     }
 
-    private TransactionStatus Enter(GateLevel level, LockSet locks, ulong age, StoredPart? reserved, IStoreReader store)
+    private TransactionStatus Enter(
+        GateLevel level, LockSet locks, ulong age, StoredPart? reserved, HybridTime now, IStoreReader store)
     {
         foreach (Gate gate in _head.Gates)
         {
@@ -303,8 +311,28 @@ public sealed class TransactionBook : IShardTransactions
             if (gate.Level >= level && (gate.Age == 0 || age > gate.Age)) { return TransactionStatus.Conflict; }
         }
 
-        return HasLocks ? LockTable.Check(store, locks, age, reserved?.Header.Attempt) : TransactionStatus.Done;
+        if (!HasLocks) { return TransactionStatus.Done; }
+        (TransactionStatus status, byte[]? name) = LockTable.Check(store, locks, age, reserved?.Header.Attempt);
+        if (name is not null) { NoteConflict(name, isLocked: true, now); }
+        return status;
     }
+
+    private TransactionStatus Run(
+        in CommittedCommand command, ReadOnlyMemory<byte> part, in PartRun run, ITransactionParts parts,
+        IStoreWriter store, ByteWriter results)
+    {
+        TransactionStatus status = parts.Run(command, part, run, store, results);
+        if (status == TransactionStatus.ConditionFailed
+            && parts.LockOfCondition(part, new ByteReader(results.Written).Count(int.MaxValue)) is { } name)
+        {
+            NoteConflict(name, isLocked: false, command.StampedAt);
+        }
+
+        return status;
+    }
+
+    private void NoteConflict(byte[] name, bool isLocked, HybridTime now) => _contention =
+        (_contention ?? Contention.None).With(name, SipHash.Compute(name, key: 0), isLocked, now.UnixMilliseconds);
 
     private void Release(StoredPart part, IStoreWriter store)
     {

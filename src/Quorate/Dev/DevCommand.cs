@@ -8,6 +8,7 @@ using Quorate.Host;
 using Quorate.Lab;
 using Quorate.Lab.Lessons;
 using Quorate.Lab.Load;
+using Quorate.Lab.Transfers;
 using Quorate.Node.Logging;
 
 namespace Quorate.Dev;
@@ -147,8 +148,9 @@ internal static class DevCommand
                 Task starting = cluster.StartAsync(StartTimeout, signals.Token);
                 var processes = new ProcessLab(cluster);
                 var load = new ProcessLoad(processes);
-                await using var lab = new LabHost(processes, load, experiment.Open(cluster, processes));
                 using var keys = new KeyRelay(cluster);
+                await using var lab = new LabHost(
+                    processes, load, new TransferLab(cluster, keys.Routes), experiment.Open(cluster, processes));
                 var lessons = new LessonRoutes([.. lab.Routes, .. keys.Routes], processes.LoadUrls, cluster);
                 var options = new DashboardOptions
                 {

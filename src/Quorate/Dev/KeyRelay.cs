@@ -35,6 +35,7 @@ internal sealed class KeyRelay : IDisposable
                 IsAction = true,
             },
             new(SecurityRoute.Path, request => AskAsync(SecurityRoute.Path, request)),
+            new(TransactionsRoute.Path, request => AskAsync(TransactionsRoute.Path, request)),
             .. DoorTable.Kinds.All.SelectMany(kind => kind.Routes.Select(route =>
                 new DashboardRoute(route.Path, request => AskAsUserAsync(route.Path, request, kind.Name))
                 {

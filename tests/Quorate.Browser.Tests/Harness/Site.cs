@@ -165,7 +165,16 @@ public sealed partial class Site : IAsyncDisposable
     private async Task MendAsync(IPage page)
     {
         var headers = new Dictionary<string, string> { ["Origin"] = Origin.TrimEnd('/'), ["X-Quorate"] = "1" };
-        await page.Context.APIRequest.PostAsync(Origin + "api/lab/load", new() { Headers = headers, DataObject = new Dictionary<string, bool> { ["on"] = false }, Timeout = Patience });
+        foreach (string load in (string[])["load", "transfers"])
+        {
+            await page.Context.APIRequest.PostAsync($"{Origin}api/lab/{load}", new()
+            {
+                Headers = headers,
+                DataObject = new Dictionary<string, bool> { ["on"] = false },
+                Timeout = Patience,
+            });
+        }
+
         IAPIResponse answer = await page.Context.APIRequest.PostAsync(Origin + "api/lab/do", new()
         {
             Headers = headers,

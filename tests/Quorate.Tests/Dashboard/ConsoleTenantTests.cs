@@ -15,7 +15,7 @@ namespace Quorate.Tests.Dashboard;
 
 /// <summary>What the console of a real server shows to a user whose grants cover a part of the cluster.</summary>
 [Trait("Category", "Long")]
-public sealed class ConsoleTenantTests
+public sealed partial class ConsoleTenantTests
 {
     private static readonly KindSample[] Kinds = [.. KindSample.All];
 
@@ -72,6 +72,7 @@ public sealed class ConsoleTenantTests
             Assert.DoesNotContain("rival", text, StringComparison.Ordinal);
         }
 
+        await CheckTransactionsAsync(rights, root, tenant);
         JsonObject state = await StateAsync();
         Assert.Equal(["from", "summary", "attention", "nodes", "groups", "links", "can"], state.Select(one => one.Key));
         Assert.Equal(

@@ -80,6 +80,17 @@ internal sealed class CallCounts(IReadOnlyList<IFrontDoor> doors)
         };
     }
 
+    /// <summary>Adds up the <c>times</c> of several members, by bucket.</summary>
+    public static long[] SumTimes(IEnumerable<JsonObject> reports)
+    {
+        JsonArray[] times = [.. reports.Select(static report => report["times"] as JsonArray ?? [])];
+        return
+        [
+            .. Enumerable.Range(0, times.Select(static one => one.Count).DefaultIfEmpty().Max())
+                .Select(i => times.Sum(one => (long)(one.ElementAtOrDefault(i).AsNumber() ?? 0))),
+        ];
+    }
+
     /// <summary>Adds the median and the 99th percentile, if times were measured.</summary>
     /// <param name="to">Gets them.</param>
     /// <param name="times">How many requests took how long, by bucket.</param>

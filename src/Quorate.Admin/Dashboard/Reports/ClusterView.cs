@@ -12,7 +12,7 @@ public static class ClusterView
     {
         ArgumentNullException.ThrowIfNull(nodes);
         List<SeenGroup> groups = SeenGroup.All(nodes);
-        return new JsonObject
+        var scene = new JsonObject
         {
             ["from"] = from,
             ["summary"] = ClusterWords.Summary(nodes, groups),
@@ -22,6 +22,8 @@ public static class ClusterView
             ["links"] = Links(nodes),
             ["rates"] = Rates(nodes),
         };
+        if (TransactionRates.Sum(nodes) is { } transactions) { scene[TransactionRates.Part] = transactions; }
+        return scene;
     }
 
     private static JsonObject Node(SeenNode seen)
@@ -65,7 +67,6 @@ public static class ClusterView
         JsonObject[] loads = [.. nodes.Select(static node => node.Now.Object("load"))];
         var rates = new JsonObject();
         foreach (string name in (string[])["requests", "failed", "writes"]) { rates[name] = loads.Sum(load => load.Number(name)); }
-        long[][] times = [.. loads.Select(static load => (load["times"] as JsonArray ?? []).Select(static count => (long)(count.AsNumber() ?? 0)).ToArray())];
-        return CallCounts.AddPercentiles(rates, [.. Enumerable.Range(0, times.Select(static one => one.Length).DefaultIfEmpty().Max()).Select(i => times.Sum(one => i < one.Length ? one[i] : 0))]);
+        return CallCounts.AddPercentiles(rates, CallCounts.SumTimes(loads));
     }
 }

@@ -36,6 +36,7 @@ public sealed class NodeReport(INodeClient node, Func<NodeCounters> counters, Ev
     private readonly long _started = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
     private readonly RecentCounts _recent = new();
     private readonly KeyspaceReport _keyspaces = new(node);
+    private readonly TransactionRates _transactions = new();
 
     /// <summary>The clock of the node's timers.</summary>
     public MemberClock Time => node.Time;
@@ -94,6 +95,11 @@ public sealed class NodeReport(INodeClient node, Func<NodeCounters> counters, Ev
             ["slow"] = new JsonArray([.. (Host?.Slow.Recent.After(isSameRun ? asked.Slow : 0) ?? []).Select(slow => Slow(slow.Number, slow.Item))]),
         };
         if (Host?.Slow.Traces is { } traces) { report["traces"] = new JsonArray([.. traces.Recent.After(isSameRun ? asked.Traces : 0).Select(static trace => TraceReport.Of(trace.Number, trace.Item))]); }
+        if (node.Level >= FeatureLevel.FifthRelease && Host is { } host)
+        {
+            report[TransactionRates.Part] = _transactions.Report(host.Transactions, Environment.TickCount64);
+        }
+
         if (node.Level >= SafetyQuestion.Level && Host?.Doors.OfType<EtcdServer>().FirstOrDefault() is { } door)
         {
             bool leads = node.StatusOf(node.ClusterShard)?.LeaderNode == node.Node;

@@ -11,6 +11,7 @@ import { Overview } from "./pages/overview.js";
 import { Security } from "./pages/security.js";
 import { Slow } from "./pages/slow.js";
 import { Traces } from "./pages/traces.js";
+import { Transactions } from "./pages/transactions.js";
 import { Users } from "./pages/users.js";
 
 export const pages = [
@@ -20,6 +21,7 @@ export const pages = [
   { path: "keyspaces", title: "Keyspaces", key: "s", view: Keyspaces },
   { path: "keys", title: "Keys", key: "k", view: Keys },
   ...kindPages, // The server lists the modules in kinds/; each exports its `page`.
+  { path: "transactions", title: "Transactions", key: "x", view: Transactions },
   { path: "slow", title: "Slow requests", key: "f", view: Slow, when: (state) => state.slow },
   { path: "traces", title: "Traces", key: "r", view: Traces, when: (state) => state.traces },
   { path: "events", title: "Events", key: "e", view: Events, when: (state) => state.events },

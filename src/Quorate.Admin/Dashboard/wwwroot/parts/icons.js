@@ -10,6 +10,7 @@ const paths = {
   objects: "M3.5 5.5c0-3 13-3 13 0s-13 3-13 0l2 10c1 2 8 2 9 0l2-10",
   tables: "M3 4h14v12H3ZM3 8h14M3 12h14M8 4v12",
   queues: "M3 6v8M6.5 6v8M10 6v8M13 10h4.5M15 7.5l2.500 2.500-2.500 2.500",
+  transactions: "M3.5 7h13M13.5 4l3 3-3 3M16.5 13h-13M6.5 10l-3 3 3 3",
   slow: "M10 17a7 7 0 1 0 0-14 7 7 0 0 0 0 14ZM10 6v4l3 2",
   traces: "M3 5h7M6 10h8M11 15h6",
   events: "M3.5 5h.5M7.5 5h9M3.5 10h.5M7.5 10h9M3.5 15h.5M7.5 15h9",

@@ -14,6 +14,7 @@ import { useLabShortcuts } from "./shortcuts.js";
 import { Story } from "./story.js";
 import { Subject, sceneFor } from "./subjects.js";
 import { Time } from "./time.js";
+import { Transfers } from "./transfers.js";
 import { Verdict } from "./verdict.js";
 
 /** A dead node does not say what is in its log, but it is still there. */
@@ -64,6 +65,7 @@ export function Bench({ scene: told, mode, head, aside, shows }) {
         <${Verdict} scene=${scene} start=${start} judge=${judge} isShown=${shown !== null} show=${show} />
         ${head}
       </div>`}
+      ${mode === "processes" && !aside && html`<${Transfers} of=${scene.transfers} change=${change("lab/transfers")} />`}
       ${models.map(([name, sentence]) => html`
         <p key=${name} class="model"><b>This models another system, not Quorate:</b> ${sentence}</p>`)}
       ${mode === "simulation" && html`<${Time} time=${scene.time} change=${change("lab/time")} />`}

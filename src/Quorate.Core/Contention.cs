@@ -1,0 +1,64 @@
+using System.Collections.Immutable;
+
+namespace Quorate.Core;
+
+/// <summary>A key at which transactions have met a lock or a false condition.</summary>
+/// <param name="Hash">The hash of its lock's whole name.</param>
+/// <param name="Name">The first <see cref="Contention.MaxNameBytes"/> bytes of that name.</param>
+/// <param name="IsCut">True if the name is longer.</param>
+/// <param name="Since">The Unix time of the first conflict, in milliseconds.</param>
+public sealed record ContendedKey(UInt128 Hash, ImmutableArray<byte> Name, bool IsCut, long Since)
+{
+    /// <summary>The Unix time of the last conflict, in milliseconds.</summary>
+    public long Last { get; init; }
+
+    /// <summary>How often a transaction found the key locked.</summary>
+    public long Locked { get; init; }
+
+    /// <summary>How often a condition on the key was false.</summary>
+    public long FalseConditions { get; init; }
+}
+
+/// <summary>
+/// The keys of a shard that had the latest conflicts, for the console. Each replica keeps its own record in memory, and
+/// no command reads it. It is immutable, so other threads can.
+/// </summary>
+public sealed class Contention
+{
+    /// <summary>The number of keys that it keeps.</summary>
+    public const int MaxKeys = 32;
+
+    /// <summary>Longer names are cut.</summary>
+    public const int MaxNameBytes = 512;
+
+    /// <summary>A key is forgotten after so long without a conflict.</summary>
+    public const long KeptMilliseconds = 60_000;
+
+    private readonly ImmutableArray<ContendedKey> _keys; // The latest first.
+
+    private Contention(ImmutableArray<ContendedKey> keys) => _keys = keys;
+
+    /// <summary>The record without a conflict.</summary>
+    public static Contention None { get; } = new([]);
+
+    /// <summary>The keys that are not forgotten at a Unix time. Stamps can go back, so later ones expire too.</summary>
+    public IEnumerable<ContendedKey> At(long now) => _keys.Where(key => Math.Abs(now - key.Last) < KeptMilliseconds);
+
+    /// <summary>Returns the record with one more conflict.</summary>
+    /// <param name="name">The name of the key's lock.</param>
+    /// <param name="hash">The hash of the name.</param>
+    /// <param name="isLocked">True for a lock, and false for a false condition.</param>
+    /// <param name="now">The Unix time in milliseconds.</param>
+    public Contention With(ReadOnlySpan<byte> name, UInt128 hash, bool isLocked, long now)
+    {
+        ContendedKey key = At(now).FirstOrDefault(one => one.Hash == hash)
+            ?? new(hash, [.. name[..Math.Min(name.Length, MaxNameBytes)]], name.Length > MaxNameBytes, now);
+        key = key with
+        {
+            Last = now,
+            Locked = key.Locked + (isLocked ? 1 : 0),
+            FalseConditions = key.FalseConditions + (isLocked ? 0 : 1),
+        };
+        return new([key, .. At(now).Where(one => one.Hash != hash).Take(MaxKeys - 1)]);
+    }
+}

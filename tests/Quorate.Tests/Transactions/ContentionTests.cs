@@ -1,0 +1,60 @@
+using System.Text;
+using Quorate.Core;
+using Quorate.StateMachines.KeyValue;
+using Quorate.StateMachines.Transactions;
+using Quorate.Tests.StateMachines;
+using Xunit;
+using static Quorate.StateMachines.Transactions.TransactionCommand;
+using static Quorate.Tests.StateMachines.KeyValueHarness;
+
+namespace Quorate.Tests.Transactions;
+
+/// <summary>The record of a shard's contended keys.</summary>
+public sealed class ContentionTests
+{
+    private readonly KeyValueHarness _shard = new();
+
+    [Fact]
+    public void A_shard_notes_only_the_keys_that_were_locked_or_had_a_false_condition()
+    {
+        string longKey = new('x', 5000);
+        Send(new Prepare(new(1, 1), 5, new(2), Part([], Put("hot"), Put(longKey + "1"), Put(longKey + "2"))));
+        Send(new Decide(new(1, 2), 6, Part([], Put("free"))));
+        Assert.Null(_shard.Machine.Transactions!.Counts.Contention);
+
+        Send(new Prepare(new(1, 3), 4, new(2), Part([], Put("free"), Put("hot"))));
+        Send(new Decide(new(1, 4), 7, Part([], Put("hot"))));
+        Send(new Decide(new(1, 5), 7, Part([], Put(longKey + "1"))));
+        Send(new Decide(new(1, 6), 7, Part([], Put(longKey + "2"))));
+        KvCompare[] conditions =
+            [CompareValue("free", KvCompareResult.Equal, ""), CompareValue("gone", KvCompareResult.Equal, "1")];
+        Send(new Decide(new(1, 7), 7, Part(conditions)));
+        string cut = $"k{longKey}"[..Contention.MaxNameBytes];
+        Assert.Equal(
+            [("kgone", false, 0L, 1L), (cut, true, 1, 0), (cut, true, 1, 0), ("khot", false, 2, 0)],
+            _shard.Machine.Transactions.Counts.Contention!.At(1).Select(static key =>
+                (Encoding.ASCII.GetString(key.Name.AsSpan()), key.IsCut, key.Locked, key.FalseConditions)));
+    }
+
+    [Fact]
+    public void A_hot_key_outlasts_many_others_and_is_forgotten_after_a_minute()
+    {
+        Contention record = Contention.None;
+        for (uint i = 1; i <= 1000; i++)
+        {
+            record = record.With("other"u8, i, isLocked: true, now: 0);
+            if (i % 10 == 0) { record = record.With("hot"u8, 0, isLocked: true, now: 0); }
+        }
+
+        Assert.Equal(Contention.MaxKeys, record.At(Contention.KeptMilliseconds - 1).Count());
+        Assert.Equal(100, record.At(0).First().Locked);
+        Assert.Empty(record.At(Contention.KeptMilliseconds));
+        record = record.With("hot"u8, 0, isLocked: true, Contention.KeptMilliseconds);
+        Assert.Equal(1, Assert.Single(record.At(Contention.KeptMilliseconds - 1)).Locked);
+    }
+
+    private static ReadOnlyMemory<byte> Part(KvCompare[] conditions, params KvCommand.Op[] operations) =>
+        KvPart.Encode([.. conditions], [.. operations], null);
+
+    private void Send(TransactionCommand command) => _shard.Apply(command.Encode().Span);
+}
