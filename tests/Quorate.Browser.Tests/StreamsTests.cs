@@ -74,6 +74,21 @@ public sealed class StreamsTests(Site site)
         await Expect(page.Locator("main")).ToContainTextAsync("No topic matches.");
     });
 
+    [Fact]
+    public Task A_form_stays_open_while_no_member_responds() => site.SeeAsync("streams", async page =>
+    {
+        await page.PushAsync("New topic");
+        await page.Named(AriaRole.Textbox, "Name").FillAsync("draft");
+        await page.EvaluateAsync("""
+            async () => {
+              const { act } = await import("./live.js");
+              for (const node of ["n1", "n2", "n3"]) await act("lab/do", { do: "kill", node });
+            }
+            """);
+        await Expect(page.Locator(".summary")).ToContainTextAsync("0 of 3 members up");
+        await Expect(page.Named(AriaRole.Textbox, "Name")).ToHaveValueAsync("draft");
+    });
+
     private static ILocator Cell(ILocator table, string row, string column) => table.GetByRole(AriaRole.Row).Filter(new() { HasText = row }).Locator($"[data-title='{column}']");
 
     private string Stream(string? input, params string[] words) => Tool.Run(ServerProcess.Binary, ["stream", .. words, "--endpoints", site.KafkaPort], input).Succeeded();

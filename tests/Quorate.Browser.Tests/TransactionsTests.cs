@@ -17,7 +17,7 @@ public sealed class TransactionsTests(Site site)
     {
         ILocator verdict = page.Named(AriaRole.Region, "Transfers");
         await page.PushAsync("Start transfers");
-        await Expect(verdict).ToContainTextAsync("atomic so far");
+        await Expect(verdict).ToContainTextAsync(new Regex("atomic so far.*Stop transfers"));
         await page.KillLeaderAsync();
         string dead = await page.Locator(".member.dead b").First.InnerTextAsync();
         await CheckMoreAsync(verdict);
@@ -28,7 +28,7 @@ public sealed class TransactionsTests(Site site)
             .ToHaveTextAsync(new Regex("^[1-9]"));
 
         await page.Named(AriaRole.Link, "Lab").ClickAsync();
-        await page.PushAsync("Heal all");
+        await page.GetByRole(AriaRole.Button, new() { Name = "Heal all" }).ClickAsync();
         await Expect(page.Locator(".member.follower")).ToHaveCountAsync(2);
         await Expect(verdict).ToContainTextAsync("total balance 800");
         await SendAsync("{'keyspace':'redis','then':[['INCRBY','lab:account:2',1]]}", HttpStatusCode.OK, "outside");

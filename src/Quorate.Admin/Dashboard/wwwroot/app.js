@@ -1,5 +1,6 @@
 // The shell: menu, the line that says how the cluster is, the page, and what is there for all pages.
 import { html, render, useEffect, useRef } from "./view.js";
+import { kindPages } from "./kinds.js";
 import { live, start, useLive } from "./live.js";
 import { pages } from "./pages.js";
 import { link, useRoute } from "./route.js";
@@ -18,7 +19,8 @@ function App() {
   const { state, problem, login } = useLive();
   const route = useRoute();
   const main = useRef();
-  const known = pages.filter((one) => state && (!one.when || one.when(state)));
+  const steady = useSteady(state);
+  const known = pages.filter((one) => state && (!one.when || one.when(steady)));
   const page = known.find((one) => one.path === route.page) ?? pages[0];
 
   useEffect(() => {
@@ -37,8 +39,8 @@ function App() {
     <nav aria-label="Pages">
       <p class="brand"><img src="icon.svg" alt="" width="20" height="20" /> Quorate</p>
       ${known.map((one) => html`
-        <a key=${one.path} class=${one.path} href=${link(one.path)} aria-current=${one === page ? "page" : undefined} aria-label=${one.title}>
-          <${Icon} of=${one.path} /><span>${one.title}</span></a>`)}
+        <a key=${one.path} class=${one.path} href=${link(one.path)} aria-current=${one === page ? "page" : undefined}>
+          <${Icon} of=${one.path} /><span>${one.title}</span>${one.protocols && html` <small>${one.protocols}</small>`}</a>`)}
     </nav>
     <div class="content">
       <header>
@@ -46,10 +48,17 @@ function App() {
         ${state && !state.lab && !problem && html`<${User} />`}<${ThemeButton} /><${Help} />
       </header>
       <main ref=${main} id="main" tabindex="-1" class=${problem && !login ? "stale" : ""}>
-        ${login === "password" ? html`<${Login} />` : state && html`<${page.view} state=${state} route=${route} />`}
+        ${login === "password" ? html`<${Login} />` : state && html`<${page.view} state=${kindPages.includes(page) ? steady : state} route=${route} />`}
       </main>
     </div>
     <${Announcer} />`;
+}
+
+// While no member responds, the state has no shards. The pages of their keyspaces must stay, with their open forms.
+function useSteady(state) {
+  const groups = useRef();
+  if (Object.keys(state?.groups ?? {}).length > 0) groups.current = state.groups;
+  return state && { ...state, groups: groups.current };
 }
 
 function Summary({ state }) {

@@ -15,11 +15,11 @@ import { Transactions } from "./pages/transactions.js";
 import { Users } from "./pages/users.js";
 
 export const pages = [
-  // `key` follows g; `when`, if given, says whether the state has what the page shows.
+  // `protocols` stands beside the title. `key` follows g; `when`, if given, says whether the state has what the page shows.
   { path: "overview", title: "Overview", key: "o", view: Overview },
   { path: "nodes", title: "Members", key: "n", view: Nodes },
   { path: "keyspaces", title: "Keyspaces", key: "s", view: Keyspaces },
-  { path: "keys", title: "Keys", key: "k", view: Keys },
+  { path: "keys", title: "Keys", protocols: "etcd, Redis", key: "k", view: Keys },
   ...kindPages, // The server lists the modules in kinds/; each exports its `page`.
   { path: "transactions", title: "Transactions", key: "x", view: Transactions },
   { path: "slow", title: "Slow requests", key: "f", view: Slow, when: (state) => state.slow },

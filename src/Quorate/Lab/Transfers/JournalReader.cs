@@ -30,8 +30,8 @@ internal sealed class JournalReader(TransferCalls calls, TransferLedger ledger, 
     private async Task<bool> ReadTopicAsync()
     {
         JsonNode page = await calls.AskAsync("streams/messages", $$"""
-            {"topic":"{{TransferBank.Name}}","partition":0,"position":"offset","offset":{{_offset}},
-            "limit":{{PageSize}} }
+            {"keyspace":"{{TransferBank.TopicKeyspace}}","topic":"{{TransferBank.Name}}","partition":0,
+            "position":"offset","offset":{{_offset}},"limit":{{PageSize}} }
             """);
         JsonArray records = page["messages"]!.AsArray();
         foreach (JsonNode? record in records)
@@ -46,7 +46,8 @@ internal sealed class JournalReader(TransferCalls calls, TransferLedger ledger, 
     private async Task<bool> ReadQueueAsync()
     {
         JsonNode page = await calls.AskAsync("queues/peek", $$"""
-            {"vhost":"/","queue":"{{TransferBank.Name}}","count":{{PageSize}},"next":{{_page}} }
+            {"keyspace":"{{TransferBank.QueueKeyspace}}","vhost":"/","queue":"{{TransferBank.Name}}",
+            "count":{{PageSize}},"next":{{_page}} }
             """);
         foreach (JsonNode? message in page["messages"]!.AsArray().Skip(_readOfPage))
         {

@@ -13,7 +13,12 @@ internal sealed class TransferBank(TransferCalls calls)
     /// <summary>The name of the table, the topic and the queue.</summary>
     public const string Name = "lab-transfers";
 
-    private const string QueueKeyspace = "amqp";
+    /// <summary>The keyspace of the topic.</summary>
+    public const string TopicKeyspace = "kafka";
+
+    /// <summary>The keyspace of the queue.</summary>
+    public const string QueueKeyspace = "amqp";
+
     private const string FenceId = "fence";
     private const int MaxMessages = 5 * TransferLedger.MaxUnchecked;
     private const int MaxTopicBytes = 1024 * 1024;
@@ -29,12 +34,13 @@ internal sealed class TransferBank(TransferCalls calls)
     public async Task CreateAsync(DevNode member)
     {
         await calls.CreateAsync("tables/write", $$"""
-            {"table":"{{Name}}","operation":"CreateTable","request":{"TableName":"{{Name}}",
+            {"keyspace":"dynamodb","table":"{{Name}}","operation":"CreateTable","request":{"TableName":"{{Name}}",
             "BillingMode":"PAY_PER_REQUEST","KeySchema":[{"AttributeName":"id","KeyType":"HASH"}],
             "AttributeDefinitions":[{"AttributeName":"id","AttributeType":"S"}]} }
             """);
         await calls.CreateAsync("streams/create-topic", $$"""
-            {"topic":"{{Name}}","partitions":1,"settings":[{"name":"retention.bytes","value":"{{MaxTopicBytes}}"}]}
+            {"keyspace":"{{TopicKeyspace}}","topic":"{{Name}}","partitions":1,
+            "settings":[{"name":"retention.bytes","value":"{{MaxTopicBytes}}"}]}
             """);
         int port = member.KindPorts.Single(static one => one.Kind.Name == QueueKeyspace).Port;
         await calls.DemandAsync($"http://127.0.0.1:{port}/api/definitions", $$"""
@@ -121,7 +127,7 @@ internal sealed class TransferBank(TransferCalls calls)
         string text, IEnumerable<string> commands, string[] conditions, string[] operations) => $$"""
         {"parts":[{"keyspace":"redis","then":[{{string.Join(',', commands)}}]},
         {"keyspace":"dynamodb","if":[{{string.Join(',', conditions)}}],"then":[{{string.Join(',', operations)}}]},
-        {"keyspace":"kafka","then":[["produce","{{Name}}",null,"{{text}}",{"partition":0}]]},
+        {"keyspace":"{{TopicKeyspace}}","then":[["produce","{{Name}}",null,"{{text}}",{"partition":0}]]},
         {"keyspace":"{{QueueKeyspace}}","then":[["publish","","{{Name}}","{{text}}",{"mandatory":true}]]}]}
         """;
 

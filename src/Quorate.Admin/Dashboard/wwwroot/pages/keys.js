@@ -82,6 +82,7 @@ function List({ state, route }) {
     aria-expanded=${String(idOf(row) === key)}><${Bytes} of=${row.key64} most=${256} /></a>`;
   const mayChange = state.can?.actions;
   const nothing = page?.next ? "No match so far. Load more to continue the scan."
+    : prefix.endsWith("*") ? "No key has this prefix. The field takes no pattern, so leave out the *."
     : prefix ? "No key has this prefix." : "This keyspace has no keys.";
   return html`
     <div class="head"><h1>Keys</h1>
@@ -116,6 +117,8 @@ function List({ state, route }) {
         { title: "TTL", cell: (row) => span(row.ttl) || (row.lease && "Leased"), isNumber: true, help: "Time to live" },
       ]} opened=${(row) => idOf(row) === key && html`
         <${Key} place=${place} row=${row} mayChange=${mayChange} seen=${seen} deleted=${() => show("")} />`} />`}
+      ${page?.next && !isEtcd && page.rows.length > 0 && html`<p class="quiet">This is a sample, because Redis scans
+        keys in hash order. To find a key that is missing here, type its prefix or load more.</p>`}
       ${page?.next && html`<p><button onClick=${() => load(page)}>Load more</button></p>`}
     </section>
     ${state.can?.why && html`<p class="quiet">${state.can.why}</p>`}`;

@@ -24,6 +24,9 @@ const causes = { several: "Several stages", unknown: "Unknown" };
 const stagesOf = (request) => stages.filter(({ name }) => request[name] > 0);
 const restOf = (request) => stagesOf(request).reduce((rest, { name }) => rest - request[name], request.took);
 
+// An error can have several lines.
+const statusOf = (request) => visible((request.status ?? "").replace(/\s*\n\s*/g, " ").trim());
+
 const isFailed = (request) => request.status && request.status.toLowerCase() !== "ok";
 
 export function Slow({ state, route }) {
@@ -61,7 +64,7 @@ export function Reason({ of }) {
   const cause = causeOf(stagesOf(of).map(({ name }) => [name, of[name]]), of.took);
   const stage = stages.find(({ name }) => name === cause);
   return html`<span class="reason">
-    ${isFailed(of) ? html`<b class="bad">${visible(of.status)}</b>`
+    ${isFailed(of) ? html`<b class="bad">${statusOf(of)}</b>`
       : stage ? html`<b>${stage.text}</b>` : html`<span class="quiet">${causes[cause]}</span>`}
     <svg viewBox="0 0 100 8" preserveAspectRatio="none" aria-hidden="true">${partsOf(of).map(({ name, from, width }) => html`<rect key=${name} class=${name} x=${from} width=${width} height="8" />`)}</svg>
   </span>`;
@@ -82,6 +85,6 @@ const Request = ({ of }) => html`
     ${restOf(of) >= Math.max(1, of.took / 20) && html`<li><i class="rest"></i><b>${span(restOf(of))}</b>
       ${" "}outside the measured stages, for example waiting for a lock, memory or a CPU</li>`}</ul>
   <${Facts} of=${{
-    Key: of.key64 && html`<${Key} of=${of} />`, Status: visible(of.status ?? ""), Client: visible(of.client ?? ""),
+    Key: of.key64 && html`<${Key} of=${of} />`, Status: statusOf(of), Client: visible(of.client ?? ""),
     User: visible(of.user ?? ""), Protocol: of.door, Time: clock(of.at, true),
   }} />`;

@@ -39,12 +39,11 @@ export function Transactions({ state }) {
     ${!value && !error && html`<p class="quiet">Asking the shards…</p>`}
     ${value?.silent.length > 0 && html`<p><${Level} of="warn" /> The lists may be incomplete, because some shards did
       not respond: ${value.silent.join(", ")}.</p>`}
-    ${value && html`
-      <div class="pair">
-        ${state.transactions && html`<${Outcomes} of=${state.transactions} />`}
-        ${value.isUpgraded && html`<${Contended} keys=${value.contended} />`}
-      </div>
-      <${Open} all=${value.open} />`}`;
+    <div class="pair">
+      ${state.transactions && html`<${Outcomes} of=${state.transactions} />`}
+      ${value && html`<${Open} all=${value.open} />`}
+    </div>
+    ${value?.isUpgraded && html`<${Contended} keys=${value.contended} />`}`;
 }
 
 const Rates = ({ of }) => html`
@@ -78,7 +77,7 @@ function Contended({ keys }) {
         { title: "Key", cell: (key) => html`<${Key} of=${key} />` },
         { title: "Keyspace", cell: (key) => key.keyspace },
         { title: "Locked", cell: (key) => count(key.locked), isNumber: true, help: "How often a transaction found the key locked" },
-        { title: "False", cell: (key) => count(key.falseConditions), isNumber: true, help: "How often a condition on the key was false" },
+        { title: "False conditions", cell: (key) => count(key.falseConditions), isNumber: true, help: "How often a condition on the key was false" },
         { title: "Within", cell: (key) => span(key.first), isNumber: true, help: "The time since the first conflict that is counted" },
         { title: "Last", cell: (key) => `${span(key.last)} ago`, isNumber: true },
       ]} />${more}`}
@@ -91,7 +90,7 @@ const Key = ({ of }) => (
   : html`<${Bytes} of=${of.key64} isCut=${of.isCut} />${of.isCut && html`<span class="quiet"> (truncated)</span>`}`);
 
 function Open({ all }) {
-  const [rows, more] = useFirst(all, 20);
+  const [rows, more] = useFirst(all, 6);
   return html`<section class="card">
     <h2>Open transactions ${all.length === MaxRows && html`<span class="quiet">(the oldest ${MaxRows})</span>`}</h2>
     ${all[0]?.age >= Overdue && html`<p><${Level} of="bad" /> A transaction is overdue, and its keys stay locked.

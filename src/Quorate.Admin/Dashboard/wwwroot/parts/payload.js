@@ -49,9 +49,15 @@ function viewsOf(base64, isPartial) {
   return [
     text !== null && isJson(text) && view("JSON", () => html`<span class="bytes">${indented(text)}</span>`),
     text !== null && view("Text", () => html`<${Bytes} of=${base64} most=${Infinity} isCut=${isPartial} hasLines />`),
+    text === null && isLegacyText(bytes) && view("Windows-1252", () => html`<span class="bytes">${
+      new TextDecoder("windows-1252").decode(bytes).split(/\r?\n/).map(visible).join("\n")}</span>`),
     view("Hex", () => html`<span class="bytes">${hexDump(bytes)}</span>`),
   ].filter(Boolean);
 }
+
+// Mostly ASCII, and no control characters but tabs and line breaks.
+const isLegacyText = (bytes) => bytes.every((byte) => byte >= 32 || [9, 10, 13].includes(byte))
+  && bytes.filter((byte) => byte > 127).length < bytes.length / 4;
 
 function isJson(text) {
   try {

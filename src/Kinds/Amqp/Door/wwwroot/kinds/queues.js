@@ -19,6 +19,7 @@ const keyspacesOf = (state) => [...new Set(
 
 export const page = {
   path: "queues", title: "Queues", key: "q", view: Queues, when: (state) => keyspacesOf(state).length > 0,
+  protocols: "AMQP, SQS",
   users: { kind: "amqp", accessKeys: "SQS" },
 };
 

@@ -20,6 +20,7 @@ const keyspacesOf = (state) => [...new Set(
 
 export const page = {
   path: "tables", title: "Tables", key: "d", view: Tables, when: (state) => keyspacesOf(state).length > 0,
+  protocols: "DynamoDB",
   lab: { cap: { title: "CAP", view: Comparison } },
   users: { kind: "dynamodb", accessKeys: "DynamoDB" },
 };

@@ -15,6 +15,7 @@ const Pause = 2000; // ms
 
 export const page = {
   path: "streams", title: "Streams", key: "m", view: Streams,
+  protocols: "Kafka",
   when: (state) => Object.values(state.groups ?? {}).some((group) => group.kind === "kafka"),
   users: { kind: "kafka" },
 };

@@ -16,6 +16,7 @@ const keyspacesOf = (state) => [...new Set(
 
 export const page = {
   path: "objects", title: "Objects", key: "b", view: Objects, when: (state) => keyspacesOf(state).length > 0,
+  protocols: "S3",
   users: { kind: "s3", accessKeys: "S3" },
 };
 
