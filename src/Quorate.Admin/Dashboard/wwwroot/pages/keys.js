@@ -117,7 +117,7 @@ function List({ state, route }) {
         { title: "TTL", cell: (row) => span(row.ttl) || (row.lease && "Leased"), isNumber: true, help: "Time to live" },
       ]} opened=${(row) => idOf(row) === key && html`
         <${Key} place=${place} row=${row} mayChange=${mayChange} seen=${seen} deleted=${() => show("")} />`} />`}
-      ${page?.next && !isEtcd && page.rows.length > 0 && html`<p class="quiet">This is a sample, because Redis scans
+      ${page?.next && !isEtcd && page.rows.length > 0 && html`<p class="quiet">This is a sample, because a scan returns
         keys in hash order. To find a key that is missing here, type its prefix or load more.</p>`}
       ${page?.next && html`<p><button onClick=${() => load(page)}>Load more</button></p>`}
     </section>
