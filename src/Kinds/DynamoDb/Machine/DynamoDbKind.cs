@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.DynamoDb.Machine.Transactions;
 using Quorate.StateMachines;
 
 namespace Quorate.DynamoDb.Machine;
@@ -13,6 +14,7 @@ public static class DynamoDbKind
             Dumps = new TableDumps(new SlotLayout()),
             Slots = new SlotLayout(),
             AllowsSites = true,
+            LockTitle = LockTitles.Of,
         };
 
     private sealed class SlotLayout : ISlotLayout

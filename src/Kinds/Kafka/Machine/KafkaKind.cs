@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.Kafka.Machine.Commits;
 using Quorate.Kafka.Machine.Shards;
 using Quorate.StateMachines;
 
@@ -17,6 +18,7 @@ public static class KafkaKind
             Dumps = new RecordDumpContent(
                 new ShardSlots(), DumpedRows.IsWellFormed, TopicSync.CompleteRestore, DumpedRows.LevelOf),
             Slots = new ShardSlots(),
+            LockTitle = LockTitles.Of,
             ShardedLevel = FeatureLevel.ShardedKafka,
         };
 }

@@ -26,6 +26,14 @@ internal sealed class ItemPartRunner(TableState state, Func<bool> refusesWrites,
         !Fields.TryWhole(part.Span, ItemPart.Read, out ItemPart own) || own.Writes.Any(static one => one.NeedsQuota);
 
     /// <inheritdoc/>
+    public byte[]? LockOfCondition(ReadOnlyMemory<byte> part, int position) =>
+        Fields.Whole(part.Span, ItemPart.Read) is { FirstCondition: { } first } own
+        && position < own.Writes.Length - first
+        && state.Items.Locate(own.Writes[first + position], out _, out byte[] row) is null
+            ? row
+            : null;
+
+    /// <inheritdoc/>
     public TransactionStatus Admit(
         in CommittedCommand command, ReadOnlyMemory<byte> part, IStoreWriter store, LockSet locks, ByteWriter results)
     {

@@ -23,6 +23,11 @@ internal sealed class CommitRunner(StreamState state, Func<bool> isFull) : ITran
         CommitPart.Decode(part.Span)?.Steps.Any(static step => step.Record is not null) != false;
 
     /// <inheritdoc/>
+    public byte[]? LockOfCondition(ReadOnlyMemory<byte> part, int position) =>
+        CommitPart.Decode(part.Span)?.Steps.Where(static one => one.Action == CommitAction.Expect).Skip(position)
+            .Select(static one => OffsetLocks.NameOf(one.Group, one.Topic, one.Partition).ToArray()).FirstOrDefault();
+
+    /// <inheritdoc/>
     public TransactionStatus Admit(
         in CommittedCommand command, ReadOnlyMemory<byte> part, IStoreWriter store, LockSet locks, ByteWriter results)
     {

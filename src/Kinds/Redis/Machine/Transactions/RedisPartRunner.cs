@@ -46,6 +46,15 @@ internal sealed class RedisPartRunner(RedisMachine machine, IChangeListener? lis
         : RedisPart.Decode(part)?.Steps.Exists(TakesSpace) != false;
 
     /// <inheritdoc/>
+    public byte[]? LockOfCondition(ReadOnlyMemory<byte> part, int position)
+    {
+        if (part.Span is [EffectPart.Format, ..] || RedisPart.Decode(part) is not { } decoded) { return null; }
+        var failed = new RedisPart(decoded.LastSlot);
+        failed.Steps.AddRange(decoded.Steps.Where(static step => step.IsCondition).Skip(position).Take(1));
+        return KeysOf(failed).Keys.Select(static key => KeyLocks.Of(Encoding.Latin1.GetBytes(key))).FirstOrDefault();
+    }
+
+    /// <inheritdoc/>
     public TransactionStatus Admit(
         in CommittedCommand command, ReadOnlyMemory<byte> part, IStoreWriter store, LockSet locks, ByteWriter results)
     {
