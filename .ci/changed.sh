@@ -1,6 +1,7 @@
 # ".ci/run --changed [COMMIT]": a quick answer while you work. A change still needs the whole gate before it lands.
 # The change is what differs from COMMIT, committed or not. The default is the last commit that the upstream branch has.
-# If it touches only kinds and pages of the manual, this file runs their tests and exits. Otherwise the whole gate runs.
+# If it touches only kinds, the Python and TypeScript clients and pages of the manual, this file runs their tests and
+# exits. Otherwise the whole gate runs.
 [ $# -le 2 ] || { echo "usage: .ci/run --changed [COMMIT]" >&2; exit 2; }
 base=${2:-$(git merge-base HEAD '@{upstream}' 2>/dev/null || echo HEAD)}
 git rev-parse --quiet --verify "$base^{commit}" >/dev/null || { echo "There is no commit '$base'." >&2; exit 2; }
@@ -13,9 +14,14 @@ kind_of() {
 
 declare -A kinds=()
 conformance=()
+clients=
 shared=
 while IFS= read -r -d '' path; do
   [[ $path != *.md ]] || continue
+  if [[ $path =~ ^(clients/(python|typescript)/|tests/clients/|tests/Quorate\.Tests/Clients/|eng/package-clients) ]]; then
+    clients=yes
+    continue
+  fi
   kind=$(kind_of "$path") || { shared=$path; break; }
   kinds[$kind]=1
   [[ $path != tests/Quorate.Conformance.Tests/* ]] || conformance+=("Conformance.Tests.$kind.")
@@ -46,6 +52,8 @@ changed_kinds() {
   done
   run_tests "unit tests, the kinds' contract and the house rules" managed "$(assembly Quorate.Tests)" \
     --filter "($(any "${units[@]}"))&Category!=Long"
+  [ -z "$clients" ] || { step "install the clients' tools" tests/clients/install.sh &&
+    run_tests "the Python and TypeScript clients" managed "$(assembly Quorate.Tests)" --filter "$(any Tests.Clients.)&$not_soak"; }
   [ ${#conformance[@]} -eq 0 ] ||
     run_tests "conformance tests" managed "$(assembly Quorate.Conformance.Tests)" --filter "($(any "${conformance[@]}"))&$not_soak"
   wait
@@ -54,7 +62,7 @@ changed_kinds() {
 if [ -n "$shared" ]; then
   echo "== $shared belongs to no single kind, so the whole gate runs"
 else
-  echo "== changed kinds: ${!kinds[*]}"
+  echo "== changed kinds: ${!kinds[*]}${clients:+ and the clients}"
   changed_kinds
   finish
   exit

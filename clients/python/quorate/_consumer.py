@@ -1,0 +1,134 @@
+"""Applies each message of a topic or a queue in a transaction that also acknowledges it."""
+
+import contextlib
+import logging
+import threading
+import uuid
+from collections.abc import Callable
+from typing import Generic, TypeVar
+
+from ._errors import CertificateError, OutcomeUnknownError, QuorateError, RefusedError, UnavailableError
+from ._messages import Message
+from ._transaction import CallbackTypeError, StaleMessageError, Transaction, run_transaction
+from ._transport import Stopwatch, Transport, back_off
+from ._values import Json
+
+M = TypeVar("M", bound=Message)
+
+HEARTBEAT = 5.0  # A consumer keeps its partitions only while it receives.
+LEAVE_TIMEOUT = 5.0
+MAX_REASON = 1000
+
+log = logging.getLogger("quorate")
+
+
+class Consumer(Generic[M]):
+    def __init__(
+        self,
+        transport: Transport,
+        source: dict[str, Json],
+        parse: Callable[[Json], M],
+        handler: Callable[[M, Transaction], object],
+        stop: threading.Event | None,
+        max_attempts: int,
+    ) -> None:
+        if max_attempts < 1:
+            raise ValueError("max_attempts must be at least 1.")
+        self._transport, self._parse, self._handler, self._max_attempts = transport, parse, handler, max_attempts
+        self._source = source | {"consumer": str(uuid.uuid4()), "waitMs": 1000}
+        self._is_stopped = (stop or threading.Event()).is_set
+        self._since_receive = Stopwatch()
+        # A record can arrive again between its attempts, so each partition keeps an offset and its failures.
+        self._failures: dict[int | None, tuple[Json, int]] = {}
+
+    def run(self) -> None:
+        outages = 0
+        try:
+            while not self._is_stopped():
+                try:
+                    _, answer = self._transport.post(
+                        "/v1/messages/receive", self._source, expects="messages", gives_up=self._is_stopped
+                    )
+                    self._since_receive = Stopwatch()
+                    if answer.get("cursor") is not None:
+                        self._source["cursor"] = answer["cursor"]
+                    for received in answer["messages"]:
+                        if self._is_stopped() or not self._settle(received) or self._must_receive():
+                            break
+                    outages = 0
+                except QuorateError as error:
+                    if not _is_outage(error):
+                        raise
+                    outages += 1
+                    self._wait_for_cluster(error, outages)
+        finally:
+            with contextlib.suppress(QuorateError):  # The partitions then move after a timeout.
+                self._transport.post(
+                    "/v1/messages/leave", self._source, expects=None, timeout=LEAVE_TIMEOUT, gives_up=lambda: True
+                )
+
+    def _must_receive(self) -> bool:
+        return "topic" in self._source and self._since_receive.elapsed() >= HEARTBEAT
+
+    def _gives_up(self) -> bool:
+        return self._is_stopped() or self._must_receive()
+
+    def _settle(self, received: Json) -> bool:
+        """Applies or rejects a message. Returns False if the consumer must receive again."""
+        message = self._parse(received)
+        partition, identity = received.get("partition"), received.get("offset", received["receipt"])
+        outages = 0
+        while True:
+            try:
+                run_transaction(
+                    self._transport,
+                    lambda transaction: self._handler(message, transaction),
+                    message.traceparent,
+                    (self._source["keyspace"], received["acknowledge"]),
+                    self._gives_up,
+                )
+                return True
+            except StaleMessageError:
+                return False
+            except Exception as error:
+                if isinstance(error, OutcomeUnknownError) or _is_fatal(error):
+                    raise
+                if _is_outage(error):
+                    outages += 1
+                    self._wait_for_cluster(error, outages)
+                else:
+                    last, failures = self._failures.get(partition, (None, 0))
+                    failures = failures + 1 if last == identity else 1
+                    self._failures[partition] = identity, failures
+                    log.warning("A message failed in attempt %d of %d.", failures, self._max_attempts, exc_info=error)
+                    if failures >= self._max_attempts:
+                        return self._reject(received, error)
+                    back_off(failures, first=0.2)
+            if self._gives_up():
+                return False
+
+    def _reject(self, received: Json, error: Exception) -> bool:
+        reason = f"{type(error).__name__}: {error}"[:MAX_REASON].encode(errors="replace").decode()
+        request = {"keyspace": self._source["keyspace"], "receipt": received["receipt"], "reason": reason}
+        status, answer = self._transport.post("/v1/messages/reject", request, expects="deadLetters")
+        if status == 200:
+            log.error("The message was moved to %s: %s", answer["deadLetters"], reason)
+        return status == 200
+
+    def _wait_for_cluster(self, error: Exception, outages: int) -> None:
+        if not self._is_stopped():
+            log.warning("The consumer will try again: %s", error)
+            back_off(outages, first=0.2)
+
+
+def _is_outage(error: Exception) -> bool:
+    return isinstance(error, UnavailableError | OutcomeUnknownError) or (
+        isinstance(error, RefusedError) and error.status == 507
+    )
+
+
+def _is_fatal(error: Exception) -> bool:
+    """True if every message would fail in the same way."""
+    if isinstance(error, RefusedError):
+        return error.status != 507 and error.code not in ("invalid", "too-large")
+    return isinstance(error, CertificateError | CallbackTypeError)

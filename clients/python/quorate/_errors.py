@@ -1,0 +1,46 @@
+class QuorateError(Exception):
+    """The base of this package's errors. The transaction changed nothing, unless it is an `OutcomeUnknownError`."""
+
+
+class OutcomeUnknownError(QuorateError):
+    """The transaction may have committed, or may still commit. Read its keys before you run it again."""
+
+
+class UnavailableError(QuorateError):
+    """No member could serve the request before the timeout."""
+
+
+class ConflictError(UnavailableError):
+    """Other clients changed what the transaction had read in each run, until the timeout."""
+
+
+class CertificateError(QuorateError):
+    """The client trusts the certificate of no endpoint."""
+
+
+class ConditionFailedError(QuorateError):
+    """A condition that the callback required was false, or a receipt that it acknowledged was stale."""
+
+
+class ReadAfterWriteError(QuorateError):
+    """The callback read a key that it had changed, and only the commit can compute the new value."""
+
+
+class AbortedError(QuorateError):
+    """The callback called `Transaction.abort`."""
+
+    def __init__(self, reason: str) -> None:
+        super().__init__(reason)
+        self.reason = reason
+
+
+class RefusedError(QuorateError):
+    """The server refused the request. `status` is the HTTP status, and `code` is a name such as `invalid`."""
+
+    def __init__(self, status: int, code: str, message: str) -> None:
+        super().__init__(status, code, message)
+        self.status = status
+        self.code = code
+
+    def __str__(self) -> str:
+        return str(self.args[2])

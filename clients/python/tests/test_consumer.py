@@ -1,0 +1,104 @@
+import threading
+from typing import Any
+from unittest import TestCase
+
+from support import COMMITTED, TRACE, Answer, Mock, Request, connect, error, unique
+
+import quorate
+
+
+def record(offset: int) -> Any:
+    return {
+        "receipt": f"r{offset}",
+        "acknowledge": {"if": [{"offset": offset}], "then": [["commit", offset + 1]]},
+        "key": None,
+        "value": "v",
+        "headers": {"traceparent": TRACE},
+        "topic": "t",
+        "partition": 0,
+        "offset": offset,
+        "timestamp": 0,
+    }
+
+
+class AgainstMock(TestCase):
+    def consume(self, batches: list[list[int]], outcomes: list[Answer]) -> list[str]:
+        """Returns the consumer's requests. The mock stops the consumer when it has no further batch."""
+        stop = threading.Event()
+        self.calls: list[str] = []
+
+        def answer(request: Request) -> Answer:
+            route = request.path.split("/")[-1]
+            if route == "transactions":
+                self.calls.append(
+                    f"commit {request.body['parts'][0]['if'][0]['offset']} {request.traceparent == TRACE}"
+                )
+                return outcomes.pop(0)
+            self.calls.append(route)
+            if route == "receive" and not batches:
+                stop.set()
+            messages = [record(offset) for offset in batches.pop(0)] if route == "receive" and batches else []
+            return 200, {"cursor": "c", "messages": messages, "deadLetters": "dead"}
+
+        connect(self, Mock(self, answer).url).consume_topic("t", lambda *_: None, group="g", stop=stop, max_attempts=2)
+        return self.calls
+
+    def test_a_stale_record_or_an_unknown_outcome_drops_the_batch(self) -> None:
+        stale = {"error": {"code": "condition-failed", "message": ""}, "failed": [{"part": 0, "condition": 0}]}
+        with self.assertLogs("quorate"):
+            calls = self.consume([[0, 1], [2, 3]], [(409, stale), error(422, "outcome-lost")])
+        self.assertEqual(["receive", "commit 0 True", "receive", "commit 2 True", "receive", "leave"], calls)
+
+    def test_only_the_faults_of_a_record_count(self) -> None:
+        full, invalid = error(507, "no-space"), error(400, "invalid")
+        with self.assertLogs("quorate"):
+            calls = self.consume([[0], [0], [0], [0]], [full, invalid, full, *[COMMITTED] * 4])
+            self.assertNotIn("reject", calls)
+            self.assertIn("reject", self.consume([[0], [0]], [invalid, invalid, COMMITTED]))
+
+    def test_a_missing_right_ends_the_consumer(self) -> None:
+        self.assertRaises(quorate.RefusedError, self.consume, [[0]], [error(403, "permission-denied")])
+        self.assertEqual(["receive", "commit 0 True", "leave"], self.calls)
+
+
+class AgainstServer(TestCase):
+    def setUp(self) -> None:
+        self.client, self.key, self.stop = connect(self), unique(), threading.Event()
+        self.messages: list[quorate.Message] = []
+
+    def handle(self, message: quorate.Message, tx: quorate.Transaction) -> None:
+        self.messages.append(message)
+        tx.redis().rpush(self.key, message.value or "")
+        if message.value == b"poison":
+            raise ValueError("It is poison.")
+        if message.value == b"\xff":
+            self.stop.set()
+
+    def check(self) -> None:
+        self.assertEqual(["1", b"\xff"], self.client.transaction(lambda tx: tx.redis().read("LRANGE", self.key, 0, -1)))
+        first = self.messages[0]
+        self.assertEqual((1, b"x"), (first.json(), first.headers["h"]))
+        self.assertEqual(TRACE[:36], (first.traceparent or "")[:36])
+
+    def test_a_topic(self) -> None:
+        def produce(tx: quorate.Transaction) -> None:
+            for value in (b"1", b"poison", b"\xff"):
+                tx.kafka().produce("python", key="k", value=value, headers={"h": "x"})
+
+        self.client.transaction(produce, traceparent=TRACE)
+        with self.assertLogs("quorate", "ERROR"):
+            self.client.consume_topic("python", self.handle, group=self.key, stop=self.stop, max_attempts=2)
+        self.check()
+        self.assertEqual(3, self.client.transaction(lambda tx: tx.kafka().get_offset(self.key, "python", 0)))
+
+    def test_a_queue(self) -> None:
+        def publish(tx: quorate.Transaction) -> None:
+            for value in (b"1", b"poison", b"\xff"):
+                tx.queues().publish(
+                    "", "python", value, headers={"h": "x", "n": 1}, message_id="m", expiration_ms=10**7
+                )
+
+        self.client.transaction(publish, traceparent=TRACE)
+        with self.assertLogs("quorate", "ERROR"):
+            self.client.consume_queue("python", self.handle, stop=self.stop, max_attempts=2)
+        self.check()

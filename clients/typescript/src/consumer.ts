@@ -1,0 +1,160 @@
+// Applies each message of a topic or a queue in a transaction that also acknowledges it.
+import { randomUUID } from "node:crypto";
+import { CertificateError, OutcomeUnknownError, RefusedError, UnavailableError } from "./errors.js";
+import type { Message, Received } from "./messages.js";
+import { StaleMessageError, Transaction, UnfinishedCallbackError } from "./transaction.js";
+import { backOff, stopwatch, type Transport } from "./transport.js";
+
+const HEARTBEAT_MS = 5_000; // A consumer keeps its partitions only while it receives.
+const LEAVE_TIMEOUT_MS = 5_000;
+const MAX_REASON = 1000;
+
+/** Applies one message. It can run more than once, so it must have no effects outside the transaction. */
+export type Handler<M> = (message: M, transaction: Transaction) => unknown;
+
+export interface ConsumerOptions {
+  /** Stops the consumer after its current message. The call then resolves. */
+  signal?: AbortSignal;
+  /** A message that fails this often moves to the dead letters. Default: 5. */
+  maxAttempts?: number;
+  /** Gets the failures after which the consumer continues. Default: `console.warn`. */
+  onWarning?: (text: string, error: unknown) => void;
+}
+
+export class Consumer<M extends Message> {
+  readonly #request: { keyspace: string; consumer: string; waitMs: number; cursor?: string };
+  readonly #maxAttempts: number;
+  // A record can arrive again between its attempts, so each partition keeps an offset and its failures.
+  readonly #failures = new Map<number | undefined, { identity: unknown; count: number }>();
+  #sinceReceive = stopwatch();
+
+  constructor(
+    private readonly transport: Transport,
+    source: { keyspace: string } & Record<string, unknown>,
+    private readonly parse: (received: Received) => M,
+    private readonly handler: Handler<M>,
+    private readonly options: ConsumerOptions,
+  ) {
+    this.#request = { ...source, consumer: randomUUID(), waitMs: 1000 };
+    this.#maxAttempts = options.maxAttempts ?? 5;
+    if (!(this.#maxAttempts >= 1) || typeof handler !== "function") {
+      throw new TypeError("The handler must be a function, and maxAttempts must be at least 1.");
+    }
+  }
+
+  async run(): Promise<void> {
+    try {
+      for (let outages = 0; !this.#isStopped(); ) {
+        try {
+          await this.#applyBatch();
+          outages = 0;
+        } catch (error) {
+          if (!isOutage(error)) {
+            throw error;
+          }
+          await this.#waitForCluster(error, ++outages);
+        }
+      }
+    } finally {
+      await this.transport
+        .post("/v1/messages/leave", this.#request, { timeoutMs: LEAVE_TIMEOUT_MS, givesUp: () => true })
+        .catch(() => undefined); // The partitions then move after a timeout.
+    }
+  }
+
+  #isStopped = (): boolean => this.options.signal?.aborted ?? false;
+
+  #mustReceive = (): boolean => "topic" in this.#request && this.#sinceReceive() >= HEARTBEAT_MS;
+
+  #givesUp = (): boolean => this.#isStopped() || this.#mustReceive();
+
+  async #applyBatch(): Promise<void> {
+    const { body } = await this.transport.post<{ cursor?: string | null; messages: Received[] }>(
+      "/v1/messages/receive",
+      this.#request,
+      { expects: "messages", givesUp: this.#isStopped },
+    );
+    this.#sinceReceive = stopwatch();
+    this.#request.cursor = body.cursor ?? this.#request.cursor;
+    for (const received of body.messages) {
+      if (this.#isStopped() || !(await this.#settle(received)) || this.#mustReceive()) {
+        return;
+      }
+    }
+  }
+
+  /** Applies or rejects a message. Returns false if the consumer must receive again. */
+  async #settle(received: Received): Promise<boolean> {
+    const options = {
+      traceparent: this.parse(received).traceparent,
+      acknowledge: { ...received.acknowledge, keyspace: this.#request.keyspace },
+      givesUp: this.#givesUp,
+    };
+    let outages = 0;
+    do {
+      try {
+        // Each run gets its own copy, because a handler can change the bytes.
+        await Transaction.run(this.transport, (one) => this.handler(this.parse(received), one), options);
+        return true;
+      } catch (error) {
+        if (error instanceof StaleMessageError) {
+          return false;
+        }
+        if (error instanceof OutcomeUnknownError || isFatal(error)) {
+          throw error;
+        }
+        if (isOutage(error)) {
+          await this.#waitForCluster(error, ++outages);
+          continue;
+        }
+        const identity = "topic" in this.#request ? received.offset : received.receipt;
+        const last = this.#failures.get(received.partition);
+        const count = last?.identity === identity ? last.count + 1 : 1;
+        this.#failures.set(received.partition, { identity, count });
+        this.#warn(`A message failed in attempt ${count} of ${this.#maxAttempts}.`, error);
+        if (count >= this.#maxAttempts) {
+          return this.#reject(received, error);
+        }
+        await backOff(count, 200);
+      }
+    } while (!this.#givesUp());
+    return false;
+  }
+
+  async #reject({ receipt }: Received, error: unknown): Promise<boolean> {
+    const reason = Buffer.from(String(error).slice(0, MAX_REASON)).toString(); // Replaces half of a surrogate pair.
+    const { ok, body } = await this.transport.post<{ deadLetters: string }>(
+      "/v1/messages/reject",
+      { keyspace: this.#request.keyspace, receipt, reason },
+      { expects: "deadLetters" },
+    );
+    if (ok) {
+      this.#warn(`The message was moved to ${body.deadLetters}.`, error);
+    }
+    return ok;
+  }
+
+  async #waitForCluster(error: unknown, outages: number): Promise<void> {
+    if (!this.#isStopped()) {
+      this.#warn("The consumer will try again.", error);
+      await backOff(outages, 200);
+    }
+  }
+
+  #warn(text: string, error: unknown): void {
+    (this.options.onWarning ?? console.warn)(text, error);
+  }
+}
+
+function isOutage(error: unknown): boolean {
+  return error instanceof RefusedError
+    ? error.status === 507
+    : error instanceof UnavailableError || error instanceof OutcomeUnknownError;
+}
+
+/** True if every message would fail in the same way. */
+function isFatal(error: unknown): boolean {
+  return error instanceof RefusedError
+    ? error.status !== 507 && error.code !== "invalid" && error.code !== "too-large"
+    : error instanceof CertificateError || error instanceof UnfinishedCallbackError;
+}

@@ -1,0 +1,40 @@
+/** The base of this package's errors. The transaction changed nothing, unless it is an `OutcomeUnknownError`. */
+export class QuorateError extends Error {
+  override name = this.constructor.name;
+}
+
+/** The transaction may have committed, or may still commit. Read its keys before you run it again. */
+export class OutcomeUnknownError extends QuorateError {}
+
+/** No member could serve the request before the timeout. */
+export class UnavailableError extends QuorateError {}
+
+/** Other clients changed what the transaction had read in each run, until the timeout. */
+export class ConflictError extends UnavailableError {}
+
+/** The client trusts the certificate of no endpoint. */
+export class CertificateError extends QuorateError {}
+
+/** A condition that the callback required was false, or a receipt that it acknowledged was stale. */
+export class ConditionFailedError extends QuorateError {}
+
+/** The callback read a key that it had changed, and only the commit can compute the new value. */
+export class ReadAfterWriteError extends QuorateError {}
+
+/** The callback called `Transaction.abort`. */
+export class AbortedError extends QuorateError {
+  constructor(readonly reason: string) {
+    super(reason);
+  }
+}
+
+/** The server refused the request. `status` is the HTTP status, and `code` is a name such as `invalid`. */
+export class RefusedError extends QuorateError {
+  constructor(
+    readonly status: number,
+    readonly code: string,
+    message: string,
+  ) {
+    super(message);
+  }
+}

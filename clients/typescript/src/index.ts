@@ -1,0 +1,13 @@
+export { Client } from "./client.js";
+export type { ClientOptions, QueueOptions, TopicOptions, TransactionOptions } from "./client.js";
+export type { ConsumerOptions, Handler } from "./consumer.js";
+export type { AttributeValue, DynamoDbPart, Item, Placeholders } from "./dynamodb.js";
+export * from "./errors.js";
+export type { EtcdCondition, EtcdPart } from "./etcd.js";
+export type { KafkaPart, NewRecord, RecordPosition } from "./kafka.js";
+export type { Message, QueueMessage, TopicRecord } from "./messages.js";
+export type { Pending } from "./part.js";
+export type { PublishOptions, QueuePart } from "./queues.js";
+export type { RedisPart, Reply } from "./redis.js";
+export type { Transaction } from "./transaction.js";
+export type { Integer, Value } from "./values.js";

@@ -1,0 +1,74 @@
+import type { Acknowledgement } from "./transaction.js";
+import { bytesOf, type Encoded, type Integer, mapValues, textOf } from "./values.js";
+
+/** What the records of a topic and the messages of a queue have in common. */
+export interface Message {
+  key: Uint8Array | null;
+  /** Null for a tombstone. */
+  value: Uint8Array | null;
+  headers: Record<string, Uint8Array | null>;
+  /** The W3C trace context of the producer. The consumer's transaction continues it. */
+  traceparent: string | undefined;
+  /** Returns the value as text. It throws if the value is a tombstone or is not UTF-8. */
+  text(): string;
+  /** Returns the key as text, or null if there is none. It throws if the key is not UTF-8. */
+  keyText(): string | null;
+}
+
+export interface TopicRecord extends Message {
+  topic: string;
+  partition: number;
+  offset: bigint;
+  /** Milliseconds since 1970. */
+  timestamp: number;
+}
+
+export interface QueueMessage extends Message {
+  queue: string;
+  messageId: string | null;
+  group: string | null;
+  deliveries: number;
+}
+
+/** A message in the answer of /v1/messages/receive. It has the fields of a topic, or those of a queue. */
+export interface Received {
+  receipt: string;
+  acknowledge: Omit<Acknowledgement, "keyspace">;
+  key?: Encoded | null;
+  value: Encoded | null;
+  headers: Record<string, Encoded | null>;
+  topic: string;
+  partition: number;
+  offset: Integer;
+  timestamp: Integer;
+  queue: string;
+  messageId?: string | null;
+  group?: string | null;
+  deliveries: number;
+}
+
+export function recordOf(received: Received): TopicRecord {
+  const { topic, partition, offset, timestamp } = received;
+  return { ...contentsOf(received), topic, partition, offset: BigInt(offset), timestamp: Number(timestamp) };
+}
+
+export function queueMessageOf(received: Received): QueueMessage {
+  const { queue, messageId = null, group = null, deliveries } = received;
+  return { ...contentsOf(received), queue, messageId, group, deliveries };
+}
+
+function contentsOf({ key = null, value, headers }: Received): Message {
+  return {
+    key: bytesOf(key),
+    value: bytesOf(value),
+    headers: mapValues(headers, bytesOf),
+    traceparent: typeof headers.traceparent === "string" ? headers.traceparent : undefined,
+    text() {
+      if (value === null) {
+        throw new TypeError("The record is a tombstone, so it has no value.");
+      }
+      return textOf(value);
+    },
+    keyText: () => (key === null ? null : textOf(key)),
+  };
+}

@@ -1,0 +1,48 @@
+import { Part, pending, type Pending } from "./part.js";
+import { encode, mapValues, type Value } from "./values.js";
+
+export interface PublishOptions {
+  /** With false, a message that reaches no queue is dropped. By default it refuses the transaction. */
+  mandatory?: boolean;
+  /** The message group of SQS. A FIFO queue requires it. */
+  group?: string;
+  deduplicationId?: string;
+  delaySeconds?: number;
+  vhost?: string;
+  headers?: Readonly<Record<string, Value | boolean>>;
+  contentType?: string;
+  contentEncoding?: string;
+  messageId?: string;
+  correlationId?: string;
+  replyTo?: string;
+  type?: string;
+  priority?: number;
+  expirationMs?: number;
+}
+
+/** The part of a queue keyspace, for AMQP and SQS. A transaction can have only one. */
+export class QueuePart extends Part {
+  /**
+   * Publishes a message, and results in the number of queues that got it. The exchange "" routes to the queue that the
+   * routing key names.
+   */
+  publish(exchange: string, routingKey: string, body: Value, options: PublishOptions = {}): Pending<number> {
+    const { headers, expirationMs, ...others } = options;
+    const all = {
+      ...others,
+      headers: headers && mapValues(headers, headerOf),
+      ...(expirationMs !== undefined && { expiration: encode(expirationMs) }),
+    };
+    const operation = this.draft.write(["publish", exchange, routingKey, encode(body), all]);
+    return pending(operation, (result: { queues: number }) => result.queues);
+  }
+
+  /** Removes a message that an AMQP or SQS client has received. A stale receipt is a false condition. */
+  acknowledge(receipt: string | Uint8Array): void {
+    this.draft.write(["ack", encode(receipt)]);
+  }
+}
+
+function headerOf(value: Value | boolean): unknown {
+  return typeof value === "boolean" || typeof value === "number" || typeof value === "bigint" ? value : encode(value);
+}

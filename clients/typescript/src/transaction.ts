@@ -1,0 +1,168 @@
+import { randomUUID } from "node:crypto";
+import { DynamoDbPart } from "./dynamodb.js";
+import { AbortedError, ConditionFailedError, ConflictError, QuorateError, UnavailableError } from "./errors.js";
+import { EtcdPart } from "./etcd.js";
+import { KafkaPart } from "./kafka.js";
+import { Draft, type Part, Run } from "./part.js";
+import { QueuePart } from "./queues.js";
+import { RedisPart } from "./redis.js";
+import { backOff, stopwatch, type Transport } from "./transport.js";
+
+/** The message that a consumer wanted to acknowledge has been applied or delivered again. */
+export class StaleMessageError extends Error {}
+
+/** The callback returned before it had done its work. */
+export class UnfinishedCallbackError extends QuorateError {}
+
+export interface Acknowledgement {
+  keyspace: string;
+  if?: unknown[];
+  then?: unknown[][];
+}
+
+/**
+ * One run of a transaction's callback. A read goes to the cluster at once and becomes a condition of the commit. Writes
+ * are sent with the commit. Await all reads before the callback returns.
+ */
+export class Transaction {
+  readonly #run: Run;
+  readonly #drafts = new Map<string, Draft>();
+  readonly #parts = new Map<string, Part>();
+  #abort?: AbortedError;
+
+  private constructor(run: Run) {
+    this.#run = run;
+  }
+
+  /** @internal Runs the callback until its reads are current at the commit. */
+  static async run<T>(
+    transport: Transport,
+    callback: (transaction: Transaction) => T,
+    options: { traceparent?: string | undefined; acknowledge?: Acknowledgement; givesUp?: () => boolean },
+  ): Promise<Awaited<T>> {
+    const elapsed = stopwatch();
+    for (let runs = 1; ; runs++) {
+      const transaction = new Transaction(new Run(transport, options.traceparent));
+      const called = await transaction.#call(callback);
+      if (called && (await transaction.#commit(options.acknowledge))) {
+        return called.result;
+      }
+      if (runs > 1) {
+        if (elapsed() >= transport.timeoutMs || options.givesUp?.()) {
+          throw new ConflictError(`Other clients changed what the transaction had read in all its ${runs} runs.`);
+        }
+        await backOff(runs - 1, 10);
+      }
+    }
+  }
+
+  etcd(keyspace = "default"): EtcdPart {
+    return this.#part(keyspace, EtcdPart);
+  }
+
+  redis(keyspace = "redis"): RedisPart {
+    return this.#part(keyspace, RedisPart);
+  }
+
+  kafka(keyspace = "kafka"): KafkaPart {
+    return this.#part(keyspace, KafkaPart);
+  }
+
+  dynamodb(keyspace = "dynamodb"): DynamoDbPart {
+    return this.#part(keyspace, DynamoDbPart);
+  }
+
+  queues(keyspace = "amqp"): QueuePart {
+    return this.#part(keyspace, QueuePart);
+  }
+
+  /** Ends the transaction without a change. The caller gets an `AbortedError` with the reason. */
+  abort(reason: string): never {
+    throw (this.#abort = new AbortedError(reason));
+  }
+
+  #draft(keyspace: string): Draft {
+    const draft = this.#drafts.get(keyspace) ?? new Draft(this.#run, keyspace);
+    this.#drafts.set(keyspace, draft);
+    return draft;
+  }
+
+  #part<P extends Part>(keyspace: string, kind: new (draft: Draft) => P): P {
+    const part = this.#parts.get(keyspace) ?? new kind(this.#draft(keyspace));
+    if (!(part instanceof kind)) {
+      throw new TypeError(`The transaction uses the keyspace ${keyspace} with another protocol.`);
+    }
+    this.#parts.set(keyspace, part);
+    return part;
+  }
+
+  /** Returns nothing if the callback failed after an outdated read. */
+  async #call<T>(callback: (transaction: Transaction) => T): Promise<{ result: Awaited<T> } | undefined> {
+    let result: Awaited<T>;
+    try {
+      result = await callback(this);
+      if (this.#abort) {
+        throw this.#abort; // The callback has caught it.
+      }
+    } catch (error) {
+      this.#run.isClosed = true;
+      // Reads from different moments can show a state that never existed.
+      if (error instanceof UnavailableError || (await this.#readsHold())) {
+        throw error;
+      }
+      return undefined;
+    }
+    this.#run.isClosed = true;
+    if (this.#run.openReads > 0) {
+      throw new UnfinishedCallbackError("The callback returned before all of its reads had completed. Await them.");
+    }
+    return { result };
+  }
+
+  async #readsHold(): Promise<boolean> {
+    const parts = [...this.#drafts.values()].flatMap((draft) => {
+      const reads = draft.conditions.filter(({ origin }) => origin === "read");
+      return reads.length > 0 ? [draft.toJson(reads, [])] : [];
+    });
+    return parts.length === 0 || (await this.#run.post(parts)).ok;
+  }
+
+  /** Returns false if a read is outdated. */
+  async #commit(acknowledge: Acknowledgement | undefined): Promise<boolean> {
+    if (acknowledge) {
+      const draft = this.#draft(acknowledge.keyspace);
+      draft.conditions.push(...(acknowledge.if ?? []).map((json) => ({ json, origin: "consumer" as const })));
+      draft.operations.push(...(acknowledge.then ?? []).map((json) => ({ json, origin: "consumer" as const })));
+    }
+    const drafts = [...this.#drafts.values()].filter((draft) => draft.conditions.length + draft.operations.length > 0);
+    if (drafts.length === 0) {
+      return true;
+    }
+
+    // The server also keeps a false condition under the id, so each run has its own.
+    const id = drafts.some((draft) => draft.operations.length > 0) ? randomUUID() : undefined;
+    const parts = drafts.map((draft) => draft.toJson(draft.conditions, draft.operations));
+    const { ok, body } = await this.#run.post(parts, id);
+    if (ok) {
+      for (const [part, draft] of drafts.entries()) {
+        draft.operations.forEach((operation, i) => (operation.result = body.parts?.[part]?.results[i]));
+      }
+      return true;
+    }
+
+    const failures = (body.failed ?? []).map(({ part, condition, operation = -1 }) => {
+      const draft = drafts[part];
+      const step = condition === undefined ? draft?.operations[operation] : draft?.conditions[condition];
+      return { keyspace: draft?.keyspace, origin: step?.origin };
+    });
+    if (failures.some(({ origin }) => origin === "consumer")) {
+      throw new StaleMessageError();
+    }
+    // The server does not list every false condition.
+    if (failures.some(({ origin }) => origin === "read") || !(await this.#readsHold())) {
+      return false;
+    }
+    const keyspace = failures[0]?.keyspace;
+    throw new ConditionFailedError(`A required condition is false in the keyspace ${keyspace}, so nothing changed.`);
+  }
+}

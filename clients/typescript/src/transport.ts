@@ -1,0 +1,212 @@
+// Sends a request to any member, until its outcome is known or the time is up.
+import http from "node:http";
+import https from "node:https";
+import { setTimeout as sleep } from "node:timers/promises";
+import { TLSSocket } from "node:tls";
+import { CertificateError, OutcomeUnknownError, RefusedError, UnavailableError } from "./errors.js";
+import { parse, stringify } from "./json.js";
+
+const RETRY_WINDOW_MS = 9 * 60_000; // The cluster forgets an id after ten minutes, and could then commit it again.
+const CONNECT_TIMEOUT_MS = 3_000;
+const ANSWER_TIMEOUT_MS = 10_000; // A member answers within 7 s, even without a leader.
+const MAX_IDLE_MS = 30_000; // Firewalls forget idle connections without closing them.
+const TRACEPARENT = /^[0-9a-f]{2}-[0-9a-f]{32}-[0-9a-f]{16}-[0-9a-f]{2}$/;
+
+/** Returns a function for the milliseconds since now. The monotonic clock alone stops while the machine sleeps. */
+export function stopwatch(): () => number {
+  const [monotonic, wall] = [performance.now(), Date.now()];
+  return () => Math.max(performance.now() - monotonic, Date.now() - wall);
+}
+
+export function backOff(failures: number, firstMs: number): Promise<void> {
+  return sleep(Math.min(1000, firstMs * 2 ** (failures - 1)) * (0.5 + Math.random() / 2));
+}
+
+export interface Tls {
+  ca?: string | Uint8Array | undefined;
+  cert?: string | Uint8Array | undefined;
+  key?: string | Uint8Array | undefined;
+}
+
+export interface PostOptions {
+  /** A field that each answer with the status 200 has. */
+  expects?: string;
+  writes?: boolean;
+  traceparent?: string | undefined;
+  timeoutMs?: number;
+  givesUp?: () => boolean;
+}
+
+/** The answer with the status 200 (`ok`), or that of a false condition. */
+export interface Answer<T> {
+  ok: boolean;
+  body: T;
+}
+
+type Attempt = { status: number; text: string } | { error: Error; wasSent: boolean; isUntrusted: boolean };
+
+export class Transport {
+  readonly #endpoints: URL[];
+  readonly #headers: Record<string, string> = { "content-type": "application/json" };
+  readonly #plain = new http.Agent({ keepAlive: true, timeout: MAX_IDLE_MS });
+  readonly #secure: https.Agent;
+  #preferred = 0;
+
+  constructor(
+    endpoints: string | readonly string[],
+    authorization: string | undefined,
+    { ca, cert, key }: Tls,
+    readonly timeoutMs: number,
+  ) {
+    const texts = (typeof endpoints === "string" ? endpoints.split(",") : endpoints).map((text) => text.trim());
+    this.#endpoints = texts.filter(Boolean).map((text) => endpointOf(text, (ca ?? cert) !== undefined));
+    if (this.#endpoints.length === 0) {
+      throw new TypeError("The client needs at least one endpoint, such as http://127.0.0.1:2379.");
+    }
+    if (!(timeoutMs > 0)) {
+      throw new RangeError("The timeout must be a positive number of milliseconds.");
+    }
+    if (authorization !== undefined) {
+      http.validateHeaderValue("authorization", authorization);
+      this.#headers.authorization = authorization;
+    }
+    const pem = (data: Tls["ca"]) => (data === undefined ? undefined : Buffer.from(data));
+    const tls = { ca: pem(ca), cert: pem(cert), key: pem(key) };
+    if ([ca, cert].some((data) => data !== undefined && !Buffer.from(data).includes("-----BEGIN"))) {
+      throw new TypeError("ca and cert must be the contents of PEM files.");
+    }
+    this.#secure = new https.Agent({ keepAlive: true, timeout: MAX_IDLE_MS, ...tls });
+  }
+
+  close(): void {
+    this.#plain.destroy();
+    this.#secure.destroy();
+  }
+
+  async post<T>(path: string, request: object, options: PostOptions): Promise<Answer<T>> {
+    const body = Buffer.from(stringify(request));
+    const { traceparent = "", expects } = options;
+    const headers = TRACEPARENT.test(traceparent) ? { ...this.#headers, traceparent } : this.#headers;
+    const limit = Math.min(options.timeoutMs ?? this.timeoutMs, RETRY_WINDOW_MS);
+    const elapsed = stopwatch();
+    const [count, first] = [this.#endpoints.length, this.#preferred];
+    const untrusted = new Set<number>();
+    let uncertain = false;
+    let error = new UnavailableError("The timeout passed before the request was sent.");
+    for (let attempts = 0; elapsed() < limit; ) {
+      const index = (first + attempts) % count;
+      const endpoint = this.#endpoints[index]!;
+      const attempt = await this.#exchange(endpoint, path, body, headers, limit - elapsed());
+      if ("error" in attempt) {
+        const cause = attempt.error;
+        if (attempt.isUntrusted && untrusted.add(index).size === count) {
+          error = new CertificateError(`The certificate of ${endpoint.host} is not trusted: ${cause.message}`);
+          break;
+        }
+        uncertain ||= attempt.wasSent;
+        error = new UnavailableError(`${endpoint.host} did not answer: ${cause.message}`, { cause });
+      } else {
+        const { status } = attempt;
+        const answer = answerOf(attempt.text);
+        const {
+          code = "unexpected",
+          message = `${endpoint.host} answered with the status ${status}. Check that it is a client port of Quorate.`,
+        } = answer?.error ?? {};
+        const ok = status === 200 && answer !== undefined && (expects === undefined || expects in answer);
+        if (ok || (status === 409 && code === "condition-failed")) {
+          this.#preferred = index;
+          return { ok, body: answer as T };
+        }
+        if ((status >= 300 && status < 500 && status !== 429) || status === 507) {
+          uncertain ||= code === "outcome-lost";
+          error = new RefusedError(status, code, message);
+          break;
+        }
+        uncertain ||= status !== 429;
+        error = new UnavailableError(message);
+      }
+      this.#preferred = (index + 1) % count;
+      if (options.givesUp?.()) {
+        break;
+      }
+      if (++attempts % count === 0) {
+        await backOff(attempts / count, 50);
+      }
+    }
+
+    // A refusal says nothing about an earlier attempt, which may still commit.
+    if (options.writes && uncertain) {
+      const message = `The transaction may have committed, or may still commit. Last error: ${error.message}`;
+      throw new OutcomeUnknownError(message, { cause: error });
+    }
+    throw error;
+  }
+
+  #exchange(endpoint: URL, path: string, body: Buffer, headers: Record<string, string>, leftMs: number) {
+    return new Promise<Attempt>((resolve) => {
+      const isSecure = endpoint.protocol === "https:";
+      const request = (isSecure ? https : http).request(endpoint, {
+        method: "POST",
+        path: endpoint.pathname.replace(/\/+$/, "") + path,
+        headers,
+        agent: isSecure ? this.#secure : this.#plain,
+      });
+      const expire = () => request.destroy(new Error("The time is up."));
+      let timer = setTimeout(expire, Math.min(leftMs, CONNECT_TIMEOUT_MS));
+      let wasSent = false;
+      const connected = () => {
+        wasSent = true;
+        clearTimeout(timer);
+        timer = setTimeout(expire, Math.min(leftMs, ANSWER_TIMEOUT_MS));
+      };
+      const fail = (error: Error) => {
+        clearTimeout(timer);
+        const { socket } = request;
+        resolve({ error, wasSent, isUntrusted: socket instanceof TLSSocket && Boolean(socket.authorizationError) });
+      };
+      request.on("socket", (socket) => {
+        if (socket.connecting) {
+          socket.once(isSecure ? "secureConnect" : "connect", connected);
+        } else {
+          connected();
+        }
+      });
+      request.on("error", fail);
+      request.on("response", (response) => {
+        const chunks: Buffer[] = [];
+        response.on("data", (chunk: Buffer) => {
+          chunks.push(chunk);
+          timer.refresh();
+        });
+        response.on("error", fail);
+        response.on("end", () => {
+          clearTimeout(timer);
+          resolve({ status: response.statusCode ?? 0, text: Buffer.concat(chunks).toString() });
+        });
+      });
+      request.end(body);
+    });
+  }
+}
+
+function endpointOf(text: string, wantsTls: boolean): URL {
+  const withPort = /:\d+(\/|$)/.test(text) ? text : text.replace(/\/|$/, ":2379$&");
+  const full = text.includes("://") ? text : `${wantsTls ? "https" : "http"}://${withPort}`;
+  if (!/^https?:\/\/[^@?#]+$/i.test(full) || !URL.canParse(full)) {
+    throw new TypeError("Write each endpoint as http://HOST:PORT or https://HOST:PORT, without a user.");
+  }
+  const url = new URL(full);
+  if (wantsTls && url.protocol !== "https:") {
+    throw new TypeError(`The endpoint ${text} would ignore the TLS options. Use https://.`);
+  }
+  return url;
+}
+
+function answerOf(text: string): { error?: { code?: string; message?: string } } | undefined {
+  try {
+    const answer = parse(text);
+    return typeof answer === "object" && answer !== null ? answer : undefined;
+  } catch {
+    return undefined; // A proxy or another program has answered.
+  }
+}

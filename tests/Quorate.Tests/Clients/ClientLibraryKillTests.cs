@@ -1,0 +1,89 @@
+using System.Text.Json.Nodes;
+using Xunit;
+
+namespace Quorate.Tests.Clients;
+
+/// <summary>The example consumers, with default settings, while they and the leaders are killed.</summary>
+[Trait("Category", "Long")]
+public sealed class ClientLibraryKillTests(ITestOutputHelper output)
+{
+    private const int Records = 1000;
+    private const int Wave = 200;
+
+    [Theory]
+    [InlineData("python")]
+    [InlineData("typescript")]
+    public async Task A_consumer_applies_each_record_once(string language)
+    {
+        using var library = new ClientLibrary(language);
+        library.InstallPackage();
+        int[] ports = ServerProcess.FreePorts(6);
+        using var cluster = new ClusterProcesses(
+            3, "start", Directory.CreateTempSubdirectory("quorate-consumer-kills-").FullName,
+            i => ["--kafka-listen", $"127.0.0.1:{ports[i]}", "--redis-listen", $"127.0.0.1:{ports[3 + i]}"]);
+        cluster.StartAll();
+        await cluster.SettledAsync();
+        await ClientLibraryServer.RunAsync($"stream create sales --partitions 4 -e 127.0.0.1:{ports[0]}");
+
+        // The records come in waves, so that work is left after each kill, however fast the consumer is.
+        int produced = 0;
+        for (int round = 1; round <= 3; round++)
+        {
+            using var consumer = new RunningTool(
+                Tool.Find("env"), ["-C", library.Project, .. library.Example("sum-sales", cluster.Endpoints)]);
+            if (round < 3)
+            {
+                string keyspace = round == 1 ? "kafka" : "redis";
+                ServerProcess leader = await cluster.LeaderOfAsync(keyspace);
+                await ProduceAsync();
+                int applied = await AwaitAppliedAsync(consumer, produced - Wave + 1);
+                leader.Kill();
+                output.WriteLine($"Killed the leader of {keyspace} after {applied} of {produced} records.");
+                await ProduceAsync();
+                applied = await AwaitAppliedAsync(consumer, produced - Wave + 1);
+                consumer.Kill();
+                output.WriteLine($"Killed the consumer after {applied} of {produced} records.");
+                cluster.StartAll();
+            }
+            else
+            {
+                await ProduceAsync();
+                await AwaitAppliedAsync(consumer, Records);
+                consumer.Terminate();
+                Assert.Equal(0, consumer.WaitForExit());
+            }
+        }
+
+        JsonNode totals = await CommitAsync("redis", """["HVALS","totals"]""");
+        Assert.Equal(Enumerable.Repeat("1", Records), totals[0]!.AsArray().Select(static total => (string?)total));
+
+        async Task ProduceAsync()
+        {
+            foreach (int[] keys in Enumerable.Range(produced, Wave).Chunk(100))
+            {
+                await CommitAsync("kafka", keys.Select(static key => $"""["produce","sales","{key}","1"]"""));
+            }
+
+            produced += Wave;
+        }
+
+        async Task<int> AwaitAppliedAsync(RunningTool consumer, int count)
+        {
+            int applied = 0;
+            await Eventually.TrueAsync(
+                async () => (applied = (int)(await CommitAsync("redis", """["HLEN","totals"]"""))[0]!) >= count,
+                $"{count} applied records", () => $"{applied} records; {consumer.Error}");
+            return applied;
+        }
+
+        async Task<JsonNode> CommitAsync(string keyspace, params IEnumerable<string> operations)
+        {
+            string part = $$"""{"keyspace":"{{keyspace}}","then":[{{string.Join(',', operations)}}]}""";
+            string request = $$"""{"id":"{{Guid.NewGuid()}}","parts":[{{part}}]}""";
+            Uri url = new(cluster.Servers.First(static server => server.IsRunning).Endpoint, "/v1/transactions");
+            JsonNode? answer = null;
+            await Eventually.HoldsAsync(async () => answer = await ClientLibraryServer.PostAsync($"{url}", request));
+            return answer!["parts"]![0]!["results"]!;
+        }
+    }
+}
