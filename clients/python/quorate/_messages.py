@@ -2,7 +2,7 @@ import json
 from dataclasses import dataclass
 from typing import Any
 
-from ._values import Json, decode_optional, to_text
+from ._values import Json, decode, decode_optional, to_text
 
 
 @dataclass(frozen=True)
@@ -10,9 +10,10 @@ class Message:
     """What the records of a topic and the messages of a queue have in common."""
 
     key: bytes | None
+    """The key of a record, or the routing key of a message."""
     value: bytes | None
     """None for a tombstone."""
-    headers: dict[str, bytes | None]
+    headers: dict[str, bytes]
 
     def text(self) -> str:
         """Returns the value as text. It raises if the value is a tombstone or is not UTF-8."""
@@ -59,6 +60,6 @@ def queue_message_of(one: Json) -> QueueMessage:
     return QueueMessage(*_contents(one), one["queue"], one.get("messageId"), one.get("group"), one["deliveries"])
 
 
-def _contents(one: Json) -> tuple[bytes | None, bytes | None, dict[str, bytes | None]]:
-    headers = {name: decode_optional(value) for name, value in one["headers"].items()}
+def _contents(one: Json) -> tuple[bytes | None, bytes | None, dict[str, bytes]]:
+    headers = {name: decode(value) for name, value in one["headers"].items()}
     return decode_optional(one.get("key")), decode_optional(one["value"]), headers

@@ -3,18 +3,24 @@ import { stringify } from "./json.js";
 import { type Operation, Part } from "./part.js";
 import { decode, entriesOf, mapValues } from "./values.js";
 
-/** An attribute as the low-level client of the AWS SDK has it. Exactly one field is set. */
-export interface AttributeValue {
-  S?: string | undefined;
-  N?: string | undefined;
-  B?: Uint8Array | undefined;
-  BOOL?: boolean | undefined;
-  NULL?: boolean | undefined;
-  SS?: string[] | undefined;
-  NS?: string[] | undefined;
-  BS?: Uint8Array[] | undefined;
-  L?: AttributeValue[] | undefined;
-  M?: Item | undefined;
+/** An attribute as the low-level client of the AWS SDK has it. Items can pass between both clients. */
+export type AttributeValue = { [T in keyof Contents]: Pick<Contents, T> & Absent<T> }[keyof Contents];
+
+type Absent<T> = { [Other in Exclude<keyof Contents, T>]?: never };
+
+interface Contents {
+  S: string;
+  N: string;
+  B: Uint8Array;
+  BOOL: boolean;
+  NULL: boolean;
+  SS: string[];
+  NS: string[];
+  BS: Uint8Array[];
+  L: AttributeValue[];
+  M: Item;
+  /** The SDK's type has this member. The server refuses it. */
+  $unknown: [string, unknown];
 }
 
 /** An item or a key, such as `{ id: { S: "17" } }`. */
@@ -161,7 +167,7 @@ function encodeItem(item: Item): RawItem {
 }
 
 function decodeItem(item: RawItem): Item {
-  return mapItem(item, (base64) => decode({ base64: base64 as string }));
+  return mapItem(item, (base64) => decode({ base64: base64 as string })) as Item;
 }
 
 /** Copies an item, and converts its binary values. */

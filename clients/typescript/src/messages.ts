@@ -1,12 +1,13 @@
 import type { Acknowledgement } from "./transaction.js";
-import { bytesOf, type Encoded, type Integer, mapValues, textOf } from "./values.js";
+import { bytesOf, decode, type Encoded, type Integer, mapValues, textOf } from "./values.js";
 
 /** What the records of a topic and the messages of a queue have in common. */
 export interface Message {
+  /** The record's key, or the message's routing key. */
   key: Uint8Array | null;
   /** Null for a tombstone. */
   value: Uint8Array | null;
-  headers: Record<string, Uint8Array | null>;
+  headers: Record<string, Uint8Array>;
   /** The W3C trace context of the producer. The consumer's transaction continues it. */
   traceparent: string | undefined;
   /** Returns the value as text. It throws if the value is a tombstone or is not UTF-8. */
@@ -36,7 +37,7 @@ export interface Received {
   acknowledge: Omit<Acknowledgement, "keyspace">;
   key?: Encoded | null;
   value: Encoded | null;
-  headers: Record<string, Encoded | null>;
+  headers: Record<string, Encoded>;
   topic: string;
   partition: number;
   offset: Integer;
@@ -61,7 +62,7 @@ function contentsOf({ key = null, value, headers }: Received): Message {
   return {
     key: bytesOf(key),
     value: bytesOf(value),
-    headers: mapValues(headers, bytesOf),
+    headers: mapValues(headers, decode),
     traceparent: typeof headers.traceparent === "string" ? headers.traceparent : undefined,
     text() {
       if (value === null) {

@@ -24,13 +24,13 @@ interface Case {
 class OwnError extends Error {}
 
 // A large integer passes through JSON.parse as a string such as "123n".
-const source = readFileSync(setting("CASES"), "utf8").replace(/(?<=[ [])\d{16,}(?=[,\]}])/g, '"$&n"');
+const source = readFileSync(setting("CASES"), "utf8").replace(/(?<=[ [])-?\d{16,}(?=[,\]}])/g, '"$&n"');
 const bytes = (base64: unknown) => new Uint8Array(Buffer.from(base64 as string, "base64"));
 
 /** Replaces each form of base64 with bytes. Expected integers are all bigints. */
 function native(value: unknown, isExpected = false): unknown {
   return JSON.parse(JSON.stringify(value), (name, field: unknown) => {
-    if (typeof field === "string" && /^\d+n$/.test(field)) {
+    if (typeof field === "string" && /^-?\d+n$/.test(field)) {
       return BigInt(field.slice(0, -1));
     }
     if (typeof field === "object" && field !== null && "base64" in field) {
@@ -42,7 +42,7 @@ function native(value: unknown, isExpected = false): unknown {
 }
 
 async function commit(parts: unknown[]): Promise<void> {
-  const [status, answer] = await post(JSON.stringify({ parts }).replace(/"(\d+)n"/g, "$1"));
+  const [status, answer] = await post(JSON.stringify({ parts }).replace(/"(-?\d+)n"/g, "$1"));
   assert.equal(status, 200, answer);
 }
 

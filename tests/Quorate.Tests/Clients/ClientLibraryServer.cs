@@ -79,6 +79,9 @@ public sealed class ClientLibraryServer : IAsyncLifetime
             await RunAsync($"stream create {topic} -e 127.0.0.1:{_ports[4]}");
         }
 
+        string records = string.Join(',', Enumerable.Repeat("""["produce","events",null,"old"]""", 10));
+        await PostAsync($"{Endpoint}/v1/transactions", $$"""{"parts":[{"keyspace":"kafka","then":[{{records}}]}]}""");
+
         foreach ((string table, string type) in ((string, string)[])[("items", "S"), ("numbers", "N")])
         {
             await PostAsync(

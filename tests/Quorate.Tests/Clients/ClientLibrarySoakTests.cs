@@ -1,19 +1,34 @@
 using System.Text.Json.Nodes;
+using Quorate.Tests.House;
 using Xunit;
 
 namespace Quorate.Tests.Clients;
 
-/// <summary>The example consumers, with default settings, while they and the leaders are killed.</summary>
+/// <summary>The checks of the clients in clients/ that take too long for the gate.</summary>
 [Trait("Category", "Long")]
-public sealed class ClientLibraryKillTests(ITestOutputHelper output)
+public sealed class ClientLibrarySoakTests(ITestOutputHelper output)
 {
     private const int Records = 1000;
     private const int Wave = 200;
 
+    [Fact]
+    public void Pip_installs_the_Python_client_from_a_git_URL()
+    {
+        using var library = new ClientLibrary("python");
+        string repository = Directory.CreateDirectory(library.Build).FullName;
+        ClientLibrary.Run(repository, "cp", "-r", Repository.Path("clients"), ".");
+        ClientLibrary.Run(repository, "git", "init");
+        ClientLibrary.Run(repository, "git", "add", ".");
+        ClientLibrary.Run(repository, "git", "-c", "user.name=a", "-c", "user.email=a@a.test", "commit", "-m", "a");
+        library.Install($"git+file://{repository}#subdirectory=clients/python");
+        ClientLibrary.Run(library.Project, [.. library.Interpreter(), "-c", "from quorate import Client"]);
+    }
+
+    // The consumers are the examples, which have default settings.
     [Theory]
     [InlineData("python")]
     [InlineData("typescript")]
-    public async Task A_consumer_applies_each_record_once(string language)
+    public async Task A_consumer_applies_each_record_once_while_it_and_leaders_are_killed(string language)
     {
         using var library = new ClientLibrary(language);
         library.InstallPackage();
