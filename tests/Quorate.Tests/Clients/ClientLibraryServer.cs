@@ -94,13 +94,20 @@ public sealed class ClientLibraryServer : IAsyncLifetime
                 "DynamoDB_20120810.CreateTable");
         }
 
-        foreach (string queue in (string[])["jobs", "jobs.fifo", "python", "typescript"])
+        foreach (string queue in (string[])["jobs", "jobs.fifo"])
         {
             string attributes = queue == "jobs.fifo" ? """{"FifoQueue":"true"}""" : "{}";
             await PostAsync(
                 $"http://127.0.0.1:{_ports[6]}", $$"""{"QueueName":"{{queue}}","Attributes":{{attributes}}}""",
                 "AmazonSQS.CreateQueue");
         }
+
+        // Unlike an SQS queue, an AMQP queue takes binary messages.
+        string definitions = Path.Combine(_authority.Where, "definitions.json");
+        await File.WriteAllTextAsync(definitions, """
+            {"queues":[{"name":"python","vhost":"/","durable":true},{"name":"typescript","vhost":"/","durable":true}]}
+            """);
+        await RunAsync($"queue import {definitions} -e {Endpoint}");
 
         await RunAsync($"keyspace create vault -e {Endpoint}");
         await VaultAsync("user/add", $$"""{"name":"root","password":"{{Password}}"}""");
