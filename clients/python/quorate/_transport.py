@@ -61,7 +61,7 @@ class Transport:
     def __init__(
         self, endpoints: str | Sequence[str], authorization: str | None, tls: ssl.SSLContext | None, timeout: float
     ) -> None:
-        texts = endpoints.split(",") if isinstance(endpoints, str) else endpoints
+        texts = (endpoints if isinstance(endpoints, str) else ",".join(endpoints)).split(",")
         self._endpoints = [Endpoint.parse(text.strip(), tls is not None) for text in texts if text.strip()]
         if not self._endpoints:
             raise ValueError("The client needs at least one endpoint, such as http://127.0.0.1:2379.")

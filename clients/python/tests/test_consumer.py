@@ -1,6 +1,8 @@
 import threading
+import time
+from collections.abc import Callable
 from typing import Any
-from unittest import TestCase
+from unittest import TestCase, mock
 
 from support import COMMITTED, TRACE, Answer, Mock, Request, connect, error, unique
 
@@ -22,7 +24,7 @@ def record(offset: int) -> Any:
 
 
 class AgainstMock(TestCase):
-    def consume(self, batches: list[list[int]], outcomes: list[Answer]) -> list[str]:
+    def consume(self, batches: list[list[int]], outcomes: list[Answer], work: Callable[[], object] = list) -> list[str]:
         """Returns the consumer's requests. The mock stops the consumer when it has no further batch."""
         stop = threading.Event()
         self.calls: list[str] = []
@@ -40,7 +42,9 @@ class AgainstMock(TestCase):
             messages = [record(offset) for offset in batches.pop(0)] if route == "receive" and batches else []
             return 200, {"cursor": "c", "messages": messages, "deadLetters": "dead"}
 
-        connect(self, Mock(self, answer).url).consume_topic("t", lambda *_: None, group="g", stop=stop, max_attempts=2)
+        connect(self, Mock(self, answer).url).consume_topic(
+            "t", lambda *_: work(), group="g", stop=stop, max_attempts=2
+        )
         return self.calls
 
     def test_a_stale_record_or_an_unknown_outcome_drops_the_batch(self) -> None:
@@ -55,6 +59,11 @@ class AgainstMock(TestCase):
             calls = self.consume([[0], [0], [0], [0]], [full, invalid, full, *[COMMITTED] * 4])
             self.assertNotIn("reject", calls)
             self.assertIn("reject", self.consume([[0], [0]], [invalid, invalid, COMMITTED]))
+
+    def test_a_slow_handler_does_not_delay_the_heartbeat(self) -> None:
+        with mock.patch("time.time", return_value=time.time()) as now:
+            calls = self.consume([[0, 1]], [COMMITTED] * 2, lambda: now.configure_mock(return_value=now() + 10))
+        self.assertEqual(["receive", "commit 0 True", "receive", "leave"], calls)
 
     def test_a_missing_right_ends_the_consumer(self) -> None:
         self.assertRaises(quorate.RefusedError, self.consume, [[0]], [error(403, "permission-denied")])

@@ -58,7 +58,7 @@ export class Transport {
     { ca, cert, key }: Tls,
     readonly timeoutMs: number,
   ) {
-    const texts = (typeof endpoints === "string" ? endpoints.split(",") : endpoints).map((text) => text.trim());
+    const texts = [endpoints].flat().flatMap((text) => text.split(",")).map((text) => text.trim());
     this.#endpoints = texts.filter(Boolean).map((text) => endpointOf(text, (ca ?? cert) !== undefined));
     if (this.#endpoints.length === 0) {
       throw new TypeError("The client needs at least one endpoint, such as http://127.0.0.1:2379.");

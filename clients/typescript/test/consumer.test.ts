@@ -41,6 +41,12 @@ test("only the faults of a record count", async (t) => {
   assert.ok((await consume(t, [[0], [0]], [invalid, invalid])).includes("reject"));
 });
 
+test("a slow handler does not delay the heartbeat", async (t) => {
+  const calls: string[] = [];
+  t.mock.method(Date, "now", () => 10_000 * calls.length);
+  assert.deepEqual(await consume(t, [[0, 1]], [], calls), ["receive", "commit 0 true", "receive", "leave"]);
+});
+
 test("a missing right ends the consumer", async (t) => {
   const calls: string[] = [];
   await assert.rejects(consume(t, [[0]], [error(403, "permission-denied")], calls), quorate.RefusedError);
