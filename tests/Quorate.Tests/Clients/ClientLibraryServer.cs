@@ -40,7 +40,7 @@ public sealed class ClientLibraryServer : IAsyncLifetime
     private string TlsEndpoint => $"https://127.0.0.1:{_ports[2]}";
 
     /// <summary>Sends JSON, and returns the answer, which must have the status 200.</summary>
-    public static async Task<JsonNode> PostAsync(string url, string json, string? awsAction = null)
+    internal static async Task<JsonNode> PostAsync(string url, string json, string? awsAction = null)
     {
         using var http = new HttpClient { Timeout = Eventually.Deadline };
         using var body = new StringContent(
@@ -53,7 +53,7 @@ public sealed class ClientLibraryServer : IAsyncLifetime
     }
 
     /// <summary>Runs a command of <c>quorate</c>, which must succeed.</summary>
-    public static async Task RunAsync(string command)
+    internal static async Task RunAsync(string command)
     {
         using var output = new StringWriter();
         int code = await CommandLine.RunAsync([.. command.Split(' '), "--timeout", "120"], output, output);
