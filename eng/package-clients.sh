@@ -38,6 +38,8 @@ typescript() {
   else
     npm install --ignore-scripts --no-audit --no-fund
   fi
+  node_modules/.bin/tsc
+  npm pkg delete scripts devDependencies # Only an installation from git needs them.
   npm pack --loglevel error --no-update-notifier --pack-destination "$folder"
 }
 
