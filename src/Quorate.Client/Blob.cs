@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Text.Unicode;
 using Google.Protobuf;
 
 namespace Quorate.Client;
@@ -23,14 +24,28 @@ public readonly struct Blob : IEquatable<Blob>, IComparable<Blob>
     public static Blob FromMemory(ReadOnlyMemory<byte> bytes) => new(UnsafeByteOperations.UnsafeWrap(bytes));
 
     /// <summary>Encodes a string as UTF-8.</summary>
+    /// <exception cref="ArgumentException">The string is null, or has an unpaired surrogate.</exception>
     public static implicit operator Blob(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
+        UnicodeText.Check(text);
         return new(ByteString.CopyFromUtf8(text));
     }
 
+    /// <summary>Encodes a string as UTF-8, where a null blob is allowed. Null stays null.</summary>
+    /// <exception cref="ArgumentException">The string has an unpaired surrogate.</exception>
+    public static implicit operator Blob?(string? text) => text is null ? default(Blob?) : (Blob)text;
+
     /// <summary>Copies the bytes into a new blob.</summary>
-    public static implicit operator Blob(byte[] bytes) => new(ByteString.CopyFrom(bytes));
+    /// <exception cref="ArgumentNullException">The array is null.</exception>
+    public static implicit operator Blob(byte[] bytes)
+    {
+        ArgumentNullException.ThrowIfNull(bytes);
+        return new(ByteString.CopyFrom(bytes));
+    }
+
+    /// <summary>Copies the bytes into a new blob, where a null blob is allowed. Null stays null.</summary>
+    public static implicit operator Blob?(byte[]? bytes) => bytes is null ? default(Blob?) : (Blob)bytes;
 
     /// <summary>Returns true if both blobs have the same bytes.</summary>
     public static bool operator ==(Blob left, Blob right) => left.Equals(right);
@@ -52,6 +67,11 @@ public readonly struct Blob : IEquatable<Blob>, IComparable<Blob>
 
     /// <summary>Compares in the sort order of the store: byte by byte, unsigned.</summary>
     public int CompareTo(Blob other) => Bytes.Span.SequenceCompareTo(other.Bytes.Span);
+
+    /// <summary>Decodes the bytes as UTF-8, and refuses to lose any.</summary>
+    internal string ToText() => Utf8.IsValid(Bytes.Span)
+        ? ToString()
+        : throw new InvalidOperationException("The value is not UTF-8 text. Read it as a Blob.");
 
     internal bool StartsWith(Blob prefix) => Bytes.Span.StartsWith(prefix.Bytes.Span);
 }

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Quorate.Client.Calls;
 
 namespace Quorate.Client;
@@ -22,7 +23,10 @@ public sealed class QuorateClient : IDisposable
     }
 
     /// <summary>Creates a client with default options.</summary>
-    /// <param name="endpoints">The members' client URLs.</param>
+    /// <param name="endpoints">
+    /// The members' client URLs. Each may be a connection string that lists several, separated by commas.
+    /// <c>host:port</c> stands for <c>http://host:port</c>.
+    /// </param>
     public QuorateClient(params ReadOnlySpan<string> endpoints)
         : this(OptionsOf(endpoints))
     {
@@ -134,18 +138,75 @@ public sealed class QuorateClient : IDisposable
     /// changed. Otherwise the callback runs again, so it must have no other side effects. A commit with an unknown
     /// outcome is sent again under the same id, to any endpoint, and takes effect at most once.
     /// </remarks>
+    /// <typeparam name="T">The type of the callback's result.</typeparam>
     /// <param name="body">The callback. If it throws, nothing is written.</param>
     /// <param name="cancellationToken">Cancels the reads and the wait for the outcome.</param>
+    /// <returns>The result of the run that has committed.</returns>
+    /// <exception cref="TransactionAbortedException">
+    /// The callback has aborted, or a required condition was false. Nothing was written.
+    /// </exception>
     /// <exception cref="OutcomeUnknownException">The outcome was still unknown after the call timeout.</exception>
     /// <exception cref="UnavailableException">
     /// The cluster was unavailable, or conflicts lasted, for the call timeout. Nothing was written.
     /// </exception>
     /// <exception cref="RefusedException">The cluster rejected the transaction. Nothing was written.</exception>
+    [SuppressMessage("ApiDesign", "RS0026", Justification = "The overloads differ in the callback, as Task.Run's do.")]
+    public async Task<T> TransactAsync<T>(
+        Func<QuorateTransaction, Task<T>> body, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(body);
+        T value = default!;
+        await TransactAsync(RunAsync, cancellationToken).ConfigureAwait(false);
+        return value;
+
+        async Task RunAsync(QuorateTransaction transaction) =>
+            value = TransactionRunner.Awaited(await body(transaction).ConfigureAwait(false));
+    }
+
+    /// <summary>Runs a transaction across keyspaces whose callback has no result.</summary>
+    /// <inheritdoc cref="TransactAsync{T}" path="/*[self::remarks or self::param or self::exception]"/>
+    [SuppressMessage("ApiDesign", "RS0026", Justification = "The overloads differ in the callback, as Task.Run's do.")]
+    public async Task TransactAsync(Func<QuorateTransaction, Task> body, CancellationToken cancellationToken = default)
+    {
+        TransactionResult result = await RunTransactionAsync(body, cancellationToken).ConfigureAwait(false);
+        if (result.Failure is { } failure) { throw failure; }
+    }
+
+    /// <summary>
+    /// Runs a transaction as <see cref="TransactAsync{T}"/> does, but does not throw if a required condition is false.
+    /// The caller must check <see cref="TransactionResult.Committed"/>. The result also has a session token.
+    /// </summary>
+    /// <inheritdoc cref="TransactAsync{T}" path="/*[self::remarks or self::param]"/>
     public Task<TransactionResult> RunTransactionAsync(
         Func<QuorateTransaction, Task> body, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(body);
         return new TransactionRunner(Calls).RunAsync(body, cancellationToken);
+    }
+
+    /// <summary>
+    /// Consumes a topic or a queue until it is canceled, and applies each message exactly once. The handler adds the
+    /// message's effect to a transaction, which also acknowledges the message.
+    /// </summary>
+    /// <remarks>
+    /// The handler may run several times for a message, so it must have no other side effects. Consumers of one group
+    /// or queue share the messages. A message whose handler keeps failing moves to the dead letters. While the cluster
+    /// is unavailable, the consumer waits.
+    /// </remarks>
+    /// <param name="source">The topic or the queue.</param>
+    /// <param name="handler">Handles one message at a time, in order.</param>
+    /// <param name="options">The retries and the callbacks for failures.</param>
+    /// <param name="cancellationToken">Stops the consumer. The task then completes without an exception.</param>
+    /// <exception cref="RefusedException">
+    /// The source or a keyspace does not exist, the user lacks a permission, or the cluster is too old.
+    /// </exception>
+    public Task ConsumeAsync(
+        MessageSource source, Func<ConsumedMessage, QuorateTransaction, Task> handler, ConsumerOptions? options = null,
+        CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(source);
+        ArgumentNullException.ThrowIfNull(handler);
+        return new MessageConsumer(Calls, source, handler, options ?? new(), cancellationToken).RunAsync();
     }
 
     /// <summary>Closes all connections. Calls in progress fail.</summary>
@@ -158,11 +219,16 @@ public sealed class QuorateClient : IDisposable
     private static QuorateClientOptions OptionsOf(ReadOnlySpan<string> endpoints)
     {
         var options = new QuorateClientOptions();
-        foreach (string endpoint in endpoints)
+        foreach (string endpoint in string.Join(',', endpoints)
+            .Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))
         {
-            options.Endpoints.Add(Uri.TryCreate(endpoint, UriKind.Absolute, out Uri? uri)
-                ? uri
-                : throw new ArgumentException($"'{endpoint}' is not an address; write http://host:2379", nameof(endpoints)));
+            bool lacksScheme = !endpoint.Contains("://", StringComparison.Ordinal)
+                && endpoint.Split(':') is [_, .., var port] && ushort.TryParse(port, out _);
+            options.Endpoints.Add(
+                Uri.TryCreate(lacksScheme ? $"http://{endpoint}" : endpoint, UriKind.Absolute, out Uri? uri)
+                    ? uri
+                    : throw new ArgumentException(
+                        $"'{endpoint}' is not an address; write http://host:2379", nameof(endpoints)));
         }
 
         return options;

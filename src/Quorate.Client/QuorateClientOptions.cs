@@ -38,7 +38,7 @@ public sealed class QuorateClientOptions
 
     /// <summary>
     /// The timeout for one attempt of a retryable call, after which the client tries another endpoint. Default: 3 s,
-    /// which is longer than an election takes.
+    /// which is longer than an election takes. For a transaction across keyspaces, it doubles after each timeout.
     /// </summary>
     public TimeSpan AttemptTimeout { get; set; } = TimeSpan.FromSeconds(3);
 

@@ -140,6 +140,12 @@ internal sealed class CallPipeline(
                         : failure;
                 }
 
+                // On a busy machine a transaction may take longer than any fixed time, so the next attempt gets more.
+                if (rpc.IsJson && last.Status == StatusCode.DeadlineExceeded && most < TimeSpan.FromDays(1))
+                {
+                    attemptTimeout = 2 * most;
+                }
+
                 NextStep next = judge.Failed(last.Kind, Now, Left(), Random.Shared.NextDouble());
                 if (next.WithNewToken) { tokens.Reject(token); }
                 if (next.IsOver) { return End(last, next.IsLate); }

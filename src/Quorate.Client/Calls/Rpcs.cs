@@ -27,7 +27,7 @@ internal sealed class Rpc<TRequest, TResponse>(
     /// <summary>How long a request that may have taken effect can be sent again. Default: without a limit.</summary>
     public TimeSpan RetryWindow { get; init; } = TimeSpan.MaxValue;
 
-    /// <summary>True for <see cref="TransactionRpc"/>, which is plain HTTP. Both of its messages wrap JSON.</summary>
+    /// <summary>True for plain HTTP, such as <see cref="TransactionRpc"/>. Both messages wrap JSON.</summary>
     public bool IsJson { get; init; }
 
     /// <summary>Whether a request may be sent again after any failure that may pass.</summary>

@@ -44,11 +44,17 @@ public sealed class DynamoDbValue
     /// <exception cref="InvalidOperationException">The value has another type.</exception>
     public string AsString() => Field("S").GetValue<string>();
 
-    /// <summary>Returns a number, rounded to the 28 digits of a decimal.</summary>
+    /// <summary>Returns a number. <see cref="ToString"/> has the digits of one that does not fit.</summary>
     /// <exception cref="InvalidOperationException">The value has another type.</exception>
-    /// <exception cref="OverflowException">The number is too large for a decimal.</exception>
-    public decimal AsNumber() =>
-        decimal.Parse(Field("N").GetValue<string>(), NumberStyles.Float, CultureInfo.InvariantCulture);
+    /// <exception cref="OverflowException">A decimal cannot represent the number exactly.</exception>
+    public decimal AsNumber()
+    {
+        string text = Field("N").GetValue<string>();
+        decimal number = decimal.Parse(text, NumberStyles.Float, CultureInfo.InvariantCulture);
+        return Canonical(number.ToString(CultureInfo.InvariantCulture)) == Canonical(text)
+            ? number
+            : throw new OverflowException($"A decimal cannot represent the number {text} exactly.");
+    }
 
     /// <summary>Returns a Boolean.</summary>
     /// <exception cref="InvalidOperationException">The value has another type.</exception>
@@ -62,6 +68,26 @@ public sealed class DynamoDbValue
     public override string ToString() => _json.ToJsonString();
 
     internal JsonNode ToJson() => _json.DeepClone();
+
+    /// <summary>Returns a text that is equal for equal values of a key attribute, such as 1 and 1.0.</summary>
+    internal static string IdentityOf(JsonNode? value) =>
+        value?["N"] is { } number ? $"N{Canonical(number.ToString())}"
+        : value?["B"] is { } bytes ? $"B{Convert.ToHexString(Convert.FromBase64String(bytes.ToString()))}"
+        : value?["S"] is { } text ? $"S{text}"
+        : "";
+
+    // The sign, the significant digits and the exponent. A number has up to 38 digits, which no built-in type holds.
+    private static string Canonical(string number)
+    {
+        string[] halves = number.Trim().Split('e', 'E');
+        string[] sides = halves[0].TrimStart('+', '-').Split('.');
+        string digits = string.Concat(sides);
+        long exponent = (halves.Length > 1 ? long.Parse(halves[1], CultureInfo.InvariantCulture) : 0)
+            + sides[0].Length - (digits.Length - digits.TrimStart('0').Length);
+        return digits.Trim('0') is { Length: > 0 } significant
+            ? FormattableString.Invariant($"{(halves[0][0] == '-' ? '-' : '+')}{significant}e{exponent}")
+            : "0";
+    }
 
     private JsonNode Field(string type) => _json[type]
         ?? throw new InvalidOperationException($"The value has the type {_json.GetAt(0).Key}, not {type}.");

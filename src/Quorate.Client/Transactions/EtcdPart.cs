@@ -5,18 +5,30 @@ using Target = Quorate.FrontDoors.Etcd.Protos.Compare.Types.CompareTarget;
 
 namespace Quorate.Client;
 
-/// <summary>The part of an etcd keyspace in a <see cref="QuorateTransaction"/>. It can write each key once.</summary>
+/// <summary>The part of an etcd keyspace in a <see cref="QuorateTransaction"/>.</summary>
 public sealed class EtcdPart : TransactionPart
 {
+    // The server takes one write for a key, so a later one replaces the earlier one.
+    private readonly Dictionary<Blob, Write> _writes = [];
+
     internal EtcdPart(QuorateTransaction transaction, string keyspace)
         : base(transaction, keyspace)
     {
     }
 
     /// <summary>Reads a key now. The transaction commits only if the key has not changed by then.</summary>
-    /// <returns>Null if the key does not exist.</returns>
+    /// <returns>
+    /// Null if the key does not exist. After a put in this transaction, the result has the written value and lease. Its
+    /// revisions and version are 0, because only the commit assigns them.
+    /// </returns>
     public async Task<KeyValue?> GetAsync(Blob key)
     {
+        lock (Gate)
+        {
+            ThrowIfClosed();
+            if (_writes.TryGetValue(key, out Write? write)) { return write.State; }
+        }
+
         JsonElement found = await ReadAsync(
             new("get", ToJson(key)),
             result => new() { ["key"] = ToJson(key), ["modRevision"] = NumberOf(result, "modRevision") })
@@ -28,7 +40,8 @@ public sealed class EtcdPart : TransactionPart
     }
 
     /// <summary>
-    /// Requires a condition, such as <see cref="Compare.Missing"/> or <see cref="LockHandle.StillHeld"/>.
+    /// Requires that a condition holds before the transaction, such as <see cref="Compare.Missing"/> or
+    /// <see cref="LockHandle.StillHeld"/>.
     /// </summary>
     /// <exception cref="ArgumentException">It does not compare one key with <see cref="Relation.Equal"/>.</exception>
     public void Require(Compare condition)
@@ -50,23 +63,67 @@ public sealed class EtcdPart : TransactionPart
             Target.Mod => ("modRevision", (JsonNode)condition.Message.ModRevision),
             _ => ("lease", (JsonNode)condition.Message.Lease),
         };
-        AddCondition(new() { ["key"] = ToJson(new(condition.Message.Key)), [field] = value });
+        var key = new Blob(condition.Message.Key);
+        lock (Gate)
+        {
+            AddCondition(new() { ["key"] = ToJson(key), [field] = value });
+            if (_writes.TryGetValue(key, out Write? write)) { _writes[key] = write with { IsFinal = true }; }
+        }
     }
 
     /// <summary>Writes a key at the commit.</summary>
     /// <param name="key">The key.</param>
     /// <param name="value">The value.</param>
-    /// <param name="leaseId">A lease of this keyspace to attach the key to, or 0 for none.</param>
-    public void Put(Blob key, Blob value, long leaseId = 0) => AddOperation(
-        leaseId == 0
+    /// <param name="leaseId">
+    /// A lease of this keyspace to attach the key to. With 0, the key loses its lease, as in etcd.
+    /// </param>
+    public void Put(Blob key, Blob value, long leaseId = 0)
+    {
+        JsonArray json = leaseId == 0
             ? new("put", ToJson(key), ToJson(value))
-            : new("put", ToJson(key), ToJson(value), new JsonObject { ["lease"] = leaseId }),
-        static _ => true);
+            : new("put", ToJson(key), ToJson(value), new JsonObject { ["lease"] = leaseId });
+        lock (Gate) { Replace(key, json, new(key, value, 0, 0, 0, leaseId)); }
+    }
 
     /// <summary>Deletes a key at the commit. The result is true if the key existed.</summary>
-    public PendingResult<bool> Delete(Blob key) =>
-        AddOperation(new("delete", ToJson(key)), static result => result.ValueKind == JsonValueKind.True);
+    public PendingResult<bool> Delete(Blob key)
+    {
+        lock (Gate)
+        {
+            Write? earlier = _writes.GetValueOrDefault(key);
+            Operation operation = Replace(key, new("delete", ToJson(key)), state: null);
+            return operation.Result(
+                result => earlier is null ? result.ValueKind != JsonValueKind.Null : earlier.State is not null);
+        }
+    }
 
-    private static long NumberOf(JsonElement found, string field) =>
-        found.ValueKind == JsonValueKind.Null ? 0 : found.GetProperty(field).GetInt64();
+    private protected override string Describe(JsonObject condition) =>
+        $"on the {condition.GetAt(1).Key} of the key '{condition["key"]}'";
+
+    private Operation Replace(Blob key, JsonArray json, KeyValue? state)
+    {
+        Write? earlier = _writes.GetValueOrDefault(key);
+        if (earlier is { IsFinal: true }) { throw RequiredBetweenWrites($"the key '{key}'"); }
+        Operation operation = AddOperation(json);
+        if (earlier is { IsFirst: true, State: null })
+        {
+            // The result of that delete depends on the stored key.
+            earlier.Operation.Json = new("get", ToJson(key));
+        }
+        else if (earlier is not null)
+        {
+            operation.Complete = earlier.Operation.Complete;
+            Remove(earlier.Operation);
+        }
+
+        _writes[key] = new(operation, state, IsFirst: earlier is null);
+        return operation;
+    }
+
+    private long NumberOf(JsonElement found, string field) => found.ValueKind == JsonValueKind.Null ? 0
+        : Calls.TransactionRpc.Field(found, field) is { ValueKind: JsonValueKind.Number } number ? number.GetInt64()
+        : throw new RefusedException(
+            StatusCode.InvalidArgument, $"The keyspace '{Keyspace}' is not an etcd keyspace.", Outcome.NothingHappened);
+
+    private sealed record Write(Operation Operation, KeyValue? State, bool IsFirst, bool IsFinal = false);
 }

@@ -24,13 +24,25 @@ public enum KafkaPartitioner
 /// </summary>
 public sealed class KafkaPart : TransactionPart
 {
+    private readonly Dictionary<(string Group, string Topic, int Partition), long> _commits = [];
+    private readonly HashSet<(string Group, string Topic, int Partition)> _guarded = [];
+    private KafkaPartitioner? _partitioner;
+    private int _commitCount;
+
     internal KafkaPart(QuorateTransaction transaction, string keyspace)
         : base(transaction, keyspace)
     {
     }
 
-    /// <summary>The hash for the later calls of <see cref="Produce"/>. Default: murmur2.</summary>
-    public KafkaPartitioner Partitioner { get; set; }
+    /// <summary>
+    /// The hash for the later calls of <see cref="Produce"/>. Until it is set, the server uses the topic's own hash,
+    /// although this property returns <see cref="KafkaPartitioner.Murmur2"/>.
+    /// </summary>
+    public KafkaPartitioner Partitioner
+    {
+        get => _partitioner ?? KafkaPartitioner.Murmur2;
+        set => _partitioner = Enum.IsDefined(value) ? value : throw new ArgumentOutOfRangeException(nameof(value));
+    }
 
     /// <summary>Appends a record at the commit.</summary>
     /// <param name="topic">The topic.</param>
@@ -43,7 +55,11 @@ public sealed class KafkaPart : TransactionPart
     {
         var options = new JsonObject();
         if (partition is { } number) { options["partition"] = number; }
-        else if (Partitioner == KafkaPartitioner.Crc32) { options["partitioner"] = "crc32"; }
+        else if (_partitioner is { } hash)
+        {
+            options["partitioner"] = hash == KafkaPartitioner.Crc32 ? "crc32" : "murmur2";
+        }
+
         if (headers is not null) { options["headers"] = ToJson(headers, static header => ToJson(header)); }
         return AddOperation(
             new("produce", topic, key is { } k ? ToJson(k) : null, value is { } v ? ToJson(v) : null, options),
@@ -53,28 +69,76 @@ public sealed class KafkaPart : TransactionPart
     }
 
     /// <summary>Sets a consumer group's committed offset at the commit.</summary>
+    /// <remarks>
+    /// If the transaction has other effects, and has neither read nor required this offset, the client reads it before
+    /// the commit. It throws <see cref="InvalidOperationException"/> unless the offset moves forward, because the
+    /// effects would be applied twice.
+    /// </remarks>
     /// <param name="group">The consumer group.</param>
     /// <param name="topic">The topic.</param>
     /// <param name="partition">The partition.</param>
     /// <param name="offset">The offset of the next record to consume, which is that of the last one plus 1.</param>
-    public void CommitOffset(string group, string topic, int partition, long offset) =>
-        AddOperation(new("commit", group, topic, partition, offset), static _ => true);
+    public void CommitOffset(string group, string topic, int partition, long offset)
+    {
+        lock (Gate)
+        {
+            AddOperation(new("commit", group, topic, partition, offset));
+            _commits[(group, topic, partition)] = offset;
+            _commitCount++;
+        }
+    }
 
     /// <summary>
     /// Reads a consumer group's committed offset now. The transaction commits only if it has not changed by then.
     /// </summary>
     /// <returns>Null if the group has not committed an offset for the partition.</returns>
-    public async Task<long?> GetOffsetAsync(string group, string topic, int partition) => OffsetOf(await ReadAsync(
-        new("offset", group, topic, partition), result => ConditionOf(group, topic, partition, OffsetOf(result)))
-        .ConfigureAwait(false));
+    public async Task<long?> GetOffsetAsync(string group, string topic, int partition)
+    {
+        lock (Gate)
+        {
+            ThrowIfClosed();
+            if (_commits.TryGetValue((group, topic, partition), out long offset)) { return offset; }
+        }
 
-    /// <summary>Requires that a consumer group has this committed offset, or none if it is null.</summary>
-    public void RequireOffset(string group, string topic, int partition, long? offset) =>
-        AddCondition(ConditionOf(group, topic, partition, offset));
+        long? stored = await ReadOffsetAsync(group, topic, partition).ConfigureAwait(false);
+        lock (Gate) { _guarded.Add((group, topic, partition)); }
+        return stored;
+    }
+
+    /// <summary>Requires that a consumer group has this offset before the transaction, or none if it is null.</summary>
+    public void RequireOffset(string group, string topic, int partition, long? offset)
+    {
+        lock (Gate)
+        {
+            AddCondition(ConditionOf(group, topic, partition, offset));
+            _guarded.Add((group, topic, partition));
+        }
+    }
+
+    internal override async Task PrepareAsync(int operations)
+    {
+        if (operations == _commitCount) { return; }
+        foreach (((string group, string topic, int partition), long offset) in _commits)
+        {
+            if (!_guarded.Contains((group, topic, partition))
+                && await ReadOffsetAsync(group, topic, partition).ConfigureAwait(false) is { } stored
+                && stored >= offset)
+            {
+                throw new InvalidOperationException(
+                    $"The group '{group}' has already committed the offset {stored} of '{topic}', partition "
+                    + $"{partition}, so a commit of {offset} would apply a record twice. Use ConsumeAsync, or check "
+                    + "the offset with GetOffsetAsync before CommitOffset.");
+            }
+        }
+    }
 
     private static long? OffsetOf(JsonElement result) =>
         result.ValueKind == JsonValueKind.Null ? null : result.GetInt64();
 
     private static JsonObject ConditionOf(string group, string topic, int partition, long? offset) =>
         new() { ["group"] = group, ["topic"] = topic, ["partition"] = partition, ["offset"] = offset };
+
+    private async Task<long?> ReadOffsetAsync(string group, string topic, int partition) => OffsetOf(await ReadAsync(
+        new("offset", group, topic, partition), result => ConditionOf(group, topic, partition, OffsetOf(result)))
+        .ConfigureAwait(false));
 }

@@ -9,8 +9,23 @@ public sealed class PublishOptions
     /// <summary>The virtual host of the exchange. Default: <c>/</c>.</summary>
     public string? VirtualHost { get; init; }
 
-    /// <summary>True to refuse the transaction if the message reaches no queue. Default: it is dropped.</summary>
-    public bool Mandatory { get; init; }
+    /// <summary>
+    /// False to drop a message that reaches no queue. Default: true, so such a message refuses the transaction.
+    /// </summary>
+    public bool Mandatory
+    {
+        get => ExplicitMandatory ?? true;
+        init => ExplicitMandatory = value;
+    }
+
+    /// <summary>The message group, which a FIFO queue requires. SQS calls it <c>MessageGroupId</c>.</summary>
+    public string? Group { get; init; }
+
+    /// <summary>The id by which a FIFO queue recognizes a duplicate.</summary>
+    public string? DeduplicationId { get; init; }
+
+    /// <summary>How long the message stays invisible. It is rounded up to whole seconds.</summary>
+    public TimeSpan? Delay { get; init; }
 
     /// <summary>The headers. A value is a string, a byte array, a Boolean, an int or a long.</summary>
     public IReadOnlyDictionary<string, object>? Headers { get; init; }
@@ -38,6 +53,8 @@ public sealed class PublishOptions
 
     /// <summary>The TTL of the message.</summary>
     public TimeSpan? Expiration { get; init; }
+
+    internal bool? ExplicitMandatory { get; private init; }
 }
 
 /// <summary>
@@ -51,20 +68,20 @@ public sealed class QueuePart : TransactionPart
     }
 
     /// <summary>
-    /// Acknowledges a delivery at the commit. If the delivery has ended by then, its receipt is stale:
-    /// <see cref="TransactionResult.Committed"/> is false, and the transaction changes nothing.
+    /// Acknowledges a delivery at the commit. If the delivery has ended by then, its receipt is stale. That counts as
+    /// a false condition, so the transaction changes nothing.
     /// </summary>
     /// <param name="receipt">The header <c>x-receipt</c> of an AMQP delivery, or an SQS receipt handle.</param>
-    public void Acknowledge(Blob receipt) => AddOperation(new("ack", ToJson(receipt)), static _ => true);
+    public void Acknowledge(Blob receipt) => AddOperation(new("ack", ToJson(receipt)));
 
     /// <summary>
-    /// Publishes a message at the commit. The server refuses the transaction if the exchange does not exist, or if a
-    /// full queue rejects the message. The result is the number of queues that got the message.
+    /// Publishes a message at the commit. The server refuses the transaction if the message reaches no queue, or if a
+    /// full queue rejects it. The result is the number of queues that got the message.
     /// </summary>
     /// <param name="exchange">The exchange. The empty name routes to the queue that the routing key names.</param>
     /// <param name="routingKey">The routing key.</param>
     /// <param name="body">The message's body.</param>
-    /// <param name="options">The virtual host, the flag mandatory, and the message's properties.</param>
+    /// <param name="options">How the message is routed, and its properties.</param>
     /// <exception cref="ArgumentException">A header has a value of an unsupported type.</exception>
     public PendingResult<int> Publish(string exchange, string routingKey, Blob body, PublishOptions? options = null)
     {
@@ -81,7 +98,10 @@ public sealed class QueuePart : TransactionPart
         Dictionary<string, JsonNode?> all = new()
         {
             ["vhost"] = options.VirtualHost,
-            ["mandatory"] = options.Mandatory ? true : null,
+            ["mandatory"] = options.ExplicitMandatory,
+            ["group"] = options.Group,
+            ["deduplicationId"] = options.DeduplicationId,
+            ["delaySeconds"] = options.Delay is { } delay ? (long)Math.Ceiling(delay.TotalSeconds) : null,
             ["headers"] = options.Headers is { } headers ? ToJson(headers, HeaderOf) : null,
             ["contentType"] = options.ContentType,
             ["contentEncoding"] = options.ContentEncoding,

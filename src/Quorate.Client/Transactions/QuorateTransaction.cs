@@ -1,16 +1,20 @@
+using System.Diagnostics.CodeAnalysis;
 using Quorate.Client.Calls;
 
 namespace Quorate.Client;
 
 /// <summary>
-/// One run of a transaction across keyspaces; see <see cref="QuorateClient.RunTransactionAsync"/>. Reads go to the
-/// cluster at once, and do not see the transaction's own writes. Writes are collected and sent with the commit.
+/// One run of a transaction across keyspaces; see <see cref="QuorateClient.TransactAsync{T}"/>. Reads go to the cluster
+/// at once, and writes are sent with the commit. A read after a write returns the written state, or throws
+/// <see cref="InvalidOperationException"/> if only the server can compute that state.
 /// </summary>
 /// <remarks>Several reads may be in progress at a time. Await all of them before the callback returns.</remarks>
 public sealed class QuorateTransaction
 {
     private readonly List<TransactionPart> _parts = [];
+    private TransactionAbortedException? _abort;
     private bool _isClosed;
+    private bool _isAbandoned;
 
     internal QuorateTransaction(TransactionRunner runner, CancellationToken stop) => (Runner, Stop) = (runner, stop);
 
@@ -40,23 +44,60 @@ public sealed class QuorateTransaction
     /// <param name="keyspace">The keyspace's name, such as <c>amqp</c>.</param>
     public QueuePart Queues(string keyspace) => PartOf(keyspace, () => new QueuePart(this, keyspace));
 
-    /// <summary>Ends the run, and returns the parts that are not empty.</summary>
+    /// <summary>Ends the transaction without a write, even if the callback catches the exception.</summary>
+    /// <param name="reason">The <see cref="TransactionAbortedException.Reason"/> that the caller gets.</param>
+    /// <exception cref="TransactionAbortedException">Always.</exception>
+    [DoesNotReturn]
+    public void Abort(string reason)
+    {
+        ArgumentNullException.ThrowIfNull(reason);
+        lock (Gate)
+        {
+            ThrowIfClosed();
+            throw _abort ??= new(reason);
+        }
+    }
+
+    /// <summary>Ends a run whose callback has returned, and returns the parts that are not empty.</summary>
     internal TransactionPart[] Close()
     {
         lock (Gate)
         {
             _isClosed = true;
-            return _parts.Exists(static part => part.IsReading)
-                ? throw new InvalidOperationException("The callback returned before all of its reads had completed.")
-                : [.. _parts.Where(static part => !part.IsEmpty)];
+            if (_abort is not null) { throw _abort; }
+            if (!_parts.Exists(static part => part.IsReading))
+            {
+                return [.. _parts.Where(static part => !part.IsEmpty)];
+            }
+
+            _isAbandoned = true;
+            throw new InvalidOperationException(
+                "The callback returned before all of its reads had completed. Await every task that it starts.");
         }
+    }
+
+    /// <summary>Ends a run that does not commit, and returns the parts that have read something.</summary>
+    internal TransactionPart[] Abandon()
+    {
+        lock (Gate)
+        {
+            (_isClosed, _isAbandoned) = (true, true);
+            return [.. _parts.Where(static part => part.HasReadConditions)];
+        }
+    }
+
+    internal void ThrowIfAbandoned()
+    {
+        if (_isAbandoned) { ThrowIfClosed(); }
     }
 
     internal void ThrowIfClosed()
     {
         if (_isClosed)
         {
-            throw new InvalidOperationException("A transaction cannot be used after its callback has returned.");
+            throw new InvalidOperationException(
+                "A transaction cannot be used after its callback has returned. Await every task that the callback "
+                + "starts, and use no async void method in it.");
         }
     }
 
@@ -73,45 +114,4 @@ public sealed class QuorateTransaction
                     $"The transaction uses '{keyspace}' with another protocol.", nameof(keyspace));
         }
     }
-}
-
-/// <summary>How a transaction across keyspaces has ended.</summary>
-public sealed class TransactionResult
-{
-    internal TransactionResult(bool committed, int runs, string sessionToken) =>
-        (Committed, Runs, SessionToken) = (committed, runs, sessionToken);
-
-    /// <summary>
-    /// False if a condition that the callback required was false, or a receipt that it acknowledged was stale. The
-    /// transaction then changed nothing.
-    /// </summary>
-    public bool Committed { get; }
-
-    /// <summary>How often the callback ran.</summary>
-    public int Runs { get; }
-
-    /// <summary>The token for a <see cref="Session"/> that sees the transaction's writes to etcd keyspaces.</summary>
-    public string SessionToken { get; }
-}
-
-/// <summary>The result of an operation, which is available once its transaction has committed.</summary>
-/// <typeparam name="T">The type of the result.</typeparam>
-public sealed class PendingResult<T>
-{
-    private T _value = default!;
-
-    internal PendingResult()
-    {
-    }
-
-    /// <summary>True after the commit, unless the server omitted the results because they were too large.</summary>
-    public bool HasValue { get; private set; }
-
-    /// <summary>The result.</summary>
-    /// <exception cref="InvalidOperationException"><see cref="HasValue"/> is false.</exception>
-    public T Value => HasValue
-        ? _value
-        : throw new InvalidOperationException("The transaction has not committed, or the server omitted its results.");
-
-    internal void Set(T value) => (_value, HasValue) = (value, true);
 }

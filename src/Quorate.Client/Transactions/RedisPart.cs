@@ -7,7 +7,7 @@ using Quorate.Client.Calls;
 namespace Quorate.Client;
 
 /// <summary>The part of a Redis keyspace in a <see cref="QuorateTransaction"/>.</summary>
-public sealed class RedisPart : TransactionPart
+public sealed partial class RedisPart : TransactionPart
 {
     // A read is sent at once, so a write must not pass for one. The replies of these depend on the data alone.
     private static readonly FrozenSet<string> Reads = FrozenSet.Create(
@@ -16,6 +16,8 @@ public sealed class RedisPart : TransactionPart
         "HSTRLEN", "HVALS", "LINDEX", "LLEN", "LPOS", "LRANGE", "SCARD", "SISMEMBER", "SMEMBERS", "SMISMEMBER",
         "STRLEN", "TYPE", "XLEN", "XRANGE", "XREVRANGE", "ZCARD", "ZCOUNT", "ZMSCORE", "ZRANGE", "ZRANK", "ZREVRANK",
         "ZSCORE");
+
+    private readonly RedisWrites _writes = new();
 
     internal RedisPart(QuorateTransaction transaction, string keyspace)
         : base(transaction, keyspace)
@@ -29,6 +31,10 @@ public sealed class RedisPart : TransactionPart
     /// <exception cref="ArgumentException">
     /// The command is not one of the supported reads, which the message lists.
     /// </exception>
+    /// <exception cref="InvalidOperationException">
+    /// An earlier command of the transaction may have changed the key. Only <c>GET</c> after a plain <c>SET</c> or
+    /// <c>DEL</c>, and <c>HGET</c> after <c>HSET</c>, return what was written.
+    /// </exception>
     public async Task<RedisReply> ReadAsync(string command, params Blob[] arguments)
     {
         if (!Reads.Contains(command))
@@ -38,10 +44,20 @@ public sealed class RedisPart : TransactionPart
                 nameof(command));
         }
 
+        JsonArray json = CommandOf(command, arguments);
+        lock (Gate)
+        {
+            ThrowIfClosed();
+            if (_writes.MayHaveChanged(command, arguments))
+            {
+                return _writes.TryAnswer(command, arguments, out Blob? value)
+                    ? new(JsonElement.Parse(value is { } bytes ? ToJson(bytes).ToJsonString() : "null"))
+                    : throw UnknownState($"{command} {string.Join(' ', arguments)}");
+            }
+        }
+
         return new(await ReadAsync(
-            CommandOf(command, arguments),
-            reply =>
-                new() { ["read"] = CommandOf(command, arguments), ["equals"] = JsonNode.Parse(reply.GetRawText()) })
+            json, reply => new() { ["read"] = json.DeepClone(), ["equals"] = JsonNode.Parse(reply.GetRawText()) })
             .ConfigureAwait(false));
     }
 
@@ -50,13 +66,24 @@ public sealed class RedisPart : TransactionPart
     /// transaction.
     /// </summary>
     public PendingResult<RedisReply> Execute(string command, params Blob[] arguments) =>
-        AddOperation(CommandOf(command, arguments), static reply => new RedisReply(reply));
+        Execute(static reply => reply, command, arguments);
 
     private static JsonArray CommandOf(string command, Blob[] arguments)
     {
         ArgumentException.ThrowIfNullOrEmpty(command);
         ArgumentNullException.ThrowIfNull(arguments);
         return new([(JsonNode)command, .. arguments.Select(static argument => ToJson(argument))]);
+    }
+
+    private PendingResult<T> Execute<T>(Func<RedisReply, T> resultOf, string command, params Blob[] arguments)
+    {
+        JsonArray json = CommandOf(command, arguments);
+        lock (Gate)
+        {
+            PendingResult<T> result = AddOperation(json, reply => resultOf(new(reply)));
+            if (!Reads.Contains(command)) { _writes.Add(command, arguments); }
+            return result;
+        }
     }
 }
 

@@ -28,8 +28,11 @@ internal static class TransactionRpc
             onlyReads ? Repeat.Freely : Repeat.Idempotently, timeout, stop);
 
     /// <summary>Classifies an HTTP response.</summary>
-    /// <exception cref="RpcFailure">It reports neither a commit nor a failed condition.</exception>
-    public static BytesValue AnswerOf(int status, byte[] body)
+    /// <param name="status">The HTTP status.</param>
+    /// <param name="body">The JSON.</param>
+    /// <param name="isTransaction">False for the routes of consumers, which share the statuses and errors.</param>
+    /// <exception cref="RpcFailure">It reports neither success nor a failed condition.</exception>
+    public static BytesValue AnswerOf(int status, byte[] body, bool isTransaction = true)
     {
         JsonElement root = default;
         try
@@ -41,8 +44,10 @@ internal static class TransactionRpc
             // A proxy or another program has answered.
         }
 
-        if ((status == 200 && Field(root, "committed").ValueKind == JsonValueKind.True)
-            || (status == 409 && Field(root, "failed").ValueKind == JsonValueKind.Array))
+        if (isTransaction
+            ? (status == 200 && Field(root, "committed").ValueKind == JsonValueKind.True)
+                || (status == 409 && Field(root, "failed").ValueKind == JsonValueKind.Array)
+            : status is 200 or 409 && root.ValueKind == JsonValueKind.Object)
         {
             return new() { Value = UnsafeByteOperations.UnsafeWrap(body) };
         }
@@ -68,8 +73,8 @@ internal static class TransactionRpc
         else if (status == 404)
         {
             code = StatusCode.Unimplemented;
-            message = "The endpoint does not serve transactions across keyspaces. It is etcd, an older version of "
-                + "Quorate, or a port that serves only gRPC.";
+            message = $"The endpoint does not serve {(isTransaction ? "transactions across keyspaces" : "consumers")}. "
+                + "It is etcd, an older version of Quorate, or a port that serves only gRPC.";
         }
 
         throw new RpcFailure(code, message, wasSent: true) { Kind = kind };

@@ -3,6 +3,7 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Google.Protobuf.WellKnownTypes;
+using Origin = Quorate.Client.TransactionPart.Origin;
 
 namespace Quorate.Client.Calls;
 
@@ -13,6 +14,12 @@ internal sealed class TransactionRunner(CallPipeline calls)
 {
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
+    /// <summary>Returns the value of a callback, unless it is work that the callback has not awaited.</summary>
+    public static T Awaited<T>(T value) => value is Task or ValueTask
+        || (typeof(T).IsGenericType && typeof(T).GetGenericTypeDefinition() == typeof(ValueTask<>))
+            ? throw new InvalidOperationException("The result of the callback is a task. Await it in the callback.")
+            : value;
+
     /// <inheritdoc cref="QuorateClient.RunTransactionAsync"/>
     public async Task<TransactionResult> RunAsync(
         Func<QuorateTransaction, Task> body, CancellationToken cancellationToken)
@@ -22,23 +29,27 @@ internal sealed class TransactionRunner(CallPipeline calls)
         for (int runs = 1; ; runs++)
         {
             var transaction = new QuorateTransaction(this, cancellationToken);
-            await body(transaction).ConfigureAwait(false);
-            TransactionPart[] parts = transaction.Close();
-            if (parts.Length == 0) { return new(committed: true, runs, sessionToken: "0"); }
+            TransactionResult? result;
+            try
+            {
+                await RunCallbackAsync(body, transaction).ConfigureAwait(false);
+                result = await CommitAsync(transaction, runs).ConfigureAwait(false);
+            }
+            catch (Exception e) when (MayFollowFromReads(e) && !cancellationToken.IsCancellationRequested)
+            {
+                if (await ReadsHoldAsync(transaction).ConfigureAwait(false)) { throw; }
+                result = null;
+            }
+            finally
+            {
+                transaction.Abandon();
+            }
 
-            // The server keeps a failed condition under the id too, so each run needs a new one.
-            bool onlyReads = parts.All(static part => !part.HasOperations);
-            var request = new JsonObject
+            // The answer may name only a required condition, although that was derived from an outdated read.
+            if (result is not null
+                && (result.Failure is null || await ReadsHoldAsync(transaction).ConfigureAwait(false)))
             {
-                ["id"] = onlyReads ? null : Guid.NewGuid().ToString(),
-                ["parts"] = new JsonArray([.. parts.Select(static part => part.ToJson())]),
-            };
-            JsonElement answer = await SendAsync(request, onlyReads, cancellationToken).ConfigureAwait(false);
-            if (!answer.TryGetProperty("failed", out JsonElement failed)) { return Committed(parts, answer, runs); }
-            if (!failed.EnumerateArray().Any(one => one.TryGetProperty("condition", out JsonElement condition)
-                && parts[one.GetProperty("part").GetInt32()].IsRead(condition.GetInt32())))
-            {
-                return new(committed: false, runs, sessionToken: "*");
+                return result;
             }
 
             if (calls.Now - (firstConflict ??= calls.Now) >= calls.Options.CallTimeout)
@@ -65,6 +76,27 @@ internal sealed class TransactionRunner(CallPipeline calls)
                 StatusCode.ResourceExhausted, "The server omitted the result of a read, because it was too large.");
     }
 
+    /// <summary>Runs a callback, and refuses one whose task ends with another task.</summary>
+    internal static async Task RunCallbackAsync(Func<QuorateTransaction, Task> body, QuorateTransaction transaction)
+    {
+        Task running = body(transaction);
+        await running.ConfigureAwait(false);
+        if (running is Task<Task> nested) { _ = Awaited(await nested.ConfigureAwait(false)); }
+    }
+
+    /// <summary>Encodes the body of a request.</summary>
+    internal static ReadOnlyMemory<byte> Encode(JsonObject request)
+    {
+        var body = new ArrayBufferWriter<byte>();
+        using (var writer = new Utf8JsonWriter(body, Options)) { request.WriteTo(writer); }
+        return body.WrittenMemory;
+    }
+
+    // Reads come from different moments, so a callback may fail on a state that never existed.
+    private static bool MayFollowFromReads(Exception failure) => failure is not QuorateException
+        or TransactionAbortedException
+        or RefusedException { Status: StatusCode.InvalidArgument, Outcome: Outcome.NothingHappened };
+
     private static TransactionResult Committed(TransactionPart[] parts, JsonElement answer, int runs)
     {
         var tokens = new List<string>();
@@ -84,6 +116,42 @@ internal sealed class TransactionRunner(CallPipeline calls)
         return new(committed: true, runs, tokens.Count == 0 ? "0" : string.Join(',', tokens));
     }
 
+    // Returns null if a read is outdated.
+    private async Task<TransactionResult?> CommitAsync(QuorateTransaction transaction, int runs)
+    {
+        TransactionPart[] parts = transaction.Close();
+        if (parts.Length == 0) { return new(committed: true, runs, sessionToken: "0"); }
+        int operations = parts.Sum(static part => part.OperationCount);
+        foreach (TransactionPart part in parts) { await part.PrepareAsync(operations).ConfigureAwait(false); }
+
+        // The server keeps a failed condition under the id too, so each run needs a new one.
+        var request = new JsonObject
+        {
+            ["id"] = operations == 0 ? null : Guid.NewGuid().ToString(),
+            ["parts"] = new JsonArray([.. parts.Select(static part => part.ToJson())]),
+        };
+        JsonElement answer = await SendAsync(request, operations == 0, transaction.Stop).ConfigureAwait(false);
+        if (!answer.TryGetProperty("failed", out JsonElement failed)) { return Committed(parts, answer, runs); }
+
+        Origin[] origins = [.. failed.EnumerateArray().Select(one => PartOf(one).OriginOf(one))];
+        if (origins.Contains(Origin.Message)) { return new(committed: false, runs, sessionToken: "*"); }
+        return origins.Contains(Origin.Read) ? null : new(committed: false, runs, sessionToken: "*")
+        {
+            Failure = new(PartOf(failed[0]).Keyspace, PartOf(failed[0]).Describe(failed[0])),
+        };
+
+        TransactionPart PartOf(JsonElement failure) => parts[failure.GetProperty("part").GetInt32()];
+    }
+
+    private async Task<bool> ReadsHoldAsync(QuorateTransaction transaction)
+    {
+        TransactionPart[] parts = transaction.Abandon();
+        if (parts.Length == 0) { return true; }
+        var request = new JsonObject { ["parts"] = new JsonArray([.. parts.Select(static one => one.ReadsToJson())]) };
+        JsonElement answer = await SendAsync(request, onlyReads: true, transaction.Stop).ConfigureAwait(false);
+        return !answer.TryGetProperty("failed", out _);
+    }
+
     private async Task PauseAsync(TimeSpan pause, CancellationToken stop)
     {
         await Task.Delay(pause, calls.Options.Time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -92,10 +160,8 @@ internal sealed class TransactionRunner(CallPipeline calls)
 
     private async Task<JsonElement> SendAsync(JsonObject request, bool onlyReads, CancellationToken stop)
     {
-        var body = new ArrayBufferWriter<byte>();
-        using (var writer = new Utf8JsonWriter(body, Options)) { request.WriteTo(writer); }
         CallEnd<BytesValue> end = await TransactionRpc
-            .SendAsync(calls, body.WrittenMemory, onlyReads, calls.Options.CallTimeout, stop).ConfigureAwait(false);
+            .SendAsync(calls, Encode(request), onlyReads, calls.Options.CallTimeout, stop).ConfigureAwait(false);
         if (end.Answer is { } answer) { return JsonElement.Parse(answer.Value.Span, TransactionRpc.Limits); }
 
         // A refusal says nothing about an earlier attempt, which may still commit.

@@ -59,7 +59,8 @@ internal sealed class GrpcTransport : ITransport
             {
                 await response.Content.LoadIntoBufferAsync(_mostAnswerBytes, cancellationToken).ConfigureAwait(false);
                 byte[] bytes = await response.Content.ReadAsByteArrayAsync(cancellationToken).ConfigureAwait(false);
-                return (TResponse)(object)TransactionRpc.AnswerOf((int)response.StatusCode, bytes);
+                return (TResponse)(object)TransactionRpc.AnswerOf(
+                    (int)response.StatusCode, bytes, isTransaction: rpc.Path == TransactionRpc.Route.Path);
             }
 
             Stream body = await response.Content.ReadAsStreamAsync(cancellationToken).ConfigureAwait(false);
@@ -158,7 +159,12 @@ internal sealed class GrpcTransport : ITransport
         }
 
         // A server that traces goes on with this trace (W3C Trace Context). Of one that is not recorded it need not know.
-        if (Activity.Current is { Recorded: true, IdFormat: ActivityIdFormat.W3C, Id: { } id }) { message.Headers.TryAddWithoutValidation("traceparent", id); }
+        // A transaction passes every trace on to its messages, so that their consumers keep the sampling decision.
+        if (Activity.Current is { IdFormat: ActivityIdFormat.W3C, Id: { } id } current && (current.Recorded || isJson))
+        {
+            message.Headers.TryAddWithoutValidation("traceparent", id);
+        }
+
         if (headers.Read is { } read) { message.Headers.TryAddWithoutValidation(Freshness.Header, read.Wish); }
         if (headers.RequireLeader) { message.Headers.TryAddWithoutValidation("hasleader", "true"); }
         if (headers.Timeout is { } timeout)

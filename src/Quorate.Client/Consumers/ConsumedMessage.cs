@@ -1,0 +1,76 @@
+using System.Collections.ObjectModel;
+using System.Text.Json;
+using static Quorate.Client.Calls.TransactionRpc;
+
+namespace Quorate.Client;
+
+/// <summary>A record of a topic, or a message of a queue.</summary>
+public sealed class ConsumedMessage
+{
+    private ConsumedMessage()
+    {
+    }
+
+    /// <summary>The record's key, or null if there is none.</summary>
+    public Blob? Key { get; private init; }
+
+    /// <summary>The record's value or the message's body. It is null for a tombstone.</summary>
+    public Blob? Value { get; private init; }
+
+    /// <summary>The value as text.</summary>
+    /// <exception cref="InvalidOperationException">The value is null, or is not UTF-8.</exception>
+    public string Text => Value?.ToText() ?? throw new InvalidOperationException("The record has no value.");
+
+    /// <summary>The headers. The value of a record's header may be null.</summary>
+    public IReadOnlyDictionary<string, Blob?> Headers { get; private init; } = ReadOnlyDictionary<string, Blob?>.Empty;
+
+    /// <summary>The topic, partition and offset of a record. It is null for a message of a queue.</summary>
+    public RecordPosition? Position { get; private init; }
+
+    /// <summary>The timestamp of a record, or null if there is none.</summary>
+    public DateTimeOffset? Timestamp { get; private init; }
+
+    /// <summary>The id of a queue's message, or null if there is none.</summary>
+    public string? MessageId { get; private init; }
+
+    /// <summary>The group of a message in a FIFO queue, or null if there is none.</summary>
+    public string? Group { get; private init; }
+
+    /// <summary>How often a queue has delivered the message, starting at 1. It is null for a record.</summary>
+    public long? Deliveries { get; private init; }
+
+    internal static ConsumedMessage Of(JsonElement json)
+    {
+        var headers = new Dictionary<string, Blob?>();
+        if (Field(json, "headers") is { ValueKind: JsonValueKind.Object } fields)
+        {
+            foreach (JsonProperty header in fields.EnumerateObject()) { headers[header.Name] = BlobOf(header.Value); }
+        }
+
+        return new()
+        {
+            Key = BlobOf(Field(json, "key")),
+            Value = BlobOf(Field(json, "value")),
+            Headers = headers,
+            Position = NumberOf("offset") is { } offset
+                ? new(json.GetProperty("topic").GetString()!, json.GetProperty("partition").GetInt32(), offset)
+                : null,
+
+            // A producer can send any number.
+            Timestamp = NumberOf("timestamp") is >= 0 and long time
+                && time <= DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()
+                    ? DateTimeOffset.FromUnixTimeMilliseconds(time)
+                    : null,
+            MessageId = BlobOf(Field(json, "messageId"))?.ToString(),
+            Group = BlobOf(Field(json, "group"))?.ToString(),
+            Deliveries = NumberOf("deliveries"),
+        };
+
+        long? NumberOf(string name) =>
+            Field(json, name) is { ValueKind: JsonValueKind.Number } number ? number.GetInt64() : null;
+    }
+
+    private static Blob? BlobOf(JsonElement value) => value.ValueKind is JsonValueKind.Null or JsonValueKind.Undefined
+        ? default(Blob?)
+        : TransactionPart.ToBlob(value);
+}

@@ -1,0 +1,213 @@
+using System.Diagnostics;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Google.Protobuf;
+using Google.Protobuf.WellKnownTypes;
+
+namespace Quorate.Client.Calls;
+
+/// <summary>The loop of <see cref="QuorateClient.ConsumeAsync"/>.</summary>
+/// <remarks>
+/// Only the acknowledgement in each transaction prevents a second application. Whenever the consumer is in doubt, it
+/// receives again, and the server returns what has not been acknowledged.
+/// </remarks>
+internal sealed class MessageConsumer(
+    CallPipeline calls, MessageSource source, Func<ConsumedMessage, QuorateTransaction, Task> handler,
+    ConsumerOptions options, CancellationToken stop)
+{
+    private const int MaxReasonLength = 250;
+
+    private static readonly TimeSpan Wait = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan Heartbeat = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan LeaveTimeout = TimeSpan.FromSeconds(2);
+
+    private readonly string _id = Guid.NewGuid().ToString("N");
+
+    // The failures of each partition's next record. They must survive the heartbeats between its attempts.
+    private readonly Dictionary<int, (long Offset, int Count)> _failures = [];
+    private string? _cursor;
+    private TimeSpan _received;
+
+    private bool IsHeartbeatDue => source.IsTopic && calls.Now - _received >= Heartbeat;
+
+    public async Task RunAsync()
+    {
+        try
+        {
+            for (int outages = 0; ;)
+            {
+                stop.ThrowIfCancellationRequested();
+                try
+                {
+                    foreach (JsonElement message in await ReceiveAsync().ConfigureAwait(false))
+                    {
+                        if (!await ApplyAsync(message).ConfigureAwait(false) || IsHeartbeatDue) { break; }
+                    }
+
+                    outages = 0;
+                }
+                catch (QuorateException e) when (IsOutage(e))
+                {
+                    options.OnError?.Invoke(e, null);
+                    await PauseAsync(++outages).ConfigureAwait(false);
+                }
+            }
+        }
+        catch (OperationCanceledException) when (stop.IsCancellationRequested)
+        {
+            // The caller has stopped the consumer.
+        }
+        finally
+        {
+            await LeaveAsync().ConfigureAwait(false);
+        }
+    }
+
+    // The cluster is unavailable or full, keys are contended, or the outcome of a commit is unknown.
+    private static bool IsOutage(Exception failure) => failure
+        is UnavailableException { Status: not StatusCode.ResourceExhausted } or OutcomeUnknownException
+        or RefusedException { Status: StatusCode.ResourceExhausted or StatusCode.AlreadyExists };
+
+    // Every message would fail in this way, so none may move to the dead letters for it.
+    private static bool IsFatal(Exception failure) => failure is AccessDeniedException or (not LeaseNotFoundException
+        and RefusedException
+        {
+            Status: StatusCode.NotFound or StatusCode.Unimplemented or StatusCode.FailedPrecondition,
+        });
+
+    private async Task<JsonElement.ArrayEnumerator> ReceiveAsync()
+    {
+        JsonObject request = Identity();
+        request["max"] = source.IsTopic ? 100 : 1;
+        request["waitMs"] = (int)Wait.TotalMilliseconds;
+        if (!source.IsTopic)
+        {
+            request["visibilitySeconds"] = (long)Math.Ceiling(options.VisibilityTimeout.TotalSeconds);
+        }
+
+        JsonElement answer = await SendAsync("receive", request, calls.Options.CallTimeout + Wait, stop)
+            .ConfigureAwait(false);
+        (_cursor, _received) = (answer.GetProperty("cursor").GetString(), calls.Now);
+        return answer.GetProperty("messages").EnumerateArray();
+    }
+
+    // Returns false if the rest of the batch must be dropped.
+    private async Task<bool> ApplyAsync(JsonElement json)
+    {
+        var message = ConsumedMessage.Of(json);
+        RecordPosition? position = message.Position;
+        int failures = position is not null
+            && _failures.TryGetValue(position.Partition, out (long Offset, int Count) last)
+            && last.Offset == position.Offset ? last.Count : 0;
+        using Activity? activity = StartActivity(message);
+        for (int outages = 0; ;)
+        {
+            try
+            {
+                TransactionResult result =
+                    await new TransactionRunner(calls).RunAsync(HandleAsync, stop).ConfigureAwait(false);
+                return result.Failure is { } failure ? throw failure : result.Committed;
+            }
+            catch (UnavailableException e) when (IsOutage(e) && !source.IsTopic)
+            {
+                // The queue would deliver the message again only after the visibility timeout.
+                options.OnError?.Invoke(e, message);
+                await PauseAsync(++outages).ConfigureAwait(false);
+            }
+            catch (Exception e) when (!IsOutage(e) && !IsFatal(e))
+            {
+                // A handler that was stopped has not failed, whatever it throws.
+                stop.ThrowIfCancellationRequested();
+                options.OnError?.Invoke(e, message);
+                failures++;
+                if (position is not null) { _failures[position.Partition] = (position.Offset, failures); }
+                if (failures >= options.MaxAttempts)
+                {
+                    activity?.SetStatus(ActivityStatusCode.Error, e.Message);
+                    return await RejectAsync(json, message, e).ConfigureAwait(false);
+                }
+
+                await PauseAsync(failures).ConfigureAwait(false);
+                if (IsHeartbeatDue) { return false; }
+            }
+        }
+
+        async Task HandleAsync(QuorateTransaction transaction)
+        {
+            await TransactionRunner.RunCallbackAsync(one => handler(message, one), transaction).ConfigureAwait(false);
+            source.PartIn(transaction).AddAcknowledgement(json.GetProperty("acknowledge"));
+        }
+    }
+
+    private async Task<bool> RejectAsync(JsonElement json, ConsumedMessage message, Exception failure)
+    {
+        string reason = failure is TransactionAbortedException abort ? abort.Reason : failure.Message;
+        var request = new JsonObject
+        {
+            ["keyspace"] = source.Keyspace,
+            ["receipt"] = json.GetProperty("receipt").GetString(),
+
+            // The round trip replaces half a character at the cut.
+            ["reason"] = Encoding.UTF8.GetString(
+                Encoding.UTF8.GetBytes(reason[..Math.Min(reason.Length, MaxReasonLength)])),
+        };
+        JsonElement answer = await SendAsync("reject", request, calls.Options.CallTimeout, stop).ConfigureAwait(false);
+        if (!answer.TryGetProperty("deadLetters", out JsonElement name)) { return false; }
+        options.OnDeadLetter?.Invoke(message, name.ToString());
+        return true;
+    }
+
+    private async Task LeaveAsync()
+    {
+        if (!source.IsTopic) { return; }
+        try
+        {
+            await SendAsync("leave", Identity(), LeaveTimeout, CancellationToken.None).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is QuorateException or ObjectDisposedException)
+        {
+            // The group removes a silent consumer by itself.
+        }
+    }
+
+    // Without a listener there is still an activity, so that the trace reaches what the handler sends.
+    private Activity? StartActivity(ConsumedMessage message)
+    {
+        string name = $"process {source.Name}";
+        bool isTraced = ActivityContext.TryParse(
+            message.Headers.GetValueOrDefault("traceparent")?.ToString(), null, true, out ActivityContext parent);
+        Activity? activity = QuorateTelemetry.Activities.StartActivity(name, ActivityKind.Consumer, parent);
+        if (activity is null && isTraced)
+        {
+            activity = new Activity(name).SetParentId(parent.TraceId, parent.SpanId, parent.TraceFlags).Start();
+        }
+
+        return activity?.SetTag("messaging.destination.name", source.Name);
+    }
+
+    private Task PauseAsync(int failures) => Task.Delay(
+        TimeSpan.FromSeconds(
+            Math.Min(options.RetryDelay.TotalSeconds * Math.Pow(2, failures - 1), MaxPause.TotalSeconds)),
+        calls.Options.Time, stop);
+
+    private JsonObject Identity()
+    {
+        JsonObject json = source.ToJson();
+        json["consumer"] = _id;
+        if (_cursor is not null) { json["cursor"] = _cursor; }
+        return json;
+    }
+
+    // All three routes may be repeated: a lost message is delivered again, and a receipt is valid only once.
+    private async Task<JsonElement> SendAsync(
+        string route, JsonObject request, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        BytesValue answer = await calls.CallAsync(
+            new Rpc<BytesValue, BytesValue>("v1", $"messages/{route}", BytesValue.Parser) { IsJson = true },
+            new() { Value = UnsafeByteOperations.UnsafeWrap(TransactionRunner.Encode(request)) },
+            Repeat.Freely, timeout, cancellationToken, calls.Options.AttemptTimeout + Wait).ConfigureAwait(false);
+        return JsonElement.Parse(answer.Value.Span, TransactionRpc.Limits);
+    }
+}

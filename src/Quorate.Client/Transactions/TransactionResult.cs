@@ -1,0 +1,70 @@
+namespace Quorate.Client;
+
+/// <summary>How a transaction across keyspaces has ended.</summary>
+public sealed class TransactionResult
+{
+    internal TransactionResult(bool committed, int runs, string sessionToken) =>
+        (Committed, Runs, SessionToken) = (committed, runs, sessionToken);
+
+    /// <summary>
+    /// False if a condition that the callback required was false, or a receipt that it acknowledged was stale. The
+    /// transaction then changed nothing.
+    /// </summary>
+    public bool Committed { get; }
+
+    /// <summary>How often the callback ran.</summary>
+    public int Runs { get; }
+
+    /// <summary>The token for a <see cref="Session"/> that sees the transaction's writes to etcd keyspaces.</summary>
+    public string SessionToken { get; }
+
+    /// <summary>Why it has not committed. Null after a commit, and if the message of a consumer was stale.</summary>
+    internal ConditionFailedException? Failure { get; init; }
+}
+
+/// <summary>The result of an operation, which is available once its transaction has committed.</summary>
+/// <typeparam name="T">The type of the result.</typeparam>
+public sealed class PendingResult<T>
+{
+    // A reply of an unexpected type must not make a committed transaction throw, so it is converted on demand.
+    private Lazy<T>? _value;
+
+    internal PendingResult()
+    {
+    }
+
+    /// <summary>True after the commit, unless the server omitted the results because they were too large.</summary>
+    public bool HasValue => _value is not null;
+
+    /// <summary>The result.</summary>
+    /// <exception cref="InvalidOperationException"><see cref="HasValue"/> is false.</exception>
+    public T Value => _value is not null
+        ? _value.Value
+        : throw new InvalidOperationException("The transaction has not committed, or the server omitted its results.");
+
+    /// <summary>Returns the text of <see cref="Value"/>. It throws before the commit, as that property does.</summary>
+    public override string ToString() => $"{Value}";
+
+    internal void Set(Func<T> value) => _value = new(value);
+}
+
+/// <summary>The callback has called <see cref="QuorateTransaction.Abort"/>. Nothing was written.</summary>
+public class TransactionAbortedException : QuorateException
+{
+    internal TransactionAbortedException(string reason)
+        : base(StatusCode.Aborted, $"The transaction was aborted: {reason}", Outcome.NothingHappened) =>
+        Reason = reason;
+
+    /// <summary>The reason that the callback gave, or a description of the false condition.</summary>
+    public string Reason { get; }
+}
+
+/// <summary>A required condition was false, or an acknowledged receipt was stale. Nothing was written.</summary>
+public sealed class ConditionFailedException : TransactionAbortedException
+{
+    internal ConditionFailedException(string keyspace, string reason)
+        : base(reason) => Keyspace = keyspace;
+
+    /// <summary>The keyspace of the condition.</summary>
+    public string Keyspace { get; }
+}
