@@ -1,5 +1,6 @@
 // Sells tea. One commit changes a DynamoDB item and a Redis key, and appends a Kafka record. With "quorate dev":
 // dotnet run --project samples/HelloTransaction -- http://127.0.0.1:2379 http://127.0.0.1:8000 127.0.0.1:9092
+using System.Globalization;
 using Amazon.DynamoDBv2;
 using Amazon.DynamoDBv2.Model;
 using Amazon.Runtime;
@@ -8,7 +9,7 @@ using Confluent.Kafka.Admin;
 using Quorate.Aws;
 using Quorate.Client;
 
-using var quorate = new QuorateClient(args[0].Split(','));
+using var quorate = new QuorateClient(args[0]);
 using var tables = new AmazonDynamoDBClient(
     new BasicAWSCredentials("dev", "dev"), new AmazonDynamoDBConfig().UseQuorate(args[1]));
 await CreateTableAndTopicAsync();
@@ -20,22 +21,28 @@ await SellAsync(3);
 
 async Task SellAsync(int count)
 {
-    PendingResult<RedisReply>? sold = null;
-    PendingResult<RecordPosition>? record = null;
-    TransactionResult result = await quorate.RunTransactionAsync(transaction =>
+    try
     {
-        DynamoDbPart items = transaction.DynamoDb("dynamodb");
-        items.Require("shelf", new() { ["id"] = "tea" }, "stock >= :n", new() { [":n"] = count });
-        items.Update("shelf", new() { ["id"] = "tea" }, "SET stock = stock - :n", new() { [":n"] = count });
-        sold = transaction.Redis("redis").Execute("INCRBY", "sold:tea", $"{count}");
-        record = transaction.Kafka("kafka").Produce("sales", "tea", $"sold {count}");
-        return Task.CompletedTask;
-    });
+        var (left, sold, record) = await quorate.TransactAsync(async transaction =>
+        {
+            DynamoDbPart items = transaction.DynamoDb("dynamodb");
+            Dictionary<string, AttributeValue>? tea = await items.GetItemAsync("shelf", new() { ["id"] = new("tea") });
+            int stock = tea is null ? 0 : int.Parse(tea["stock"].N, CultureInfo.InvariantCulture);
+            if (tea is null || stock < count) { transaction.Abort($"only {stock} left"); }
 
-    GetItemResponse tea = await tables.GetItemAsync("shelf", new() { ["id"] = new("tea") }, consistentRead: true);
-    Console.WriteLine(result.Committed
-        ? $"committed: stock {tea.Item["stock"].N}, sold {sold!.Value}, record at offset {record!.Value.Offset}"
-        : $"refused: stock {tea.Item["stock"].N}");
+            tea["stock"].N = $"{stock - count}";
+            items.PutItem("shelf", tea);
+            return (
+                stock - count,
+                transaction.Redis("redis").Increment("sold:tea", count),
+                transaction.Kafka("kafka").Produce("sales", "tea", $"{count}"));
+        });
+        Console.WriteLine($"committed: stock {left}, sold {sold.Value}, record at offset {record.Value.Offset}");
+    }
+    catch (TransactionAbortedException abort)
+    {
+        Console.WriteLine($"aborted: {abort.Reason}");
+    }
 }
 
 async Task CreateTableAndTopicAsync()

@@ -17,8 +17,16 @@ internal static class Snippets
         builder.AddQuorate("cache", static options => options.Keyspace = "cache").AddDistributedCache().AddHybridCache();
         builder.Services.AddDataProtection().SetApplicationName("shop").PersistKeysToQuorate();
         quorate.Register("shop");
+        quorate.AddConsumer<Billing>(MessageSource.Topic("kafka", "orders", group: "billing"));
         quorate.AddConfiguration("config/shop/", static source => source.CacheFile = "/var/lib/shop/settings.json");
         return quorate;
+    }
+
+    public sealed class Billing : IMessageHandler
+    {
+        public async Task HandleAsync(
+            ConsumedMessage message, QuorateTransaction transaction, CancellationToken cancellationToken) =>
+            transaction.Redis("redis").ListRightPush("to-bill", message.Text);
     }
 
     public static void Health(WebApplicationBuilder builder, WebApplication app)

@@ -38,27 +38,22 @@ internal static class Snippets
         Console.WriteLine($"{greeting} {done}");
     }
 
-    public static async Task AcrossKeyspaces(QuorateClient client, int partition, long offset, string amount)
+    public static async Task AcrossKeyspaces(QuorateClient client, CancellationToken stop)
     {
-        PendingResult<RedisReply>? balance = null;
-        TransactionResult result = await client.RunTransactionAsync(async transaction =>
+        PendingResult<long> balance = await client.TransactAsync(async transaction =>
         {
-            EtcdPart settings = transaction.Etcd("default");
-            settings.Require(Compare.Missing("bonus/ann"));
-            KeyValue? bonus = await settings.GetAsync("bonus-amount");
-            settings.Put("bonus/ann", "paid");
-            balance = transaction.Redis("redis").Execute("INCRBY", "balance:ann", bonus?.Value ?? "0");
-        });
-        Console.WriteLine(result.Committed ? $"New balance: {balance!.Value}" : "The bonus was paid before.");
+            EtcdPart bonuses = transaction.Etcd("default");
+            if (await bonuses.GetAsync("bonus/ann") is not null) { transaction.Abort("The bonus was paid before."); }
 
-        await client.RunTransactionAsync(async transaction =>
-        {
-            KafkaPart kafka = transaction.Kafka("kafka");
-            if (await kafka.GetOffsetAsync("billing", "orders", partition) > offset) { return; } // Already done.
-
-            transaction.Redis("redis").Execute("INCRBY", "revenue", amount);
-            kafka.CommitOffset("billing", "orders", partition, offset + 1);
+            bonuses.Put("bonus/ann", "paid");
+            return transaction.Redis("redis").Increment("balance:ann", 25);
         });
+        Console.WriteLine($"New balance: {balance.Value}");
+
+        await client.ConsumeAsync(
+            MessageSource.Topic("kafka", "orders", group: "billing"), // Or MessageSource.Queue("amqp", "orders")
+            async (message, transaction) => transaction.Redis("redis").ListRightPush("to-bill", message.Text),
+            cancellationToken: stop);
     }
 
     public static async Task QueuedMessage(QuorateClient client, string receipt)

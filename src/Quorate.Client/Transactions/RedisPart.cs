@@ -103,6 +103,8 @@ public sealed class RedisReply
             ? error.ToString()
             : null;
 
+    internal JsonElement Json => _json;
+
     /// <summary>Returns a string reply, or the digits of an integer reply.</summary>
     /// <exception cref="InvalidOperationException">The reply is null, an array or an error.</exception>
     public Blob AsBlob() => _json.ValueKind == JsonValueKind.Number ? _json.GetRawText()

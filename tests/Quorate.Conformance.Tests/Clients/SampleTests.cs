@@ -110,7 +110,7 @@ public sealed class SampleTests
             {
                 using RunningTool sale = Sample("HelloTransaction", etcd, tables, $"127.0.0.1:{ports["kafka"]}");
                 Assert.True(sale.WaitForExit() == 0, sale.Error);
-                Assert.Equal($"committed: stock 2, {results}\nrefused: stock 2\n", sale.Output);
+                Assert.Equal($"committed: stock 2, {results}\naborted: only 2 left\n", sale.Output);
             }
 
             dev.Terminate();
@@ -125,7 +125,7 @@ public sealed class SampleTests
     private static string Urls(ClusterProcesses cluster) => string.Join(',', cluster.Servers.Select(static server => server.Endpoint));
 
     // Built together with these tests, so in the same configuration: .../bin/Release/net10.0.
-    private static RunningTool Sample(string name, params string[] arguments)
+    internal static RunningTool Sample(string name, params string[] arguments)
     {
         var ours = new DirectoryInfo(AppContext.BaseDirectory);
         string root = ours.Parent!.Parent!.Parent!.Parent!.Parent!.FullName;

@@ -15,7 +15,7 @@ public sealed class ArrowTests
     {
         ["Quorate.AspNetCore"] = ["Quorate.Client"],
         ["Quorate.Aspire.Hosting"] = [],
-        ["Quorate.Aws"] = [],
+        ["Quorate.Aws"] = ["Quorate.Client"],
         ["Quorate.OpenTelemetry"] = [],
         ["Quorate.Backup"] = ["Quorate.Client", "Quorate.Node", "Quorate.Protos", "Quorate.StateMachines"],
         ["Quorate.Client"] = ["Quorate.Protos"],

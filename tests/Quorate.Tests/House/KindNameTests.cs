@@ -12,12 +12,16 @@ public sealed partial class KindNameTests
     [
         "src/Quorate.Aspire.Hosting/ApplicationModel/QuorateMemberResource.cs", // These two expose each kind's port.
         "src/Quorate.Aspire.Hosting/QuorateBuilderExtensions.cs",
+        "src/Quorate.Aws/DynamoDbPartExtensions.cs", // It converts the SDK's items for transactions.
         "src/Quorate.Aws/QuorateAwsExtensions.cs", // The SDK's S3 client needs other settings than the rest.
-        "src/Quorate.Client/Transactions/DynamoDbPart.cs", // These five are the client's public API for each kind.
+        "src/Quorate.Client/Consumers/MessageSource.cs", // These eight are the client's API for each kind.
+        "src/Quorate.Client/Transactions/DynamoDbPart.cs",
         "src/Quorate.Client/Transactions/DynamoDbValue.cs",
         "src/Quorate.Client/Transactions/KafkaPart.cs",
         "src/Quorate.Client/Transactions/QuorateTransaction.cs",
+        "src/Quorate.Client/Transactions/RedisPart.Commands.cs",
         "src/Quorate.Client/Transactions/RedisPart.cs",
+        "src/Quorate.Client/Transactions/RedisWrites.cs",
         "src/Quorate.Core/FeatureLevel.cs", // The levels of all kinds form one sequence.
         "src/Quorate.Server/Doors/DoorTable.cs",
         "src/Quorate.Simulation/Runs/SimKinds.cs",

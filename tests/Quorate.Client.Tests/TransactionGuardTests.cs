@@ -1,0 +1,200 @@
+using System.Text;
+using System.Text.Json.Nodes;
+using Google.Protobuf.WellKnownTypes;
+using Quorate.Client.Calls;
+using Xunit;
+
+namespace Quorate.Client.Tests;
+
+/// <summary>The mistakes that a transaction refuses, and the failures that its consumer survives.</summary>
+public sealed class TransactionGuardTests : IDisposable
+{
+    private const string Null = "200 {'committed':true,'parts':[{'results':[null,null,null]}]}";
+    private const string Received =
+        "200 {'cursor':'c','messages':[{'receipt':'r','value':'v','topic':'t','partition':0,"
+        + "'offset':0,'acknowledge':{'if':[{'offset':null}],'then':[['commit']]}}]}";
+
+    private readonly ScriptedTransport _servers = new();
+
+    public void Dispose() => _servers.Dispose();
+
+    [Theory]
+    [InlineData("http://a:1,https://b:2", "http://a:1/ https://b:2/")]
+    [InlineData("localhost:2379, [::1]:5,", "http://localhost:2379/ http://[::1]:5/")]
+    public void A_connection_string_lists_endpoints(string text, string endpoints)
+    {
+        using var client = new QuorateClient(text);
+        Assert.Equal(endpoints, string.Join(' ', client.Calls.Options.Endpoints));
+    }
+
+    [Theory]
+    [InlineData("1.50", true)]
+    [InlineData("-15E-1", true)]
+    [InlineData("0.000", true)]
+    [InlineData("1.00000000000000000000000000000001", false)]
+    [InlineData("1e-40", false)]
+    [InlineData("1e40", false)]
+    public void A_number_is_never_rounded(string number, bool fits) => Assert.Equal(
+        fits ? null : typeof(OverflowException),
+        Record.Exception(() => DynamoDbValue.FromJson($$"""{"N":"{{number}}"}""").AsNumber())?.GetType());
+
+    [Fact]
+    public async Task Null_and_broken_strings_are_refused_unless_null_has_a_meaning()
+    {
+        using QuorateClient client = Client(static _ => Null);
+        (string? noText, byte[]? noBytes, string half) = (null, null, "\U0001F600"[..1]);
+
+        await client.TransactAsync(async transaction =>
+        {
+            Assert.Throws<ArgumentNullException>(() => transaction.Etcd("a").Put("k", noText!));
+            Assert.Throws<ArgumentNullException>(() => transaction.Etcd("a").Put("k", noBytes!));
+            Assert.Throws<ArgumentException>(() => transaction.Etcd("a").Put(half, "v"));
+            Assert.Throws<ArgumentException>(() => transaction.Queues("q").Publish("", half, "v"));
+            Assert.Throws<ArgumentException>(() => transaction.DynamoDb("d").Put("t", new() { ["id"] = half }));
+            Assert.Throws<ArgumentException>(() => transaction.DynamoDb("d").Put("t", new() { [half] = 1 }));
+            transaction.Kafka("k").Produce("t", noText, noBytes);
+            transaction.Kafka("k").Partitioner = KafkaPartitioner.Murmur2;
+            transaction.Kafka("k").Produce("t", "k", "");
+        });
+
+        Assert.Equal("[['produce','t',null,null,{}],['produce','t','k','',{'partitioner':'murmur2'}]]", Operations());
+    }
+
+    [Fact]
+    public async Task Only_the_options_that_were_set_are_sent()
+    {
+        using QuorateClient client = Client(static _ => Null);
+
+        await client.TransactAsync(async transaction =>
+        {
+            transaction.Queues("q").Publish("", "a", "", new());
+            transaction.Queues("q").Publish(
+                "", "b", "", new() { Mandatory = false, Group = "g", DeduplicationId = "d", Delay = new(1) });
+        });
+
+        Assert.True(new PublishOptions().Mandatory);
+        Assert.Equal(
+            "[['publish','','a','',{}],"
+            + "['publish','','b','',{'mandatory':false,'group':'g','deduplicationId':'d','delaySeconds':1}]]",
+            Operations());
+    }
+
+    [Fact]
+    public async Task Calls_in_the_wrong_order_are_refused()
+    {
+        using QuorateClient client = Client(static _ => Null);
+
+        await client.TransactAsync(async transaction =>
+        {
+            (EtcdPart keys, DynamoDbPart tables) = (transaction.Etcd("a"), transaction.DynamoDb("d"));
+            await keys.GetAsync("k");
+            Assert.Throws<InvalidOperationException>(() => keys.LogIn("u", "p"));
+            Assert.Throws<InvalidOperationException>(() => $"{keys.Delete("k")}");
+            keys.Require(Compare.Missing("k"));
+            Assert.Throws<InvalidOperationException>(() => keys.Put("k", "v"));
+            tables.Put("t", new() { ["id"] = 1 });
+            tables.Require("t", new() { ["id"] = 1.0m }, "attribute_not_exists(id)");
+            Assert.Throws<InvalidOperationException>(() => tables.Put("t", new() { ["id"] = 1 }));
+            _servers.OnCall = static (_, _) => Task.FromResult<object>(Answer("200 {'committed':true}"));
+        });
+    }
+
+    [Fact]
+    public async Task A_callback_that_is_unfinished_or_has_aborted_commits_nothing()
+    {
+        var never = new TaskCompletionSource<object>();
+        _servers.OnCall = (_, _) => never.Task;
+        using QuorateClient client = _servers.Client();
+
+        await Assert.ThrowsAsync<InvalidOperationException>(() => client.TransactAsync(async transaction =>
+        {
+            transaction.Etcd("a").Put("k", "v");
+            _ = transaction.Etcd("a").GetAsync("other");
+        }));
+        await Assert.ThrowsAsync<InvalidOperationException>(() => client.TransactAsync(async one => PutAsync(one)));
+        await Assert.ThrowsAsync<InvalidOperationException>(
+            () => client.RunTransactionAsync(one => Task.FromResult(PutAsync(one))));
+        await Assert.ThrowsAsync<TransactionAbortedException>(() => client.TransactAsync(async transaction =>
+        {
+            transaction.Etcd("a").Put("k", "v");
+            Assert.Throws<TransactionAbortedException>(() => transaction.Abort("caught"));
+        }));
+
+        Assert.Equal("[['get','other']]", Operations());
+
+        async Task PutAsync(QuorateTransaction transaction)
+        {
+            transaction.Etcd("a").Put("k", "v");
+            await never.Task;
+        }
+    }
+
+    [Fact]
+    public async Task A_false_condition_names_its_key_but_not_its_value()
+    {
+        using QuorateClient client = Client(static _ => "409 {'failed':[{'part':0,'condition':0}]}");
+
+        ConditionFailedException failure = await Assert.ThrowsAsync<ConditionFailedException>(
+            () => client.TransactAsync(async one => one.Etcd("a").Require(Compare.Value("k", Relation.Equal, "x"))));
+
+        Assert.Equal("The condition on the value of the key 'k' is false in the keyspace 'a'.", failure.Reason);
+    }
+
+    [Fact]
+    public async Task An_attempt_that_timed_out_gives_the_next_one_twice_the_time()
+    {
+        _servers.OnCall = static (_, number) =>
+            number < 2 ? new TaskCompletionSource<object>().Task : Task.FromResult<object>(Answer(Null));
+        using QuorateClient client = _servers.Client(static options =>
+            (options.AttemptTimeout, options.CallTimeout) = (TimeSpan.FromMilliseconds(10), Eventually.Deadline));
+
+        await client.TransactAsync(async transaction => transaction.Etcd("a").Put("k", "v"));
+
+        Assert.Equal([10, 20, 40], _servers.All.Select(static one => one.Headers.Timeout!.Value.TotalMilliseconds));
+    }
+
+    [Theory]
+    [InlineData("429 {}", false)]
+    [InlineData("503 {}", false)]
+    [InlineData("507 {}", false)]
+    [InlineData("409 {'failed':[{'part':0,'condition':0}]}", false)]
+    [InlineData("400 {}", true)]
+    [InlineData("413 {}", true)]
+    public async Task A_consumer_rejects_a_message_only_for_its_own_faults(string commit, bool isRejected)
+    {
+        using var stop = new CancellationTokenSource();
+        using QuorateClient client = Client(path => path switch
+        {
+            "/v1/transactions" => commit,
+            "/v1/messages/receive" => Received,
+            _ => "200 {'deadLetters':'dead'}",
+        });
+        int runs = 0;
+
+        await client.ConsumeAsync(
+            MessageSource.Topic("k", "t", "g"),
+            async (_, _) =>
+            {
+                if (++runs == 7) { await stop.CancelAsync(); }
+            },
+            new() { RetryDelay = TimeSpan.FromMilliseconds(1) }, stop.Token);
+
+        Assert.Equal(isRejected, _servers.All.Any(static one => one.Path == "/v1/messages/reject"));
+        Assert.Equal("/v1/messages/leave", _servers.All[^1].Path);
+    }
+
+    private static BytesValue Answer(string text, string path = "/v1/transactions") => TransactionRpc.AnswerOf(
+        int.Parse(text[..3], provider: null), Encoding.UTF8.GetBytes(text[4..].Replace('\'', '"')),
+        isTransaction: path == "/v1/transactions");
+
+    // An answer is a status and a body, with single quotes for double ones.
+    private QuorateClient Client(Func<string, string> answerOfPath)
+    {
+        _servers.OnCall = (asked, _) => Task.FromResult<object>(Answer(answerOfPath(asked.Path), asked.Path));
+        return _servers.Client(static options => options.Rules = new RetryRules { MostPauses = 0 });
+    }
+
+    private string Operations() =>
+        JsonNode.Parse(((BytesValue)Assert.Single(_servers.All).Request).Value.Span)!["parts"]![0]!["then"]!
+            .ToJsonString().Replace('"', '\'');
+}
