@@ -42,7 +42,7 @@ public sealed class HostedConsumerTests(Members members)
     [Fact]
     public async Task A_handler_with_a_missing_service_stops_the_host_before_it_gets_a_message()
     {
-        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        var builder = new HostApplicationBuilder(new HostApplicationBuilderSettings { DisableDefaults = true });
         builder.Configuration["ConnectionStrings:quorate"] = members.ConnectionString;
         builder.AddQuorate().AddConsumer<Handler>(Source);
         using IHost host = builder.Build();

@@ -38,7 +38,7 @@ public sealed class ReadYourWritesTests(ClientServer server)
             for (int round = 0; round < 2; round++) { answeredAfterWrite += await RunAsync(kind, seed); }
             long?[] stored = await server.Client.TransactAsync(
                 one => Task.WhenAll(Enumerable.Range(0, Keys).Select(key => ReadAsync(kind, one, key))));
-            Assert.Equal(Enumerable.Range(0, Keys).Select(_model.GetValueOrDefault), stored);
+            Assert.Equal(Enumerable.Range(0, Keys).Select(key => _model.GetValueOrDefault(key)), stored);
         }
 
         Assert.InRange(answeredAfterWrite, Seeds, int.MaxValue);
