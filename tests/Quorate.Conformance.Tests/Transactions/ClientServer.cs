@@ -38,6 +38,12 @@ public sealed class ClientServer : IAsyncLifetime
     {
         await _cluster.SettledAsync();
         CreateTopic("events");
+
+        // A group cannot commit an offset beyond the end.
+        await Client.TransactAsync(async transaction =>
+        {
+            for (int i = 0; i < 100; i++) { transaction.Kafka("kafka").Produce("events", key: null, "old"); }
+        });
         await CreateQueueAsync("jobs");
         await CreateQueueAsync("jobs.fifo", "{'FifoQueue':'true'}");
         foreach ((string table, string type) in new[] { ("items", "S"), ("numbers", "N") })
