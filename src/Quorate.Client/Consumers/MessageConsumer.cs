@@ -110,7 +110,7 @@ internal sealed class MessageConsumer(
                     await new TransactionRunner(calls).RunAsync(HandleAsync, stop).ConfigureAwait(false);
                 return result.Failure is { } failure ? throw failure : result.Committed;
             }
-            catch (UnavailableException e) when (IsOutage(e) && !source.IsTopic)
+            catch (QuorateException e) when (IsOutage(e) && e.Outcome == Outcome.NothingHappened && !source.IsTopic)
             {
                 // The queue would deliver the message again only after the visibility timeout.
                 options.OnError?.Invoke(e, message);

@@ -27,7 +27,7 @@ public sealed class TransactionResult
 public sealed class PendingResult<T>
 {
     // A reply of an unexpected type must not make a committed transaction throw, so it is converted on demand.
-    private Lazy<T>? _value;
+    private Func<T>? _value;
 
     internal PendingResult()
     {
@@ -39,13 +39,13 @@ public sealed class PendingResult<T>
     /// <summary>The result.</summary>
     /// <exception cref="InvalidOperationException"><see cref="HasValue"/> is false.</exception>
     public T Value => _value is not null
-        ? _value.Value
+        ? _value()
         : throw new InvalidOperationException("The transaction has not committed, or the server omitted its results.");
 
     /// <summary>Returns the text of <see cref="Value"/>. It throws before the commit, as that property does.</summary>
     public override string ToString() => $"{Value}";
 
-    internal void Set(Func<T> value) => _value = new(value);
+    internal void Set(Func<T> value) => _value = value;
 }
 
 /// <summary>The callback has called <see cref="QuorateTransaction.Abort"/>. Nothing was written.</summary>
