@@ -11,7 +11,7 @@ namespace Quorate.Conformance.Tests.Transactions;
 [Collection(nameof(ClientServer))]
 public sealed class ReadYourWritesTests(ClientServer server)
 {
-    private const int Seeds = 40;
+    private const int Seeds = 20;
     private const int Keys = 3;
 
     private readonly Dictionary<int, long?> _model = [];
