@@ -38,7 +38,7 @@ internal static class Snippets
         Console.WriteLine($"{greeting} {done}");
     }
 
-    public static async Task AcrossKeyspaces(QuorateClient client, CancellationToken stop)
+    public static async Task AcrossKeyspaces(QuorateClient client)
     {
         PendingResult<long> balance = await client.TransactAsync(async transaction =>
         {
@@ -50,6 +50,7 @@ internal static class Snippets
         });
         Console.WriteLine($"New balance: {balance.Value}");
 
+        CancellationToken stop = CancellationToken.None;
         await client.ConsumeAsync(
             MessageSource.Topic("kafka", "orders", group: "billing"), // Or MessageSource.Queue("amqp", "orders")
             async (message, transaction) => transaction.Redis("redis").ListRightPush("to-bill", message.Text),
