@@ -176,10 +176,11 @@ public sealed partial class OpenApiTests(MessageServer server) : IClassFixture<M
             """.Replace("LOGIN", Login, StringComparison.Ordinal).Replace("NAMES", Names, StringComparison.Ordinal);
         await SendAsync(200, Commit, first);
 
+        const string Key = "'TableName':'ttt','Key':{'id':{'S':'p'}}";
         string second = "{'id':'a','waitForRevisions':true," + Parts(
             Part("default", $"{Token},'if':[{{'key':'d','value':1}}],'then':[['get','b'],['delete','d']]"),
             Part("redis", $"{Token},'then':[['GET','k']]"), Part("kafka", $"{Token},'then':[['offset','g','t',0]]"),
-            Part("dynamodb", $"{Token},'then':[['get',{{'TableName':'ttt','Key':{{'id':{{'S':'p'}}}}}}]]"),
+            Part("dynamodb", $"{Token},'if':[{{{Key},'Item':{{'id':{{'S':'p'}}}}}}],'then':[['get',{{{Key}}}]]"),
             Part("amqp", $"{Token},'then':[['publish','','none','x',{{'mandatory':false}}]]"))[1..];
         await SendAsync(200, Commit, second);
         await SendAsync(200, Commit, second);

@@ -11,6 +11,7 @@ using Quorate.DynamoDb.Door.Expressions;
 using Quorate.DynamoDb.Door.Json;
 using Quorate.DynamoDb.Door.Storage;
 using Quorate.DynamoDb.Machine;
+using Quorate.DynamoDb.Machine.Expressions;
 using Quorate.DynamoDb.Machine.Items;
 using Quorate.DynamoDb.Machine.Tables;
 using Quorate.DynamoDb.Machine.Transactions;
@@ -82,7 +83,10 @@ internal sealed class TablePartPlanner : IPartPlanner
         try
         {
             Step[] steps =
-                [.. request.Operations.Select(ReadOperation), .. request.Conditions.Select(ReadCondition)];
+            [
+                .. request.Operations.Select(ReadOperation),
+                .. request.Conditions.Select(condition => ReadCondition(condition, request.Level)),
+            ];
 
             // Each use of a placeholder becomes a copy in the part, so this check must precede the encoding.
             return steps.Sum(static step => step.Bytes) > TransactItems.MaxBytes
@@ -124,8 +128,24 @@ internal sealed class TablePartPlanner : IPartPlanner
 
     private static PartRefusedException NotUnicode() => new("All strings must be valid Unicode.");
 
-    private static Step ReadCondition(JsonElement condition) =>
-        Read(condition, WriteAction.Check, "Key", "ConditionExpression");
+    private static Step ReadCondition(JsonElement condition, int level)
+    {
+        var parameters = new Parameters(Parameters.Expect(condition, JsonValueKind.Object));
+        if (!parameters.Has("Item")) { return Read(condition, WriteAction.Check, "Key", "ConditionExpression"); }
+        if (level < FeatureLevel.FifthRelease)
+        {
+            throw new PartRefusedException(
+                "A condition on a whole item needs all members upgraded. Until then, name the attributes to read.");
+        }
+
+        Step step = Read(condition, WriteAction.Check, "Key", "Item");
+        Item expected = parameters.Item("Item")!;
+        return step with
+        {
+            Write = step.Write with { Condition = new Condition.SameItem(expected), Returns = default },
+            Bytes = step.Bytes + expected.Size,
+        };
+    }
 
     private static Step ReadOperation(JsonElement operation) =>
         (operation.GetArrayLength() == 2 ? operation[0].GetString() : null) switch

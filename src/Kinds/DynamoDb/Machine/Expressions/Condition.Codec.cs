@@ -9,6 +9,7 @@ public abstract partial record Condition
     private const byte NotTag = 0x40;
     private const byte AndTag = 0x41;
     private const byte OrTag = 0x42;
+    private const byte SameItemTag = 0x43;
 
     /// <summary>Reads a condition. Malformed bytes make the reader fail.</summary>
     public static Condition Read(ref ByteReader from) => ExpressionFormat.Begin(ref from).Read(ref from, ReadNode);
@@ -50,6 +51,10 @@ public abstract partial record Condition
                 to.U8(OrTag);
                 to.List(any.Parts, WriteNode);
                 break;
+            case SameItem same:
+                to.U8(SameItemTag);
+                same.Expected.Write(to);
+                break;
             default: throw Invariant.Unreachable(node);
         }
     }
@@ -61,6 +66,7 @@ public abstract partial record Condition
             NotTag => new Not(budget.Read(ref from, ReadNode)),
             AndTag => new And(budget.ReadList(ref from, ReadNode)),
             OrTag => new Or(budget.ReadList(ref from, ReadNode)),
+            SameItemTag => new SameItem(Item.Read(ref from)),
             byte tag => new Test((TestOperator)tag, budget.ReadList(ref from, Operand.ReadForCondition)),
         };
         return node is Test { HasRightArity: false } ? ValueFormat.Fail(ref from, new Or([])) : node;

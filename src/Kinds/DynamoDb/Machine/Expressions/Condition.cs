@@ -14,6 +14,7 @@ public abstract partial record Condition
         Not negation => negation.Part.Paths,
         And all => all.Parts.SelectMany(static part => part.Paths),
         Or any => any.Parts.SelectMany(static part => part.Paths),
+        SameItem => [],
         _ => throw Invariant.Unreachable(GetType()),
     };
 
@@ -61,6 +62,15 @@ public abstract partial record Condition
                 _ => Comparisons.Holds(Operator, first, Operands[1].Evaluate(item)),
             };
         }
+    }
+
+    /// <summary>
+    /// Holds if the item has exactly these attributes, which no expression can say. It needs
+    /// <see cref="FeatureLevel.FifthRelease"/>.
+    /// </summary>
+    public sealed record SameItem(Item Expected) : Condition
+    {
+        private protected override bool Evaluate(Item item) => item.Equals(Expected);
     }
 
     /// <summary>Holds if its part does not.</summary>
