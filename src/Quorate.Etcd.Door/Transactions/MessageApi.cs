@@ -99,6 +99,19 @@ internal sealed class MessageApi(
         return message.Content;
     }
 
+    private static async Task<string> RejectAsync(IMessageSource source, MessageCall call)
+    {
+        try
+        {
+            return await source.RejectAsync(call).ConfigureAwait(false);
+        }
+        catch (TransactionRefusedException refusal) when (refusal.Error.Status == 400)
+        {
+            throw MessageException.Invalid(
+                $"The message stays, because it cannot move to its dead letters. {refusal.Error.Message}");
+        }
+    }
+
     private TransactionError NotUpgraded() =>
         node.MemberLevels.Any(static member => member.Level < FeatureLevel.FifthRelease)
             ? new(400, "not-supported", "Some members run an older version. Upgrade them to use /v1/messages.")
@@ -173,7 +186,7 @@ internal sealed class MessageApi(
                 answer["messages"] = new JsonArray([.. messages.Select(JsonOf)]);
                 break;
             case MessageAction.Reject:
-                answer["deadLetters"] = await source.RejectAsync(call).ConfigureAwait(false);
+                answer["deadLetters"] = await RejectAsync(source, call).ConfigureAwait(false);
                 break;
             default:
                 await source.LeaveAsync(call).ConfigureAwait(false);

@@ -77,6 +77,38 @@ public sealed class QueueMessageTests(MessageServer server) : IClassFixture<Mess
     }
 
     [Fact]
+    public async Task A_message_that_returns_through_a_retry_queue_counts_its_rejections()
+    {
+        const string To = "'x-dead-letter-exchange':'','x-dead-letter-routing-key':";
+        await ImportAsync(
+            $"'queues':[{Queue("work", $"{To}'retry'")},{Queue("retry", $"'x-message-ttl':1,{To}'work'")}]");
+        HttpConsumer consumer = Of("work");
+        await consumer.WriteAsync("['publish','','work','a']");
+        for (int i = 0; i < 2; i++)
+        {
+            Assert.Equal("retry", await consumer.RejectAsync((await consumer.NextAsync(Hidden))[0]));
+        }
+
+        JsonNode headers = (await consumer.NextAsync(Hidden))[0]["headers"]!;
+        Assert.Equal("rejected", (string?)headers["x-first-death-reason"]);
+        JsonArray deaths = JsonNode.Parse((string)headers["x-death"]!)!.AsArray();
+        Assert.Equal(["retry 2", "work 2"], deaths.Select(static one => $"{one!["queue"]} {one["count"]}"));
+    }
+
+    // The queue "idle" is declared last, so its deletion shows that the time of "polled" has passed too.
+    [Fact]
+    public async Task A_queue_that_is_polled_does_not_expire()
+    {
+        await ImportAsync($"'queues':[{Queue("polled", "'x-expires':9000")}]");
+        HttpConsumer consumer = Of("polled");
+        Task<JsonNode[]> waiting = consumer.NextAsync("'waitMs':20000");
+        await ImportAsync($"'queues':[{Queue("idle", "'x-expires':9000")}]");
+        await Eventually.TrueAsync(() => !server.Cluster.Run("queue list").Contains("idle", StringComparison.Ordinal));
+        await consumer.WriteAsync("['publish','','polled','a']");
+        Assert.Equal(["a"], ValuesOf(await waiting));
+    }
+
+    [Fact]
     public async Task A_FIFO_queue_keeps_its_order_and_its_redrive_policy()
     {
         using AmazonSQSClient sqs = SqsCluster.Connect(server.QueuePort);

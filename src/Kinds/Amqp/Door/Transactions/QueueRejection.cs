@@ -78,24 +78,17 @@ internal static class QueueRejection
         DateTimeOffset now)
     {
         if (!QueueQueries.TryReadMessage(view, entry.Message, out Message message)) { throw MessageException.Stale(); }
-        FieldValue queue = FieldValue.Of(source.Name);
-        FieldTable death = FieldTable.Of(
-            ("reason", FieldValue.Of("rejected")), ("queue", queue), ("exchange", FieldValue.OfText(message.Exchange)),
-            ("routing-keys", FieldValue.Of([FieldValue.OfText(message.RoutingKey)])), ("count", FieldValue.Of(1L)),
-            ("time", FieldValue.OfSeconds(now.ToUnixTimeSeconds())));
-        FieldTable headers = message.Properties.Headers.Without("CC").Without("x-delay")
-            .With("x-death", FieldValue.Of([FieldValue.Of(death)])).With("x-last-death-queue", queue)
-            .With("dead-letter-reason", FieldValue.Of(reason)).With("dead-letter-queue", queue);
+        Message letter = DeathHeaders.Add(message, source.Name, "rejected", now.ToUnixTimeMilliseconds());
+        FieldTable headers = letter.Properties.Headers.Without("CC").Without("x-delay")
+            .With("dead-letter-reason", FieldValue.Of(reason)).With("dead-letter-queue", FieldValue.Of(source.Name));
         var encoded = new ByteWriter();
-        new Message
+        (letter with
         {
             Exchange = Encoding.UTF8.GetBytes(target.Exchange),
             RoutingKey = target.Key is null ? message.RoutingKey : Encoding.UTF8.GetBytes(target.Key),
-            Properties = message.Properties.Without(MessageProperty.Expiration).With(headers),
+            Properties = letter.Properties.With(headers),
             Notes = message.Notes.IsEmpty ? default : NotesOf(SqsMessage.Of(entry, message), source.Name, reason),
-            Group = message.Group,
-            Body = message.Body,
-        }.Write(encoded);
+        }).Write(encoded);
         return encoded.WrittenMemory;
     }
 

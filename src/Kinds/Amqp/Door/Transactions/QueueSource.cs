@@ -59,7 +59,8 @@ internal sealed class QueueSource(Func<string, QueueKeyspace> keyspaceOf) : IMes
 
     private static bool IsName(string name) => Encoding.UTF8.GetByteCount(name) is > 0 and <= QueueLimits.NameBytes;
 
-    // It proposes only when a view shows a message, so idle consumers write nothing.
+    // It proposes only when a view shows a message, so idle consumers write nothing. The exception is a queue with
+    // x-expires, which must know that it is in use.
     private static async Task<List<Entry>> PollAsync(QueueCall queue)
     {
         (MessageRequest request, QueueKeyspace keyspace) = (queue.Call.Request, queue.Keyspace);
@@ -84,9 +85,11 @@ internal sealed class QueueSource(Func<string, QueueKeyspace> keyspaceOf) : IMes
             }
 
             seconds ??= Math.Max(1, new SqsAttributes(found).Number("VisibilityTimeout"));
-            List<Entry> taken = hasMessages ? await TakeAsync().ConfigureAwait(false) : [];
+            long? expires = found.Settings().Expires;
+            List<Entry> taken = hasMessages || expires is not null ? await TakeAsync().ConfigureAwait(false) : [];
             TimeSpan left = wait - keyspace.Scheduler.GetElapsedTime(began);
             if (taken.Count > 0 || left <= TimeSpan.Zero) { return taken; }
+            if (expires / 3 < left.TotalMilliseconds) { left = TimeSpan.FromMilliseconds(1 + (expires!.Value / 3)); }
             taken = await keyspace.Part(static owner => new LongPolls(owner))
                 .WaitAsync(found.Id, max, left, TakeAsync, queue.Call.Stop).ConfigureAwait(false);
             if (taken.Count > 0) { return taken; }

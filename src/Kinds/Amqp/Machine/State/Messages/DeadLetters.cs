@@ -97,50 +97,20 @@ internal sealed class DeadLetters(QueueState state)
         _ => "delivery_limit",
     };
 
-    // Like RabbitMQ 4, this replaces an x-death header that a client has published.
     private Message Describe(Message message, LiveQueue queue, DeathReason reason)
     {
-        FieldTable headers = message.Properties.Headers;
-        (string Name, FieldValue Value)[] facts =
-        [
-            ("reason", FieldValue.Of(NameOf(reason))), ("queue", FieldValue.Of(queue.Definition.Name)),
-            ("exchange", FieldValue.OfText(message.Exchange)),
-        ];
-        List<FieldValue> deaths = message.HasDied ? headers["x-death"]?.Items() ?? [] : [];
-        int earlier = deaths.FindIndex(one => one.Table is { } table
-            && table["reason"]?.Text == NameOf(reason) && table["queue"]?.Text == queue.Definition.Name);
-        FieldTable death = earlier < 0 ? FirstDeath(message, facts) : deaths[earlier].Table!.Value;
-        if (earlier >= 0) { deaths.RemoveAt(earlier); }
-        deaths.Insert(0, FieldValue.Of(death.With("count", FieldValue.Of((death["count"]?.Number ?? 0) + 1))));
-        headers = headers.With("x-death", FieldValue.Of(deaths));
-        foreach ((string name, FieldValue value) in facts)
-        {
-            if (!message.HasDied) { headers = headers.With($"x-first-death-{name}", value); }
-            headers = headers.With($"x-last-death-{name}", value);
-        }
-
+        Message letter = DeathHeaders.Add(message, queue.Definition.Name, NameOf(reason), state.Now);
         string? key = queue.Settings.DeadLetterKey;
-        return message with
+        return letter with
         {
             Exchange = Encoding.UTF8.GetBytes(queue.Settings.DeadLetterExchange!),
             RoutingKey = key is null ? message.RoutingKey : Encoding.UTF8.GetBytes(key),
-            Properties = message.Properties.Without(MessageProperty.Expiration)
-                .With(key is null ? headers : headers.Without("CC")),
+            Properties =
+                key is null ? letter.Properties : letter.Properties.With(letter.Properties.Headers.Without("CC")),
             HiddenKeys = key is null ? message.HiddenKeys : null,
-            HasDied = true,
             Visited = reason == DeathReason.Rejected || queue.Settings.IsSqs
                 ? []
                 : [.. message.Visited ?? [], queue.Id],
         };
-    }
-
-    private FieldTable FirstDeath(Message message, (string, FieldValue)[] facts)
-    {
-        FieldValue[] keys = [FieldValue.OfText(message.RoutingKey), .. message.Properties.Headers["CC"]?.Items() ?? []];
-        FieldTable death = FieldTable.Of(
-            [.. facts, ("routing-keys", FieldValue.Of(keys)), ("time", FieldValue.OfSeconds(state.Now / 1000))]);
-        return message.Properties.Has(MessageProperty.Expiration)
-            ? death.With("original-expiration", FieldValue.OfText(message.Properties[MessageProperty.Expiration]))
-            : death;
     }
 }
