@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
+using System.Text.Json.Serialization;
 using Quorate.Core;
 using Quorate.FrontDoors.Common;
 
@@ -49,7 +50,19 @@ internal sealed record MessageCall(
 /// <param name="Condition">Holds until it is acknowledged; null if the operation is its own condition.</param>
 /// <param name="Operation">Acknowledges it.</param>
 /// <param name="Content">Its key, its value, its headers and its origin.</param>
-internal sealed record ReceivedMessage(string Receipt, JsonObject? Condition, JsonArray Operation, JsonObject Content);
+internal sealed record ReceivedMessage(string Receipt, JsonObject? Condition, JsonArray Operation, JsonObject Content)
+{
+    private const int MaxTextBytes = 256 * 1024; // JSON's escapes can multiply the size of a text by six.
+
+    /// <summary>Writes a key, a value or a header. A large one is always base64.</summary>
+    public static JsonNode JsonOf(ReadOnlySpan<byte> value) => value.Length <= MaxTextBytes
+        ? JsonBytes.Write(value)
+        : new JsonObject { ["base64"] = JsonValue.Create(ByteArrays.Copy(value), Base64Json.Default.ByteArray) };
+}
+
+/// <summary>Writes bytes as base64 without a string in between.</summary>
+[JsonSerializable(typeof(byte[]))]
+internal sealed partial class Base64Json : JsonSerializerContext;
 
 /// <summary>Refuses a request to <c>/v1/messages</c>.</summary>
 /// <param name="status">The HTTP status.</param>

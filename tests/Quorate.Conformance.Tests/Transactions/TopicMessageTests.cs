@@ -44,6 +44,31 @@ public sealed class TopicMessageTests(MessageServer server) : IClassFixture<Mess
     }
 
     [Fact]
+    public async Task A_record_of_a_deleted_topic_is_stale_in_a_new_topic_of_the_same_name()
+    {
+        HttpConsumer consumer = await CreateAsync("again", partitions: 1);
+        await ProduceAsync("again", ["old"]);
+        JsonNode old = Assert.Single(await consumer.NextAsync());
+        await _kafka.DeleteTopicAsync("again", Stop);
+        await CreateAsync("again", partitions: 1);
+        await ProduceAsync("again", ["new"]);
+        JsonNode fresh = Assert.Single(await consumer.NextAsync());
+
+        Assert.Equal("409 condition-failed", await consumer.AcknowledgeAsync(old));
+        Assert.Equal("409 condition-failed", await consumer.RejectAsync(old));
+        Assert.Equal(("new", "200"), ((string?)fresh["value"], await consumer.AcknowledgeAsync(fresh)));
+    }
+
+    [Fact]
+    public async Task A_large_value_arrives_as_base64_because_escapes_could_multiply_its_size()
+    {
+        HttpConsumer consumer = await CreateAsync("zeros", partitions: 1);
+        await ProduceAsync("zeros", [new string('\0', 300_000)]);
+        JsonNode value = Assert.Single(await consumer.NextAsync())["value"]!;
+        Assert.Equal(new byte[300_000], Convert.FromBase64String((string)value["base64"]!));
+    }
+
+    [Fact]
     public async Task Two_consumers_share_the_partitions_and_take_over_from_each_other()
     {
         HttpConsumer first = await CreateAsync("shared", partitions: 4);

@@ -110,7 +110,7 @@ internal sealed class QueueSource(Func<string, QueueKeyspace> keyspaceOf) : IMes
         }
 
         // Some attributes of an SQS message are too large for headers.
-        foreach (MessageField field in shown.Fields) { headers[field.Name] ??= JsonBytes.Write(field.Value); }
+        foreach (MessageField field in shown.Fields) { headers[field.Name] ??= ReceivedMessage.JsonOf(field.Value); }
         var receipt = new ByteWriter();
         receipt.Text(queue.Host);
         receipt.Text(queue.Name);
@@ -123,7 +123,7 @@ internal sealed class QueueSource(Func<string, QueueKeyspace> keyspaceOf) : IMes
             ["group"] = stored.Group,
             ["deliveries"] = entry.Deliveries,
             ["key"] = JsonBytes.Write(stored.RoutingKey),
-            ["value"] = JsonBytes.Write(stored.Body),
+            ["value"] = ReceivedMessage.JsonOf(stored.Body),
             ["headers"] = headers,
         });
     }

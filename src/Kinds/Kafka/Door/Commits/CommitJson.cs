@@ -10,8 +10,9 @@ using Quorate.Kafka.Machine.Topics;
 namespace Quorate.Kafka.Door.Commits;
 
 /// <summary>
-/// Reads the conditions and operations of a Kafka part from JSON. A step has no topic id yet, and its partition is -1
-/// if the client leaves the choice to the server. All methods throw <see cref="PartRefusedException"/>.
+/// Reads the conditions and operations of a Kafka part from JSON. A step has a topic id only if the client names one,
+/// and its partition is -1 if the client leaves the choice to the server. All methods throw
+/// <see cref="PartRefusedException"/>.
 /// </summary>
 internal static class CommitJson
 {
@@ -20,19 +21,22 @@ internal static class CommitJson
     /// <summary>Reads an element of "if".</summary>
     public static CommitStep ReadCondition(JsonElement condition)
     {
-        if (condition.ValueKind != JsonValueKind.Object || condition.GetPropertyCount() != 4
+        if (condition.ValueKind != JsonValueKind.Object
+            || condition.GetPropertyCount() != (condition.TryGetProperty("topicId", out JsonElement id) ? 5 : 4)
             || !condition.TryGetProperty("group", out JsonElement group)
             || !condition.TryGetProperty("topic", out JsonElement topic)
             || !condition.TryGetProperty("partition", out JsonElement partition)
             || !condition.TryGetProperty("offset", out JsonElement offset))
         {
             throw new PartRefusedException(
-                """A Kafka condition must have exactly the fields "group", "topic", "partition" and "offset".""");
+                """A Kafka condition must have the fields "group", "topic", "partition" and "offset", """
+                + """and can have "topicId".""");
         }
 
         return OfOffset(CommitAction.Expect, group, topic, partition) with
         {
             Offset = offset.ValueKind == JsonValueKind.Null ? -1 : Offset(offset),
+            TopicId = id.ValueKind == JsonValueKind.Undefined ? 0 : TopicId(id),
         };
     }
 
@@ -111,17 +115,22 @@ internal static class CommitJson
 
     private static CommitStep OfOffset(CommitAction action, JsonElement group, JsonElement topic, JsonElement partition)
     {
-        byte[] name = JsonBytes.Read(group);
+        byte[] name = JsonBytes.ReadName(group);
         return name.Length is > 0 and <= MaxGroupBytes && Utf8.IsValid(name)
             ? new(action, TopicName(topic), TopicId: 0, Partition(partition)) { Group = Encoding.UTF8.GetString(name) }
             : throw new PartRefusedException($"The name of a group must be a text of 1 to {MaxGroupBytes} bytes.");
     }
 
     private static string TopicName(JsonElement topic) =>
-        Encoding.UTF8.GetString(JsonBytes.Read(topic)) is var name && TopicNames.IsLegal(name)
+        Encoding.UTF8.GetString(JsonBytes.ReadName(topic)) is var name && TopicNames.IsLegal(name)
             ? name
             : throw new PartRefusedException(
                 "The name of a topic must have 1 to 249 ASCII letters, digits, dots, underscores or hyphens.");
+
+    private static uint TopicId(JsonElement number) =>
+        number.ValueKind == JsonValueKind.Number && number.TryGetUInt32(out uint id) && id > 0
+            ? id
+            : throw new PartRefusedException("The \"topicId\" must be that of a received record's acknowledgement.");
 
     private static int Partition(JsonElement number) =>
         number.ValueKind == JsonValueKind.Number && number.TryGetInt32(out int partition) && partition >= 0

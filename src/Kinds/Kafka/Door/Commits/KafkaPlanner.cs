@@ -22,6 +22,9 @@ namespace Quorate.Kafka.Door.Commits;
 /// </summary>
 internal sealed class KafkaPlanner : IShardPlanner
 {
+    // A condition on an earlier topic of the same name expects this offset, so it is false.
+    private const long ImpossibleOffset = 1L << 62;
+
     /// <inheritdoc/>
     public ImmutableArray<ShardPlan> Plan(IReadView view, PartRequest request)
     {
@@ -44,7 +47,8 @@ internal sealed class KafkaPlanner : IShardPlanner
         }
 
         AskedStep[] placed = [.. asked.Select(one => Place(one, hashes.GetValueOrDefault(one.Step.Topic), request))];
-        foreach ((CommitStep step, Topic? topic, _) in placed)
+        bool isStale = placed.Any(static one => one.Step is { Action: CommitAction.Expect, Offset: ImpossibleOffset });
+        foreach ((CommitStep step, Topic? topic, _) in isStale ? [] : placed)
         {
             if (step.Action != CommitAction.Commit || topic is null) { continue; }
             int produced = placed.Count(one => one.Step.Record is not null
@@ -81,6 +85,7 @@ internal sealed class KafkaPlanner : IShardPlanner
             }
 
             CheckPartition(step, topic);
+            if (step.TopicId != 0 && step.TopicId != topic?.Id) { step = step with { Offset = ImpossibleOffset }; }
 
             // Nobody could act on a refusal of a relayed event, so its keys stay where they have always been.
             Partitioner? hash = step.Record is null ? null

@@ -76,8 +76,8 @@ internal sealed class GroupConsumer(SessionClient client, IPartPlanner planner, 
         if (response.Error != StreamError.UnknownMemberId) { Demand(response); }
     }
 
-    /// <summary>Returns the committed offsets of some partitions, or -1, once no transaction locks them.</summary>
-    public static async Task<Dictionary<StreamPartition, long>> CommittedAsync(
+    /// <summary>Returns a topic's id and committed offsets, or -1, once no transaction locks these.</summary>
+    public static async Task<(uint TopicId, Dictionary<StreamPartition, long> Offsets)> CommittedAsync(
         SessionClient client, string group, StreamPartition[] partitions)
     {
         // OffsetFetch would wait for the locks of the whole group, which other members keep taking.
@@ -89,9 +89,11 @@ internal sealed class GroupConsumer(SessionClient client, IPartPlanner planner, 
                 ?? throw SessionClient.NoLeader();
             if (partitions.Any(one => OffsetLocks.Block(view, group, one.Topic, one.Number))) { continue; }
             GroupState? state = GroupQueries.Find(view, group);
-            return partitions.ToDictionary(static one => one, one => state is null
+            uint id = StreamQueries.TopicIdOf(view, partitions[0].Topic);
+            if (id == 0) { throw MessageException.Unavailable("The topic has just been deleted."); }
+            return (id, partitions.ToDictionary(static one => one, one => state is null
                 ? -1
-                : GroupQueries.FindOffset(view, state.Number, one.Topic, one.Number)?.Offset ?? -1);
+                : GroupQueries.FindOffset(view, state.Number, one.Topic, one.Number)?.Offset ?? -1));
         }
         while (await wait.PauseAsync(keyspace.Find(), stop).ConfigureAwait(false));
         throw MessageException.Unavailable("A transaction has kept a committed offset locked for too long.");
@@ -110,7 +112,7 @@ internal sealed class GroupConsumer(SessionClient client, IPartPlanner planner, 
         var headers = new JsonObject();
         foreach ((string name, ReadOnlyMemory<byte>? value) in record.Headers)
         {
-            headers[name] = JsonBytes.Write(value.GetValueOrDefault().Span);
+            headers[name] = ReceivedMessage.JsonOf(value.GetValueOrDefault().Span);
         }
 
         return new(receipt.Encode(), receipt.Condition(), receipt.Operation(), new()
@@ -119,8 +121,8 @@ internal sealed class GroupConsumer(SessionClient client, IPartPlanner planner, 
             ["partition"] = receipt.Partition.Number,
             ["offset"] = record.Offset,
             ["timestamp"] = record.Time,
-            ["key"] = record.Key is { } key ? JsonBytes.Write(key.Span) : null,
-            ["value"] = record.Value is { } body ? JsonBytes.Write(body.Span) : null,
+            ["key"] = record.Key is { } key ? ReceivedMessage.JsonOf(key.Span) : null,
+            ["value"] = record.Value is { } body ? ReceivedMessage.JsonOf(body.Span) : null,
             ["headers"] = headers,
         });
     }
@@ -163,7 +165,7 @@ internal sealed class GroupConsumer(SessionClient client, IPartPlanner planner, 
     private async Task<bool> FetchAsync(
         StreamPartition[] partitions, int max, TimeSpan wait, List<ReceivedMessage> messages)
     {
-        Dictionary<StreamPartition, long> offsets =
+        (uint id, Dictionary<StreamPartition, long> offsets) =
             await CommittedAsync(client, group, partitions).ConfigureAwait(false);
 
         // Only a stored offset can show later that retention has deleted records that the group never applied.
@@ -171,7 +173,7 @@ internal sealed class GroupConsumer(SessionClient client, IPartPlanner planner, 
         {
             Dictionary<StreamPartition, long> starts =
                 await client.OffsetsAsync(fresh, TopicCalls.Beginning, _call.Stop).ConfigureAwait(false);
-            await AdvanceAsync([.. fresh.Select(one => new RecordReceipt(group, one, -1, starts[one]))])
+            await AdvanceAsync([.. fresh.Select(one => new RecordReceipt(group, id, one, -1, starts[one]))])
                 .ConfigureAwait(false);
             return true;
         }
@@ -186,11 +188,12 @@ internal sealed class GroupConsumer(SessionClient client, IPartPlanner planner, 
             int share = (max - messages.Count + others) / (others + 1);
             (List<StreamRecord> records, long next) =
                 await page.ReadAsync(fetched[partition], committed, share).ConfigureAwait(false);
-            if (records.Count == 0 && next > committed) { gaps.Add(new(group, partition, committed, next)); }
+            if (records.Count == 0 && next > committed) { gaps.Add(new(group, id, partition, committed, next)); }
             foreach ((int index, StreamRecord record) in records.Index())
             {
                 long following = index + 1 < records.Count ? records[index + 1].Offset : next;
-                messages.Add(MessageOf(new(group, partition, committed, following) { Offset = record.Offset }, record));
+                var receipt = new RecordReceipt(group, id, partition, committed, following) { Offset = record.Offset };
+                messages.Add(MessageOf(receipt, record));
                 committed = following;
             }
         }

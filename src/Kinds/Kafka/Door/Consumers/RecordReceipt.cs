@@ -9,10 +9,11 @@ namespace Quorate.Kafka.Door.Consumers;
 
 /// <summary>One step of a group's committed offset, which acknowledges a record or passes a gap.</summary>
 /// <param name="Group">The group.</param>
+/// <param name="TopicId">Tells the topic from a later one of the same name.</param>
 /// <param name="Partition">The partition.</param>
 /// <param name="Committed">The committed offset before the step; -1 for none.</param>
 /// <param name="Next">The committed offset after the step.</param>
-internal sealed record RecordReceipt(string Group, StreamPartition Partition, long Committed, long Next)
+internal sealed record RecordReceipt(string Group, uint TopicId, StreamPartition Partition, long Committed, long Next)
 {
     /// <summary>The offset of the record.</summary>
     public long Offset { get; init; }
@@ -21,11 +22,12 @@ internal sealed record RecordReceipt(string Group, StreamPartition Partition, lo
     public static RecordReceipt Decode(ReadOnlySpan<byte> bytes)
     {
         var from = new ByteReader(bytes);
-        var read = new RecordReceipt(from.Text(), new(from.Text(), from.VarInt32()), from.VarInt(), from.VarInt())
+        var read = new RecordReceipt(
+            from.Text(), from.U32(), new(from.Text(), from.VarInt32()), from.VarInt(), from.VarInt())
         {
             Offset = from.VarInt(),
         };
-        return from.AtEnd && read is { Group.Length: > 0, Partition.Number: >= 0, Committed: >= 0 }
+        return from.AtEnd && read is { Group.Length: > 0, TopicId: > 0, Partition.Number: >= 0, Committed: >= 0 }
             && read.Committed <= read.Offset && read.Offset < read.Next
             && TopicNames.IsLegal(read.Partition.Topic)
             ? read
@@ -40,6 +42,7 @@ internal sealed record RecordReceipt(string Group, StreamPartition Partition, lo
     {
         var to = new ByteWriter();
         to.Text(Group);
+        to.U32(TopicId);
         to.Text(Partition.Topic);
         foreach (long number in (ReadOnlySpan<long>)[Partition.Number, Committed, Next, Offset]) { to.VarInt(number); }
         return MessageRequest.ReceiptOf(to.Written);
@@ -50,6 +53,7 @@ internal sealed record RecordReceipt(string Group, StreamPartition Partition, lo
     {
         ["group"] = Group,
         ["topic"] = Partition.Topic,
+        ["topicId"] = TopicId,
         ["partition"] = Partition.Number,
         ["offset"] = Committed < 0 ? null : Committed,
     };

@@ -60,9 +60,9 @@ internal sealed class TopicSource(Func<string, KafkaKeyspace> keyspaceOf, IPartP
     private static async Task<StreamRecord> FindAsync(SessionClient client, RecordReceipt receipt)
     {
         StreamPartition partition = receipt.Partition;
-        Dictionary<StreamPartition, long> offsets =
+        (uint id, Dictionary<StreamPartition, long> offsets) =
             await GroupConsumer.CommittedAsync(client, receipt.Group, [partition]).ConfigureAwait(false);
-        if (offsets[partition] != receipt.Committed) { throw MessageException.Stale(); }
+        if (id != receipt.TopicId || offsets[partition] != receipt.Committed) { throw MessageException.Stale(); }
         offsets[partition] = receipt.Offset;
         Dictionary<StreamPartition, Fetched> all;
         try
