@@ -200,6 +200,7 @@ public sealed class QuorateClient : IDisposable
     /// <exception cref="RefusedException">
     /// The source or a keyspace does not exist, the user lacks a permission, or the cluster is too old.
     /// </exception>
+    /// <exception cref="TooManyDeadLettersException">Too many messages in a row have failed.</exception>
     public Task ConsumeAsync(
         MessageSource source, Func<ConsumedMessage, QuorateTransaction, Task> handler, ConsumerOptions? options = null,
         CancellationToken cancellationToken = default)

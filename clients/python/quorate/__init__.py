@@ -11,6 +11,7 @@ from ._errors import (
     QuorateError,
     ReadAfterWriteError,
     RefusedError,
+    TooManyDeadLettersError,
     UnavailableError,
 )
 from ._etcd import EtcdPart
@@ -43,6 +44,7 @@ __all__ = [
     "RedisPart",
     "RefusedError",
     "Reply",
+    "TooManyDeadLettersError",
     "TopicRecord",
     "Transaction",
     "UnavailableError",

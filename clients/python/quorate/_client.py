@@ -83,14 +83,16 @@ class Client:
         keyspace: str = "kafka",
         stop: threading.Event | None = None,
         max_attempts: int = 5,
+        max_consecutive_dead_letters: int = 10,
     ) -> None:
         """Applies each record exactly once, until `stop` is set. The consumers of a group share the partitions.
 
         The handler's writes and the record's offset commit together. A record that fails `max_attempts` times moves to
-        the dead letters. The call raises if a login, a right, the topic or a keyspace is missing.
+        the dead letters. The call raises after `max_consecutive_dead_letters` such records in a row, or if a login, a
+        right, the topic or a keyspace is missing.
         """
         source = {"keyspace": keyspace, "topic": topic, "group": group, "max": 100}
-        Consumer(self._transport, source, record_of, handler, stop, max_attempts).run()
+        Consumer(self._transport, source, record_of, handler, stop, max_attempts, max_consecutive_dead_letters).run()
 
     def consume_queue(
         self,
@@ -102,10 +104,14 @@ class Client:
         visibility_seconds: int | None = None,
         stop: threading.Event | None = None,
         max_attempts: int = 5,
+        max_consecutive_dead_letters: int = 10,
     ) -> None:
         """Applies each message exactly once, as `consume_topic` does for records.
 
-        A message that is not applied within `visibility_seconds` (30 by default) is delivered again.
+        A message that is not applied within `visibility_seconds` is delivered again. The default is the queue's own
+        visibility timeout, or 30. The consumer extends this time if the handler turns out to need more.
         """
         source = without_none(keyspace=keyspace, queue=queue, vhost=vhost, visibilitySeconds=visibility_seconds, max=1)
-        Consumer(self._transport, source, queue_message_of, handler, stop, max_attempts).run()
+        Consumer(
+            self._transport, source, queue_message_of, handler, stop, max_attempts, max_consecutive_dead_letters
+        ).run()

@@ -2,12 +2,20 @@
 
 import contextlib
 import logging
+import math
 import threading
 import uuid
 from collections.abc import Callable
 from typing import Generic, TypeVar
 
-from ._errors import CertificateError, OutcomeUnknownError, QuorateError, RefusedError, UnavailableError
+from ._errors import (
+    CertificateError,
+    OutcomeUnknownError,
+    QuorateError,
+    RefusedError,
+    TooManyDeadLettersError,
+    UnavailableError,
+)
 from ._messages import Message
 from ._transaction import CallbackTypeError, StaleMessageError, Transaction, run_transaction
 from ._transport import Stopwatch, Transport, back_off
@@ -18,6 +26,7 @@ M = TypeVar("M", bound=Message)
 HEARTBEAT = 5.0  # A consumer keeps its partitions only while it receives.
 LEAVE_TIMEOUT = 5.0
 MAX_REASON = 1000
+MAX_VISIBILITY = 12 * 60 * 60
 
 log = logging.getLogger("quorate")
 
@@ -31,9 +40,11 @@ class Consumer(Generic[M]):
         handler: Callable[[M, Transaction], object],
         stop: threading.Event | None,
         max_attempts: int,
+        max_consecutive_dead_letters: int,
     ) -> None:
-        if max_attempts < 1:
-            raise ValueError("max_attempts must be at least 1.")
+        if max_attempts < 1 or max_consecutive_dead_letters < 1:
+            raise ValueError("max_attempts and max_consecutive_dead_letters must be at least 1.")
+        self._max_dead_letters, self._consecutive_dead_letters = max_consecutive_dead_letters, 0
         self._transport, self._parse, self._handler, self._max_attempts = transport, parse, handler, max_attempts
         self._source = source | {"consumer": str(uuid.uuid4()), "waitMs": 1000}
         self._is_stopped = (stop or threading.Event()).is_set
@@ -87,8 +98,10 @@ class Consumer(Generic[M]):
                     (self._source["keyspace"], received["acknowledge"]),
                     self._gives_up,
                 )
+                self._consecutive_dead_letters = 0
                 return True
             except StaleMessageError:
+                self._extend_visibility(received)
                 return False
             except Exception as error:
                 if isinstance(error, OutcomeUnknownError) or _is_fatal(error):
@@ -98,7 +111,7 @@ class Consumer(Generic[M]):
                     self._wait_for_cluster(error, outages)
                 else:
                     last, failures = self._failures.get(partition, (None, 0))
-                    failures = failures + 1 if last == identity else 1
+                    failures = failures + 1 if last == identity else received.get("deliveries", 1)
                     self._failures[partition] = identity, failures
                     log.warning("A message failed in attempt %d of %d.", failures, self._max_attempts, exc_info=error)
                     if failures >= self._max_attempts:
@@ -107,13 +120,29 @@ class Consumer(Generic[M]):
             if self._gives_up():
                 return False
 
+    def _extend_visibility(self, stale: Json) -> None:
+        """Keeps slow consumers from taking a message from each other forever."""
+        held = self._since_receive.elapsed()
+        hidden = stale.get("visibilitySeconds", self._source.get("visibilitySeconds", 1))
+        if "queue" in self._source and 2 * held > hidden:  # A purge also makes it stale, and must not shorten the time.
+            seconds = self._source["visibilitySeconds"] = min(math.ceil(2 * held), MAX_VISIBILITY)
+            log.warning("The consumer lost a message after %.1f s, and now hides messages for %d s.", held, seconds)
+
     def _reject(self, received: Json, error: Exception) -> bool:
         reason = f"{type(error).__name__}: {error}"[:MAX_REASON].encode(errors="replace").decode()
         request = {"keyspace": self._source["keyspace"], "receipt": received["receipt"], "reason": reason}
         status, answer = self._transport.post("/v1/messages/reject", request, expects="deadLetters")
-        if status == 200:
-            log.error("The message was moved to %s: %s", answer["deadLetters"], reason)
-        return status == 200
+        if status != 200:
+            self._extend_visibility(received)
+            return False
+        log.error("The message was moved to %s: %s", answer["deadLetters"], reason)
+        self._consecutive_dead_letters += 1
+        if self._consecutive_dead_letters >= self._max_dead_letters:
+            raise TooManyDeadLettersError(
+                f"The consumer has stopped, because it moved {self._consecutive_dead_letters} messages in a row to the "
+                f"dead letters. Check the handler and what it writes to. The last reason was: {reason}"
+            ) from error
+        return True
 
     def _wait_for_cluster(self, error: Exception, outages: int) -> None:
         if not self._is_stopped():

@@ -34,6 +34,10 @@ class AbortedError(QuorateError):
         self.reason = reason
 
 
+class TooManyDeadLettersError(QuorateError):
+    """A consumer has ended, because it moved too many messages in a row to the dead letters."""
+
+
 class RefusedError(QuorateError):
     """The server refused the request. `status` is the HTTP status, and `code` is a name such as `invalid`."""
 

@@ -28,6 +28,9 @@ class Pending(Generic[T]):
     def __bool__(self) -> bool:
         raise TypeError("A write has no result inside its transaction. Read the key, or use .value after the commit.")
 
+    def __str__(self) -> str:
+        return str(self.value)
+
     @property
     def has_value(self) -> bool:
         """True after the commit, unless the server omitted the results because they were too large."""

@@ -70,6 +70,60 @@ class AgainstMock(TestCase):
         self.assertEqual(["receive", "commit 0 True", "leave"], self.calls)
 
 
+class AgainstMockQueue(TestCase):
+    def consume(self, values: list[str], deliveries: int, seconds: int = 0, is_stale: bool = False) -> None:
+        """Each run of the handler takes `seconds`, and the queue hides a message for 30 s."""
+        stop = threading.Event()
+        self.visibilities: list[int | None] = []
+        self.runs = self.rejections = 0
+        now = [0]
+
+        def answer(request: Request) -> Answer:
+            if request.path.endswith("receive"):
+                self.visibilities.append(request.body.get("visibilitySeconds"))
+                if not values:
+                    stop.set()
+                    return 200, {"messages": []}
+                message = {"receipt": unique(), "value": values.pop(0), "headers": {}, "queue": "q"}
+                fields = {"deliveries": deliveries, "visibilitySeconds": 30, "acknowledge": {"then": [["ack", "r"]]}}
+                return 200, {"messages": [message | fields]}
+            if is_stale:
+                failed = [{"part": 0, "operation": 0}]
+                return 409, {"error": {"code": "condition-failed", "message": ""}, "failed": failed}
+            self.rejections += request.path.endswith("reject")
+            return 200, {"committed": True, "deadLetters": "dead"}
+
+        def handle(message: quorate.QueueMessage, _: quorate.Transaction) -> None:
+            self.runs += 1
+            now[0] += seconds
+            if message.text() == "poison":
+                raise ValueError("It is poison.")
+
+        with (
+            mock.patch("quorate._consumer.Stopwatch", return_value=mock.Mock(elapsed=lambda: now[0])),
+            mock.patch("quorate._consumer.back_off"),
+            mock.patch("quorate._consumer.log") as self.log,
+        ):
+            connect(self, Mock(self, answer).url).consume_queue("q", handle, stop=stop, max_attempts=3)
+
+    def test_a_stale_message_extends_the_visibility_timeout_and_never_shortens_it(self) -> None:
+        cases = [("good", 1, None), ("good", 40, 80), ("poison", 40, 80), ("good", 30000, 43200)]
+        for value, seconds, expected in cases:
+            self.consume([value], 3, seconds, is_stale=True)
+            self.assertEqual([None, expected], self.visibilities)
+            self.assertEqual(expected is not None, "lost a message" in str(self.log.warning.call_args))
+
+    def test_earlier_deliveries_count_as_failures(self) -> None:
+        for value, deliveries, runs in [("poison", 1, 3), ("poison", 2, 2), ("poison", 9, 1), ("good", 9, 1)]:
+            self.consume([value], deliveries)
+            self.assertEqual((runs, int(value == "poison")), (self.runs, self.rejections))
+
+    def test_ten_dead_letters_in_a_row_end_the_consumer(self) -> None:
+        with self.assertRaisesRegex(quorate.TooManyDeadLettersError, "It is poison"):
+            self.consume(["poison", "good", *["poison"] * 11], 3)
+        self.assertEqual(11, self.rejections)
+
+
 class AgainstServer(TestCase):
     def setUp(self) -> None:
         self.client, self.key, self.stop = connect(self), unique(), threading.Event()

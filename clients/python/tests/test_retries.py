@@ -99,6 +99,7 @@ class Retries(TestCase):
         self.assertRaises(TypeError, client.transaction, lambda tx: tx.etcd().put("k", nothing))
         self.assertRaises(TypeError, client.transaction, lambda tx: tx.etcd().put("k", True))
         self.assertRaises(TypeError, client.transaction, lambda tx: bool(write(tx)))
+        self.assertRaises(quorate.QuorateError, client.transaction, lambda tx: f"order-{write(tx)}")
         self.assertRaises(TypeError, client.transaction, lambda tx: tx.dynamodb().put("t", {"b": {"B": "text"}}))
         self.assertRaises(UnicodeError, client.transaction, lambda tx: tx.etcd().put("k", "\ud800"))
         self.assertRaises(quorate.AbortedError, client.transaction, catches_abort)

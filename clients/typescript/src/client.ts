@@ -39,7 +39,10 @@ export interface QueueOptions extends ConsumerOptions {
   /** Default: `amqp`. */
   keyspace?: string;
   vhost?: string;
-  /** A message that is not applied within this time is delivered again. Default: 30. */
+  /**
+   * A message that is not applied within this time is delivered again. The consumer extends it if the handler turns out
+   * to need more. Default: the queue's own visibility timeout, or 30.
+   */
   visibilitySeconds?: number;
 }
 

@@ -1,6 +1,12 @@
 // Applies each message of a topic or a queue in a transaction that also acknowledges it.
 import { randomUUID } from "node:crypto";
-import { CertificateError, OutcomeUnknownError, RefusedError, UnavailableError } from "./errors.js";
+import {
+  CertificateError,
+  OutcomeUnknownError,
+  RefusedError,
+  TooManyDeadLettersError,
+  UnavailableError,
+} from "./errors.js";
 import type { Message, Received } from "./messages.js";
 import { StaleMessageError, Transaction, UnfinishedCallbackError } from "./transaction.js";
 import { backOff, stopwatch, type Transport } from "./transport.js";
@@ -8,6 +14,7 @@ import { backOff, stopwatch, type Transport } from "./transport.js";
 const HEARTBEAT_MS = 5_000; // A consumer keeps its partitions only while it receives.
 const LEAVE_TIMEOUT_MS = 5_000;
 const MAX_REASON = 1000;
+const MAX_VISIBILITY_SECONDS = 12 * 60 * 60;
 
 /** Applies one message. It can run more than once, so it must have no effects outside the transaction. */
 export type Handler<M> = (message: M, transaction: Transaction) => unknown;
@@ -15,18 +22,29 @@ export type Handler<M> = (message: M, transaction: Transaction) => unknown;
 export interface ConsumerOptions {
   /** Stops the consumer after its current message. The call then resolves. */
   signal?: AbortSignal;
-  /** A message that fails this often moves to the dead letters. Default: 5. */
+  /** A message that fails this often moves to the dead letters. A queue's earlier deliveries count. Default: 5. */
   maxAttempts?: number;
+  /** The call fails with a `TooManyDeadLettersError` after this many dead letters in a row. Default: 10. */
+  maxConsecutiveDeadLetters?: number;
   /** Gets the failures after which the consumer continues. Default: `console.warn`. */
   onWarning?: (text: string, error: unknown) => void;
 }
 
 export class Consumer<M extends Message> {
-  readonly #request: { keyspace: string; consumer: string; waitMs: number; cursor?: string };
+  readonly #request: {
+    keyspace: string;
+    consumer: string;
+    waitMs: number;
+    cursor?: string;
+    visibilitySeconds?: number;
+  };
   readonly #maxAttempts: number;
+  readonly #maxDeadLetters: number;
   // A record can arrive again between its attempts, so each partition keeps an offset and its failures.
   readonly #failures = new Map<number | undefined, { identity: unknown; count: number }>();
   #sinceReceive = stopwatch();
+  #consecutiveDeadLetters = 0;
+  #wasUsedLate = false;
 
   constructor(
     private readonly transport: Transport,
@@ -37,8 +55,9 @@ export class Consumer<M extends Message> {
   ) {
     this.#request = { ...source, consumer: randomUUID(), waitMs: 1000 };
     this.#maxAttempts = options.maxAttempts ?? 5;
-    if (!(this.#maxAttempts >= 1) || typeof handler !== "function") {
-      throw new TypeError("The handler must be a function, and maxAttempts must be at least 1.");
+    this.#maxDeadLetters = options.maxConsecutiveDeadLetters ?? 10;
+    if (!(this.#maxAttempts >= 1 && this.#maxDeadLetters >= 1) || typeof handler !== "function") {
+      throw new TypeError("The handler must be a function, and maxAttempts and maxConsecutiveDeadLetters at least 1.");
     }
   }
 
@@ -55,6 +74,12 @@ export class Consumer<M extends Message> {
           await this.#waitForCluster(error, ++outages);
         }
       }
+      if (this.#wasUsedLate) {
+        throw new UnfinishedCallbackError(
+          "The handler used its transaction after it had returned, so a message may have been acknowledged without " +
+            "its writes. Await all of the handler's work.",
+        );
+      }
     } finally {
       await this.transport
         .post("/v1/messages/leave", this.#request, { timeoutMs: LEAVE_TIMEOUT_MS, givesUp: () => true })
@@ -62,7 +87,7 @@ export class Consumer<M extends Message> {
     }
   }
 
-  #isStopped = (): boolean => this.options.signal?.aborted ?? false;
+  #isStopped = (): boolean => this.#wasUsedLate || (this.options.signal?.aborted ?? false);
 
   #mustReceive = (): boolean => "topic" in this.#request && this.#sinceReceive() >= HEARTBEAT_MS;
 
@@ -89,15 +114,18 @@ export class Consumer<M extends Message> {
       traceparent: this.parse(received).traceparent,
       acknowledge: { ...received.acknowledge, keyspace: this.#request.keyspace },
       givesUp: this.#givesUp,
+      onLateUse: () => (this.#wasUsedLate = true),
     };
     let outages = 0;
     do {
       try {
         // Each run gets its own copy, because a handler can change the bytes.
         await Transaction.run(this.transport, (one) => this.handler(this.parse(received), one), options);
+        this.#consecutiveDeadLetters = 0;
         return true;
       } catch (error) {
         if (error instanceof StaleMessageError) {
+          this.#extendVisibility(received, error);
           return false;
         }
         if (error instanceof OutcomeUnknownError || isFatal(error)) {
@@ -107,9 +135,10 @@ export class Consumer<M extends Message> {
           await this.#waitForCluster(error, ++outages);
           continue;
         }
-        const identity = "topic" in this.#request ? received.offset : received.receipt;
+        const [identity, first] =
+          "topic" in this.#request ? [received.offset, 1] : [received.receipt, received.deliveries];
         const last = this.#failures.get(received.partition);
-        const count = last?.identity === identity ? last.count + 1 : 1;
+        const count = last?.identity === identity ? last.count + 1 : first;
         this.#failures.set(received.partition, { identity, count });
         this.#warn(`A message failed in attempt ${count} of ${this.#maxAttempts}.`, error);
         if (count >= this.#maxAttempts) {
@@ -121,17 +150,38 @@ export class Consumer<M extends Message> {
     return false;
   }
 
-  async #reject({ receipt }: Received, error: unknown): Promise<boolean> {
+  /** Keeps slow consumers from taking a message from each other forever. */
+  #extendVisibility(stale: Received, error: unknown): void {
+    const held = this.#sinceReceive() / 1000;
+    // A purge also makes a message stale, and must not shorten the time.
+    if ("queue" in this.#request && 2 * held > (stale.visibilitySeconds ?? this.#request.visibilitySeconds ?? 1)) {
+      const seconds = Math.min(Math.ceil(2 * held), MAX_VISIBILITY_SECONDS);
+      this.#request.visibilitySeconds = seconds;
+      const text = `The consumer lost a message after ${held.toFixed(1)} s, and now hides messages for ${seconds} s.`;
+      this.#warn(text, error);
+    }
+  }
+
+  async #reject(received: Received, error: unknown): Promise<boolean> {
     const reason = Buffer.from(String(error).slice(0, MAX_REASON)).toString(); // Replaces half of a surrogate pair.
     const { ok, body } = await this.transport.post<{ deadLetters: string }>(
       "/v1/messages/reject",
-      { keyspace: this.#request.keyspace, receipt, reason },
+      { keyspace: this.#request.keyspace, receipt: received.receipt, reason },
       { expects: "deadLetters" },
     );
-    if (ok) {
-      this.#warn(`The message was moved to ${body.deadLetters}.`, error);
+    if (!ok) {
+      this.#extendVisibility(received, error);
+      return false;
     }
-    return ok;
+    this.#warn(`The message was moved to ${body.deadLetters}.`, error);
+    if (++this.#consecutiveDeadLetters >= this.#maxDeadLetters) {
+      throw new TooManyDeadLettersError(
+        `The consumer has stopped, because it moved ${this.#consecutiveDeadLetters} messages in a row to the dead ` +
+          `letters. Check the handler and what it writes to. The last reason was: ${reason}`,
+        { cause: error },
+      );
+    }
+    return true;
   }
 
   async #waitForCluster(error: unknown, outages: number): Promise<void> {

@@ -28,6 +28,9 @@ export class AbortedError extends QuorateError {
   }
 }
 
+/** A consumer has ended, because it moved too many messages in a row to the dead letters. */
+export class TooManyDeadLettersError extends QuorateError {}
+
 /** The server refused the request. `status` is the HTTP status, and `code` is a name such as `invalid`. */
 export class RefusedError extends QuorateError {
   constructor(

@@ -1,5 +1,5 @@
 import { stringify } from "./json.js";
-import { type Operation, Part } from "./part.js";
+import { checkOptions, type Operation, Part } from "./part.js";
 import { bytesOf, encode, type Encoded, type Integer, textOf, type Value } from "./values.js";
 
 export interface EtcdCondition {
@@ -26,7 +26,9 @@ export class EtcdPart extends Part {
   }
 
   /** Writes a key. As in etcd, the key then has the given lease or none. */
-  put(key: Value, value: Value, { lease }: { lease?: Integer } = {}): void {
+  put(key: Value, value: Value, options: { lease?: Integer } = {}): void {
+    checkOptions(options, "lease");
+    const { lease } = options;
     this.#write("put", encode(key), encode(value), ...(lease === undefined ? [] : [{ lease }]));
   }
 

@@ -46,6 +46,7 @@ export interface Received {
   messageId?: string | null;
   group?: string | null;
   deliveries: number;
+  visibilitySeconds?: number;
 }
 
 export function recordOf(received: Received): TopicRecord {

@@ -20,6 +20,8 @@ export interface Pending<T> {
   /** True after the commit, unless the server omitted the results because they were too large. */
   readonly hasValue: boolean;
   readonly value: T;
+  /** Returns the text of `value`. It throws before the commit, as that property does. */
+  toString(): string;
 }
 
 export function pending<T>(operation: Operation, convert: (result: never) => T): Pending<T> {
@@ -33,13 +35,24 @@ export function pending<T>(operation: Operation, convert: (result: never) => T):
       }
       return convert(operation.result as never);
     },
+    toString() {
+      return String(this.value);
+    },
   };
+}
+
+/** Refuses the options of other libraries, such as `{ EX: 60 }`, which would otherwise be ignored. */
+export function checkOptions(options: object, ...names: string[]): void {
+  if (typeof options !== "object" || Object.keys(options).some((name) => !names.includes(name))) {
+    throw new TypeError(`The options must be an object that has only these properties: ${names.join(", ")}.`);
+  }
 }
 
 /** What the parts of one run of a callback share. */
 export class Run {
   isClosed = false;
   openReads = 0;
+  onLateUse?: (() => void) | undefined;
 
   constructor(
     readonly transport: Transport,
@@ -48,6 +61,7 @@ export class Run {
 
   checkOpen(): void {
     if (this.isClosed) {
+      this.onLateUse?.();
       throw new QuorateError("A transaction cannot be used after its callback has returned. Await all its reads.");
     }
   }

@@ -1,6 +1,6 @@
 import { QuorateError, ReadAfterWriteError } from "./errors.js";
 import { stringify } from "./json.js";
-import { Part, pending, type Pending } from "./part.js";
+import { checkOptions, Part, pending, type Pending } from "./part.js";
 import { bytesOf, decode, encode, type Encoded, entriesOf, type Integer, textOf, type Value } from "./values.js";
 
 /** A Redis reply. Bytes are a string if they are valid UTF-8. Only a script can return an error, inside an array. */
@@ -85,7 +85,9 @@ export class RedisPart extends Part {
   }
 
   /** Writes a string. As in Redis, the key then has the given TTL or none. */
-  set(key: Value, value: Value, { ttlSeconds }: { ttlSeconds?: Integer } = {}): void {
+  set(key: Value, value: Value, options: { ttlSeconds?: Integer } = {}): void {
+    checkOptions(options, "ttlSeconds");
+    const { ttlSeconds } = options;
     this.execute("SET", key, value, ...(ttlSeconds === undefined ? [] : ["EX", ttlSeconds]));
   }
 

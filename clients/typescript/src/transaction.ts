@@ -1,4 +1,6 @@
 import { randomUUID } from "node:crypto";
+import { setImmediate } from "node:timers/promises";
+import { isGeneratorObject } from "node:util/types";
 import { DynamoDbPart } from "./dynamodb.js";
 import { AbortedError, ConditionFailedError, ConflictError, QuorateError, UnavailableError } from "./errors.js";
 import { EtcdPart } from "./etcd.js";
@@ -20,6 +22,14 @@ export interface Acknowledgement {
   then?: unknown[][];
 }
 
+interface RunOptions {
+  traceparent?: string | undefined;
+  acknowledge?: Acknowledgement;
+  givesUp?: () => boolean;
+  /** Is called if the callback leaves work behind that uses the transaction during or after the commit. */
+  onLateUse?: () => void;
+}
+
 /**
  * One run of a transaction's callback. A read goes to the cluster at once and becomes a condition of the commit. Writes
  * are sent with the commit. Await all reads before the callback returns.
@@ -38,12 +48,13 @@ export class Transaction {
   static async run<T>(
     transport: Transport,
     callback: (transaction: Transaction) => T,
-    options: { traceparent?: string | undefined; acknowledge?: Acknowledgement; givesUp?: () => boolean },
+    options: RunOptions,
   ): Promise<Awaited<T>> {
     const elapsed = stopwatch();
     for (let runs = 1; ; runs++) {
       const transaction = new Transaction(new Run(transport, options.traceparent));
       const called = await transaction.#call(callback);
+      transaction.#run.onLateUse = called && options.onLateUse;
       if (called && (await transaction.#commit(options.acknowledge))) {
         return called.result;
       }
@@ -113,8 +124,16 @@ export class Transaction {
       return undefined;
     }
     this.#run.isClosed = true;
-    if (this.#run.openReads > 0) {
-      throw new UnfinishedCallbackError("The callback returned before all of its reads had completed. Await them.");
+    if (isGeneratorObject(result)) {
+      throw new UnfinishedCallbackError("The callback must not be a generator.");
+    }
+
+    // Work that was not awaited shows itself within this turn of the event loop, unless it waits for something else.
+    let isUnfinished = this.#run.openReads > 0;
+    this.#run.onLateUse = () => (isUnfinished = true);
+    await setImmediate();
+    if (isUnfinished || this.#abort) {
+      throw new UnfinishedCallbackError("The callback returned before it had done its work. Await all of it.");
     }
     return { result };
   }

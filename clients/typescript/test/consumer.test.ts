@@ -53,6 +53,74 @@ test("a missing right ends the consumer", async (t) => {
   assert.deepEqual(calls, ["receive", "commit 0 true", "leave"]);
 });
 
+/** A queue that hides a message for 30 s. Each run of its handler takes `seconds`. */
+async function mockQueue(t: TestContext, values: string[], deliveries: number, seconds = 0, isStale = false) {
+  const stop = new AbortController();
+  const seen = { visibilities: [] as unknown[], warnings: [] as string[], runs: 0, rejections: 0 };
+  t.mock.method(Date, "now", () => 1000 * seconds * seen.runs);
+  t.mock.method(performance, "now", () => 0);
+  const { url } = await mock(t, ({ path, text }) => {
+    if (path.endsWith("receive")) {
+      seen.visibilities.push((JSON.parse(text) as quorate.QueueOptions).visibilitySeconds);
+      if (values.length === 0) {
+        stop.abort();
+      }
+      const fields = { deliveries, visibilitySeconds: 30, headers: {}, acknowledge: { then: [["ack", "r"]] } };
+      const messages = values.splice(0, 1).map((value) => ({ receipt: unique(), value, ...fields }));
+      return [200, JSON.stringify({ messages })];
+    }
+    seen.rejections += Number(path.endsWith("reject"));
+    return isStale
+      ? [409, '{"error":{"code":"condition-failed"},"failed":[{"part":0,"operation":0}]}']
+      : [200, '{"committed":true,"deadLetters":"dead"}'];
+  });
+  const onWarning = (text: string) => seen.warnings.push(text);
+  const handle: quorate.Handler<quorate.Message> = (message) => {
+    seen.runs++;
+    assert.notEqual(message.text(), "poison", "It is poison.");
+  };
+  const run = (handler = handle) =>
+    connect(url).consumeQueue({ queue: "q", signal: stop.signal, maxAttempts: 3, onWarning }, handler);
+  return { seen, run };
+}
+
+const stale = [["good", 1, undefined], ["good", 40, 80], ["poison", 40, 80], ["good", 30_000, 43_200]] as const;
+for (const [value, seconds, expected] of stale) {
+  test(`a ${value} message that is stale after ${seconds} s can only extend the visibility timeout`, async (t) => {
+    const { seen, run } = await mockQueue(t, [value], 3, seconds, true);
+    await run();
+    assert.deepEqual(seen.visibilities, [undefined, expected]);
+    assert.equal(seen.warnings.join().includes("lost a message"), expected !== undefined);
+  });
+}
+
+for (const [value, deliveries, runs] of [["poison", 2, 2], ["poison", 9, 1], ["good", 9, 1]] as const) {
+  test(`earlier deliveries count as failures: ${value}, ${deliveries}`, async (t) => {
+    const { seen, run } = await mockQueue(t, [value], deliveries);
+    await run();
+    assert.deepEqual([seen.runs, seen.rejections], [runs, Number(value === "poison")]);
+  });
+}
+
+test("ten dead letters in a row end the consumer", async (t) => {
+  const { seen, run } = await mockQueue(t, ["poison", "good", ...Array<string>(11).fill("poison")], 3);
+  await assert.rejects(run(), { name: "TooManyDeadLettersError", message: /It is poison/ });
+  assert.equal(seen.rejections, 11);
+});
+
+test("a write after the handler has returned ends the consumer", async (t) => {
+  const { seen, run } = await mockQueue(t, ["a", "b", "c"], 1);
+  let first: quorate.Transaction | undefined;
+  const handle = (_: unknown, tx: quorate.Transaction) => {
+    if (first) {
+      assert.throws(() => first?.redis().set("k", "v"));
+    }
+    first ??= tx;
+  };
+  await assert.rejects(run(handle), /used its transaction after it had returned/);
+  assert.equal(seen.visibilities.length, 2);
+});
+
 for (const source of ["topic", "queue"]) {
   test(`a ${source} of the real server`, async () => {
     const [client, key, stop] = [connect(), unique(), new AbortController()];

@@ -87,6 +87,10 @@ test("digits in a string stay a string beside a large integer", async (t) => {
 test("mistakes throw before anything is committed", async (t) => {
   const { url, requests } = await mock(t, [[200, '{"committed":true,"parts":[{"results":[null]}]}']]);
   const client = connect(url);
+  const addOne = async (tx: quorate.Transaction) => tx.etcd().put("k", Number(await tx.etcd().get("k")) + 1);
+  function* generator(tx: quorate.Transaction) {
+    yield write(tx);
+  }
   const mistakes: [(tx: quorate.Transaction) => unknown, new (...args: never[]) => Error][] = [
     [(tx) => tx.etcd().put("k", undefined as never), TypeError],
     [(tx) => tx.etcd().put("k", {} as never), TypeError],
@@ -97,6 +101,12 @@ test("mistakes throw before anything is committed", async (t) => {
     [(tx) => tx.kafka().produce("t", { key: "k", value: "v", headers: new Map() as never }), TypeError],
     [(tx) => tx.dynamodb().put("t", { b: { B: "text" as never } }), TypeError],
     [(tx) => [write(tx), tx.etcd().get("k").catch(() => undefined)], quorate.QuorateError],
+    [(tx) => [tx.etcd().put("k", 1), addOne(tx).catch(() => undefined)], quorate.QuorateError],
+    [generator, quorate.QuorateError],
+    [(tx) => tx.redis().set("k", "v", 60 as never), TypeError],
+    [(tx) => tx.redis().set("k", "v", { EX: 60 } as never), TypeError],
+    [(tx) => tx.etcd().put("k", "v", 1n as never), TypeError],
+    [(tx) => tx.etcd().put("k", String(write(tx))), quorate.QuorateError],
     [(tx) => [write(tx), assert.throws(() => tx.abort("no"))], quorate.AbortedError],
   ];
   for (const [callback, expected] of mistakes) {

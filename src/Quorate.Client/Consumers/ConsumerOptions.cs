@@ -5,7 +5,8 @@ public sealed record ConsumerOptions
 {
     /// <summary>
     /// How often a message may fail before it moves to the dead letters. Default: 5. An exception of the handler, an
-    /// abort, a false condition and an invalid transaction count. Conflicts and failures of the cluster do not.
+    /// abort, a false condition and an invalid transaction count, and so do a queue's earlier deliveries. Conflicts and
+    /// failures of the cluster do not.
     /// </summary>
     public int MaxAttempts
     {
@@ -16,6 +17,20 @@ public sealed record ConsumerOptions
             field = value;
         }
     } = 5;
+
+    /// <summary>
+    /// The consumer ends with a <see cref="TooManyDeadLettersException"/> when it has moved this many messages in a row
+    /// to the dead letters. Default: 10.
+    /// </summary>
+    public int MaxConsecutiveDeadLetters
+    {
+        get;
+        init
+        {
+            ArgumentOutOfRangeException.ThrowIfLessThan(value, 1);
+            field = value;
+        }
+    } = 10;
 
     /// <summary>The pause after a failure. It doubles with each further one, up to 5 s. Default: 200 ms.</summary>
     public TimeSpan RetryDelay
@@ -29,18 +44,18 @@ public sealed record ConsumerOptions
     } = TimeSpan.FromMilliseconds(200);
 
     /// <summary>
-    /// How long a queue hides a received message from other consumers. It should exceed the time of all attempts.
-    /// Default: 30 s.
+    /// How long a queue hides a received message from other consumers. The consumer extends this time if the handler
+    /// turns out to need more. Default: the queue's own visibility timeout, or 30 s.
     /// </summary>
-    public TimeSpan VisibilityTimeout
+    public TimeSpan? VisibilityTimeout
     {
         get;
         init
         {
-            ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(value, TimeSpan.Zero);
+            if (value is { } time) { ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(time, TimeSpan.Zero); }
             field = value;
         }
-    } = TimeSpan.FromSeconds(30);
+    }
 
     /// <summary>Gets each failure that the consumer survives, with its message if there is one.</summary>
     public Action<Exception, ConsumedMessage?>? OnError { get; init; }

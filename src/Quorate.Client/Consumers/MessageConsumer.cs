@@ -17,6 +17,7 @@ internal sealed class MessageConsumer(
     ConsumerOptions options, CancellationToken stop)
 {
     private const int MaxReasonLength = 250;
+    private const int MaxVisibilitySeconds = 12 * 60 * 60;
 
     private static readonly TimeSpan Wait = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan Heartbeat = TimeSpan.FromSeconds(10);
@@ -26,9 +27,13 @@ internal sealed class MessageConsumer(
     private readonly string _id = Guid.NewGuid().ToString("N");
 
     // The failures of each partition's next record. They must survive the heartbeats between its attempts.
-    private readonly Dictionary<int, (long Offset, int Count)> _failures = [];
+    private readonly Dictionary<int, (long Offset, long Count)> _failures = [];
     private string? _cursor;
     private TimeSpan _received;
+    private long? _visibilitySeconds =
+        options.VisibilityTimeout is { } time ? (long)Math.Ceiling(time.TotalSeconds) : null;
+
+    private int _consecutiveDeadLetters;
 
     private bool IsHeartbeatDue => source.IsTopic && calls.Now - _received >= Heartbeat;
 
@@ -82,11 +87,7 @@ internal sealed class MessageConsumer(
         JsonObject request = Identity();
         request["max"] = source.IsTopic ? 100 : 1;
         request["waitMs"] = (int)Wait.TotalMilliseconds;
-        if (!source.IsTopic)
-        {
-            request["visibilitySeconds"] = (long)Math.Ceiling(options.VisibilityTimeout.TotalSeconds);
-        }
-
+        if (!source.IsTopic && _visibilitySeconds is { } seconds) { request["visibilitySeconds"] = seconds; }
         JsonElement answer = await SendAsync("receive", request, calls.Options.CallTimeout + Wait, stop)
             .ConfigureAwait(false);
         (_cursor, _received) = (answer.GetProperty("cursor").GetString(), calls.Now);
@@ -98,9 +99,9 @@ internal sealed class MessageConsumer(
     {
         var message = ConsumedMessage.Of(json);
         RecordPosition? position = message.Position;
-        int failures = position is not null
-            && _failures.TryGetValue(position.Partition, out (long Offset, int Count) last)
-            && last.Offset == position.Offset ? last.Count : 0;
+        long failures = position is not null
+            && _failures.TryGetValue(position.Partition, out (long Offset, long Count) last)
+            && last.Offset == position.Offset ? last.Count : (message.Deliveries ?? 1) - 1;
         using Activity? activity = StartActivity(message);
         for (int outages = 0; ;)
         {
@@ -108,7 +109,10 @@ internal sealed class MessageConsumer(
             {
                 TransactionResult result =
                     await new TransactionRunner(calls).RunAsync(HandleAsync, stop).ConfigureAwait(false);
-                return result.Failure is { } failure ? throw failure : result.Committed;
+                if (result.Failure is { } failure) { throw failure; }
+                if (!result.Committed) { break; }
+                _consecutiveDeadLetters = 0;
+                return true;
             }
             catch (QuorateException e) when (IsOutage(e) && e.Outcome == Outcome.NothingHappened && !source.IsTopic)
             {
@@ -126,13 +130,17 @@ internal sealed class MessageConsumer(
                 if (failures >= options.MaxAttempts)
                 {
                     activity?.SetStatus(ActivityStatusCode.Error, e.Message);
-                    return await RejectAsync(json, message, e).ConfigureAwait(false);
+                    if (!await RejectAsync(json, message, e).ConfigureAwait(false)) { break; }
+                    return true;
                 }
 
                 await PauseAsync(failures).ConfigureAwait(false);
                 if (IsHeartbeatDue) { return false; }
             }
         }
+
+        if (!source.IsTopic) { ExtendVisibility(json, message); }
+        return false;
 
         async Task HandleAsync(QuorateTransaction transaction)
         {
@@ -141,6 +149,24 @@ internal sealed class MessageConsumer(
         }
     }
 
+    // Otherwise, slow consumers would take a message from each other forever. A purge also makes a message stale, and
+    // must not shorten the time.
+    private void ExtendVisibility(JsonElement stale, ConsumedMessage message)
+    {
+        double held = (calls.Now - _received).TotalSeconds;
+        long hidden = stale.TryGetProperty("visibilitySeconds", out JsonElement seconds)
+            ? seconds.GetInt64()
+            : _visibilitySeconds ?? 1;
+        if (2 * held <= hidden) { return; }
+        _visibilitySeconds = Math.Min((long)Math.Ceiling(2 * held), MaxVisibilitySeconds);
+        options.OnError?.Invoke(
+            new TimeoutException(
+                $"The consumer lost a message after {(long)Math.Ceiling(held)} s, and now hides messages for "
+                + $"{_visibilitySeconds} s."),
+            message);
+    }
+
+    // Returns false if the message is stale.
     private async Task<bool> RejectAsync(JsonElement json, ConsumedMessage message, Exception failure)
     {
         string reason = failure is TransactionAbortedException abort ? abort.Reason : failure.Message;
@@ -156,6 +182,11 @@ internal sealed class MessageConsumer(
         JsonElement answer = await SendAsync("reject", request, calls.Options.CallTimeout, stop).ConfigureAwait(false);
         if (!answer.TryGetProperty("deadLetters", out JsonElement name)) { return false; }
         options.OnDeadLetter?.Invoke(message, name.ToString());
+        if (++_consecutiveDeadLetters >= options.MaxConsecutiveDeadLetters)
+        {
+            throw new TooManyDeadLettersException(_consecutiveDeadLetters, reason, failure);
+        }
+
         return true;
     }
 
@@ -187,7 +218,7 @@ internal sealed class MessageConsumer(
         return activity?.SetTag("messaging.destination.name", source.Name);
     }
 
-    private Task PauseAsync(int failures) => Task.Delay(
+    private Task PauseAsync(long failures) => Task.Delay(
         TimeSpan.FromSeconds(
             Math.Min(options.RetryDelay.TotalSeconds * Math.Pow(2, failures - 1), MaxPause.TotalSeconds)),
         calls.Options.Time, stop);
