@@ -23,13 +23,13 @@ internal sealed class QueueSource(Func<string, QueueKeyspace> keyspaceOf) : IMes
     public async Task<(string Cursor, List<ReceivedMessage> Messages)> ReceiveAsync(MessageCall call)
     {
         QueueCall queue = QueueOf(call);
-        List<Entry> taken = await PollAsync(queue).ConfigureAwait(false);
+        (List<Entry> taken, int seconds) = await PollAsync(queue).ConfigureAwait(false);
         if (taken.Count == 0) { return ("", []); }
 
         // A message that was purged meanwhile is left out.
         using IReadView view = await queue.ViewAsync(ReadLevel.Local).ConfigureAwait(false);
         await call.ReserveAsync(taken.Count, taken.Sum(entry => SizeOf(view, entry))).ConfigureAwait(false);
-        return ("", [.. taken.Select(entry => MessageOf(queue, view, entry)).OfType<ReceivedMessage>()]);
+        return ("", [.. taken.Select(entry => MessageOf(queue, view, entry, seconds)).OfType<ReceivedMessage>()]);
     }
 
     /// <inheritdoc/>
@@ -61,7 +61,7 @@ internal sealed class QueueSource(Func<string, QueueKeyspace> keyspaceOf) : IMes
 
     // It proposes only when a view shows a message, so idle consumers write nothing. The exception is a queue with
     // x-expires, which must know that it is in use.
-    private static async Task<List<Entry>> PollAsync(QueueCall queue)
+    private static async Task<(List<Entry> Taken, int Seconds)> PollAsync(QueueCall queue)
     {
         (MessageRequest request, QueueKeyspace keyspace) = (queue.Call.Request, queue.Keyspace);
         (int max, TimeSpan wait) = (request.Max ?? 1, request.Wait);
@@ -88,18 +88,18 @@ internal sealed class QueueSource(Func<string, QueueKeyspace> keyspaceOf) : IMes
             long? expires = found.Settings().Expires;
             List<Entry> taken = hasMessages || expires is not null ? await TakeAsync().ConfigureAwait(false) : [];
             TimeSpan left = wait - keyspace.Scheduler.GetElapsedTime(began);
-            if (taken.Count > 0 || left <= TimeSpan.Zero) { return taken; }
+            if (taken.Count > 0 || left <= TimeSpan.Zero) { return (taken, seconds.Value); }
             if (expires / 3 < left.TotalMilliseconds) { left = TimeSpan.FromMilliseconds(1 + (expires!.Value / 3)); }
             taken = await keyspace.Part(static owner => new LongPolls(owner))
                 .WaitAsync(found.Id, max, left, TakeAsync, queue.Call.Stop).ConfigureAwait(false);
-            if (taken.Count > 0) { return taken; }
+            if (taken.Count > 0) { return (taken, seconds.Value); }
         }
 
         async ValueTask<List<Entry>> TakeAsync() => ReceiptOperations.Received(await queue
             .RunAsync(batch => batch.Receive(queue.Name, max, 1000L * seconds!.Value)).ConfigureAwait(false));
     }
 
-    private static ReceivedMessage? MessageOf(QueueCall queue, IReadView view, Entry entry)
+    private static ReceivedMessage? MessageOf(QueueCall queue, IReadView view, Entry entry, int seconds)
     {
         if (!QueueQueries.TryReadMessage(view, entry.Message, out Message stored)) { return null; }
         var shown = SqsMessage.Of(entry, stored);
@@ -122,6 +122,7 @@ internal sealed class QueueSource(Func<string, QueueKeyspace> keyspaceOf) : IMes
             ["messageId"] = id.IsEmpty ? shown.Id : Encoding.UTF8.GetString(id),
             ["group"] = stored.Group,
             ["deliveries"] = entry.Deliveries,
+            ["visibilitySeconds"] = seconds,
             ["key"] = JsonBytes.Write(stored.RoutingKey),
             ["value"] = ReceivedMessage.JsonOf(stored.Body),
             ["headers"] = headers,
