@@ -259,7 +259,7 @@ public sealed partial class OpenApiTests(MessageServer server) : IClassFixture<M
         int status, string path, string body, Action<HttpRequestMessage>? change = null)
     {
         body = body.Replace('\'', '"');
-        (int Status, string? Type, string Text) answer = default;
+        (int Status, string? Type, string Text) answer = (0, null, "");
         await Eventually.TrueAsync(
             async () =>
             {
@@ -275,7 +275,7 @@ public sealed partial class OpenApiTests(MessageServer server) : IClassFixture<M
             "an answer other than 429");
         Assert.True(answer.Status == status, $"{path} answered {answer.Status}, not {status}: {answer.Text}");
         if (status == 200 && body.Length > 0) { _document.CheckRequest(path, body); }
-        _document.CheckAnswer(path, status, answer.Type, answer.Text!);
+        _document.CheckAnswer(path, status, answer.Type, answer.Text);
         return answer.Type == "application/json" ? JsonNode.Parse(answer.Text)! : JsonValue.Create(answer.Text);
     }
 }
