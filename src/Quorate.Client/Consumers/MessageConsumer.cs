@@ -76,11 +76,9 @@ internal sealed class MessageConsumer(
         or RefusedException { Status: StatusCode.ResourceExhausted or StatusCode.AlreadyExists };
 
     // Every message would fail in this way, so none may move to the dead letters for it.
-    private static bool IsFatal(Exception failure) => failure is AccessDeniedException or (not LeaseNotFoundException
-        and RefusedException
-        {
-            Status: StatusCode.NotFound or StatusCode.Unimplemented or StatusCode.FailedPrecondition,
-        });
+    private static bool IsFatal(Exception failure) => failure is AccessDeniedException
+        || (failure is RefusedException refused and not LeaseNotFoundException
+            && refused.Status is StatusCode.NotFound or StatusCode.Unimplemented or StatusCode.FailedPrecondition);
 
     private async Task<JsonElement.ArrayEnumerator> ReceiveAsync()
     {
