@@ -33,11 +33,18 @@ internal static class TransactionsRoute
                 .OrderByDescending(static one => one.Part.AgeMs).GroupBy(static one => one.Part.Attempt)
                 .Take(MaxRows).Select(parts => Open([.. parts], session)),
         ];
+
+        // A session belongs to a user of the cluster, so it has no right to a keyspace with users of its own.
+        HashSet<string> readable =
+        [
+            .. shards.Where(static shard => shard.AdmitsClusterUsers).Select(static shard => shard.Keyspace)
+                .Where(keyspace => session.IsRoot || session.Rights?.ReadsAll(keyspace) == true),
+        ];
         JsonNode[] contended =
         [
             .. shards.SelectMany(static shard => shard.Contended, static (shard, key) => (shard.Keyspace, Key: key))
                 .OrderByDescending(static one => one.Key.Locked + one.Key.FalseConditions)
-                .Take(MaxRows).Select(one => Contended(one.Keyspace, one.Key, session)),
+                .Take(MaxRows).Select(one => Contended(one.Keyspace, one.Key, readable.Contains(one.Keyspace))),
         ];
         IEnumerable<string> silent = shards.Where(static shard => shard.Member == 0).Select(static one => one.Keyspace);
         return DashboardAnswer.Json(new JsonObject
@@ -64,7 +71,7 @@ internal static class TransactionsRoute
         return json;
     }
 
-    private static JsonObject Contended(string keyspace, ContendedKeyInfo key, DashboardSession session)
+    private static JsonObject Contended(string keyspace, ContendedKeyInfo key, bool isReadable)
     {
         var json = new JsonObject
         {
@@ -75,7 +82,7 @@ internal static class TransactionsRoute
             ["last"] = key.LastAgeMs,
         };
         if (key.WholeShard) { json["isWholeShard"] = true; }
-        else if (session.IsRoot || session.Rights?.ReadsAll(keyspace) == true)
+        else if (isReadable)
         {
             json["key64"] = key.Title.ToBase64();
             json["isCut"] = key.Cut;

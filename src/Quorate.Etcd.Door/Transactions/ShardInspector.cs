@@ -7,6 +7,7 @@ using Quorate.Node;
 using Quorate.Replication;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Cluster;
+using Quorate.StateMachines.Common;
 using Quorate.StateMachines.Transactions;
 
 namespace Quorate.FrontDoors.Transactions;
@@ -155,6 +156,11 @@ internal sealed class ShardInspector(INodeClient node, Catalog catalog, PinnedVi
             ? catalog.Find(id)
             : null;
 
+    // Only a keyspace's first shard has its users.
+    private bool AdmitsClusterUsers(ShardId shard, IReadView view) => shard == ShardId.First
+        || (node.Keyspaces.Find(shard)?.Shard == shard && KindOf(shard) is { } kind
+            && (!kind.IsProtected(view) || AuthQueries.State(view).TrustsCluster));
+
     private IEnumerable<ContendedKeyInfo> ContendedIn(ShardId shard, IReadView view)
     {
         if (node.StatusOf(shard)?.Transactions.Contention is not { } contention || KindOf(shard) is not { } kind)
@@ -191,7 +197,12 @@ internal sealed class ShardInspector(INodeClient node, Catalog catalog, PinnedVi
                 .Any(record => record.Reply.Participants.Any(one => KeyspaceOf(one.Shard) != keyspace)),
             Gates = { head.Gates.Select(InfoOf) },
         };
-        if (question.WithContention) { report.Contended.Add(ContendedIn(shard, view)); }
+        if (question.WithContention)
+        {
+            report.Contended.Add(ContendedIn(shard, view));
+            report.AdmitsClusterUsers = AdmitsClusterUsers(shard, view);
+        }
+
         if (!question.WithDetails || (parts.Count == 0 && head.Records == 0)) { return report; }
         long clock = ShardClock.Read(view);
         report.Parts.Add(parts

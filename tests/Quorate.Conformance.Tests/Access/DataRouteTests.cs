@@ -140,6 +140,34 @@ public sealed partial class DataRouteTests(ProtectedServer server) : IClassFixtu
     }
 
     [Theory]
+    [InlineData("cluster users", true)]
+    [InlineData("etcd users", false)]
+    [InlineData("requirepass", false)]
+    [InlineData("requirepass, sharded", false)]
+    public async Task The_console_names_no_contended_key_of_a_keyspace_with_its_own_users(string name, bool isShown)
+    {
+        (string keyspace, string kind, string administrator, _) = Protections[name];
+        string key = $"contended-{keyspace}";
+        string condition =
+            kind == "etcd" ? $$"""{"key":"{{key}}","value":"1"}""" : $$"""{"read":["GET","{{key}}"],"equals":1}""";
+        string[] login = administrator.Split(':');
+        string body = $$"""
+            {"parts":[{"keyspace":"{{keyspace}}","user":"{{login[0]}}","password":"{{login[1]}}","if":[{{condition}}]}]}
+            """;
+        string page = "";
+        await Eventually.HoldsAsync(async () =>
+        {
+            using var content = new StringContent(body);
+            using HttpResponseMessage answer =
+                await server.Http.PostAsync(new Uri($"{server.Endpoint}/v1/transactions"), content);
+            Assert.Equal(HttpStatusCode.Conflict, answer.StatusCode);
+            page = (await server.DashboardAsync(ClusterRoot, "transactions", body: null)).Body;
+            Assert.Contains($"\"keyspace\":\"{keyspace}\",\"locked\"", page, StringComparison.Ordinal);
+        });
+        Assert.Equal(isShown, page.Contains(Base64(key), StringComparison.Ordinal));
+    }
+
+    [Theory]
     [InlineData("cluster users")]
     [InlineData("etcd users")]
     [InlineData("requirepass")]

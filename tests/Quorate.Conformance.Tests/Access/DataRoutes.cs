@@ -161,6 +161,7 @@ internal static class DataRoutes
         ["queues/purge"] = Need.Rights,
         ["queues/redrive"] = Need.Rights,
         ["security"] = Need.Nothing, // It needs a session of root, and returns no data.
+        ["transactions"] = Need.Nothing, // It hides the keys that the session's user may not read.
         ["keyspaces/limits"] = Need.ClusterRoot,
         ["maintenance/move-leader"] = Need.Administrator,
         ["maintenance/compact"] = Need.Administrator,
