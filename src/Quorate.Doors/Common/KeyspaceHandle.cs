@@ -2,6 +2,7 @@ using Quorate.Core;
 using Quorate.FrontDoors.Audit;
 using Quorate.FrontDoors.Dashboard.Reports;
 using Quorate.FrontDoors.Limits;
+using Quorate.FrontDoors.Shards;
 using Quorate.Node;
 using Quorate.Replication;
 
@@ -11,20 +12,25 @@ namespace Quorate.FrontDoors.Common;
 /// A keyspace as a door reaches it: by name, since the keyspace may be created, deleted and created again while the
 /// door serves it. Each door derives a class with the state that its clients share. Thread-safe.
 /// </summary>
-/// <param name="node">The node.</param>
+/// <param name="client">Reaches the shards.</param>
 /// <param name="name">The keyspace's name.</param>
 /// <param name="kind">The id of the machine that the keyspace must have.</param>
 /// <param name="scheduler">The threads and the clock of requests. Null means those of a real node.</param>
-internal abstract class KeyspaceHandle(INodeClient node, string name, int kind, DoorScheduler? scheduler)
+internal abstract class KeyspaceHandle(ShardClient client, string name, int kind, DoorScheduler? scheduler)
 {
+    private readonly INodeClient _node = client.Node;
+
     /// <summary>The keyspace's name.</summary>
     public string Name { get; } = name;
 
     /// <summary>The node that takes proposals and reads.</summary>
-    public virtual INodeClient Node => node;
+    public virtual INodeClient Node => _node;
+
+    /// <summary>Reaches the keyspace's shards, on this member or on others.</summary>
+    public ShardClient ShardClient => client;
 
     /// <summary>Runs work that must not hold up the calling thread, and provides the clock.</summary>
-    public DoorScheduler Scheduler { get; } = scheduler ?? DoorScheduler.Of(node);
+    public DoorScheduler Scheduler { get; } = scheduler ?? DoorScheduler.Of(client.Node);
 
     /// <summary>Records requests that were slow, refused or traced. Default: a list of its own.</summary>
     public SlowRequests SlowRequests { get; init; } = new();
@@ -36,16 +42,16 @@ internal abstract class KeyspaceHandle(INodeClient node, string name, int kind, 
     public AuditLog Audit { get; init; } = AuditLog.None;
 
     /// <summary>Counts what its clients use, and enforces the operator's limits.</summary>
-    public KeyspaceThrottle Throttle => field ??= KeyspaceThrottles.Of(node, Scheduler).Keep(Name);
+    public KeyspaceThrottle Throttle => field ??= KeyspaceThrottles.Of(_node, Scheduler).Keep(Name);
 
     /// <summary>True if a keyspace has this name, of whatever kind.</summary>
-    public bool Exists => node.Keyspaces.Find(Name) is not null;
+    public bool Exists => _node.Keyspaces.Find(Name) is not null;
 
     /// <summary>True if other members serve the keyspace and this member does not.</summary>
-    public bool IsElsewhere => IsHeldByOthers(node, Name);
+    public bool IsElsewhere => IsHeldByOthers(_node, Name);
 
     /// <inheritdoc cref="INodeClient.HoldReason"/>
-    public string? HoldReason => node.HoldReason;
+    public string? HoldReason => _node.HoldReason;
 
     /// <summary>Stores this member's address in a shard. It is null if the door has no address to publish.</summary>
     public Func<ShardId, Task<bool>>? AddressPublisher { get; set; }
@@ -73,9 +79,8 @@ internal abstract class KeyspaceHandle(INodeClient node, string name, int kind, 
     public ValueTask<ProposeResult> ProposeAsync(
         ShardId shard, ProposalBuffers buffers, IInlineCaller caller, CancellationToken stop = default)
     {
-        DoorThread.Caller = caller;
-        try { return Node.ProposeAsync(shard, buffers, stop); }
-        finally { DoorThread.Caller = null; }
+        using var scope = new CallerScope(caller);
+        return Node.ProposeAsync(shard, buffers, stop);
     }
 
     /// <summary>Opens a view, which the caller disposes of.</summary>
@@ -84,36 +89,30 @@ internal abstract class KeyspaceHandle(INodeClient node, string name, int kind, 
     /// <param name="caller">Lets any thread of the node resume the caller. Null leaves that to the thread pool.</param>
     public ValueTask<ReadResult> ReadAsync(ShardId shard, ReadLevel level, IInlineCaller? caller)
     {
-        DoorThread.Caller = caller;
-        try { return Node.ReadAsync(shard, level); }
-        finally { DoorThread.Caller = null; }
+        using var scope = new CallerScope(caller);
+        return Node.ReadAsync(shard, level);
     }
 
     /// <summary>Opens a view of the applied state, which the caller disposes of. Returns null without one.</summary>
-    public IReadView? ReadNow()
-    {
-        if (Find() is not { } shard) { return null; }
-        ValueTask<ReadResult> read = Node.ReadAsync(shard, ReadLevel.Local); // A local read does not wait.
-        return read.IsCompletedSuccessfully ? read.Result.View : null;
-    }
+    public IReadView? ReadNow() => Find() is { } shard ? client.OpenNow(shard) : null;
 
     /// <summary>Reports a damaged file to the node, which repairs the replica.</summary>
     /// <param name="damage">What a read has thrown.</param>
     /// <param name="shard">The shard that was read. If it is null, each shard checks whether it owns the file.</param>
     public void ReportDamage(CorruptFileException damage, ShardId? shard = null)
     {
-        IEnumerable<ShardId> shards = shard is { } known ? [known] : [ShardId.First, .. node.Keyspaces.Shards];
-        foreach (ShardId each in shards) { node.Damaged(each, damage); }
+        IEnumerable<ShardId> shards = shard is { } known ? [known] : [ShardId.First, .. _node.Keyspaces.Shards];
+        foreach (ShardId each in shards) { _node.Damaged(each, damage); }
     }
 
     /// <summary>True while a restore fills the keyspace, which clients cannot find meanwhile.</summary>
-    protected bool IsRestoring => node.Keyspaces.FindAny(Name) is { IsRestoring: true };
+    protected bool IsRestoring => _node.Keyspaces.FindAny(Name) is { IsRestoring: true };
 
     /// <summary>Returns the keyspace, or null if it does not exist or is of another kind.</summary>
     /// <param name="exists">True if a keyspace has this name, so that the door can explain a null.</param>
     protected Keyspace? Lookup(out bool exists)
     {
-        Keyspace? keyspace = node.Keyspaces.Find(Name);
+        Keyspace? keyspace = _node.Keyspaces.Find(Name);
         exists = keyspace is not null;
         return keyspace?.Machine == kind ? keyspace : null;
     }

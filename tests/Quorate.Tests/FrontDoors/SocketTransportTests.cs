@@ -393,7 +393,7 @@ public sealed class SocketTransportTests : IAsyncDisposable
         }
     }
 
-    private sealed class HastyKeyspace() : KeyspaceHandle(new FakeNode(), "any", kind: 0, new HastyClock())
+    private sealed class HastyKeyspace() : KeyspaceHandle(new(new FakeNode(), "door"), "any", kind: 0, new HastyClock())
     {
         public override ShardId? Find() => null;
     }

@@ -24,7 +24,7 @@ internal sealed class QueueKeyspace : KeyspaceHandle, IDisposable
     /// <param name="name">The keyspace's name. It need not exist yet.</param>
     /// <param name="scheduler">The threads and the clock. Null means those of a real node.</param>
     public QueueKeyspace(INodeClient node, string name, DoorScheduler? scheduler = null)
-        : base(node, name, AmqpKind.Machine.Id, scheduler)
+        : base(new(node, AmqpKind.Machine.Name), name, AmqpKind.Machine.Id, scheduler)
     {
         _waiters = new(node, Scheduler, static (view, holds) => holds(view), static (isMet, _) => isMet);
         Logins = new(this);

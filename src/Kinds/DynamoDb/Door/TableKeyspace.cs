@@ -17,7 +17,7 @@ namespace Quorate.DynamoDb.Door;
 /// <param name="name">The keyspace's name. It need not exist yet.</param>
 /// <param name="scheduler">The threads and the clock. Null means those of a real node.</param>
 internal sealed class TableKeyspace(INodeClient node, string name, DoorScheduler? scheduler = null)
-    : KeyspaceHandle(node, name, DynamoDbKind.Machine.Id, scheduler)
+    : KeyspaceHandle(new(node, DynamoDbKind.Machine.Name), name, DynamoDbKind.Machine.Id, scheduler)
 {
     private ulong _requests = (scheduler ?? DoorScheduler.Of(node)).NextRandom();
     private SiteStore? _siteStore;

@@ -30,7 +30,7 @@ namespace Quorate.Kafka.Door;
 internal sealed class KafkaKeyspace(
     INodeClient node, string name, INodeLog log, DoorScheduler? scheduler = null, Catalog? catalog = null,
     ShardChanges? changes = null)
-    : KeyspaceHandle(node, name, KafkaKind.Machine.Id, scheduler), IDisposable
+    : KeyspaceHandle(new(node, KafkaKind.Machine.Name), name, KafkaKind.Machine.Id, scheduler), IDisposable
 {
     private readonly LineLimiter _limiter = new(TimeSpan.FromMinutes(1));
     private readonly ImmutableDictionary<short, CallMeter> _meters =

@@ -44,7 +44,7 @@ internal sealed class RedisKeyspace : KeyspaceHandle
     /// <param name="kind">The id of the machine that it must have.</param>
     /// <param name="scheduler">Where its clients go on; null: on the thread pool.</param>
     public RedisKeyspace(INodeClient node, ShardListeners listeners, string name, int kind, DoorScheduler? scheduler = null)
-        : base(node, name, kind, scheduler)
+        : base(new(node, RedisServer.DoorName), name, kind, scheduler)
     {
         _node = node;
         _groups = new RedisNodeClient(node);

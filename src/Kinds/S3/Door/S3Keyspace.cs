@@ -21,7 +21,7 @@ namespace Quorate.S3.Door;
 /// <param name="scheduler">The threads and the clock. Null means those of a real node.</param>
 internal sealed class S3Keyspace(
     INodeClient node, string name, Func<ShardId, IBodyStore> bodies, ulong run, DoorScheduler? scheduler = null)
-    : KeyspaceHandle(node, name, S3Kind.Machine.Id, scheduler)
+    : KeyspaceHandle(new(node, S3Kind.Machine.Name), name, S3Kind.Machine.Id, scheduler)
 {
     private ulong _bodies;
     private ulong _requests;
