@@ -13,10 +13,9 @@ namespace Quorate.Redis.Door;
 /// Collects a session's commands into a batch, runs it through the log or over a view, and writes its replies.
 /// </summary>
 /// <remarks>
-/// In a keyspace with several groups, most batches are for one group and go there whole. Of other batches each group
-/// runs its part, all at the same time. Only the first group knows the users. A group may be split at any time, so each
-/// request names the slots that the group is believed to have. A group with other slots does nothing, and the runner
-/// routes the remaining commands again without the client noticing.
+/// In a sharded keyspace, <see cref="BatchRouter"/> chooses the route of each batch. Only the first shard knows the
+/// users. A shard may be split at any time, so each request names the slots that the shard is believed to have. A shard
+/// with other slots does nothing, and the runner routes the remaining commands again without the client noticing.
 /// </remarks>
 /// <param name="session">The session whose commands it runs.</param>
 /// <param name="reply">Gets the replies.</param>
@@ -41,10 +40,7 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
     private PollProbe? _probe;
     private CrossSlotRunner? _crossSlot;
     private EarlierCrossSlotRunner? _earlierCrossSlot;
-    private Route _route; // Of the batch.
     private bool _hasScripts;
-    private bool _callsUnloaded; // Whether the batch calls a script that only EVAL has sent.
-    private bool _followsUnsure; // Whether a command follows a script that may leave its slot.
     private bool _crossesSlots; // Whether the next command, or the transaction, has a script that needs another slot.
     private LockWait? _lockWait; // Of the command that has met a lock.
     private int _riding; // Reads among the batch's writes.
@@ -60,6 +56,9 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
     /// <summary>The commands that have not run yet.</summary>
     public CommandBatch Batch { get; } = new();
 
+    /// <summary>Chooses the route of <see cref="Batch"/> in a sharded keyspace.</summary>
+    public BatchRouter Router { get; } = new(session);
+
     /// <summary>The specs of all commands that were added since <see cref="Forget"/>.</summary>
     public ReadOnlySpan<CommandSpec> Specs => CollectionsMarshal.AsSpan(_specs);
 
@@ -69,7 +68,7 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
     /// <summary>True if the last batch has written.</summary>
     public bool HasWritten { get; set; }
 
-    /// <summary>True if the group asked last has other slots than believed. It has run nothing that is left.</summary>
+    /// <summary>True if the shard asked last has other slots than believed. It has run nothing that is left.</summary>
     public bool IsElsewhere { get; private set; }
 
     /// <summary>True if the next command, or the transaction, has met a lock and must be sent again.</summary>
@@ -88,19 +87,6 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
 
     private EarlierCrossSlotRunner EarlierCrossSlot => _earlierCrossSlot ??= new(session, reply);
 
-    /// <summary>The error for an outcome; null if the outcome is unknown.</summary>
-    public static string? ErrorOf(RequestOutcome outcome) => outcome switch
-    {
-        RequestOutcome.NoLeader => "NOREPLICAS Not enough good replicas to write.",
-        RequestOutcome.TooBusy => "TRYAGAIN too many requests are pending on this member",
-        RequestOutcome.NoSpace => "OOM command not allowed when used memory > 'maxmemory'. The disk of this member is "
-            + "nearly full: delete keys, or add space.",
-        RequestOutcome.OverQuota => "OOM command not allowed when used memory > 'maxmemory'. The keyspace has reached "
-            + "its quota: delete keys, or raise it with quorate keyspace update NAME --quota-bytes BYTES.",
-        RequestOutcome.NoShard => "LOADING Redis is loading the dataset in memory",
-        _ => null,
-    };
-
     /// <summary>Adds a command. False: the batch must run first.</summary>
     /// <remarks>Short reads ride along with the writes before them. Other reads take a view afterwards.</remarks>
     public bool TryAdd(CommandSpec spec, Arguments words, bool isRead)
@@ -115,22 +101,21 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
         if (IsWriting && _keyspace.IsShortOfSpace && spec != _specs[^1]) { return false; }
         bool ridesAlong = IsWriting && isRead && (spec.Flags & CommandFlags.Fast) != 0 && _riding < MaxRiding;
         if ((!ridesAlong && IsWriting == isRead) || Batch.Length + words.Length > MaxBatchBytes) { return false; }
-        Route route = RouteOf(spec, words);
-        if (!MayJoin(route)) { return false; }
+        Batching batching = Router.Classify(spec, words);
+        if (!Router.MayJoin(batching)) { return false; }
         if (ridesAlong) { _riding++; }
-        Add(spec, words, IsWriting, route);
+        Add(spec, words, IsWriting, batching);
         return true;
     }
 
     /// <summary>Adds a command, and decides whether the batch goes to the log.</summary>
     public void Add(CommandSpec spec, Arguments words, bool isWriting) =>
-        Add(spec, words, isWriting, RouteOf(spec, words));
+        Add(spec, words, isWriting, Router.Classify(spec, words));
 
-    private void Add(CommandSpec spec, Arguments words, bool isWriting, Route route)
+    private void Add(CommandSpec spec, Arguments words, bool isWriting, Batching batching)
     {
         IsWriting = isWriting;
-        _followsUnsure |= _route == Route.Unsure;
-        if (route != Route.Any && _route != Route.Unsure) { _route = route; }
+        Router.Add(batching);
         _hasScripts |= spec.HasAny(CommandTraits.Scripting);
         _isPolling = spec.IsPoll
             ? _isPolling || _specs.Count == 0
@@ -157,7 +142,8 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
         EndLockWait();
         _specs.Clear();
         _riding = 0;
-        (_isBrief, _isPolling, _hasScripts, _followsUnsure, _route) = (true, false, false, false, Route.Any);
+        (_isBrief, _isPolling, _hasScripts) = (true, false, false);
+        Router.Clear();
     }
 
     /// <summary>Makes the next read linearizable, because it is unknown what the client has seen.</summary>
@@ -169,9 +155,9 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
     /// </summary>
     public bool TryPrepare()
     {
-        if (_isPolling || _keyspace.Spread is not null) { return false; }
+        if (_isPolling || _keyspace.Sharded is not null) { return false; }
         return _crossSlot is null && _earlierCrossSlot is null
-            && TryFindShard(out _firstShard, out Keyspace? spread, out _) && spread is null;
+            && TryFindShard(out _firstShard, out Keyspace? sharded, out _) && sharded is null;
     }
 
     /// <summary>Sends the first request of a prepared batch that only reads.</summary>
@@ -203,17 +189,23 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
         {
             // An answer counts even if the keyspace has changed since: the commands may have run.
             ShardId shard = _firstShard;
-            Keyspace? spread = null;
-            if (!HasFirstAnswer && !TryFindShard(out shard, out spread, out string objection))
+            Keyspace? sharded = null;
+            if (!HasFirstAnswer && !TryFindShard(out shard, out sharded, out string objection))
             {
                 RefuseAll(objection, Batch.Count);
                 return true;
             }
 
-            if (spread is not null)
+            if (sharded is not null)
             {
-                (bool? isAnswered, shard) = await SpreadAsync(shard).ConfigureAwait(false);
-                if (isAnswered is { } isKnown) { return isKnown; }
+                string? refusal = await session.Access.ObjectionToUserAsync(shard).ConfigureAwait(false);
+                if (refusal is not null) { return RefuseUser(refusal); }
+                if (Router.CallsUnloadedScript) { await LoadScriptsAsync().ConfigureAwait(false); }
+                Keyspace current = _keyspace.Sharded!;
+                Route route = Router.Choose(current, Batch, IsWriting, out KeyspaceGroup only);
+                if (route != Route.OneShard) { return await DispatchAsync(route, current).ConfigureAwait(false); }
+                Batch.MayCrossSlots = ScriptsMayCrossSlots;
+                shard = Address(Batch, only, first: shard);
             }
 
             if (_isPolling && !_isBrief && _keyspace.Scheduler.HasThreads) { await default(PoolThread); }
@@ -286,7 +278,7 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
                 return true;
             }
 
-            if (await _keyspace.WaitForSplitAsync(spread, attempt).ConfigureAwait(false)) { continue; }
+            if (await _keyspace.WaitForSplitAsync(sharded, attempt).ConfigureAwait(false)) { continue; }
             RefuseAll(CommandSlot.Elsewhere, Batch.Count);
             return true;
         }
@@ -315,7 +307,7 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
     /// <summary>Runs a transaction as one command of the log, and writes its reply.</summary>
     /// <returns>False if it must run across slots, because a script needs another slot. Nothing has happened.</returns>
     /// <param name="transaction">Its commands and watched keys.</param>
-    /// <param name="slot">The slot of its keys, in a keyspace with several groups.</param>
+    /// <param name="slot">The slot of its keys, in a sharded keyspace.</param>
     public async ValueTask<bool> TryRunTransactionAsync(CommandBatch transaction, int slot)
     {
         _crossesSlots = false;
@@ -376,11 +368,11 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
         return true;
     }
 
-    /// <summary>The same as <see cref="ErrorOf"/>, with the reason if this member refuses to serve.</summary>
+    /// <summary>The error for an outcome, with the reason if this member refuses to serve.</summary>
     private string? Explain(RequestOutcome outcome) =>
         outcome == RequestOutcome.NoLeader && _keyspace.HoldReason is { } reason
             ? $"NOREPLICAS {reason}"
-            : ErrorOf(outcome);
+            : OutcomeErrors.Of(outcome);
 
     /// <summary>Answers commands that have failed. False: their outcome is unknown, so the connection ends.</summary>
     public bool Fail(RequestOutcome outcome, int replies)
@@ -412,11 +404,11 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
         spec.IsPoll ? words.Count <= MaxBrief && spec.Name != "xautoclaim" : (spec.Flags & CommandFlags.Fast) != 0;
 
     // Begins an attempt. Of several shards, it finds the first.
-    private bool TryFindShard(out ShardId shard, out Keyspace? spread, out string objection)
+    private bool TryFindShard(out ShardId shard, out Keyspace? sharded, out string objection)
     {
-        spread = null;
+        sharded = null;
         if (!_keyspace.TryFind(out shard, out objection)) { return false; }
-        spread = _keyspace.Spread;
+        sharded = _keyspace.Sharded;
         (IsElsewhere, Batch.TellsUser, Batch.LastSlot) = (false, false, null);
         return true;
     }
@@ -424,15 +416,11 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
     private bool FindsNothing(ShardId shard) =>
         (_probe ??= new(_keyspace)).FindsNothing(shard, Batch, Specs[^Batch.Count..], session.Database);
 
-    // Groups run at the same time, so they cannot share a probe.
-    private bool FindsNothing(GroupBatch group) => new PollProbe(_keyspace).FindsNothing(
-        group.Shard, group.Batch, CollectionsMarshal.AsSpan(group.Specs)[^group.Batch.Count..], session.Database);
-
     private ValueTask<ReadResult> ReadAsync(ShardId shard)
     {
-        // What the client has seen is known for one group only.
+        // What the client has seen is known for one shard only.
         bool isSession = session.ReadsHere && !_hasUnseen && !session.Access.IsNew && session.Tracking.Mode is null &&
-            _keyspace.Spread is null && !IsWriting;
+            _keyspace.Sharded is null && !IsWriting;
         _isLinearizable = !isSession;
         ReadLevel level = isSession
             ? ReadLevel.Session(SessionToken.Empty.With(_seen.Shard, _seen.Entry.Value))
@@ -555,7 +543,7 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
         for (int i = 0; i < replies; i++) { reply.Error(error); }
     }
 
-    // Returns the keyspace by which the group was chosen, if the group has other slots by now. Then nothing was done.
+    // Returns the keyspace by which the shard was chosen, if the shard has other slots by now. Then nothing was done.
     private async ValueTask<Keyspace?> TryRunAsync(CommandBatch transaction, int slot)
     {
         if (!_keyspace.TryFind(out ShardId shard, out string objection))
@@ -564,8 +552,8 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
             return null;
         }
 
-        Keyspace? spread = _keyspace.Spread;
-        if (spread is not null)
+        Keyspace? sharded = _keyspace.Sharded;
+        if (sharded is not null)
         {
             if (await session.Access.ObjectionToUserAsync(shard).ConfigureAwait(false) is { } refused)
             {
@@ -573,14 +561,11 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
                 return null;
             }
 
-            KeyspaceGroup group = spread.GroupOf(Math.Max(0, slot));
-            transaction.TellsUser = group.Shard != shard;
-            transaction.LastSlot = KeyRouting.LastSlotOf(_keyspace, group);
-            shard = group.Shard;
+            shard = Address(transaction, sharded.GroupOf(Math.Max(0, slot)), first: shard);
         }
 
         WriteCommand(transaction, isTransaction: true);
-        if (spread is null) { transaction.Clear(); } // Only a sharded keyspace may need the commands again.
+        if (sharded is null) { transaction.Clear(); } // Only a sharded keyspace may need the commands again.
         ProposeResult result;
         do
         {
@@ -600,12 +585,12 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
         }
 
         if (IsLocked && !_crossesSlots) { reply.Error(Locked); }
-        if (IsElsewhere) { return spread; }
+        if (IsElsewhere) { return sharded; }
         HasWritten = true;
         _keyspace.Access.Log.Take(session);
         return null;
     }
 
     private GroupKind KindOf(CommandBatch batch) =>
-        _keyspace.Spread is null ? GroupKind.Only : batch.TellsUser ? GroupKind.Other : GroupKind.First;
+        _keyspace.Sharded is null ? GroupKind.Only : batch.TellsUser ? GroupKind.Other : GroupKind.First;
 }

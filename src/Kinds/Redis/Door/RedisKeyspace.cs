@@ -26,7 +26,7 @@ internal sealed class RedisKeyspace : KeyspaceHandle
     private ShardId _attached;
     private (ShardId Shard, ulong Index) _configured;
     private volatile Keyspace? _known; // As the node's list has it.
-    private volatile Keyspace? _spread;
+    private volatile Keyspace? _sharded;
     private readonly ConcurrentQueue<Message> _messages = new();
     private readonly Lock _delivery = new();
     private Action? _deliverAside;
@@ -69,7 +69,7 @@ internal sealed class RedisKeyspace : KeyspaceHandle
     }
 
     /// <summary>The node. If there are several groups, other members do what is asked of those that it does not hold.</summary>
-    public override INodeClient Node => _spread is null ? _node : _groups;
+    public override INodeClient Node => _sharded is null ? _node : _groups;
 
     /// <summary>Clients that are connected, by their ids.</summary>
     public ConcurrentDictionary<long, RedisSession> Sessions { get; } = new();
@@ -168,18 +168,18 @@ internal sealed class RedisKeyspace : KeyspaceHandle
     public bool WantsNewKeys => (_events.Kinds & EventKind.New) != 0 && HasSubscribers;
 
     /// <summary>
-    /// The keyspace, if its keys are spread over several groups; else null. As of the last <see cref="TryFind"/>, or further, if a group has told that it is split. Its first group has what is not
-    /// about keys.
+    /// The keyspace if it is sharded, or else null. It is as recent as the last <see cref="TryFind"/> or the last split
+    /// that a shard has reported. The first shard holds the users and settings.
     /// </summary>
-    public Keyspace? Spread => _spread;
+    public Keyspace? Sharded => _sharded;
 
     /// <summary>Its shards; none if it is not there.</summary>
-    public IEnumerable<ShardId> Shards => !TryFind(out ShardId shard, out _) ? [] : Spread?.Shards ?? [shard];
+    public IEnumerable<ShardId> Shards => !TryFind(out ShardId shard, out _) ? [] : Sharded?.Shards ?? [shard];
 
     private bool HasSubscribers => Channels.HasAny || Feeds.HasSubscribers;
 
     /// <summary>True of a group that others hold, and this node does not, or not yet.</summary>
-    public bool IsAway(ShardId group) => _spread is not null && _groups.IsAway(group);
+    public bool IsAway(ShardId group) => _sharded is not null && _groups.IsAway(group);
 
     /// <summary>Says where this member's replica of a shard may have deleted keys.</summary>
     public DeletionTest DeletionsOf(ShardId shard) => _listeners.DeletionsOf(shard);
@@ -259,7 +259,7 @@ internal sealed class RedisKeyspace : KeyspaceHandle
     /// <returns>False: it has waited long enough.</returns>
     public async ValueTask<bool> WaitForSplitAsync(Keyspace? believed, int attempt)
     {
-        if (!TryFind(out _, out _) || !ReferenceEquals(_spread, believed)) { return true; }
+        if (!TryFind(out _, out _) || !ReferenceEquals(_sharded, believed)) { return true; }
         if (believed?.AfterSplit() is { } split && !ReferenceEquals(split, believed))
         {
             Use(split);
@@ -289,11 +289,11 @@ internal sealed class RedisKeyspace : KeyspaceHandle
             return;
         }
 
-        if (_spread is not { } spread) { return; }
-        HashSet<ShardId> away = [.. spread.Shards.Where(_groups.IsAway)];
-        if (away.Count > 0 && Blocked.HasAny) { Blocked.WakeAll(key => away.Contains(spread.ShardOf(KeySlot.Of(Encoding.Latin1.GetBytes(key))))); }
+        if (_sharded is not { } sharded) { return; }
+        HashSet<ShardId> away = [.. sharded.Shards.Where(_groups.IsAway)];
+        if (away.Count > 0 && Blocked.HasAny) { Blocked.WakeAll(key => away.Contains(sharded.ShardOf(KeySlot.Of(Encoding.Latin1.GetBytes(key))))); }
         bool hasLost = !away.IsSubsetOf(_away);
-        if (spread.Splitting is { } split && _node.HoldersOf(split.Child.Shard).Contains(_node.Node)) { away.Remove(split.Child.Shard); } // It may come and go between two looks.
+        if (sharded.Splitting is { } split && _node.HoldersOf(split.Child.Shard).Contains(_node.Node)) { away.Remove(split.Child.Shard); } // It may come and go between two looks.
         _away = away;
         if (hasLost) { ForgetAll(); }
     }
@@ -301,9 +301,9 @@ internal sealed class RedisKeyspace : KeyspaceHandle
     // Whoever waits for a key must hear of a new group's before he looks there.
     private void Use(Keyspace keyspace)
     {
-        bool areOthers = _spread is { } before && before.Groups != keyspace.Groups;
+        bool areOthers = _sharded is { } before && before.Groups != keyspace.Groups;
         foreach (ShardId shard in keyspace.AllShards) { _listeners.Attach(shard, this); }
-        _spread = keyspace.IsSpread ? keyspace : null;
+        _sharded = keyspace.IsSpread ? keyspace : null;
         if (areOthers) { ForgetAll(); } // Of keys that a new group has nothing was heard so far.
     }
 

@@ -49,7 +49,7 @@ internal sealed class RedisServer(RedisServerOptions options) : ConnectionDoor<R
 
     /// <inheritdoc/>
     public override ReadOnlyMemory<byte> AwayAnswer { get; } =
-        "-LOADING Redis is loading the dataset in memory\r\n"u8.ToArray();
+        System.Text.Encoding.ASCII.GetBytes($"-{OutcomeErrors.NoShard}\r\n");
 
     /// <inheritdoc/>
     public override Task<ReadOnlyMemory<byte>?> ServeAsync(

@@ -467,7 +467,7 @@ internal sealed class RedisSession
     // False: the command is answered, or the connection ends.
     private async ValueTask<bool> MayLimitAsync(CommandSpec spec, Arguments asked)
     {
-        if (!SpreadBatch.IsLimit(asked) || !Keyspace.TryFind(out ShardId first, out _) || Keyspace.Spread is null)
+        if (!ScatteredBatch.IsLimit(asked) || !Keyspace.TryFind(out ShardId first, out _) || Keyspace.Sharded is null)
         {
             return true;
         }

@@ -147,7 +147,7 @@ internal static class ServerInfo
         }
 
         // Of a cache what counts is what it holds; else what the process has.
-        long used = limit is null ? Environment.WorkingSet : session.Keyspace.Spread is null ? limit.Used : (await LookAsync(session).ConfigureAwait(false)).Used;
+        long used = limit is null ? Environment.WorkingSet : session.Keyspace.Sharded is null ? limit.Used : (await LookAsync(session).ConfigureAwait(false)).Used;
         long peak = session.Keyspace.Counters.SampleMemory(used);
         return Memory(limit, used, peak) + Lines(("number_of_cached_scripts", Text(scripts)));
     }
@@ -180,8 +180,8 @@ internal static class ServerInfo
     {
         var text = new StringBuilder();
         ClusterMap? map = session.IsCluster ? await ClusterMap.ReadAsync(session.Keyspace).ConfigureAwait(false) : null;
-        IEnumerable<ShardId>? listed = session.Keyspace.Spread is { } spread
-            ? map?.ListedGroups(spread).Select(static group => group.Shard)
+        IEnumerable<ShardId>? listed = session.Keyspace.Sharded is { } sharded
+            ? map?.ListedShards(sharded).Select(static group => group.Shard)
             : null;
         KeyspaceFigures figures = await LookAsync(session, listed).ConfigureAwait(false);
         foreach ((int i, (long keys, long expiring)) in figures.ByDatabase.Index())

@@ -158,7 +158,7 @@ internal sealed class SessionAccess(RedisSession session)
         ReadResult read = await _keyspace.Node.ReadAsync(first, ReadLevel.Linearizable).ConfigureAwait(false);
         if (read.View is not { } view)
         {
-            return BatchRunner.ErrorOf(read.Outcome) ?? BatchRunner.ErrorOf(RequestOutcome.NoLeader);
+            return OutcomeErrors.OfRead(read.Outcome);
         }
 
         try
@@ -173,7 +173,7 @@ internal sealed class SessionAccess(RedisSession session)
         catch (CorruptFileException damage)
         {
             _keyspace.Node.Damaged(first, damage);
-            return BatchRunner.ErrorOf(RequestOutcome.NoShard);
+            return OutcomeErrors.NoShard;
         }
         finally
         {

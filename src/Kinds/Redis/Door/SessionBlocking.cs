@@ -54,7 +54,7 @@ internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
             }
 
             runner.Forget();
-            if (KeyRouting.TryFindGroup(_keyspace, words, out KeyspaceGroup group, out _, out _) &&
+            if (KeyRouting.TryFindShard(_keyspace, words, out KeyspaceGroup group, out _, out _) &&
                 _keyspace.IsAway(group.Shard))
             {
                 waiter.Dispose(); // No client here may wait for this one to take its turn.
@@ -146,14 +146,14 @@ internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
         return resolved;
     }
 
-    private bool HasAwayKey(CommandSpec spec, Arguments words) => _keyspace.Spread is { } spread
-        && CommandKeys.Of(spec, words).Exists(key => _keyspace.IsAway(spread.ShardOf(KeySlot.Of(words[key.Place]))));
+    private bool HasAwayKey(CommandSpec spec, Arguments words) => _keyspace.Sharded is { } sharded
+        && CommandKeys.Of(spec, words).Exists(key => _keyspace.IsAway(sharded.ShardOf(KeySlot.Of(words[key.Place]))));
 
     private async ValueTask<Arguments?> ResolveInShardAsync(Arguments words, Arguments command)
     {
         for (int attempt = 0; ; attempt++)
         {
-            if (!KeyRouting.TryFindGroup(_keyspace, words, out KeyspaceGroup group, out Keyspace? believed, out _))
+            if (!KeyRouting.TryFindShard(_keyspace, words, out KeyspaceGroup group, out Keyspace? believed, out _))
             {
                 return words;
             }
@@ -188,7 +188,7 @@ internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
         using RespInput.Wait? readsAhead = session.Output.Input?.ReadAhead();
         for (int attempt = 0; ; attempt++)
         {
-            if (!KeyRouting.TryFindGroup(
+            if (!KeyRouting.TryFindShard(
                 _keyspace, words, out KeyspaceGroup group, out Keyspace? believed, out string objection))
             {
                 return Refuse(objection);

@@ -149,7 +149,7 @@ internal sealed class SessionTracking(RedisSession session)
         {
             if (CommandTable.Find(words[0]) is { } spec &&
                 (spec.IsReadOnly || spec.HasAny(CommandTraits.Scripting)) &&
-                (mode.Counts(isFirst || isTransaction) || (mode.IsBroadcast && _keyspace.Spread is not null)))
+                (mode.Counts(isFirst || isTransaction) || (mode.IsBroadcast && _keyspace.Sharded is not null)))
             {
                 places.Clear();
                 foreach (KeyPlaces keyPlaces in spec.Keys) { keyPlaces.Find(words, places); }
@@ -171,11 +171,11 @@ internal sealed class SessionTracking(RedisSession session)
     // Nobody here hears what becomes of keys that other members hold: behind the reply he is told that he cannot keep them.
     private void ForgetAway(List<string> keys)
     {
-        if (_keyspace.Spread is not { } spread) { return; }
+        if (_keyspace.Sharded is not { } sharded) { return; }
         var away = new List<string>();
         keys.RemoveAll(key =>
         {
-            bool isAway = _keyspace.IsAway(spread.ShardOf(KeySlot.Of(Encoding.Latin1.GetBytes(key))));
+            bool isAway = _keyspace.IsAway(sharded.ShardOf(KeySlot.Of(Encoding.Latin1.GetBytes(key))));
             if (isAway) { away.Add(key); }
             return isAway;
         });

@@ -149,7 +149,7 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
             return false;
         }
 
-        if (spec.IsOfMachine && _keyspace.TryFind(out _, out _) && _keyspace.Spread is not null)
+        if (spec.IsOfMachine && _keyspace.TryFind(out _, out _) && _keyspace.Sharded is not null)
         {
             int slot = CommandSlot.Of(spec, words);
             int all = CommandSlot.Join(transaction.Slot, slot);
@@ -201,7 +201,7 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
 
         int slot = transaction.Slot;
         foreach ((_, byte[] key, _) in _watched) { slot = CommandSlot.Join(slot, KeySlot.Of(key)); }
-        bool isAcross = _keyspace.Spread is not null && slot == CommandSlot.Several;
+        bool isAcross = _keyspace.Sharded is not null && slot == CommandSlot.Several;
         bool hasShardScripts = !isAcross && transaction.HasScripts && CrossSlotRunner.Serves(session);
         PartStep.Watched[] watched = isAcross || hasShardScripts
             ? [.. _watched.Select(static one => new PartStep.Watched(one.Database, one.Key, one.Changed.Value))]
@@ -257,7 +257,7 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
     // A WATCH for each slot, if the session may use several.
     private IEnumerable<Arguments> BySlot(Arguments words)
     {
-        if (!_keyspace.TryFind(out _, out _) || _keyspace.Spread is null || !CrossSlotRunner.IsAllowed(session))
+        if (!_keyspace.TryFind(out _, out _) || _keyspace.Sharded is null || !CrossSlotRunner.IsAllowed(session))
         {
             return [words];
         }
@@ -275,7 +275,7 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
     {
         for (int attempt = 0; ; attempt++)
         {
-            if (!KeyRouting.TryFindGroup(
+            if (!KeyRouting.TryFindShard(
                 _keyspace, keys, out KeyspaceGroup group, out Keyspace? believed, out string objection))
             {
                 if (objection != CommandSlot.Crossed) { FailWatch(words); }
@@ -407,7 +407,7 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
 
         public bool IsSpoiled { get; set; }
 
-        public int Slot { get; set; } = CommandSlot.None; // Of its keys, in a spread keyspace.
+        public int Slot { get; set; } = CommandSlot.None; // Of its keys, in a sharded keyspace.
 
         public bool HasScripts { get; set; }
 

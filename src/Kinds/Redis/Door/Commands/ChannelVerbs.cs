@@ -33,6 +33,6 @@ internal static class ChannelVerbs
             .ReadAsync(session, subscriptions => PubSubCommands.Answer(subscriptions, words, reply))
             .ConfigureAwait(false);
         if (outcome == RequestOutcome.Done) { return; }
-        reply.Error(BatchRunner.ErrorOf(outcome) ?? BatchRunner.ErrorOf(RequestOutcome.NoLeader)!);
+        reply.Error(OutcomeErrors.OfRead(outcome));
     }
 }

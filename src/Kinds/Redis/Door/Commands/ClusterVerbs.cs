@@ -84,10 +84,10 @@ internal static class ClusterVerbs
             }
 
             var batch = new CommandBatch();
-            Core.Keyspace? spread = session.Keyspace.Spread;
-            if (spread is not null && Numbers.TryInteger(words[2], out long slot) && slot is >= 0 and < KeySlot.Count)
+            Core.Keyspace? sharded = session.Keyspace.Sharded;
+            if (sharded is not null && Numbers.TryInteger(words[2], out long slot) && slot is >= 0 and < KeySlot.Count)
             {
-                KeyspaceGroup group = spread.GroupOf((int)slot);
+                KeyspaceGroup group = sharded.GroupOf((int)slot);
                 shard = group.Shard;
                 batch.LastSlot = session.Keyspace.Node.Level >= FeatureLevel.Splits ? group.Slots.Last : null;
             }
@@ -97,7 +97,7 @@ internal static class ClusterVerbs
             batch.Write(command, database: 0, session.Protocol, isTransaction: false);
             ProposeResult answer = await session.Keyspace.AskAsync(GroupQuestion.Run, shard, command.WrittenMemory).ConfigureAwait(false);
             bool isElsewhere = answer.Outcome == RequestOutcome.Done && (answer.Reply.Span[0] & CommandBatch.Part) != 0;
-            if (isElsewhere && await session.Keyspace.WaitForSplitAsync(spread, attempt).ConfigureAwait(false)) { continue; }
+            if (isElsewhere && await session.Keyspace.WaitForSplitAsync(sharded, attempt).ConfigureAwait(false)) { continue; }
             if (isElsewhere) { reply.Error(CommandSlot.Elsewhere); }
             else if (answer.Outcome == RequestOutcome.Done) { reply.Bytes.Raw(answer.Reply.Span[1..]); }
             else { reply.Error("CLUSTERDOWN The cluster is down"); }

@@ -89,9 +89,9 @@ internal static class ExportVerbs
     {
         RedisKeyspace keyspace = session.Keyspace;
         if (!keyspace.TryFind(out ShardId first, out string objection)) { return objection; }
-        Keyspace? spread = keyspace.Spread;
+        Keyspace? sharded = keyspace.Sharded;
         using LockWait wait = keyspace.NewLockWait();
-        foreach (ShardId shard in spread?.Shards ?? [first])
+        foreach (ShardId shard in sharded?.Shards ?? [first])
         {
             while (true)
             {
@@ -99,7 +99,7 @@ internal static class ExportVerbs
                 if (read.View is not { } view) { return Busy; }
                 if (view is AwayView) { return NotAllHere; }
                 StructureReader reader =
-                    ReaderOf(session, read, isFirst: shards.Count == 0, spread?.SlotsOf(shard).Last);
+                    ReaderOf(session, read, isFirst: shards.Count == 0, sharded?.SlotsOf(shard).Last);
 
                 // A lock may stand for a transaction that is acknowledged, but not yet written to this shard.
                 if (!reader.HasLocks)
@@ -122,14 +122,14 @@ internal static class ExportVerbs
         RedisSession session, List<IReadView> views, List<StructureReader> shards)
     {
         RedisKeyspace keyspace = session.Keyspace;
-        if (keyspace.Spread is not { } spread || keyspace.Node.Level < FeatureLevel.Transactions) { return null; }
-        ImmutableArray<ShardId> all = [.. spread.Shards];
+        if (keyspace.Sharded is not { } sharded || keyspace.Node.Level < FeatureLevel.Transactions) { return null; }
+        ImmutableArray<ShardId> all = [.. sharded.Shards];
         ReadResult[] reads = [];
         BackupMoment moment = await MomentSearch.RunAsync(
             keyspace.Node, keyspace.Scheduler, all, ReadAsync, CancellationToken.None).ConfigureAwait(false);
         if (moment.Step != MomentStep.Done) { return Busy; }
         shards.Clear();
-        shards.AddRange(reads.Select((read, i) => ReaderOf(session, read, i == 0, spread.SlotsOf(all[i]).Last)));
+        shards.AddRange(reads.Select((read, i) => ReaderOf(session, read, i == 0, sharded.SlotsOf(all[i]).Last)));
         return shards.Exists(static shard => shard.IsElsewhere) ? Busy : null;
 
         async Task<ImmutableArray<GateView?>> ReadAsync(ulong owner, bool keeps, CancellationToken stop)

@@ -49,7 +49,7 @@ internal sealed record ClusterMap(ImmutableArray<ClusterNode> Nodes, ImmutableAr
         if (read.View is not { } view) { return null; }
         using (view)
         {
-            ImmutableArray<KeyspaceGroup> groups = keyspace.Spread?.Groups ?? [new(shard, SlotRange.Part(0, 1))];
+            ImmutableArray<KeyspaceGroup> groups = keyspace.Sharded?.Groups ?? [new(shard, SlotRange.Part(0, 1))];
             ShardStatus?[] statuses = [.. groups.Select(group => keyspace.Node.StatusOf(group.Shard))];
             var places = new SortedDictionary<NodeId, ClusterNode>();
             foreach (NodeId node in statuses.OfType<ShardStatus>().SelectMany(static group => group.Members).Select(static place => place.Node).Distinct())
@@ -76,7 +76,7 @@ internal sealed record ClusterMap(ImmutableArray<ClusterNode> Nodes, ImmutableAr
     /// Returns the shards whose keys this node lists and counts: its own, or its master's if it is shown as a replica.
     /// Cluster clients ask every master and combine the replies.
     /// </summary>
-    public ImmutableArray<KeyspaceGroup> ListedGroups(Keyspace keyspace)
+    public ImmutableArray<KeyspaceGroup> ListedShards(Keyspace keyspace)
     {
         ClusterNode? master = Masters.FirstOrDefault(node => node.Id == Me) ?? Masters.FirstOrDefault();
         SlotRange[] own = master is null ? [] : [.. SlotsOf(master)];

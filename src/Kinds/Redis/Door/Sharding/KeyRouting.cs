@@ -4,62 +4,46 @@ using Quorate.Redis.Machine;
 
 namespace Quorate.Redis.Door;
 
-/// <summary>Finds the group that has a command's keys, as far as this member knows, and asks it about them.</summary>
+/// <summary>Finds the shard that has a command's keys, as far as this member knows, and asks it about them.</summary>
 internal static class KeyRouting
 {
-    /// <summary>True if requests may name a group's slots. Older members do not understand that.</summary>
+    /// <summary>True if requests may name a shard's slots. Older members do not understand that.</summary>
     public static bool SendsSlots(RedisKeyspace keyspace) => keyspace.Node.Level >= FeatureLevel.Splits;
 
-    /// <summary>The value of <see cref="CommandBatch.LastSlot"/> for a group.</summary>
-    public static int? LastSlotOf(RedisKeyspace keyspace, in KeyspaceGroup group) =>
-        SendsSlots(keyspace) ? group.Slots.Last : null;
+    /// <summary>The value of <see cref="CommandBatch.LastSlot"/> for a shard.</summary>
+    public static int? LastSlotOf(RedisKeyspace keyspace, in KeyspaceGroup shard) =>
+        SendsSlots(keyspace) ? shard.Slots.Last : null;
 
-    /// <summary>Finds the group that has the keys of a command, by the keyspace as it is believed to be.</summary>
-    public static bool TryFindGroup(
-        RedisKeyspace keyspace, Arguments words, out KeyspaceGroup group, out Keyspace? believed, out string objection)
+    /// <summary>Finds the shard that has the keys of a command, by the keyspace as it is believed to be.</summary>
+    public static bool TryFindShard(
+        RedisKeyspace keyspace, Arguments words, out KeyspaceGroup shard, out Keyspace? believed, out string objection)
     {
-        (group, believed) = (default, null);
+        (shard, believed) = (default, null);
         if (!keyspace.TryFind(out ShardId first, out objection)) { return false; }
-        believed = keyspace.Spread;
+        believed = keyspace.Sharded;
         int slot = believed is null ? 0 : CommandSlot.Of(CommandTable.Resolve(words)!, words);
         if (slot == CommandSlot.Several) { objection = CommandSlot.Crossed; }
-        group = believed?.GroupOf(Math.Max(0, slot)) ?? new(first, default);
+        shard = believed?.GroupOf(Math.Max(0, slot)) ?? new(first, default);
         return slot != CommandSlot.Several;
     }
 
-    /// <summary>Finds the group that can run a whole batch; null if there is none.</summary>
-    public static KeyspaceGroup? FindOnlyGroup(Keyspace spread, CommandBatch batch)
-    {
-        KeyspaceGroup? only = null;
-        bool isOne = true;
-        batch.ForEach(words =>
-        {
-            if (!isOne) { return; }
-            int slot = SpreadBatch.SlotOf(CommandTable.Resolve(words)!, words);
-            KeyspaceGroup? group = slot < 0 ? null : spread.GroupOf(slot);
-            isOne = group is not null && (only ?? group) == group;
-            only = group;
-        });
-        return isOne ? only : null;
-    }
-
-    /// <summary>The keyspace with only the groups that have these slots; null if one group has them all.</summary>
+    /// <summary>The keyspace with only the shards that have these slots; null if one shard has them all.</summary>
     public static Keyspace? PartOf(RedisKeyspace keyspace, SlotRange slots)
     {
-        if (!keyspace.TryFind(out _, out _) || keyspace.Spread is not { } spread) { return null; }
-        KeyspaceGroup[] groups =
-            [.. spread.Groups.Where(group => group.Slots.First >= slots.First && group.Slots.Last <= slots.Last)];
-        return groups.Length > 1 ? spread with { Groups = [.. groups] } : null;
+        if (!keyspace.TryFind(out _, out _) || keyspace.Sharded is not { } sharded) { return null; }
+        KeyspaceGroup[] shards =
+            [.. sharded.Groups.Where(shard => shard.Slots.First >= slots.First && shard.Slots.Last <= slots.Last)];
+        return shards.Length > 1 ? sharded with { Groups = [.. shards] } : null;
     }
 
-    /// <summary>Asks a group, on any member, about a command's keys. An empty reply: it has other slots now.</summary>
+    /// <summary>Asks a shard, on any member, about a command's keys. An empty reply: it has other slots now.</summary>
     public static ValueTask<ProposeResult> AskAboutAsync(
-        RedisSession session, GroupQuestion question, in KeyspaceGroup group, Arguments words)
+        RedisSession session, GroupQuestion question, in KeyspaceGroup shard, Arguments words)
     {
         var body = new ByteWriter();
         body.U8((byte)session.Database);
         words.Write(body);
-        body.VarUInt((ulong)group.Slots.Last); // Behind all that members of the release before read.
-        return session.Keyspace.AskAsync(question, group.Shard, body.WrittenMemory);
+        body.VarUInt((ulong)shard.Slots.Last); // Behind all that members of the release before read.
+        return session.Keyspace.AskAsync(question, shard.Shard, body.WrittenMemory);
     }
 }

@@ -94,7 +94,7 @@ internal static class RedisShardHandler
             if (read.View is not { } view) { return new(read.Outcome, default); }
             var reply = new ByteWriter();
             using MemoryClient member = keyspace.NewMemberClient();
-            (reads.Room, reads.ConsumerPolls) = (new GroupReplyRoom(member.Replies, reply), keyspace.ConsumerPolls);
+            (reads.Room, reads.ConsumerPolls) = (new ShardReplyRoom(member.Replies, reply), keyspace.ConsumerPolls);
             using (view)
             {
                 long now = keyspace.Scheduler.GetUtcNow().ToUnixTimeMilliseconds();
@@ -152,7 +152,7 @@ internal static class RedisShardHandler
         using IReadView? view = read.View;
         if (view is null)
         {
-            bool hasError = BatchRunner.ErrorOf(read.Outcome) is not null;
+            bool hasError = OutcomeErrors.Of(read.Outcome) is not null;
             return new ProposeResult(hasError ? read.Outcome : RequestOutcome.NoLeader, default);
         }
 

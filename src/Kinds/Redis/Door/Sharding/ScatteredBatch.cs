@@ -6,58 +6,58 @@ using Quorate.Redis.Machine;
 
 namespace Quorate.Redis.Door;
 
-/// <summary>Commands that came together, for several groups of a keyspace: parts them, and puts the replies together in the order of the commands.</summary>
+/// <summary>Divides a batch by shard, and merges the replies in order; see <see cref="Route.Scatter"/>.</summary>
 /// <param name="keyspace">The keyspace.</param>
-/// <param name="isWriting">Whether groups do them in their logs, or from views.</param>
+/// <param name="isWriting">True if the batch may write. Otherwise views answer it.</param>
 /// <param name="protocol">2 or 3.</param>
-/// <param name="seed">For choices of chance.</param>
-internal sealed class SpreadBatch(Keyspace keyspace, bool isWriting, int protocol, ulong seed)
+/// <param name="seed">The seed of random choices.</param>
+internal sealed class ScatteredBatch(Keyspace keyspace, bool isWriting, int protocol, ulong seed)
 {
     // A command that is taken apart repeats its path for each key. These limit the copies.
     private const int MaxRepeatedBytes = 8 * 1024 * 1024;
     private const long MaxGrowth = 64;
 
-    private readonly SortedDictionary<ShardId, GroupBatch> _groups = [];
+    private readonly SortedDictionary<ShardId, ShardBatch> _parts = [];
     private readonly List<Command> _commands = [];
-    private readonly Queue<GroupBatch> _pieces = new(); // Who does those of all commands that are not answered yet.
+    private readonly Queue<ShardBatch> _pieces = new(); // The part that runs each piece of the unanswered commands.
     private readonly ByteWriter _joined = new();
-    private int _next; // The command whose replies are looked at.
-    private int _seen; // Of these.
+    private int _next; // The command whose replies are being merged.
+    private int _seen; // How many of its replies have been merged.
     private long _sum;
     private byte[]? _error;
     private Prng? _random;
 
-    /// <summary>In whose name they come.</summary>
+    /// <summary>The user who has sent the commands.</summary>
     public required AccessUser User { get; init; }
 
-    /// <summary>If it is given, clients are told which other node leads the group of a key.</summary>
+    /// <summary>If set, a command gets MOVED when another member leads the shard of its keys.</summary>
     public ClusterMap? Map { get; init; }
 
     /// <summary>The shards that the commands with <see cref="CommandTraits.ListsKeys"/> cover.</summary>
     public ImmutableArray<KeyspaceGroup> Listed { get; init; } = keyspace.Groups;
 
-    /// <summary>Whether groups are told which slots they are believed to have.</summary>
-    public bool TellsSlots { get; init; }
+    /// <summary>True if each part names the slots that its shard is believed to have.</summary>
+    public bool SendsSlots { get; init; }
 
-    /// <summary>If set, it gets each group's commands in place of <see cref="GroupBatch.Batch"/>.</summary>
+    /// <summary>If set, it gets each shard's commands in place of <see cref="ShardBatch.Batch"/>.</summary>
     public Action<KeyspaceGroup, Arguments>? Added { get; init; }
 
     /// <inheritdoc cref="CommandBatch.MayCrossSlots"/>
     public bool MayCrossSlots { get; init; }
 
-    /// <summary>The group whose reply <see cref="TryAnswer"/> has lacked.</summary>
-    public GroupBatch Awaited => _pieces.Peek();
+    /// <summary>The part whose reply <see cref="TryAnswer"/> has lacked.</summary>
+    public ShardBatch Awaited => _pieces.Peek();
 
     /// <summary>True if that is the reply to the last command.</summary>
     public bool AwaitsLast => _next == _commands.Count - 1;
 
-    /// <summary>What the user was refused here.</summary>
+    /// <summary>The commands that the user's permissions have denied here.</summary>
     public List<AccessDenial> Denials { get; } = [];
 
-    /// <summary>Who has something to do.</summary>
-    public IEnumerable<GroupBatch> Groups => _groups.Values;
+    /// <summary>The part of each shard that has commands to run.</summary>
+    public IEnumerable<ShardBatch> Parts => _parts.Values;
 
-    /// <summary>The slot of the group that does a command as a whole; less than 0 if none does.</summary>
+    /// <summary>The slot whose shard runs the whole command, or a negative number if there is none.</summary>
     public static int SlotOf(CommandSpec spec, Arguments words)
     {
         int slot = CommandSlot.Of(spec, words);
@@ -66,7 +66,7 @@ internal sealed class SpreadBatch(Keyspace keyspace, bool isWriting, int protoco
         return slot != CommandSlot.None ? slot : isOfFirst ? 0 : CommandSlot.None;
     }
 
-    /// <summary>True of a CONFIG SET that is about the limit of memory, of which each group has its part. All other settings are the first group's.</summary>
+    /// <summary>True if a CONFIG SET concerns the memory limit. Only the first shard has the other settings.</summary>
     public static bool IsLimit(Arguments words) => words.Has("maxmemory"u8) || words.Has("maxmemory-policy"u8);
 
     /// <summary>Adds a command.</summary>
@@ -89,7 +89,7 @@ internal sealed class SpreadBatch(Keyspace keyspace, bool isWriting, int protoco
         else if (spec.Spread is SpreadForm.Whole or SpreadForm.First) { Refuse(CommandSlot.Crossed); }
         else if (User.Judge(spec, words) is { } denial)
         {
-            // Or those keys that he has the right to would be done.
+            // Otherwise the pieces with permitted keys would run.
             Denials.Add(denial);
             Refuse(denial.Error);
         }
@@ -98,7 +98,7 @@ internal sealed class SpreadBatch(Keyspace keyspace, bool isWriting, int protoco
     }
 
     /// <summary>Writes the replies that are there, in order.</summary>
-    /// <returns>False if some are still to come: the groups have to go on.</returns>
+    /// <returns>False if some are still to come: the shards have to go on.</returns>
     public bool TryAnswer(ReplyWriter to)
     {
         for (; _next < _commands.Count; _next++)
@@ -119,7 +119,7 @@ internal sealed class SpreadBatch(Keyspace keyspace, bool isWriting, int protoco
         return true;
     }
 
-    /// <summary>Says which slots the other groups may have used for commands after the awaited one.</summary>
+    /// <summary>Says which slots the other shards may have used for commands after the awaited one.</summary>
     public Func<int, bool>? UsedLater()
     {
         HashSet<int> slots =
@@ -209,15 +209,15 @@ internal sealed class SpreadBatch(Keyspace keyspace, bool isWriting, int protoco
         }
 
         int at = CommandSlot.OfCursor(words[1]);
-        int next = Listed.Select(static group => group.Slots.First).FirstOrDefault(slot => slot > at);
+        int next = Listed.Select(static shard => shard.Slots.First).FirstOrDefault(slot => slot > at);
         AddWhole(spec, words, at, CommandSlot.CursorAt(next));
     }
 
     private void AddToAll(CommandSpec spec, Arguments words)
     {
-        ImmutableArray<KeyspaceGroup> groups = spec.HasAny(CommandTraits.ListsKeys) ? Listed : keyspace.Groups;
-        foreach (KeyspaceGroup group in groups) { AddPiece(spec, words, group); }
-        _commands.Add(new(spec.Spread, groups.Length));
+        ImmutableArray<KeyspaceGroup> shards = spec.HasAny(CommandTraits.ListsKeys) ? Listed : keyspace.Groups;
+        foreach (KeyspaceGroup shard in shards) { AddPiece(spec, words, shard); }
+        _commands.Add(new(spec.Spread, shards.Length));
     }
 
     // A command for each key, with what is behind it, as of MSET.
@@ -250,113 +250,29 @@ internal sealed class SpreadBatch(Keyspace keyspace, bool isWriting, int protoco
 
     private void AddPiece(CommandSpec spec, Arguments words, in KeyspaceGroup of)
     {
-        if (!_groups.TryGetValue(of.Shard, out GroupBatch? group))
+        if (!_parts.TryGetValue(of.Shard, out ShardBatch? part))
         {
-            _groups[of.Shard] = group = new GroupBatch(of, protocol) { Batch = { TellsUser = of.Shard != keyspace.Shard, LastSlot = TellsSlots ? of.Slots.Last : null } };
+            _parts[of.Shard] = part = new ShardBatch(of, protocol)
+            {
+                Batch = { TellsUser = of.Shard != keyspace.Shard, LastSlot = SendsSlots ? of.Slots.Last : null },
+            };
         }
 
         if (Added is { } added) { added(of, words); }
-        else { group.Batch.Add(words); }
-        group.Specs.Add(spec);
-        group.Batch.MayCrossSlots |= MayCrossSlots && ScriptRoutes.Concerns(spec);
+        else { part.Batch.Add(words); }
+        part.Specs.Add(spec);
+        part.Batch.MayCrossSlots |= MayCrossSlots && ScriptRoutes.Concerns(spec);
 
-        // Reads that ride along with writes of other groups take a view.
-        group.IsWriting |= isWriting && (!spec.IsReadOnly || spec.HasAny(CommandTraits.Scripting));
-        _pieces.Enqueue(group);
+        // Reads that ride along with writes of other shards take a view.
+        part.IsWriting |= isWriting && (!spec.IsReadOnly || spec.HasAny(CommandTraits.Scripting));
+        _pieces.Enqueue(part);
     }
 
-    private static long NumberIn(ReadOnlySpan<byte> reply) => long.Parse(reply[1..(RespScan.EndOfLine(reply, 0) - 2)], NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture);
+    private static long NumberIn(ReadOnlySpan<byte> reply) => long.Parse(
+        reply[1..(RespScan.EndOfLine(reply, 0) - 2)], NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture);
 
     private readonly record struct Command(SpreadForm Form, int Pieces, string? Error = null, long Next = 0)
     {
         public int Slot { get; init; } = CommandSlot.Several;
-    }
-}
-
-/// <summary>What one group does of them, and its replies that were not sent yet.</summary>
-/// <param name="group">The group, as it was when they were parted.</param>
-/// <param name="protocol">2 or 3.</param>
-internal sealed class GroupBatch(KeyspaceGroup group, int protocol)
-{
-    /// <summary>The slots that it had then.</summary>
-    public SlotRange Slots => group.Slots;
-
-    /// <summary>True if the group has other slots by now: it has done nothing of what is left.</summary>
-    public bool IsElsewhere { get; set; }
-
-    /// <summary>True if the next command has met the lock of a transaction.</summary>
-    public bool IsLocked { get; private set; }
-
-    /// <summary>True if the next command is a script that must run across slots.</summary>
-    public bool CrossesSlots { get; set; }
-
-    /// <summary>The group's shard.</summary>
-    public ShardId Shard => group.Shard;
-
-    /// <summary>Commands that are not done yet.</summary>
-    public CommandBatch Batch { get; } = new();
-
-    /// <summary>The lines in the table of these, and of those before.</summary>
-    public List<CommandSpec> Specs { get; } = [];
-
-    /// <summary>Whether the log does them.</summary>
-    public bool IsWriting { get; set; }
-
-    /// <summary>Replies, with those that were sent.</summary>
-    public ByteWriter Replies { get; } = new();
-
-    /// <summary>Bytes of them that were sent.</summary>
-    public int Sent { get; private set; }
-
-    /// <summary>The others.</summary>
-    public int Unsent => Replies.Length - Sent;
-
-    /// <summary>Gives back the room of those that were sent.</summary>
-    public void ForgetSent()
-    {
-        if (Sent == 0) { return; }
-        byte[] rest = Replies.Written[Sent..].ToArray();
-        Replies.Clear();
-        Replies.Raw(rest);
-        Sent = 0;
-    }
-
-    /// <summary>Takes the machine's reply.</summary>
-    /// <returns>False if what was done has none that is whole.</returns>
-    public bool Take(ReadOnlySpan<byte> reply, out bool hasRead)
-    {
-        hasRead = (reply[0] & CommandBatch.HasRead) != 0;
-        if ((reply[0] & CommandBatch.Cut) != 0) { return false; }
-        bool isPart = (reply[0] & CommandBatch.Part) != 0;
-        Replies.Raw(isPart ? reply[1..^4] : reply[1..]);
-        bool isLocked = false;
-        int part = isPart ? CommandBatch.CountIn(reply, out isLocked) : 0;
-        (IsLocked, IsElsewhere) = (isLocked, isPart && part == 0 && !isLocked);
-        CrossesSlots = CommandBatch.CrossesSlotsIn(reply);
-        if (isPart) { Batch.Skip(part); }
-        else { Batch.Clear(); }
-        return true;
-    }
-
-    /// <summary>Says the same of all that is not done.</summary>
-    public void Refuse(string error)
-    {
-        var reply = new ReplyWriter(Replies) { Protocol = protocol };
-        for (int left = Batch.Count; left > 0; left--) { reply.Error(error); }
-        Batch.Clear();
-    }
-
-    /// <summary>Takes the next reply, if it is there. It is valid until something else happens here.</summary>
-    public bool TryTake(out ReadOnlySpan<byte> reply)
-    {
-        reply = default;
-        if (Unsent == 0) { return false; }
-        int end = RespScan.EndOfReply(Replies.Written, Sent);
-        reply = Replies.Written[Sent..end];
-        Sent = end;
-        if (Unsent > 0) { return true; }
-        Replies.Clear(); // The bytes stay where they are until others come.
-        Sent = 0;
-        return true;
     }
 }

@@ -6,25 +6,6 @@ using Quorate.Replication;
 
 namespace Quorate.Redis.Door;
 
-/// <summary>How a command of a sharded keyspace may be batched with others.</summary>
-internal enum Route : byte
-{
-    /// <summary>It runs in its shard, or across slots with the commands before it.</summary>
-    Any,
-
-    /// <summary>It runs in the shards, and joins no batch that runs across slots.</summary>
-    Shards,
-
-    /// <summary>The same, but it is a script that may leave its slot, so no other shard may run ahead of it.</summary>
-    Unsure,
-
-    /// <summary>It runs across slots.</summary>
-    Across,
-
-    /// <summary>It is a batch of its own.</summary>
-    Alone,
-}
-
 /// <summary>
 /// Knows which scripts may use keys outside the slot that they declare. Thread-safe: a lost entry is found again.
 /// </summary>
@@ -47,17 +28,17 @@ internal sealed class ScriptRoutes(RedisKeyspace keyspace)
     /// <summary>True for a command that runs a script or a function.</summary>
     public static bool Concerns(CommandSpec spec) => spec.HasAny(CommandTraits.Scripting) && !spec.Keys.IsEmpty;
 
-    /// <summary>Returns the route of a script whose declared keys lie in at most one slot.</summary>
-    public Route RouteOf(CommandSpec spec, Arguments words)
+    /// <summary>Says which batches a script may join, if its declared keys lie in at most one slot.</summary>
+    public Batching Classify(CommandSpec spec, Arguments words)
     {
         ulong hash = MurmurHash.Compute(words[1]);
         State state = StateOf(hash);
         if (state == State.Unknown) { Set([hash], state = Examine(spec, words)); }
         return state switch
         {
-            State.Confined => Route.Shards,
-            State.Crossed => Route.Across,
-            _ => Route.Unsure,
+            State.Confined => Batching.InShards,
+            State.Crossed => Batching.CrossSlot,
+            _ => Batching.MayLeaveSlot,
         };
     }
 

@@ -13,7 +13,7 @@ namespace Quorate.Redis.Door;
 /// <param name="share">Holds the memory of all parts.</param>
 /// <param name="replies">Gets the replies of this part.</param>
 [SuppressMessage("Design", "CA1001", Justification = "The reader returns the scratch memory after each command.")]
-internal sealed class GroupReplyRoom(MemoryShare share, ByteWriter replies) : IReplyRoom
+internal sealed class ShardReplyRoom(MemoryShare share, ByteWriter replies) : IReplyRoom
 {
     /// <summary>The reply to commands that get no room.</summary>
     public const string Refusal = "TRYAGAIN other replies have used up the memory (--request-memory-bytes)";

@@ -33,13 +33,13 @@ internal sealed record CommitResult(TransactionStatus Status, string Error = "")
     public static CommitResult GivenUp(TransactionStatus status) => new(status, status switch
     {
         TransactionStatus.Moved => CommandSlot.Elsewhere,
-        TransactionStatus.Unavailable => BatchRunner.ErrorOf(RequestOutcome.NoLeader)!,
+        TransactionStatus.Unavailable => OutcomeErrors.NoLeader,
         _ => "TRYAGAIN other clients have kept locking or changing these keys, or the cluster has stalled; nothing "
             + "was done",
     });
 
     /// <summary>The result of a transaction that could not read a shard.</summary>
-    public static CommitResult Unread(RequestOutcome outcome) => BatchRunner.ErrorOf(outcome) is { } error
+    public static CommitResult Unread(RequestOutcome outcome) => OutcomeErrors.Of(outcome) is { } error
         ? new(TransactionStatus.Unavailable, error)
         : GivenUp(TransactionStatus.Unavailable);
 }

@@ -47,13 +47,13 @@ internal sealed class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[] jobs)
         {
             for (int moves = 0; ;)
             {
-                if (!keyspace.TryFind(out _, out string objection) || keyspace.Spread is not { } spread)
+                if (!keyspace.TryFind(out _, out string objection) || keyspace.Sharded is not { } sharded)
                 {
                     return new(TransactionStatus.Moved, objection.Length > 0 ? objection : CommandSlot.Elsewhere);
                 }
 
                 _draft = null;
-                CommitResult result = await AttemptAsync(spread).ConfigureAwait(false);
+                CommitResult result = await AttemptAsync(sharded).ConfigureAwait(false);
                 if (result.Status is TransactionStatus.Done or TransactionStatus.Unknown || result.IsWatchBroken
                     || result.Error.Length > 0)
                 {
@@ -62,7 +62,7 @@ internal sealed class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[] jobs)
 
                 await Transaction.ReleaseAsync().ConfigureAwait(false);
                 bool goesOn = result.Status == TransactionStatus.Moved
-                    ? await keyspace.WaitForSplitAsync(spread, moves++).ConfigureAwait(false)
+                    ? await keyspace.WaitForSplitAsync(sharded, moves++).ConfigureAwait(false)
                     : await PrepareRetryAsync(result.Status).ConfigureAwait(false);
                 if (!goesOn) { return CommitResult.GivenUp(result.Status); }
             }
@@ -133,16 +133,16 @@ internal sealed class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[] jobs)
     }
 
     // A result without an error asks for another attempt, unless it is Done, Unknown or a broken watch.
-    private async ValueTask<CommitResult> AttemptAsync(Keyspace spread)
+    private async ValueTask<CommitResult> AttemptAsync(Keyspace sharded)
     {
-        if (_reservation?.Parts(spread) is [_, ..] reserved)
+        if (_reservation?.Parts(sharded) is [_, ..] reserved)
         {
             TransactionOutcome outcome = await Transaction.ReserveAsync(Plan(reserved)).ConfigureAwait(false);
             if (outcome.Status != TransactionStatus.Done) { return ResultOf(outcome); }
         }
 
         DraftStatus status;
-        using (var sources = new ShardSources(spread, keyspace.IsAway, _reservation))
+        using (var sources = new ShardSources(sharded, keyspace.IsAway, _reservation))
         {
             foreach (DraftJob job in _drafted) { sources.Want(job); }
             do

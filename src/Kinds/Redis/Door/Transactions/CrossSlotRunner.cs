@@ -27,17 +27,11 @@ internal sealed class CrossSlotRunner(RedisSession session)
 
     /// <summary>True if the session's keyspace is sharded, and <see cref="IsAllowed"/>.</summary>
     public static bool Serves(RedisSession session) =>
-        session.Keyspace.TryFind(out _, out _) && session.Keyspace.Spread is not null && IsAllowed(session);
+        session.Keyspace.TryFind(out _, out _) && session.Keyspace.Sharded is not null && IsAllowed(session);
 
     /// <summary>True if this class runs them. During an upgrade, <see cref="EarlierCrossSlotRunner"/> may.</summary>
     public static bool Drafts(RedisSession session) =>
         !session.IsCluster && session.Keyspace.Node.Level >= FeatureLevel.CrossSlotEffects;
-
-    /// <summary>True if a command names keys of several slots, and must be atomic.</summary>
-    public static bool Takes(RedisSession session, CommandSpec spec, Arguments words) =>
-        spec.Spread == SpreadForm.Never
-        || (spec.MayCrossSlots && CommandSlot.Of(spec, words) == CommandSlot.Several
-            && (spec.Spread == SpreadForm.Whole || spec.IsReadOnly || !session.Keyspace.Evicts));
 
     /// <summary>
     /// Waits until the participants of the last transaction have applied it. Locks would make most commands wait

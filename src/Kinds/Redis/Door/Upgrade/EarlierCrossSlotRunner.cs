@@ -17,11 +17,6 @@ internal sealed class EarlierCrossSlotRunner(RedisSession session, ReplyWriter r
     private readonly RedisKeyspace _keyspace = session.Keyspace;
     private readonly PartCommitter _committer = new(session);
 
-    /// <summary>True if a single command must run here. One that waits for keys cannot.</summary>
-    public static bool Takes(RedisSession session, CommandSpec spec, Arguments words) =>
-        spec is { MayCrossSlots: true, Spread: SpreadForm.Whole } && CrossSlotRunner.Serves(session)
-        && CommandSlot.Of(spec, words) == CommandSlot.Several && WaitTime.Of(spec, words) is null;
-
     /// <inheritdoc cref="PartCommitter.WaitForSettleAsync"/>
     public ValueTask WaitForSettleAsync() => _committer.WaitForSettleAsync();
 
@@ -105,7 +100,7 @@ internal sealed class EarlierCrossSlotRunner(RedisSession session, ReplyWriter r
     private async ValueTask<CommitResult> RunInShardsAsync(
         List<PartStep.Command> commands, IReadOnlyList<PartStep.Watched> watched, ReplyWriter replies)
     {
-        SpreadBatch? spread = null;
+        ScatteredBatch? scattered = null;
         CommitResult result = await _committer.CommitAsync((keyspace, add) =>
         {
             foreach (PartStep.Watched condition in watched)
@@ -114,21 +109,21 @@ internal sealed class EarlierCrossSlotRunner(RedisSession session, ReplyWriter r
             }
 
             int database = 0;
-            spread = new SpreadBatch(keyspace, isWriting: true, session.Protocol, seed: 0)
+            scattered = new ScatteredBatch(keyspace, isWriting: true, session.Protocol, seed: 0)
             {
                 User = session.Access.Caller,
-                Added = (group, words) => add(group, new PartStep.Command(database, words)),
+                Added = (shard, words) => add(shard, new PartStep.Command(database, words)),
             };
             foreach (PartStep.Command command in commands)
             {
                 database = command.Database;
-                spread.Add(command.Words);
+                scattered.Add(command.Words);
             }
         }).ConfigureAwait(false);
         if (result.Status != TransactionStatus.Done) { return result; }
         if (result.Replies is null) { return new(TransactionStatus.Unknown); } // It has committed, but they are lost.
-        foreach (GroupBatch group in spread!.Groups) { group.Replies.Raw(result.Replies[group.Shard].Span); }
-        Invariant.Holds(spread.TryAnswer(replies), $"a transaction of {commands.Count} commands lacks a reply");
+        foreach (ShardBatch part in scattered!.Parts) { part.Replies.Raw(result.Replies[part.Shard].Span); }
+        Invariant.Holds(scattered.TryAnswer(replies), $"a transaction of {commands.Count} commands lacks a reply");
         session.Tracking.NoteScriptRead(); // A part does not report whether its scripts have read.
         return result;
     }

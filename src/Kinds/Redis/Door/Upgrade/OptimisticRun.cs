@@ -60,7 +60,7 @@ internal sealed class OptimisticRun(RedisSession session, PartCommitter committe
     private static int SlotOf(PartStep step) => step switch
     {
         PartStep.OfKey one => KeySlot.Of(one.Key.Span),
-        PartStep.Command one => SpreadBatch.SlotOf(CommandTable.Resolve(one.Words)!, one.Words),
+        PartStep.Command one => ScatteredBatch.SlotOf(CommandTable.Resolve(one.Words)!, one.Words),
         _ => throw Invariant.Unreachable(step),
     };
 
@@ -112,7 +112,7 @@ internal sealed class OptimisticRun(RedisSession session, PartCommitter committe
     private async ValueTask<bool> IsEmptyMoveAsync(ReplyWriter replies)
     {
         if (commands is not [var move] || CommandTable.Resolve(move.Words) is not { Name: "lmove" or "rpoplpush" }
-            || !BlockedReply.IsEmpty(replies.Bytes.Written) || _keyspace.Spread is not { } keyspace)
+            || !BlockedReply.IsEmpty(replies.Bytes.Written) || _keyspace.Sharded is not { } keyspace)
         {
             return false;
         }
@@ -140,7 +140,7 @@ internal sealed class OptimisticRun(RedisSession session, PartCommitter committe
     // The shards are read at different moments. The commit shows that there was one at which all values held.
     private async ValueTask<CommitResult?> ReadAsync(List<(int Database, byte[] Key)> wanted)
     {
-        if (!_keyspace.TryFind(out _, out _) || _keyspace.Spread is not { } keyspace)
+        if (!_keyspace.TryFind(out _, out _) || _keyspace.Sharded is not { } keyspace)
         {
             return CommitResult.Unread(RequestOutcome.NoShard);
         }

@@ -52,7 +52,7 @@ internal sealed class PartCommitter(RedisSession session)
                 return Refuse(CommitResult.GivenUp(TransactionStatus.Moved));
             }
 
-            if (!_keyspace.TryFind(out _, out string objection) || _keyspace.Spread is not { } keyspace)
+            if (!_keyspace.TryFind(out _, out string objection) || _keyspace.Sharded is not { } keyspace)
             {
                 return Refuse(new(TransactionStatus.Moved, objection.Length > 0 ? objection : CommandSlot.Elsewhere));
             }

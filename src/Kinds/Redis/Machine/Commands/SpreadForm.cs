@@ -2,7 +2,10 @@ using System.Collections.Frozen;
 
 namespace Quorate.Redis.Machine;
 
-/// <summary>How a command is done in a keyspace whose keys are spread over several groups. One whose keys all lie in one slot is done there, whatever this says.</summary>
+/// <summary>
+/// How a command is divided among shards if its batch is scattered. The door's <c>BatchRouter.Choose</c> decides
+/// whether it is. A command whose keys lie in one slot is never divided.
+/// </summary>
 public enum SpreadForm
 {
     /// <summary>Where its keys are, which must lie in one slot; without keys anywhere.</summary>
@@ -45,7 +48,7 @@ internal static class SpreadForms
         ["dbsize"] = SpreadForm.Sum,
         ["cluster|countkeysinslot"] = SpreadForm.Sum, // Alone, the door asks the group that has the slot.
         ["cluster|getkeysinslot"] = SpreadForm.Join,
-        ["mget"] = SpreadForm.Join,
+        ["mget"] = SpreadForm.Join, // For cluster clients. Ordinary clients take Route.CrossSlot; see BatchRouter.
         ["json.mget"] = SpreadForm.Join,
         ["keys"] = SpreadForm.Join,
         ["mset"] = SpreadForm.Same,

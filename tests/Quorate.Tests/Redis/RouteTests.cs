@@ -1,0 +1,114 @@
+using Quorate.Core;
+using Quorate.Redis.Door;
+using Quorate.Redis.Machine;
+using Xunit;
+
+namespace Quorate.Tests.Redis;
+
+/// <summary>
+/// The routes of a sharded keyspace. The keys b, c, d and a lie in the four shards, in this order, and f lies in b's
+/// shard. A bar separates the commands of a pipeline, and the routes of its batches.
+/// </summary>
+public sealed class RouteTests
+{
+    private const string ConfinedScript = "EVAL return(redis.call('get',KEYS[1])) 1 a";
+    private const string LeavingScript = "EVAL return(redis.call('get',ARGV[1])) 1 a b";
+
+    private readonly SpreadNode _node = new(4);
+    private readonly RedisKeyspace _keyspace;
+
+    public RouteTests() => _keyspace = new(_node, new ShardListeners(), "cache", RedisKind.Machine.Id);
+
+    [Theory]
+    [InlineData("GET a", "OneShard")]
+    [InlineData("SET b 1|SET f 2", "OneShard")]
+    [InlineData("MGET {a}1 {a}2", "OneShard")]
+    [InlineData("CONFIG GET timeout", "OneShard")]
+    [InlineData("MGET a b", "CrossSlot")]
+    [InlineData("MGET b f", "CrossSlot")]
+    [InlineData("MSET a 1 b 2", "CrossSlot")]
+    [InlineData("RENAME a b", "CrossSlot")]
+    [InlineData("BLPOP a b 0", "CrossSlot")]
+    [InlineData("SWAPDB 0 1", "CrossSlot")]
+    [InlineData("GET a|GET b", "Scatter")]
+    [InlineData("DBSIZE", "Scatter")]
+    [InlineData("SCAN 0", "Scatter")]
+    [InlineData("CONFIG SET maxmemory 1gb", "Scatter")]
+    [InlineData("MGET a b|GET c|MGET c d", "CrossSlot")]
+    [InlineData("GET c|MGET a b|DBSIZE", "OneShard|CrossSlot|Scatter")]
+    [InlineData(ConfinedScript + "|SET b 1", "Scatter")]
+    [InlineData(LeavingScript + "|SET a 1", "OneShard")]
+    [InlineData(LeavingScript + "|SET b 1", "CrossSlot")]
+    [InlineData("SET b 1|" + LeavingScript, "Scatter")]
+    public void An_ordinary_client_is_atomic_across_slots(string pipeline, string routes) =>
+        Assert.Equal(routes, RoutesOf(new(_keyspace), pipeline));
+
+    [Theory]
+    [InlineData("", "SET a 1", "OneShard")]
+    [InlineData("", "MGET a b", "Scatter")]
+    [InlineData("", "RENAME a b", "Scatter")] // It gets CROSSSLOT there.
+    [InlineData("CLUSTER SLOTS", "GET b", "OneShard")]
+    [InlineData("CLUSTER SLOTS", "GET a", "Redirect")]
+    [InlineData("CLUSTER SLOTS", "GET b|GET c", "Redirect")]
+    [InlineData("CLUSTER SLOTS|READONLY", "GET a", "OneShard")]
+    [InlineData("CLUSTER SLOTS|READONLY", "GET a|GET b", "Scatter")]
+    [InlineData("CLUSTER SLOTS|READONLY", "SET a 1", "Redirect")]
+    public async Task A_cluster_client_is_redirected_once_it_has_the_map(string before, string pipeline, string routes)
+    {
+        var client = new DoorClient(_keyspace, isCluster: true);
+        if (before.Length > 0) { await client.DoTogether(before.Split('|')); }
+        _node[3].HasLeader = false; // This member leads every shard but that of a.
+        Assert.Equal(routes, RoutesOf(client, pipeline));
+    }
+
+    [Theory]
+    [InlineData("MSET a 1 b 2", "Scatter")]
+    [InlineData("DEL a b", "Scatter")]
+    [InlineData("MGET a b", "CrossSlot")]
+    [InlineData("RENAME a b", "CrossSlot")]
+    public async Task A_cache_scatters_the_writes_that_can_be_divided(string pipeline, string routes)
+    {
+        var client = new DoorClient(_keyspace);
+        Assert.Equal("+OK", await client.Do("CONFIG SET maxmemory 1gb maxmemory-policy allkeys-lru"));
+        Assert.Equal(routes, RoutesOf(client, pipeline));
+    }
+
+    [Theory]
+    [InlineData(10, "GET a", "OneShard")]
+    [InlineData(10, "MGET a b", "Scatter")]
+    [InlineData(10, "RENAME a b", "Scatter")]
+    [InlineData(17, "MGET a b", "Scatter")]
+    [InlineData(17, "RENAME a {a}2", "OneShard")]
+    [InlineData(17, "SET a 1|RENAME a b|SET a 2", "OneShard|EarlierCrossSlot|OneShard")]
+    [InlineData(17, "BLPOP a b 0", "Scatter")]
+    [InlineData(17, LeavingScript + "|SET b 1", "Scatter")]
+    [InlineData(25, "MGET a b", "CrossSlot")]
+    [InlineData(25, "RENAME a b", "CrossSlot")]
+    public void Each_released_level_keeps_its_routes(int level, string pipeline, string routes)
+    {
+        _node.Level = level;
+        Assert.Equal(routes, RoutesOf(new(_keyspace), pipeline));
+    }
+
+    private string RoutesOf(DoorClient client, string pipeline)
+    {
+        Assert.True(_keyspace.TryFind(out _, out string objection), objection);
+        Keyspace sharded = _keyspace.Sharded!;
+        BatchRunner runner = client.Session.Runner;
+        var routes = new List<Route>();
+        foreach (Arguments words in pipeline.Split('|').Select(DoorClient.Words))
+        {
+            CommandSpec spec = CommandTable.Resolve(words)!;
+            while (!runner.TryAdd(spec, words, spec.IsReadOnly)) { EndBatch(); }
+        }
+
+        EndBatch();
+        return string.Join('|', routes);
+
+        void EndBatch()
+        {
+            routes.Add(runner.Router.Choose(sharded, runner.Batch, runner.IsWriting, out _));
+            runner.Forget();
+        }
+    }
+}
