@@ -20,6 +20,9 @@ internal sealed class DoorCluster
     /// <summary>How many calls the members have made to each other.</summary>
     public int Calls { get; private set; }
 
+    /// <summary>Sees each call that a member has answered.</summary>
+    public Action<ShardRequest, ProposeResult>? Answered { get; set; }
+
     public DoorClient Connect(int member, bool isCluster = false) => new(Members[member].Door, isCluster);
 
     /// <summary>Lets time pass. The members that are alive renew their leases every second.</summary>
@@ -83,13 +86,15 @@ internal sealed class DoorCluster
         public async ValueTask<ProposeResult?> AskAsync(ShardRequest question, CancellationToken cancellationToken) =>
             await AskMemberAsync(HoldersOf(question.Shard)[0], question, cancellationToken);
 
-        public ValueTask<ProposeResult> AskMemberAsync(NodeId member, ShardRequest question, CancellationToken stop)
+        public async ValueTask<ProposeResult> AskMemberAsync(
+            NodeId member, ShardRequest question, CancellationToken stop)
         {
             _cluster.Calls++;
             Member other = _cluster.Members.Single(one => one.Node == member);
-            return other.IsDead
-                ? new(new ProposeResult(RequestOutcome.NoShard, default))
-                : other.Door.AnswerAsync(question.Shard, question.Body, stop);
+            if (other.IsDead) { return new(RequestOutcome.NoShard, default); }
+            ProposeResult answer = await other.Door.AnswerAsync(question.Shard, question.Body, stop);
+            _cluster.Answered?.Invoke(question, answer);
+            return answer;
         }
 
         public bool IsConnectedTo(NodeId member) => !_cluster.Members.Any(one => one.Node == member && one.IsDead);

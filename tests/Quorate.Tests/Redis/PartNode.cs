@@ -21,6 +21,11 @@ internal sealed class PartNode(SpreadNode all, RedisKeyspace other) : INodeClien
     /// <summary>Groups that others were asked about.</summary>
     public List<ShardRequest> Asked { get; } = [];
 
+    /// <summary>The requests that have been answered, with their answers.</summary>
+    public List<(ShardRequest Request, ProposeResult Answer)> Answered { get; } = [];
+
+    public int Level { get; init; } = FeatureLevel.Newest;
+
     public IShardCalls? ShardCalls
     {
         get => this;
@@ -43,7 +48,9 @@ internal sealed class PartNode(SpreadNode all, RedisKeyspace other) : INodeClien
     public async ValueTask<ProposeResult?> AskAsync(ShardRequest question, CancellationToken cancellationToken = default)
     {
         lock (Asked) { Asked.Add(question); }
-        return await other.AnswerAsync(question.Shard, question.Body, cancellationToken);
+        ProposeResult answer = await other.AnswerAsync(question.Shard, question.Body, cancellationToken);
+        lock (Answered) { Answered.Add((question, answer)); }
+        return answer;
     }
 
     public bool Shows(ShardId shard) => !Away.Contains(shard);

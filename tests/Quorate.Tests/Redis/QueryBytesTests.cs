@@ -1,0 +1,114 @@
+using System.Collections.Concurrent;
+using Quorate.Node;
+using Quorate.Redis.Door;
+using Quorate.Redis.Machine;
+using Xunit;
+
+namespace Quorate.Tests.Redis;
+
+/// <summary>
+/// The bytes of the queries between members and of their answers, at released feature levels. Members of
+/// two releases serve together, so these bytes must never change. The key a lies in the remote shard.
+/// </summary>
+public sealed class QueryBytesTests
+{
+    [Theory]
+    [InlineData(25, "SET a 2", "once 0120A000FF7F00030353455401610132", "Done 002B4F4B0D0A")]
+    [InlineData(25, "GET a", "repeatable 0120A000FF7F0002034745540161", "Done 0024310D0A310D0A")]
+    [InlineData(25, "LPOP {a}none", "once 0120A000FF7F0002044C504F50077B617D6E6F6E65", "Done 00242D310D0A")]
+    [InlineData(25, "MULTI|INCR a|EXEC", "once 0120A200FF7F000204494E43520161", "Done 002A310D0A3A320D0A")]
+    [InlineData(
+        10, "BLPOP {a}list 0",
+        "once 02FFFFFFFFFFFFFFFF7F00020305424C504F50077B617D6C697374013020A000FF7F000305424C504F50077B617D6C6"
+            + "973740130",
+        "Done 002A320D0A24370D0A7B617D6C6973740D0A24310D0A780D0A")]
+    [InlineData(
+        25, "BLPOP {a}list 0",
+        "once 060100000000000000FFFFFFFFFFFFFFFF7F00020305424C504F50077B617D6C697374013020A000FF7F000305424C5"
+            + "04F50077B617D6C6973740130",
+        "Done 002A320D0A24370D0A7B617D6C6973740D0A24310D0A780D0A")]
+    [InlineData(25, "WATCH a", "repeatable 0300020557415443480161FF7F", "Done 0001")]
+    [InlineData(
+        25, "XREAD BLOCK 0 STREAMS {a}s {a}s $ 0",
+        "repeatable 04000805585245414405424C4F434B01300753545245414D53047B617D73047B617D7301240130FF7F",
+        "Done 0805585245414405424C4F434B01300753545245414D53047B617D73047B617D7303312D310130",
+        "once 060100000000000000FFFFFFFFFFFFFFFF7F00020805585245414405424C4F434B01300753545245414D53047B617D7"
+            + "3047B617D7303312D31013020A000FF7F000805585245414405424C4F434B01300753545245414D53047B617D73047B617D7"
+            + "303312D310130",
+        "Done 002A310D0A2A320D0A24340D0A7B617D730D0A2A310D0A2A320D0A24330D0A312D310D0A2A320D0A24310D0A660D0A2"
+            + "4310D0A760D0A")]
+    [InlineData(
+        25, "INFO keyspace",
+        "repeatable 05",
+        "Done 040000000000000000000000000000000000000000000000000000000000000000")]
+    [InlineData(
+        17, "LCS a b",
+        "repeatable 07FF7F808001000161",
+        "Done 00013BEC96F187FE95E80D00C0010A002678E7B6D10111FC0000")]
+    [InlineData(
+        25, "MGET a b",
+        "repeatable 08FF7F808010802001000161",
+        "Done 00014B22E4D52C4E9F8357231452A22411493C0F0210100004000100000200000300000400000500000600000700000"
+            + "800000900000A00000B00000C00000D00000E00000F00000000008040FF7F0E023C876B000000007BF4DCD024610F023C876"
+            + "B000000007BF4DCD0246100010E023C876B000000007BF4DCD0246103010131",
+        "repeatable 0901000300FF7F0100016102000000",
+        "Done 00")]
+    public async Task Queries_to_a_shard_keep_their_bytes(int level, string pipeline, params string[] expected)
+    {
+        var all = new SpreadNode(2);
+        all[0].Started = all[1].Started = DateTimeOffset.FromUnixTimeSeconds(1_800_000_000);
+        RedisKeyspace holder = KeyspaceOn(all);
+        await new DoorClient(holder)
+            .DoTogether("SET a 1", "SET b 1", "RPUSH {a}list x", "XADD {a}s 1-1 f v", "SADD {a}set m");
+        all.Level = level;
+        var node = new PartNode(all, holder) { Away = { new(3) }, Level = level };
+
+        await new DoorClient(KeyspaceOn(node)).DoTogether(pipeline.Split('|'));
+
+        string[] sent = [.. node.Answered.Where(static call => call.Request.Door == "redis").SelectMany(Describe)];
+        Assert.Equal(expected, sent);
+    }
+
+    [Fact]
+    public async Task Queries_to_a_member_keep_their_bytes()
+    {
+        var calls = new ConcurrentQueue<(ShardRequest Request, ProposeResult Answer)>();
+        var cluster = new DoorCluster { Answered = (request, answer) => calls.Enqueue((request, answer)) };
+        (cluster.Members[0].LacksSecondShard, cluster.Members[2].IsDead) = (true, true);
+        RedisKeyspace door = cluster.Members[0].Door;
+        cluster.Connect(1);
+
+        await cluster.Connect(0).DoTogether(
+            "CLIENT TRACKING on REDIRECT 2001", "CLIENT TRACKING off", "CLIENT KILL ID 2001", "CONFIG SET timeout 9");
+        await new DoorClient(door, scheme: "redis+sentinel").Do("SENTINEL SENTINELS cache");
+        await cluster.Connect(0).Do("SUBSCRIBE news");
+        var feed = new TaskCompletionSource<(ShardRequest, ProposeResult)>();
+        cluster.Answered = (request, answer) => feed.TrySetResult((request, answer));
+        door.Feeds.Invalidate(new(2), clientId: 7, ["a"]);
+        calls.Enqueue(await feed.Task.WaitAsync(TestContext.Current.CancellationToken));
+
+        // SUBSCRIBE also proposes a command, which starts with the byte 1.
+        string[] sent = [.. calls.Where(static call => call.Request.Body.Span[0] != 1).SelectMany(Describe)];
+        Assert.Equal(
+            [
+                "once 410100000000000000A21F0764656661756C7400010506434C49454E5408545241434B494E47026F6E0852454449524"
+                    + "543540432303031", "Done 01",
+                "once 400100000000000000D20F0764656661756C7400010406434C49454E54044B494C4C0249440432303031", "Done 01",
+                "once 42", "Done ",
+                "once 4572656469732B73656E74696E656C", "Done 05686F737432EB3105686F7374328BCE01",
+                "once 430100000000000000", "Done ",
+                "once 43010000000000000003", "Done ",
+                "once 44030E020161", "Done 0E",
+            ],
+            sent);
+    }
+
+    private static string[] Describe((ShardRequest Request, ProposeResult Answer) call) =>
+    [
+        $"{(call.Request.ChangesNothing ? "repeatable" : "once")} {Convert.ToHexString(call.Request.Body.Span)}",
+        $"{call.Answer.Outcome} {Convert.ToHexString(call.Answer.Reply.Span)}",
+    ];
+
+    private static RedisKeyspace KeyspaceOn(INodeClient node) =>
+        new(node, new ShardListeners(), "cache", RedisKind.Machine.Id);
+}
