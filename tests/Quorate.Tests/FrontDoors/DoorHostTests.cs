@@ -18,7 +18,7 @@ namespace Quorate.Tests.FrontDoors;
 public sealed class DoorHostTests : IDisposable
 {
     private readonly TestAuthority _authority = new();
-    private readonly EtcdDoor.Lines _log = new();
+    private readonly LogLines _log = new();
 
     public void Dispose() => _authority.Dispose();
 

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
@@ -10,7 +9,6 @@ using Quorate.FrontDoors.Dashboard.Reports;
 using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.FrontDoors.Host;
-using Quorate.Node.Logging;
 using Xunit;
 
 namespace Quorate.Tests.FrontDoors;
@@ -24,7 +22,7 @@ internal sealed class EtcdDoor : IAsyncDisposable
     private readonly RpcClient _client;
     private readonly HttpClient _http = new() { Timeout = Patience };
 
-    private EtcdDoor(FakeNode node, DoorHost host, Lines log)
+    private EtcdDoor(FakeNode node, DoorHost host, LogLines log)
     {
         Node = node;
         _host = host;
@@ -36,7 +34,7 @@ internal sealed class EtcdDoor : IAsyncDisposable
 
     public FakeNode Node { get; }
 
-    public Lines Log { get; }
+    public LogLines Log { get; }
 
     public IPEndPoint Address { get; }
 
@@ -45,13 +43,13 @@ internal sealed class EtcdDoor : IAsyncDisposable
 
     /// <summary>Opens a door whose background tasks survive failing reads, as those of a server do.</summary>
     public static Task<EtcdDoor> OpenSupervised() =>
-        Open(node: new() { Supervisor = new(new Lines(), TimeProvider.System) });
+        Open(node: new() { Supervisor = new(new LogLines(), TimeProvider.System) });
 
     public static async Task<EtcdDoor> Open(
         Func<EtcdServerOptions, EtcdServerOptions>? change = null, DoorHostOptions? host = null, IFrontDoor? beside = null, FakeNode? node = null)
     {
         node ??= new FakeNode();
-        var log = new Lines();
+        var log = new LogLines();
         var options = new EtcdServerOptions
         {
             Kinds = TestKinds.Doors,
@@ -221,21 +219,5 @@ internal sealed class EtcdDoor : IAsyncDisposable
         }
 
         public void Dispose() => socket.Dispose();
-    }
-
-    internal sealed class Lines : INodeLog
-    {
-        private readonly ConcurrentQueue<string> _lines = new();
-        private readonly ErrorWatch _errors = ErrorWatch.Current;
-
-        public IEnumerable<string> All => _lines;
-
-        public void Write(LogSeverity severity, string name, params ReadOnlySpan<LogField> fields)
-        {
-            string line = $"{severity} {name}";
-            foreach (LogField field in fields) { line += $" {field.Key}={field.Value}"; }
-            if (severity == LogSeverity.Error) { _errors.Add(name, line); }
-            _lines.Enqueue(line);
-        }
     }
 }

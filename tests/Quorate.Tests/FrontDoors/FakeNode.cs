@@ -5,7 +5,6 @@ using Quorate.Node;
 using Quorate.Node.Health;
 using Quorate.Node.Peers;
 using Quorate.Raft;
-using Quorate.Redis.Machine;
 using Quorate.Replication;
 using Quorate.StateMachines;
 using Quorate.Tests.StateMachines;
@@ -121,7 +120,7 @@ internal sealed class FakeNode : INodeClient
     public bool StampsTime { get; set; }
 
     private HybridTime Stamp => HybridTime.FromUnixMilliseconds(
-        StampsTime || _machine is RedisMachine ? AgreedTime.ToUnixTimeMilliseconds() : 1);
+        StampsTime || _kind.Name == "redis" ? AgreedTime.ToUnixTimeMilliseconds() : 1);
 
     /// <summary>Writes that wait for the gate.</summary>
     public int Waiting => _waiting;

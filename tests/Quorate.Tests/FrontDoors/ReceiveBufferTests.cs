@@ -171,7 +171,7 @@ public sealed class ReceiveBufferTests : IDisposable
     [Fact]
     public void Ordinary_replies_pass_large_ones_and_a_client_that_does_not_read_is_disconnected()
     {
-        var log = new EtcdDoor.Lines();
+        var log = new LogLines();
         var memory = new RequestMemory(64 * MiB) { Log = log };
         var closed = new List<string>();
         (MemoryClient deaf, MemoryClient overdrawn, MemoryClient large) = (Open("deaf"), Open("busy"), Open("large"));

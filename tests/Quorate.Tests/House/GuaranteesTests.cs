@@ -17,7 +17,6 @@ public sealed partial class GuaranteesTests
     private const string NotTested = "Not tested";
     private const string Head = "# Heading\n| what | etcd |\n|---|---|\n";
 
-    internal static readonly SortedSet<string> Tests = TestsInSources();
     private static readonly SortedSet<string> Scripts = new(
         Directory.EnumerateFiles(Repository.Path("tests", "Quorate.Tests", "Raft", "Scripts"), "*.txt").Select(static path => Path.GetFileNameWithoutExtension(path)),
         StringComparer.Ordinal);
@@ -97,7 +96,7 @@ public sealed partial class GuaranteesTests
     private static string? Problem(string name) => name switch
     {
         _ when FaultRow().IsMatch(name) => IsSurvived(name) ? null : "no run has survived it",
-        _ when char.IsUpper(name[0]) => Tests.Contains(name) ? null : name.EndsWith("Tests", StringComparison.Ordinal) ? "no such test class" : "no such test",
+        _ when char.IsUpper(name[0]) => TestNames.All.Contains(name) ? null : name.EndsWith("Tests", StringComparison.Ordinal) ? "no such test class" : "no such test",
         _ when name.Contains('_', StringComparison.Ordinal) => Scripts.Contains(name) ? null : "no such script",
         _ => Scenarios.All.Any(scenario => scenario.Name == name) ? null : "no such scenario",
     };
@@ -124,40 +123,9 @@ public sealed partial class GuaranteesTests
         }
     }
 
-    // Class, test, and Class.Test of everything that xunit runs.
-    private static SortedSet<string> TestsInSources()
-    {
-        var found = new SortedSet<string>(StringComparer.Ordinal);
-        IEnumerable<string> files = Directory.EnumerateFiles(Repository.Path("tests"), "*Tests*.cs", SearchOption.AllDirectories)
-            .Where(static path => !path.Contains($"{Path.DirectorySeparatorChar}obj{Path.DirectorySeparatorChar}", StringComparison.Ordinal));
-        foreach (string path in files)
-        {
-            string type = "";
-            bool isTest = false;
-            foreach (string line in File.ReadLines(path).Select(static line => line.Trim()))
-            {
-                if (TestClass().Match(line) is { Success: true } declared) { type = declared.Groups[1].Value; }
-                else if (line.StartsWith("[Fact", StringComparison.Ordinal) || line.StartsWith("[Theory", StringComparison.Ordinal)) { isTest = true; }
-                else if (isTest && Method().Match(line) is { Success: true } method)
-                {
-                    isTest = false;
-                    found.UnionWith([type, method.Groups[1].Value, $"{type}.{method.Groups[1].Value}"]);
-                }
-            }
-        }
-
-        return found;
-    }
-
     [GeneratedRegex("`([^`]+)`")]
     private static partial Regex Name();
 
     [GeneratedRegex("^[A-Z][0-9]+$")]
     private static partial Regex FaultRow();
-
-    [GeneratedRegex(@"^public (?:sealed )?(?:partial )?class (\w+Tests)\b")]
-    private static partial Regex TestClass();
-
-    [GeneratedRegex(@"^public [^(=]*?(\w+)\(")]
-    private static partial Regex Method();
 }

@@ -47,7 +47,7 @@ internal sealed class KafkaDoor : IDisposable
 
     public FakeNode Node { get; }
 
-    public EtcdDoor.Lines Log { get; } = new();
+    public LogLines Log { get; } = new();
 
     /// <summary>A new connection.</summary>
     /// <param name="address">Where the client is.</param>

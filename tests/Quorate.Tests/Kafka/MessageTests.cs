@@ -85,7 +85,7 @@ public sealed class MessageTests
             if (api.Key == SaslAuthenticateApi.Key) { continue; } // Every failed login takes half a second.
             var node = new FakeNode(Quorate.Kafka.Machine.KafkaKind.Machine);
             using var keyspace =
-                new KafkaKeyspace(node, node.Keyspaces.Find(FakeNode.Shard)!.Name, new EtcdDoor.Lines());
+                new KafkaKeyspace(node, node.Keyspaces.Find(FakeNode.Shard)!.Name, new LogLines());
             await node.AddBrokerAsync(node.Node, 9092);
             await ServeAsync(keyspace, KafkaApi.Find(3)!, 1, Hex("00000001 000174"), typeof(MetadataResponse));
             for (int i = 0; i < 12; i++)

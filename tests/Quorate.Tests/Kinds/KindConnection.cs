@@ -9,13 +9,13 @@ namespace Quorate.Tests.Kinds;
 /// <summary>A client's connection to the port of a kind. It connects when it first sends, and after a close.</summary>
 internal sealed class KindConnection(int port) : IDisposable
 {
-    private readonly SimKindPort? _simulated;
+    private readonly ISimulatedPort? _simulated;
     private NetworkStream? _stream;
     private Stream? _input;
     private RpcClient? _rpc;
 
     /// <summary>Makes a connection to a simulated member. It can send, read and call unary RPCs.</summary>
-    public KindConnection(SimKindPort simulated)
+    public KindConnection(ISimulatedPort simulated)
         : this(port: 0) => _simulated = simulated;
 
     /// <summary>How many sockets it has opened.</summary>

@@ -10,6 +10,7 @@ using Quorate.Simulation;
 using Quorate.Tests.House;
 using Quorate.Tests.StateMachines;
 using Xunit;
+using static Quorate.Tests.Kinds.KindChecks;
 
 namespace Quorate.Tests.Kinds;
 
@@ -29,6 +30,15 @@ public sealed class KindContractTests
             DoorTable.Kinds.Catalog.All.Select(static kind => (kind.Id, kind.Name)),
             SimKinds.All.Select(static known => (known.Kind.Id, known.Kind.Name)));
         Assert.Equal(Names.Order(), KindSample.All.Select(static kind => kind.Name).Order());
+    }
+
+    [Fact]
+    public void The_catalog_keeps_its_ids()
+    {
+        Assert.Equal(
+            [(1, "etcd"), (3, "redis"), (4, "kafka"), (5, "s3"), (7, "dynamodb"), (8, "amqp")],
+            DoorTable.Kinds.Catalog.All.Select(static k => (k.Id, k.Name)));
+        Assert.Null(DoorTable.Kinds.Catalog.Find(0));
     }
 
     // The machine first applies the commands that its door made, so that the bad ones meet a state.
@@ -215,30 +225,6 @@ public sealed class KindContractTests
             await cluster.RestartAsync("c");
             await WriteAndCompareAsync(cluster, kind, ledger, "c");
         });
-    }
-
-    [Fact]
-    public async Task A_data_directory_that_is_restored_from_dumps_has_their_state()
-    {
-        KindSample[] kinds = [.. Names.Select(Sample)];
-        await using var cluster = new KindCluster(kinds, "a") { Settings = ThreeLoops };
-        await cluster.CreateAsync();
-        Ledger[] ledgers = await Task.WhenAll(kinds.Select(kind => WriteSmallAndLargeAsync(cluster, kind)));
-
-        // Without its ports no door writes to a keyspace, so the restored state can be compared.
-        (string File, uint Hash)[] dumps = await Task.WhenAll(kinds.Select(cluster.DumpAsync));
-        await using var restored = new KindCluster(kinds, "r") { Settings = ThreeLoops };
-        await restored.RestoreAsync(dumps.Select(static dump => dump.File));
-        await restored.StartAsync(["r"], hasKindPorts: false);
-        foreach ((KindSample kind, (string file, uint hash)) in kinds.Zip(dumps))
-        {
-            (string File, uint Hash) again = await restored.DumpAsync(kind);
-            if (kind.KeepsHash) { Assert.Equal(hash, again.Hash); }
-            else { Assert.Equal(KindRestoreTests.RowsOf(file), kind.WithoutMark(KindRestoreTests.RowsOf(again.File))); }
-        }
-
-        await restored.StartAsync(["r"]);
-        await Task.WhenAll(kinds.Zip(ledgers, (kind, ledger) => WriteAndCompareAsync(restored, kind, ledger, "r")));
     }
 
     [Fact]
@@ -488,40 +474,9 @@ public sealed class KindContractTests
         }
     }
 
-    private static async Task<Ledger> WriteSmallAndLargeAsync(IKindCluster cluster, KindSample kind)
-    {
-        var ledger = new Ledger(kind);
-        using KindConnection client = cluster.Connect(kind, "a");
-        await ledger.BeginAsync(client);
-        await ledger.WriteAsync(client, size: 100_000);
-        return ledger;
-    }
-
-    // The write exposes what a machine keeps in memory and does not read back from its store.
-    private static async Task WriteAndCompareAsync(IKindCluster cluster, KindSample kind, Ledger ledger, string member)
-    {
-        uint before = await cluster.EqualHashAsync(kind);
-        using KindConnection client = cluster.Connect(kind, member);
-        await ledger.WriteAsync(client);
-        await ledger.CheckAsync(client);
-        Assert.NotEqual(before, await cluster.EqualHashAsync(kind));
-    }
-
     // Half of the bytes are small, so that lengths and counts often fit the bytes that follow them.
     private static byte[] Noise(Prng random) =>
     [
         .. Enumerable.Range(0, 32 + random.Below(200)).Select(_ => (byte)random.Below(random.Chance(1, 2) ? 3 : 256)),
     ];
-
-    internal static async Task<List<string>> ServedVerbsAsync(KindCluster cluster, KindSample kind)
-    {
-        var served = new List<string>();
-        foreach (Verb verb in kind.Verbs)
-        {
-            using KindConnection connection = cluster.Connect(kind, "a");
-            if (!await kind.IsDeniedAsync(connection, verb)) { served.Add(verb.Name); }
-        }
-
-        return served;
-    }
 }

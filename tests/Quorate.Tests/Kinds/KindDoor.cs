@@ -1,16 +1,14 @@
 using System.Net;
-using Quorate.Doors;
-using Quorate.FrontDoors.Admin;
 using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Kinds;
+using Quorate.StateMachines;
 using Quorate.Tests.FrontDoors;
 
 namespace Quorate.Tests.Kinds;
 
 /// <summary>The door of a kind, opened by its descriptor over a node whose outcomes a test chooses.</summary>
-internal sealed class KindDoor(FakeNode node, DoorHost host, EtcdDoor.Lines log) : IAsyncDisposable
+internal sealed partial class KindDoor(FakeNode node, DoorHost host, LogLines log) : IAsyncDisposable
 {
     public FakeNode Node => node;
 
@@ -21,16 +19,26 @@ internal sealed class KindDoor(FakeNode node, DoorHost host, EtcdDoor.Lines log)
 
     public IEnumerable<string> Log => log.All;
 
-    public static async Task<KindDoor> OpenAsync(
-        KindSample sample, RequestMemory? memory = null, DoorHostOptions? options = null, IFrontDoor? beside = null)
+    public static Task<KindDoor> OpenAsync(
+        DoorKind kind, Catalog catalog, RequestMemory memory, DoorHostOptions options, IFrontDoor? beside = null) =>
+        StartAsync(kind, options, beside, (node, host, port, log) => kind.Open(new DoorContext(
+            node, catalog, host, [port], memory, log, static _ => ("127.0.0.1", 1), static _ => Task.CompletedTask)));
+
+    public KindConnection Connect() => new(host.Addresses[0].Port);
+
+    public async ValueTask DisposeAsync()
     {
-        memory ??= new(64 << 20);
-        options ??= new();
-        DoorKinds kinds = DoorTable.NewKinds();
-        DoorKind? kind = kinds.All.SingleOrDefault(one => one.Name == sample.Name); // The etcd door has no descriptor.
+        await host.DisposeAsync();
+        node.Storage?.Dispose();
+    }
+
+    private static async Task<KindDoor> StartAsync(
+        DoorKind? kind, DoorHostOptions options, IFrontDoor? beside,
+        Func<FakeNode, DoorHost, DoorPort, LogLines, IFrontDoor> open)
+    {
         var node = new FakeNode(kind?.Machine) { Commands = [], Time = options.Time };
         if (kind?.Machine.Volumes is { } volumes) { node.Storage = new(volumes, node.Node); }
-        var log = new EtcdDoor.Lines();
+        var log = new LogLines();
         var port = new DoorPort(kind?.Schemes[0].Clear ?? "http", new IPEndPoint(IPAddress.Loopback, 0))
         {
             Keyspace = node.Keyspaces.Find(FakeNode.Shard)?.Name,
@@ -39,29 +47,6 @@ internal sealed class KindDoor(FakeNode node, DoorHost host, EtcdDoor.Lines log)
             options, host => beside is null ? [Open(host)] : [Open(host), beside], log);
         return new KindDoor(node, started, log) { Kind = kind };
 
-        IFrontDoor Open(DoorHost host) => kind is null
-            ? new EtcdServer(
-                new()
-                {
-                    Kinds = kinds,
-                    Node = node,
-                    Shard = FakeNode.Shard,
-                    Ports = [port],
-                    Members = _ => null,
-                    Memory = memory,
-                },
-                AdminService.Describe(),
-                host, log)
-            : kind.Open(new DoorContext(
-                node, kinds.Catalog, host, [port], memory, log, static _ => ("127.0.0.1", 1),
-                static _ => Task.CompletedTask));
-    }
-
-    public KindConnection Connect() => new(host.Addresses[0].Port);
-
-    public async ValueTask DisposeAsync()
-    {
-        await host.DisposeAsync();
-        node.Storage?.Dispose();
+        IFrontDoor Open(DoorHost host) => open(node, host, port, log);
     }
 }

@@ -9,6 +9,7 @@ using Quorate.Node.Files;
 using Quorate.Node.Logging;
 using Quorate.StateMachines;
 using Xunit;
+using static Quorate.Tests.Kinds.KindChecks;
 
 namespace Quorate.Tests.Kinds;
 
@@ -223,21 +224,10 @@ public sealed class KindHealthTests
         Assert.Equal(failing is null ? "good" : "bad", (string?)dashboard.Scene("a")["summary"]!["level"]);
     });
 
-    /// <summary>Waits until one of the members' own pages, which the shipped prometheus.yml scrapes, alerts.</summary>
-    internal static Task AlertAsync(KindCluster cluster, string keyspace, params string[] members) =>
-        Eventually.HoldsAsync(async () => Assert.Matches(
-            $"check=\"(quota|alarm)\",keyspace=\"{keyspace}\"}} 1",
-            Failing(string.Concat(await Task.WhenAll(members.Select(cluster.MetricsAsync))))));
-
     private static bool HasAlarm(KindSample kind) => DoorTable.Kinds.Catalog.Find(kind.Name)!.Create().HasQuotaAlarm;
 
     // etcd itself may apply a put that it answers with NOSPACE, so its clients cannot take that for a refusal.
     private static Answer NoSpace(KindSample kind) => HasAlarm(kind) ? Answer.Unknown : Answer.Refused;
-
-    private static string Failing(string metrics) => string.Join('\n', metrics.Split('\n')
-        .Where(static line => line.StartsWith("quorate_health_check_failing{", StringComparison.Ordinal))
-        .Where(static line => line.EndsWith(" 1", StringComparison.Ordinal))
-        .Select(static line => line["quorate_health_check_failing".Length..]));
 
     private static Task ForEachKindAsync(KindCluster cluster, Func<KindSample, KindConnection, Task> check) =>
         Task.WhenAll(KindSample.All.Select(async kind =>

@@ -39,7 +39,7 @@ public sealed class KindLockTests
             Assert.Null(await early[kind].TryAsync(kind.ReadAsync, null));
             Assert.Equal(
                 kind.Verbs.Where(static verb => verb.IsBeforeLogin).Select(static verb => verb.Name),
-                await KindContractTests.ServedVerbsAsync(cluster, kind));
+                await KindChecks.ServedVerbsAsync(cluster, kind));
             foreach (string member in Three)
             {
                 Assert.Equal((false, false), await TryAsync(cluster, kind, member, user: null));

@@ -58,7 +58,7 @@ public sealed class KindQuotaTests
         {
             using KindConnection client = await BeginAsync(cluster, kind);
             await FillAsync(cluster, kind, client, kind.HasSlots);
-            await KindHealthTests.AlertAsync(cluster, kind.Name, Three);
+            await KindChecks.AlertAsync(cluster, kind.Name, Three);
             await EmptyAsync(cluster, kind, client);
         }));
         await Eventually.TrueAsync(() => Three.All(member => cluster.NodeOf(member).Problems.Count == 0));

@@ -2,7 +2,7 @@ using Quorate.StateMachines;
 
 namespace Quorate.Tests.Kinds;
 
-/// <summary>One way to lay out a keyspace of a kind on the four members of a <see cref="ShapeCluster"/>.</summary>
+/// <summary>One way to lay out a keyspace of a kind on the four members of a <c>ShapeCluster</c>.</summary>
 /// <param name="Kind">The kind.</param>
 /// <param name="Shape">The shape's name.</param>
 /// <param name="Flags">What <c>keyspace create</c> needs for it.</param>

@@ -14,6 +14,7 @@ namespace Quorate.Tests.Kinds;
 /// <param name="shard">The keyspace's first shard.</param>
 /// <param name="doors">The keyspace's door on each member.</param>
 internal sealed class SimKindPort(SimCluster cluster, SimNode member, ShardId shard, IReadOnlyList<SimDoorServer> doors)
+    : ISimulatedPort
 {
     private Link? _link;
 

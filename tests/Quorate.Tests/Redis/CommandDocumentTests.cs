@@ -2,16 +2,13 @@ using System.Text;
 using Quorate.Redis.Machine;
 using Quorate.Tests.House;
 using Xunit;
+using static Quorate.Tests.Redis.ClientCommands;
 
 namespace Quorate.Tests.Redis;
 
 public sealed class CommandDocumentTests
 {
     private const string NotInScript = "-ERR This Redis command is not allowed from script";
-
-    /// <summary>All that a client can send. COMMAND has subcommands and is also a command by itself.</summary>
-    internal static IEnumerable<CommandSpec> Commands =>
-        CommandTable.WithSubcommands.Where(static spec => spec.Subcommands.Count == 0 || spec.Takes(1));
 
     // To bring the page up to date, run this with QUORATE_WRITE_DOCS=1.
     [Fact]
@@ -46,10 +43,6 @@ public sealed class CommandDocumentTests
             .TakeWhile(static line => line.Length > 0).SelectMany(static row => row.Split('|')[1].Trim().Split(", "));
         Assert.Equal(listed.Order(StringComparer.Ordinal), withReason.Order(StringComparer.Ordinal));
     }
-
-    // They are known, so that clients get Redis' words for it.
-    internal static bool IsRefused(CommandSpec spec) =>
-        spec.Name is "cluster|reset" or "replicaof" or "slaveof" or "failover" or "shutdown";
 
     private static string Shown(CommandSpec spec) => $"`{spec.Name.Replace('|', ' ').ToUpperInvariant()}`";
 

@@ -19,9 +19,9 @@ internal sealed class RedisSample : KindSample
 
     public override bool KeepsOrder => true;
 
-    public override IEnumerable<Verb> Verbs => CommandDocumentTests.Commands.Select(static spec => new Verb(
+    public override IEnumerable<Verb> Verbs => ClientCommands.Commands.Select(static spec => new Verb(
         spec.Name,
-        CommandDocumentTests.IsRefused(spec) ? null : $"`{spec.Name.Replace('|', ' ').ToUpperInvariant()}`",
+        ClientCommands.IsRefused(spec) ? null : $"`{spec.Name.Replace('|', ' ').ToUpperInvariant()}`",
         IsBeforeLogin: spec.Name is "auth" or "hello" or "quit" or "reset"));
 
     public override IReadOnlyList<SimDoorServer> Simulate(SimCluster cluster, ShardId shard) =>

@@ -119,7 +119,7 @@ public sealed class MovingKeyspaceTests : IDisposable
                     Members = static _ => null,
                 },
                 AdminService.Describe(),
-                new EtcdDoor.Lines()));
+                new LogLines()));
             _clients.Add(new RpcClient([new Uri($"http://{_doors[^1].Addresses[1]}")], Patience, RetryRules.Never));
         }
 

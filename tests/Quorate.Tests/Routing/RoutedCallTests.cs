@@ -304,7 +304,7 @@ public sealed class RoutedCallTests
     {
         using var authority = new TestAuthority();
         authority.Issue("member", hosts: ["localhost"]);
-        PeerOptions Encrypted(PeerOptions options) => options with { Streams = PeerTls.Streams(new CertificateReloader(authority.Options("member"), "peer", new EtcdDoor.Lines()), listens: true) };
+        PeerOptions Encrypted(PeerOptions options) => options with { Streams = PeerTls.Streams(new CertificateReloader(authority.Options("member"), "peer", new LogLines()), listens: true) };
         using var near = new PeerEnd(0xA0, Encrypted);
         using var far = new PeerEnd(0xA1, Encrypted);
         near.Network.SetPeer(new PeerAddress(far.Node, "localhost", far.Port, IsTls: true));
@@ -403,7 +403,7 @@ public sealed class RoutedCallTests
         await using MemberDoors members = await MemberDoors.Open(
             2,
             options => options with { Ports = [.. options.Ports, new DoorPort("https", new IPEndPoint(IPAddress.Loopback, 0)) { IsTls = true }] },
-            new DoorHostOptions { Tls = new CertificateReloader(authority.Options("server"), "client", new EtcdDoor.Lines()) });
+            new DoorHostOptions { Tls = new CertificateReloader(authority.Options("server"), "client", new LogLines()) });
         members[0].Node.IsAbsent = true;
         await members[0].Call(Rpcs.UserAdd, new AuthUserAddRequest { Name = "root", Password = "r" });
         await members[0].Call(Rpcs.RoleAdd, new AuthRoleAddRequest { Name = "root" });

@@ -186,7 +186,7 @@ public sealed class RoutedConnectionTests
         await using MemberDoors members = await MemberDoors.Open(2, kind: KafkaKind.Machine, beside: static node => new KafkaServer(new KafkaServerOptions
         {
             Node = node,
-            Log = new EtcdDoor.Lines(),
+            Log = new LogLines(),
             Ports = [new DoorPort("kafka", new IPEndPoint(IPAddress.Loopback, 0)) { Keyspace = "cache" }],
             PlaceOf = _ => new BrokerPlace($"member-{node.Node.Value:x}", 9092),
         }));

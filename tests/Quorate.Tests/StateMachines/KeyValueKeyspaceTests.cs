@@ -1,7 +1,6 @@
 // Goal: the rules for keyspaces, and what of them is stored for ever.
 using System.Collections.Immutable;
 using Quorate.Core;
-using Quorate.Redis.Machine;
 using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.KeyValue;
 using Xunit;
@@ -62,7 +61,7 @@ public class KeyValueKeyspaceTests
         _kv.Do(new KvCommand.KeyspaceDelete("k500"));
         Assert.Equal("keyspace 1002, quota 0@1", _kv.Do(new KvCommand.KeyspaceCreate("one-more", 0)));
         _kv.Level = FeatureLevel.ManyKeyspaces;
-        KvCommand many = new KvCommand.KeyspaceCreate("many", 0) { Machine = RedisKind.Machine.Id, Groups = KeyspaceRules.MaxKeyspaces - KeyspaceRules.MaxKeyspacesBefore };
+        KvCommand many = new KvCommand.KeyspaceCreate("many", 0) { Machine = TestKinds.Sharded.Id, Groups = KeyspaceRules.MaxKeyspaces - KeyspaceRules.MaxKeyspacesBefore };
         Assert.StartsWith("keyspace 1003,", _kv.Do(many), StringComparison.Ordinal);
         Assert.Equal("TooManyKeyspaces@1", _kv.Do(new KvCommand.KeyspaceCreate("another", 0)));
     }
@@ -127,13 +126,13 @@ public class KeyValueKeyspaceTests
     [Fact]
     public void Keys_of_a_keyspace_are_spread_over_groups()
     {
-        KvCommand create = new KvCommand.KeyspaceCreate("a", 5) { Machine = RedisKind.Machine.Id, Groups = 3 };
+        KvCommand create = new KvCommand.KeyspaceCreate("a", 5) { Machine = TestKinds.Sharded.Id, Groups = 3 };
         Assert.Equal("015F03030161" + "0A", Hex(create.Encode));
         _kv.Level = FeatureLevel.SpreadKeyspaces - 1;
         Assert.Equal("KeyspaceKind@1", _kv.Do(create));
         _kv.Level = FeatureLevel.SpreadKeyspaces;
         Assert.Equal("KeyspaceKind@1", _kv.Do(new KvCommand.KeyspaceCreate("a", 0) { Groups = 3 }));
-        Assert.Equal("TooManyKeyspaces@1", _kv.Do(new KvCommand.KeyspaceCreate("a", 0) { Machine = RedisKind.Machine.Id, Groups = KeyspaceRules.MaxKeyspaces + 1 }));
+        Assert.Equal("TooManyKeyspaces@1", _kv.Do(new KvCommand.KeyspaceCreate("a", 0) { Machine = TestKinds.Sharded.Id, Groups = KeyspaceRules.MaxKeyspaces + 1 }));
         KeyspaceList before = _kv.Machine.Keyspaces;
         Assert.Equal("keyspace 2, quota 5@1", _kv.Do(create));
         Assert.Equal("keyspace 5, quota 0@1", _kv.Do(new KvCommand.KeyspaceCreate("b", 0)));

@@ -1,5 +1,4 @@
 using Quorate.Core;
-using Quorate.Doors;
 using Quorate.StateMachines;
 using Quorate.StateMachines.KeyValue;
 using Xunit;
@@ -287,14 +286,5 @@ public class KeyValueMachineTests
     {
         _kv.Store.Put([1], [3, 0, 0]);
         Assert.Throws<NotSupportedException>(() => _kv.Machine.Open(_kv.Store));
-    }
-
-    [Fact]
-    public void The_catalog_keeps_its_ids()
-    {
-        Assert.Equal(
-            [(1, "etcd"), (3, "redis"), (4, "kafka"), (5, "s3"), (7, "dynamodb"), (8, "amqp")],
-            DoorTable.Kinds.Catalog.All.Select(static k => (k.Id, k.Name)));
-        Assert.Null(DoorTable.Kinds.Catalog.Find(0));
     }
 }

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Quorate.Core;
-using Quorate.Redis.Machine;
 using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.KeyValue;
 using Xunit;
@@ -123,7 +122,7 @@ public sealed class PlacementBookTests
     public void Groups_have_copies_but_for_the_first()
     {
         Change(new PlacementChange.Cluster(Cluster(1, 2, 3, 4), Begins: true));
-        Apply(new KvCommand.KeyspaceCreate("a", 0) { Machine = RedisKind.Machine.Id, Groups = 3, Copies = 3 }, Cluster(1, 2, 3, 4));
+        Apply(new KvCommand.KeyspaceCreate("a", 0) { Machine = TestKinds.Sharded.Id, Groups = 3, Copies = 3 }, Cluster(1, 2, 3, 4));
         Assert.Equal([(4, 0), (4, 3), (4, 3)], new ulong[] { 2, 3, 4 }.Select(shard => (Shard(shard).Wanted.Length, Shard(shard).Copies)));
         Change(new PlacementChange.Move(new(3), Shard(3).WantedAt, To: NodeId.None, From: new(2)));
         Change(new PlacementChange.Cluster(Cluster(1, 2, 3, 4, 5), Begins: false));
@@ -160,7 +159,7 @@ public sealed class PlacementBookTests
     public void A_split_is_fixed_when_it_begins()
     {
         Change(new PlacementChange.Cluster(Cluster(1, 2, 3), Begins: true));
-        Apply(new KvCommand.KeyspaceCreate("a", 0) { Machine = RedisKind.Machine.Id, Groups = 2 }, Cluster(1, 2, 3));
+        Apply(new KvCommand.KeyspaceCreate("a", 0) { Machine = TestKinds.Sharded.Id, Groups = 2 }, Cluster(1, 2, 3));
         Apply(new KvCommand.ShardSplit(2, 0), Cluster(1, 2, 3)); // Nobody has told its members yet.
         Assert.Empty(Spread().Splits);
         foreach (ulong shard in new ulong[] { 2, 3 }) { Change(new PlacementChange.Report(new(shard), Shard(shard).WantedAt, Shard(shard).Wanted, new(5))); }
@@ -235,7 +234,7 @@ public sealed class PlacementBookTests
         Change(new PlacementChange.Cluster(Cluster(1, 2), Begins: true));
         Apply(new KvCommand.MemberSeed([.. new ulong[] { 1, 2, 3 }.Select(static id => new MemberRecord(id, "n", [$"http://n{id}:1"], []))]), Cluster(1, 2));
         foreach (ulong id in new ulong[] { 1, 2, 3 }) { Apply(new KvCommand.MemberPublish(id, $"n{id}", []), Cluster(1, 2)); }
-        Apply(new KvCommand.KeyspaceCreate("a", 0) { Machine = RedisKind.Machine.Id, Groups = 2 }, Cluster(1, 2));
+        Apply(new KvCommand.KeyspaceCreate("a", 0) { Machine = TestKinds.Sharded.Id, Groups = 2 }, Cluster(1, 2));
         foreach (ulong shard in new ulong[] { 2, 3 }) { Change(new PlacementChange.Report(new(shard), Shard(shard).WantedAt, Shard(shard).Wanted, new(5))); }
         Assert.Equal(KvRefusal.None, Removal(2, 1, 2, 3));
         Apply(new KvCommand.ShardSplit(2, 0), Cluster(1, 2));

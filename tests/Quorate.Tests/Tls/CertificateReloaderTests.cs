@@ -110,7 +110,7 @@ public sealed class CertificateReloaderTests : IDisposable
     {
         (DateTimeOffset now, TimeSpan life) = (DateTimeOffset.UtcNow, TimeSpan.FromDays(365));
         CertificateFiles.WriteNew(_authority.Where, "year", CertificateMaker.SelfSigned("x", ["localhost"], now, life));
-        var log = new FrontDoors.EtcdDoor.Lines();
+        var log = new FrontDoors.LogLines();
         var clock = new CalendarClock { Now = now + life - TimeSpan.FromDays(daysLeft) };
         TlsIdentity files = _authority.Options("year") with { TrustedCaFile = _authority.CertFile("year") };
         new CertificateReloader(files, "client", log, clock).WarnOfExpiry();
@@ -144,7 +144,7 @@ public sealed class CertificateReloaderTests : IDisposable
     public void An_expired_certificate_is_told_of()
     {
         _authority.Issue("old", hosts: ["localhost"], expired: true);
-        var log = new Quorate.Tests.FrontDoors.EtcdDoor.Lines();
+        var log = new Quorate.Tests.FrontDoors.LogLines();
         _ = new CertificateReloader(_authority.Options("old"), "client", log);
         Assert.StartsWith("Warning certificate-loaded", Assert.Single(log.All), StringComparison.Ordinal);
     }

@@ -22,7 +22,7 @@ public sealed class TlsDoorTests : IAsyncDisposable
 
     private readonly TestAuthority _ours = new();
     private readonly TestAuthority _theirs = new();
-    private readonly EtcdDoor.Lines _log = new();
+    private readonly LogLines _log = new();
     private DoorHost? _server;
 
     public TlsDoorTests()

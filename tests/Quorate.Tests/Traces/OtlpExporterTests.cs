@@ -30,7 +30,7 @@ public sealed class OtlpExporterTests
     public async Task A_collector_gets_the_spans_of_all_nodes(bool isGrpc)
     {
         await using TraceSink sink = await TraceSink.StartAsync(isGrpc);
-        var log = new EtcdDoor.Lines();
+        var log = new LogLines();
         using var exporter = new OtlpExporter(new OtlpTarget(isGrpc ? sink.Url : new Uri(sink.Url, "v1/traces"), isGrpc, []), Sender, log);
         await exporter.SendAsync([Trace()]);
         Assert.Empty(log.All);
@@ -48,7 +48,7 @@ public sealed class OtlpExporterTests
     public async Task A_failure_of_the_server_is_one()
     {
         await using TraceSink sink = await TraceSink.StartAsync();
-        using var exporter = new OtlpExporter(new OtlpTarget(new Uri(sink.Url, "v1/traces"), IsGrpc: false, []), Sender, new EtcdDoor.Lines());
+        using var exporter = new OtlpExporter(new OtlpTarget(new Uri(sink.Url, "v1/traces"), IsGrpc: false, []), Sender, new LogLines());
         await exporter.SendAsync([Trace("UNAVAILABLE")]);
         OtlpSpan failed = sink.Spans.MinBy(static span => span.From)!;
         Assert.Equal((2, "UNAVAILABLE"), (failed.Status, (string)failed.Attributes["error.type"]));
@@ -59,7 +59,7 @@ public sealed class OtlpExporterTests
     public async Task What_is_not_taken_is_told_once()
     {
         await using TraceSink sink = await TraceSink.StartAsync();
-        var log = new EtcdDoor.Lines();
+        var log = new LogLines();
         using var exporter = new OtlpExporter(new OtlpTarget(new Uri(sink.Url, "elsewhere"), IsGrpc: false, []), Sender, log);
         await exporter.SendAsync([Trace()]);
         await exporter.SendAsync([Trace()]);

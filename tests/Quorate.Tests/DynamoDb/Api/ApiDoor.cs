@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Quorate.DynamoDb.Door;
 using Quorate.Node;
 using Quorate.Tests.Kinds;
 using Xunit;
@@ -38,7 +39,8 @@ public abstract class ApiDoor : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        Door = await KindDoor.OpenAsync(new DynamoDbSample(), new(512 << 20), new() { Time = Clock });
+        Door = await KindDoor.OpenAsync(
+            new DynamoDbDoorKind(), TestKinds.Catalog, new(512 << 20), new() { Time = Clock });
         Client = Door.Connect();
         await DoAsync("CreateTable", "$shop");
     }

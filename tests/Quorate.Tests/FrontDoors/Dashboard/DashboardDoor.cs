@@ -24,7 +24,7 @@ internal sealed class DashboardDoor : IAsyncDisposable
     private readonly DoorHost _host;
     private readonly RpcClient _client;
 
-    private DashboardDoor(FakeNode node, DoorHost host, EtcdDoor.Lines log)
+    private DashboardDoor(FakeNode node, DoorHost host, LogLines log)
     {
         (Node, _host, Log) = (node, host, log);
         _client = new RpcClient([new Uri($"http://{host.Addresses[0]}")], Patience, RetryRules.Never);
@@ -33,7 +33,7 @@ internal sealed class DashboardDoor : IAsyncDisposable
 
     public FakeNode Node { get; }
 
-    public EtcdDoor.Lines Log { get; }
+    public LogLines Log { get; }
 
     public int Port { get; }
 
@@ -50,7 +50,7 @@ internal sealed class DashboardDoor : IAsyncDisposable
         MachineKind? kind = null, Func<DashboardOptions, DashboardOptions>? change = null, MemberClock? time = null)
     {
         var node = new FakeNode(kind);
-        var log = new EtcdDoor.Lines();
+        var log = new LogLines();
         DashboardDoor? door = null;
         DashboardRoute touch = new("touch", _ =>
         {

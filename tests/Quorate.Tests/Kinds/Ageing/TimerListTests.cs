@@ -53,7 +53,7 @@ public sealed partial class TimerListTests
     public void The_ageing_test_outlasts_each_period_and_the_named_evidence_exists() => Assert.All(Rows, static row =>
     {
         Assert.True(Periods[row[0]].Max().TotalDays < AgeingTests.LastDay - AgeingTests.RestartDay);
-        bool isTest = row[3].Contains('_', StringComparison.Ordinal) && GuaranteesTests.Tests.Contains(row[3]);
+        bool isTest = row[3].Contains('_', StringComparison.Ordinal) && TestNames.All.Contains(row[3]);
         Assert.True(
             row[3] == "passed" || isTest || Recipe.All.Any(one => one.Method.Name == row[3]),
             $"{row[3]} is neither a recipe nor a test. Write one that passes {row[0]} and checks its effect.");

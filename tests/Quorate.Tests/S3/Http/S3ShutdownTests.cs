@@ -52,7 +52,7 @@ public sealed class S3ShutdownTests
         var options = new DoorHostOptions { DrainTimeout = TimeSpan.Zero, TransferTimeout = TimeSpan.FromSeconds(0.3) };
         await using DoorHost host = await DoorHost.StartAsync(
             hasTransfers ? options : options with { TransferTimeout = TimeSpan.FromHours(1) }, _ => [door],
-            new EtcdDoor.Lines(), TestContext.Current.CancellationToken);
+            new LogLines(), TestContext.Current.CancellationToken);
         using var client = new TcpClient();
         await client.ConnectAsync(host.Addresses[0], TestContext.Current.CancellationToken);
         await served.Task.WaitAsync(Eventually.Deadline);

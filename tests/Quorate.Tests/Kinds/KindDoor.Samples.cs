@@ -1,0 +1,35 @@
+using Quorate.Doors;
+using Quorate.FrontDoors.Admin;
+using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Etcd;
+using Quorate.FrontDoors.Host;
+using Quorate.FrontDoors.Kinds;
+using Quorate.Tests.FrontDoors;
+
+namespace Quorate.Tests.Kinds;
+
+internal sealed partial class KindDoor
+{
+    /// <summary>Opens the door that a server has for a sample's kind, which may be etcd.</summary>
+    public static Task<KindDoor> OpenAsync(
+        KindSample sample, RequestMemory? memory = null, DoorHostOptions? options = null, IFrontDoor? beside = null)
+    {
+        memory ??= new(64 << 20);
+        options ??= new();
+        DoorKinds kinds = DoorTable.NewKinds();
+        return kinds.All.SingleOrDefault(one => one.Name == sample.Name) is { } kind
+            ? OpenAsync(kind, kinds.Catalog, memory, options, beside)
+            : StartAsync(kind: null, options, beside, (node, host, port, log) => new EtcdServer(
+                new()
+                {
+                    Kinds = kinds,
+                    Node = node,
+                    Shard = FakeNode.Shard,
+                    Ports = [port],
+                    Members = _ => null,
+                    Memory = memory,
+                },
+                AdminService.Describe(),
+                host, log));
+    }
+}
