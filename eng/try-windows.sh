@@ -16,7 +16,7 @@ trap 'wineserver -k 2>/dev/null || true; kill $(jobs -p) 2>/dev/null || true; rm
 cd "$(dirname "$0")/.."
 
 [ -d "$work/win-x64" ] ||
-  eng/cross-publish.sh "$work" win-x64 win-x64:tests/Quorate.Tests win-x64:tests/Quorate.Embedding.Tests
+  eng/cross-publish.sh "$work" win-x64 win-x64:tests/Quorate.Server.Tests win-x64:tests/Quorate.Embedding.Tests
 quorate=$work/win-x64/Quorate/quorate.exe
 tests() { wine "$work/win-x64/$1/$1.exe" -noColor "${@:2}"; }
 
@@ -49,7 +49,7 @@ has() { call "$1" kv/range "{\"key\":\"$(text key)\",\"range_end\":\"$(text kez)
 
 echo "== the tests of files, but for two: Wine keeps the name of an open file until it is closed, and NTFS does not"
 files=Quorate.Tests.Node.RealFileSystemTests
-tests Quorate.Tests -class $files -class Quorate.Tests.Node.DataDirectoryLockTests \
+tests Quorate.Server.Tests -class $files -class Quorate.Tests.Node.DataDirectoryLockTests \
   -method- $files.A_hard_link_and_an_open_handle_outlive_the_first_name -method- $files.A_file_takes_the_name_of_one_that_is_open
 
 echo "== 100 writes, and a kill"

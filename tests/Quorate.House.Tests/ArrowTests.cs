@@ -18,6 +18,7 @@ public sealed class ArrowTests
         ["Quorate.Aws"] = ["Quorate.Client"],
         ["Quorate.OpenTelemetry"] = [],
         ["Quorate.Backup"] = ["Quorate.Client", "Quorate.Node", "Quorate.Protos", "Quorate.StateMachines"],
+        ["Quorate.Checking"] = ["Quorate.Core"],
         ["Quorate.Client"] = ["Quorate.Protos"],
         ["Quorate.Core"] = [],
         ["Quorate.Protos"] = [],
@@ -31,7 +32,7 @@ public sealed class ArrowTests
         ["Quorate.Admin"] = ["Quorate.Etcd.Door"],
         ["Quorate.ServiceDiscovery"] = ["Quorate.Client"],
         ["Quorate.Simulation"] =
-            [AllKinds, "Quorate.Client", "Quorate.Core", "Quorate.Admin", "Quorate.Node", "Quorate.Replication", "Quorate.StateMachines"],
+            [AllKinds, "Quorate.Checking", "Quorate.Client", "Quorate.Core", "Quorate.Admin", "Quorate.Node", "Quorate.Replication", "Quorate.StateMachines"],
         ["Quorate.Workflows"] = ["Quorate.Client"],
         ["Quorate.Server"] = [AllKinds, .. Doors, "Quorate.Backup", "Quorate.Client", "Quorate.Node", "Quorate.StateMachines"],
         ["Quorate.Templates"] = [],

@@ -30,7 +30,7 @@ public sealed class NativeCallTests
         var called = new SortedSet<string>(StringComparer.Ordinal);
         foreach (string assembly in Directory.EnumerateFiles(AppContext.BaseDirectory, "*uorate*.dll"))
         {
-            if (Path.GetFileName(assembly) != "Quorate.Tests.dll") { called.UnionWith(CallsOf(assembly)); }
+            if (Path.GetFileName(assembly) != "Quorate.Cli.Tests.dll") { called.UnionWith(CallsOf(assembly)); }
         }
 
         return called;

@@ -156,7 +156,7 @@ public sealed class EncryptedBackupTests : IDisposable
             await ExpectAsync(0, "is complete", "backup", "schedule", "run", endpoints);
             minio.Quorate("backup", "--all", "--to", Place, BothKeys, endpoints).Succeeded();
 
-            // BackupScheduleTests in Quorate.Tests shows that such a member cannot claim the backups that are now due.
+            // BackupScheduleTests shows that such a member cannot claim the backups that are now due.
             member.Stop();
             UseKey(member, "");
             cluster.StartAll();

@@ -18,7 +18,7 @@ public sealed partial class GuaranteesTests
     private const string Head = "# Heading\n| what | etcd |\n|---|---|\n";
 
     private static readonly SortedSet<string> Scripts = new(
-        Directory.EnumerateFiles(Repository.Path("tests", "Quorate.Tests", "Raft", "Scripts"), "*.txt").Select(static path => Path.GetFileNameWithoutExtension(path)),
+        Directory.EnumerateFiles(Repository.Path("tests", "Quorate.Engine.Tests", "Raft", "Scripts"), "*.txt").Select(static path => Path.GetFileNameWithoutExtension(path)),
         StringComparer.Ordinal);
 
     [Theory]
@@ -27,7 +27,7 @@ public sealed partial class GuaranteesTests
     public void Every_promise_names_what_shows_it_or_says_that_nothing_does(string name, int rows)
     {
         string page = File.ReadAllText(Repository.Path("docs", name));
-        string evidence = File.ReadAllText(Repository.Path("tests", "Quorate.Tests", "House", "Evidence", name));
+        string evidence = File.ReadAllText(Repository.Path("tests", "Quorate.Server.Tests", "House", "Evidence", name));
         Assert.True(Rows(page).Count() > rows, "the page's tables are not found");
         Assert.Empty(Problems(page, evidence));
     }

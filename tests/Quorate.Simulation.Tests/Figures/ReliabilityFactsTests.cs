@@ -158,7 +158,9 @@ public sealed partial class ReliabilityFactsTests
     {
         string[] rows =
         [
-            .. Directory.EnumerateFiles(Path.Combine(Root(), "src", "Quorate.Simulation"), "*.cs", SearchOption.AllDirectories)
+            .. ((string[])["Quorate.Checking", "Quorate.Simulation"])
+                .Select(project => Path.Combine(Root(), "src", project))
+                .SelectMany(folder => Directory.EnumerateFiles(folder, "*.cs", SearchOption.AllDirectories))
                 .Where(file => Path.GetFileName(file) != "FaultCatalogue.cs")
                 .SelectMany(file => RowInSource().Matches(File.ReadAllText(file)).Select(match => match.Groups[1].Value)).Distinct(),
         ];

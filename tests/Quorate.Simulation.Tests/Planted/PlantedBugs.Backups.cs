@@ -5,7 +5,7 @@ namespace Quorate.Simulation.Tests.Planted;
 internal static partial class PlantedBugs
 {
     private static OtherTest OneMoment => new(
-        UnitTests,
+        ServerTests,
         "Quorate.Tests.Transactions.BackupMomentTests.Pinned_views_show_one_moment_however_commands_interleave",
         "simulated runs take too few backups to meet it reliably");
 

@@ -4,8 +4,6 @@ namespace Quorate.Simulation.Tests.Planted;
 
 internal static partial class PlantedBugs
 {
-    private const string RedisTests = "Quorate.Redis.Tests";
-
     private static ImmutableArray<PlantedBug> InRedis =>
     [
         new("a-pop-is-answered-twice", 0, "ListCommands.WaitAndPop",
@@ -87,7 +85,7 @@ internal static partial class PlantedBugs
             "_reader.IsLinearizable = _isLinearizable;", "_reader.IsLinearizable = _isLinearizable && clock < 0;")
         {
             Test = new(
-                UnitTests, "Quorate.Tests.Redis.CrossSlotTests.Commands_wait_for_a_prepared_transaction_on_any_member",
+                RedisTests, "Quorate.Tests.Redis.CrossSlotTests.Commands_wait_for_a_prepared_transaction_on_any_member",
                 "simulated clients read after WATCH, which has waited for the lock"),
         },
         new("a-value-is-carried-although-it-has-changed", 0, "PartConditions.Holds",
@@ -105,7 +103,7 @@ internal static partial class PlantedBugs
             " || (!entry.IsThere && mayHaveDeleted(entry.Hash, _readAt))", "")
         {
             Test = new(
-                UnitTests,
+                RedisTests,
                 "Quorate.Tests.Redis.DraftTests.A_read_notices_a_key_that_has_existed_only_between_its_views",
                 "three commits rarely fall between the two views of a read"),
         },
@@ -120,7 +118,7 @@ internal static partial class PlantedBugs
         ])
         {
             Test = new(
-                UnitTests,
+                RedisTests,
                 "Quorate.Tests.Redis.DraftTests.A_transaction_counts_a_key_that_is_created_before_its_commit",
                 "few simulated transactions both write and count keys"),
         },
@@ -128,7 +126,7 @@ internal static partial class PlantedBugs
             "part?.Header.PreparedIn == needed.PreparedIn", "needed.PreparedIn.Value > 0")
         {
             Test = new(
-                UnitTests,
+                EngineTests,
                 "Quorate.Tests.Transactions.TransactionBookTests."
                 + "A_part_that_depends_on_its_reservation_aborts_if_that_was_released_meanwhile",
                 "recovery rarely ends a reservation whose transaction goes on"),

@@ -15,7 +15,7 @@ internal static partial class PlantedBugs
         new("sites-a-late-merge-is-applied", 0, "MergeBatch.Apply", " || sender.Turn != Turn", "")
         {
             Test = new(
-                UnitTests,
+                DynamoDbTests,
                 "Quorate.Tests.DynamoDb.Sites.SiteMachineTests.A_late_batch_does_not_bring_a_purged_item_back",
                 "a proposal must be overtaken by a delete, its confirmations and its purge"),
         },
@@ -28,7 +28,7 @@ internal static partial class PlantedBugs
             "cursor.Seen.LostAfter(view, head)", "null")
         {
             Test = new(
-                UnitTests,
+                DynamoDbTests,
                 "Quorate.Tests.DynamoDb.Sites.SiteMachineTests."
                 + "A_site_with_an_old_disk_gets_its_writes_back_and_is_heard_again",
                 "the site must write below its peers' cursors without being stale, and the scenario deletes often"),
@@ -63,7 +63,7 @@ internal static partial class PlantedBugs
         new("sites-a-merged-expiry-is-a-delete", 0, "SiteBook.Merge", "merged.Version.IsExpiry", "false")
         {
             Test = new(
-                UnitTests,
+                DynamoDbTests,
                 "Quorate.Tests.DynamoDb.Sites.SiteStreamTests."
                 + "Every_change_and_expiry_is_recorded_once_although_its_site_is_gone",
                 "only the stream of a region that has merged the expiry shows it"),

@@ -18,14 +18,14 @@ internal static partial class PlantedBugs
             "TableRows.InSlot(slot, ", "TableRows.InShard(")
         {
             Test = new(
-                UnitTests,
+                DynamoDbTests,
                 "Quorate.Tests.DynamoDb.MachineWriteTests.A_repeated_call_is_recognized_after_a_split",
                 "few runs move an item between two attempts of one call"),
         },
         new("tables-an-outbox-overtakes-its-parent", 0, "OutboxHead.OfChild", "IsIdle ? null : End", "null")
         {
             Test = new(
-                UnitTests,
+                DynamoDbTests,
                 "Quorate.Tests.DynamoDb.Shards.OutboxTests."
                 + "Indexes_converge_under_splits_and_late_or_repeated_deliveries",
                 "few runs change an item in a new shard while its parent's delivery stalls"),

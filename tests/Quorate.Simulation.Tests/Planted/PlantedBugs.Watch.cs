@@ -13,7 +13,7 @@ internal static partial class PlantedBugs
         new("watch-joins-before-it-has-caught-up", 0, "WatchHub.TryJoin",
             "if (from <= _revision && _pass.RunBehind(view, behind, from, _revision) < _revision) { return false; }", "")
         {
-            Test = new(UnitTests, WatchCases + "Nothing_falls_between_a_session_and_the_hub", "the simulator has one thread, so nothing falls there"),
+            Test = new(EtcdTests, WatchCases + "Nothing_falls_between_a_session_and_the_hub", "the simulator has one thread, so nothing falls there"),
         },
         new("watch-is-told-a-revision-twice", 0, "WatchPass.RunBehind", "watcher.Next = Math.Max(watcher.Next, end + 1);", "watcher.Next = Math.Max(watcher.Next, end);")
             { Scenario = "store" },
@@ -22,14 +22,14 @@ internal static partial class PlantedBugs
         new("watch-ignores-its-start", 0, "WatchPass.Tell", "if (changes.Revision < watcher.Next) { continue; }", "") { Scenario = "store" },
         new("watch-goes-past-a-snapshot", 13, "WatchHub.Advance", "if (from < KvQueries.DroppedBelow(view)) { DemoteAll(from); }", "")
         {
-            Test = new(UnitTests, WatchCases + "A_watch_whose_changes_are_gone_ends", "seeds with a watch that is up to date and a snapshot that has dropped more are too rare"),
+            Test = new(EtcdTests, WatchCases + "A_watch_whose_changes_are_gone_ends", "seeds with a watch that is up to date and a snapshot that has dropped more are too rare"),
         },
         new("compacted-watch-goes-on", 13, "WatchSession.Step",
             "watcher.Next < (watcher.WasSynced ? dropped : compacted)", "watcher.Next < 0") { Scenario = "store" },
         new("progress-is-told-to-a-watch-that-is-behind", 14, "WatchHub.TellProgress",
             "if (watcher.Home != _watchers || watcher.Start > _revision) { return false; }", "")
         {
-            Test = new(UnitTests, WatchCases + "Progress_does_not_overtake_what_is_behind", "no simulated client reads so slowly that its watch falls behind"),
+            Test = new(EtcdTests, WatchCases + "Progress_does_not_overtake_what_is_behind", "no simulated client reads so slowly that its watch falls behind"),
         },
         new("watch-of-puts-hears-of-deletes", 0, "Watcher.Wants",
             "isDelete ? !NoDeletes : !NoPuts", "isDelete ? !NoPuts : !NoDeletes") { Scenario = "store" },

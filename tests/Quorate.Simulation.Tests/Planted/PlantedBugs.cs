@@ -5,7 +5,12 @@ namespace Quorate.Simulation.Tests.Planted;
 /// <summary>All planted bugs.</summary>
 internal static partial class PlantedBugs
 {
-    private const string UnitTests = "Quorate.Tests";
+    private const string DynamoDbTests = "Quorate.DynamoDb.Tests";
+    private const string EngineTests = "Quorate.Engine.Tests";
+    private const string EtcdTests = "Quorate.Etcd.Tests";
+    private const string KafkaTests = "Quorate.Kafka.Tests";
+    private const string RedisTests = "Quorate.Redis.Tests";
+    private const string ServerTests = "Quorate.Server.Tests";
 
     /// <summary>By part of the product.</summary>
     public static ImmutableArray<PlantedBug> All { get; } =

@@ -1,0 +1,12 @@
+using Quorate.FrontDoors.Kinds;
+using Quorate.StateMachines;
+
+namespace Quorate.Tests;
+
+/// <summary>The kinds that the shared fixtures know in this project.</summary>
+internal static class TestKinds
+{
+    public static DoorKinds Doors { get; } = new();
+
+    public static Catalog Catalog => Doors.Catalog;
+}

@@ -1,0 +1,10 @@
+using Quorate.S3.Machine;
+using Quorate.StateMachines;
+
+namespace Quorate.Tests;
+
+/// <summary>The kinds that the shared fixtures know in this project.</summary>
+internal static class TestKinds
+{
+    public static Catalog Catalog { get; } = new(S3Kind.Machine);
+}
