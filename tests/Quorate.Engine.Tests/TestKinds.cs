@@ -7,9 +7,9 @@ namespace Quorate.Tests;
 /// <summary>The kinds that the shared fixtures know in this project.</summary>
 internal static class TestKinds
 {
-    /// <summary>A kind whose keyspaces may have several shards.</summary>
+    /// <summary>A kind whose keyspaces may have several shards. It has the id and the level of Redis.</summary>
     public static MachineKind Sharded { get; } =
-        new(97, "sharded", FeatureLevel.RedisKeyspaces, static (_, _) => new TinyMachine()) { Slots = new NoRows() };
+        new(3, "sharded", FeatureLevel.RedisKeyspaces, static (_, _) => new TinyMachine()) { Slots = new NoRows() };
 
     public static Catalog Catalog { get; } = new(Sharded, TinyMachine.Kind);
 
