@@ -236,7 +236,8 @@ public sealed class SplitTests
         {
             if (standby.Core?.StatusOf(Parent) is not { } status || status.Applied < applied) { return false; }
             bool hasMoved = standby.Core.Keyspaces.Find(Parent)?.ShardOf(SlotOf(moved)) == child;
-            bool isInParent = Has(Parent) || standby.Core.Peek(Parent)!.HasSplitOff(child); // It hides that half.
+            bool isInParent = Has(Parent)
+                || standby.Core.Peek(Parent)!.Splits.HasSplitOff(child); // It hides that half.
             Assert.True(Has(child) || (isInParent && (needsSnapshot || !hasMoved)), $"k{moved} is lost");
             return true;
         }
@@ -277,7 +278,7 @@ public sealed class SplitTests
             cluster.RunUntil(
                 c => KeyspaceOf(c) is { Splitting: null } now
                     && now.Groups.All(group => c.LeaderOf(group.Shard) == standby)
-                    && now.Splits.All(split => !standby.Core!.Peek(split.Parent)!.HasRowsOf(split.Child.Shard)),
+                    && now.Splits.All(split => !standby.Core!.Peek(split.Parent)!.Splits.HasRowsOf(split.Child.Shard)),
                 within);
             Keyspace keyspace = KeyspaceOf(cluster)!;
             for (int key = 0; key < Keys; key++)
@@ -347,7 +348,8 @@ public sealed class SplitTests
     {
         Keyspace keyspace = core.Keyspaces.Find(Parent)!;
         IEnumerable<string> replicas = keyspace.AllShards.Select(shard => core.Peek(shard) is { } replica
-            ? $"{replica.KnowsNoMembers} {replica.LastSplit} {replica.HasSplitOff(replica.LastSplit)}"
+            ? $"{replica.KnowsNoMembers} {replica.Splits.LastChild} "
+                + $"{replica.Splits.HasSplitOff(replica.Splits.LastChild)}"
             : "missing");
         return $"{keyspace.Splitting?.Stage}: {string.Join(',', replicas)}";
     }

@@ -34,22 +34,22 @@ internal sealed class SleepWatch(ShardLoop loop)
     /// <summary>Ticks a replica from now on.</summary>
     public void KeepAwake(Replica replica)
     {
-        if (replica.IsTicked) { return; }
-        replica.IsTicked = true;
+        if (replica.Sleep.IsTicked) { return; }
+        replica.Sleep.IsTicked = true;
         _awake.Add(replica);
     }
 
     /// <summary>The replica sends nothing, so the member sends signs of life to its peers.</summary>
     public void Accompany(Replica replica)
     {
-        foreach (NodeId member in replica.Companions) { _companions.Add(member); }
+        foreach (NodeId member in replica.Sleep.Companions) { _companions.Add(member); }
     }
 
     /// <summary>Queues a sleeping replica for a flush. They are flushed one at a time, as there may be many.</summary>
     public void FlushInTurn(Replica replica)
     {
-        if (replica.IsToFlush) { return; }
-        replica.IsToFlush = true;
+        if (replica.Sleep.AwaitsFlush) { return; }
+        replica.Sleep.AwaitsFlush = true;
         _toFlush.Enqueue(replica);
     }
 
@@ -63,7 +63,7 @@ internal sealed class SleepWatch(ShardLoop loop)
 
         _awake.RemoveAll(static replica =>
         {
-            if (replica.IsAsleep) { replica.IsTicked = false; }
+            if (replica.IsAsleep) { replica.Sleep.IsTicked = false; }
             return replica.IsAsleep;
         });
         CheckSleepers();
@@ -76,7 +76,7 @@ internal sealed class SleepWatch(ShardLoop loop)
         foreach (Replica replica in _awake)
         {
             // A learner cannot campaign. If its shard sleeps, the leader wakes when it hears this member again.
-            if (!replica.HasNoLeader) { continue; }
+            if (!replica.Peers.HasNoLeader) { continue; }
             Accompany(replica);
             if (replica.KnowsNoMembers) { _companions.UnionWith(loop.Hearing.Known); }
         }
@@ -87,9 +87,9 @@ internal sealed class SleepWatch(ShardLoop loop)
 
     private void FlushNext()
     {
-        bool isBusy = _flushing is { IsBeingFlushed: true } && loop.Now < _nextFlushTick;
+        bool isBusy = _flushing is { Sleep.IsBeingFlushed: true } && loop.Now < _nextFlushTick;
         if (isBusy || loop.View.DiskNearlyFull) { return; }
-        while (_toFlush.TryDequeue(out _flushing) && !_flushing.FlushAsleep()) { }
+        while (_toFlush.TryDequeue(out _flushing) && !_flushing.Sleep.TryFlush()) { }
         _nextFlushTick = loop.Now + loop.Config.Raft.ElectionTicks; // One slow flush must not hold up all others.
     }
 
@@ -111,6 +111,6 @@ internal sealed class SleepWatch(ShardLoop loop)
         }
 
         int end = Math.Min(_toCheck.Length, _nextCheck + (_toCheck.Length / loop.Config.Raft.HeartbeatTicks) + 1);
-        while (_nextCheck < end) { _toCheck[_nextCheck++].WakeIfDue(); }
+        while (_nextCheck < end) { _toCheck[_nextCheck++].Sleep.WakeIfDue(); }
     }
 }

@@ -47,7 +47,8 @@ internal sealed class ClusterMove(NodeCore node, ReplicaReconciler keeper)
         {
             if (isFirstLed) { first.AskToMove(HostCommand.Give); }
         }
-        else if (node.Find(ShardId.Cluster) is { Role: Role.Leader } cluster && !cluster.Membership.IsJoint && GroupChange.IsDone(cluster.Placements, first.Placements))
+        else if (node.Find(ShardId.Cluster) is { Role: Role.Leader } cluster && !cluster.Membership.IsJoint
+            && GroupChange.IsDone(cluster.Members.Placements, first.Members.Placements))
         {
             cluster.AskToMove(first.Adoption); // With the learners, who have joined it like a keyspace's group.
         }

@@ -12,7 +12,7 @@ public sealed partial class NodeCore : IClockSurroundings
 
     NodeId IClockSurroundings.Self => Config.Node;
 
-    IEnumerable<NodeId> IClockSurroundings.Voters => Find(Map.Keeper)?.NodesOfVoters ?? [];
+    IEnumerable<NodeId> IClockSurroundings.Voters => Find(Map.Keeper)?.Members.NodesOfVoters ?? [];
 
     long IClockSurroundings.LastStamp => Math.Max(_lastStampAtOpening, LastStampOf(SystemLoop.Replicas));
 
@@ -27,6 +27,6 @@ public sealed partial class NodeCore : IClockSurroundings
 
     // A member that starts alone stamps the shards that need no other vote by its own clock, so those prove nothing.
     private long LastStampOf(IEnumerable<Replica> replicas) => replicas
-        .Where(replica => replica.NodesOfVoters.Any(voter => voter != Config.Node))
+        .Where(replica => replica.Members.NodesOfVoters.Any(voter => voter != Config.Node))
         .Select(static replica => replica.LastStamp.UnixMilliseconds).DefaultIfEmpty().Max();
 }

@@ -73,7 +73,7 @@ public sealed partial class NodeCore
             Keyspaces = Keyspaces,
             Resting = Runner.Resting,
             Leader = Find(Map.Keeper) is { } keeper ? keeper.PlaceOf(keeper.Leader) : NodeId.None,
-            Voters = [.. FindAny(Map.Keeper)?.NodesOfVoters ?? []],
+            Voters = [.. FindAny(Map.Keeper)?.Members.NodesOfVoters ?? []],
             Clock = FindAny(Map.Keeper)?.ClockNow ?? 0,
             Version = new(table.All.Select(static shard => shard.WantedAt.Value).DefaultIfEmpty().Max()),
             MovedBytes = Loops.Sum(static loop => loop.MovedBytes),

@@ -62,7 +62,7 @@ public sealed partial class NodeCore
     /// <param name="places">The members of the replicas that the change adds.</param>
     public ProposeOutcome ChangeMembership(
         ShardId shard, MembershipChange change, ImmutableArray<ReplicaPlace> places) =>
-        Find(shard)?.ChangeMembership(change, places) ?? ProposeOutcome.NotLeader;
+        Find(shard)?.MemberChanges.Propose(change, places) ?? ProposeOutcome.NotLeader;
 
     /// <summary>Advances a shard's clock if this node leads it, so that users' tests can let leases expire.</summary>
     /// <param name="shard">The shard.</param>

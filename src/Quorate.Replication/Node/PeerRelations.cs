@@ -157,7 +157,7 @@ internal sealed class PeerRelations(NodeCore node, PeerDirectories directories)
         var strangers = new SortedSet<NodeId>();
         foreach (Replica replica in node.Replicas.Where(static replica => replica.IsVoter))
         {
-            strangers.UnionWith(replica.NodesOfVoters.Where(voter => !directories.Known.ContainsKey(voter)));
+            strangers.UnionWith(replica.Members.NodesOfVoters.Where(voter => !directories.Known.ContainsKey(voter)));
         }
 
         strangers.Remove(node.Config.Node);

@@ -79,7 +79,7 @@ internal sealed class ReplicaReconciler(NodeCore node)
         node.Keyspaces.Find(shard)?.SplitInto(shard) is { Voters.IsEmpty: false } split
         && node.Map.Wants(node.Config.Node, shard)
         && node.Peek(shard) is null or { KnowsNoMembers: true, IsBlank: false, IsTombstoned: false }
-        && ((node.Peek(split.Parent) is { IsTombstoned: false } parent && parent.MayGiveHalfOf(shard))
+        && ((node.Peek(split.Parent) is { IsTombstoned: false } parent && parent.Splits.MayGiveHalfOf(shard))
             || CanRebuild(split.Parent));
 
     /// <summary>
@@ -89,7 +89,7 @@ internal sealed class ReplicaReconciler(NodeCore node)
     public void Rebuild(ShardId shard)
     {
         if (!CanRebuild(shard) || Find(shard)?.SplitInto(shard) is not { } split) { return; }
-        if (node.Find(split.Parent)?.HasHalfOf(shard) != true) { return; }
+        if (node.Find(split.Parent)?.Splits.HasHalfOf(shard) != true) { return; }
         _rebuilt.Add(shard);
         if (node.Find(shard) is { } empty) { Discard(empty); }
         Compare(shard);
@@ -139,7 +139,8 @@ internal sealed class ReplicaReconciler(NodeCore node)
     }
 
     // Among the first voters of a group that a split makes, one begins with what the group had that was split: until that is here, it does not begin.
-    private bool HasBeginning(ShardId shard, ReplicaId self) => SplitFor(shard, self) is not { } split || node.Find(split.Parent)?.HasHalfOf(shard) == true;
+    private bool HasBeginning(ShardId shard, ReplicaId self) =>
+        SplitFor(shard, self) is not { } split || node.Find(split.Parent)?.Splits.HasHalfOf(shard) == true;
 
     // Once most voters have it, who has lost the other group meanwhile learns like any that comes later.
     private GroupSplit? SplitFor(ShardId shard, ReplicaId self) => StandbySplitFor(shard) ?? VoterSplitFor(shard, self);
@@ -147,7 +148,7 @@ internal sealed class ReplicaReconciler(NodeCore node)
     // A standby member begins with the half too. If it waited for a snapshot, it would lack these slots meanwhile.
     private GroupSplit? StandbySplitFor(ShardId shard) =>
         node.View.Standby != StandbyState.None && Find(shard)?.SplitInto(shard) is { Voters.IsEmpty: false } split
-        && node.Find(split.Parent) is { } parent && parent.MayGiveHalfOf(shard)
+        && node.Find(split.Parent) is { } parent && parent.Splits.MayGiveHalfOf(shard)
         && (_rebuilt.Contains(shard) || !SkipsSplit(parent, split))
             ? split
             : null;
@@ -156,7 +157,7 @@ internal sealed class ReplicaReconciler(NodeCore node)
     // After a takeover it may repeat the split, and that half differs from the data that another member may have.
     private bool SkipsSplit(Replica parent, GroupSplit split) => node.View.Standby == StandbyState.Sealed
         ? split.Stage != SplitStage.Begun
-        : parent.Gate.DelaysSnapshot && !parent.HasSplitOff(split.Child.Shard) && split.Stage >= SplitStage.Held;
+        : parent.Gate.DelaysSnapshot && !parent.Splits.HasSplitOff(split.Child.Shard) && split.Stage >= SplitStage.Held;
 
     private GroupSplit? VoterSplitFor(ShardId shard, ReplicaId self) =>
         Find(shard)?.SplitInto(shard) is { Stage: < SplitStage.Held } split
@@ -248,7 +249,8 @@ internal sealed class ReplicaReconciler(NodeCore node)
     // Its descriptor comes last: without it the files count for nothing, and are made anew of what the group that was split still has.
     private void CreateHalf(GroupSplit split, ShardDescriptor descriptor, ReplicaId self, Prng random)
     {
-        if (node.Find(split.Parent)?.OpenHalf(descriptor.Shard) is not { } half) { return; } // It is noted when it is there.
+        // The parent reports when its files have the half.
+        if (node.Find(split.Parent)?.Splits.OpenHalf(descriptor.Shard) is not { } half) { return; }
         ShardLoop loop = node.Assign(descriptor.Shard);
         Replica? created = null;
         Exception? refusal = null;

@@ -80,5 +80,5 @@ internal sealed class StallWatch(NodeCore node, PlacementRunner? placement)
     }
 
     private bool CanLead(Replica leader, ReplicaId voter) =>
-        voter != leader.Id && leader.IsCaughtUp(voter) && placement?.RefusesWrites(leader.PlaceOf(voter)) != true;
+        voter != leader.Id && leader.Peers.IsCaughtUp(voter) && placement?.RefusesWrites(leader.PlaceOf(voter)) != true;
 }

@@ -29,7 +29,11 @@ internal sealed class PlacementReconciler(NodeCore node)
     public void Tick()
     {
         if (node.Now % node.Config.Raft.HeartbeatTicks != 0 || node.IsStopping || node.FindAny(node.Map.Keeper) is not { } meta) { return; }
-        if (meta.HearsLeader || _heardTick == 0) { (_heardTick, _patience) = (node.Now, 5L * node.Config.Raft.ElectionTicks); }
+        if (meta.Peers.HearsLeader || _heardTick == 0)
+        {
+            (_heardTick, _patience) = (node.Now, 5L * node.Config.Raft.ElectionTicks);
+        }
+
         bool isCutOff = node.Now - _heardTick > _patience;
         if (isCutOff) { (_heardTick, _patience) = (node.Now, 4 * _patience); }
         if (meta.IsTombstoned) { node.Control(LeaveAll); }
@@ -101,7 +105,7 @@ internal sealed class PlacementReconciler(NodeCore node)
         {
             if (node.Find(shard) is not { Role: Role.Leader } replica) { return true; }
             if (map.WantedOf(shard) is not { IsDefault: false } wanted) { return shard == map.Keeper; } // It may be opened before the map that has it was read again.
-            if (GroupChange.IsDone(replica.Placements, wanted) && IsTold(replica)) { return true; }
+            if (GroupChange.IsDone(replica.Members.Placements, wanted) && IsTold(replica)) { return true; }
             differing.Add(replica);
             return false;
         });
@@ -130,30 +134,31 @@ internal sealed class PlacementReconciler(NodeCore node)
 
     // Who was there when the plan was made may have died since.
     private GroupChange? NextOf(Replica replica) =>
-        node.Map.WantedOf(replica.Shard) is { IsDefault: false } wanted && !replica.IsGivingAway
+        node.Map.WantedOf(replica.Shard) is { IsDefault: false } wanted && !replica.Splits.PinsMembers
         && GroupChange.Next(
-            replica.Membership, wanted, replica.IsCaughtUp, id => IsLost(id, replica.PlaceOf(id), wanted),
-            replica.IsMembershipSettled,
+            replica.Membership, wanted, replica.Peers.IsCaughtUp, id => IsLost(id, replica.PlaceOf(id), wanted),
+            replica.Members.IsSettled,
             replica.Volume is { } volume ? id => volume.CanSpare(id, node.VolumeHost.IsAlive) : null) is { } change
-        && replica.HearsMajorityAfter(change.Steps) ? change : null;
+        && replica.Peers.HearsQuorumAfter(change.Steps) ? change : null;
 
     private bool IsLost(ReplicaId replica, NodeId place, ImmutableArray<Placement> wanted) =>
         node.Map.Members.All(member => member.Node != place) || wanted.Any(other => other.Node == place && other.Replica != replica && other.Part != ReplicaPart.None);
 
     // The map knows the members, and lists nobody who has left.
-    private bool IsTold(Replica replica) => node.Map.Placements?.Find(replica.Shard) is not { } known || (replica.Placements.SequenceEqual(known.Members) && !ListsGone(known, replica));
+    private bool IsTold(Replica replica) => node.Map.Placements?.Find(replica.Shard) is not { } known
+        || (replica.Members.Placements.SequenceEqual(known.Members) && !ListsGone(known, replica));
 
     // Who has left is told at once: its node may wait for that to make room for another one. All else once the group is as wanted, or has come a part of the way.
     private bool MayTell(Replica replica) =>
         !_reporting.Contains(replica.Shard) && replica.CanChangeMembers && !IsTold(replica) && node.Map.Placements?.Find(replica.Shard) is { } known
-        && (ListsGone(known, replica) || GroupChange.IsDone(replica.Placements, known.Wanted)
+        && (ListsGone(known, replica) || GroupChange.IsDone(replica.Members.Placements, known.Wanted)
             || HasNewVotersAndWaits(known, replica)
             || replica.Volume?.NeedsPlanner(known, node.VolumeHost.IsAlive) == true);
 
     // It may wait for ever, for a newcomer that is lost: that one is replaced only if the map knows that the others have arrived.
     private static bool HasNewVotersAndWaits(ShardPlacements known, Replica replica) =>
-        replica.Placements.Any(member => member.Part == ReplicaPart.Voter && !known.Members.Contains(member))
-        && known.Wanted.Any(wanted => wanted.Part == ReplicaPart.Voter && !replica.Placements.Contains(wanted));
+        replica.Members.Placements.Any(member => member.Part == ReplicaPart.Voter && !known.Members.Contains(member))
+        && known.Wanted.Any(wanted => wanted.Part == ReplicaPart.Voter && !replica.Members.Placements.Contains(wanted));
 
     private static bool ListsGone(ShardPlacements known, Replica replica) =>
         known.Wanted.Any(placement => placement.Part == ReplicaPart.None && !replica.Membership.Contains(placement.Replica));
@@ -163,7 +168,7 @@ internal sealed class PlacementReconciler(NodeCore node)
     private void Confirm(Replica replica)
     {
         if (node.Map.Placements?.Find(replica.Shard) is not { } known) { return; }
-        ImmutableArray<Placement> members = replica.Placements;
+        ImmutableArray<Placement> members = replica.Members.Placements;
         _reporting.Add(replica.Shard);
         replica.Read(new Question(Answered) { Shard = replica.Shard });
 
@@ -171,7 +176,7 @@ internal sealed class PlacementReconciler(NodeCore node)
         void Answered(bool isDone)
         {
             var report = new PlacementChange.Report(replica.Shard, known.WantedAt, members, replica.Applied);
-            bool isConfirmed = isDone && replica.CanChangeMembers && replica.Placements == members;
+            bool isConfirmed = isDone && replica.CanChangeMembers && replica.Members.Placements == members;
             replica.Loop.Note(isConfirmed ? () => _reports.Add(report) : () => Told(replica.Shard));
         }
     }
@@ -215,7 +220,10 @@ internal sealed class PlacementReconciler(NodeCore node)
 
     private static void Propose(Replica replica, GroupChange change)
     {
-        if (change.Steps.Length > 0) { replica.ChangeMembership(new(change.Steps, JointTransition.Auto, default), change.Places); }
+        if (change.Steps.Length > 0)
+        {
+            replica.MemberChanges.Propose(new(change.Steps, JointTransition.Auto, default), change.Places);
+        }
     }
 
     private sealed class Question(Action<bool> answered) : ReadRequest

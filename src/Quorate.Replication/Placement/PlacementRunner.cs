@@ -77,7 +77,8 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
     /// <returns>True if votes go to others now.</returns>
     public bool ShareVotes(Replica keeper, PlacementTable table, NodeId with, NodeId without)
     {
-        if ((keeper.Placements.Length <= ClusterVotes.Most && !keeper.HasStandbys) || node.Level < ClusterVotes.Level || !keeper.CanChangeMembers) { return false; }
+        if (keeper.Members.Placements.Length <= ClusterVotes.Most && keeper.Members.Standbys.IsEmpty) { return false; }
+        if (node.Level < ClusterVotes.Level || !keeper.CanChangeMembers) { return false; }
         if (keeper.AppliedLevel < ClusterVotes.Level)
         {
             keeper.TellLevel(); // An older build must have stopped before it takes who stands by for a learner.
@@ -86,23 +87,32 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
 
         ImmutableArray<NodeFacts> facts = Facts(table);
         Dictionary<NodeId, NodeFacts> known = facts.ToDictionary(static member => member.Node);
-        ImmutableArray<Placement> leaders = [.. keeper.Placements.Where(member => member.Node == with || (member.Node == node.Config.Node && IsFit(member)))];
-        ImmutableArray<Placement> wanted = ClusterVotes.Wanted(keeper.Placements, Stays, IsFit, ZoneRules.Of(facts), leaders);
-        GroupChange? change = GroupChange.Next(keeper.Membership, wanted, keeper.IsCaughtUp, static _ => false, isSettled: true);
+        ImmutableArray<Placement> leaders =
+        [
+            .. keeper.Members.Placements.Where(
+                member => member.Node == with || (member.Node == node.Config.Node && IsFit(member))),
+        ];
+        ImmutableArray<Placement> wanted =
+            ClusterVotes.Wanted(keeper.Members.Placements, Stays, IsFit, ZoneRules.Of(facts), leaders);
+        GroupChange? change =
+            GroupChange.Next(keeper.Membership, wanted, keeper.Peers.IsCaughtUp, static _ => false, isSettled: true);
 
         // Who leads keeps its vote until another one leads; see HandOver.
         ImmutableArray<(MembershipStep Step, ReplicaId Replica)> steps = [.. (change?.Steps ?? []).Where(step => step.Replica != keeper.Id)];
-        return steps.Length > 0 && keeper.ChangeMembership(new(steps, JointTransition.Auto, default), []) == ProposeOutcome.Appended;
+        return steps.Length > 0
+            && keeper.MemberChanges.Propose(new(steps, JointTransition.Auto, default), []) == ProposeOutcome.Appended;
 
         // While more vote than are to, those go first that are not there, however short it is: of seven, three may just have been lost, and the other four are needed.
         bool Stays(ReplicaId replica) =>
-            keeper.Membership.IsVoter(replica) && (keeper.Membership.Voters.Length <= ClusterVotes.Most || replica == keeper.Id || keeper.IsCaughtUp(replica));
+            keeper.Membership.IsVoter(replica) && (keeper.Membership.Voters.Length <= ClusterVotes.Most
+                || replica == keeper.Id || keeper.Peers.IsCaughtUp(replica));
 
         // Who has never told where it stands was never there.
         bool IsFit(Placement member) =>
             member.Node != without && table.Traits.ContainsKey(member.Node) && known.TryGetValue(member.Node, out NodeFacts? told) && told is { IsLost: false, Mode: MemberMode.Full } &&
             (keeper.Membership.IsVoter(member.Replica) ? told.Silence < config.VoteAfter
-            : told is { IsHeard: true, Load: null or { Pressure: < PlacementPlan.Refuses } } && keeper.IsCaughtUp(member.Replica));
+            : told is { IsHeard: true, Load: null or { Pressure: < PlacementPlan.Refuses } }
+                && keeper.Peers.IsCaughtUp(member.Replica));
     }
 
     /// <summary>Another node tells what it holds.</summary>
@@ -303,7 +313,8 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
 
     /// <summary>Whoever plans wants another member to lead.</summary>
     public void LeadElsewhere(ShardId shard, NodeId to) => node.SendTo(
-        shard, replica => replica.TransferToBest(voter => replica.PlaceOf(voter) == to && replica.IsCaughtUp(voter)));
+        shard,
+        replica => replica.TransferToBest(voter => replica.PlaceOf(voter) == to && replica.Peers.IsCaughtUp(voter)));
 
     // Members tell only every few seconds what they lead. Until then it counts as done, or each plan would move some more.
     private void Suppose(LeaderStep step)

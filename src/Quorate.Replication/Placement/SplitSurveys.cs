@@ -51,8 +51,8 @@ internal sealed class SplitSurveys(NodeCore node, PlacementConfig config)
         replica.Role == Role.Leader
         && node.Keyspaces.Find(replica.Shard) is { AutoSplit.IsOn: true, IsRestoring: false } keyspace
         && keyspace.Shards.Count() < SplitRules.MaxShards
-        && keyspace.SlotsOf(replica.Shard) is var slots && replica.MayProposeSplit(slots)
-            ? new(slots, keyspace.AutoSplit, replica.LastSplit)
+        && keyspace.SlotsOf(replica.Shard) is var slots && replica.Splits.MayPropose(slots)
+            ? new(slots, keyspace.AutoSplit, replica.Splits.LastChild)
             : null;
 
     private void MeasureLoad(Watch watch)

@@ -139,7 +139,7 @@ internal sealed class EntryApplier(
                 gates.NoteWrite(index, replica.Engine);
             }
 
-            var committed = new CommittedCommand(index, stamp, command, clock.Applied, replica.Voters)
+            var committed = new CommittedCommand(index, stamp, command, clock.Applied, replica.Members.Voters)
             {
                 Level = level,
                 MostAtOnce = mostAtOnce,

@@ -176,7 +176,7 @@ internal sealed class LeaderQueue(
 
     private void Enqueue(in QueuedCommand command, NodeId origin, bool isOrdinary = false)
     {
-        bool isJudged = !isOrdinary && replica.IsMemberCommand(command.Command);
+        bool isJudged = !isOrdinary && replica.MemberChanges.IsMemberCommand(command.Command);
         bool isHeld = !isOrdinary && IsPaused && replica.IsPausable(command.Command.Span);
         bool isLarge = !isJudged &&
             (isHeld || command.Command.Length > MaxSmallBytes || order.Follows(command, CommandPlace.LargeQueue));

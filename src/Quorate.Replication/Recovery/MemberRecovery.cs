@@ -78,10 +78,10 @@ internal sealed class MemberRecovery(NodeCore node)
         if (GiveUp(order.GiveUp) is { } refusal) { return refusal; }
         if (order.Seals) { node.Standby.Seal(); }
         foreach (ShardId shard in order.Rebuild) { node.Reconciler.Rebuild(shard); }
-        foreach (ShardId shard in order.Waive) { node.Find(shard)?.WaivePromises(); }
+        foreach (ShardId shard in order.Waive) { node.Find(shard)?.Recovery.WaivePromises(); }
         foreach (ForcedElection election in order.Elections)
         {
-            if (node.Find(election.Shard)?.Force(election) != true) { continue; }
+            if (node.Find(election.Shard)?.Recovery.Force(election) != true) { continue; }
             string voters = string.Join(',', election.Voters.Select(static voter => voter.Replica));
             node.Report(election.Shard, "shard-forced", $"term={election.Term} voters={voters}");
         }
@@ -93,7 +93,7 @@ internal sealed class MemberRecovery(NodeCore node)
             keeper.Propose(new HostRequest(static _ => { }) { Shard = keeper.Shard, Command = command });
         }
 
-        foreach (NodeId member in order.Expel.Where(GivenUp.Contains)) { keeper.Expel(member); }
+        foreach (NodeId member in order.Expel.Where(GivenUp.Contains)) { keeper.MemberChanges.Expel(member); }
         return null;
     }
 

@@ -67,7 +67,7 @@ public sealed record RecoverySurvey(NodeId Member)
             NextReplica = map.Placements?.Next ?? ReplicaId.None,
             Heirs = node.FindAny(ShardId.First)?.ClusterRecords.Heirs ?? [],
             Map = [.. shards.Union(map.Keyspaces.Shards).Select(shard => MappedShard.Of(map, shard))],
-            Replicas = [.. replicas.Select(replica => node.Standby.WithFreshness(replica.Survey()))],
+            Replicas = [.. replicas.Select(replica => node.Standby.WithFreshness(replica.Recovery.Survey()))],
         };
     }
 }

@@ -25,7 +25,7 @@ internal sealed class StartWait(NodeCore node)
         if (!IsWaiting) { return; }
         foreach (ShardId shard in (ShardId[])[ShardId.First, ShardId.Cluster])
         {
-            _unheard.UnionWith(node.Find(shard)?.Survey().Places.Select(static place => place.Node) ?? []);
+            _unheard.UnionWith(node.Find(shard)?.Recovery.Survey().Places.Select(static place => place.Node) ?? []);
         }
 
         _unheard.ExceptWith([NodeId.None, node.Config.Node]);

@@ -11,11 +11,15 @@ internal sealed partial class Replica
     private const int MaxPrefetches = 1024; // For one turn, because the loop waits when the disk's queue is full.
 
     private bool _isRemoved;
+    private bool _isFlushWanted;
     private int _level; // The highest of all entries applied.
     private LogPosition _unpublished; // The last entry before an unfinished one, unless it is published.
 
     /// <summary>Holds committed entries back on a standby member.</summary>
     public StandbyGate Gate { get; }
+
+    /// <summary>The term and the timestamp of the entry whose commands are applied, or were applied last.</summary>
+    public (Term Term, HybridTime Stamp) Applying { get; private set; }
 
     /// <summary>Lets the disk begin with what the entries that are on their way to the log will look up.</summary>
     public void PrefetchFor()
@@ -146,6 +150,9 @@ internal sealed partial class Replica
         _jobs.Start();
     }
 
+    /// <summary>Asks for a flush once the entries that are being applied are published.</summary>
+    public void FlushAfterSlice() => _isFlushWanted = true;
+
     // Commands that write little, such as messages, never fill a memtable. Only a flush lets the log drop them.
     private void FlushForLog()
     {
@@ -183,7 +190,7 @@ internal sealed partial class Replica
     public long LastSize { get; private set; }
 
     /// <summary>False while a restore fills the shard, or while it keeps the rows of a split's new shard.</summary>
-    public bool OwnsAllRows => !_restore.IsUnderWay && _split is not { IsOpen: true };
+    public bool OwnsAllRows => !_restore.IsUnderWay && !Splits.IsOpen;
 
     /// <summary>The size of its files and memtables, without the dead parts of value files.</summary>
     public long MeasureSize() => LastSize = _engine.DiskBytes - _engine.DeadValueBytes + _engine.UnflushedBytes;
@@ -219,15 +226,15 @@ internal sealed partial class Replica
         (ShardMap known, KeyspaceList keyspaces) = (_loop.Map, _cluster?.Keyspaces ?? KeyspaceList.Empty);
         PlacementTable? table = KeepsMap ? _cluster?.Placements : null;
         bool isSame = Shard == known.Keeper && ReferenceEquals(keyspaces, known.Keyspaces)
-            && ReferenceEquals(table, known.Placements) && Placements == known.Members;
-        if (!isSame) { _loop.MapPublished(new(Shard, keyspaces, table, Placements, _engine.Applied.Index)); }
+            && ReferenceEquals(table, known.Placements) && Members.Placements == known.Members;
+        if (!isSame) { _loop.MapPublished(new(Shard, keyspaces, table, Members.Placements, _engine.Applied.Index)); }
     }
 
     /// <summary>Begins an entry with commands.</summary>
     public void BeginEntry(Term term, HybridTime stamp, int level)
     {
         _applied.BeginRecord(stamp);
-        _applying = (term, stamp);
+        Applying = (term, stamp);
         NoteLevel(level);
         if (_isEpochDue) { BeginEpoch(EntryMilliseconds); }
     }
@@ -267,10 +274,51 @@ internal sealed partial class Replica
     {
         if (RestoreStep.Is(command)) { reply.U8((byte)_restore.Apply(command, index, level)); }
         if (level >= FeatureLevel.ClusterGroup) { ApplyMove(command); }
-        if (level >= FeatureLevel.Placements && KeepsMap && HostCommand.ReadPlacementChange(command, Placements, level) is { } change) { _cluster!.ChangePlacements(change, index, _engine); }
-        if (level >= FeatureLevel.Splits && HostCommand.ReadSplit(command) is { } step) { ApplySplit(step, index, command, level); }
+        if (level >= FeatureLevel.Placements) { ApplyPlacementChange(command, index, level); }
+        if (level >= FeatureLevel.Splits) { Splits.Apply(command, index, level); }
         if (level >= FeatureLevel.HostChecks) { _check.Apply(command, index, _scratch); }
         if (level >= FeatureLevel.FifthRelease) { _cleanup.Apply(command, _clock.Applied); }
+    }
+
+    private void ApplyMembership(in LogEntry entry)
+    {
+        if (!MembershipCodec.TryDecode(entry.Payload.Span, out MembershipChange? change))
+        {
+            throw new InvariantException(
+                $"membership entry {entry.Index} of {entry.Payload.Length} bytes is malformed");
+        }
+
+        QueuedCommand? command = Members.ReadContext(change);
+        Membership before = _raft.Membership;
+        _raft.Applied(entry.Index);
+        Membership after = _raft.Membership;
+        _firstShard.NotePromotions(before);
+        if (KeepsMap) { Members.UpdateStandbys(before, change.Transition, _cluster!.Placements); }
+        Members.StoreChange(_raft.LastIndex);
+        if (HostCommand.ReadEpoch(command.GetValueOrDefault().Command.Span) is { } now) { BeginEpoch(now); }
+        else if (command is { } known) { _applier.ApplyWithMembership(entry, known); }
+
+        if (change.Transition == JointTransition.Forced)
+        {
+            Recovery.NoteForced(entry.Index);
+            if (KeepsMap) { ChangeMap(new PlacementChange.SkipIds(), entry.Index); }
+        }
+
+        if (KeepsMap) { ChangeMap(new PlacementChange.Cluster(Members.Placements, Begins: false), entry.Index); }
+
+        // The next entry records on every disk of the new group that this one is committed. A group that shrank from
+        // two replicas to one could otherwise need the departed replica to learn that.
+        _clock.WantsEntry = _raft.Role == Role.Leader;
+
+        _engine.Publish(entry.Position);
+        Members.ReportChange();
+        string voters = string.Join(',', after.Voters);
+        string others = string.Join(',', after.All.Except(after.Voters));
+        _loop.Report(Shard, "membership-changed", $"index={entry.Index} voters={voters} others={others}");
+
+        // A forced change may take a replica back whose removal is in the log.
+        _isRemoved |= before.Contains(Id) && !after.Contains(Id) &&
+            !_raft.UnappliedChanges().Any(later => later.Result.Contains(Id));
     }
 
     private void ReadAppliedRecords()
@@ -297,19 +345,13 @@ internal sealed partial class Replica
         if (_committed.Count > 0) { Probes.SnapshotOverLog.Hit(); }
         _committed.Clear();
         _log.Reset();
-        if (_engine.TryGet(HostRecords.MembershipKey, out ReadOnlySpan<byte> record))
-        {
-            HostRecords.TryReadMembership(record, out _, _places);
-        }
-
-        (_voters, _placements) = (default, default);
-        MembersChanged();
+        Members.LoadSnapshot();
         _check.EndHash();
         _check.Load();
         _restore.Open();
         ReadClusterRecords();
-        ReadSplit();
-        _forgottenBefore = _machine.Forgotten;
+        Splits.Load();
+        ResetForgotten();
         ReadAppliedRecords();
         batch.AddReset(Shard, snapshot.Position);
         RaiseLevel();
@@ -318,7 +360,7 @@ internal sealed partial class Replica
         _proposals.CompleteFromSnapshot();
         _reads.Serve();
         _loop.Host.Published(Shard);
-        OfferHalf();
+        Splits.OfferHalf();
         _loop.Report(Shard, "snapshot-installed", $"index={snapshot.Position.Index} term={snapshot.Position.Term}");
     }
 }

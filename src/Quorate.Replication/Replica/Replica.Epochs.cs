@@ -9,7 +9,7 @@ internal sealed partial class Replica
     private bool _isEpochDue; // The state is from an offline restore, and no entry has brought a time yet.
 
     /// <summary>The Unix time of the entry whose commands are applied.</summary>
-    public long EntryMilliseconds => _applying.Stamp.UnixMilliseconds;
+    public long EntryMilliseconds => Applying.Stamp.UnixMilliseconds;
 
     /// <summary>Stores the next epoch, and opens the machine again so that it reads it.</summary>
     /// <param name="now">The Unix time.</param>
@@ -17,7 +17,7 @@ internal sealed partial class Replica
     public void BeginEpoch(long now, long after = 0)
     {
         _machine.Finish(_engine);
-        if (_split is { IsOpen: true }) { ShardHalf.KeepEpoch(_engine); }
+        if (Splits.IsOpen) { ShardHalf.KeepEpoch(_engine); }
         HistoryEpoch.Read(_engine).Next(now, _clock.Applied, HistoryEpoch.ReadDue(_engine) ?? after).Write(_engine);
         _isEpochDue = false;
         _restore.OpenMachine();
@@ -28,9 +28,11 @@ internal sealed partial class Replica
 
     private void AskForEpoch() => _clock.WantsEntry |= _isEpochDue && _raft.Role == Role.Leader;
 
-    // A membership entry has no stamp and no level, so its leader decides both. Clients keep no id of the cluster's
-    // own group or of a volume.
-    private void AddEpochTo(ByteWriter forcedContext)
+    /// <summary>
+    /// Makes a forced change begin an epoch. A membership entry has no stamp and no level, so its leader decides both.
+    /// Clients keep no id of the cluster's own group or of a volume.
+    /// </summary>
+    public void AddEpochTo(ByteWriter forcedContext)
     {
         if (_loop.Level < FeatureLevel.HistoryEpochs || Shard == ShardId.Cluster || Volume is not null) { return; }
         long now = Math.Max(_loop.UnixMilliseconds, _clock.LastStamp.UnixMilliseconds);

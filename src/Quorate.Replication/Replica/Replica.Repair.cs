@@ -11,12 +11,6 @@ namespace Quorate.Replication;
 /// </summary>
 internal sealed partial class Replica
 {
-    private RepairMark? _mark;
-    private bool _isUnmarking;
-    private bool _owesQuarantine; // Until it is done, only the mark keeps the damaged generations out of use.
-    private bool _isQuarantining;
-    private long _quarantineTick;
-
     /// <summary>What was found in its files; null if nothing was, or they are not in use any more.</summary>
     public CorruptFileException? Damage { get; private set; }
 
@@ -27,7 +21,7 @@ internal sealed partial class Replica
     /// True if its files may be given up. A leader hands over first. One that is halted keeps its log in memory: if that gets too much,
     /// whoever leads can fill it anew, and it waits no longer.
     /// </summary>
-    public bool CanBeReplaced => _raft.Role != Role.Leader && !HasMarkJob
+    public bool CanBeReplaced => _raft.Role != Role.Leader && !_quarantine.HasJob
         && (_raft.CanBeSpared || (IsHalted && _raft.LogBytes > Config.MaxWaitingBytes));
 
     /// <summary>True if it is damaged, and <see cref="CanBeReplaced"/>.</summary>
@@ -40,7 +34,7 @@ internal sealed partial class Replica
     public bool IsBlank { get; private set; }
 
     /// <summary>False while it is filled anew, and may yet be behind what it had known.</summary>
-    public bool IsMended => _mark is null;
+    public bool IsMended => _quarantine.Mark is null;
 
     /// <summary>The last number of a generation that is in use, or about to be.</summary>
     public int LastGeneration => _snapshots.LastGeneration;
@@ -51,8 +45,8 @@ internal sealed partial class Replica
     /// <summary>The same, of its log.</summary>
     public LogPosition Promises => _raft.Promises;
 
-    // Such a job could delete the mark of a successor, or rename its files.
-    private bool HasMarkJob => Config.DefersQuarantine && (_isQuarantining || _isUnmarking);
+    /// <summary>True if it has a sound state, and its log holds all that it had promised.</summary>
+    public bool IsRefilled => !IsBlank && Damage is null && _raft.HoldsWhatItPromised;
 
     /// <summary>True if the file belongs to the state that is in use.</summary>
     public bool Uses(string path) =>
@@ -95,46 +89,7 @@ internal sealed partial class Replica
     private void TickRepair()
     {
         if (Damage is not null && Now % Config.Raft.HeartbeatTicks == 0) { TransferToBest(_raft.CanTakeOver); }
-        if (_owesQuarantine)
-        {
-            if (!_isQuarantining && Now >= _quarantineTick) { Quarantine(_mark!.Through); }
-            return;
-        }
-
-        if (_mark is null || _isUnmarking || IsBlank || Damage is not null || !_raft.HoldsWhatItPromised) { return; }
-        _isUnmarking = true;
-        Run(new FileJob(
-            $"{Shard} delete damaged files",
-            () =>
-            {
-                RepairMark.Delete(Files, Directory);
-                ReplicaStore.DeleteQuarantine(Files, Directory);
-            },
-            failure =>
-            {
-                if (failure is not null && !FileJob.IsSurvivable(failure)) { throw failure; }
-                _isUnmarking = false;
-                if (failure is not null) { return; }
-                _mark = null;
-                Probes.Refilled.Hit();
-                _loop.Report(Shard, "replica-healed", $"replica={Id} index={_engine.Applied.Index}");
-            }));
-    }
-
-    private void Quarantine(int through)
-    {
-        _isQuarantining = true;
-        Run(new FileJob(
-            $"{Shard} set damaged files aside",
-            () => ReplicaStore.Quarantine(Files, Directory, through),
-            failure =>
-            {
-                // Another job may have deleted an old generation meanwhile, or the whole shard.
-                bool isGone = failure is DiskException { Fault: DiskFault.NotFound };
-                if (failure is not null && !isGone && !FileJob.IsSurvivable(failure)) { throw failure; }
-                (_isQuarantining, _owesQuarantine) = (false, failure is not null);
-                _quarantineTick = Now + Config.Raft.ElectionTicks;
-            }));
+        _quarantine.Tick();
     }
 }
 

@@ -8,20 +8,19 @@ namespace Quorate.Replication;
 
 /// <summary>
 /// One shard's copy on this node: its Raft core, its state machine on its engine, and the requests that wait for it.
-/// The requests, the clock, snapshots and checks have classes of their own; DESIGN.md lists them.
+/// Requests, members, sleep, splits, the clock, snapshots and checks have classes of their own; DESIGN.md lists them.
 /// This file: opening, ticks, and what is done with each <see cref="Ready"/>.
 /// </summary>
 internal sealed partial class Replica
 {
     private const int ReclaimAtPart = 8;
     private const int AdaptTicks = 10;
-    private const int MostLacking = 256; // Entries; under load some are always on their way.
+    private const int KeptBytes = 256; // What each buffer keeps when it releases its memory.
 
     private readonly ShardLoop _loop;
     private readonly EngineKeys _keys;
     private readonly IStateMachine _machine;
     private readonly IClusterMachine? _cluster; // The same, if it is one.
-    private readonly SortedList<ReplicaId, NodeId> _places = [];
     private readonly Queue<LogEntry> _committed = [];
     private readonly List<LogEntry> _foreseen = []; // On their way to the log.
     private readonly ByteWriter _scratch = new();
@@ -44,15 +43,13 @@ internal sealed partial class Replica
     private readonly ReplicaCleanup _cleanup;
     private readonly CommandSteps _steps;
     private readonly EngineJobs _jobs;
+    private readonly HandOverQueue _handOvers;
+    private readonly FirstShardWatch _firstShard;
+    private readonly ReplicaQuarantine _quarantine;
     private StorageEngine _engine;
     private int _generation;
     private LogPosition? _resetLogAt;
     private LogIndex _flushAskedFor;
-    private ImmutableArray<ReplicaPlace> _voters;
-    private ImmutableArray<Placement> _placements;
-    private (Term Term, LogIndex Last) _changedAt; // The end of the log when the members changed.
-    private long _changedTick;
-    private ImmutableArray<NodeId> _members;
     private bool _isDiscarded;
     private bool _isHeartbeatDue; // Its next heartbeats are urgent.
     private long _forgottenBefore;
@@ -87,32 +84,35 @@ internal sealed partial class Replica
         _cluster = _machine as IClusterMachine;
         Volume = _machine is IVolumeMachine volume ? new(loop, this, volume) : null;
         Volume?.CreateDirectory();
-        _mark = RepairMark.Read(Files, Directory);
-        _owesQuarantine = _mark is not null && Config.DefersQuarantine;
-        if (_mark is not null && !_owesQuarantine) { ReplicaStore.Quarantine(Files, Directory, _mark.Through); }
-        LogIndex released = _mark is null && recovered is not null ? recovered.Released.Index : LogIndex.Zero;
+        _quarantine = new(loop, this);
+        _quarantine.Open();
+        RepairMark? mark = _quarantine.Mark;
+        LogIndex released = mark is null && recovered is not null ? recovered.Released.Index : LogIndex.Zero;
         (_engine, _generation) = ReplicaStore.OpenEngine(
             Files, Directory, Config.Engine, _keys, loop.Cache, released,
-            first: Math.Max(_mark?.Through ?? 0, used.Generation) + 1, damaged: _owesQuarantine ? _mark!.Through : 0);
-        IsBlank = _mark is not null && _engine.Flushed.Index == LogIndex.Zero;
+            first: Math.Max(mark?.Through ?? 0, used.Generation) + 1,
+            damaged: _quarantine.IsPending ? mark!.Through : 0);
+        IsBlank = mark is not null && _engine.Flushed.Index == LogIndex.Zero;
         _applied = new(Config.DedupeEntries);
         _clock = new(this, _machine);
         _check = new(loop, this, _machine);
         _restore = new(loop, this, _machine, _clock);
+        Members = new(loop, this, _scratch);
+        Splits = new(loop, this, _machine, _clock);
         Membership membership;
         try
         {
-            membership = ReadMembership(_engine, descriptor);
+            membership = Members.Open(descriptor);
             _restore.Open();
             ReadClusterRecords();
-            ReadSplit();
-            _forgottenBefore = _machine.Forgotten;
-            _check.Open(isRepaired: _mark is not null);
+            Splits.Load();
+            ResetForgotten();
+            _check.Open(isRepaired: mark is not null);
             ReadAppliedRecords();
             _raft = new(Shard, Id, Config.Raft, StateFrom(recovered, membership) with
             {
                 Life = life,
-                Promised = _mark?.Promised ?? LogPosition.Zero,
+                Promised = mark?.Promised ?? LogPosition.Zero,
             }, random);
         }
         catch
@@ -136,6 +136,12 @@ internal sealed partial class Replica
         _applier = new(this, _machine, _clock, _steps, _queue, _applied, _proposals, _replies, _restore);
         _reads = new(loop, this, _raft, _clock);
         _snapshots = new(loop, this, _raft, descriptor.Machine, _keys);
+        _handOvers = new(this);
+        _firstShard = new(loop, this, _raft);
+        Peers = new(loop, this, _raft);
+        MemberChanges = new(loop, this, _raft, _cluster, _queue, _applied, _firstShard);
+        Recovery = new(this, _raft);
+        Sleep = new(loop, this, _raft, _clock, _jobs, _log);
         if (used.Requests is not null) { ContinueAfter(used); }
         IsTombstoned = recovered?.Tombstones.Contains(Id) ?? false;
         _raft.IsHeldBack = loop.View.IsHeldBack;
@@ -179,6 +185,18 @@ internal sealed partial class Replica
     public StorageEngine Engine => _engine;
 
     public IStateMachine Machine => _machine;
+
+    public ReplicaMembers Members { get; }
+
+    public ReplicaPeers Peers { get; }
+
+    public MemberChanges MemberChanges { get; }
+
+    public ReplicaRecovery Recovery { get; }
+
+    public ReplicaSleep Sleep { get; }
+
+    public ReplicaSplits Splits { get; }
 
     /// <summary>Null unless the shard is a volume.</summary>
     public ReplicaVolume? Volume { get; }
@@ -237,18 +255,36 @@ internal sealed partial class Replica
     /// <summary>True if this replica leads and somebody else could.</summary>
     public bool HoldsLeadership => !IsTombstoned && _raft.Role == Role.Leader && _raft.Membership.Voters.Length > 1;
 
-    /// <summary>The nodes that hold replicas of the shard, as far as known.</summary>
-    public ImmutableArray<NodeId> Members
-    {
-        get
-        {
-            if (_members.IsDefault) { _members = [.. _raft.Membership.All.Select(PlaceOf).Where(node => node != NodeId.None)]; }
-            return _members;
-        }
-    }
+    /// <summary>True if it leads, and no change of its members is under way.</summary>
+    public bool CanChangeMembers => _raft.CanChangeMembership;
 
-    /// <summary>Those on which its voters live.</summary>
-    public IEnumerable<NodeId> NodesOfVoters => _raft.Membership.Voters.Concat(_raft.Membership.Outgoing).Select(PlaceOf).Where(static node => node != NodeId.None);
+    /// <summary>True for a new replica that has not received the state yet, or one whose state was damaged.</summary>
+    public bool KnowsNoMembers => _raft.Membership.Voters.IsEmpty;
+
+    /// <inheritdoc cref="ReplicaSleep.IsAsleep"/>
+    public bool IsAsleep => Sleep.IsAsleep;
+
+    /// <summary>True if none of its parts waits for a tick.</summary>
+    public bool IsIdle =>
+        _admission.IsIdle && _proposals.IsIdle && _queue.IsIdle && _reads.IsIdle && _snapshots.IsIdle &&
+        _committed.Count == 0 && _handOvers.IsIdle && !_replies.HasHeld && _machine.NextDeadline is null &&
+        !_clock.WantsEntry && !_throttle.IsSlowed && _check.IsIdle && Damage is null && IsMended &&
+        !_jobs.IsPostponed;
+
+    /// <summary>True if a leader should begin a comparison of the replicas or a cleanup.</summary>
+    public bool IsPeriodicWorkDue => _check.IsDue || _cleanup.IsDue;
+
+    /// <summary>The shard's clock as this replica estimates it, including the time that a leader has slept.</summary>
+    public long ClockNow => _clock.Estimate + Sleep.UncountedMilliseconds;
+
+    /// <summary>True if it has entries or memtables in memory, and is in service.</summary>
+    public bool HasMemoryToRelease => !_isDiscarded && !IsTombstoned && _engine.UnflushedBytes + LogBytes > 0;
+
+    /// <summary>False while a snapshot transfer needs the entries that a flush would release.</summary>
+    public bool FlushShortensLog => _engine.Flushed.Index < _snapshots.LastToForget;
+
+    /// <summary>True while a requested flush is in progress.</summary>
+    public bool IsFlushing => !_isDiscarded && !_jobs.IsPostponed && _flushAskedFor > _engine.Flushed.Index;
 
     /// <inheritdoc cref="ReadQueue.LastRound"/>
     public ReadProof? LastRound => _reads.LastRound;
@@ -261,12 +297,6 @@ internal sealed partial class Replica
 
     /// <inheritdoc cref="SnapshotTransfers.Sent"/>
     public IEnumerable<SentCopy> Sent => _snapshots.Sent;
-
-    private void MembersChanged()
-    {
-        _members = default;
-        _loop.MembersChanged(this);
-    }
 
     public ByteWriter FrameTo(NodeId node) => _loop.FrameTo(node, isUrgent: IsSystem);
 
@@ -302,6 +332,16 @@ internal sealed partial class Replica
     /// <inheritdoc cref="ReadQueue.Renew"/>
     public void Renew() => _reads.Renew();
 
+    /// <inheritdoc cref="HandOverQueue.Add"/>
+    public void HandOver(HandOverRequest request) => _handOvers.Add(request);
+
+    /// <summary>Proposes an entry with the current feature level. An older build stops at that entry.</summary>
+    public void TellLevel()
+    {
+        _clock.WantsEntry = true;
+        MarkDirty();
+    }
+
     /// <inheritdoc cref="ReplicaClock.PassTime"/>
     public bool PassTime(long until, long date)
     {
@@ -325,15 +365,10 @@ internal sealed partial class Replica
     public void Step(RaftMessage message, NodeId from)
     {
         if (message.To != Id) { return; }
-        if (message is Heartbeat { ReadRound: Heartbeat.GoodNight } goodNight && !IsTombstoned && IsIdle && _raft.TryFollowIntoSleep(goodNight))
-        {
-            if (!IsAsleep) { Sleep(); }
-            return;
-        }
-
-        WakeUp(tellsLeader: !message.IsFromLeader);
-        if (_places.TryAdd(message.From, from)) { MembersChanged(); }
-        _heardTick[message.From] = Now;
+        if (Sleep.TryFollowLeader(message)) { return; }
+        Sleep.Wake(notifiesLeader: !message.IsFromLeader);
+        Members.NoteSender(message.From, from);
+        Peers.NoteHeard(message.From);
         if (IsTombstoned)
         {
             if (message is RequestVote request) { Send(_raft.RefuseAsRemoved(request)); }
@@ -360,7 +395,7 @@ internal sealed partial class Replica
             _clock.Tick(isStopped: _admission.HasNoRoom || IsHalted);
             _throttle.Tick();
             TickRepair();
-            TickHandOvers();
+            _handOvers.Tick();
             _replies.Tick();
             _check.Tick();
             _cleanup.Tick();
@@ -370,14 +405,14 @@ internal sealed partial class Replica
 
         _jobs.Retry();
         MarkDirty();
-        SleepIfIdle();
+        Sleep.BeginIfIdle();
     }
 
     public void Disconnected(NodeId peer)
     {
         if (IsTombstoned) { return; }
         if (PlaceOf(_raft.Leader) == peer) { _raft.LeaderUnreachable(); }
-        foreach ((ReplicaId replica, NodeId node) in _places)
+        foreach ((ReplicaId replica, NodeId node) in Members.Places)
         {
             if (node == peer && replica != Id) { _raft.ReportUnreachable(replica); }
         }
@@ -431,7 +466,7 @@ internal sealed partial class Replica
         {
             _queue.AddUnsent();
             if (_clock.BeginTerm()) { _queue.BeginTerm(); }
-            ProposeMembers();
+            MemberChanges.ProposeQueued();
             _queue.Propose();
         }
         else
@@ -457,7 +492,7 @@ internal sealed partial class Replica
 
     public void MarkDirty()
     {
-        WakeUp();
+        Sleep.Wake();
         _loop.MarkDirty(this);
     }
 
@@ -488,14 +523,16 @@ internal sealed partial class Replica
         foreach (FollowerProgress follower in status.Followers)
         {
             if (follower.Id == Id || !status.Membership.Voters.Contains(follower.Id) || among?.Invoke(follower.Id) == false) { continue; }
-            if (best is not { } known || (IsHeard(follower.Id), follower.Match).CompareTo((IsHeard(known.Id), known.Match)) > 0) { best = follower; }
+            bool isBetter = best is not { } known
+                || (Peers.Hears(follower.Id), follower.Match).CompareTo((Peers.Hears(known.Id), known.Match)) > 0;
+            if (isBetter) { best = follower; }
         }
 
         if (best is { } chosen) { TransferLeadership(chosen.Id); }
     }
 
     /// <inheritdoc cref="ReplicaReports.Status"/>
-    public ShardStatus Status() => _reports.Status(_places.Count, _standbys);
+    public ShardStatus Status() => _reports.Status(Members.Places.Count, Members.Standbys);
 
     /// <inheritdoc cref="ReplicaReports.Detail"/>
     public ShardDetail Detail(int entries, PeerHearing hearing) => _reports.Detail(entries, hearing);
@@ -560,8 +597,7 @@ internal sealed partial class Replica
         _admission.AdmitAllHeld();
         bool goesOn = IsTombstoned && !_loop.View.IsStopping && _loop.GoesOnElsewhere(Shard);
         _proposals.Close(goesOn);
-        foreach (HandOverRequest request in _handOvers) { request.Complete(isDone: false); }
-        _handOvers.Clear();
+        _handOvers.Close();
         _reads.Close(goesOn ? RequestOutcome.NoShard : RequestOutcome.Stopping);
         _snapshots.Close();
         _check.EndHash();
@@ -583,30 +619,6 @@ internal sealed partial class Replica
     private bool IsBulk(ReadOnlySpan<byte> key) => key[0] != 0 && _machine.IsBulk(key);
 
     private int FilterPrefixLength(ReadOnlySpan<byte> key) => key[0] == 0 ? key.Length : _machine.FilterPrefixLength(key);
-
-    private Membership ReadMembership(StorageEngine engine, ShardDescriptor descriptor)
-    {
-        _places.Clear();
-        if (!engine.TryGet(HostRecords.MembershipKey, out ReadOnlySpan<byte> record))
-        {
-            // Written at once, so that every snapshot of this store tells who its members are. Published with the first entry;
-            // until that is flushed, the descriptor says the same.
-            foreach (ReplicaPlace place in descriptor.Voters) { _places[place.Replica] = place.Node; }
-            if (IsBlank) { return Membership.Empty; } // They may be others by now.
-            var created = Membership.Of(descriptor.Voters.Select(place => place.Replica));
-            _scratch.Clear();
-            HostRecords.WriteMembership(_scratch, created, _places);
-            engine.Put(HostRecords.MembershipKey, _scratch.Written);
-            return created;
-        }
-
-        if (!HostRecords.TryReadMembership(record, out Membership? membership, _places) || membership is null)
-        {
-            throw new CorruptFileException(Directory, 0, "the membership record is malformed");
-        }
-
-        return membership;
-    }
 
     private RaftState StateFrom(RecoveredShard? recovered, Membership membership)
     {
@@ -642,25 +654,57 @@ internal sealed partial class Replica
         ? _isHeartbeatDue || heartbeat.ReadRound is 0 or Heartbeat.GoodNight
         : message is HeartbeatReply or RequestVote or RequestVoteReply;
 
-    /// <summary>Where a replica lives, or lived; none if that is not known.</summary>
-    public NodeId PlaceOf(ReplicaId replica) => _places.GetValueOrDefault(replica);
+    /// <inheritdoc cref="ReplicaMembers.PlaceOf"/>
+    public NodeId PlaceOf(ReplicaId replica) => Members.PlaceOf(replica);
 
     private void ReportChanges()
     {
         _reports.ReportProgress();
         ReportRecall();
         if (!_reports.ReportRole(out bool hasNewLeader)) { return; }
-        if (_raft.Role == Role.Leader) { MembersChanged(); }
+        if (_raft.Role == Role.Leader) { Members.ReportChange(); }
         if (!hasNewLeader) { return; }
         _proposals.SendAllAgain();
         _reads.Retry();
         MarkDirty();
     }
 
+    /// <summary>Flushes early and drops its entry buffer, because the node is short of memory.</summary>
+    public void ReleaseMemory()
+    {
+        if (!IsHalted) { RequestFlush(); }
+        _queue.Rest(KeptBytes);
+    }
+
+    /// <summary>Releases the buffers and caches that its parts keep for the next request.</summary>
+    public void ReleaseBuffers()
+    {
+        _queue.Rest(KeptBytes);
+        _applied.Rest(KeptBytes);
+        _replies.Rest(KeptBytes);
+        _applier.Rest(KeptBytes);
+        _machine.Rest();
+    }
+
+    /// <summary>Starts the work on its files that goes on while it sleeps.</summary>
+    public void MaintainFiles()
+    {
+        if (_upkeep.Tick()) { _jobs.Start(); }
+        if (_reports.LastStatus is { HeldBytes: > 0 })
+        {
+            // Readers release files without notifying the replica.
+            _jobs.Start();
+            _loop.NoteStatus(this);
+        }
+    }
+
+    /// <summary>Counts only what the machine forgets from now on towards the next <see cref="Reclaim"/>.</summary>
+    public void ResetForgotten() => _forgottenBefore = _machine.Forgotten;
+
     /// <summary>Starts to give back the space of all that the machine has forgotten.</summary>
     public void Reclaim()
     {
-        _forgottenBefore = _machine.Forgotten;
+        ResetForgotten();
         _engine.RequestReclaim();
         _jobs.StartAtNextTick();
         MarkDirty();
@@ -685,14 +729,14 @@ internal sealed partial class Replica
         Log.Open.Records.AddRelease(Shard, _engine.Flushed);
         ForgetLog();
         FlushForLog();
-        OfferHalf();
+        Splits.OfferHalf();
         if (!IsAsleep) { MarkDirty(); }
     }
 
     /// <summary>Drops the flushed entries of the log, except for a tail for slow followers.</summary>
     public void ForgetLog()
     {
-        long retained = _places.Count > 1 ? _loop.WriteMemory.RetainBytes : 0;
+        long retained = Members.Places.Count > 1 ? _loop.WriteMemory.RetainBytes : 0;
         if (Buggify("forget-log")) { retained = int.MinValue; }
         _log.Trim(LogIndex.Min(_engine.Flushed.Index, _snapshots.LastToForget), retained);
     }

@@ -47,7 +47,8 @@ internal sealed class ReplicaCheck(ShardLoop loop, Replica replica, IStateMachin
     /// <summary>Applies a host command, if it begins a check or reports a hash.</summary>
     public void Apply(ReadOnlySpan<byte> command, LogIndex index, ByteWriter scratch)
     {
-        if (HostCommand.Apply(command, index, replica.Voters, _check) is not { } check || check == _check) { return; }
+        if (HostCommand.Apply(command, index, replica.Members.Voters, _check) is not { } check) { return; }
+        if (check == _check) { return; }
         _check = check;
         scratch.Clear();
         check.Write(scratch);

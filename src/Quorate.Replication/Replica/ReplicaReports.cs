@@ -73,7 +73,8 @@ internal sealed class ReplicaReports(
         RaftStatus now = raft.Status;
         return new(
             replica.Shard, replica.Id, now.Role, now.Term, now.Leader, replica.PlaceOf(now.Leader), now.Commit,
-            engine.Applied.Index, now.LastIndex, now.Membership.IsLearner(replica.Id) && !replica.IsFull(replica.Id),
+            engine.Applied.Index, now.LastIndex,
+            now.Membership.IsLearner(replica.Id) && !replica.Members.IsFull(replica.Id),
             engine.DiskBytes + engine.UnflushedBytes + (replica.Volume?.FileBytes ?? 0),
             [.. now.Membership.All.Select(member => new ReplicaPlace(member, replica.PlaceOf(member)))])
         {
@@ -90,7 +91,7 @@ internal sealed class ReplicaReports(
             DebtBytes = engine.DebtBytes,
             FlushedBytes = engine.FlushedBytes,
             MergedBytes = engine.MergedBytes,
-            Learners = [.. now.Membership.All.Where(member => !replica.IsFull(member)).Select(replica.PlaceOf)],
+            Learners = [.. now.Membership.All.Where(member => !replica.Members.IsFull(member)).Select(replica.PlaceOf)],
             Standbys = [.. standbys.Select(replica.PlaceOf)],
         };
     }

@@ -50,7 +50,7 @@ internal sealed class ReplicaVolume(ShardLoop loop, Replica replica, IVolumeMach
     /// alone during a move, but the volume lacks another voter, and the move may not end without it.
     /// </summary>
     public bool NeedsPlanner(ShardPlacements known, Func<NodeId, bool> isAlive) =>
-        !replica.Placements.SequenceEqual(known.Members)
-        && known.Wanted.All(wanted => wanted.Part == ReplicaPart.None || replica.Placements.Contains(wanted))
+        !replica.Members.Placements.SequenceEqual(known.Members)
+        && known.Wanted.All(wanted => wanted.Part == ReplicaPart.None || replica.Members.Placements.Contains(wanted))
         && replica.Membership.Voters.Select(replica.PlaceOf).Count(isAlive) < known.Copies;
 }

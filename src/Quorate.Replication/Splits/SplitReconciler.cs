@@ -34,14 +34,14 @@ internal sealed class SplitReconciler(NodeCore node)
     // standby members keeps the voters of a finished split.
     private bool IsUnfinished(GroupSplit split) => split.Stage != SplitStage.Done
         || (!split.Voters.IsEmpty && !node.GivenUpMembers.IsEmpty
-            && node.Peek(split.Parent)?.HasRowsOf(split.Child.Shard) == true);
+            && node.Peek(split.Parent)?.Splits.HasRowsOf(split.Child.Shard) == true);
 
     // The old shard repeats its splits in their order, and keeps a half that the new shard lacks.
     private bool MayGoOn(Replica parent, GroupSplit split) =>
         !_splits.Any(earlier => earlier.Parent == split.Parent && earlier.Child.Shard.Value < split.Child.Shard.Value
-            && parent.HasRowsOf(earlier.Child.Shard))
+            && parent.Splits.HasRowsOf(earlier.Child.Shard))
         && (split.Stage < SplitStage.Held || split.Voters.IsEmpty || node.GivenUpMembers.IsEmpty
-            || !parent.HasSplitOff(split.Child.Shard) || HasData(split.Child.Shard));
+            || !parent.Splits.HasSplitOff(split.Child.Shard) || HasData(split.Child.Shard));
 
     // A recovered map may be behind the old shard. It ignores Done then, and that report would always displace the new
     // shard's, because the member sends one at a time.
@@ -61,7 +61,7 @@ internal sealed class SplitReconciler(NodeCore node)
         foreach (GroupSplit split in _splits)
         {
             Replica? parent = node.Find(split.Parent);
-            if (parent is not null && MayGoOn(parent, split) && parent.GoOnWith(split) is { } told
+            if (parent is not null && MayGoOn(parent, split) && parent.Splits.Advance(split) is { } told
                 && split.Stage != SplitStage.Done && !IsEarly(split, told))
             {
                 Tell(split, told);
@@ -69,8 +69,9 @@ internal sealed class SplitReconciler(NodeCore node)
 
             if (node.Find(split.Child.Shard) is not { } child) { continue; }
             if (split.Stage == SplitStage.Begun && child.Role == Role.Leader) { Tell(split, SplitStage.Made); }
-            if (split.Stage == SplitStage.Made && child.IsHeldByAll) { Tell(split, SplitStage.Held); }
-            if (split.Stage != SplitStage.Begun || parent?.Role != Role.Leader || !child.HasNoLeader) { continue; }
+            if (split.Stage == SplitStage.Made && child.Peers.AllVotersHaveState) { Tell(split, SplitStage.Held); }
+            if (split.Stage != SplitStage.Begun || parent?.Role != Role.Leader) { continue; }
+            if (!child.Peers.HasNoLeader) { continue; }
             isWaiting = true;
             if (isDue) { child.GoFirst(); }
         }

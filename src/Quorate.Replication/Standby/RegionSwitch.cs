@@ -20,8 +20,8 @@ internal static class RegionSwitch
             .. promoted.Select(static replica => (MembershipStep.AddVoter, replica)),
             .. demoted.Select(static replica => (MembershipStep.AddLearner, replica)),
         ];
-        return promoted.All(keeper.IsCaughtUp) && keeper.HearsMajorityAfter(steps)
-            && keeper.ChangeMembership(new(steps, JointTransition.Auto, default), []) == ProposeOutcome.Appended;
+        return promoted.All(keeper.Peers.IsCaughtUp) && keeper.Peers.HearsQuorumAfter(steps)
+            && keeper.MemberChanges.Propose(new(steps, JointTransition.Auto, default), []) == ProposeOutcome.Appended;
 
         StandbyRole RoleOf(ReplicaId replica) => table.TraitsOf(keeper.PlaceOf(replica)).Standby;
     }

@@ -257,13 +257,13 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
 
             // A later entry of the map may delete this keyspace, or another one to make space for the new shard.
             return index <= _wait.Through
-                && loop.Milliseconds - _wait.Since > SplitTimeouts * Timeout && replica.HearsLeader;
+                && loop.Milliseconds - _wait.Since > SplitTimeouts * Timeout && replica.Peers.HearsLeader;
         }
 
         return HostCommand.ReadSplit(command) switch
         {
             { Kind: SplitStepKind.Split } step => loop.Keyspaces.Next.Value > step.Child.Value,
-            { Kind: SplitStepKind.Trim } step => !replica.HasSplitOff(step.Child) || HasSlotsOf(step.Child),
+            { Kind: SplitStepKind.Trim } step => !replica.Splits.HasSplitOff(step.Child) || HasSlotsOf(step.Child),
             _ => true,
         };
     }
@@ -277,8 +277,8 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
         if (loop.Keyspaces.Find(shard) is null) { return loop.Keyspaces.IsDeleted(shard); }
         if (!loop.Map.Wants(loop.Config.Node, shard)) { return true; }
         if (loop.Peek(shard) is not { KnowsNoMembers: false } holder) { return false; }
-        return holder.LastSplit.Value < loop.Keyspaces.Next.Value && SplitsOf(shard)
-            .All(split => holder.HasRowsOf(split.Child.Shard) || HasSlotsOf(split.Child.Shard));
+        return holder.Splits.LastChild.Value < loop.Keyspaces.Next.Value && SplitsOf(shard)
+            .All(split => holder.Splits.HasRowsOf(split.Child.Shard) || HasSlotsOf(split.Child.Shard));
     }
 
     // The loop's view may be older than the map that has served a read.

@@ -86,7 +86,7 @@ internal sealed class StandbyWatch(NodeCore node)
         if (_file.State is StandbyState.None or StandbyState.Sealed || _rewinding > 0 || !ListsGivenUp()) { return; }
         Replica[] replicas = [.. Replicas.Where(replica => !IsUnfit(replica))];
         ShardId[] halves =
-            [.. replicas.Where(static one => one.HasSplitOff(one.LastSplit)).Select(static one => one.LastSplit)];
+            [.. replicas.Where(static one => one.Splits.IsOpen).Select(static one => one.Splits.LastChild)];
         bool awaitsHalf = halves.Any(
             child => (node.Map.Wants(Self, child) && !node.Has(child)) || node.Reconciler.CanRebuild(child));
         foreach (ShardId child in halves) { node.Reconciler.Rebuild(child); }
@@ -106,7 +106,7 @@ internal sealed class StandbyWatch(NodeCore node)
 
     // A shard may still have its voters here, shortly after a planned switch.
     private bool IsUnfit(Replica replica) =>
-        replica.IsHalted || replica.IsVoter || replica.NodesOfVoters.Any(node.Map.IsStandby);
+        replica.IsHalted || replica.IsVoter || replica.Members.NodesOfVoters.Any(node.Map.IsStandby);
 
     private bool ListsGivenUp() => node.Map.Members.Any(member => node.GivenUpMembers.Contains(member.Node));
 
@@ -129,7 +129,7 @@ internal sealed class StandbyWatch(NodeCore node)
         {
             // The planner recognizes a takeover by the seals. Without them, it counts an unborn shard as lost.
             if (_file.State == StandbyState.Sealed && (ListsGivenUp() || HasBegunSplit())) { return; }
-            bool isLeftOut = _file.State == StandbyState.Sealed && keeper.HearsLeader;
+            bool isLeftOut = _file.State == StandbyState.Sealed && keeper.Peers.HearsLeader;
             if (Is(ReplicaPart.Voter)) { Record(default); }
             else if (_file.State == StandbyState.None || isLeftOut) { Record(new(StandbyState.CatchingUp)); }
         }

@@ -96,7 +96,7 @@ internal sealed class DividedRegions(SimCluster cluster, Prng random)
         {
             if (LeaderAmong(members) is not { Core: { } leader } node) { return false; }
             NodeId[] left = [.. leader.Map.Members.Select(one => one.Node).Except(members.Select(one => one.Id))];
-            if (left.Length > 0) { node.Do(core => core.Find(ShardId.Cluster)?.Expel(left[0])); }
+            if (left.Length > 0) { node.Do(core => core.Find(ShardId.Cluster)?.MemberChanges.Expel(left[0])); }
             return left.Length == 0;
         },
         within);

@@ -46,14 +46,14 @@ internal static partial class PlantedBugs
         new("snapshot-told-before-it-is-whole", 0, "SnapshotReceiver.WorkNext",
             "else if (_written == _total && !IsFinishing)", "else if (_written >= _total / 2 && !IsFinishing)") { Scenario = "snapshots" },
         new("node-with-an-old-disk-asks-nobody", 7, "Replica.Replica", "Life = life", "Life = 0") { Scenario = "old-disks" },
-        new("damaged-files-are-not-set-aside", 0, "Replica.Replica",
-            "ReplicaStore.Quarantine(Files, Directory, _mark.Through);", "") { Scenario = "damage" },
+        new("damaged-files-are-not-set-aside", 0, "ReplicaQuarantine.Open",
+            "ReplicaStore.Quarantine(loop.Files, replica.Directory, Mark.Through);", "") { Scenario = "damage" },
         new("a-minority-is-trusted", 0, "ReplicaCheck.Judge",
             "foreach (StateReport report in check.Wrong)", "foreach (StateReport report in check.Reports.Where(report => check.Wrong.Any() && report.Hash == check.Agreed))") { Scenario = "silent" },
         new("refilled-replica-reuses-sequences", 11, "Replica.Replace",
             "_proposals.ContinueAfter(damaged._proposals.Numbers);", "") { Scenario = "damage" },
-        new("follower-sleeps-though-its-leader-is-gone", 0, "Replica.WakeIfDue",
-            ": !_loop.Hearing.Hears(PlaceOf(_raft.Leader));", ": false;")
+        new("follower-sleeps-though-its-leader-is-gone", 0, "ReplicaSleep.WakeIfDue",
+            ": !replica.Peers.HearsNodeOf(raft.Leader);", ": false;")
         {
             Test = new(
                 "Quorate.Simulation.Tests", "Quorate.Simulation.Tests.SleepTests.A_dead_node_wakes_only_the_groups_that_it_led",

@@ -6,17 +6,21 @@ internal static partial class PlantedBugs
 {
     private static ImmutableArray<PlantedBug> InSplits =>
     [
-        new("a-new-group-begins-without-the-last-writes", 17, "Replica.HasHalfOf", "_engine.Flushed.Index >= split.At.Index && !IsBlank", "_engine.Flushed.Index > LogIndex.Zero && !IsBlank") { Scenario = "splits" },
+        new("a-new-group-begins-without-the-last-writes", 17, "ReplicaSplits.HasHalfOf",
+            "Engine.Flushed.Index >= split.At.Index", "Engine.Flushed.Index > LogIndex.Zero") { Scenario = "splits" },
         new("a-group-goes-on-with-slots-it-gave-away", 0, "StateHead.Split",
             "new StateHead(this, Slots with { Last = SplitAt - 1 });", "new StateHead(this, Slots);") { Scenario = "splits" },
         new("a-new-group-has-the-clock-of-its-node", 0, "ShardHalf.Write",
             "AppliedRecord.OfClock(split.Clock, split.Stamp)", "AppliedRecord.OfClock(split.Clock + (long)config.Node.Value, split.Stamp)") { Scenario = "splits" },
-        new("a-group-forgets-at-once-what-it-gave-away", 0, "Replica.GoOnWith", "if (decided.IsOpen && wanted.Stage >= SplitStage.Held)", "if (decided.IsOpen)") { Scenario = "splits" },
-        new("a-group-forgets-what-it-gave-away-once-a-majority-has-it", 0, "Replica.IsHeldByAll",
+        new("a-group-forgets-at-once-what-it-gave-away", 0, "ReplicaSplits.Advance",
+            "if (wanted.Stage >= SplitStage.Held)", "if (_last.IsOpen)") { Scenario = "splits" },
+        new("a-group-forgets-what-it-gave-away-once-a-majority-has-it", 0, "ReplicaPeers.AllVotersHaveState",
             "status.Followers.All(follower => !status.Membership.IsVoter(follower.Id) || follower.Match > LogIndex.Zero);",
             "2 * (1 + status.Followers.Count(follower => status.Membership.IsVoter(follower.Id) && follower.Match > LogIndex.Zero)) > status.Membership.Voters.Length;") { Scenario = "splits" },
-        new("a-new-leader-chooses-another-border", 0, "Replica.GoOnWith",
-            "(wanted.Child.Shard, wanted.Child.Slots.First);", "(wanted.Child.Shard, wanted.Child.Slots.First + (_raft.Term.Value > 1 ? 1 : 0));") { Scenario = "splits" },
+        new("a-new-leader-chooses-another-border", 0, "ReplicaSplits.Advance",
+            "(wanted.Child.Shard, wanted.Child.Slots.First);",
+            "(wanted.Child.Shard, wanted.Child.Slots.First + (replica.Term.Value > 1 ? 1 : 0));")
+        { Scenario = "splits" },
         new("a-new-group-is-made-anew-where-it-has-left", 0,
         [
             new("ReplicaReconciler.Compare", "if (node.Map.ReplicaOn(node.Config.Node, shard) is { IsNone: false } self) { Want(shard, self); }",

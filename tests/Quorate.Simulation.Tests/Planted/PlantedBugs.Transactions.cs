@@ -29,7 +29,7 @@ internal static partial class PlantedBugs
         new("2pc-the-quota-refuses-a-settle", 0, "QuotaGate.Refuses",
             "urgency == CommandUrgency.Ordinary && replica.Machine.Transactions.NeedsQuota(request.Command.Span)",
             "urgency != CommandUrgency.FreesSpace"),
-        new("2pc-a-split-leaves-a-prepared-part-behind", 0, "Replica.ApplySplit",
+        new("2pc-a-split-leaves-a-prepared-part-behind", 0, "ReplicaSplits.ApplySplit",
             "Counts.Prepared: > 0", "Counts.Prepared: < 0"),
         new("2pc-a-restarted-replica-forgets-its-locks", 15, "TransactionBook.Open",
             "_locks += part.Locks;", "_locks += 0;"),

@@ -1,0 +1,81 @@
+using Quorate.Core;
+using Quorate.Raft;
+
+namespace Quorate.Replication;
+
+/// <summary>
+/// The first shard follows the membership of the cluster group. This class makes that group wait until the first shard
+/// has followed a change. In any other group it does nothing.
+/// </summary>
+internal sealed class FirstShardWatch(ShardLoop loop, Replica replica, RaftCore raft)
+{
+    // The promoted members that may have no vote in the first shard yet. Invariant: only the cluster group has any.
+    private readonly SortedSet<ReplicaId> _promoted = [];
+
+    /// <summary>This node's replica of the first shard, if that shard follows this group.</summary>
+    public Replica? Follower => replica.KeepsMap ? loop.Find(ShardId.First) : null;
+
+    /// <summary>
+    /// True while the first shard may need the vote of a removed member. The operator may stop that member as soon as
+    /// its removal is answered.
+    /// </summary>
+    public bool AwaitsRemoval => Follower is { } first && (first.Membership.IsJoint || HasRemovedVoter(first));
+
+    /// <summary>
+    /// True while a promoted member has no vote in the first shard. The operator may stop another member as soon as the
+    /// promotion is answered.
+    /// </summary>
+    public bool AwaitsPromotion()
+    {
+        if (_promoted.Count == 0) { return false; }
+        if (Follower is not { } first) { return false; }
+        ForgetFinishedPromotions(first);
+        return _promoted.Count > 0;
+    }
+
+    /// <summary>Notes the learners that a change has promoted. The standbys must not be updated yet.</summary>
+    public void NotePromotions(Membership before)
+    {
+        if (replica.Shard != ShardId.Cluster) { return; }
+        _promoted.UnionWith(raft.Membership.Voters.Where(
+            voter => before.Learners.Contains(voter) && !replica.Members.Standbys.Contains(voter)));
+    }
+
+    /// <summary>False if another member should have a replica of the first shard, and that replica lags.</summary>
+    public bool IsInSync(ReplicaId member)
+    {
+        if (Follower is not { } first) { return true; }
+        if (member == replica.Id) { return true; }
+        return !IsWantedOn(replica.PlaceOf(member)) || first.Peers.IsInSync(ReplicaIn(first, member));
+    }
+
+    /// <summary>
+    /// Moves this group's leadership towards the leader of the first shard, which alone knows whether a learner holds
+    /// enough of the keys to vote. Returns false if this replica can validate changes itself.
+    /// </summary>
+    public bool DeferToLeader()
+    {
+        if (Follower is not { } first) { return false; }
+        if (first.Role == Role.Leader) { return false; }
+        ReplicaMembers members = replica.Members;
+        ReplicaId target = first.Leader.IsNone ? ReplicaId.None : members.ReplicaOn(first.PlaceOf(first.Leader));
+        if (members.Standbys.Contains(target)) { loop.ShareVotes(replica, with: members.PlaceOf(target)); }
+        else if (CanTransferTo(target)) { replica.TransferLeadership(target); }
+        return true;
+    }
+
+    private bool CanTransferTo(ReplicaId target) => raft.Membership.IsVoter(target) && raft.Status.Transferee.IsNone;
+
+    private bool HasRemovedVoter(Replica first) =>
+        first.Membership.Voters.Any(voter => replica.Members.ReplicaOn(first.PlaceOf(voter)).IsNone);
+
+    private void ForgetFinishedPromotions(Replica first) => _promoted.RemoveWhere(member =>
+        !replica.Members.IsFull(member) || !IsWantedOn(replica.PlaceOf(member))
+        || first.Membership.IsVoter(ReplicaIn(first, member)));
+
+    private ReplicaId ReplicaIn(Replica first, ReplicaId member) => first.Members.ReplicaOn(replica.PlaceOf(member));
+
+    // The map may place the first shard on only some of the members.
+    private bool IsWantedOn(NodeId node) => loop.Map.WantedOf(ShardId.First) is not { IsDefault: false } wanted
+        || wanted.Any(placement => placement.Node == node && placement.Part != ReplicaPart.None);
+}

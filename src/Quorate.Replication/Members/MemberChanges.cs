@@ -1,0 +1,195 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+using Quorate.Raft;
+
+namespace Quorate.Replication;
+
+/// <summary>
+/// Proposes the changes of a group's membership. The leader lets the state machine validate each command about members,
+/// and puts an accepted one into the membership entry itself. One entry thus changes both the group and the machine's
+/// records, on every replica. See Members.md.
+/// </summary>
+internal sealed class MemberChanges(
+    ShardLoop loop, Replica replica, RaftCore raft, IClusterMachine? cluster, LeaderQueue queue,
+    AppliedCommands applied, FirstShardWatch firstShard)
+{
+    private ReplicaMembers Members => replica.Members;
+
+    private ClusterRecordsState Records => replica.ClusterRecords.State;
+
+    // While the cluster's records move to their own group, commands about them wait briefly at the leader.
+    private bool AreRecordsMoving => Records is ClusterRecordsState.Frozen or ClusterRecordsState.Awaited;
+
+    /// <summary>True if the leader must validate the command, or hold it back, before it enters the log.</summary>
+    public bool IsMemberCommand(ReadOnlyMemory<byte> command)
+    {
+        if (cluster is null) { return false; }
+        ReadOnlySpan<byte> bytes = command.Span;
+        return HostCommand.IsFreeze(bytes) || HostCommand.IsPlacement(bytes) || cluster.ChangesMembers(bytes)
+            || cluster.BindsMembers(bytes) || (AreRecordsMoving && cluster.IsAboutCluster(bytes));
+    }
+
+    /// <summary>Proposes the waiting commands one at a time, so each is validated after all earlier changes.</summary>
+    public void ProposeQueued()
+    {
+        int postponed = 0;
+        while (queue.PeekMemberCommand() is { } queued)
+        {
+            if (!raft.CanChangeMembership) { return; }
+            if (queue.IsRefusalPending) { return; }
+            if (AreRecordsMoving) { return; }
+            if (firstShard.AwaitsRemoval) { return; }
+            if (!NeedsValidation(queued))
+            {
+                queue.RefuseMemberCommand(queued);
+                return;
+            }
+
+            if (DeferToFirstShard(queued)) { return; }
+            MemberVerdict? verdict =
+                cluster!.JudgeMembers(queued.Command.Span, Facts(), loop.FreshNode(), replica.Engine);
+            if (verdict is not { Steps.IsEmpty: false })
+            {
+                queue.RefuseMemberCommand(verdict is null ? queued : queued with { Command = verdict.Command });
+                return;
+            }
+
+            if (NeedsSuccessor(verdict))
+            {
+                // The command is returned when the leadership is lost, and goes to the successor. The leadership of the
+                // cluster group follows that of the first shard.
+                Probes.LeaderHandsOn.Hit();
+                (firstShard.Follower ?? replica).TransferToBest();
+                return;
+            }
+
+            if (MoveVoteFirst(verdict))
+            {
+                // The wait may be long, so the commands behind it go first.
+                if (++postponed >= queue.MemberCommandCount) { return; }
+                queue.PostponeMemberCommand();
+                continue;
+            }
+
+            ProposeOutcome outcome = ProposeAccepted(verdict, queued);
+            if (outcome == ProposeOutcome.TooMuchUncommitted) { return; }
+            if (outcome == ProposeOutcome.Appended) { queue.RemoveMemberCommand(); }
+            else { queue.GiveBack(); }
+        }
+    }
+
+    /// <summary>Proposes a change that has no command, with the nodes of the replicas that it adds.</summary>
+    public ProposeOutcome Propose(MembershipChange change, ImmutableArray<ReplicaPlace> places)
+    {
+        if (replica.IsTombstoned) { return ProposeOutcome.NotLeader; }
+        if (Records == ClusterRecordsState.Frozen) { return ProposeOutcome.MembershipRefused; }
+        if (queue.IsRefusalInLog) { return ProposeOutcome.MembershipRefused; }
+        var context = new ByteWriter();
+        HostRecords.WritePlaces(context, places);
+        ProposeOutcome outcome = Append(change with { Context = context.Detach() }, places);
+
+        // A flush may be the caller. It would never end if a rejected change marked the replica dirty.
+        if (outcome == ProposeOutcome.Appended) { replica.MarkDirty(); }
+        return outcome;
+    }
+
+    /// <summary>Removes a given-up member from the cluster, if this replica leads and can change the members.</summary>
+    public void Expel(NodeId member)
+    {
+        if (!raft.CanChangeMembership) { return; }
+        if (queue.IsRefusalPending) { return; }
+        if (replica.IsHalted) { return; }
+        if (Records != ClusterRecordsState.Kept) { return; }
+        if (Members.ReplicaOn(member).IsNone) { return; }
+        replica.MarkDirty();
+
+        // The command's identity is unique: no node has session 0, and a member is removed once.
+        ProposeAccepted(cluster!.Expel(member), new QueuedCommand(0, member.Value, raft.Commit, default));
+    }
+
+    // A command that may have been applied before goes into an ordinary entry, where it finds its earlier reply.
+    private bool NeedsValidation(in QueuedCommand queued)
+    {
+        if (applied.Contains(queued.Session, queued.Sequence)) { return false; }
+        if (applied.IsTooOld(queued.FirstIndex, raft.LastIndex.Next)) { return false; }
+        return Records == ClusterRecordsState.Kept && !HostCommand.Is(queued.Command.Span);
+    }
+
+    private bool DeferToFirstShard(in QueuedCommand queued) =>
+        cluster!.ChangesMembers(queued.Command.Span) && firstShard.DeferToLeader();
+
+    // A leader does not remove itself.
+    private bool NeedsSuccessor(MemberVerdict verdict) =>
+        verdict.Steps.Contains(new MemberStep(MemberStepKind.Remove, loop.Config.Node)) && replica.HoldsLeadership;
+
+    // Before a voter is removed, its vote moves to a member on standby. If none can take it yet, the other voters must
+    // have a quorum without it. Returns true if the removal must wait.
+    private bool MoveVoteFirst(MemberVerdict verdict)
+    {
+        if (verdict.Steps is not [{ Kind: MemberStepKind.Remove, Node: var node }]) { return false; }
+        if (Members.Standbys.IsEmpty) { return false; }
+        ReplicaId leaving = Members.ReplicaOn(node);
+        if (!raft.Membership.Voters.Contains(leaving)) { return false; }
+        ReplicaId[] others = [.. raft.Membership.Voters.Where(voter => voter != leaving)];
+        if (loop.ShareVotes(replica, without: node)) { return true; }
+        return !replica.Peers.HearsQuorumOf(others);
+    }
+
+    private ProposeOutcome ProposeAccepted(MemberVerdict verdict, in QueuedCommand command)
+    {
+        var steps = ImmutableArray.CreateBuilder<(MembershipStep, ReplicaId)>();
+        var places = ImmutableArray.CreateBuilder<ReplicaPlace>();
+        foreach (MemberStep step in verdict.Steps)
+        {
+            ReplicaId member = Members.ReplicaOn(step.Node);
+            if (member.IsNone)
+            {
+                // A node is new in the cluster when it is added here, so its number is new among the replicas too.
+                member = new ReplicaId(step.Node.Value);
+                places.Add(new ReplicaPlace(member, step.Node));
+            }
+
+            steps.Add((step.Kind switch
+            {
+                MemberStepKind.AddVoter => MembershipStep.AddVoter,
+                MemberStepKind.AddLearner => MembershipStep.AddLearner,
+                MemberStepKind.Remove => MembershipStep.Remove,
+                _ => throw Invariant.Unreachable(step.Kind),
+            }, member));
+        }
+
+        var context = new ByteWriter();
+        HostRecords.WritePlaces(context, places.ToImmutable());
+        EntryPayload.Add(context, command with { Command = verdict.Command });
+        return Append(new(steps.ToImmutable(), JointTransition.Auto, context.Detach()), places.ToImmutable());
+    }
+
+    private ProposeOutcome Append(MembershipChange change, ImmutableArray<ReplicaPlace> places)
+    {
+        ProposeOutcome outcome = raft.ProposeMembership(change, out _);
+        if (outcome == ProposeOutcome.Appended) { Members.AddPlaces(places); }
+        return outcome;
+    }
+
+    private ImmutableArray<MemberFact> Facts()
+    {
+        RaftStatus status = raft.Status;
+        return [.. status.Membership.All.Select(member => FactOf(member, status)).OrderBy(static fact => fact.Node)];
+    }
+
+    private MemberFact FactOf(ReplicaId member, RaftStatus status)
+    {
+        bool isLeader = member == replica.Id;
+        bool isHeard = isLeader || replica.Peers.Hears(member);
+        LogIndex match = isLeader ? status.LastIndex : default;
+        foreach (FollowerProgress follower in status.Followers)
+        {
+            if (follower.Id == member) { match = follower.Match; }
+        }
+
+        // A group that wakes gives its replicas a whole new timeout, so the member's node must be heard too.
+        bool isInSync = isHeard && replica.Peers.HearsNodeOf(member) && ReplicaPeers.IsInSync(match, status.LastIndex)
+            && firstShard.IsInSync(member);
+        return new(Members.PlaceOf(member), !Members.IsFull(member), isHeard, isInSync, isLeader);
+    }
+}

@@ -1,0 +1,227 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+using Quorate.Raft;
+
+namespace Quorate.Replication;
+
+/// <summary>
+/// What a replica knows about the members of its group beyond Raft's membership: the node of each, and which are on
+/// standby. It keeps both in the shard's store. See Members.md.
+/// </summary>
+internal sealed class ReplicaMembers(ShardLoop loop, Replica replica, ByteWriter scratch)
+{
+    // Invariant: a leader knows the node of a new replica before it applies the change that adds it, because it sends
+    // to that replica at once. Replicas that have left stay listed.
+    private readonly SortedList<ReplicaId, NodeId> _places = [];
+
+    // Invariant: each is default, or describes the applied membership. Callers detect a change by comparing the arrays
+    // by reference, so only a membership entry or a snapshot resets them.
+    private ImmutableArray<ReplicaPlace> _voters;
+    private ImmutableArray<Placement> _placements;
+
+    // Invariant: the loop is notified whenever this cache is reset.
+    private ImmutableArray<NodeId> _nodes;
+
+    // The term, the end of the log and the tick at which the last membership entry was applied.
+    private (Term Term, LogIndex LastIndex, long Tick) _lastChange;
+
+    /// <summary>The node of each known replica, in order of id.</summary>
+    public IReadOnlyDictionary<ReplicaId, NodeId> Places => _places;
+
+    /// <summary>
+    /// The full members that have no vote because a few votes suffice (<see cref="ClusterVotes"/>). Invariant: each is
+    /// a learner in Raft, and only the cluster group has any.
+    /// </summary>
+    public ImmutableSortedSet<ReplicaId> Standbys { get; private set; } = [];
+
+    /// <summary>The nodes that hold replicas of the shard, as far as they are known.</summary>
+    public ImmutableArray<NodeId> Nodes
+    {
+        get
+        {
+            if (_nodes.IsDefault) { _nodes = [.. NodesOf(Membership.All)]; }
+            return _nodes;
+        }
+    }
+
+    /// <summary>The nodes of the voters, including those that leave a joint membership.</summary>
+    public IEnumerable<NodeId> NodesOfVoters => NodesOf(Membership.Voters.Concat(Membership.Outgoing));
+
+    /// <summary>The voters as of the last applied entry; see <see cref="CommittedCommand.Voters"/>.</summary>
+    public ImmutableArray<ReplicaPlace> Voters
+    {
+        get
+        {
+            if (_voters.IsDefault)
+            {
+                _voters =
+                [
+                    .. Membership.Voters.Select(voter => new ReplicaPlace(voter, PlaceOf(voter)))
+                        .Where(static place => place.Node != NodeId.None),
+                ];
+            }
+
+            return _voters;
+        }
+    }
+
+    /// <summary>
+    /// The members and their parts as of the last applied entry, in order of id. A member that is on standby, or that
+    /// leaves a joint membership, counts as a voter.
+    /// </summary>
+    public ImmutableArray<Placement> Placements
+    {
+        get
+        {
+            if (_placements.IsDefault) { _placements = [.. Membership.All.Select(PlacementOf)]; }
+            return _placements;
+        }
+    }
+
+    /// <summary>
+    /// True if an entry from after the last change is committed, so a quorum of the new voters knows of the change. A
+    /// replica that lost its vote has also had time to learn of that, and of the outcome of its last commands.
+    /// </summary>
+    public bool IsSettled => _lastChange.Term != replica.Term
+        || (replica.Applied > _lastChange.LastIndex
+            && loop.Now - _lastChange.Tick >= 2 * loop.Config.Raft.HeartbeatTicks);
+
+    private Membership Membership => replica.Membership;
+
+    /// <summary>The node on which a replica is or was; none if that is not known.</summary>
+    public NodeId PlaceOf(ReplicaId member) => _places.GetValueOrDefault(member);
+
+    /// <summary>The group's replica on a node, or none. While one replaces another there, the voter counts.</summary>
+    public ReplicaId ReplicaOn(NodeId node)
+    {
+        ReplicaId found = ReplicaId.None;
+        foreach (ReplicaId member in Membership.All)
+        {
+            if (PlaceOf(member) != node) { continue; }
+            if (found.IsNone) { found = member; }
+            else if (Membership.IsVoter(member)) { found = member; }
+        }
+
+        return found;
+    }
+
+    /// <summary>True for a full member of the group: one that votes or is on standby.</summary>
+    public bool IsFull(ReplicaId member) => Membership.IsVoter(member) || Standbys.Contains(member);
+
+    /// <summary>Reads the membership with which the Raft core starts.</summary>
+    public Membership Open(ShardDescriptor descriptor)
+    {
+        if (replica.Engine.TryGet(HostRecords.MembershipKey, out ReadOnlySpan<byte> record))
+        {
+            return HostRecords.TryReadMembership(record, out Membership? stored, _places) && stored is not null
+                ? stored
+                : throw new CorruptFileException(replica.Directory, 0, "the membership record is malformed");
+        }
+
+        foreach (ReplicaPlace place in descriptor.Voters) { _places[place.Replica] = place.Node; }
+        if (replica.IsBlank) { return Membership.Empty; } // The members may have changed since the shard was created.
+
+        // The record is written at once, so that every snapshot of this store names its members. It is published with
+        // the first entry. Until that is flushed, the descriptor has the same content.
+        var created = Membership.Of(descriptor.Voters.Select(static place => place.Replica));
+        Write(created);
+        return created;
+    }
+
+    /// <summary>Reads the nodes of the members from a snapshot that was just installed.</summary>
+    public void LoadSnapshot()
+    {
+        if (replica.Engine.TryGet(HostRecords.MembershipKey, out ReadOnlySpan<byte> record))
+        {
+            HostRecords.TryReadMembership(record, out _, _places);
+        }
+
+        (_voters, _placements) = (default, default);
+        ReportChange();
+    }
+
+    /// <summary>Reads the members on standby from the store.</summary>
+    public void LoadStandbys() => Standbys = HostRecords.ReadStandbys(replica.Engine);
+
+    /// <summary>Learns the node of a replica from one of its messages, unless that node is known.</summary>
+    public void NoteSender(ReplicaId sender, NodeId node)
+    {
+        if (_places.TryAdd(sender, node)) { ReportChange(); }
+    }
+
+    /// <summary>Learns the nodes of the replicas in a change that this replica has proposed.</summary>
+    public void AddPlaces(ImmutableArray<ReplicaPlace> places)
+    {
+        foreach (ReplicaPlace place in places) { _places[place.Replica] = place.Node; }
+        ReportChange();
+    }
+
+    /// <summary>Learns the nodes that a committed change names, and returns its command if it has one.</summary>
+    public QueuedCommand? ReadContext(MembershipChange change) => HostRecords.ReadPlaces(change.Context, _places);
+
+    /// <summary>Returns a copy of <see cref="Places"/> that the caller may change.</summary>
+    public SortedList<ReplicaId, NodeId> CopyPlaces() => new(_places);
+
+    /// <summary>Stores the membership that Raft has just applied, while its log ends at the given index.</summary>
+    public void StoreChange(LogIndex lastIndex)
+    {
+        (_voters, _placements) = (default, default);
+        _lastChange = (replica.Term, lastIndex, loop.Now);
+        Write(Membership);
+    }
+
+    /// <summary>Notifies the loop that the members, their nodes or their leader have changed.</summary>
+    public void ReportChange()
+    {
+        _nodes = default;
+        loop.MembersChanged(replica);
+    }
+
+    /// <summary>
+    /// Follows a change of the cluster group. No request undoes a promotion, so a member that loses its vote is on
+    /// standby until it gets the vote back or is removed.
+    /// </summary>
+    public void UpdateStandbys(Membership before, JointTransition transition, PlacementTable? table)
+    {
+        ImmutableSortedSet<ReplicaId> standbys =
+            [.. Membership.Learners.Where(learner => Standbys.Contains(learner) || before.IsVoter(learner))];
+        if (transition != JointTransition.Forced) { standbys = WithoutDemoted(standbys, table); }
+        if (standbys.SetEquals(Standbys)) { return; }
+        Standbys = standbys;
+        if (standbys.IsEmpty)
+        {
+            replica.Engine.Delete(HostRecords.StandbysKey);
+            return;
+        }
+
+        scratch.Clear();
+        HostRecords.WriteStandbys(scratch, standbys);
+        replica.Engine.Put(HostRecords.StandbysKey, scratch.Written);
+    }
+
+    // A planned switch is the exception: it turns full members into learners of the standby region.
+    private ImmutableSortedSet<ReplicaId> WithoutDemoted(ImmutableSortedSet<ReplicaId> standbys, PlacementTable? table)
+    {
+        if (table is null) { return standbys; }
+        if (AwaitsPromotion(table)) { return standbys; }
+        return standbys.Except(
+            standbys.Where(member => table.TraitsOf(PlaceOf(member)).Standby == StandbyRole.Demoting));
+    }
+
+    // False from the switch's own change on. The entry that ends its joint membership finds no member left to promote.
+    private bool AwaitsPromotion(PlacementTable table) => table.Traits.Values.Any(
+        member => member.Standby == StandbyRole.Promoting && !Membership.IsVoter(ReplicaOn(member.Node)));
+
+    private IEnumerable<NodeId> NodesOf(IEnumerable<ReplicaId> members) =>
+        members.Select(PlaceOf).Where(static node => node != NodeId.None);
+
+    private Placement PlacementOf(ReplicaId member) =>
+        new(member, PlaceOf(member), IsFull(member) ? ReplicaPart.Voter : ReplicaPart.Learner);
+
+    private void Write(Membership membership)
+    {
+        scratch.Clear();
+        HostRecords.WriteMembership(scratch, membership, _places);
+        replica.Engine.Put(HostRecords.MembershipKey, scratch.Written);
+    }
+}

@@ -1,0 +1,93 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+using Quorate.Raft;
+
+namespace Quorate.Replication;
+
+/// <summary>Which other replicas of its group a replica hears, and how much of a leader's log they hold.</summary>
+internal sealed class ReplicaPeers(ShardLoop loop, Replica replica, RaftCore raft)
+{
+    private const int MaxMissingEntries = 256; // Under load, some entries are always in flight.
+
+    // When each replica was last heard. Invariant: it is read only while this replica is awake, because a sleeping
+    // group exchanges no messages.
+    private readonly SortedList<ReplicaId, long> _heardTick = [];
+
+    /// <summary>
+    /// True if this replica leads, or has heard its leader within an election timeout. Knowing a leader is not enough,
+    /// because a replica that may not campaign never forgets one.
+    /// </summary>
+    public bool HearsLeader => raft.Role == Role.Leader || Hears(raft.Leader);
+
+    /// <summary>True if this replica is in service and hears no leader.</summary>
+    public bool HasNoLeader => !replica.IsTombstoned && !HearsLeader;
+
+    /// <summary>
+    /// True if this replica leads and every other voter has acknowledged a part of its log. Each of them then has the
+    /// state that precedes that part.
+    /// </summary>
+    public bool AllVotersHaveState => raft.CanChangeMembership && raft.Status is { } status
+        && status.Followers.All(follower => !status.Membership.IsVoter(follower.Id) || follower.Match > LogIndex.Zero);
+
+    /// <summary>True if an index is at least nine tenths of the last: etcd's condition for a promotion.</summary>
+    public static bool IsInSync(LogIndex match, LogIndex last) => (UInt128)match.Value * 10 >= (UInt128)last.Value * 9;
+
+    /// <summary>Notes that a message of another replica has arrived.</summary>
+    public void NoteHeard(ReplicaId other) => _heardTick[other] = loop.Now;
+
+    /// <summary>Gives a new timeout to each replica whose node is heard, because this replica wakes.</summary>
+    public void RestartTimeouts()
+    {
+        foreach ((ReplicaId other, NodeId node) in replica.Members.Places)
+        {
+            if (loop.Hearing.Hears(node)) { NoteHeard(other); }
+        }
+    }
+
+    /// <summary>True if a replica was heard within an election timeout. During sleep, its node counts.</summary>
+    public bool Hears(ReplicaId other) => replica.IsAsleep
+        ? HearsNodeOf(other)
+        : _heardTick.TryGetValue(other, out long heard) && loop.Now - heard <= loop.Config.Raft.ElectionTicks;
+
+    /// <summary>True if this node hears the node of a replica, in any group.</summary>
+    public bool HearsNodeOf(ReplicaId other) => loop.Hearing.Hears(replica.PlaceOf(other));
+
+    /// <summary>True if this node hears the nodes of a quorum of the voters.</summary>
+    public bool HearsQuorumOfNodes()
+    {
+        int heard = 0;
+        foreach (ReplicaId voter in raft.Membership.Voters) { heard += HearsNodeOf(voter) ? 1 : 0; }
+        return 2 * heard > raft.Membership.Voters.Length;
+    }
+
+    /// <summary>True if this replica hears a quorum of the given voters. It always hears itself.</summary>
+    public bool HearsQuorumOf(ReplicaId[] voters) =>
+        2 * voters.Count(voter => voter == replica.Id || Hears(voter)) > voters.Length;
+
+    /// <summary>True if it hears a quorum of the voters after these steps. Otherwise the group would stall.</summary>
+    public bool HearsQuorumAfter(ImmutableArray<(MembershipStep Step, ReplicaId Replica)> steps) => HearsQuorumOf(
+    [
+        .. raft.Membership.Voters.Except(steps.Select(static step => step.Replica)),
+        .. steps.Where(static step => step.Step == MembershipStep.AddVoter).Select(static step => step.Replica),
+    ]);
+
+    /// <summary>True if this replica leads and the other one holds at least nine tenths of its log.</summary>
+    public bool IsInSync(ReplicaId other) => MatchOf(other) is { } match && IsInSync(match, raft.LastIndex);
+
+    /// <summary>
+    /// True if the other replica is heard and lacks almost nothing, so its vote can replace another without weakening
+    /// the group. Nine tenths of a long log are not enough for that.
+    /// </summary>
+    public bool IsCaughtUp(ReplicaId other) => MatchOf(other) is { } match && IsInSync(match, raft.LastIndex)
+        && Hears(other) && raft.LastIndex - match <= MaxMissingEntries;
+
+    private LogIndex? MatchOf(ReplicaId other)
+    {
+        foreach (FollowerProgress follower in raft.Status.Followers)
+        {
+            if (follower.Id == other) { return follower.Match; }
+        }
+
+        return null;
+    }
+}

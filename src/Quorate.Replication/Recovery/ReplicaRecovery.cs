@@ -1,0 +1,81 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+using Quorate.Raft;
+
+namespace Quorate.Replication;
+
+/// <summary>A replica's part in a recovery from quorum loss: it reports its state and forces an election.</summary>
+internal sealed class ReplicaRecovery(Replica replica, RaftCore raft)
+{
+    // The last forced change that was applied since the replica was opened, or zero. Invariant: the replica reports
+    // that it is settling until it has applied a later entry.
+    private LogIndex _forcedAt;
+
+    private ReplicaPlace Self => new(replica.Id, replica.Config.Node);
+
+    private bool IsSettling =>
+        raft.UnappliedChanges().Any(static next => next.Change.Transition == JointTransition.Forced)
+        || (_forcedAt > LogIndex.Zero && _forcedAt == replica.Applied);
+
+    /// <summary>Notes that the replica applies a forced change.</summary>
+    public void NoteForced(LogIndex index) => _forcedAt = index;
+
+    /// <summary>What recovery must know of this replica.</summary>
+    public ReplicaSurvey Survey()
+    {
+        SortedList<ReplicaId, NodeId> places = replica.Members.CopyPlaces();
+        List<Membership> memberships = [raft.Membership];
+        foreach ((LogIndex index, MembershipChange change, Membership result) in raft.UnappliedChanges())
+        {
+            HostRecords.ReadPlaces(change.Context, places);
+            if (index <= raft.Commit) { memberships.Clear(); }
+            memberships.Add(result);
+        }
+
+        IEnumerable<ReplicaId> known = memberships.SelectMany(static membership => membership.All).Distinct();
+        bool holdsEntriesBack = replica.Gate.IsOn && raft.LastIndex > replica.Applied;
+        bool hasState = !replica.IsBlank && !replica.IsTombstoned;
+        return new(replica.Shard, Self, raft.Term, raft.Last, raft.Commit)
+        {
+            Promised = raft.Promises,
+            Memberships = [.. memberships],
+            Places = [.. known.Select(member => new ReplicaPlace(member, places.GetValueOrDefault(member)))],
+            LastStamp = holdsEntriesBack ? replica.Applying.Stamp : replica.LastStamp,
+            Revision = hasState ? replica.Revision : 0,
+            States = Flag(replica.IsTombstoned, ReplicaStates.Removed)
+                | Flag(replica.IsHalted, ReplicaStates.Halted)
+                | Flag(replica.IsBlank, ReplicaStates.Wiped)
+                | Flag(raft.CanChangeMembership, ReplicaStates.Leading)
+                | Flag(raft.AwaitsPromises, ReplicaStates.AwaitingPromises)
+                | Flag(raft.IsForcing, ReplicaStates.Forcing)
+                | Flag(IsSettling, ReplicaStates.Settling)
+                | Flag(raft.HasUncommittedForce, ReplicaStates.Interrupted),
+        };
+
+        static ReplicaStates Flag(bool isSet, ReplicaStates state) => isSet ? state : ReplicaStates.None;
+    }
+
+    /// <inheritdoc cref="RaftCore.WaivePromises"/>
+    public void WaivePromises()
+    {
+        replica.MarkDirty();
+        raft.WaivePromises();
+    }
+
+    /// <summary>See <see cref="RaftCore.Force"/>.</summary>
+    public bool Force(ForcedElection election)
+    {
+        if (replica.IsHalted) { return false; }
+        if (replica.IsBlank) { return false; }
+        if (!election.Electorate.Contains(Self)) { return false; }
+        replica.MarkDirty();
+        var context = new ByteWriter();
+        HostRecords.WritePlaces(context, election.Voters);
+        replica.AddEpochTo(context);
+        ImmutableArray<ReplicaId> electorate = [.. election.Electorate.Select(static place => place.Replica)];
+        ImmutableArray<ReplicaId> voters = [.. election.Voters.Select(static place => place.Replica)];
+        if (!raft.Force(election.Term, electorate, voters, context.Detach())) { return false; }
+        replica.Members.AddPlaces(election.Electorate);
+        return true;
+    }
+}

@@ -1,0 +1,88 @@
+using Quorate.Core;
+
+namespace Quorate.Replication;
+
+/// <summary>
+/// Keeps the damaged files of a replica out of use while its peers refill it, and deletes them afterwards.
+/// See Damage.md.
+/// </summary>
+internal sealed class ReplicaQuarantine(ShardLoop loop, Replica replica)
+{
+    private bool _isMoving;
+    private bool _isDeleting;
+    private long _retryTick;
+
+    /// <summary>The mark in the replica's directory; null if no repair is in progress.</summary>
+    public RepairMark? Mark { get; private set; }
+
+    /// <summary>
+    /// True until the damaged generations are set aside. Invariant: <see cref="Mark"/> stays meanwhile, because nothing
+    /// else keeps them out of use.
+    /// </summary>
+    public bool IsPending { get; private set; }
+
+    /// <summary>True while a job runs that could delete the mark of a successor, or rename its files.</summary>
+    public bool HasJob => loop.Config.DefersQuarantine && (_isMoving || _isDeleting);
+
+    /// <summary>Reads the mark, and sets the damaged generations aside unless that is left to a job.</summary>
+    public void Open()
+    {
+        Mark = RepairMark.Read(loop.Files, replica.Directory);
+        if (Mark is null) { return; }
+        if (loop.Config.DefersQuarantine) { IsPending = true; }
+        else { ReplicaStore.Quarantine(loop.Files, replica.Directory, Mark.Through); }
+    }
+
+    /// <summary>Starts the job that is due, if there is one.</summary>
+    public void Tick()
+    {
+        if (Mark is null) { return; }
+        if (IsPending) { SetAside(Mark.Through); }
+        else if (replica.IsRefilled) { Delete(); }
+    }
+
+    private void SetAside(int through)
+    {
+        if (_isMoving) { return; }
+        if (loop.Now < _retryTick) { return; }
+        _isMoving = true;
+        replica.Run(new FileJob(
+            $"{replica.Shard} set damaged files aside",
+            () => ReplicaStore.Quarantine(loop.Files, replica.Directory, through),
+            failure =>
+            {
+                // Another job may have deleted an old generation meanwhile, or the whole shard.
+                if (failure is not DiskException { Fault: DiskFault.NotFound }) { ThrowIfFatal(failure); }
+                (_isMoving, IsPending) = (false, failure is not null);
+                _retryTick = loop.Now + loop.Config.Raft.ElectionTicks;
+            }));
+    }
+
+    private void Delete()
+    {
+        if (_isDeleting) { return; }
+        _isDeleting = true;
+        replica.Run(new FileJob(
+            $"{replica.Shard} delete damaged files",
+            () =>
+            {
+                RepairMark.Delete(loop.Files, replica.Directory);
+                ReplicaStore.DeleteQuarantine(loop.Files, replica.Directory);
+            },
+            failure =>
+            {
+                ThrowIfFatal(failure);
+                _isDeleting = false;
+                if (failure is not null) { return; }
+                Mark = null;
+                Probes.Refilled.Hit();
+                loop.Report(replica.Shard, "replica-healed", $"replica={replica.Id} index={replica.Applied}");
+            }));
+    }
+
+    private static void ThrowIfFatal(Exception? failure)
+    {
+        if (failure is null) { return; }
+        if (!FileJob.IsSurvivable(failure)) { throw failure; }
+    }
+}

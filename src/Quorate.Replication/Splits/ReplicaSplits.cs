@@ -1,0 +1,219 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+using Quorate.Raft;
+using Quorate.Storage.Engine;
+
+namespace Quorate.Replication;
+
+/// <summary>
+/// Gives the last of a shard's slots to a new shard, the child, and keeps their rows until the child's members have
+/// them. Each decision is part of the shard's state, so any leader can continue a split. See Splits.md.
+/// </summary>
+internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachine machine, ReplicaClock clock)
+{
+    // The last decision, or null. Invariant: it equals the record in the store. Another split replaces it only if that
+    // has a greater child, and never while this one is open.
+    private ShardSplit? _last;
+
+    // Since when only transactions have delayed the split into that child. Invariant: it is no part of the state, so it
+    // affects only what a leader proposes.
+    private (ShardId Child, long Tick) _readySince;
+
+    /// <summary>The child of the last split that was made or rejected.</summary>
+    public ShardId LastChild => _last?.Child ?? default;
+
+    /// <summary>True while the store keeps the rows of a child.</summary>
+    public bool IsOpen => _last is { IsOpen: true };
+
+    /// <summary>
+    /// True while the membership must not change, because no member of the child is known to have its rows yet. A
+    /// quorum could otherwise leave with them. A lost member can be replaced a moment later.
+    /// </summary>
+    public bool PinsMembers => _last is { IsOpen: true } split
+        && loop.Keyspaces.Find(replica.Shard)?.SplitInto(split.Child) is { Stage: SplitStage.Begun };
+
+    private StorageEngine Engine => replica.Engine;
+
+    // While a part is prepared, a Split only closes the gate to new parts. That is of no use if the gate is closed
+    // already, or if a part is stuck.
+    private bool AwaitsTransactions =>
+        machine.Transactions?.Counts is { Prepared: > 0 } counts && (counts.IsDraining || counts.Stale > 0);
+
+    /// <summary>Reads the last decision from the store.</summary>
+    public void Load() => _last = ShardSplit.Read(Engine);
+
+    /// <summary>True if the map's slots are the shard's own, and nothing shows that a split would fail.</summary>
+    public bool MayPropose(SlotRange slots)
+    {
+        if (slots.Last <= slots.First) { return false; }
+        if (replica.IsHalted) { return false; }
+        if (machine is not ISplitMachine) { return false; }
+        if (replica.Transactions.Stale != 0) { return false; }
+        if (_last is null or { State: SplitState.Refused }) { return true; }
+        return !_last.IsOpen && _last.Slot > slots.Last;
+    }
+
+    /// <summary>True if the replica has made the split, and still has the child's half.</summary>
+    public bool HasSplitOff(ShardId child) => OpenSplitInto(child) is not null;
+
+    /// <summary>True if the state has yet to reach the split, or to trim the child's half. Any thread.</summary>
+    public bool HasRowsOf(ShardId child) => LastChild.Value < child.Value || HasSplitOff(child);
+
+    /// <summary>True if the replica can supply the child's half, now or once it has reached the split.</summary>
+    public bool MayGiveHalfOf(ShardId child) => !replica.KnowsNoMembers && !replica.IsHalted && HasRowsOf(child);
+
+    /// <summary>True if the files have all that a replica of the child begins with.</summary>
+    public bool HasHalfOf(ShardId child) => OpenSplitInto(child) is { } split && Engine.Flushed.Index >= split.At.Index
+        && replica is { IsBlank: false, IsHalted: false, IsTombstoned: false };
+
+    /// <summary>Opens what the child's replica on this node begins with; null if the files do not have it.</summary>
+    public ShardHalf? OpenHalf(ShardId child) =>
+        HasHalfOf(child) ? new(_last!, Engine.OpenCheckpoint(), Engine.OpenReadView(), replica.AppliedLevel) : null;
+
+    /// <summary>Lets the node create the child's replica if the files have its half, or flushes that half.</summary>
+    public void OfferHalf()
+    {
+        if (_last is not { IsOpen: true } split) { return; }
+        if (HasHalfOf(split.Child)) { loop.Reconsider(split.Child); }
+        else if (Engine.Flushed.Index < split.At.Index) { replica.RequestFlush(); }
+    }
+
+    /// <summary>
+    /// Proposes the next step of a split that the map wants, if this replica leads. One step is in flight at a time,
+    /// and a later call finds its outcome in the state.
+    /// </summary>
+    /// <returns>The stage to report to the map, or null.</returns>
+    public SplitStage? Advance(GroupSplit wanted)
+    {
+        if (replica.Role != Role.Leader) { return null; }
+        if (replica.IsHalted) { return null; }
+        if (machine is not ISplitMachine splitter) { return null; }
+        (ShardId child, int slot) = (wanted.Child.Shard, wanted.Child.Slots.First);
+        if (_last?.Child == child)
+        {
+            if (_last.State == SplitState.Refused) { return SplitStage.Refused; }
+            if (_last.State == SplitState.Trimmed) { return SplitStage.Done; }
+            if (wanted.Stage >= SplitStage.Held) { Propose(SplitStepKind.Trim, wanted.Voters); }
+            return null;
+        }
+
+        if (!NeedsDecision(wanted)) { return null; }
+        if (!splitter.IsPreparing(slot))
+        {
+            Propose(SplitStepKind.Prepare, VotersFor(wanted));
+            return null;
+        }
+
+        if (!splitter.CanSplit(slot)) { return null; }
+        if (!replica.CanChangeMembers) { return null; }
+        if (_readySince.Child != child) { _readySince = (child, loop.Now); }
+        if (IsOverdue(wanted)) { Propose(SplitStepKind.Split, []); } // A split without voters is rejected.
+        else if (!AwaitsTransactions) { Propose(SplitStepKind.Split, VotersFor(wanted)); }
+        return null;
+
+        void Propose(SplitStepKind kind, ImmutableArray<ReplicaPlace> voters) => replica.AskToMove(
+            HostCommand.Split(new(kind, child, slot, [.. voters.Select(static voter => voter.Node)])));
+    }
+
+    /// <summary>Applies a host command, if it is a step of a split.</summary>
+    public void Apply(ReadOnlySpan<byte> command, LogIndex index, int level)
+    {
+        if (HostCommand.ReadSplit(command) is not { } step) { return; }
+        if (machine is not ISplitMachine splitter) { return; }
+        var entry = new CommittedCommand(index, replica.Applying.Stamp, command, clock.Applied, replica.Members.Voters)
+        {
+            Level = level,
+        };
+        switch (step.Kind)
+        {
+            case SplitStepKind.Prepare:
+                splitter.PrepareSplit(step.Slot, entry, Engine);
+                replica.FlushAfterSlice(); // The split itself then has little left to flush.
+                break;
+            case SplitStepKind.Split when CanDecide(step.Child):
+                ApplySplit(step, splitter, entry);
+                break;
+            case SplitStepKind.Trim when OpenSplitInto(step.Child) is { } open:
+                Trim(open, splitter);
+                break;
+            default: break; // The step was applied before.
+        }
+    }
+
+    private ShardSplit? OpenSplitInto(ShardId child) =>
+        _last is { IsOpen: true } split && split.Child == child ? split : null;
+
+    private bool CanDecide(ShardId child) => _last is null || (!_last.IsOpen && _last.Child.Value < child.Value);
+
+    private bool NeedsDecision(GroupSplit wanted)
+    {
+        if (LastChild.Value > wanted.Child.Shard.Value) { return false; } // This node's map is out of date.
+        if (wanted.Stage == SplitStage.Begun) { return true; }
+
+        // A recovery has kept a log that ends before the split. The map counts on the split, so it is made again.
+        return replica.CanChangeMembers && !loop.View.GivenUp.Members.IsEmpty;
+    }
+
+    private ImmutableArray<ReplicaPlace> VotersFor(GroupSplit wanted) =>
+        wanted.Stage == SplitStage.Begun ? wanted.Voters : replica.Members.Voters;
+
+    // A keyspace has one split at a time, so a transaction that is stuck here would keep its other shards from growing.
+    private bool IsOverdue(GroupSplit wanted) => wanted.Stage == SplitStage.Begun
+        && machine.Transactions is { Counts.Prepared: > 0 }
+        && loop.Now - _readySince.Tick > loop.Config.Placement?.RestTicks
+        && loop.Level >= FeatureLevel.AutomaticSplits
+        && loop.Keyspaces.Find(replica.Shard) is { AutoSplit.IsOn: true };
+
+    private void ApplySplit(SplitStep step, ISplitMachine splitter, in CommittedCommand entry)
+    {
+        if (!splitter.CanSplit(step.Slot)) { return; }
+        bool isAbandoned = step.Nodes.IsEmpty && entry.Level >= FeatureLevel.AutomaticSplits;
+        if (isAbandoned) { Decide(step, splitter, entry); }
+        else if (machine.Transactions is { Counts.Prepared: > 0 } parts) { parts.BeginDrain(clock.Applied, Engine); }
+        else { Decide(step, splitter, entry); }
+    }
+
+    // The child's voters must be this shard's voters, because only they are sure to have its rows. A rejection is
+    // permanent, because the map may have dropped the split by the time it becomes possible.
+    private void Decide(SplitStep step, ISplitMachine splitter, in CommittedCommand entry)
+    {
+        bool isPossible = splitter.MaySplit(Engine) && !replica.Membership.IsJoint
+            && replica.Members.Voters.Select(static voter => voter.Node).Order().SequenceEqual(step.Nodes.Order());
+        machine.Transactions?.EndDrain(Engine);
+        if (isPossible) { Split(step.Slot, splitter, entry); }
+        SplitState state = isPossible ? SplitState.Done : SplitState.Refused;
+        (Term term, HybridTime stamp) = replica.Applying;
+        Store(new(state, step.Child, step.Slot, new(entry.Index, term), stamp, clock.Applied));
+    }
+
+    private void Split(int slot, ISplitMachine splitter, in CommittedCommand entry)
+    {
+        Probes.Split.Hit();
+        machine.Finish(Engine);
+        foreach ((byte[] key, byte[] value) in splitter.Split(slot, entry, Engine))
+        {
+            Engine.Put([.. HostRecords.SplitKey, .. key], value);
+        }
+
+        machine.Open(Engine);
+        replica.ResetForgotten();
+        replica.FlushAfterSlice();
+    }
+
+    private void Trim(ShardSplit split, ISplitMachine splitter)
+    {
+        Engine.DeleteRange(HostRecords.SplitKey, HostRecords.SplitUpper);
+        Engine.DeleteRange(splitter.RowsOf(split.Slot).Span, splitter.RowsOf(SlotRange.Count).Span);
+        Store(split with { State = SplitState.Trimmed });
+        loop.Reclaim(split.Child); // The child's files, and so its snapshots, still have the parent's half.
+    }
+
+    private void Store(ShardSplit split)
+    {
+        _last = split;
+        split.Write(Engine);
+        string state = split.State.ToString().ToLowerInvariant();
+        string detail = $"child={split.Child.Value} slot={split.Slot} index={split.At.Index} state={state}";
+        loop.Report(replica.Shard, "shard-split", detail);
+    }
+}
