@@ -1,4 +1,4 @@
-using Quorate.Dev;
+using Quorate.Lab.Processes;
 using Xunit;
 
 namespace Quorate.Tests.Cli;

@@ -12,7 +12,7 @@ public sealed partial class FolderTests
     // These have cycles today. Remove a project when it has none left; never add one.
     private static readonly string[] Tangled =
     [
-        "Quorate", "Quorate.AspNetCore", "Quorate.Aspire.Hosting", "Quorate.Client", "Quorate.Core",
+        "Quorate.AspNetCore", "Quorate.Aspire.Hosting", "Quorate.Client", "Quorate.Core",
         "Quorate.DynamoDb.Door", "Quorate.DynamoDb.Machine", "Quorate.Kafka.Door", "Quorate.Kafka.Machine",
         "Quorate.Node", "Quorate.Raft", "Quorate.Redis.Door", "Quorate.Redis.Machine", "Quorate.Replication",
         "Quorate.S3.Door", "Quorate.S3.Machine", "Quorate.Server", "Quorate.Simulation", "Quorate.StateMachines",

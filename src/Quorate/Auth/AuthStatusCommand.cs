@@ -5,7 +5,6 @@ using Quorate.Cli;
 using Quorate.Client.Calls;
 using Quorate.FrontDoors.Admin;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.Kv;
 using Quorate.StateMachines.Cluster;
 
 namespace Quorate.Auth;

@@ -2,7 +2,6 @@ using System.CommandLine;
 using Google.Protobuf;
 using Quorate.Cli;
 using Quorate.Client.Calls;
-using Quorate.Kv;
 
 namespace Quorate.Auth;
 

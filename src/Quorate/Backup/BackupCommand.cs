@@ -8,7 +8,7 @@ using Quorate.Core;
 using Quorate.Doors;
 using Quorate.Node.Encryption;
 using Quorate.Node.Files;
-using Quorate.Recovery;
+using Quorate.Placements;
 using Quorate.Settings;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Cluster;

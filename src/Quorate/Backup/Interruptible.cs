@@ -1,5 +1,4 @@
 using Quorate.Cli;
-using Quorate.Host;
 
 namespace Quorate.Backup;
 

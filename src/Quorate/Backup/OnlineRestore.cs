@@ -2,8 +2,7 @@ using System.Globalization;
 using Quorate.Cli;
 using Quorate.Client.Calls;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.Kv;
-using Quorate.Recovery;
+using Quorate.Placements;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Cluster;
 

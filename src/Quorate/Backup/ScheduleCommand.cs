@@ -3,7 +3,6 @@ using System.Globalization;
 using Quorate.Cli;
 using Quorate.Client.Calls;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.Kv;
 using Quorate.Settings;
 using Quorate.StateMachines.Cluster;
 

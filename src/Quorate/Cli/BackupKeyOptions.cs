@@ -1,9 +1,9 @@
 using System.CommandLine;
-using Quorate.Cli;
+using Quorate.Backup;
 using Quorate.Node.Encryption;
 using Quorate.Settings;
 
-namespace Quorate.Backup;
+namespace Quorate.Cli;
 
 /// <summary><c>--backup-key-file</c> and <c>--backup-key-command</c> of the commands that handle backups.</summary>
 internal sealed class BackupKeyOptions

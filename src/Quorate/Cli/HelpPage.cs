@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Invocation;
 using System.CommandLine.Parsing;
-using Quorate.Host;
 using Quorate.Settings;
 
 namespace Quorate.Cli;

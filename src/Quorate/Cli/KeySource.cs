@@ -38,7 +38,7 @@ internal static class KeySource
     // A mistyped name must not turn encryption off.
     private static void DemandKnownVariables()
     {
-        Dictionary<string, string> variables = StartCommand.EnvironmentNow()
+        Dictionary<string, string> variables = SettingOptions.EnvironmentNow()
             .Where(static one => one.Key.StartsWith("QUORATE_BACKUP_KEY", StringComparison.Ordinal)
                 || one.Key.StartsWith("QUORATE_ENCRYPTION_", StringComparison.Ordinal))
             .ToDictionary(StringComparer.Ordinal);

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using Quorate.Client.Calls;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.Kv;
 
 namespace Quorate.Cli;
 

@@ -1,7 +1,7 @@
 using Google.Protobuf;
 using Quorate.FrontDoors.Etcd.Protos;
 
-namespace Quorate.Kv;
+namespace Quorate.Cli;
 
 /// <summary>Answers as text or JSON.</summary>
 internal static class KvOutput

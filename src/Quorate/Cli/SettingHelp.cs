@@ -1,7 +1,6 @@
-using Quorate.Cli;
 using Quorate.Settings;
 
-namespace Quorate.Host;
+namespace Quorate.Cli;
 
 /// <summary>Writes the help of the server's settings, in groups.</summary>
 internal static class SettingHelp

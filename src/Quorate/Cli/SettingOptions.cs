@@ -1,8 +1,9 @@
+using System.Collections;
 using System.CommandLine;
-using Quorate.Cli;
+using Quorate.Host;
 using Quorate.Settings;
 
-namespace Quorate.Host;
+namespace Quorate.Cli;
 
 /// <summary>All settings of a server as options of a verb; variables and the file of <c>--config</c> count too.</summary>
 internal sealed class SettingOptions
@@ -17,6 +18,11 @@ internal sealed class SettingOptions
     // A former name is a separate option, so that errors name the flag that the user typed.
     private readonly SettingOption[] _flags =
         [.. SettingKeys.All.SelectMany(static key => key.Spellings.Select(name => new SettingOption(key, name.Flag)))];
+
+    /// <summary>The process's environment.</summary>
+    public static IReadOnlyDictionary<string, string> EnvironmentNow() =>
+        Environment.GetEnvironmentVariables().Cast<DictionaryEntry>()
+            .ToDictionary(e => (string)e.Key, e => (string?)e.Value ?? "", StringComparer.Ordinal);
 
     /// <summary>Adds the options.</summary>
     public void AddTo(Verb verb)
@@ -34,7 +40,7 @@ internal sealed class SettingOptions
         List<RawSetting> given = [.. _flags
             .Where(f => parsed.GetResult(f) is { Implicit: false })
             .Select(f => new RawSetting(f.Key, parsed.GetValue(f) ?? "", f.Name))];
-        IReadOnlyDictionary<string, string> environment = StartCommand.EnvironmentNow();
+        IReadOnlyDictionary<string, string> environment = EnvironmentNow();
         List<RawSetting> variables = SettingsBuilder.FromEnvironment(environment, problems);
         string? file = parsed.GetValue(_config) ?? environment.GetValueOrDefault("QUORATE_CONFIG");
         int before = problems.Count;

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Runtime.InteropServices;
 
-namespace Quorate.Host;
+namespace Quorate.Cli;
 
 /// <summary>SIGINT and SIGTERM ask for a graceful stop; a second one, at least a second later, ends the process at once.</summary>
 internal sealed partial class StopSignals : IDisposable

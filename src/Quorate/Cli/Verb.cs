@@ -1,5 +1,4 @@
 using System.CommandLine;
-using Quorate.Backup;
 
 namespace Quorate.Cli;
 

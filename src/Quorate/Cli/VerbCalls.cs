@@ -1,11 +1,10 @@
 using Google.Protobuf;
-using Quorate.Cli;
 using Quorate.Client;
 using Quorate.Client.Calls;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.Recovery;
+using Quorate.Host;
 
-namespace Quorate.Kv;
+namespace Quorate.Cli;
 
 /// <summary>Calls of the verbs: failures become exit codes and sentences.</summary>
 internal static class VerbCalls
@@ -36,7 +35,7 @@ internal static class VerbCalls
             if (isSilence && request is not StatusRequest
                 && await FindStatusAsync(client, cancellationToken) is { Leader: 0 } status)
             {
-                if (StandbyAdvice.Hold(status) is { } hold)
+                if (HoldReason(status) is { } hold)
                 {
                     throw new CliException(CliException.CodeOf(e, isWrite), $"{e.Message}. {hold}", e);
                 }
@@ -72,6 +71,12 @@ internal static class VerbCalls
 
     /// <summary>Removes the prefix of errors that etcd's clients need. It misleads about other kinds.</summary>
     public static string WithoutPrefix(string text) => text.Replace("etcdserver: ", "", StringComparison.Ordinal);
+
+    /// <summary>Says that the answering member waits to rule out a takeover; null if it does not.</summary>
+    public static string? HoldReason(StatusResponse status) => status.Errors
+        .Where(static error => error.StartsWith(DirectoryCheck.TakeoverDoubtStart, StringComparison.Ordinal))
+        .Select(error => TerminalText.Clean($"Member {Table.Hex(status.Header.MemberId)} reports: {error}"))
+        .FirstOrDefault();
 
     // A member reports its status without a quorum.
     private static async Task<StatusResponse?> FindStatusAsync(RpcClient client, CancellationToken stop)

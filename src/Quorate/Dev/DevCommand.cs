@@ -4,10 +4,10 @@ using System.Globalization;
 using Quorate.Cli;
 using Quorate.FrontDoors.Dashboard;
 using Quorate.FrontDoors.Host;
-using Quorate.Host;
 using Quorate.Lab;
 using Quorate.Lab.Lessons;
 using Quorate.Lab.Load;
+using Quorate.Lab.Processes;
 using Quorate.Lab.Transfers;
 using Quorate.Node.Logging;
 

@@ -3,6 +3,7 @@ using System.Globalization;
 using Quorate.Cli;
 using Quorate.Doors;
 using Quorate.FrontDoors.Kinds;
+using Quorate.Lab.Processes;
 
 namespace Quorate.Dev;
 

@@ -8,6 +8,7 @@ using Quorate.Doors;
 using Quorate.FrontDoors.Dashboard;
 using Quorate.FrontDoors.Dashboard.Keys;
 using Quorate.FrontDoors.Dashboard.Users;
+using Quorate.Lab.Processes;
 using Quorate.StateMachines.Cluster;
 
 namespace Quorate.Dev;

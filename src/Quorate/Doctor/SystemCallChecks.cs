@@ -4,7 +4,6 @@ using Microsoft.Win32.SafeHandles;
 using Quorate.Bench;
 using Quorate.Cli;
 using Quorate.Core;
-using Quorate.Host;
 using Quorate.Node.Files;
 using Quorate.Node.Sockets;
 

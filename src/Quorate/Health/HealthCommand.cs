@@ -3,8 +3,6 @@ using System.Globalization;
 using Quorate.Cli;
 using Quorate.Client.Calls;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.Host;
-using Quorate.Kv;
 using Quorate.Settings;
 
 namespace Quorate.Health;

@@ -22,7 +22,7 @@ internal static class EtcdCommand
     /// <param name="error">For problems and warnings.</param>
     public static async Task<int> RunAsync(string[] args, TextWriter output, TextWriter error)
     {
-        EtcdFlagsResult flags = EtcdFlags.Parse(args, StartCommand.EnvironmentNow());
+        EtcdFlagsResult flags = EtcdFlags.Parse(args, SettingOptions.EnvironmentNow());
         if (flags.WantsHelp)
         {
             WriteHelp(output);
@@ -51,7 +51,8 @@ internal static class EtcdCommand
         }
 
         var problems = new List<string>();
-        ServerSettings settings = MemberSettings.Build(SettingsDefaults.Etcd, problems, [flags.Settings, OtelVariables.Read(StartCommand.EnvironmentNow())]);
+        ServerSettings settings = MemberSettings.Build(
+            SettingsDefaults.Etcd, problems, [flags.Settings, OtelVariables.Read(SettingOptions.EnvironmentNow())]);
         problems.AddRange(MachineProbe.Problems(settings));
         if (problems.Count > 0)
         {

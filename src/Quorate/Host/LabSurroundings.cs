@@ -5,7 +5,7 @@ using Quorate.Node.Files;
 using Quorate.Node.Logging;
 using Quorate.StateMachines.Transactions;
 
-namespace Quorate.Lab.Processes;
+namespace Quorate.Host;
 
 /// <summary>
 /// What <c>dev</c> does to disk and clock of a server that it has started: lines on its stdin, <c>sync-delay 200</c> and <c>wall-clock +3600000</c>, both in milliseconds.

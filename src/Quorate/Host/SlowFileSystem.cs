@@ -1,7 +1,7 @@
 using Quorate.Core;
 using Quorate.Node.Files;
 
-namespace Quorate.Lab.Processes;
+namespace Quorate.Host;
 
 /// <summary>Files whose syncs take longer, as on a disk that is worn out or busy with others.</summary>
 /// <param name="files">Where they are.</param>

@@ -1,9 +1,7 @@
-using System.Collections;
 using System.CommandLine;
 using Quorate.Backup;
 using Quorate.Cli;
 using Quorate.Core;
-using Quorate.Lab.Processes;
 using Quorate.Node.Encryption;
 using Quorate.Node.Files;
 using Quorate.Node.Logging;
@@ -121,11 +119,6 @@ internal static class StartCommand
         };
         return await ServerHost.RunAsync(settings, log, signals.Token, surroundings);
     }
-
-    /// <summary>The process's environment.</summary>
-    public static IReadOnlyDictionary<string, string> EnvironmentNow() =>
-        Environment.GetEnvironmentVariables().Cast<DictionaryEntry>()
-            .ToDictionary(e => (string)e.Key, e => (string?)e.Value ?? "", StringComparer.Ordinal);
 
     // Reads all keys, and tries the master keys on the data directory, as a start would.
     private static string? KeyProblem(ServerSettings settings)

@@ -4,7 +4,6 @@ using Quorate.Cli;
 using Quorate.Client.Calls;
 using Quorate.Core;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.Kv;
 using Quorate.Members;
 using Quorate.StateMachines.Cluster;
 

@@ -4,7 +4,6 @@ using Quorate.Cli;
 using Quorate.Client.Calls;
 using Quorate.Doors;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.Kv;
 using Quorate.Settings;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Cluster;

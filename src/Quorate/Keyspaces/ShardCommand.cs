@@ -5,7 +5,6 @@ using Quorate.Cli;
 using Quorate.Client.Calls;
 using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.Kv;
 using Quorate.Members;
 
 namespace Quorate.Keyspaces;

@@ -7,7 +7,7 @@ using Quorate.Cli;
 using Quorate.Client.Calls;
 using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.Recovery;
+using Quorate.Placements;
 using StatusCode = Quorate.Client.StatusCode;
 
 namespace Quorate.Kv;
@@ -158,7 +158,7 @@ internal static class StatusCommand
 
         // Only root may ask for the placement, and only in the keyspace default.
         return loss ?? (answered.All(static e => e.Status!.Leader == 0 || QuorumAdvice.IsNotHeld(e.Health))
-            && answered.All(static e => StandbyAdvice.Hold(e.Status!) is null)
+            && answered.All(static e => VerbCalls.HoldReason(e.Status!) is null)
             ? "No endpoint knows a leader of the keyspace, so it has probably lost its quorum."
             : null);
     }

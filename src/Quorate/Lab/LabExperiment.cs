@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using Quorate.Dev;
+using Quorate.Lab.Processes;
 
 namespace Quorate.Lab;
 

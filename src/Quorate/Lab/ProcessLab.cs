@@ -4,7 +4,6 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.Json.Nodes;
 using Quorate.Core;
-using Quorate.Dev;
 using Quorate.FrontDoors.Dashboard.Reports;
 using Quorate.Lab.Processes;
 using Quorate.Node.Peers;

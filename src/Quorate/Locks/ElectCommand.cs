@@ -5,8 +5,6 @@ using Google.Protobuf;
 using Quorate.Cli;
 using Quorate.Client.Calls;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.Host;
-using Quorate.Kv;
 using Lease = Quorate.Client.Lease;
 
 namespace Quorate.Locks;

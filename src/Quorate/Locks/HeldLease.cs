@@ -1,7 +1,6 @@
 using Quorate.Cli;
 using Quorate.Client;
 using Quorate.Client.Calls;
-using Quorate.Kv;
 
 namespace Quorate.Locks;
 

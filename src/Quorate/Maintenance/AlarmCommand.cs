@@ -3,7 +3,6 @@ using Quorate.Cli;
 using Quorate.Client.Calls;
 using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.Kv;
 using Quorate.StateMachines.Common;
 
 namespace Quorate.Maintenance;

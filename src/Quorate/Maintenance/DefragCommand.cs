@@ -3,7 +3,6 @@ using Quorate.Cli;
 using Quorate.Client.Calls;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Health;
-using Quorate.Kv;
 
 namespace Quorate.Maintenance;
 

@@ -4,8 +4,7 @@ using Quorate.Cli;
 using Quorate.Client.Calls;
 using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.Kv;
-using Quorate.Recovery;
+using Quorate.Placements;
 
 namespace Quorate.Members;
 

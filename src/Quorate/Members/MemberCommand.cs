@@ -5,7 +5,6 @@ using Quorate.Cli;
 using Quorate.Client.Calls;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Health;
-using Quorate.Kv;
 using Quorate.Placements;
 using Quorate.Settings;
 

@@ -3,10 +3,7 @@ using System.Diagnostics;
 using Quorate.Cli;
 using Quorate.Client.Calls;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.Host;
-using Quorate.Kv;
 using Quorate.Placements;
-using Quorate.Recovery;
 using Quorate.Settings;
 
 namespace Quorate.Members;

@@ -3,7 +3,7 @@ using Quorate.Cli;
 using Quorate.Client.Calls;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Host;
-using Quorate.Recovery;
+using Quorate.Placements;
 
 namespace Quorate.Members;
 

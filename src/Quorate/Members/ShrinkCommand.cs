@@ -1,7 +1,6 @@
 using System.CommandLine;
 using Quorate.Cli;
 using Quorate.Client.Calls;
-using Quorate.Host;
 using Quorate.Settings;
 
 namespace Quorate.Members;

@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.Text.Json.Nodes;
 using Quorate.Cli;
 using Quorate.Client.Calls;
-using Quorate.Host;
 using Quorate.Kafka.Verbs.Migrate;
 using Quorate.Redis.Verbs;
 using StatusCode = Quorate.Client.StatusCode;

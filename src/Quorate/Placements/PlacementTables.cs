@@ -1,7 +1,6 @@
 using System.Globalization;
 using Quorate.Cli;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.Recovery;
 
 namespace Quorate.Placements;
 

@@ -4,7 +4,7 @@ using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.StateMachines.Cluster;
 
-namespace Quorate.Recovery;
+namespace Quorate.Placements;
 
 /// <summary>What commands tell the operator about a lost quorum.</summary>
 internal static class QuorumAdvice

@@ -1,6 +1,6 @@
 using Quorate.FrontDoors.Etcd.Protos;
 
-namespace Quorate.Recovery;
+namespace Quorate.Placements;
 
 /// <summary>What commands tell the operator about the sites of available keyspaces.</summary>
 internal static class SiteAdvice

@@ -1,9 +1,7 @@
 using Quorate.Cli;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.Host;
-using Quorate.Placements;
 
-namespace Quorate.Recovery;
+namespace Quorate.Placements;
 
 /// <summary>What commands tell the operator about standby members that do not answer.</summary>
 internal static class StandbyAdvice
@@ -17,12 +15,6 @@ internal static class StandbyAdvice
         ? null
         : TerminalText.Clean(
             $"Member {PlacementTables.NameOf(status, status.Header.MemberId)} reports: {status.HoldReason}");
-
-    /// <summary>The same from the status of one endpoint, which every user may read.</summary>
-    public static string? Hold(StatusResponse status) => status.Errors
-        .Where(static error => error.StartsWith(DirectoryCheck.TakeoverDoubtStart, StringComparison.Ordinal))
-        .Select(error => TerminalText.Clean($"Member {Table.Hex(status.Header.MemberId)} reports: {error}"))
-        .FirstOrDefault();
 
     /// <summary>Returns the lines for <c>cluster status</c>. A member that waits cannot remove anyone.</summary>
     public static IEnumerable<string> Of(PlacementStatusResponse status) => Hold(status) is { } hold

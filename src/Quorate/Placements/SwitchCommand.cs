@@ -3,8 +3,6 @@ using System.Diagnostics;
 using Quorate.Cli;
 using Quorate.Client.Calls;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.Kv;
-using Quorate.Recovery;
 
 namespace Quorate.Placements;
 

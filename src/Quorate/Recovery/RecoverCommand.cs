@@ -5,7 +5,6 @@ using Quorate.Cli;
 using Quorate.Client;
 using Quorate.Client.Calls;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.Kv;
 using Quorate.Placements;
 
 namespace Quorate.Recovery;

@@ -1,7 +1,6 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using Quorate.Cli;
-using Quorate.Host;
 using Quorate.Simulation;
 using Quorate.Simulation.Checkers;
 

@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json.Nodes;
 using Quorate.Cli;
-using Quorate.Host;
 using Quorate.Lab.Load;
 using Quorate.Lab.Simulation;
 using Quorate.Simulation;

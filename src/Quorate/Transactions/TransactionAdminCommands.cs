@@ -4,7 +4,6 @@ using Google.Protobuf.Collections;
 using Quorate.Cli;
 using Quorate.Client.Calls;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.Kv;
 using Quorate.StateMachines.Transactions;
 
 namespace Quorate.Transactions;

@@ -3,7 +3,7 @@ using Quorate.Client.Calls;
 using Quorate.Doors;
 using Quorate.FrontDoors.Dashboard.Reports;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.Lab.Processes;
+using Quorate.Host;
 using Quorate.Node;
 using Quorate.Node.Files;
 using Quorate.Node.Logging;

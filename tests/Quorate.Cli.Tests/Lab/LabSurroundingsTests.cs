@@ -3,7 +3,7 @@ using System.Diagnostics;
 using System.Text;
 using Quorate.Cli;
 using Quorate.Core;
-using Quorate.Lab.Processes;
+using Quorate.Host;
 using Quorate.Tests.Node;
 using Xunit;
 

@@ -3,7 +3,6 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json.Nodes;
 using Quorate.Cli;
-using Quorate.Host;
 using Quorate.Kafka.Door.Client;
 using Quorate.Kafka.Machine.Records;
 

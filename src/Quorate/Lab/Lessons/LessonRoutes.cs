@@ -5,10 +5,10 @@ using Microsoft.AspNetCore.Http;
 using Quorate.Cli;
 using Quorate.Client;
 using Quorate.Client.Calls;
-using Quorate.Dev;
 using Quorate.FrontDoors.Dashboard;
 using Quorate.Lab.Lessons.Trials;
 using Quorate.Lab.Load;
+using Quorate.Lab.Processes;
 
 namespace Quorate.Lab.Lessons;
 

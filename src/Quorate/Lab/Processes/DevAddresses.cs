@@ -6,7 +6,7 @@ using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Kinds;
 using Quorate.Settings;
 
-namespace Quorate.Dev;
+namespace Quorate.Lab.Processes;
 
 /// <summary>
 /// Where the members and the console of <c>dev</c> accept clients, and which host they advertise. They always accept

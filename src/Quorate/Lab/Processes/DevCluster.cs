@@ -1,9 +1,7 @@
 using System.Diagnostics;
 using Quorate.Cli;
-using Quorate.Lab;
-using Quorate.Lab.Processes;
 
-namespace Quorate.Dev;
+namespace Quorate.Lab.Processes;
 
 /// <summary>The child processes together, and the links between them.</summary>
 internal sealed class DevCluster : IDisposable

@@ -2,17 +2,16 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Runtime.InteropServices;
 using System.Text;
+using Quorate.Cli;
 using Quorate.Client.Calls;
 using Quorate.Core;
+using Quorate.Dev;
 using Quorate.Doors;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.FrontDoors.Kinds;
-using Quorate.Host;
-using Quorate.Lab;
-using Quorate.Lab.Processes;
 using Quorate.Settings;
 
-namespace Quorate.Dev;
+namespace Quorate.Lab.Processes;
 
 /// <summary>One child process: a server of the cluster. Its log goes to a file beside its data. What is wrong with its disk and clock outlives it, as in life.</summary>
 internal sealed partial class DevNode : IDisposable
@@ -325,7 +324,9 @@ internal sealed partial class DevNode : IDisposable
     private static IEnumerable<string> Traced() =>
     [
         "--enable-distributed-tracing", "--distributed-tracing-sampling-rate", "1000000",
-        .. OtelVariables.Read(StartCommand.EnvironmentNow()).Count > 0 ? (string[])[] : ["--distributed-tracing-address", TraceSettings.Nowhere],
+        .. OtelVariables.Read(SettingOptions.EnvironmentNow()).Count > 0
+            ? (string[])[]
+            : ["--distributed-tracing-address", TraceSettings.Nowhere],
     ];
 
     private async Task AskOnceAsync()

@@ -8,7 +8,7 @@ using Quorate.Doors;
 using Quorate.FrontDoors.Kinds;
 using Quorate.Settings;
 
-namespace Quorate.Dev;
+namespace Quorate.Lab.Processes;
 
 /// <summary>Ports of one node on this machine.</summary>
 /// <param name="Client">For clients.</param>

@@ -2,7 +2,7 @@ using Quorate.Cli;
 using Quorate.Client.Calls;
 using Quorate.Members;
 
-namespace Quorate.Dev;
+namespace Quorate.Lab.Processes;
 
 /// <summary>Destroys the disk of a member of <c>dev</c>, and does what an operator must do afterwards.</summary>
 internal static class DiskReplacement

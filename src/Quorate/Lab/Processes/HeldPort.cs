@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 
-namespace Quorate.Dev;
+namespace Quorate.Lab.Processes;
 
 /// <summary>
 /// A port of this machine, kept for a node that is not up yet, or is dead: else the kernel could give it to a connection of any program. A bound socket does that, and on Linux lets

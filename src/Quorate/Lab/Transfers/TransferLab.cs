@@ -2,8 +2,8 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
-using Quorate.Dev;
 using Quorate.FrontDoors.Dashboard;
+using Quorate.Lab.Processes;
 
 namespace Quorate.Lab.Transfers;
 

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Security.Cryptography;
 using System.Text.Json.Nodes;
-using Quorate.Dev;
+using Quorate.Lab.Processes;
 
 namespace Quorate.Lab.Transfers;
 

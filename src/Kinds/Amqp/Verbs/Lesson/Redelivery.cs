@@ -5,10 +5,10 @@ using Microsoft.AspNetCore.Http;
 using Quorate.Amqp.Machine;
 using Quorate.Cli;
 using Quorate.Client.Calls;
-using Quorate.Dev;
 using Quorate.FrontDoors.Dashboard;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Lab.Lessons.Trials;
+using Quorate.Lab.Processes;
 
 namespace Quorate.Amqp.Verbs.Lesson;
 

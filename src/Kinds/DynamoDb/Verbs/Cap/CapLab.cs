@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
-using Quorate.Dev;
 using Quorate.DynamoDb.Machine;
 using Quorate.FrontDoors.Dashboard;
 using Quorate.Lab;
+using Quorate.Lab.Processes;
 
 namespace Quorate.DynamoDb.Verbs.Cap;
 

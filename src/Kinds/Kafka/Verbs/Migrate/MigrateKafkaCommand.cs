@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.CommandLine;
 using System.Text.RegularExpressions;
 using Quorate.Cli;
-using Quorate.Host;
 using Quorate.Kafka.Door;
 using Quorate.Kafka.Door.Client;
 using Quorate.Migrate;

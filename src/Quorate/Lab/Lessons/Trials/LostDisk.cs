@@ -2,9 +2,9 @@ using System.Diagnostics;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using Quorate.Cli;
-using Quorate.Dev;
 using Quorate.FrontDoors.Dashboard;
 using Quorate.FrontDoors.Dashboard.Reports;
+using Quorate.Lab.Processes;
 
 namespace Quorate.Lab.Lessons.Trials;
 

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
-using Quorate.Dev;
 using Quorate.FrontDoors.Dashboard;
+using Quorate.Lab.Processes;
 
 namespace Quorate.Lab.Lessons.Trials;
 

@@ -3,8 +3,8 @@ using System.Text.Json.Nodes;
 using Quorate.Cli;
 using Quorate.Client;
 using Quorate.Client.Calls;
-using Quorate.Dev;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Host;
 using Quorate.Lab.Processes;
 
 namespace Quorate.Lab.Lessons.Trials;
