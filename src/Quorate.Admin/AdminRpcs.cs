@@ -9,7 +9,7 @@ namespace Quorate.FrontDoors.Admin;
 /// <summary>The RPCs of the administration. To add one, add a line here and a method to a part of it.</summary>
 internal static class AdminRpcs
 {
-    private static readonly ImmutableArray<EtcdRpc> Calls =
+    public static readonly ImmutableArray<EtcdRpc> Calls =
     [
         Unary("/keyspacepb.Keyspaces/Create", "/v3/keyspace/create", EtcdAccess.Root, KeyspaceCreateRequest.Parser,
             static (s, r, c) => s.Keyspaces.Create(r, c)),
@@ -135,10 +135,10 @@ internal static class AdminRpcs
             static (s, r, c) => s.Access.Grants(r, c)) with { OnlyReads = true },
     ];
 
-    private static readonly ImmutableArray<EtcdStreamRpc> Streams =
+    public static readonly ImmutableArray<EtcdStreamRpc> Streams =
     [
-        Stream(EtcdRpcs.Snapshot, "/v3/maintenance/snapshot", EtcdAccess.Root, SnapshotRequest.Parser,
-            static (s, stream, c) => s.Backups.Snapshot(stream, c)) with
+        Stream("/etcdserverpb.Maintenance/Snapshot", "/v3/maintenance/snapshot", EtcdAccess.Root,
+            SnapshotRequest.Parser, static (s, stream, c) => s.Backups.Snapshot(stream, c)) with
         {
             AllowedOnLearner = true,
             NeedsNoQuorum = true,
@@ -152,18 +152,15 @@ internal static class AdminRpcs
             static (s, stream, c) => s.Chunks.Write(stream, c)) with { IsRepeatable = false },
     ];
 
-    /// <summary>All RPCs of the client port: these, and those of <see cref="EtcdRpcs"/>.</summary>
-    public static RpcTable Table { get; } = new([.. EtcdRpcs.Calls, .. Calls], [.. EtcdRpcs.Streams, .. Streams]);
-
     private static EtcdStreamRpc Stream<TRequest>(
         string path, string? jsonPath, EtcdAccess access, MessageParser<TRequest> parser,
         Func<AdminService, IEtcdStream, EtcdCall, ValueTask<EtcdError?>> handler)
         where TRequest : class, IMessage<TRequest>, new() =>
-        EtcdRpcs.Stream(path, jsonPath, access, parser, (s, stream, c) => handler(AdminService.Of(s), stream, c));
+        new(path, jsonPath, access, parser, (s, stream, c) => handler(AdminService.Of(s), stream, c));
 
     private static EtcdRpc Unary<TRequest>(
         string path, string? jsonPath, EtcdAccess access, MessageParser<TRequest> parser,
         Func<AdminService, TRequest, EtcdCall, ValueTask<EtcdResult>> handler)
         where TRequest : class, IMessage<TRequest>, new() =>
-        EtcdRpcs.Unary(path, jsonPath, access, parser, (s, r, c) => handler(AdminService.Of(s), r, c));
+        new(path, jsonPath, access, parser, (s, r, c) => handler(AdminService.Of(s), (TRequest)r, c));
 }

@@ -12,7 +12,7 @@ namespace Quorate.FrontDoors.Admin;
 
 /// <summary>
 /// The cluster's administration, as the clients of one keyspace reach it. <see cref="AdminRpcs"/> names the handler of
-/// each RPC and the role that it requires. Like <see cref="EtcdService"/>, it knows nothing of HTTP. Any thread.
+/// each RPC and the role that it requires. Like <see cref="RpcService"/>, it knows nothing of HTTP. Any thread.
 /// </summary>
 internal sealed class AdminService : IAdminService
 {
@@ -117,7 +117,7 @@ internal sealed class AdminService : IAdminService
     /// <summary>The chunks of backups and restores.</summary>
     public ChunkAdmin Chunks { get; }
 
-    /// <summary>Describes the administration to the etcd door.</summary>
+    /// <summary>Describes the administration to the client port.</summary>
     /// <param name="survey">Asks all members for their ports. Default: no member is asked.</param>
     /// <param name="checkLocation">Says why backups cannot go to a location. Default: it refuses all.</param>
     /// <param name="hasBackupKey">True if this member encrypts its backups.</param>
@@ -126,11 +126,13 @@ internal sealed class AdminService : IAdminService
         bool hasBackupKey = false)
     {
         checkLocation ??= static (_, _) => Task.FromResult<string?>("this server takes no scheduled backups");
-        return new(AdminRpcs.Table, served => new AdminService(served, survey, checkLocation, hasBackupKey));
+        return new(
+            AdminRpcs.Calls, AdminRpcs.Streams,
+            served => new AdminService(served, survey, checkLocation, hasBackupKey));
     }
 
     /// <summary>Returns the administration of a service's keyspace.</summary>
-    public static AdminService Of(EtcdService service) => (AdminService)service.Admin;
+    public static AdminService Of(RpcService service) => (AdminService)service.Admin;
 
     /// <inheritdoc/>
     public ValueTask<(EtcdCall Call, EtcdError? Error)> IdentifyAsync(EtcdCall call) =>

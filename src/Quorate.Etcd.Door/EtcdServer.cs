@@ -7,12 +7,16 @@ using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Http;
 using Quorate.FrontDoors.Http2;
 using Quorate.FrontDoors.Metrics;
+using Quorate.FrontDoors.Routing;
 using Quorate.Node.Logging;
 using Quorate.Node.Peers;
 
 namespace Quorate.FrontDoors.Etcd;
 
-/// <summary>The etcd door: gRPC, its JSON gateway, version and health pages on one port, in the clear or over TLS.</summary>
+/// <summary>
+/// The door of the client port: gRPC, its JSON gateway, the transaction API and the status pages. Members, metrics and
+/// the audit log know it by the name <c>etcd</c>.
+/// </summary>
 public sealed class EtcdServer : IShardDoor
 {
     internal const string DoorName = DoorNames.Etcd;
@@ -25,11 +29,11 @@ public sealed class EtcdServer : IShardDoor
 
     /// <summary>Creates it.</summary>
     /// <param name="options">Where and what.</param>
-    /// <param name="admin">Serves the RPCs that administer the cluster.</param>
+    /// <param name="services">What the port serves.</param>
     /// <param name="host">Listens for it.</param>
     /// <param name="log">Gets a line for each failure of ours and, at most one per minute and kind, for noise from clients.</param>
     /// <exception cref="ArgumentException">The options have problems; the message names all of them.</exception>
-    internal EtcdServer(EtcdServerOptions options, Administration admin, DoorHost host, INodeLog log)
+    internal EtcdServer(EtcdServerOptions options, PortServices services, DoorHost host, INodeLog log)
     {
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(host);
@@ -39,7 +43,7 @@ public sealed class EtcdServer : IShardDoor
         var limiter = new LineLimiter(TimeSpan.FromMinutes(1));
         Ports = options.Ports;
         options = options with { Doors = host.Doors, Slow = host.Slow, Audit = host.Options.Audit };
-        _doors = new KeyspaceDoors(options, admin, log, (rpc, exception) =>
+        _doors = new KeyspaceDoors(options, services, log, (rpc, exception) =>
         {
             if (!limiter.MayWrite(rpc, out long suppressed)) { return; }
             log.Write(
@@ -62,7 +66,6 @@ public sealed class EtcdServer : IShardDoor
         _host = host;
         _members = options.Node.Calls;
         Admin = _doors.ServiceOf(null)!.Admin;
-        host.Elsewhere = _doors.Connections is { } connections ? connections.ServeAsync : null;
         host.ServeMember = connection => new Http2Connection(connection, _doors, OfMembers(limits)).RunAsync();
     }
 
@@ -84,16 +87,24 @@ public sealed class EtcdServer : IShardDoor
     /// <summary>The administration of the default keyspace.</summary>
     internal IAdminService Admin { get; }
 
-    /// <summary>Starts a host that has this door alone.</summary>
+    /// <inheritdoc cref="KeyspaceDoors.Forwarding"/>
+    internal Forwarding? Forwarding => _doors.Forwarding;
+
+    /// <summary>Starts a host that has this door alone, and installs forwarding.</summary>
     /// <param name="options">Where and what.</param>
-    /// <param name="admin">Serves the RPCs that administer the cluster.</param>
+    /// <param name="services">What the port serves.</param>
     /// <param name="log">As above.</param>
     /// <param name="hostOptions">Limits on connections, and certificates.</param>
     /// <exception cref="ArgumentException">The options have problems; the message names all of them.</exception>
     /// <exception cref="IOException">An address cannot be listened on.</exception>
     internal static Task<DoorHost> StartAsync(
-        EtcdServerOptions options, Administration admin, INodeLog log, DoorHostOptions? hostOptions = null) =>
-        DoorHost.StartAsync(hostOptions ?? new(), host => [new EtcdServer(options, admin, host, log)], log);
+        EtcdServerOptions options, PortServices services, INodeLog log, DoorHostOptions? hostOptions = null) =>
+        DoorHost.StartAsync(hostOptions ?? new(), host =>
+        {
+            var door = new EtcdServer(options, services, host, log);
+            door.Forwarding?.Install();
+            return [door];
+        }, log);
 
     /// <inheritdoc/>
     ValueTask<ShardAnswer> IShardDoor.AnswerAsync(
@@ -102,7 +113,7 @@ public sealed class EtcdServer : IShardDoor
 
     /// <summary>The API of a keyspace, for what this process serves itself; null: there is none of that name now.</summary>
     /// <param name="keyspace">Its name; null: the one that every cluster has.</param>
-    internal EtcdService? ServiceOf(string? keyspace) => _doors.ServiceOf(keyspace);
+    internal RpcService? ServiceOf(string? keyspace) => _doors.ServiceOf(keyspace);
 
     /// <inheritdoc/>
     public void Start()

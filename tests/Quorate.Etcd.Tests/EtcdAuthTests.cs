@@ -12,8 +12,10 @@ namespace Quorate.Tests.FrontDoors;
 // Goal: the door finds out who asks, by token or certificate, and lets through what etcd 3.7 lets through, RPC by RPC.
 public class EtcdAuthTests
 {
+    private static readonly PortServices Services = EtcdApi.With(AdminService.Describe());
+
     private readonly FakeNode _node = new();
-    private readonly EtcdService _service;
+    private readonly RpcService _service;
 
     public EtcdAuthTests() => _service = NewService();
 
@@ -119,9 +121,9 @@ public class EtcdAuthTests
     public async Task Every_rpc_has_a_rule_and_keeps_it()
     {
         await Enable();
-        IEnumerable<(string Path, EtcdAccess Access)> rpcs = AdminRpcs.Table.All
+        IEnumerable<(string Path, EtcdAccess Access)> rpcs = Services.Rpcs.All
             .Select(static rpc => (rpc.Path, rpc.Access))
-            .Concat(AdminRpcs.Table.Streams.Select(static rpc => (rpc.Path, rpc.Access)));
+            .Concat(Services.Rpcs.Streams.Select(static rpc => (rpc.Path, rpc.Access)));
         foreach ((string path, EtcdAccess access) in rpcs)
         {
             string name = path[(path.IndexOf('.', StringComparison.Ordinal) + 1)..];
@@ -160,7 +162,7 @@ public class EtcdAuthTests
     public async Task Members_are_told_before_the_login_unless_they_are_protected(bool isProtected)
     {
         await Enable();
-        EtcdService service = NewService(protectsMemberList: isProtected);
+        RpcService service = NewService(protectsMemberList: isProtected);
         foreach (bool isLinearizable in (bool[])[false, true])
         {
             var request = new MemberListRequest { Linearizable = isLinearizable };
@@ -217,7 +219,7 @@ public class EtcdAuthTests
     public async Task Nobody_raises_an_alarm_by_a_write_that_is_not_allowed()
     {
         await Enable();
-        EtcdService service = NewService(quota: 10_000);
+        RpcService service = NewService(quota: 10_000);
         string alice = await Login("alice");
         _node.DiskBytes = 9_999;
         var txn = new TxnRequest { Success = { new RequestOp { RequestPut = new PutRequest { Key = Bytes("x") } } } };
@@ -263,11 +265,11 @@ public class EtcdAuthTests
     public async Task A_door_that_learned_of_it_late_does_right()
     {
         await Ask(new PutRequest { Key = Bytes("a") }, default);
-        EtcdService other = NewService();
+        RpcService other = NewService();
         await Enable();
         string alice = await Login("alice");
         var put = new PutRequest { Key = Bytes("a"), Value = Bytes("2") };
-        EtcdService late = NewService();
+        RpcService late = NewService();
         await Enabled(false);
         Assert.StartsWith("{", await Ask(put, default, late), StringComparison.Ordinal);
         await Enabled(true);
@@ -345,7 +347,7 @@ public class EtcdAuthTests
         Assert.Equal(before, _node.Proposals);
 
         // Another member sees it for the first time, and cannot know how long it was not used.
-        EtcdService other = NewService();
+        RpcService other = NewService();
         for (int i = 0; i < 10; i++) { await Ask(new RangeRequest { Key = Bytes("a") }, Call(alice), other); }
         Assert.Equal(before + 1, _node.Proposals);
 
@@ -368,11 +370,11 @@ public class EtcdAuthTests
         byte[] priv = System.Text.Encoding.UTF8.GetBytes(key.ExportPkcs8PrivateKeyPem());
         using var signing = new SignedTokens(JwtKey.Create("RS256", null, priv), TimeSpan.FromMinutes(5));
         using var verifying = new SignedTokens(JwtKey.Create("RS256", pub, null), TimeSpan.FromMinutes(5));
-        (EtcdService one, EtcdService other) = (NewService(signed: signing), NewService(signed: verifying));
+        (RpcService one, RpcService other) = (NewService(signed: signing), NewService(signed: verifying));
         long proposals = _node.Proposals;
         string alice = await Login("alice", one);
         Assert.Equal(proposals, _node.Proposals);
-        foreach (EtcdService service in (EtcdService[])[one, other])
+        foreach (RpcService service in (RpcService[])[one, other])
         {
             Ok(await Ask(new PutRequest { Key = Bytes("a") }, Call(alice), service));
             Ok(await Ask(new RangeRequest { Key = Bytes("a"), Serializable = true }, Call(alice), service));
@@ -385,7 +387,7 @@ public class EtcdAuthTests
             "Unknown auth: token signing attempted with verify-only key",
             await Ask(new AuthenticateRequest { Name = "alice", Password = "alice" }, default, other));
         Ok(await Ask(new AuthRoleAddRequest { Name = "another" }, Root));
-        foreach (EtcdService service in (EtcdService[])[one, other])
+        foreach (RpcService service in (RpcService[])[one, other])
         {
             Assert.Equal("InvalidArgument etcdserver: revision of auth store is old", await Ask(new PutRequest { Key = Bytes("a") }, Call(alice), service));
             Assert.Equal("InvalidArgument etcdserver: revision of auth store is old", await Ask(new RangeRequest { Key = Bytes("a") }, Call(alice), service));
@@ -400,7 +402,9 @@ public class EtcdAuthTests
 
     private static ByteString Bytes(string text) => ByteString.CopyFromUtf8(text);
 
-    private EtcdService NewService(FakeNode? node = null, SignedTokens? signed = null, long quota = 0, bool protectsMemberList = false) => new(
+    private RpcService NewService(
+        FakeNode? node = null, SignedTokens? signed = null, long quota = 0,
+        bool protectsMemberList = false) => Services.Open(
         new EtcdServiceOptions
         {
             Node = node ?? _node,
@@ -409,13 +413,12 @@ public class EtcdAuthTests
             Auth = new EtcdAuthOptions { PasswordCost = 4, SignedTokens = signed, ProtectsMemberList = protectsMemberList },
             QuotaBytes = quota,
         },
-        AdminService.Describe(),
         static (rpc, exception) => throw new InvalidOperationException(rpc, exception));
 
     // Users root, alice (a to b) and powerless; each has its name as its password.
     private async Task Enable(FakeNode? node = null)
     {
-        EtcdService service = NewService(node);
+        RpcService service = NewService(node);
         foreach (string user in (string[])["root", "alice", "powerless"])
         {
             Ok(await Ask(new AuthUserAddRequest { Name = user, Password = user }, default, service));
@@ -439,20 +442,20 @@ public class EtcdAuthTests
     private async Task Enabled(bool isEnabled) =>
         Ok(isEnabled ? await Ask(new AuthEnableRequest(), Root) : await Ask(new AuthDisableRequest(), Root));
 
-    private async Task<string> Login(string user, EtcdService? service = null, string? password = null)
+    private async Task<string> Login(string user, RpcService? service = null, string? password = null)
     {
         EtcdResult result = await (service ?? _service).Serve(
-            AdminRpcs.Table.ByPath["/etcdserverpb.Auth/Authenticate"], new AuthenticateRequest { Name = user, Password = password ?? user }, default);
+            Services.Rpcs.ByPath["/etcdserverpb.Auth/Authenticate"], new AuthenticateRequest { Name = user, Password = password ?? user }, default);
         return Assert.IsType<AuthenticateResponse>(result.Response).Token;
     }
 
-    private Task<string> Ask(IMessage request, EtcdCall call, EtcdService? service = null) =>
-        Ask(AdminRpcs.Table.All.First(rpc => rpc.RequestType == request.Descriptor).Path, call, request, service);
+    private Task<string> Ask(IMessage request, EtcdCall call, RpcService? service = null) =>
+        Ask(Services.Rpcs.All.First(rpc => rpc.RequestType == request.Descriptor).Path, call, request, service);
 
-    private async Task<string> Ask(string path, EtcdCall call, IMessage? request = null, EtcdService? service = null)
+    private async Task<string> Ask(string path, EtcdCall call, IMessage? request = null, RpcService? service = null)
     {
         service ??= _service;
-        if (AdminRpcs.Table.StreamsByPath.TryGetValue(path, out EtcdStreamRpc? stream))
+        if (Services.Rpcs.StreamsByPath.TryGetValue(path, out EtcdStreamRpc? stream))
         {
             using var caller = new OneRequest(request ?? Sample(stream.RequestType));
             EtcdError? failure = await service.Serve(stream, caller, call with { Stop = caller.Stop });
@@ -460,7 +463,7 @@ public class EtcdAuthTests
         }
 
         using var patience = new CancellationTokenSource(Eventually.Deadline);
-        EtcdRpc rpc = AdminRpcs.Table.ByPath[path];
+        EtcdRpc rpc = Services.Rpcs.ByPath[path];
         EtcdResult result = await service.Serve(rpc, request ?? Sample(rpc.RequestType), call with { Stop = patience.Token });
         return result.Error is { } error ? $"{error.Status} {error.Message}" : result.Response!.ToString()!;
     }

@@ -10,17 +10,19 @@ namespace Quorate.Tests.FrontDoors;
 /// <summary>The table of RPCs against the protocol, and the documentation against the table.</summary>
 public partial class EtcdRpcTableTests
 {
+    private static readonly PortServices Services = EtcdApi.With(AdminService.Describe());
+
     [Fact]
     public void Every_line_is_an_rpc_of_etcd_with_its_own_request()
     {
-        foreach (EtcdRpc rpc in AdminRpcs.Table.All)
+        foreach (EtcdRpc rpc in Services.Rpcs.All)
         {
             MethodDescriptor method = MethodOf(rpc.Path);
             Assert.Equal(method.InputType, rpc.RequestType);
             Assert.False(method.IsClientStreaming || method.IsServerStreaming, rpc.Path);
         }
 
-        foreach (EtcdStreamRpc rpc in AdminRpcs.Table.Streams)
+        foreach (EtcdStreamRpc rpc in Services.Rpcs.Streams)
         {
             MethodDescriptor method = MethodOf(rpc.Path);
             Assert.Equal(method.InputType, rpc.RequestType);
@@ -33,8 +35,8 @@ public partial class EtcdRpcTableTests
     {
         string page = File.ReadAllText(Path.Combine(Repository(), "docs", "protocols", "etcd-reference.md"));
         IEnumerable<string> listed = Row().Matches(page).Select(match => $"{match.Groups[1].Value} {match.Groups[2].Value}");
-        IEnumerable<string> served = AdminRpcs.Table.All.Select(rpc => $"{rpc.Path} {rpc.JsonPath ?? "-"}")
-            .Concat(AdminRpcs.Table.Streams.Select(rpc => $"{rpc.Path} {rpc.JsonPath ?? "-"}"));
+        IEnumerable<string> served = Services.Rpcs.All.Select(rpc => $"{rpc.Path} {rpc.JsonPath ?? "-"}")
+            .Concat(Services.Rpcs.Streams.Select(rpc => $"{rpc.Path} {rpc.JsonPath ?? "-"}"));
         Assert.Equal(served.Order(), listed.Order());
     }
 

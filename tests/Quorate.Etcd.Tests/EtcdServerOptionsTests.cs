@@ -36,7 +36,7 @@ public class EtcdServerOptionsTests
         string[] keys = ["shard", "maxRequestBytes", "maxTxnOps", "ports", "maxStreamsPerConnection"];
         Assert.Equal(keys.Select(key => $"etcd.{key}"), wrong.Problems().Select(problem => problem.Split(' ')[0]));
         ArgumentException error = await Assert.ThrowsAsync<ArgumentException>(
-            () => EtcdServer.StartAsync(wrong, AdminService.Describe(), NoLog.Instance));
+            () => EtcdServer.StartAsync(wrong, EtcdApi.With(AdminService.Describe()), NoLog.Instance));
         Assert.All(keys, key => Assert.Contains($"etcd.{key} ", error.Message, StringComparison.Ordinal));
     }
 
@@ -45,6 +45,7 @@ public class EtcdServerOptionsTests
     {
         await using EtcdDoor door = await EtcdDoor.Open();
         await Assert.ThrowsAsync<IOException>(() => EtcdServer.StartAsync(
-            Valid with { Ports = [new DoorPort("http", door.Address)] }, AdminService.Describe(), NoLog.Instance));
+            Valid with { Ports = [new DoorPort("http", door.Address)] }, EtcdApi.With(AdminService.Describe()),
+            NoLog.Instance));
     }
 }

@@ -13,6 +13,8 @@ namespace Quorate.Tests.FrontDoors;
 /// <summary>What the JSON gateway takes, in the words of its requests. What etcd 3.4 takes beside it: the differential suite.</summary>
 public sealed class JsonRequestsTests
 {
+    private static readonly PortServices Services = EtcdApi.With(AdminService.Describe());
+
     // Goal: a request means what its client wrote, to the last digit and byte, however it writes it; whatever does not fit is refused, not guessed.
     [Theory]
     [InlineData("{}", "{ }")]
@@ -61,7 +63,7 @@ public sealed class JsonRequestsTests
     [Fact]
     public void Every_field_of_every_message_can_be_read_and_written()
     {
-        IEnumerable<MessageDescriptor> types = AdminRpcs.Table.All.Select(static rpc => rpc.RequestType.File).Distinct()
+        IEnumerable<MessageDescriptor> types = Services.Rpcs.All.Select(static rpc => rpc.RequestType.File).Distinct()
             .Where(static file => file.Package != "grpc.health.v1").SelectMany(static file => file.MessageTypes);
         foreach (FieldDescriptor field in types.SelectMany(static type => type.Fields.InDeclarationOrder()))
         {

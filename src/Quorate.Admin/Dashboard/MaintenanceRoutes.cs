@@ -78,7 +78,7 @@ public static class MaintenanceRoutes
         return DashboardAnswer.Done(raised.Alarms.Count == 0 ? $"{keeper.Keyspace} has no alarm" : $"disarmed {string.Join(", ", raised.Alarms.Select(static alarm => alarm.Alarm))} of {keeper.Keyspace}");
     }
 
-    private sealed record Keeper(string Keyspace, EtcdService Service, EtcdCall Call)
+    private sealed record Keeper(string Keyspace, RpcService Service, EtcdCall Call)
     {
         /// <summary>Calls an RPC as its table has it, rights included.</summary>
         public async ValueTask<T> AskAsync<T>(string path, IMessage request)

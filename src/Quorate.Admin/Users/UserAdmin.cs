@@ -249,7 +249,7 @@ internal sealed class UserAdmin(ServedKeyspace served, Passwords passwords, User
     private static Permission ToMessage(KvPermission permission) => new()
     {
         PermType = (Permission.Types.Type)permission.Type,
-        Key = EtcdMessages.Wrap(permission.Key),
-        RangeEnd = EtcdMessages.Wrap(permission.RangeEnd),
+        Key = UnsafeByteOperations.UnsafeWrap(permission.Key),
+        RangeEnd = UnsafeByteOperations.UnsafeWrap(permission.RangeEnd),
     };
 }

@@ -21,7 +21,7 @@ internal enum EtcdAccess
     Root,
 
     /// <summary>
-    /// That depends on what is asked for. The handler takes the caller along: <see cref="EtcdService"/> sends it with each command, so that the
+    /// That depends on what is asked for. The handler takes the caller along: <see cref="ServedKeyspace"/> sends it with each command, so that the
     /// machine judges it where the command is applied, and judges each read against the view that is read.
     /// </summary>
     ByRequest,

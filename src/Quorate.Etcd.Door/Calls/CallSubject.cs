@@ -1,7 +1,6 @@
 using Google.Protobuf;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Node;
-using Quorate.StateMachines.KeyValue;
 
 namespace Quorate.FrontDoors.Etcd;
 
@@ -19,16 +18,6 @@ internal abstract class CallSubject
 
     /// <summary>The request, if it can be told as a message; else null.</summary>
     public virtual IMessage? Request => null;
-
-    /// <summary>The first key of a command.</summary>
-    protected static ReadOnlyMemory<byte> KeyOf(KvCommand? command) => command switch
-    {
-        KvCommand.Put put => put.Key,
-        KvCommand.DeleteRange delete => delete.Key,
-        KvCommand.Txn { Compares: [var first, ..] } => first.Key,
-        KvCommand.Txn { Success: [var first, ..] } => KeyOf(first),
-        _ => default,
-    };
 }
 
 /// <summary>A call whose request is a message.</summary>
@@ -44,9 +33,18 @@ internal sealed class MessageSubject(IMessage? request) : CallSubject
         PutRequest put => put.Key.Memory,
         RangeRequest range => range.Key.Memory,
         DeleteRangeRequest delete => delete.Key.Memory,
-        TxnRequest txn => KeyOf(EtcdMessages.ToCommand(txn)),
+        TxnRequest txn => KeyOf(txn),
         LockRequest wanted => wanted.Name.Memory,
         CampaignRequest wanted => wanted.Name.Memory,
+        _ => default,
+    };
+
+    private static ReadOnlyMemory<byte> KeyOf(TxnRequest txn) => txn switch
+    {
+        { Compare: [var first, ..] } => first.Key.Memory,
+        { Success: [{ RequestPut: { } put }, ..] } => put.Key.Memory,
+        { Success: [{ RequestDeleteRange: { } delete }, ..] } => delete.Key.Memory,
+        { Success: [{ RequestTxn: { } inner }, ..] } => KeyOf(inner),
         _ => default,
     };
 }

@@ -52,18 +52,8 @@ internal static class EtcdMessages
         KvReply.LeaseGrant grant => new LeaseGrantResponse { Header = header, ID = grant.Id, TTL = grant.Seconds },
         KvReply.LeaseRevoke => new LeaseRevokeResponse { Header = header },
         KvReply.LeaseRenew renew => new LeaseKeepAliveResponse { Header = header, TTL = renew.Seconds },
-        KvReply.Alarm alarm => ToMessage(alarm.Alarms, header),
-        KvReply.Keyspace keyspace => new KeyspaceResponse { Header = header, Shard = keyspace.Shard, QuotaBytes = keyspace.QuotaBytes },
-        KvReply.Member member => new MemberAddResponse { Header = header, Member = new Member { ID = member.Id } },
-        _ => throw Invariant.Unreachable(reply),
+        _ => SharedMessages.ToMessage(reply, header),
     };
-
-    public static AlarmResponse ToMessage(IEnumerable<KvAlarm> alarms, ResponseHeader header)
-    {
-        var response = new AlarmResponse { Header = header };
-        foreach (KvAlarm alarm in alarms) { response.Alarms.Add(new AlarmMember { MemberID = alarm.Member, Alarm = (AlarmType)alarm.Type }); }
-        return response;
-    }
 
     public static RangeResponse ToMessage(in RangeResult result, ResponseHeader? header)
     {

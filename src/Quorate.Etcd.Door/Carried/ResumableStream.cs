@@ -1,4 +1,3 @@
-using System.Collections.Frozen;
 using Google.Protobuf;
 
 namespace Quorate.FrontDoors.Routing;
@@ -10,16 +9,6 @@ namespace Quorate.FrontDoors.Routing;
 /// <remarks>Requests and responses come on two threads.</remarks>
 internal abstract class ResumableStream
 {
-    private static readonly FrozenDictionary<string, Func<ResumableStream>> ByPath = new Dictionary<string, Func<ResumableStream>>
-    {
-        ["/etcdserverpb.Watch/Watch"] = static () => new CarriedWatches(),
-        ["/etcdserverpb.Lease/LeaseKeepAlive"] = static () => new CarriedRenewals(),
-        ["/v3electionpb.Election/Observe"] = static () => new CarriedObservation(),
-    }.ToFrozenDictionary();
-
-    /// <summary>That of a new stream; null: its responses are of one state, so it ends with the member that has it.</summary>
-    public static ResumableStream? Of(string path) => ByPath.GetValueOrDefault(path)?.Invoke();
-
     /// <summary>False while the client has a part of something, which nobody else can complete.</summary>
     public virtual bool CanGoOn => true;
 

@@ -29,6 +29,7 @@ internal sealed class DirectCall : CallSubject, IInlineCaller
     private readonly Action _goOn;
     private readonly ProposalBuffers _buffers = new(); // Of a get: its key, and room for the key's place in the store.
     private UnaryRoute _route = null!;
+    private EtcdService _service = null!;
     private EtcdCall _call;
     private Term _term;
     private long _start;
@@ -53,14 +54,15 @@ internal sealed class DirectCall : CallSubject, IInlineCaller
 
     /// <summary>Begins to serve a request. False if it must go the general way: nothing has happened then.</summary>
     /// <param name="route">The RPC's.</param>
+    /// <param name="service">The keyspace.</param>
     /// <param name="form">What it takes.</param>
     /// <param name="message">The request, valid until this returns.</param>
-    public bool TryStart(UnaryRoute route, DirectForm form, in ReadOnlySequence<byte> message)
+    public bool TryStart(UnaryRoute route, EtcdService service, DirectForm form, in ReadOnlySequence<byte> message)
     {
-        if (message.IsSingleSegment) { return TryStart(route, form, message.FirstSpan); }
+        if (message.IsSingleSegment) { return TryStart(route, service, form, message.FirstSpan); }
         Span<byte> request = stackalloc byte[(int)message.Length];
         message.CopyTo(request);
-        return TryStart(route, form, request);
+        return TryStart(route, service, form, request);
     }
 
     /// <inheritdoc/>
@@ -77,9 +79,8 @@ internal sealed class DirectCall : CallSubject, IInlineCaller
         }
     }
 
-    private bool TryStart(UnaryRoute route, DirectForm form, ReadOnlySpan<byte> request)
+    private bool TryStart(UnaryRoute route, EtcdService service, DirectForm form, ReadOnlySpan<byte> request)
     {
-        EtcdService service = route.Service;
         _isRead = form == DirectForm.Range;
         _buffers.Command.Clear();
         _isSerializable = false;
@@ -102,7 +103,7 @@ internal sealed class DirectCall : CallSubject, IInlineCaller
         }
 
         (Times, Refusal) = (null, null);
-        _route = route;
+        (_route, _service) = (route, service);
         _start = route.Begin(request.Length);
         DoorThread.Caller = this;
         try
@@ -170,7 +171,7 @@ internal sealed class DirectCall : CallSubject, IInlineCaller
         if (_route.Served.FailureOf(proposed.Outcome, _term) is { } failure) { return new(failure); }
         if (!KvShortReply.TryRead(proposed.Reply.Span, out KvShortReply reply) || IsLarge(reply))
         {
-            return _route.Service.AnswerAtLength(_buffers, _call);
+            return _service.AnswerAtLength(_buffers, _call);
         }
 
         sending = Answer(reply);
@@ -206,7 +207,7 @@ internal sealed class DirectCall : CallSubject, IInlineCaller
 
         // The key is locked; or users are asked for since a moment ago; or it is large, and what this node has seen it need not ask the others for again.
         var request = new RangeRequest { Key = ByteString.CopyFrom(_buffers.Command.Written), Serializable = _isSerializable || isLarge };
-        return _route.Service.Range(request, _call);
+        return _service.Range(request, _call);
     }
 
     // It must ask for memory: its client may not take it soon.
@@ -214,8 +215,18 @@ internal sealed class DirectCall : CallSubject, IInlineCaller
 
     private ValueTask Answer(in KvShortReply reply)
     {
-        DirectAnswer answer = _route.Service.AnswerOf(reply);
+        DirectAnswer answer = _service.AnswerOf(reply);
         _route.CountSent(answer.Size);
         return _stream.Connection.AnswerAsync(_stream, answer);
     }
+
+    /// <summary>The first key of a command.</summary>
+    private static ReadOnlyMemory<byte> KeyOf(KvCommand? command) => command switch
+    {
+        KvCommand.Put put => put.Key,
+        KvCommand.DeleteRange delete => delete.Key,
+        KvCommand.Txn { Compares: [var first, ..] } => first.Key,
+        KvCommand.Txn { Success: [var first, ..] } => KeyOf(first),
+        _ => default,
+    };
 }

@@ -9,14 +9,16 @@ namespace Quorate.FrontDoors.Etcd;
 internal sealed class GrpcAdaptor
 {
     private readonly ConcurrentDictionary<string, GrpcRoute> _routes = new(concurrencyLevel: 1, capacity: 4, StringComparer.Ordinal); // Of what was called so far.
-    private readonly EtcdService _service;
+    private readonly RpcService _service;
     private readonly Func<string, GrpcRoute> _newRoute;
 
-    public GrpcAdaptor(EtcdService service, int maxMessageBytes, DoorMeters meters, CallRouter? router)
+    public GrpcAdaptor(
+        RpcService service, int maxMessageBytes, DoorMeters meters, CallRouter? router,
+        Func<string, IDirectPath?> directPathOf)
     {
         _service = service;
         _newRoute = path => service.Rpcs.ByPath.TryGetValue(path, out EtcdRpc? unary)
-            ? new UnaryRoute(service, unary, maxMessageBytes, meters, meters.Of(path), router)
+            ? new UnaryRoute(service, unary, maxMessageBytes, meters, meters.Of(path), router, directPathOf(path))
             : new StreamRoute(
                 service, service.Rpcs.StreamsByPath[path], maxMessageBytes, meters, meters.Of(path), router);
     }

@@ -14,10 +14,10 @@ using Quorate.Node;
 namespace Quorate.FrontDoors.Etcd;
 
 /// <summary>One RPC of one door, as its calls come over gRPC.</summary>
-internal abstract class GrpcRoute(EtcdService service, int maxMessageBytes, DoorMeters meters, RpcMeter meter) : IHttp2Call
+internal abstract class GrpcRoute(RpcService service, int maxMessageBytes, DoorMeters meters, RpcMeter meter) : IHttp2Call
 {
     /// <summary>The service behind the door.</summary>
-    public EtcdService Service { get; } = service;
+    public RpcService Service { get; } = service;
 
     /// <summary>The keyspace of <see cref="Service"/>.</summary>
     public ServedKeyspace Served { get; } = service.Served;
@@ -82,7 +82,9 @@ internal abstract class GrpcRoute(EtcdService service, int maxMessageBytes, Door
 }
 
 /// <summary>A unary RPC.</summary>
-internal sealed class UnaryRoute(EtcdService service, EtcdRpc rpc, int maxMessageBytes, DoorMeters meters, RpcMeter meter, CallRouter? router)
+internal sealed class UnaryRoute(
+    RpcService service, EtcdRpc rpc, int maxMessageBytes, DoorMeters meters, RpcMeter meter, CallRouter? router,
+    IDirectPath? direct)
     : GrpcRoute(service, maxMessageBytes, meters, meter)
 {
     private readonly KeyspaceThrottle? _throttle = service.ThrottleOf(rpc.Path);
@@ -106,13 +108,12 @@ internal sealed class UnaryRoute(EtcdService service, EtcdRpc rpc, int maxMessag
             return;
         }
 
-        if (isWhole && rpc.Direct != DirectForm.None && message.Length <= DirectCall.MostBytes)
+        if (isWhole && direct is not null)
         {
-            var direct = (DirectCall)(stream.Kept ??= new DirectCall(stream));
             DoorThread.HasMore = othersWait;
             try
             {
-                if (direct.TryStart(this, rpc.Direct, message)) { return; }
+                if (direct.TryStart(this, stream, message)) { return; }
             }
             finally
             {
@@ -283,7 +284,7 @@ internal sealed class UnaryRoute(EtcdService service, EtcdRpc rpc, int maxMessag
 }
 
 /// <summary>A streaming RPC.</summary>
-internal sealed class StreamRoute(EtcdService service, EtcdStreamRpc rpc, int maxMessageBytes, DoorMeters meters, RpcMeter meter, CallRouter? router)
+internal sealed class StreamRoute(RpcService service, EtcdStreamRpc rpc, int maxMessageBytes, DoorMeters meters, RpcMeter meter, CallRouter? router)
     : GrpcRoute(service, maxMessageBytes, meters, meter)
 {
     /// <inheritdoc/>

@@ -17,7 +17,7 @@ internal static class GrpcTrace
     /// <param name="begun">When it came.</param>
     /// <param name="parent">The client's call.</param>
     /// <param name="service">What served it.</param>
-    public static TracedRequest Of(Http2Stream stream, RpcMeter meter, GrpcStatus status, SlowRequest request, long begun, ActivityContext parent, EtcdService service)
+    public static TracedRequest Of(Http2Stream stream, RpcMeter meter, GrpcStatus status, SlowRequest request, long begun, ActivityContext parent, RpcService service)
     {
         string method = $"{meter.Service}/{meter.Method}";
         string code = TextOf(status);

@@ -15,12 +15,12 @@ internal sealed class StatusPages
     private static readonly string Version =
         $$"""{"etcdserver":"{{EtcdVersion.Server}}","etcdcluster":"{{EtcdVersion.Cluster}}","storage":"{{EtcdVersion.Cluster}}"}""";
 
-    private readonly EtcdService _service;
+    private readonly RpcService _service;
     private readonly EtcdMetrics _metrics;
     private readonly HealthMeter _meter;
     private readonly MetricsAccess _access;
 
-    public StatusPages(EtcdService service, EtcdMetrics metrics, HealthMeter meter, MetricsAccess access)
+    public StatusPages(RpcService service, EtcdMetrics metrics, HealthMeter meter, MetricsAccess access)
     {
         _access = access;
         _service = service;
@@ -82,7 +82,7 @@ internal sealed class StatusPages
     // /livez and /readyz make all their checks, /livez/NAME and /readyz/NAME one. Null: no such page.
     private ImmutableArray<string>? Checks(string path)
     {
-        if (path.StartsWith("/livez", StringComparison.Ordinal)) { return Chosen(path["/livez".Length..], EtcdService.LivenessChecks); }
+        if (path.StartsWith("/livez", StringComparison.Ordinal)) { return Chosen(path["/livez".Length..], RpcService.LivenessChecks); }
         return path.StartsWith("/readyz", StringComparison.Ordinal) ? Chosen(path["/readyz".Length..], _service.AllReadinessChecks) : null;
     }
 

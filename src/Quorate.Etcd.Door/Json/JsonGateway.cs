@@ -21,7 +21,7 @@ internal sealed class JsonGateway
 {
     private const int BodyCopies = 3; // The text, the parsed message, and the command for the log.
 
-    private readonly EtcdService _service;
+    private readonly RpcService _service;
     private readonly int _maxBodyBytes;
     private readonly RequestTraces? _traces;
     private readonly CallRouter? _router;
@@ -30,7 +30,7 @@ internal sealed class JsonGateway
     /// <param name="maxMessageBytes">Largest message, as over gRPC.</param>
     /// <param name="traces">Takes the requests that are traced; null: none is.</param>
     /// <param name="router">Has other members serve what this one does not show; null: nobody does.</param>
-    public JsonGateway(EtcdService service, int maxMessageBytes, RequestTraces? traces, CallRouter? router = null)
+    public JsonGateway(RpcService service, int maxMessageBytes, RequestTraces? traces, CallRouter? router = null)
     {
         _service = service;
         _traces = traces;

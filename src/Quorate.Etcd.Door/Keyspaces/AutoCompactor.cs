@@ -19,7 +19,7 @@ internal sealed class AutoCompactor : IAsyncDisposable
 
     private readonly long _start;
     private readonly EtcdServerOptions _options;
-    private readonly Func<string, EtcdService?> _serviceOf;
+    private readonly Func<string, RpcService?> _serviceOf;
     private readonly INodeLog _log;
     private readonly CancellationTokenSource _stop = new();
     private readonly SortedDictionary<ShardId, Watched> _watched = [];
@@ -28,7 +28,7 @@ internal sealed class AutoCompactor : IAsyncDisposable
     /// <param name="options">Of the default keyspace; with a retention.</param>
     /// <param name="serviceOf">The API of a keyspace; null if there is none now.</param>
     /// <param name="log">Gets a line for each compaction.</param>
-    public AutoCompactor(EtcdServerOptions options, Func<string, EtcdService?> serviceOf, INodeLog log)
+    public AutoCompactor(EtcdServerOptions options, Func<string, RpcService?> serviceOf, INodeLog log)
     {
         _options = options;
         _serviceOf = serviceOf;
@@ -77,7 +77,7 @@ internal sealed class AutoCompactor : IAsyncDisposable
             if (_options.Node.StatusOf(shard) is not { } status || (status.Applied != watched.Applied && !await Read(shard, watched).ConfigureAwait(false))) { return; }
             TimeSpan now = _options.Node.Time.GetElapsedTime(start);
             long? due = watched.Rule.Look(now, watched.Revision, status.Role == Role.Leader, watched.Gaps);
-            if (due is not { } revision || _serviceOf(keyspace) is not { } service) { return; }
+            if (due is not { } revision || _serviceOf(keyspace)?.Keys is not EtcdService service) { return; }
             EtcdError? error = await service.CompactTo(revision, _stop.Token).ConfigureAwait(false);
             if (error is null) { watched.Rule.Done(now, revision); }
             _log.Write(

@@ -7,23 +7,25 @@ using Quorate.FrontDoors.Transactions;
 
 namespace Quorate.FrontDoors.Etcd;
 
-/// <summary>All that serves one keyspace: the etcd API over its shard, its watchers, its pages.</summary>
+/// <summary>All that serves one keyspace on the client port: its RPCs over gRPC and JSON, and its pages.</summary>
 internal sealed class KeyspaceDoor : IAsyncDisposable
 {
     /// <summary>etcd's grpcOverheadBytes: a message may be this much over the limit.</summary>
     public const int OverheadBytes = 512 * 1024;
 
     private readonly DoorRouter _router;
-    private readonly WatchDriver? _watches;
+    private readonly IAsyncDisposable? _watches;
 
     public KeyspaceDoor(
-        EtcdServerOptions options, Administration admin, Action<string, Exception> reportBug, CallRouter? router,
+        EtcdServerOptions options, PortServices services, Action<string, Exception> reportBug, CallRouter? router,
         KeyspaceDoor? ofDefault)
     {
-        Service = new EtcdService(options, admin, reportBug);
-        var meters = new DoorMeters(admin.Rpcs, options.Slow);
+        Service = services.Open(options, reportBug);
+        IKeyApi? keys = Service.Keys is null ? null : services.Keys;
+        var meters = new DoorMeters(services.Rpcs, options.Slow);
         Calls = new KeyspaceCalls(options.Keyspace, meters.Called);
-        Grpc = new GrpcAdaptor(Service, options.MaxRequestBytes + OverheadBytes, meters, router);
+        Grpc = new GrpcAdaptor(
+            Service, options.MaxRequestBytes + OverheadBytes, meters, router, rpc => keys?.DirectPathOf(Service, rpc));
         Gateway = new JsonGateway(Service, options.MaxRequestBytes + OverheadBytes, options.Slow.Traces, router);
         _router = new DoorRouter(
             Gateway,
@@ -33,11 +35,11 @@ internal sealed class KeyspaceDoor : IAsyncDisposable
                 new MetricsAccess(options, (ofDefault ?? this).Service.Admin)),
             new HttpAccess(options.HostWhitelist, options.Cors),
             clientPortsAreGrpcOnly: options.Ports.Any(static port => port.Role == PortRole.Http));
-        _watches = Service.Served.IsEtcd ? new WatchDriver(Service, options) : null;
+        _watches = keys?.StartWatches(Service, options);
     }
 
     /// <summary>The API itself.</summary>
-    public EtcdService Service { get; }
+    public RpcService Service { get; }
 
     /// <summary>Its calls over gRPC.</summary>
     public GrpcAdaptor Grpc { get; }

@@ -9,7 +9,6 @@ using Quorate.FrontDoors.Routing;
 using Quorate.FrontDoors.Transactions;
 using Quorate.Node;
 using Quorate.Node.Logging;
-using Quorate.StateMachines;
 using Quorate.StateMachines.Cluster;
 
 namespace Quorate.FrontDoors.Etcd;
@@ -21,45 +20,39 @@ namespace Quorate.FrontDoors.Etcd;
 internal sealed class KeyspaceDoors : IHttp2Server, IAsyncDisposable
 {
     private readonly EtcdServerOptions _options;
-    private readonly Administration _admin;
+    private readonly PortServices _services;
     private readonly Action<string, Exception> _reportBug;
     private readonly Lock _gate = new();
     private readonly KeyspaceDoor _default;
     private readonly CallRouter? _router;
-    private readonly CommandRouting? _commands;
-    private readonly ShardRouting? _shards;
-    private readonly AutoCompactor? _compactor;
+    private readonly IAsyncDisposable? _compactor;
     private IDisposable? _checks;
     private ImmutableDictionary<ShardId, KeyspaceDoor> _others = ImmutableDictionary<ShardId, KeyspaceDoor>.Empty;
     private (KeyspaceList Keyspaces, ImmutableDictionary<ShardId, KeyspaceDoor> Doors) _checked = (KeyspaceList.Empty, ImmutableDictionary<ShardId, KeyspaceDoor>.Empty);
     private bool _isStopping;
 
     /// <param name="options">Of the default keyspace.</param>
-    /// <param name="admin">As <see cref="EtcdService"/>'s.</param>
+    /// <param name="services">What the port serves.</param>
     /// <param name="log">Gets the lines of what doors do by themselves.</param>
-    /// <param name="reportBug">As <see cref="EtcdService"/>'s.</param>
+    /// <param name="reportBug">As <see cref="RpcService"/>'s.</param>
     /// <param name="host">Carries the connections to other members.</param>
     public KeyspaceDoors(
-        EtcdServerOptions options, Administration admin, INodeLog log, Action<string, Exception> reportBug,
+        EtcdServerOptions options, PortServices services, INodeLog log, Action<string, Exception> reportBug,
         DoorHost host)
     {
         int maxMessageBytes = options.MaxRequestBytes + KeyspaceDoor.OverheadBytes;
         _router = options.Node.Calls is { } calls
-            ? new(options.Node, admin.Rpcs, calls, host, this, maxMessageBytes, reportBug, options.Memory)
+            ? new(options.Node, services.Rpcs, calls, host, this, maxMessageBytes, reportBug, options.Memory)
             : null;
-        Connections = _router is null ? null : new(_router, options.Node, host);
-        _commands = _router is null ? null : new(_router, options.Node);
-        _shards = _router is null ? null : new(_router, options.Node, host);
-        options.Node.Elsewhere = _commands is null ? null : _commands.SendOnAsync;
-        options.Node.ShardCalls = _shards;
-        (_options, _admin) = (options, admin);
+        Forwarding = _router is null ? null : new(_router, options.Node, host);
+        (_options, _services) = (options, services);
         _reportBug = reportBug;
-        _default = new KeyspaceDoor(options, admin, reportBug, _router, ofDefault: null);
-        _compactor = options.HasRetention ? new(options, ServiceOf, log) : null;
+        _default = new KeyspaceDoor(options, services, reportBug, _router, ofDefault: null);
+        _compactor = options.HasRetention ? services.Keys.StartCompaction(options, ServiceOf, log) : null;
     }
 
-    /// <summary>Whole connections that others serve; null: there are no others.</summary>
-    public ConnectionRouting? Connections { get; }
+    /// <summary>The way to the other members; null if the node has no connections to them.</summary>
+    public Forwarding? Forwarding { get; }
 
     /// <summary>Streaming calls that are being served.</summary>
     public int OpenStreams => _default.Service.OpenStreams + _others.Values.Sum(static door => door.Service.OpenStreams);
@@ -126,18 +119,16 @@ internal sealed class KeyspaceDoors : IHttp2Server, IAsyncDisposable
     }
 
     /// <summary>The API of a keyspace; null if there is none of that name.</summary>
-    public EtcdService? ServiceOf(string? name) => Find(name, out _)?.Service;
+    public RpcService? ServiceOf(string? name) => Find(name, out _)?.Service;
 
     /// <summary>Adds what was counted of calls that others served, and the watchers of all keyspaces.</summary>
     public void WriteMetrics(MetricsText page)
     {
         _router?.WriteMetrics(page);
-        IEnumerable<KeyspaceDoor> watched = _others
-            .Where(other => _options.Node.Keyspaces.Find(other.Key)?.Machine == Catalog.KeyValue.Id)
-            .Select(static other => other.Value).Where(static door => door.Service.Watches.Counts is not (0, _));
-        WatchMetrics.Write(
-            page,
-            [.. watched.Prepend(_default).Select(static door => (door.Calls.Keyspace, door.Service.Watches.Counts))]);
+        IEnumerable<RpcService> services = _others
+            .Where(other => _options.Node.Keyspaces.Find(other.Key) is not null)
+            .Select(static other => other.Value.Service).Prepend(_default.Service);
+        _services.Keys.WriteMetrics(page, services.Where(static service => service.Keys is not null));
     }
 
     /// <summary>Ends all streams, and refuses new ones: the server is about to stop.</summary>
@@ -161,10 +152,10 @@ internal sealed class KeyspaceDoors : IHttp2Server, IAsyncDisposable
     }
 
     // Keyspaces share the client port, so a connection counts for one from its first limited call to it.
-    private static EtcdError? Join(ConnectionKeyspaces? joined, string? name, string path)
+    private EtcdError? Join(ConnectionKeyspaces? joined, string? name, string path)
     {
         name ??= KeyspaceRules.DefaultName;
-        return joined is null || joined.Has(name) || !EtcdRpcs.IsLimited(path) || joined.TryJoin(name)
+        return joined is null || joined.Has(name) || !_services.Rpcs.IsLimited(path) || joined.TryJoin(name)
             ? null
             : EtcdErrors.TooManyConnections(name);
     }
@@ -172,9 +163,7 @@ internal sealed class KeyspaceDoors : IHttp2Server, IAsyncDisposable
     // Whom a member that serves no other has to ask: what it sends on was judged by its own rules for HTTP.
     private Task ServeMemberAsync(HttpContext context)
     {
-        if (Connections is { } connections && ConnectionRouting.Brings(context)) { return connections.TakeAsync(context); }
-        if (_commands is not null && CommandRouting.Brings(context)) { return _commands.TakeAsync(context); }
-        if (_shards is not null && ShardRouting.Brings(context)) { return _shards.TakeAsync(context); }
+        if (Forwarding is not null && Forwarding.TryServe(context, out Task? serving)) { return serving; }
         if (FindShown(KeyspaceChoice.Of(context).Name) is { } door) { return door.Gateway.ServeAsync(context); }
         HttpExchange.Decline(context);
         return Task.CompletedTask;
@@ -224,7 +213,7 @@ internal sealed class KeyspaceDoors : IHttp2Server, IAsyncDisposable
                 Keyspace = keyspace.Name,
                 KeyspaceUrls = [.. _options.Ports.Where(port => port.Keyspace == keyspace.Name).Select(static port => port.Url)],
             };
-            var door = new KeyspaceDoor(options, _admin, _reportBug, _router, _default);
+            var door = new KeyspaceDoor(options, _services, _reportBug, _router, _default);
             _others = _others.Add(keyspace.Shard, door);
             return door;
         }

@@ -72,7 +72,7 @@ internal sealed class WatchDriver : IAsyncDisposable
         catch (Exception e)
         {
             // A disk that does not read, or a bug: it is in the log.
-            _service.Failed("/etcdserverpb.Watch/Watch", e);
+            _service.Served.Failed("/etcdserverpb.Watch/Watch", e);
             _supervisor.Report(TaskName, e);
             return false;
         }

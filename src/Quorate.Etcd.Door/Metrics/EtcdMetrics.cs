@@ -19,13 +19,13 @@ internal sealed class EtcdMetrics
 
     private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(200);
 
-    private readonly EtcdService _service;
+    private readonly RpcService _service;
     private readonly EtcdServerOptions _options;
     private readonly DoorMeters _meters;
     private readonly ReplicaMetrics _replicas = new();
     private readonly StoreMetrics _stores;
 
-    public EtcdMetrics(EtcdService service, EtcdServerOptions options, DoorMeters meters)
+    public EtcdMetrics(RpcService service, EtcdServerOptions options, DoorMeters meters)
     {
         _service = service;
         _options = options;
@@ -181,20 +181,20 @@ internal sealed class EtcdMetrics
         page.One(
             "etcd_mvcc_range_total", "counter", "Reads by clients of this member, and reads in write transactions.",
             done.Ranges + _meters.Of("/etcdserverpb.KV/Range").Handled(GrpcStatus.OK));
-        if (_service.MostBytes(counters?.FreeBytes ?? -1) is { } most)
+        if (_service.Served.MaxBytes(counters?.FreeBytes ?? -1) is { } most)
         {
             page.One(
                 "etcd_server_quota_backend_bytes", "gauge",
                 "Maximum size of the keyspace on disk: its quota, or the available space.", most);
         }
 
-        if (_service.Revisions() is { } revisions)
+        if (_service.Keys?.Revisions() is { } revisions)
         {
             page.One("etcd_debugging_mvcc_current_revision", "gauge", "The current revision of this member.", revisions.Current);
             page.One("etcd_debugging_mvcc_compact_revision", "gauge", "The revision of the last compaction; -1 without one.", revisions.Compacted);
         }
 
-        (int all, int synced) = _service.Watches.Counts;
+        (int all, int synced) = _service.Keys?.WatcherCounts ?? default;
         page.One("etcd_debugging_mvcc_watcher_total", "gauge", "Active watchers.", all);
         page.One(
             "etcd_debugging_mvcc_slow_watcher_total", "gauge",

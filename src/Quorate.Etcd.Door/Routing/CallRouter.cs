@@ -9,6 +9,7 @@ using Quorate.FrontDoors.Http2;
 using Quorate.FrontDoors.Metrics;
 using Quorate.Node;
 using Quorate.Node.Peers;
+using Quorate.StateMachines;
 
 namespace Quorate.FrontDoors.Routing;
 
@@ -68,7 +69,14 @@ internal sealed class CallRouter : IAsyncDisposable
     public CancellationToken Ending => _ending.Token;
 
     /// <summary>True of a call that may last as long as the client likes.</summary>
-    public bool Lasts(string rpc) => Rpcs.StreamsByPath.ContainsKey(rpc) || EtcdRpcs.Queues(rpc);
+    public bool Lasts(string rpc) => Rpcs.StreamsByPath.ContainsKey(rpc) || Rpcs.Queues(rpc);
+
+    /// <summary>Creates the state with which a stream continues on another member; null if it cannot.</summary>
+    /// <remarks>Only etcd's streams can continue, and a keyspace of another kind refuses those.</remarks>
+    public ResumableStream? NewResumable(string rpc, string keyspace) =>
+        _node.Keyspaces.Find(keyspace) is { } known && known.Machine != Catalog.KeyValue.Id
+            ? null
+            : Rpcs.StreamsByPath[rpc].NewResumable?.Invoke();
 
     /// <summary>What a client is told whose call was not answered.</summary>
     public static EtcdError ErrorOf(SentCallEnd end) => end switch
@@ -106,7 +114,7 @@ internal sealed class CallRouter : IAsyncDisposable
     /// <summary>Has another member's gateway serve a request.</summary>
     /// <returns>False: it is to be served here.</returns>
     public async ValueTask<bool> TryServeAsync(
-        HttpContext context, EtcdService service, string rpc, Action<HttpContext, EtcdError> refuse)
+        HttpContext context, RpcService service, string rpc, Action<HttpContext, EtcdError> refuse)
     {
         string? sought = context.Features.Get<SoughtKeyspace>()?.Name;
         if (context.Features.Get<CallingMember>() is not null || !SendsOn(sought is null ? service.Shard : _node.ShardOfUnknown(), rpc)) { return false; }

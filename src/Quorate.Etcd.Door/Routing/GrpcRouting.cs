@@ -45,7 +45,8 @@ internal sealed class GrpcRouting(CallRouter router, IHttp2Server doors, bool is
             message.CopyTo(request.AsSpan(Http2Connection.GrpcPrefixBytes));
         }
 
-        if (isStreaming) { stream.Carried ??= ResumableStream.Of(stream.Path!); } // It may have been served elsewhere before.
+        // It may have been served elsewhere before.
+        if (isStreaming) { stream.Carried ??= router.NewResumable(stream.Path!, stream.Keyspace!); }
         Begin(stream, request);
     }
 
@@ -59,7 +60,7 @@ internal sealed class GrpcRouting(CallRouter router, IHttp2Server doors, bool is
 
     private void Begin(Http2Stream stream, byte[] request)
     {
-        if (EtcdRpcs.Queues(stream.Path!)) { stream.OwnLease ??= Random.Shared.NextInt64(1, long.MaxValue).ToString(CultureInfo.InvariantCulture); }
+        if (router.Rpcs.Queues(stream.Path!)) { stream.OwnLease ??= Random.Shared.NextInt64(1, long.MaxValue).ToString(CultureInfo.InvariantCulture); }
         stream.MayStall = false; // What its client does not take is held in the room of all.
         _ = ServeAsync(stream, request);
     }
@@ -140,7 +141,7 @@ internal sealed class GrpcRouting(CallRouter router, IHttp2Server doors, bool is
     private sealed class Call(CallRouter router, Http2Stream stream, byte[] request, bool isStreaming, TimeSpan? time, CancellationToken stop)
         : RoutedCall(router.Callers, stream.Keyspace!, router.Rpcs.IsRepeatable(stream.Path!) || stream.OwnLease is not null, time, stop)
     {
-        protected override bool MayBeDelayed => !isStreaming && EtcdRpcs.IsLimited(stream.Path!);
+        protected override bool MayBeDelayed { get; } = !isStreaming && router.Rpcs.IsLimited(stream.Path!);
 
         protected override ReadOnlyMemory<byte> Request => request;
 

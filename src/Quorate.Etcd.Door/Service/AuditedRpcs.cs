@@ -59,7 +59,7 @@ internal static class AuditedRpcs
         ["/schedulepb.BackupSchedule/Run"] = "backup-schedule-run",
         ["/etcdserverpb.Maintenance/MoveLeader"] = "leader-transfer",
         ["/etcdserverpb.Maintenance/Alarm"] = "alarm",
-        [EtcdRpcs.Snapshot] = "snapshot",
+        ["/etcdserverpb.Maintenance/Snapshot"] = "snapshot",
         ["/transactionpb.Transactions/List"] = "transaction-list",
         ["/transactionpb.Transactions/Settle"] = "transaction-settle",
         ["/transactionpb.Transactions/Reopen"] = "transaction-reopen",

@@ -34,7 +34,7 @@ internal sealed partial class EtcdService
         // Nothing has happened yet. The general path adds the sender, or waits for the lock.
         if (reply is KvReply.Refused { Refusal: KvRefusal.UserNameEmpty or KvRefusal.Locked })
         {
-            return Served.Propose(buffers.Command.ToArray(), call);
+            return Propose(buffers.Command.ToArray(), call);
         }
 
         return AnswerLittle(reply, call);

@@ -51,7 +51,7 @@ internal sealed partial class EtcdService
         var command = new ByteWriter(key.Length + value.Length + PutOverheadBytes);
         KvCommand.EncodePut(
             command, key, value, request.Lease, request.PrevKv, request.IgnoreValue, request.IgnoreLease);
-        return Served.Propose(command.WrittenMemory, call);
+        return Propose(command.WrittenMemory, call);
     }
 
     public ValueTask<EtcdResult> DeleteRange(DeleteRangeRequest request, EtcdCall call)
@@ -95,6 +95,6 @@ internal sealed partial class EtcdService
     {
         var bytes = new ByteWriter();
         command.Encode(bytes);
-        return Served.Propose(bytes.WrittenMemory, call);
+        return Propose(bytes.WrittenMemory, call);
     }
 }

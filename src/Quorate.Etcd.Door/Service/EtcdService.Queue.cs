@@ -94,7 +94,7 @@ internal sealed partial class EtcdService
         finally
         {
             // Who has brought the call asks the next member, also if this one stops.
-            goesOn |= call.MayGoOnElsewhere is { } mayGoOn && (_streamsEnded || mayGoOn());
+            goesOn |= call.MayGoOnElsewhere is { } mayGoOn && (_shared.HasEndedStreams || mayGoOn());
             if (header is null && !goesOn) { await Leave(place, call).ConfigureAwait(false); }
         }
     }
@@ -145,4 +145,20 @@ internal sealed partial class EtcdService
 
     private static CancellationTokenRegistration WakeOnStop(IWakeSignal signal, EtcdCall call) =>
         call.Stop.UnsafeRegister(static waiting => ((IWakeSignal)waiting!).Wake(), signal);
+
+    /// <summary>
+    /// Serves an RPC of a recipe, which consists of other requests and may wait for long. Their errors get the code
+    /// Unknown, as in etcd, where the recipe is a client of the server that it runs in.
+    /// </summary>
+    private ValueTask<EtcdResult> ServeRecipe(EtcdCall call, Func<EtcdCall, ValueTask<EtcdResult>> recipe)
+    {
+        if (Served.Refusal(call, allowedOnLearner: false) is { } refusal) { return new(refusal); }
+        return _shared.ServeLasting(call with { RequireLeader = false }, async inner =>
+        {
+            EtcdResult result = await recipe(inner).ConfigureAwait(false);
+            return result.Error is { } error && error != EtcdErrors.KeyspaceNotHere
+                ? error with { Status = GrpcStatus.Unknown }
+                : result;
+        });
+    }
 }

@@ -27,15 +27,13 @@ internal sealed partial class EtcdService
     /// <summary>True if the puts of a transaction do not fit into the quota.</summary>
     public bool ExceedsQuota(KvCommand.Txn txn) => txn.HasPut && ExceedsQuota(CostOf(txn));
 
-    /// <summary>Raises the alarm for a write that was refused elsewhere, and whose sender may write.</summary>
+    /// <inheritdoc/>
     public async ValueTask RaiseNoSpaceAlarm(CancellationToken stop) =>
         await RefuseForSpace(new(RequireLeader: false, stop) { IsMember = true }, KvNeeds.Nothing).ConfigureAwait(false);
 
     private bool ExceedsQuota(long bytes) =>
-        Quota is > 0 and var quota && _node.StatusOf(_shard) is { } status && status.DiskBytes + bytes >= quota;
-
-    // A keyspace's own, as it is now; else that of the server, which then holds for each keyspace by itself.
-    private long Quota => _node.Keyspaces.Find(_shard) is { QuotaBytes: > 0 and var own } ? own : _options.QuotaBytes;
+        Served.Quota is > 0 and var quota
+        && _node.StatusOf(_shard) is { } status && status.DiskBytes + bytes >= quota;
 
     // Whoever may not write may not raise it either.
     private async ValueTask<EtcdResult> RefuseForSpace(EtcdCall call, KvNeeds needs)
@@ -55,14 +53,4 @@ internal sealed partial class EtcdService
 
         return EtcdErrors.NoSpace;
     }
-
-    /// <summary>
-    /// Bytes that the keyspace may take on this member: its quota or, without one, what it takes and what the disk has
-    /// room for.
-    /// </summary>
-    /// <param name="freeBytes">Room on the disk; negative if it is not known.</param>
-    /// <returns>Null if nobody can tell.</returns>
-    public long? MostBytes(long freeBytes) => Quota is > 0 and var quota ? quota
-        : freeBytes >= 0 && _node.StatusOf(_shard) is { } status ? status.DiskBytes + freeBytes
-        : null;
 }

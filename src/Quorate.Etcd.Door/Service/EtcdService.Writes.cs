@@ -43,7 +43,7 @@ internal sealed partial class EtcdService
     // A list that only read has changed nothing, so its answer may still be refused for want of memory.
     private ValueTask<EtcdResult> AnswerLittle(KvReply reply, EtcdCall call)
     {
-        EtcdResult answer = Served.Answer(reply);
+        EtcdResult answer = Answer(reply);
         return reply is KvReply.Txn { Responses.IsEmpty: false } txn && txn.Responses.All(static one => one is KvReply.Range)
             ? Whole(answer.Response!, answer.Response!.CalculateSize(), call)
             : new(answer);
@@ -70,7 +70,7 @@ internal sealed partial class EtcdService
             (KvReply? reply, EtcdError? error) =
                 await Served.Replicate(bytes.WrittenMemory, call).ConfigureAwait(false);
             if (reply is null) { return error!; }
-            EtcdResult result = Served.Answer(reply);
+            EtcdResult result = Answer(reply);
             return share.Used > PageBytes && result.Response is { } response ? Send([.. PartsOf(response)], share, call) : result;
         }
         finally

@@ -1,107 +1,57 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
-using Google.Protobuf;
 using Quorate.Core;
-using Quorate.FrontDoors.Limits;
 using Quorate.Node;
+using Quorate.StateMachines.Common;
+using Quorate.StateMachines.KeyValue;
 
 namespace Quorate.FrontDoors.Etcd;
 
 /// <summary>
-/// The etcd API over one shard: takes a request's message, asks the node, gives the answer's message or an error. Knows
-/// nothing of HTTP, so that a simulation can drive it. It serves keys, leases, watches, locks, health and maintenance
-/// itself, and passes administration to <see cref="Admin"/>. Any thread.
+/// Serves the keys, leases, watches, locks and elections of one etcd keyspace. Its <see cref="RpcService"/> has checked
+/// the access rule of each call. It knows nothing of HTTP, so that a simulation can drive it. Thread-safe.
 /// </summary>
-[SuppressMessage("Design", "CA1001", Justification = "A SemaphoreSlim whose wait handle nobody asks for holds nothing to release.")]
-internal sealed partial class EtcdService
+[SuppressMessage("Design", "CA1001", Justification = "A SemaphoreSlim without a wait handle holds nothing to release.")]
+internal sealed partial class EtcdService : IKeyService
 {
+    private readonly RpcService _shared;
     private readonly EtcdServiceOptions _options;
     private readonly INodeClient _node;
     private readonly ShardId _shard;
     private readonly Func<IWakeSignal> _newSignal;
 
+    /// <param name="shared">Serves what keyspaces of all kinds have.</param>
     /// <param name="options">What to serve.</param>
-    /// <param name="admin">Serves the RPCs that administer the cluster.</param>
-    /// <param name="reportBug">Takes the RPC and the exception of a failure that must not happen.</param>
-    /// <param name="newSignal">Makes what a unary call waits on. Default: <see cref="WakeSignal"/>, which goes on on the thread pool.</param>
-    public EtcdService(
-        EtcdServiceOptions options, Administration admin, Action<string, Exception> reportBug,
-        Func<IWakeSignal>? newSignal = null)
+    /// <param name="newSignal">Creates the signal on which a lock or a campaign waits.</param>
+    public EtcdService(RpcService shared, EtcdServiceOptions options, Func<IWakeSignal> newSignal)
     {
+        _shared = shared;
         _options = options;
         _node = options.Node;
         _shard = options.Shard;
-        _newSignal = newSignal ?? (static () => new WakeSignal());
-        Served = new ServedKeyspace(options, reportBug);
-        (Rpcs, Admin) = (admin.Rpcs, admin.Open(Served));
+        _newSignal = newSignal;
+        Served = shared.Served;
         Watches = new WatchHub(OpenLocal);
     }
 
     /// <summary>Reads and writes its keyspace on behalf of callers.</summary>
     public ServedKeyspace Served { get; }
 
-    /// <summary>Has the handlers of the RPCs that administer the cluster.</summary>
-    public IAdminService Admin { get; }
+    /// <inheritdoc/>
+    public (int All, int Synced) WatcherCounts => Watches.Counts;
 
-    /// <summary>The RPCs that it serves.</summary>
-    public RpcTable Rpcs { get; }
+    /// <summary>Returns the handlers of a keyspace, which must be an etcd keyspace.</summary>
+    public static EtcdService Of(RpcService service) => (EtcdService)service.Keys!;
 
-    /// <summary>The shard that it serves.</summary>
-    public ShardId Shard => _shard;
-
-    /// <summary>The name of its keyspace.</summary>
-    public string Keyspace => _options.Keyspace;
-
-    /// <inheritdoc cref="ServedKeyspace.Failed"/>
-    public EtcdError Failed(string rpc, Exception exception) => Served.Failed(rpc, exception);
-
-    /// <summary>Serves one unary RPC.</summary>
-    public ValueTask<EtcdResult> Serve(EtcdRpc rpc, IMessage request, EtcdCall call) =>
-        AuditedCall.Begin(Served, rpc.Path, request, call) is { } audited
-            ? ServeAudited(rpc, request, call, audited)
-            : Dispatch(rpc, request, call);
-
-    private async ValueTask<EtcdResult> ServeAudited(EtcdRpc rpc, IMessage request, EtcdCall call, AuditedCall audited)
-    {
-        EtcdResult result = EtcdErrors.Canceled; // After an exception, the outcome is unknown.
-        try { return result = await Dispatch(rpc, request, call).ConfigureAwait(false); }
-        finally { audited.End(request, result.Error); }
-    }
-
-    private ValueTask<EtcdResult> Dispatch(EtcdRpc rpc, IMessage request, EtcdCall call) =>
-        call.Reads is not null && ObjectionTo(call.Reads) is { } objection ? new(objection)
-        : rpc.Access is EtcdAccess.Everyone or EtcdAccess.ByRequest ? rpc.Handler(this, request, call)
-        : ServeIfAllowed(rpc, request, call);
-
+    /// <summary>Replicates a command that was checked, and translates the machine's reply.</summary>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    private async ValueTask<EtcdResult> ServeIfAllowed(EtcdRpc rpc, IMessage request, EtcdCall call)
+    private async ValueTask<EtcdResult> Propose(ReadOnlyMemory<byte> command, EtcdCall call)
     {
-        if (rpc.NeedsNoQuorum)
-        {
-            (call, EtcdError? unknown) = await Admin.IdentifyAsync(call).ConfigureAwait(false);
-            if (unknown is not null) { return unknown; }
-        }
-
-        EtcdAccess access = rpc.AccessOf?.Invoke(request) ?? rpc.Access;
-        return await Served.Access.Judge(access, call).ConfigureAwait(false) is { } refusal
-            ? refusal
-            : await rpc.Handler(this, request, call).ConfigureAwait(false);
+        (KvReply? reply, EtcdError? error) = await Served.Replicate(command, call).ConfigureAwait(false);
+        return reply is null ? error! : Answer(reply);
     }
 
-    /// <summary>Returns the throttle that applies to an RPC, or null if the RPC is never limited.</summary>
-    public KeyspaceThrottle? ThrottleOf(string path) => EtcdRpcs.IsLimited(path) ? Served.Throttle : null;
-
-    /// <summary>Why an RPC is not served for this keyspace to any caller; null if it is.</summary>
-    public EtcdError? ObjectionTo(string path) =>
-        !Served.IsEtcd && EtcdRpcs.IsAboutKeys(path)
-            ? EtcdErrors.OtherKind(_options.Keyspace, Served.Kinds.NameOf(Served.Machine))
-            : null;
-
-    // What tells nothing about keys has been served by this member at least.
-    private EtcdError? ObjectionTo(ReadWish wish)
-    {
-        if (wish.Objection is { } objection) { return objection; }
-        if (wish.IsTold) { Served.Tell(wish, served: null, revision: 0); }
-        return null;
-    }
+    private EtcdResult Answer(KvReply reply) => reply is KvReply.Refused refused
+        ? EtcdErrors.Of(refused.Refusal)
+        : EtcdResult.Of(EtcdMessages.ToMessage(reply, Served.Header(reply.Revision)));
 }

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Dashboard;
@@ -6,12 +7,14 @@ using Quorate.FrontDoors.Safety;
 
 namespace Quorate.FrontDoors.Etcd;
 
-/// <summary>What the administration adds to the etcd door.</summary>
-/// <param name="Rpcs">All RPCs of the client port.</param>
+/// <summary>What the administration adds to the client port.</summary>
+/// <param name="Calls">Its unary RPCs.</param>
+/// <param name="Streams">Its streaming RPCs.</param>
 /// <param name="Open">Creates the administration's handlers for one keyspace.</param>
-internal sealed record Administration(RpcTable Rpcs, Func<ServedKeyspace, IAdminService> Open);
+internal sealed record Administration(
+    ImmutableArray<EtcdRpc> Calls, ImmutableArray<EtcdStreamRpc> Streams, Func<ServedKeyspace, IAdminService> Open);
 
-/// <summary>What the etcd door asks of the administration of a keyspace.</summary>
+/// <summary>What the client port asks of the administration of a keyspace.</summary>
 internal interface IAdminService
 {
     /// <summary>Hashes and compares the passwords of the keyspace's users.</summary>
@@ -23,7 +26,7 @@ internal interface IAdminService
     /// <summary>Checks the password of a user of the cluster. Only for the default keyspace.</summary>
     ValueTask<(UserRights? Rights, EtcdError? Error)> LoginAsync(string name, string password, CancellationToken stop);
 
-    /// <summary>Answers another member's question to the etcd door. Only for the default keyspace.</summary>
+    /// <summary>Answers another member's question to the client port. Only for the default keyspace.</summary>
     ValueTask<ShardAnswer> AnswerAsync(ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop);
 
     /// <summary>A recent safety verdict. It is unknown if the facts take longer than the time given.</summary>

@@ -35,4 +35,15 @@ internal sealed class RpcTable(ImmutableArray<EtcdRpc> calls, ImmutableArray<Etc
     /// <summary>True if a call may be sent again whatever became of it, as long as its client has no answer.</summary>
     public bool IsRepeatable(string path) => ByPath.GetValueOrDefault(path) is { OnlyReads: true }
         || StreamsByPath.GetValueOrDefault(path) is { IsRepeatable: true };
+
+    /// <inheritdoc cref="EtcdRpc.IsAboutKeys"/>
+    public bool IsAboutKeys(string path) => ByPath.GetValueOrDefault(path) is { IsAboutKeys: true }
+        || StreamsByPath.GetValueOrDefault(path) is { IsAboutKeys: true };
+
+    /// <inheritdoc cref="EtcdRpc.IsLimited"/>
+    public bool IsLimited(string path) => ByPath.GetValueOrDefault(path) is { IsLimited: true }
+        || StreamsByPath.GetValueOrDefault(path) is { IsLimited: true };
+
+    /// <inheritdoc cref="EtcdRpc.Queues"/>
+    public bool Queues(string path) => ByPath.GetValueOrDefault(path) is { Queues: true };
 }

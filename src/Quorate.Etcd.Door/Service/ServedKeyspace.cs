@@ -14,13 +14,14 @@ using Quorate.StateMachines.KeyValue;
 namespace Quorate.FrontDoors.Etcd;
 
 /// <summary>
-/// What <see cref="EtcdService"/> and the cluster's administration both need of the keyspace that a call addresses:
+/// What the handlers of all RPCs need of the keyspace that a call addresses:
 /// reads and proposals on behalf of a caller, and the headers of responses. The keyspace is of any kind. Any thread.
 /// </summary>
 internal sealed class ServedKeyspace
 {
     private readonly AuthGate _auth;
     private readonly Action<string, Exception> _reportBug;
+    private readonly long _serverQuota;
     private long _pendingProposals;
     private long _failedProposals;
 
@@ -36,6 +37,7 @@ internal sealed class ServedKeyspace
         Access = new KeyspaceAccess(options, Machine, exception => Failed("renewal of a token", exception));
         _auth = Access.Gate;
         _reportBug = reportBug;
+        _serverQuota = options.QuotaBytes;
     }
 
     /// <summary>What this member provides to all keyspaces.</summary>
@@ -89,6 +91,19 @@ internal sealed class ServedKeyspace
 
     /// <summary>True for a learner, as in etcd. A standby member instead passes requests on to the leaders.</summary>
     public bool RefusesAsLearner => IsLearner && !Node.IsStandby();
+
+    /// <summary>The keyspace's own quota in bytes, or else the one that the server gives each; 0 means none.</summary>
+    public long Quota => Node.Keyspaces.Find(Shard) is { QuotaBytes: > 0 and var own } ? own : _serverQuota;
+
+    /// <summary>
+    /// Bytes that the keyspace may take on this member: its quota or, without one, what it takes and what the disk has
+    /// room for.
+    /// </summary>
+    /// <param name="freeBytes">Room on the disk; negative if it is not known.</param>
+    /// <returns>Null if nobody can tell.</returns>
+    public long? MaxBytes(long freeBytes) => Quota is > 0 and var quota ? quota
+        : freeBytes >= 0 && Node.StatusOf(Shard) is { } status ? status.DiskBytes + freeBytes
+        : null;
 
     /// <summary>True if other members hold a shard, and serve it for this one.</summary>
     public bool IsWithOthers(ShardId shard) => Node.StatusOf(shard) is null && Node.SeemsElsewhere(shard);
@@ -211,14 +226,6 @@ internal sealed class ServedKeyspace
         }
     }
 
-    /// <summary>Replicates a command that was checked, and translates the machine's reply.</summary>
-    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    public async ValueTask<EtcdResult> Propose(ReadOnlyMemory<byte> command, EtcdCall call)
-    {
-        (KvReply? reply, EtcdError? error) = await Replicate(command, call).ConfigureAwait(false);
-        return reply is null ? error! : Answer(reply);
-    }
-
     /// <summary>Replicates a command with its sender, if users are asked for.</summary>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public async ValueTask<(KvReply? Reply, EtcdError? Error)> Replicate(ReadOnlyMemory<byte> command, EtcdCall call)
@@ -307,9 +314,10 @@ internal sealed class ServedKeyspace
         return decoded;
     }
 
+    /// <summary>Translates the reply to a command about alarms, keyspaces or members.</summary>
     public EtcdResult Answer(KvReply reply) => reply is KvReply.Refused refused
         ? EtcdErrors.Of(refused.Refusal)
-        : EtcdResult.Of(EtcdMessages.ToMessage(reply, Header(reply.Revision)));
+        : EtcdResult.Of(SharedMessages.ToMessage(reply, Header(reply.Revision)));
 
     public ResponseHeader Header(long revision)
     {

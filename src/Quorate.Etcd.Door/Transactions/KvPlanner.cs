@@ -12,7 +12,7 @@ namespace Quorate.FrontDoors.Transactions;
 
 /// <summary>Plans the parts of etcd keyspaces, each of which has one shard.</summary>
 /// <param name="serviceOf">Returns the service of a keyspace, which knows its limits.</param>
-internal sealed class KvPlanner(Func<string, EtcdService?> serviceOf) : IPartPlanner
+internal sealed class KvPlanner(Func<string, RpcService?> serviceOf) : IPartPlanner
 {
     /// <summary>Reads the conditions and operations of a part.</summary>
     /// <exception cref="PartRefusedException">They are malformed.</exception>
@@ -26,7 +26,11 @@ internal sealed class KvPlanner(Func<string, EtcdService?> serviceOf) : IPartPla
     public ImmutableArray<ShardPlan> Plan(IReadView view, PartRequest request)
     {
         KvCommand.Txn txn = Parse(request.Conditions, request.Operations);
-        if (serviceOf(request.Keyspace.Name) is { } service) { CheckLimits(service, view, txn, request.Caller); }
+        if (serviceOf(request.Keyspace.Name)?.Keys is EtcdService service)
+        {
+            CheckLimits(service, view, txn, request.Caller);
+        }
+
         var part = new PlannedPart(request.Keyspace.Shard, KvPart.Encode(txn.Compares, txn.Success, request.Caller))
         {
             Rank = PartRank.Preferred,

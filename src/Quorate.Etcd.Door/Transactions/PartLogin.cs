@@ -19,7 +19,7 @@ internal sealed record PartLogin(KvCaller? Caller, (string User, string Password
     /// <param name="stop">Ends the wait for a processor that compares passwords.</param>
     /// <returns>Null if the keyspace does not accept them.</returns>
     public static async ValueTask<PartLogin?> CheckAsync(
-        EtcdService service, IReadView view, PartCredentials credentials, CancellationToken stop)
+        RpcService service, IReadView view, PartCredentials credentials, CancellationToken stop)
     {
         AuthGate gate = service.Served.Access.Gate;
         KvAuthState state = gate.StateOf(view);

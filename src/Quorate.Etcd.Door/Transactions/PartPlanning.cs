@@ -19,10 +19,9 @@ namespace Quorate.FrontDoors.Transactions;
 /// </summary>
 /// <param name="node">This member.</param>
 /// <param name="serviceOf">Returns the service of a keyspace of any kind, which knows its users and limits.</param>
-internal sealed class PartPlanning(INodeClient node, Func<string, EtcdService?> serviceOf)
+/// <param name="etcd">Plans the parts of etcd keyspaces.</param>
+internal sealed class PartPlanning(INodeClient node, Func<string, RpcService?> serviceOf, IPartPlanner etcd)
 {
-    private readonly KvPlanner _etcd = new(serviceOf);
-
     /// <summary>The memory budget of all doors.</summary>
     public RequestMemory Memory => serviceOf(KeyspaceRules.DefaultName)!.Served.Member.Memory;
 
@@ -32,7 +31,7 @@ internal sealed class PartPlanning(INodeClient node, Func<string, EtcdService?> 
 
     /// <summary>The planner of a kind; null if the kind takes no part in transactions.</summary>
     public IPartPlanner? PlannerOf(int machine) => machine == Catalog.KeyValue.Id
-        ? _etcd
+        ? etcd
         : serviceOf(KeyspaceRules.DefaultName)?.Served.Member.Kinds.Find(machine)?.Planner;
 
     /// <summary>Returns the keyspace of a part, or else the answer for the client.</summary>
@@ -100,7 +99,7 @@ internal sealed class PartPlanning(INodeClient node, Func<string, EtcdService?> 
     private static PlanAnswer Unavailable(string keyspace) => new([], TransactionError.Unavailable(
         $"The keyspace {PartRequest.Quote(keyspace)} has no leader, or no member that holds it answers."));
 
-    private static void Audit(EtcdService service, string user, string from, TransactionError? denial)
+    private static void Audit(RpcService service, string user, string from, TransactionError? denial)
     {
         AuditOutcome outcome = denial is null ? AuditOutcome.Ok : AuditOutcome.Denied;
         var login = new AuditEvent(AuditEvent.Login, TransactionDoor.DoorName, service.Keyspace, user, from, outcome);
@@ -174,9 +173,9 @@ internal sealed class PartPlanning(INodeClient node, Func<string, EtcdService?> 
                 await Passwords.HideAbsenceAsync(copied, anyPassword, new(keyspace.Name, name, password), stop)
                     .ConfigureAwait(false);
             }
-            else if (answer.Error is { Status: 507 } && service.Served.IsEtcd)
+            else if (answer.Error is { Status: 507 } && service.Keys is { } keys)
             {
-                await service.RaiseNoSpaceAlarm(stop).ConfigureAwait(false);
+                await keys.RaiseNoSpaceAlarm(stop).ConfigureAwait(false);
             }
 
             return answer;
@@ -184,7 +183,7 @@ internal sealed class PartPlanning(INodeClient node, Func<string, EtcdService?> 
     }
 
     private async ValueTask<PlanAnswer> PlanAsync(
-        EtcdService service, IReadView view, Keyspace keyspace, PlanQuestion question, PartLogin login,
+        RpcService service, IReadView view, Keyspace keyspace, PlanQuestion question, PartLogin login,
         CancellationToken stop)
     {
         RequestedPart part = question.Part;

@@ -103,13 +103,14 @@ internal static class DoorTable
 
     private static IEnumerable<IFrontDoor> Doors(DoorStart start)
     {
-        EtcdServer etcd = EtcdSettings.Make(start);
-        yield return etcd;
+        EtcdServer port = EtcdSettings.Make(start);
+        port.Forwarding?.Install();
+        yield return port;
         var transactions =
             new TransactionDoor(start.Node, DoorScheduler.Of(start.Node), start.Log, start.Host.Transactions)
             {
                 Catalog = start.Kinds.Catalog,
-                Planning = new(start.Node, etcd.ServiceOf),
+                Planning = new(start.Node, port.ServiceOf, new KvPlanner(port.ServiceOf)),
             };
         var relay = new EventRelay(start.Node, start.Kinds, transactions.Driver, transactions.Planning);
         foreach (DoorKind kind in start.Kinds.All)

@@ -12,7 +12,8 @@ namespace Quorate.Doors;
 internal static class EtcdSettings
 {
     /// <summary>Makes the door; there always is one.</summary>
-    public static EtcdServer Make(DoorStart start) => new(Options(start), Admin(start), start.Host, start.Log);
+    public static EtcdServer Make(DoorStart start) =>
+        new(Options(start), EtcdApi.With(Admin(start)), start.Host, start.Log);
 
     private static Administration Admin(DoorStart start) => AdminService.Describe(
         start.Dashboard.Survey, (location, stop) => start.Backups.CheckAsync(location, start.Node.Cluster, stop),

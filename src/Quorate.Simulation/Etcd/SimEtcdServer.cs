@@ -33,7 +33,7 @@ internal sealed class SimEtcdServer
     private readonly ShardId _shard;
     private readonly SimEtcdDoor _door;
     private readonly Prng _routes;
-    private EtcdService? _service;
+    private RpcService? _service;
     private HolderSearch _search = null!;
     private int _serviceLife;
     private bool _isToldSoon;
@@ -50,19 +50,26 @@ internal sealed class SimEtcdServer
         node.OnPublished(Published);
     }
 
+    /// <summary>What the client port of a simulated node serves.</summary>
+    public static PortServices Services { get; } = EtcdApi.With(AdminService.Describe());
+
     /// <summary>Where it runs.</summary>
     public SimNode Node => _node;
 
     /// <summary>Whether it has a state of the shard to show.</summary>
     public bool Shows => _client.Shows(_shard);
 
+    private WatchHub Watches => EtcdService.Of(Service).Watches;
+
     // Each life of the node is a process of its own, and knows nothing of the watchers of the one before.
-    private EtcdService Service
+    private RpcService Service
     {
         get
         {
             if (_service is not null && _serviceLife == _node.Lives) { return _service; }
-            _service = new EtcdService(
+            var keys = new EtcdApi(() =>
+                new SimWakeSignal(_client, _client.Running ?? throw new InvariantException("nobody's call waits")));
+            _service = (Services with { Keys = keys }).Open(
                 new EtcdServiceOptions
                 {
                     Node = _client,
@@ -71,13 +78,11 @@ internal sealed class SimEtcdServer
                     MaxWatchQueueBytes = 2048,
                     Scheduler = new SimCallScheduler(_cluster, _node, _client, _routes),
                 },
-                AdminService.Describe(),
-                ReportBug,
-                () => new SimWakeSignal(_client, _client.Running ?? throw new InvariantException("nobody's call waits")));
+                ReportBug);
             _serviceLife = _node.Lives;
             _search = new HolderSearch(_client, _node.Peers);
             _isToldSoon = false;
-            Tell(ProgressMicros, _service.Watches.TellProgress, isRepeated: true);
+            Tell(ProgressMicros, EtcdService.Of(_service).Watches.TellProgress, isRepeated: true);
             return _service;
         }
     }
@@ -108,8 +113,8 @@ internal sealed class SimEtcdServer
     /// <param name="stream">Takes the requests.</param>
     public SimEtcdCall ServeStream(string path, Action<byte[]> send, Action<EtcdError?> ended, out SimEtcdStream stream)
     {
-        EtcdStreamRpc rpc = AdminRpcs.Table.StreamsByPath[path];
-        EtcdService service = Service;
+        EtcdStreamRpc rpc = Services.Rpcs.StreamsByPath[path];
+        RpcService service = Service;
         var call = new SimEtcdCall(_cluster, _node.Lives, c => ended(c.Error), e => service.Failed(path, e));
         var served = new SimEtcdStream(_client, call, rpc.Parser, send);
         stream = served;
@@ -131,9 +136,9 @@ internal sealed class SimEtcdServer
 
     private SimEtcdCall Serve(SimEtcdRequest request, Action<EtcdError?, byte[]> answer, bool isServedHere)
     {
-        EtcdService service = Service;
+        RpcService service = Service;
         var call = new SimEtcdCall(_cluster, _node.Lives, c => answer(c.Error, c.Response), e => service.Failed(request.Path, e));
-        bool isElsewhere = !isServedHere && !_client.Shows(_shard) && AdminRpcs.Table.IsServedByAny(request.Path);
+        bool isElsewhere = !isServedHere && !_client.Shows(_shard) && Services.Rpcs.IsServedByAny(request.Path);
         _client.Step(call, () => call.Begin(isElsewhere
             ? RouteAsync(service, request, call)
             : Handle(service, request.Path, request.Message, new EtcdCall(RequireLeader: false, call.Stop, request.User))));
@@ -142,7 +147,7 @@ internal sealed class SimEtcdServer
     }
 
     // As GrpcRouting does.
-    private async ValueTask<EtcdResult> RouteAsync(EtcdService service, SimEtcdRequest request, SimEtcdCall call)
+    private async ValueTask<EtcdResult> RouteAsync(RpcService service, SimEtcdRequest request, SimEtcdCall call)
     {
         var routed = new SimRoutedCall(_cluster, _node, _client, _door.Servers, call, request, _routes);
         SentCallEnd end = await _search.RunAsync(routed).ConfigureAwait(false);
@@ -162,14 +167,18 @@ internal sealed class SimEtcdServer
     }
 
     // A stream of renewals is one renewal here: what lies around it, the stream, is the transport's.
-    private static ValueTask<EtcdResult> Handle(EtcdService service, string path, byte[] request, EtcdCall call)
+    private static ValueTask<EtcdResult> Handle(RpcService service, string path, byte[] request, EtcdCall call)
     {
-        if (path == Rpcs.LeaseKeepAlive.Path) { return service.LeaseRenew(LeaseKeepAliveRequest.Parser.ParseFrom(request), call); }
-        EtcdRpc rpc = AdminRpcs.Table.ByPath[path];
+        if (path == Rpcs.LeaseKeepAlive.Path)
+        {
+            return EtcdService.Of(service).LeaseRenew(LeaseKeepAliveRequest.Parser.ParseFrom(request), call);
+        }
+
+        EtcdRpc rpc = Services.Rpcs.ByPath[path];
         return service.Serve(rpc, rpc.Parser.ParseFrom(request), call);
     }
 
-    private static async ValueTask<EtcdResult> Serve(EtcdService service, EtcdStreamRpc rpc, SimEtcdStream stream, SimEtcdCall call)
+    private static async ValueTask<EtcdResult> Serve(RpcService service, EtcdStreamRpc rpc, SimEtcdStream stream, SimEtcdCall call)
     {
         EtcdError? error = await service.Serve(rpc, stream, new EtcdCall(RequireLeader: false, call.Stop)).ConfigureAwait(false);
         return error is null ? EtcdResult.Of(new EncodedWatchResponse()) : error;
@@ -178,14 +187,14 @@ internal sealed class SimEtcdServer
     // As WatchDriver does on the thread pool of a real node.
     private void Published(ShardId shard)
     {
-        if (shard != _shard || _node.Core is null || _isToldSoon || !Service.Watches.HasWatchers) { return; }
+        if (shard != _shard || _node.Core is null || _isToldSoon || !Watches.HasWatchers) { return; }
         _isToldSoon = true;
-        Tell(0, Service.Watches.Advance, isRepeated: false);
+        Tell(0, Watches.Advance, isRepeated: false);
     }
 
     private void Tell(long micros, Action tell, bool isRepeated)
     {
-        EtcdService service = _service!;
+        RpcService service = _service!;
         _client.Aside(micros, () =>
         {
             if (!isRepeated) { _isToldSoon = false; }

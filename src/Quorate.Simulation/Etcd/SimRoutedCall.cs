@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Quorate.Core;
-using Quorate.FrontDoors.Admin;
 using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Http2;
 
@@ -14,7 +13,7 @@ internal sealed class SimRoutedCall(SimCluster cluster, SimNode asked, SimNodeCl
     public override string Keyspace => request.Keyspace;
 
     /// <inheritdoc/>
-    public override bool MayRepeat { get; } = AdminRpcs.Table.IsRepeatable(request.Path);
+    public override bool MayRepeat { get; } = SimEtcdServer.Services.Rpcs.IsRepeatable(request.Path);
 
     /// <summary>The refusal of the node that has served it; null if it went well.</summary>
     public EtcdError? Error { get; private set; }

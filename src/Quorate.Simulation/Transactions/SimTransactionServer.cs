@@ -1,12 +1,12 @@
 using System.Text;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
-using Quorate.FrontDoors.Admin;
 using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Kinds;
 using Quorate.FrontDoors.Transactions;
 using Quorate.Node;
+using Quorate.Simulation.Etcd;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Cluster;
 
@@ -95,12 +95,12 @@ internal sealed class SimTransactionServer : SimDoorServer
 
     private static PartPlanning PlanningOf(SimDoorNode door)
     {
-        var services = new Dictionary<string, EtcdService>();
-        return new(door, ServiceOf);
+        var services = new Dictionary<string, RpcService>();
+        return new(door, ServiceOf, new KvPlanner(ServiceOf));
 
-        EtcdService? ServiceOf(string name)
+        RpcService? ServiceOf(string name)
         {
-            if (services.TryGetValue(name, out EtcdService? known)) { return known; }
+            if (services.TryGetValue(name, out RpcService? known)) { return known; }
             Keyspace? served = name == KeyspaceRules.DefaultName ? Catalog.DefaultKeyspace : door.Keyspaces.Find(name);
             if (served is null) { return null; }
             var options = new EtcdServiceOptions
@@ -112,7 +112,7 @@ internal sealed class SimTransactionServer : SimDoorServer
                 Shard = served.Shard,
                 Members = static _ => null,
             };
-            return services[name] = new(options, AdminService.Describe(), (_, failure) => door.Fail(failure));
+            return services[name] = SimEtcdServer.Services.Open(options, (_, failure) => door.Fail(failure));
         }
     }
 

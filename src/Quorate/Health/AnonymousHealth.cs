@@ -21,15 +21,15 @@ internal static class AnonymousHealth
         using RpcClient client = access.Connect(endpoint);
         try
         {
-            bool isHealthy = await PassesAsync(EtcdService.HealthService);
+            bool isHealthy = await PassesAsync(RpcService.HealthService);
             long started = Stopwatch.GetTimestamp();
             if (isHealthy && await PassesAsync("readyz"))
             {
                 return new(endpoint, null, "ok", Stopwatch.GetElapsedTime(started).TotalMilliseconds, true);
             }
 
-            string[] checks = [.. EtcdService.ReadinessChecks];
-            bool[] passes = await Task.WhenAll(checks.Select(check => PassesAsync(EtcdService.CheckService + check)));
+            string[] checks = [.. RpcService.ReadinessChecks];
+            bool[] passes = await Task.WhenAll(checks.Select(check => PassesAsync(RpcService.CheckService + check)));
             string failed = string.Join(", ", checks.Where((_, i) => !passes[i]).DefaultIfEmpty("/health"));
             return new(endpoint, null, $"failed: {failed}; pass --user for details", 0, true);
         }

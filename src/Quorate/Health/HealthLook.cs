@@ -85,7 +85,7 @@ internal sealed record HealthLook(IReadOnlyList<EndpointStatus> Endpoints)
         catch (RpcFailure e) when (isOfCluster && e.IsDenied)
         {
             HealthCheckResponse answer =
-                await client.CallAsync(Rpcs.HealthCheck, new() { Service = EtcdService.SafetyService }, timeout);
+                await client.CallAsync(Rpcs.HealthCheck, new() { Service = RpcService.SafetyService }, timeout);
             return answer.Status == HealthCheckResponse.Types.ServingStatus.Serving
                 ? new() { IsSafe = true }
                 : NotSafe("the data is not safe; for the reasons, run: quorate cluster status --user root");

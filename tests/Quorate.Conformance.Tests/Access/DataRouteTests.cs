@@ -5,6 +5,7 @@ using Google.Protobuf.Reflection;
 using Quorate.Conformance.Tests.Redis;
 using Quorate.Doors;
 using Quorate.FrontDoors.Admin;
+using Quorate.FrontDoors.Etcd;
 using Xunit;
 using static Quorate.Conformance.Tests.Access.ProtectedServer;
 
@@ -14,11 +15,13 @@ namespace Quorate.Conformance.Tests.Access;
 [Trait("Category", "Long")]
 public sealed partial class DataRouteTests(ProtectedServer server) : IClassFixture<ProtectedServer>
 {
+    private static readonly PortServices Services = EtcdApi.With(AdminService.Describe());
+
     public static readonly TheoryData<string> All = [.. Protections.Keys];
 
     private static IEnumerable<(string Path, string? JsonPath, MessageDescriptor Type)> Served =>
-        AdminRpcs.Table.All.Select(rpc => (rpc.Path, rpc.JsonPath, rpc.RequestType))
-            .Concat(AdminRpcs.Table.Streams.Select(rpc => (rpc.Path, rpc.JsonPath, rpc.RequestType)));
+        Services.Rpcs.All.Select(rpc => (rpc.Path, rpc.JsonPath, rpc.RequestType))
+            .Concat(Services.Rpcs.Streams.Select(rpc => (rpc.Path, rpc.JsonPath, rpc.RequestType)));
 
     [Fact]
     public void Every_RPC_and_every_dashboard_route_is_classified()

@@ -8,6 +8,7 @@ using Google.Protobuf.Reflection;
 using Quorate.Doors;
 using Quorate.FrontDoors.Admin;
 using Quorate.FrontDoors.Dashboard;
+using Quorate.FrontDoors.Etcd;
 using static Quorate.Conformance.Tests.Access.ProtectedServer;
 
 namespace Quorate.Conformance.Tests.Access;
@@ -23,6 +24,8 @@ internal sealed record Probe(string Protocol, string Request, string Answer, boo
 /// <param name="readsOnly">Leaves out the requests that would change an open cluster, or wait there.</param>
 internal sealed partial class HttpProbes(bool readsOnly) : IDisposable
 {
+    private static readonly PortServices Services = EtcdApi.With(AdminService.Describe());
+
     private readonly HttpClient _http = new(new HttpClientHandler { UseCookies = false, UseProxy = false });
 
     /// <summary>Probes one keyspace at a port of the etcd door.</summary>
@@ -34,7 +37,7 @@ internal sealed partial class HttpProbes(bool readsOnly) : IDisposable
         List<Probe> probes = [];
         foreach ((string path, string?[] jsonPaths, MessageDescriptor type) in Rpcs())
         {
-            if (readsOnly && (!AdminRpcs.Table.IsRepeatable(path) || WaitsIfServed().IsMatch(path))) { continue; }
+            if (readsOnly && (!Services.Rpcs.IsRepeatable(path) || WaitsIfServed().IsMatch(path))) { continue; }
             (Need need, string body) = DataRoutes.Rpcs[path[(path.LastIndexOf('.') + 1)..]];
             body = type.Name == "RangeRequest"
                 ? """{"key":"AA==","range_end":"AA=="}"""
@@ -120,8 +123,8 @@ internal sealed partial class HttpProbes(bool readsOnly) : IDisposable
     public void Dispose() => _http.Dispose();
 
     private static IEnumerable<(string Path, string?[] JsonPaths, MessageDescriptor Type)> Rpcs() =>
-        AdminRpcs.Table.All.Select(static rpc => (rpc.Path, new[] { rpc.JsonPath, rpc.OldJsonPath }, rpc.RequestType))
-            .Concat(AdminRpcs.Table.Streams.Select(static rpc => (rpc.Path, new[] { rpc.JsonPath }, rpc.RequestType)));
+        Services.Rpcs.All.Select(static rpc => (rpc.Path, new[] { rpc.JsonPath, rpc.OldJsonPath }, rpc.RequestType))
+            .Concat(Services.Rpcs.Streams.Select(static rpc => (rpc.Path, new[] { rpc.JsonPath }, rpc.RequestType)));
 
     [GeneratedRegex("/(Observe|LeaseKeepAlive)$")]
     private static partial Regex WaitsIfServed();

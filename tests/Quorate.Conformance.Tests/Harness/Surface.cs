@@ -12,10 +12,12 @@ namespace Quorate.Conformance.Tests;
 /// <summary>What programs and people can rely on, one line for each thing: told by the parser of the command line, the tables of settings and RPCs, and a server that runs.</summary>
 internal static class Surface
 {
+    private static readonly PortServices Services = EtcdApi.With(AdminService.Describe());
+
     public static readonly string[] Pages =
     [
         "/version", "/health", "/metrics", "/livez", "/readyz",
-        .. EtcdService.LivenessChecks.Select(static check => "/livez/" + check), .. EtcdService.ReadinessChecks.Select(static check => "/readyz/" + check),
+        .. RpcService.LivenessChecks.Select(static check => "/livez/" + check), .. RpcService.ReadinessChecks.Select(static check => "/readyz/" + check),
     ];
 
     // Other ways to what the tables of RPCs have.
@@ -31,8 +33,8 @@ internal static class Surface
         lines.AddRange(SettingKeys.All.SelectMany(static key => key.Spellings)
             .SelectMany(static key => new[] { $"json-setting {key.Json}", $"variable {key.Variable}" }));
         lines.AddRange(EtcdFlags.All.Except(EtcdFlags.Refused.Keys).Select(static flag => $"etcd-flag {flag}"));
-        lines.AddRange(AdminRpcs.Table.All.Select(static rpc => rpc.Path).Concat(AdminRpcs.Table.Streams.Select(static rpc => rpc.Path)).Select(static path => $"rpc {path}"));
-        lines.AddRange(AdminRpcs.Table.ByJsonPath.Keys.Concat(AdminRpcs.Table.StreamsByJsonPath.Keys).Select(static path => $"route POST {path}"));
+        lines.AddRange(Services.Rpcs.All.Select(static rpc => rpc.Path).Concat(Services.Rpcs.Streams.Select(static rpc => rpc.Path)).Select(static path => $"rpc {path}"));
+        lines.AddRange(Services.Rpcs.ByJsonPath.Keys.Concat(Services.Rpcs.StreamsByJsonPath.Keys).Select(static path => $"route POST {path}"));
         foreach (string path in OtherPaths)
         {
             using HttpResponseMessage answer = await http.PostAsync(path, new StringContent("""{"key":"YQ=="}"""));

@@ -71,7 +71,7 @@ internal sealed class DashboardDoor : IAsyncDisposable
                 };
                 return
                 [
-                    new EtcdServer(new EtcdServerOptions { Kinds = TestKinds.Doors, Node = node, Shard = FakeNode.Shard, Ports = [Local()], Members = _ => null, Auth = new EtcdAuthOptions { PasswordCost = 4 } }, AdminService.Describe(), owner, log),
+                    new EtcdServer(new EtcdServerOptions { Kinds = TestKinds.Doors, Node = node, Shard = FakeNode.Shard, Ports = [Local()], Members = _ => null, Auth = new EtcdAuthOptions { PasswordCost = 4 } }, EtcdApi.With(AdminService.Describe()), owner, log),
                     new DashboardServer(change?.Invoke(options) ?? options, owner, log),
                     new RedisServer(new RedisServerOptions { Node = node, Listeners = new(), Ports = [] }),
                 ];

@@ -14,6 +14,8 @@ namespace Quorate.Tests.FrontDoors;
 [ExpectsErrors("audit-log-failed")]
 public sealed class AuditLogTests
 {
+    private static readonly PortServices Services = EtcdApi.With(AdminService.Describe());
+
     private static readonly AuditEvent Change = new("user-add", "etcd", "default", "root", "[::1]:7", AuditOutcome.Ok);
     private static readonly AuditEvent Login = Change with { Name = AuditEvent.Login };
 
@@ -135,7 +137,7 @@ public sealed class AuditLogTests
         Assert.Empty(AuditedRpcs.Events.Keys.Except(paths));
         Assert.Equal(
             onlyRead.Concat(partsOfRestore).Order(StringComparer.Ordinal),
-            paths.Where(static path => !EtcdRpcs.IsAboutKeys(path)).Except(AuditedRpcs.Events.Keys)
+            paths.Where(static path => !Services.Rpcs.IsAboutKeys(path)).Except(AuditedRpcs.Events.Keys)
                 .Select(static path => path[(path.LastIndexOf('/') + 1)..]).Distinct().Order(StringComparer.Ordinal));
         string page = File.ReadAllText(Path.Combine(Repository.Root, "docs", "operations", "audit.md"));
         Assert.All(AuditedRpcs.Events.Values, name => Assert.Contains($"`{name}`", page, StringComparison.Ordinal));
@@ -157,8 +159,8 @@ public sealed class AuditLogTests
     }
 
     private static IEnumerable<(string Path, MessageDescriptor Type)> Requests() =>
-        AdminRpcs.Table.All.Select(static rpc => (rpc.Path, rpc.RequestType))
-            .Concat(AdminRpcs.Table.Streams.Select(static rpc => (rpc.Path, rpc.RequestType)));
+        Services.Rpcs.All.Select(static rpc => (rpc.Path, rpc.RequestType))
+            .Concat(Services.Rpcs.Streams.Select(static rpc => (rpc.Path, rpc.RequestType)));
 
     private AuditLog Open() => new(Take, member: 1, _log, _time);
 

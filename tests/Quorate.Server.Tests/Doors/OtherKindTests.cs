@@ -1,3 +1,5 @@
+using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
 using System.Text;
 using Google.Protobuf;
 using Quorate.Client.Calls;
@@ -5,7 +7,9 @@ using Quorate.Core;
 using Quorate.FrontDoors.Admin;
 using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.FrontDoors.Metrics;
 using Quorate.Node;
+using Quorate.Node.Logging;
 using Quorate.Tests.StateMachines;
 using Xunit;
 
@@ -16,6 +20,8 @@ public class OtherKindTests
 {
     private const string Words = "etcdserver: cache is a tiny keyspace: use its Tiny port (--tiny-listen, --keyspace-listen cache=tiny://...)";
 
+    private static readonly PortServices Services = EtcdApi.With(AdminService.Describe());
+
     [Fact]
     public async Task Keys_watches_and_leases_have_another_door()
     {
@@ -24,8 +30,11 @@ public class OtherKindTests
         Assert.Equal("FailedPrecondition: " + Words, await door.ErrorOf(Rpcs.Put, new PutRequest { Key = ByteString.CopyFromUtf8("a") }));
         Assert.Contains(Words, await door.Post("/v3/kv/range", """{"key":"YQ=="}"""), StringComparison.Ordinal);
 
-        var service = new EtcdService(new EtcdServiceOptions { Kinds = TestKinds.Doors, Node = new FakeNode(TinyMachine.Kind), Shard = FakeNode.Shard, Members = _ => null }, AdminService.Describe(), static (_, _) => { });
-        string[] served = [.. AdminRpcs.Table.All.Select(static rpc => rpc.Path).Concat(AdminRpcs.Table.Streams.Select(static rpc => rpc.Path)).Where(path => service.ObjectionTo(path) is null)];
+        var node = new FakeNode(TinyMachine.Kind);
+        RpcService service = Services.Open(
+            new() { Kinds = TestKinds.Doors, Node = node, Shard = FakeNode.Shard, Members = _ => null },
+            static (_, _) => { });
+        string[] served = [.. Services.Rpcs.All.Select(static rpc => rpc.Path).Concat(Services.Rpcs.Streams.Select(static rpc => rpc.Path)).Where(path => service.ObjectionTo(path) is null)];
         Assert.Equal(
             [
                 "Access", "Auth", "BackupSchedule", "Cluster", "Exposure", "Health", "Keyspaces", "Maintenance",
@@ -34,6 +43,29 @@ public class OtherKindTests
             served.Select(static path => path.Split('/')[1].Split('.')[^1]).Distinct().Order(StringComparer.Ordinal));
         Assert.DoesNotContain("/etcdserverpb.Maintenance/HashKV", served);
         Assert.Equal(7, served.Count(static path => path.Contains("Maintenance", StringComparison.Ordinal)));
+    }
+
+    [Theory]
+    [InlineData(true, "DirectPathOf Open StartWatches WriteMetrics")]
+    [InlineData(false, "")]
+    public async Task The_code_of_etcds_door_runs_only_for_an_etcd_keyspace(bool isEtcd, string expectedCalls)
+    {
+        var api = new RecordingKeyApi(Services.Keys);
+        await using EtcdDoor door = await EtcdDoor.Open(
+            node: isEtcd ? new() : new(TinyMachine.Kind), services: Services with { Keys = api });
+        await door.Call(Rpcs.UserAdd, new AuthUserAddRequest { Name = "root", Password = "p" });
+        await door.Call(Rpcs.Status, new StatusRequest());
+        await door.Call(Rpcs.Alarm, new AlarmRequest());
+        await door.Call(Rpcs.Defragment, new DefragmentRequest());
+        foreach (string page in (string[])["/health", "/readyz", "/metrics"])
+        {
+            Assert.StartsWith("200 ", await door.Get(page), StringComparison.Ordinal);
+        }
+
+        Assert.Equal(isEtcd, await Record.ExceptionAsync(() => door.Put("a", "1")) is null);
+        string range = await door.Post("/v3/kv/range", """{"key":"YQ=="}""");
+        Assert.StartsWith(isEtcd ? "200 " : "400 ", range, StringComparison.Ordinal);
+        Assert.Equal(expectedCalls, string.Join(' ', api.Calls.Distinct().Order(StringComparer.Ordinal)));
     }
 
     [Fact]
@@ -126,4 +158,33 @@ public class OtherKindTests
     private static KeyspaceCreateRequest Create(string kind) => new() { Name = "new", Kind = kind };
 
     private static Task<EtcdDoor> OpenAsync(FakeNode node) => EtcdDoor.Open(options => options with { Node = node, Keyspace = node.Keyspaces.Find(FakeNode.Shard)?.Name ?? "default" });
+
+    // Rpc and Admin do not refer to etcd's door, so they get the objects of a keyspace only from this interface.
+    private sealed class RecordingKeyApi(IKeyApi real) : IKeyApi
+    {
+        public ConcurrentQueue<string> Calls { get; } = new();
+
+        public IKeyService Open(RpcService service, EtcdServiceOptions options) => Called().Open(service, options);
+
+        public IAsyncDisposable StartWatches(RpcService service, EtcdServiceOptions options) =>
+            Called().StartWatches(service, options);
+
+        public IDirectPath? DirectPathOf(RpcService service, string rpc) => Called().DirectPathOf(service, rpc);
+
+        public IAsyncDisposable StartCompaction(
+            EtcdServerOptions options, Func<string, RpcService?> serviceOf, INodeLog log) =>
+            Called().StartCompaction(options, serviceOf, log);
+
+        public void WriteMetrics(MetricsText page, IEnumerable<RpcService> services)
+        {
+            RpcService[] all = [.. services];
+            if (all.Length > 0) { Called().WriteMetrics(page, all); }
+        }
+
+        private IKeyApi Called([CallerMemberName] string method = "")
+        {
+            Calls.Enqueue(method);
+            return real;
+        }
+    }
 }

@@ -29,7 +29,7 @@ internal sealed partial class KindDoor
                     Members = _ => null,
                     Memory = memory,
                 },
-                AdminService.Describe(),
+                EtcdApi.With(AdminService.Describe()),
                 host, log));
     }
 }

@@ -118,7 +118,7 @@ public sealed class MovingKeyspaceTests : IDisposable
                     Ports = [new DoorPort("http", new IPEndPoint(IPAddress.Loopback, 0)), new DoorPort("http", new IPEndPoint(IPAddress.Loopback, 0)) { Keyspace = Keyspace }],
                     Members = static _ => null,
                 },
-                AdminService.Describe(),
+                EtcdApi.With(AdminService.Describe()),
                 new LogLines()));
             _clients.Add(new RpcClient([new Uri($"http://{_doors[^1].Addresses[1]}")], Patience, RetryRules.Never));
         }

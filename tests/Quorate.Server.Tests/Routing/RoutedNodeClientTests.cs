@@ -27,7 +27,7 @@ public sealed class RoutedNodeClientTests
         var node = new ScriptedNode();
         await node.SendAsync(First, Open);
         await node.SendAsync(new ShardCommand(ShardId.First, Open) { AdmitsReply = static _ => true });
-        await new PartPlanning(node, static _ => null)
+        await new PartPlanning(node, static _ => null, new KvPlanner(static _ => null))
             .PlanAsync(new(0, new("k", [], [], default), 0, "", true), default);
 
         var volumes = new VolumeClient(node);

@@ -245,7 +245,7 @@ public sealed class TlsDoorTests : IAsyncDisposable
                 Ports = [new DoorPort("http", new IPEndPoint(IPAddress.Loopback, 0)), new DoorPort("https", new IPEndPoint(IPAddress.Loopback, 0)) { IsTls = true }],
                 Members = _ => new EtcdMember("one", ["http://peer:1"], ["http://client:2"]),
             },
-            AdminService.Describe(),
+            EtcdApi.With(AdminService.Describe()),
             _log,
             new DoorHostOptions { Tls = new CertificateReloader(change?.Invoke(tls) ?? tls, "client", _log), DrainTimeout = TimeSpan.FromSeconds(5) });
         Assert.Equal(2, _server.Addresses.Length);

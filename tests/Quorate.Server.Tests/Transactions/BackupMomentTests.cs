@@ -69,9 +69,8 @@ public sealed class BackupMomentTests
             MemberLevels = [new(new(7), "old", FeatureLevel.Transactions - 1)],
         };
         await using var door = new TransactionDoor(node, DoorScheduler.Pool, NoLog.Instance);
-        var service = new EtcdService(
+        RpcService service = EtcdApi.With(AdminService.Describe()).Open(
             new() { Node = node, Shard = FakeNode.Shard, Members = static _ => null, Doors = [door] },
-            AdminService.Describe(),
             static (rpc, exception) => throw new InvalidOperationException(rpc, exception));
         EtcdError? refusal = await AdminService.Of(service).Transactions
             .ObjectionAsync("backups as of one moment", default);

@@ -46,7 +46,8 @@ internal sealed class EtcdDoor : IAsyncDisposable
         Open(node: new() { Supervisor = new(new LogLines(), TimeProvider.System) });
 
     public static async Task<EtcdDoor> Open(
-        Func<EtcdServerOptions, EtcdServerOptions>? change = null, DoorHostOptions? host = null, IFrontDoor? beside = null, FakeNode? node = null)
+        Func<EtcdServerOptions, EtcdServerOptions>? change = null, DoorHostOptions? host = null,
+        IFrontDoor? beside = null, FakeNode? node = null, PortServices? services = null)
     {
         node ??= new FakeNode();
         var log = new LogLines();
@@ -60,10 +61,10 @@ internal sealed class EtcdDoor : IAsyncDisposable
         };
         host ??= new DoorHostOptions { DrainTimeout = TimeSpan.FromSeconds(5) };
         options = change?.Invoke(options) ?? options;
-        Administration admin = AdminService.Describe();
+        services ??= EtcdApi.With(AdminService.Describe());
         return new EtcdDoor(node, beside is null
-            ? await EtcdServer.StartAsync(options, admin, log, host)
-            : await DoorHost.StartAsync(host, host => [new EtcdServer(options, admin, host, log), beside], log), log);
+            ? await EtcdServer.StartAsync(options, services, log, host)
+            : await DoorHost.StartAsync(host, host => [new EtcdServer(options, services, host, log), beside], log), log);
     }
 
     public Task<TResponse> Call<TRequest, TResponse>(

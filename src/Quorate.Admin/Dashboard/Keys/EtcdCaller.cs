@@ -8,7 +8,7 @@ namespace Quorate.FrontDoors.Dashboard.Keys;
 internal static class EtcdCaller
 {
     /// <summary>What goes with his requests to the keyspace; or the answer that asks him for his name there.</summary>
-    public static async ValueTask<(EtcdCall Call, DashboardAnswer? Refusal)> IdentifyAsync(EtcdService service, string keyspace, DashboardRequest request)
+    public static async ValueTask<(EtcdCall Call, DashboardAnswer? Refusal)> IdentifyAsync(RpcService service, string keyspace, DashboardRequest request)
     {
         var call = new EtcdCall(RequireLeader: false, request.Stop) { From = request.Session.From };
         Logins logins = AdminService.Of(service).Logins;

@@ -10,7 +10,7 @@ using Quorate.StateMachines.KeyValue;
 namespace Quorate.FrontDoors.Dashboard.Keys;
 
 /// <summary>The keys of an etcd keyspace, as this node has them, with the rights that the user has there.</summary>
-internal sealed class EtcdKeys(EtcdServer door, EtcdService service, string keyspace) : IKeyBrowser
+internal sealed class EtcdKeys(EtcdServer door, RpcService service, IKeyService keys, string keyspace) : IKeyBrowser
 {
     private const int MostVersions = 20;
     private const long MostListedBytes = 4 * 1024 * 1024; // Of keys and values that a list passes.
@@ -34,7 +34,7 @@ internal sealed class EtcdKeys(EtcdServer door, EtcdService service, string keys
         bool isMore;
         do
         {
-            (RangeResult page, EtcdError? error) = await service.ReadSome(query, call).ConfigureAwait(false);
+            (RangeResult page, EtcdError? error) = await keys.ReadSome(query, call).ConfigureAwait(false);
             if (error is not null) { return Refuse(error); }
             foreach (KeyValueRecord record in page.Records)
             {
@@ -58,7 +58,7 @@ internal sealed class EtcdKeys(EtcdServer door, EtcdService service, string keys
     {
         (EtcdCall call, DashboardAnswer? refusal) = await IdentifyAsync(request).ConfigureAwait(false);
         if (refusal is not null) { return refusal; }
-        (RangeResult found, EtcdError? error) = await service.ReadSome(new RangeQuery { Key = question.Key, Revision = question.Revision ?? 0 }, call).ConfigureAwait(false);
+        (RangeResult found, EtcdError? error) = await keys.ReadSome(new RangeQuery { Key = question.Key, Revision = question.Revision ?? 0 }, call).ConfigureAwait(false);
         if (error is not null) { return Refuse(error); }
         if (found.Records.IsEmpty) { return Missing(question); }
         JsonObject row = Describe(found.Records[0], question.Most);
@@ -75,7 +75,7 @@ internal sealed class EtcdKeys(EtcdServer door, EtcdService service, string keys
         long revision = question.Revision ?? 0;
         while (versions.Count < MostVersions)
         {
-            (RangeResult found, EtcdError? error) = await service.ReadSome(new RangeQuery { Key = question.Key, Revision = revision }, call).ConfigureAwait(false);
+            (RangeResult found, EtcdError? error) = await keys.ReadSome(new RangeQuery { Key = question.Key, Revision = revision }, call).ConfigureAwait(false);
             if (error == EtcdErrors.Compacted && versions.Count > 0) { return DashboardAnswer.Json(new JsonObject { ["versions"] = versions, ["compacted"] = true }); }
             if (error is not null) { return Refuse(error); }
             if (found.Records.IsEmpty) { break; }
@@ -130,7 +130,7 @@ internal sealed class EtcdKeys(EtcdServer door, EtcdService service, string keys
             txn.Compare.Add(new Compare { Key = ByteString.CopyFrom(question.Key), Target = Compare.Types.CompareTarget.Mod, Result = Compare.Types.CompareResult.Equal, ModRevision = seen });
         }
 
-        EtcdResult result = await service.Txn(txn, call).ConfigureAwait(false);
+        EtcdResult result = await keys.Txn(txn, call).ConfigureAwait(false);
         if (result.Error is { } error) { return Refuse(error); }
         var response = (TxnResponse)(await result.InOne().ConfigureAwait(false)).Response!;
         return response.Succeeded
@@ -151,7 +151,7 @@ internal sealed class EtcdKeys(EtcdServer door, EtcdService service, string keys
         await Task.WhenAll(rows.OfType<JsonObject>().Where(static row => row.ContainsKey("lease")).GroupBy(static row => (string)row["lease"]!).Select(async hanging =>
         {
             long id = long.Parse(hanging.Key, NumberStyles.HexNumber, CultureInfo.InvariantCulture);
-            EtcdResult result = await service.LeaseTimeToLive(new LeaseTimeToLiveRequest { ID = id }, call with { Stop = patience.Token }).ConfigureAwait(false);
+            EtcdResult result = await keys.LeaseTimeToLive(new LeaseTimeToLiveRequest { ID = id }, call with { Stop = patience.Token }).ConfigureAwait(false);
             if (result.Response is not LeaseTimeToLiveResponse { TTL: >= 0 and var seconds }) { return; }
             foreach (JsonObject row in hanging) { row["ttl"] = seconds * 1000; }
         })).ConfigureAwait(false);

@@ -134,6 +134,8 @@ public static class KeyRoutes
 
         bool isEtcd = keyspace is null ? name == KeyspaceRules.DefaultName : keyspace.Machine == Catalog.KeyValue.Id;
         EtcdServer? door = host.Doors.OfType<EtcdServer>().FirstOrDefault();
-        return isEtcd && door?.ServiceOf(name) is { } service ? new EtcdKeys(door, service, name) : null;
+        return isEtcd && door?.ServiceOf(name) is { Keys: { } keys } service
+            ? new EtcdKeys(door, service, keys, name)
+            : null;
     }
 }

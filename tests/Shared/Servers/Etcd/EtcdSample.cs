@@ -17,13 +17,15 @@ internal sealed class EtcdSample : KindSample
 {
     private const string Anonymous = "etcdserver: user name is empty";
 
+    private static readonly PortServices Services = EtcdApi.With(AdminService.Describe());
+
     private static readonly JsonParser Lenient = new(JsonParser.Settings.Default.WithIgnoreUnknownFields(true));
 
     private static readonly (string Path, MessageDescriptor Request)[] Methods =
     [
-        .. AdminRpcs.Table.All.Select(static rpc => (rpc.Path, rpc.RequestType))
-            .Concat(AdminRpcs.Table.Streams.Select(static rpc => (rpc.Path, rpc.RequestType)))
-            .Where(static rpc => EtcdRpcs.IsAboutKeys(rpc.Path)),
+        .. Services.Rpcs.All.Select(static rpc => (rpc.Path, rpc.RequestType))
+            .Concat(Services.Rpcs.Streams.Select(static rpc => (rpc.Path, rpc.RequestType)))
+            .Where(static rpc => Services.Rpcs.IsAboutKeys(rpc.Path)),
     ];
 
     public override string Name => "etcd";

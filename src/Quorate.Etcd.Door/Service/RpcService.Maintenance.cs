@@ -10,7 +10,7 @@ using Quorate.StateMachines.KeyValue;
 namespace Quorate.FrontDoors.Etcd;
 
 // etcdserverpb.Maintenance: what the node says of itself, and what is done with its space.
-internal sealed partial class EtcdService
+internal sealed partial class RpcService
 {
     public async ValueTask<EtcdResult> Status(StatusRequest request, EtcdCall call)
     {
@@ -29,7 +29,7 @@ internal sealed partial class EtcdService
             Version = EtcdVersion.Server,
             QuorateVersion = request.WithQuorateVersion ? _options.QuorateVersion : "",
             StorageVersion = EtcdVersion.Cluster,
-            DbSizeQuota = Quota,
+            DbSizeQuota = Served.Quota,
             DowngradeInfo = new DowngradeInfo(),
         };
         if (request.WithQuorateVersion) { response.Replicas.Add(Replicas()); }
@@ -79,14 +79,24 @@ internal sealed partial class EtcdService
         // The first shard holds the users, so it decides whether the caller may go on.
         EtcdResult first = change is null
             ? await ListAlarms(call).ConfigureAwait(false)
-            : await Propose(change, call).ConfigureAwait(false);
+            : await ChangeAlarm(change, call).ConfigureAwait(false);
         if (first.Response is not AlarmResponse response) { return first; }
         (KvAlarm[] others, EtcdError? error) =
             await ShardAlarms.AskAllAsync(_node, _shard, change, call.Stop).ConfigureAwait(false);
-        return error ?? EtcdResult.Of(EtcdMessages.ToMessage(
+        return error ?? EtcdResult.Of(SharedMessages.ToMessage(
             response.Alarms.Select(static alarm => new KvAlarm(alarm.MemberID, (KvAlarmType)alarm.Alarm)).Union(others)
                 .Where(alarm => type == KvAlarmType.None || alarm.Type == type),
             response.Header));
+    }
+
+    private async ValueTask<EtcdResult> ChangeAlarm(KvCommand change, EtcdCall call)
+    {
+        KvRefusal refusal = RequestChecks.Check(change, _options.MaxTxnOps);
+        if (refusal != KvRefusal.None) { return EtcdErrors.Of(refusal); }
+        var bytes = new ByteWriter();
+        change.Encode(bytes);
+        (KvReply? reply, EtcdError? error) = await Served.Replicate(bytes.WrittenMemory, call).ConfigureAwait(false);
+        return reply is null ? error! : Served.Answer(reply);
     }
 
     private async ValueTask<EtcdResult> ListAlarms(EtcdCall call)
@@ -97,7 +107,7 @@ internal sealed partial class EtcdService
         using (view)
         {
             ResponseHeader header = Served.Header(Served.RevisionOf(view));
-            return EtcdResult.Of(EtcdMessages.ToMessage(KvQueries.Alarms(view), header));
+            return EtcdResult.Of(SharedMessages.ToMessage(KvQueries.Alarms(view), header));
         }
     }
 
@@ -142,30 +152,6 @@ internal sealed partial class EtcdService
             IStateHasher hasher = Served.Kinds.Find(Served.Machine)!.Create().NewHasher();
             await _options.Memory.Turns.RunAsync(state, hasher.Step, call.Stop).ConfigureAwait(false);
             return hasher.Value;
-        }
-    }
-
-    public async ValueTask<EtcdResult> HashKV(HashKVRequest request, EtcdCall call)
-    {
-        // This member's own state, as in etcd: what it shows is to be compared with the others'.
-        (IReadView? view, EtcdError? error) = await Served.Read(
-            ReadLevel.Local, call, allowedOnLearner: false, KvNeeds.Nothing).ConfigureAwait(false);
-        if (view is null) { return error!; }
-        using (view)
-        {
-            return await Shared(async share =>
-            {
-                var walk = new KvHistoryHash(view, request.Revision, share);
-                await _options.Memory.Turns.RunAsync(view, walk.Step, call.Stop).ConfigureAwait(false);
-                (KvRefusal refusal, KvHash hash) = walk.Take();
-                return refusal != KvRefusal.None ? ErrorOf(refusal) : EtcdResult.Of(new HashKVResponse
-                {
-                    Header = Served.Header(KvQueries.CurrentRevision(view)),
-                    Hash = hash.Hash,
-                    CompactRevision = hash.CompactedRevision,
-                    HashRevision = hash.Revision,
-                });
-            }).ConfigureAwait(false);
         }
     }
 

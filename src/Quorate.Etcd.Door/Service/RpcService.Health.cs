@@ -11,8 +11,8 @@ using Quorate.StateMachines.KeyValue;
 
 namespace Quorate.FrontDoors.Etcd;
 
-// grpc.health.v1.Health; what /health, /livez, /readyz and /metrics ask; and what automatic compaction does.
-internal sealed partial class EtcdService
+// grpc.health.v1.Health, and the checks of /health, /livez and /readyz.
+internal sealed partial class RpcService
 {
     /// <summary>As in etcd: alive is who can read what it has.</summary>
     public static readonly ImmutableArray<string> LivenessChecks = ["serializable_read"];
@@ -191,25 +191,5 @@ internal sealed partial class EtcdService
         }
 
         return starting;
-    }
-
-    /// <summary>This node leads, as far as it knows.</summary>
-    public bool IsLeader => _node.StatusOf(_shard) is { Role: Raft.Role.Leader };
-
-    /// <summary>Current and compacted revision of this node's own state; null if it has none now, and of a keyspace without revisions.</summary>
-    public (long Current, long Compacted)? Revisions()
-    {
-        if (!Served.IsEtcd) { return null; }
-        using IReadView? view = OpenLocal();
-        return view is null ? null : (KvQueries.CurrentRevision(view), KvQueries.CompactedRevision(view));
-    }
-
-    /// <summary>Compacts on the server's own account.</summary>
-    /// <returns>Null if it is compacted to there now, whoever did it; else why not.</returns>
-    public async ValueTask<EtcdError?> CompactTo(long revision, CancellationToken stop)
-    {
-        EtcdResult result = await ProposeChecked(
-            new KvCommand.Compact(revision, Physical: false), new EtcdCall(RequireLeader: false, stop) { IsMember = true }).ConfigureAwait(false);
-        return result.Error is { } error && error != EtcdErrors.Compacted ? error : null;
     }
 }

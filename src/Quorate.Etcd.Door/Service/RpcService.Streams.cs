@@ -1,7 +1,7 @@
 namespace Quorate.FrontDoors.Etcd;
 
 // What all RPCs that last share: they end when the server stops, and streams, if their callers want a leader, when there is none.
-internal sealed partial class EtcdService
+internal sealed partial class RpcService
 {
     // As etcd's maxNoLeaderCnt.
     private const int MostChecksWithoutLeader = 3;
@@ -16,6 +16,9 @@ internal sealed partial class EtcdService
     {
         get { lock (_streamsGate) { return _streams.Count; } }
     }
+
+    /// <summary>True once the server stops or the keyspace is deleted.</summary>
+    public bool HasEndedStreams => Volatile.Read(ref _streamsEnded);
 
     /// <summary>Serves one streaming RPC to its end. The read that may be under way then has been cancelled.</summary>
     /// <returns>Why it failed; null if it did not.</returns>
@@ -75,15 +78,10 @@ internal sealed partial class EtcdService
         return open.Reason ?? error;
     }
 
-    /// <summary>
-    /// Serves a unary RPC of a recipe, which is made of other requests and may wait for long. Whatever goes wrong with those has
-    /// the code Unknown, as in etcd, where the recipe is a client of the server that it runs in.
-    /// </summary>
-    private async ValueTask<EtcdResult> ServeRecipe(EtcdCall call, Func<EtcdCall, ValueTask<EtcdResult>> recipe)
+    /// <summary>Serves a unary call that may wait for long. It is cancelled when the streams are ended.</summary>
+    public async ValueTask<EtcdResult> ServeLasting(EtcdCall call, Func<EtcdCall, ValueTask<EtcdResult>> handler)
     {
-        if (Served.Refusal(call, allowedOnLearner: false) is { } refusal) { return refusal; }
-        EtcdCall inner = call with { RequireLeader = false };
-        using var open = new ServedStream(inner);
+        using var open = new ServedStream(call);
         lock (_streamsGate)
         {
             if (_streamsEnded) { return EtcdErrors.Stopped; }
@@ -93,9 +91,9 @@ internal sealed partial class EtcdService
         EtcdError error;
         try
         {
-            EtcdResult result = await recipe(inner with { Stop = open.Stop }).ConfigureAwait(false);
+            EtcdResult result = await handler(call with { Stop = open.Stop }).ConfigureAwait(false);
             if (result.Error is null) { return result; }
-            error = result.Error == EtcdErrors.KeyspaceNotHere ? result.Error : result.Error with { Status = GrpcStatus.Unknown };
+            error = result.Error;
         }
         catch (OperationCanceledException)
         {

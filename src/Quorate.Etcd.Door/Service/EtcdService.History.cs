@@ -1,0 +1,52 @@
+using Quorate.Core;
+using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Replication;
+using Quorate.StateMachines.Common;
+using Quorate.StateMachines.KeyValue;
+
+namespace Quorate.FrontDoors.Etcd;
+
+// The history of the keys: its hash, its bounds, and automatic compaction.
+internal sealed partial class EtcdService
+{
+    public async ValueTask<EtcdResult> HashKV(HashKVRequest request, EtcdCall call)
+    {
+        // This member's own state, as in etcd: what it shows is to be compared with the others'.
+        (IReadView? view, EtcdError? error) = await Served.Read(
+            ReadLevel.Local, call, allowedOnLearner: false, KvNeeds.Nothing).ConfigureAwait(false);
+        if (view is null) { return error!; }
+        using (view)
+        {
+            return await Shared(async share =>
+            {
+                var walk = new KvHistoryHash(view, request.Revision, share);
+                await _options.Memory.Turns.RunAsync(view, walk.Step, call.Stop).ConfigureAwait(false);
+                (KvRefusal refusal, KvHash hash) = walk.Take();
+                return refusal != KvRefusal.None ? ErrorOf(refusal) : EtcdResult.Of(new HashKVResponse
+                {
+                    Header = Served.Header(KvQueries.CurrentRevision(view)),
+                    Hash = hash.Hash,
+                    CompactRevision = hash.CompactedRevision,
+                    HashRevision = hash.Revision,
+                });
+            }).ConfigureAwait(false);
+        }
+    }
+
+    /// <inheritdoc/>
+    public (long Current, long Compacted)? Revisions()
+    {
+        using IReadView? view = OpenLocal();
+        return view is null ? null : (KvQueries.CurrentRevision(view), KvQueries.CompactedRevision(view));
+    }
+
+    /// <summary>Compacts on the server's own account.</summary>
+    /// <returns>Null if it is compacted to there now, whoever did it; else why not.</returns>
+    public async ValueTask<EtcdError?> CompactTo(long revision, CancellationToken stop)
+    {
+        var call = new EtcdCall(RequireLeader: false, stop) { IsMember = true };
+        EtcdResult result =
+            await ProposeChecked(new KvCommand.Compact(revision, Physical: false), call).ConfigureAwait(false);
+        return result.Error is { } error && error != EtcdErrors.Compacted ? error : null;
+    }
+}
