@@ -9,7 +9,7 @@ public sealed class ArrowTests
     private const string AllKinds = "*"; // The wildcard for the projects of all kinds.
 
     // A package names each of them, so that none becomes a dependency of the package.
-    private static readonly string[] Doors = ["Quorate.Admin", "Quorate.Doors", "Quorate.Etcd.Door"];
+    private static readonly string[] Doors = ["Quorate.Admin", "Quorate.Doors", "Quorate.Etcd.Door", "Quorate.Rpc"];
 
     private static readonly SortedDictionary<string, string[]> Allowed = new(StringComparer.Ordinal)
     {
@@ -28,11 +28,12 @@ public sealed class ArrowTests
         ["Quorate.Replication"] = ["Quorate.Core", "Quorate.Raft", "Quorate.Storage"],
         ["Quorate.Node"] = ["Quorate.Core", "Quorate.Replication"],
         ["Quorate.Doors"] = ["Quorate.Core", "Quorate.Node", "Quorate.StateMachines"],
-        ["Quorate.Etcd.Door"] = ["Quorate.Doors", "Quorate.Protos"],
-        ["Quorate.Admin"] = ["Quorate.Etcd.Door"],
+        ["Quorate.Rpc"] = ["Quorate.Doors", "Quorate.Protos"],
+        ["Quorate.Etcd.Door"] = ["Quorate.Rpc"],
+        ["Quorate.Admin"] = ["Quorate.Rpc"],
         ["Quorate.ServiceDiscovery"] = ["Quorate.Client"],
         ["Quorate.Simulation"] =
-            [AllKinds, "Quorate.Checking", "Quorate.Client", "Quorate.Core", "Quorate.Admin", "Quorate.Node", "Quorate.Replication", "Quorate.StateMachines"],
+            [AllKinds, "Quorate.Checking", "Quorate.Client", "Quorate.Core", "Quorate.Admin", "Quorate.Etcd.Door", "Quorate.Node", "Quorate.Replication", "Quorate.StateMachines"],
         ["Quorate.Workflows"] = ["Quorate.Client"],
         ["Quorate.Server"] = [AllKinds, .. Doors, "Quorate.Backup", "Quorate.Client", "Quorate.Node", "Quorate.StateMachines"],
         ["Quorate.Templates"] = [],

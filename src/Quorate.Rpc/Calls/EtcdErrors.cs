@@ -17,7 +17,7 @@ namespace Quorate.FrontDoors.Etcd;
 internal sealed record EtcdError(GrpcStatus Status, string Message);
 
 /// <summary>
-/// All error words of the etcd door; the texts are those of etcd's api/v3rpc/rpctypes/error.go and, for the transport, of
+/// All errors of the client port; the texts are those of etcd's api/v3rpc/rpctypes/error.go and, for the transport, of
 /// grpc-go, which every etcd answers with.
 /// </summary>
 internal static class EtcdErrors

@@ -4,7 +4,7 @@ using Quorate.FrontDoors.Etcd;
 
 namespace Quorate.FrontDoors.Metrics;
 
-/// <summary>What one etcd door counts. Any thread.</summary>
+/// <summary>What one keyspace's door counts. Any thread.</summary>
 /// <remarks>A node may have thousands of doors, of which each is asked for a few kinds of calls: what counts the others is made when somebody wants to know.</remarks>
 internal sealed class DoorMeters
 {

@@ -44,7 +44,7 @@ public sealed class MemberClockTests
     ];
 
     private static IEnumerable<Type> MemberTypes =>
-        ((string[])["Node", "Doors", "Etcd.Door", "Admin", "Backup", "Server"])
+        ((string[])["Node", "Doors", "Rpc", "Etcd.Door", "Admin", "Backup", "Server"])
         .Concat(Repository.Kinds.Select(static kind => $"{kind}.Door"))
         .SelectMany(static project => Assembly.Load($"Quorate.{project}").GetTypes())
         .Where(static type => !type.IsNested);

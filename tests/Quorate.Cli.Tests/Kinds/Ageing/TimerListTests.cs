@@ -13,8 +13,8 @@ public sealed partial class TimerListTests
 
     private static readonly string[] Projects =
     [
-        "Core", "Raft", "Storage", "Replication", "StateMachines", "Node", "Doors", "Etcd.Door", "Admin", "Backup",
-        "Server", .. Repository.Kinds.SelectMany(static kind => (string[])[$"{kind}.Machine", $"{kind}.Door"]),
+        "Core", "Raft", "Storage", "Replication", "StateMachines", "Node", "Doors", "Rpc", "Etcd.Door", "Admin",
+        "Backup", "Server", .. Repository.Kinds.SelectMany(static kind => (string[])[$"{kind}.Machine", $"{kind}.Door"]),
     ];
 
     private static readonly string Page = File.ReadAllText(Repository.Path("src", "Quorate.Node", "Timers.md"));
