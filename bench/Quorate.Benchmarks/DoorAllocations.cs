@@ -30,9 +30,9 @@ internal sealed record DoorAllocations(string Operation, double BytesPerRequest,
         try
         {
             await using NodeRuntime node = NodeRuntime.Start(NodeOptions(directory), NoLog.Instance);
-            var door = new EtcdServerOptions { Node = node, Shard = Shard, Members = static _ => null, Ports = [new DoorPort("http", new IPEndPoint(IPAddress.Loopback, 0))] };
+            var door = new RpcServerOptions { Node = node, Shard = Shard, Members = static _ => null, Ports = [new DoorPort("http", new IPEndPoint(IPAddress.Loopback, 0))] };
             await using DoorHost server =
-                await EtcdServer.StartAsync(door, EtcdApi.With(AdminService.Describe()), NoLog.Instance);
+                await RpcServer.StartAsync(door, EtcdApi.With(AdminService.Describe()), NoLog.Instance);
             string url = $"http://{server.Addresses[0]}";
             while (node.StatusOf(Shard) is not { Role: Raft.Role.Leader }) { await Task.Delay(10); }
             await RunAsync(["get", "--endpoints", url], requests: 1); // Fills 10,000 keys first.

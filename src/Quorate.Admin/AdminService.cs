@@ -135,11 +135,11 @@ internal sealed class AdminService : IAdminService
     public static AdminService Of(RpcService service) => (AdminService)service.Admin;
 
     /// <inheritdoc/>
-    public ValueTask<(EtcdCall Call, EtcdError? Error)> IdentifyAsync(EtcdCall call) =>
+    public ValueTask<(RpcCall Call, RpcError? Error)> IdentifyAsync(RpcCall call) =>
         _localLogins.IdentifyAsync(call);
 
     /// <inheritdoc/>
-    public ValueTask<(UserRights? Rights, EtcdError? Error)> LoginAsync(
+    public ValueTask<(UserRights? Rights, RpcError? Error)> LoginAsync(
         string name, string password, CancellationToken stop) => ClusterLogins.LoginAsync(name, password, stop);
 
     /// <inheritdoc/>

@@ -16,11 +16,11 @@ internal sealed class EtcdApi(Func<IWakeSignal> newSignal) : IKeyApi
         new EtcdApi(static () => new WakeSignal()));
 
     /// <inheritdoc/>
-    public IKeyService Open(RpcService service, EtcdServiceOptions options) =>
+    public IKeyService Open(RpcService service, RpcServiceOptions options) =>
         new EtcdService(service, options, newSignal);
 
     /// <inheritdoc/>
-    public IAsyncDisposable StartWatches(RpcService service, EtcdServiceOptions options) =>
+    public IAsyncDisposable StartWatches(RpcService service, RpcServiceOptions options) =>
         new WatchDriver(EtcdService.Of(service), options);
 
     /// <inheritdoc/>
@@ -31,7 +31,7 @@ internal sealed class EtcdApi(Func<IWakeSignal> newSignal) : IKeyApi
 
     /// <inheritdoc/>
     public IAsyncDisposable StartCompaction(
-        EtcdServerOptions options, Func<string, RpcService?> serviceOf, INodeLog log) =>
+        RpcServerOptions options, Func<string, RpcService?> serviceOf, INodeLog log) =>
         new AutoCompactor(options, serviceOf, log);
 
     /// <inheritdoc/>

@@ -31,7 +31,7 @@ public class CommandLineTests
     [Fact]
     public void What_certainly_did_not_happen_is_not_told_as_unknown()
     {
-        RpcFailure refused = new(StatusCode.Unavailable, EtcdErrors.NoLeader.Message, wasSent: true);
+        RpcFailure refused = new(StatusCode.Unavailable, RpcErrors.NoLeader.Message, wasSent: true);
         Assert.Equal(ExitCode.Failed, CliException.CodeOf(refused, isWrite: true));
         Assert.Equal(ExitCode.OutcomeUnknown, CliException.CodeOf(new(StatusCode.Unavailable, "etcdserver: server stopped", wasSent: true), isWrite: true));
         Assert.Equal(ExitCode.CannotConnect, CliException.CodeOf(new(StatusCode.DeadlineExceeded, "", wasSent: false), isWrite: true));

@@ -121,13 +121,13 @@ public class EtcdAuthTests
     public async Task Every_rpc_has_a_rule_and_keeps_it()
     {
         await Enable();
-        IEnumerable<(string Path, EtcdAccess Access)> rpcs = Services.Rpcs.All
+        IEnumerable<(string Path, RpcAccess Access)> rpcs = Services.Rpcs.All
             .Select(static rpc => (rpc.Path, rpc.Access))
             .Concat(Services.Rpcs.Streams.Select(static rpc => (rpc.Path, rpc.Access)));
-        foreach ((string path, EtcdAccess access) in rpcs)
+        foreach ((string path, RpcAccess access) in rpcs)
         {
             string name = path[(path.IndexOf('.', StringComparison.Ordinal) + 1)..];
-            Assert.NotEqual(EtcdAccess.Undeclared, access);
+            Assert.NotEqual(RpcAccess.Undeclared, access);
             Assert.True(Denials.TryGetValue(name, out string? rule), $"{name} has no line in this test");
             if (rule == "watch") { continue; }
 
@@ -396,21 +396,21 @@ public class EtcdAuthTests
         Ok(await Ask(new PutRequest { Key = Bytes("a") }, Call(await Login("alice", one)), other));
     }
 
-    private static EtcdCall Root => new(false, default, CertificateUser: "root");
+    private static RpcCall Root => new(false, default, CertificateUser: "root");
 
-    private static EtcdCall Call(string token) => new(false, default, Token: token);
+    private static RpcCall Call(string token) => new(false, default, Token: token);
 
     private static ByteString Bytes(string text) => ByteString.CopyFromUtf8(text);
 
     private RpcService NewService(
         FakeNode? node = null, SignedTokens? signed = null, long quota = 0,
         bool protectsMemberList = false) => Services.Open(
-        new EtcdServiceOptions
+        new RpcServiceOptions
         {
             Node = node ?? _node,
             Shard = FakeNode.Shard,
             Members = static _ => null,
-            Auth = new EtcdAuthOptions { PasswordCost = 4, SignedTokens = signed, ProtectsMemberList = protectsMemberList },
+            Auth = new AuthOptions { PasswordCost = 4, SignedTokens = signed, ProtectsMemberList = protectsMemberList },
             QuotaBytes = quota,
         },
         static (rpc, exception) => throw new InvalidOperationException(rpc, exception));
@@ -444,27 +444,27 @@ public class EtcdAuthTests
 
     private async Task<string> Login(string user, RpcService? service = null, string? password = null)
     {
-        EtcdResult result = await (service ?? _service).Serve(
+        RpcResult result = await (service ?? _service).Serve(
             Services.Rpcs.ByPath["/etcdserverpb.Auth/Authenticate"], new AuthenticateRequest { Name = user, Password = password ?? user }, default);
         return Assert.IsType<AuthenticateResponse>(result.Response).Token;
     }
 
-    private Task<string> Ask(IMessage request, EtcdCall call, RpcService? service = null) =>
+    private Task<string> Ask(IMessage request, RpcCall call, RpcService? service = null) =>
         Ask(Services.Rpcs.All.First(rpc => rpc.RequestType == request.Descriptor).Path, call, request, service);
 
-    private async Task<string> Ask(string path, EtcdCall call, IMessage? request = null, RpcService? service = null)
+    private async Task<string> Ask(string path, RpcCall call, IMessage? request = null, RpcService? service = null)
     {
         service ??= _service;
-        if (Services.Rpcs.StreamsByPath.TryGetValue(path, out EtcdStreamRpc? stream))
+        if (Services.Rpcs.StreamsByPath.TryGetValue(path, out StreamRpc? stream))
         {
             using var caller = new OneRequest(request ?? Sample(stream.RequestType));
-            EtcdError? failure = await service.Serve(stream, caller, call with { Stop = caller.Stop });
+            RpcError? failure = await service.Serve(stream, caller, call with { Stop = caller.Stop });
             return failure is null ? "{}" : $"{failure.Status} {failure.Message}";
         }
 
         using var patience = new CancellationTokenSource(Eventually.Deadline);
-        EtcdRpc rpc = Services.Rpcs.ByPath[path];
-        EtcdResult result = await service.Serve(rpc, request ?? Sample(rpc.RequestType), call with { Stop = patience.Token });
+        UnaryRpc rpc = Services.Rpcs.ByPath[path];
+        RpcResult result = await service.Serve(rpc, request ?? Sample(rpc.RequestType), call with { Stop = patience.Token });
         return result.Error is { } error ? $"{error.Status} {error.Message}" : result.Response!.ToString()!;
     }
 
@@ -493,7 +493,7 @@ public class EtcdAuthTests
     private static void Ok(string answer) => Assert.StartsWith("{", answer, StringComparison.Ordinal);
 
     /// <summary>A stream whose caller sends one request and leaves when it is answered or has waited.</summary>
-    private sealed class OneRequest(IMessage request) : IEtcdStream, IDisposable
+    private sealed class OneRequest(IMessage request) : IRpcStream, IDisposable
     {
         private readonly CancellationTokenSource _stop = new(Eventually.Deadline);
         private readonly WakeSignal _woken = new(); // Whoever stops waiting may wake it after its end.

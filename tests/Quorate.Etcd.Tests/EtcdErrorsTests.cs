@@ -14,7 +14,7 @@ public class EtcdErrorsTests
     {
         foreach (KvRefusal refusal in Enum.GetValues<KvRefusal>().Where(refusal => refusal != KvRefusal.None))
         {
-            EtcdError error = EtcdErrors.Of(refusal);
+            RpcError error = RpcErrors.Of(refusal);
             Assert.NotEqual(GrpcStatus.OK, error.Status);
             Assert.True(
                 refusal is KvRefusal.Malformed or KvRefusal.NotJudged or KvRefusal.TooLargeToSort || error.Message.StartsWith("etcdserver: ", StringComparison.Ordinal), error.Message);
@@ -27,10 +27,10 @@ public class EtcdErrorsTests
     {
         foreach (RequestOutcome outcome in Enum.GetValues<RequestOutcome>().Where(outcome => outcome != RequestOutcome.Done))
         {
-            Assert.StartsWith("etcdserver: ", EtcdErrors.Of(outcome).Message, StringComparison.Ordinal);
+            Assert.StartsWith("etcdserver: ", RpcErrors.Of(outcome).Message, StringComparison.Ordinal);
         }
 
-        Assert.Equal(GrpcStatus.Unavailable, EtcdErrors.Of(RequestOutcome.Unknown).Status);
+        Assert.Equal(GrpcStatus.Unavailable, RpcErrors.Of(RequestOutcome.Unknown).Status);
     }
 
     [Theory]

@@ -71,7 +71,7 @@ public class EtcdLoginTests
 
     private static async Task<EtcdDoor> Open()
     {
-        EtcdDoor door = await EtcdDoor.Open(static o => o with { Auth = new EtcdAuthOptions { PasswordCost = 4 } });
+        EtcdDoor door = await EtcdDoor.Open(static o => o with { Auth = new AuthOptions { PasswordCost = 4 } });
         await door.Call(Rpcs.UserAdd, new AuthUserAddRequest { Name = "root", Password = "r" });
         await door.Call(Rpcs.UserGrantRole, new AuthUserGrantRoleRequest { User = "root", Role = "root" });
         return door;

@@ -15,14 +15,14 @@ public partial class EtcdRpcTableTests
     [Fact]
     public void Every_line_is_an_rpc_of_etcd_with_its_own_request()
     {
-        foreach (EtcdRpc rpc in Services.Rpcs.All)
+        foreach (UnaryRpc rpc in Services.Rpcs.All)
         {
             MethodDescriptor method = MethodOf(rpc.Path);
             Assert.Equal(method.InputType, rpc.RequestType);
             Assert.False(method.IsClientStreaming || method.IsServerStreaming, rpc.Path);
         }
 
-        foreach (EtcdStreamRpc rpc in Services.Rpcs.Streams)
+        foreach (StreamRpc rpc in Services.Rpcs.Streams)
         {
             MethodDescriptor method = MethodOf(rpc.Path);
             Assert.Equal(method.InputType, rpc.RequestType);

@@ -11,7 +11,7 @@ namespace Quorate.Tests.FrontDoors;
 /// <summary>A wrong setting is a sentence for the operator, all of them at once, before anything listens.</summary>
 public class EtcdServerOptionsTests
 {
-    private static readonly EtcdServerOptions Valid = new()
+    private static readonly RpcServerOptions Valid = new()
     {
         Node = new FakeNode(),
         Shard = FakeNode.Shard,
@@ -25,7 +25,7 @@ public class EtcdServerOptionsTests
     [Fact]
     public async Task All_problems_are_named_at_once()
     {
-        EtcdServerOptions wrong = Valid with
+        RpcServerOptions wrong = Valid with
         {
             Shard = new ShardId(0),
             Ports = [],
@@ -36,7 +36,7 @@ public class EtcdServerOptionsTests
         string[] keys = ["shard", "maxRequestBytes", "maxTxnOps", "ports", "maxStreamsPerConnection"];
         Assert.Equal(keys.Select(key => $"etcd.{key}"), wrong.Problems().Select(problem => problem.Split(' ')[0]));
         ArgumentException error = await Assert.ThrowsAsync<ArgumentException>(
-            () => EtcdServer.StartAsync(wrong, EtcdApi.With(AdminService.Describe()), NoLog.Instance));
+            () => RpcServer.StartAsync(wrong, EtcdApi.With(AdminService.Describe()), NoLog.Instance));
         Assert.All(keys, key => Assert.Contains($"etcd.{key} ", error.Message, StringComparison.Ordinal));
     }
 
@@ -44,7 +44,7 @@ public class EtcdServerOptionsTests
     public async Task An_address_in_use_is_an_io_exception()
     {
         await using EtcdDoor door = await EtcdDoor.Open();
-        await Assert.ThrowsAsync<IOException>(() => EtcdServer.StartAsync(
+        await Assert.ThrowsAsync<IOException>(() => RpcServer.StartAsync(
             Valid with { Ports = [new DoorPort("http", door.Address)] }, EtcdApi.With(AdminService.Describe()),
             NoLog.Instance));
     }

@@ -13,16 +13,16 @@ public sealed class EtcdWordsTests
     public void Clients_know_the_words_of_refusals()
     {
         Assert.All(
-            [EtcdErrors.NoLeader, EtcdErrors.TooManyRequests, EtcdErrors.NotSupportedForLearner, EtcdErrors.KeyspaceNotHere],
+            [RpcErrors.NoLeader, RpcErrors.TooManyRequests, RpcErrors.NotSupportedForLearner, RpcErrors.KeyspaceNotHere],
             static error => Assert.Equal(FailureKind.NotNow, KindOf(error)));
         Assert.All(
-            [EtcdErrors.InvalidAuthToken, EtcdErrors.OldAuthRevision, EtcdErrors.UserNameEmpty],
+            [RpcErrors.InvalidAuthToken, RpcErrors.OldAuthRevision, RpcErrors.UserNameEmpty],
             static error => Assert.Equal(FailureKind.BadToken, KindOf(error)));
-        Assert.Equal(FailureKind.Final, KindOf(EtcdErrors.Corrupt));
-        Assert.Equal(FailureKind.FinalButUnknown, KindOf(EtcdErrors.NoSpace));
-        Assert.Equal(FailureClassifier.AuthNotEnabled, EtcdErrors.AuthNotEnabled.Message);
+        Assert.Equal(FailureKind.Final, KindOf(RpcErrors.Corrupt));
+        Assert.Equal(FailureKind.FinalButUnknown, KindOf(RpcErrors.NoSpace));
+        Assert.Equal(FailureClassifier.AuthNotEnabled, RpcErrors.AuthNotEnabled.Message);
         Assert.Equal((RpcClient.KeyspaceHeader, Freshness.Header, Freshness.AnswerHeader), (KeyspaceChoice.Header, ReadWish.Header, ReadWish.AnswerHeader));
     }
 
-    private static FailureKind KindOf(EtcdError error) => FailureClassifier.Of((StatusCode)error.Status, error.Message, wasSent: true);
+    private static FailureKind KindOf(RpcError error) => FailureClassifier.Of((StatusCode)error.Status, error.Message, wasSent: true);
 }

@@ -24,7 +24,7 @@ internal sealed class BackupAdmin(ServedKeyspace served)
     // Of the format: etcd's own version would promise a file that etcd can restore.
     private const string SnapshotVersion = "quorate-dump-1";
 
-    private static readonly EtcdError NotPinned =
+    private static readonly RpcError NotPinned =
         new(GrpcStatus.Unavailable, "the pinned view of a shard is gone, or its member does not answer");
 
     private readonly MemberServices _member = served.Member;
@@ -37,10 +37,10 @@ internal sealed class BackupAdmin(ServedKeyspace served)
     /// One view is held while the client reads, so writes go on, and what it needs stays on the disk; in memory is a
     /// frame. The dump is measured first, so that clients learn its size. Several shards are dumped as of one moment.
     /// </remarks>
-    public async ValueTask<EtcdError?> Snapshot(IEtcdStream stream, EtcdCall call)
+    public async ValueTask<RpcError?> Snapshot(IRpcStream stream, RpcCall call)
     {
         StreamRead read = await stream.ReadAsync(call.Stop).ConfigureAwait(false);
-        if (read.Request is not SnapshotRequest request) { return read.Error ?? EtcdErrors.CutShort; }
+        if (read.Request is not SnapshotRequest request) { return read.Error ?? RpcErrors.CutShort; }
         if (request.Pinned is { } pinned) { return await SendPinned(stream, pinned, call).ConfigureAwait(false); }
         if (request.WithoutChunks || _member.Kinds.Find(served.Machine)?.Chunks is not { } door)
         {
@@ -48,7 +48,7 @@ internal sealed class BackupAdmin(ServedKeyspace served)
         }
 
         // The hold must precede the view of the dump, and only an administrator may take one.
-        (IReadView? users, EtcdError? denied) =
+        (IReadView? users, RpcError? denied) =
             await served.Read(ReadLevel.Local, call, allowedOnLearner: true, KvNeeds.Root).ConfigureAwait(false);
         if (users is null) { return denied; }
         users.Dispose();
@@ -63,10 +63,10 @@ internal sealed class BackupAdmin(ServedKeyspace served)
         }
     }
 
-    private async ValueTask<EtcdError?> SendAll(
-        IEtcdStream stream, SnapshotRequest request, ChunkHold? chunks, EtcdCall call)
+    private async ValueTask<RpcError?> SendAll(
+        IRpcStream stream, SnapshotRequest request, ChunkHold? chunks, RpcCall call)
     {
-        if (BackupShards.KeyspaceOf(_node, _shard) is not { } keyspace) { return EtcdErrors.KeyspaceNotFound; }
+        if (BackupShards.KeyspaceOf(_node, _shard) is not { } keyspace) { return RpcErrors.KeyspaceNotFound; }
         TransactionDoor? door = Door;
         if (!keyspace.DataRole.IsWhole && !request.ShardByShard && door is not null
             && _node.Level >= FeatureLevel.Transactions)
@@ -86,7 +86,7 @@ internal sealed class BackupAdmin(ServedKeyspace served)
         }
 
         // The other groups are read as they are now, so the users that protect them must not come from an older state.
-        (IReadView? view, EtcdError? error) = await served.Read(
+        (IReadView? view, RpcError? error) = await served.Read(
             isSingle ? ReadLevel.Local : ReadLevel.Linearizable,
             call, allowedOnLearner: true, KvNeeds.Root).ConfigureAwait(false);
         if (view is null) { return error; }
@@ -107,9 +107,9 @@ internal sealed class BackupAdmin(ServedKeyspace served)
     }
 
     // A snapshot has no manifest that could carry a warning, so it fails if it finds no moment.
-    private async ValueTask<EtcdError?> SendMoment(IEtcdStream stream, TransactionDoor door, EtcdCall call)
+    private async ValueTask<RpcError?> SendMoment(IRpcStream stream, TransactionDoor door, RpcCall call)
     {
-        EtcdError? denied = await served.RequireRoot(call, allowedOnLearner: true).ConfigureAwait(false);
+        RpcError? denied = await served.RequireRoot(call, allowedOnLearner: true).ConfigureAwait(false);
         if (denied is not null) { return denied; }
         await using var moment = new PinnedMoment(_node, door.Inspector, _member.Scheduler);
         for (int attempt = 1; BackupShards.KeyspaceOf(_node, _shard) is { } keyspace; attempt++)
@@ -123,13 +123,13 @@ internal sealed class BackupAdmin(ServedKeyspace served)
             await Task.Delay(BackupMoment.PauseAfter(attempt), _node.Time, call.Stop).ConfigureAwait(false);
         }
 
-        return EtcdErrors.KeyspaceNotFound;
+        return RpcErrors.KeyspaceNotFound;
     }
 
     // The caller administers this keyspace, and may read no other one that the same pin holds.
-    private async ValueTask<EtcdError?> SendPinned(IEtcdStream stream, PinnedKeyspace pinned, EtcdCall call)
+    private async ValueTask<RpcError?> SendPinned(IRpcStream stream, PinnedKeyspace pinned, RpcCall call)
     {
-        EtcdError? denied = await served.RequireRoot(call, allowedOnLearner: true).ConfigureAwait(false);
+        RpcError? denied = await served.RequireRoot(call, allowedOnLearner: true).ConfigureAwait(false);
         if (denied is not null) { return denied; }
         if (Door is not { } door || pinned.Shards.Count == 0 || pinned.Shards.Count != pinned.Members.Count
             || pinned.Shards.Any(one => one != _shard.Value && _node.Keyspaces.Find(new ShardId(one))?.Shard != _shard))
@@ -158,14 +158,14 @@ internal sealed class BackupAdmin(ServedKeyspace served)
         return await SendHash(stream, sha, new() { OneMoment = true }, call).ConfigureAwait(false);
     }
 
-    private static EtcdError Refusal(EtcdError cause) => cause with
+    private static RpcError Refusal(RpcError cause) => cause with
     {
         Message = $"the keyspace cannot be saved as of one moment: {cause.Message}. Try again, or use 'quorate backup "
             + "--all', which accepts an inconsistent backup with a warning",
     };
 
-    private static async ValueTask<EtcdError?> SendHash(
-        IEtcdStream stream, IncrementalHash sha, SnapshotResponse last, EtcdCall call)
+    private static async ValueTask<RpcError?> SendHash(
+        IRpcStream stream, IncrementalHash sha, SnapshotResponse last, RpcCall call)
     {
         (last.Blob, last.Version) = (ByteString.CopyFrom(sha.GetHashAndReset()), SnapshotVersion);
         await stream.WriteAsync(last, call.Stop).ConfigureAwait(false);
@@ -173,8 +173,8 @@ internal sealed class BackupAdmin(ServedKeyspace served)
     }
 
     // From here, or from a member that has it.
-    private async ValueTask<EtcdError?> SendGroup(
-        IEtcdStream stream, ShardId shard, DumpGroup group, IncrementalHash sha, EtcdCall call)
+    private async ValueTask<RpcError?> SendGroup(
+        IRpcStream stream, ShardId shard, DumpGroup group, IncrementalHash sha, RpcCall call)
     {
         while (true)
         {
@@ -192,14 +192,14 @@ internal sealed class BackupAdmin(ServedKeyspace served)
 
                 if (read.Outcome != RequestOutcome.NoShard || _node.ShardCalls is null)
                 {
-                    return EtcdErrors.Of(read.Outcome);
+                    return RpcErrors.Of(read.Outcome);
                 }
 
                 continue; // It has just left.
             }
 
             bool hasCome = false;
-            var question = new ShardRequest(EtcdServer.DoorName, shard, GroupDump.Ask(group), ChangesNothing: true)
+            var question = new ShardRequest(RpcServer.DoorName, shard, GroupDump.Ask(group), ChangesNothing: true)
             {
                 Take = async piece =>
                 {
@@ -210,24 +210,24 @@ internal sealed class BackupAdmin(ServedKeyspace served)
 
             // No answer means that the replica has moved to this member meanwhile.
             if (await others.AskAsync(question, call.Stop).ConfigureAwait(false) is not { } answer) { continue; }
-            return answer.Outcome != RequestOutcome.Done ? EtcdErrors.Of(answer.Outcome)
+            return answer.Outcome != RequestOutcome.Done ? RpcErrors.Of(answer.Outcome)
                 : hasCome ? null
-                : EtcdErrors.KeyspaceGroupsChange;
+                : RpcErrors.KeyspaceGroupsChange;
         }
     }
 
-    private async ValueTask<EtcdError?> Send(
-        IEtcdStream stream, IReadView view, ShardId shard, DumpGroup group, long since,
-        IncrementalHash sha, EtcdCall call, ChunkHold? chunks = null)
+    private async ValueTask<RpcError?> Send(
+        IRpcStream stream, IReadView view, ShardId shard, DumpGroup group, long since,
+        IncrementalHash sha, RpcCall call, ChunkHold? chunks = null)
     {
-        (DumpHeader header, EtcdError? error) =
+        (DumpHeader header, RpcError? error) =
             GroupDump.Describe(_node, view, shard, served.Kinds.Find(served.Machine)!, group, since);
         if (error is null) { await Send(stream, view, header, sha, call, chunks).ConfigureAwait(false); }
         return error;
     }
 
     private async ValueTask Send(
-        IEtcdStream stream, IReadView view, DumpHeader header, IncrementalHash sha, EtcdCall call, ChunkHold? chunks)
+        IRpcStream stream, IReadView view, DumpHeader header, IncrementalHash sha, RpcCall call, ChunkHold? chunks)
     {
         MachineKind kind = served.Kinds.Find(served.Machine)!;
         IChunkLayout? layout = chunks is null ? null : kind.Dumps.Chunks;
@@ -257,7 +257,7 @@ internal sealed class BackupAdmin(ServedKeyspace served)
     }
 
     private async ValueTask Send(
-        IEtcdStream stream, ReadOnlyMemory<byte> piece, long left, IncrementalHash sha, EtcdCall call)
+        IRpcStream stream, ReadOnlyMemory<byte> piece, long left, IncrementalHash sha, RpcCall call)
     {
         sha.AppendData(piece.Span);
         var response = new SnapshotResponse

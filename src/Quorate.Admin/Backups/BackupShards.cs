@@ -20,7 +20,7 @@ internal sealed record BackupShard(string Keyspace, ShardId Shard, DumpGroup Gro
     public MomentObstacle? Obstacle { get; init; }
 
     /// <summary>Describes the obstacle; null if there is none.</summary>
-    public EtcdError? Error => Obstacle is not { } reason ? null : new(
+    public RpcError? Error => Obstacle is not { } reason ? null : new(
         GrpcStatus.Unavailable,
         $"shard {Shard.Value} of keyspace {Keyspace} " + reason switch
         {

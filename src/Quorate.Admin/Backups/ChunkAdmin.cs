@@ -14,21 +14,21 @@ namespace Quorate.FrontDoors.Admin;
 /// <param name="restores">Admits the calls of a restore.</param>
 internal sealed class ChunkAdmin(ServedKeyspace served, RestoreAdmin restores)
 {
-    private static readonly EtcdError NoVolumes =
+    private static readonly RpcError NoVolumes =
         new(GrpcStatus.FailedPrecondition, "etcdserver: keyspaces of this kind have no chunks");
 
-    private static readonly EtcdError Malformed =
+    private static readonly RpcError Malformed =
         new(GrpcStatus.InvalidArgument, "etcdserver: the chunk is malformed, or does not match its checksum");
 
     /// <summary>Translates a failure of the volumes.</summary>
-    public static EtcdError ErrorOf(ChunkDoorException failure) => failure.Outcome == RequestOutcome.NoSpace
-        ? EtcdErrors.Of(failure.Outcome)
+    public static RpcError ErrorOf(ChunkDoorException failure) => failure.Outcome == RequestOutcome.NoSpace
+        ? RpcErrors.Of(failure.Outcome)
         : new(GrpcStatus.Unavailable, "etcdserver: " + failure.Message);
 
     /// <summary>Holds the keyspace's chunks until the call ends, and sends those that the client requests.</summary>
-    public async ValueTask<EtcdError?> Read(IEtcdStream stream, EtcdCall call)
+    public async ValueTask<RpcError?> Read(IRpcStream stream, RpcCall call)
     {
-        EtcdError? denied = await served.RequireRoot(call, allowedOnLearner: true).ConfigureAwait(false);
+        RpcError? denied = await served.RequireRoot(call, allowedOnLearner: true).ConfigureAwait(false);
         if (denied is not null) { return denied; }
         if (served.Member.Kinds.Find(served.Machine)?.Chunks is not { } door) { return NoVolumes; }
         await using ChunkHold hold =
@@ -52,11 +52,11 @@ internal sealed class ChunkAdmin(ServedKeyspace served, RestoreAdmin restores)
     }
 
     /// <summary>Stores one chunk in a keyspace that is being restored.</summary>
-    public async ValueTask<EtcdError?> Write(IEtcdStream stream, EtcdCall call)
+    public async ValueTask<RpcError?> Write(IRpcStream stream, RpcCall call)
     {
         StreamRead read = await stream.ReadAsync(call.Stop).ConfigureAwait(false);
-        if (read.Request is not ChunkWriteRequest request) { return read.Error ?? EtcdErrors.CutShort; }
-        (ShardId shard, EtcdError? error) =
+        if (read.Request is not ChunkWriteRequest request) { return read.Error ?? RpcErrors.CutShort; }
+        (ShardId shard, RpcError? error) =
             await restores.ShardOf(request.Name, request.Id, position: 0, call).ConfigureAwait(false);
         if (error is not null) { return error; }
         int machine = served.Node.Keyspaces.Find(shard)?.Machine ?? Catalog.KeyValue.Id;
@@ -88,12 +88,12 @@ internal sealed class ChunkAdmin(ServedKeyspace served, RestoreAdmin restores)
     }
 
     // The client cancels the call when it has finished, so that is a success between two requests.
-    private static async ValueTask<StreamRead> NextRequestAsync(IEtcdStream stream, EtcdCall call)
+    private static async ValueTask<StreamRead> NextRequestAsync(IRpcStream stream, RpcCall call)
     {
         try
         {
             StreamRead read = await stream.ReadAsync(call.Stop).ConfigureAwait(false);
-            return read.Error == EtcdErrors.Canceled ? default : read;
+            return read.Error == RpcErrors.Canceled ? default : read;
         }
         catch (Exception e) when (e is OperationCanceledException || Host.BrokenConnection.IsCauseOf(e))
         {
@@ -101,12 +101,12 @@ internal sealed class ChunkAdmin(ServedKeyspace served, RestoreAdmin restores)
         }
     }
 
-    private static async ValueTask<EtcdError?> ReceiveAsync(IEtcdStream stream, Memory<byte> rest, EtcdCall call)
+    private static async ValueTask<RpcError?> ReceiveAsync(IRpcStream stream, Memory<byte> rest, RpcCall call)
     {
         while (!rest.IsEmpty)
         {
             StreamRead read = await stream.ReadAsync(call.Stop).ConfigureAwait(false);
-            if (read.Request is not ChunkWriteRequest piece) { return read.Error ?? EtcdErrors.CutShort; }
+            if (read.Request is not ChunkWriteRequest piece) { return read.Error ?? RpcErrors.CutShort; }
             if (!piece.Data.Memory.TryCopyTo(rest)) { return Malformed; }
             rest = rest[piece.Data.Length..];
         }
@@ -114,7 +114,7 @@ internal sealed class ChunkAdmin(ServedKeyspace served, RestoreAdmin restores)
         return null;
     }
 
-    private static async ValueTask SendAsync(IEtcdStream stream, ReadOnlyMemory<byte> rest, EtcdCall call)
+    private static async ValueTask SendAsync(IRpcStream stream, ReadOnlyMemory<byte> rest, RpcCall call)
     {
         do
         {

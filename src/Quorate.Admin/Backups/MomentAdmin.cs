@@ -15,12 +15,12 @@ namespace Quorate.FrontDoors.Admin;
 internal sealed class MomentAdmin(ServedKeyspace served, TransactionAdmin transactions)
 {
     /// <summary>Makes one attempt. The client repeats the call after a failure.</summary>
-    public async ValueTask<EtcdError?> Pin(IEtcdStream stream, EtcdCall call)
+    public async ValueTask<RpcError?> Pin(IRpcStream stream, RpcCall call)
     {
         StreamRead read = await stream.ReadAsync(call.Stop).ConfigureAwait(false);
-        if (read.Request is not PinMomentRequest request) { return read.Error ?? EtcdErrors.CutShort; }
+        if (read.Request is not PinMomentRequest request) { return read.Error ?? RpcErrors.CutShort; }
         if (request.Keyspaces.Count == 0) { return new(GrpcStatus.InvalidArgument, "the request names no keyspace"); }
-        EtcdError? error = await transactions.ObjectionAsync("backups as of one moment", call).ConfigureAwait(false)
+        RpcError? error = await transactions.ObjectionAsync("backups as of one moment", call).ConfigureAwait(false)
             ?? await transactions.CatchUpAsync(call).ConfigureAwait(false);
         if (error is not null) { return error; }
         List<Keyspace> keyspaces = [];
@@ -28,7 +28,7 @@ internal sealed class MomentAdmin(ServedKeyspace served, TransactionAdmin transa
         {
             Keyspace? found =
                 name == KeyspaceRules.DefaultName ? Catalog.DefaultKeyspace : served.Node.Keyspaces.Find(name);
-            if (found is null) { return EtcdErrors.KeyspaceNotFound; }
+            if (found is null) { return RpcErrors.KeyspaceNotFound; }
             keyspaces.Add(found);
         }
 

@@ -28,7 +28,7 @@ internal sealed class PinnedMoment(INodeClient node, ShardInspector inspector, D
     public Dictionary<string, PinnedKeyspace> Keyspaces { get; } = [];
 
     /// <summary>Makes one attempt to pin the views. Returns null if it has succeeded.</summary>
-    public async Task<EtcdError?> TryPinAsync(ImmutableArray<Keyspace> keyspaces, CancellationToken stop)
+    public async Task<RpcError?> TryPinAsync(ImmutableArray<Keyspace> keyspaces, CancellationToken stop)
     {
         // No write is paused for an attempt that is bound to fail.
         ImmutableArray<BackupShard> shards =

@@ -14,16 +14,16 @@ namespace Quorate.FrontDoors.Admin;
 internal sealed class ScheduleAdmin(
     ServedKeyspace served, Func<S3Folder, CancellationToken, Task<string?>> checkLocation, bool hasBackupKey)
 {
-    private static readonly EtcdError BadLocation = new(GrpcStatus.InvalidArgument, $"the location {S3Folder.Form}");
+    private static readonly RpcError BadLocation = new(GrpcStatus.InvalidArgument, $"the location {S3Folder.Form}");
 
-    private static readonly EtcdError BadNumbers = new(
+    private static readonly RpcError BadNumbers = new(
         GrpcStatus.InvalidArgument,
         $"the interval must be from 1s to 365d, and at most {ScheduleRules.MaxBackups} backups can be retained");
 
-    private static readonly EtcdError NoSchedule = new(
+    private static readonly RpcError NoSchedule = new(
         GrpcStatus.FailedPrecondition, "the cluster has no backup schedule; set one with quorate backup schedule set");
 
-    private static readonly EtcdError NoBackupKey = new(
+    private static readonly RpcError NoBackupKey = new(
         GrpcStatus.FailedPrecondition,
         "the schedule was not changed: this member encrypts its data at rest but has no backup key, so its backups "
         + "would be plaintext; start the members with --backup-key-file or --backup-key-command, or add "
@@ -33,16 +33,16 @@ internal sealed class ScheduleAdmin(
 
     private long Now => _node.AgreedTime.ToUnixTimeMilliseconds();
 
-    public async ValueTask<EtcdResult> Set(ScheduleSetRequest request, EtcdCall call)
+    public async ValueTask<RpcResult> Set(ScheduleSetRequest request, RpcCall call)
     {
-        if (!served.IsDefault) { return EtcdErrors.OnlyInDefaultKeyspace; }
+        if (!served.IsDefault) { return RpcErrors.OnlyInDefaultKeyspace; }
         if (!S3Folder.TryParse(request.Location, out S3Folder? location)) { return BadLocation; }
         if (!ScheduleRules.IsValid(request.IntervalMs, request.Keep)) { return BadNumbers; }
         if (await Objection(call).ConfigureAwait(false) is { } error) { return error; }
         if (_node.MasterKeyId is not null && !hasBackupKey && !request.AllowUnencrypted) { return NoBackupKey; }
         if (await checkLocation(location, call.Stop).ConfigureAwait(false) is { } problem)
         {
-            return new EtcdError(GrpcStatus.FailedPrecondition, $"the schedule was not changed: {problem}");
+            return new RpcError(GrpcStatus.FailedPrecondition, $"the schedule was not changed: {problem}");
         }
 
         var step = new ScheduleStep.Configure(location.ToString(), request.IntervalMs, request.Keep, Now)
@@ -52,42 +52,42 @@ internal sealed class ScheduleAdmin(
         return await Propose(step, call).ConfigureAwait(false);
     }
 
-    public async ValueTask<EtcdResult> Show(EtcdCall call)
+    public async ValueTask<RpcResult> Show(RpcCall call)
     {
         if (await Objection(call).ConfigureAwait(false) is { } error) { return error; }
         ReadResult read =
             await _node.ReadAsync(ShardId.Cluster, ReadLevel.Linearizable, call.Stop).ConfigureAwait(false);
         using IReadView? view = read.View;
-        return view is null ? EtcdErrors.Of(read.Outcome) : Answer(ScheduleBook.Read(view));
+        return view is null ? RpcErrors.Of(read.Outcome) : Answer(ScheduleBook.Read(view));
     }
 
-    public async ValueTask<EtcdResult> Change(ScheduleStep step, EtcdCall call) =>
+    public async ValueTask<RpcResult> Change(ScheduleStep step, RpcCall call) =>
         await Objection(call).ConfigureAwait(false) ?? await Propose(step, call).ConfigureAwait(false);
 
     // The cluster group knows no users, so the caller is judged here, by a fresh view.
-    private async ValueTask<EtcdError?> Objection(EtcdCall call)
+    private async ValueTask<RpcError?> Objection(RpcCall call)
     {
-        if (!served.IsDefault) { return EtcdErrors.OnlyInDefaultKeyspace; }
-        EtcdError? denied = await served.RequireRoot(call, allowedOnLearner: false).ConfigureAwait(false);
+        if (!served.IsDefault) { return RpcErrors.OnlyInDefaultKeyspace; }
+        RpcError? denied = await served.RequireRoot(call, allowedOnLearner: false).ConfigureAwait(false);
         if (denied is not null) { return denied; }
         await ClusterSetUp.WaitForLevelAsync(_node, call.Stop).ConfigureAwait(false);
         return _node.Level < FeatureLevel.BackupSchedule
-            ? EtcdErrors.NotEverywhere("backup schedules", FeatureLevel.BackupSchedule, _node.MemberLevels)
-            : _node.ClusterShard == ShardId.Cluster ? null : EtcdErrors.ClusterRecordsMove;
+            ? RpcErrors.NotEverywhere("backup schedules", FeatureLevel.BackupSchedule, _node.MemberLevels)
+            : _node.ClusterShard == ShardId.Cluster ? null : RpcErrors.ClusterRecordsMove;
     }
 
-    private async ValueTask<EtcdResult> Propose(ScheduleStep step, EtcdCall call)
+    private async ValueTask<RpcResult> Propose(ScheduleStep step, RpcCall call)
     {
         Term term = served.BeginProposal();
         ProposeResult proposed =
             await _node.ProposeAsync(ShardId.Cluster, ScheduleBook.Encode(step), call.Stop).ConfigureAwait(false);
         if (served.FailureOf(proposed.Outcome, term) is { } error) { return error; }
         ScheduleState state = ScheduleBook.Decode(proposed.Reply.Span);
-        if (step is ScheduleStep.Configure && !state.IsSet) { return EtcdErrors.ClusterRecordsMove; } // Too early.
+        if (step is ScheduleStep.Configure && !state.IsSet) { return RpcErrors.ClusterRecordsMove; } // Too early.
         return step is ScheduleStep.Request && !state.IsSet ? NoSchedule : Answer(state);
     }
 
-    private EtcdResult Answer(ScheduleState state) => EtcdResult.Of(!state.IsSet
+    private RpcResult Answer(ScheduleState state) => RpcResult.Of(!state.IsSet
         ? new ScheduleResponse { Header = served.ClusterHeader() }
         : new ScheduleResponse
         {

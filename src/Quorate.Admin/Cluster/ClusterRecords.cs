@@ -21,35 +21,35 @@ internal sealed class ClusterRecords(ServedKeyspace served)
     public ShardId Shard => served.IsDefault && _node.ClusterShard == ShardId.First ? _shard : _node.ClusterShard;
 
     /// <summary>Waits until this member has the current records. Returns null, or the error if it cannot.</summary>
-    public async ValueTask<EtcdError?> CatchUp(EtcdCall call)
+    public async ValueTask<RpcError?> CatchUp(RpcCall call)
     {
         ReadResult read = await _node.ReadAsync(Shard, ReadLevel.Linearizable, call.Stop).ConfigureAwait(false);
         read.View?.Dispose();
-        return read.View is null ? EtcdErrors.Of(read.Outcome) : null;
+        return read.View is null ? RpcErrors.Of(read.Outcome) : null;
     }
 
     /// <summary>The same as <see cref="Propose"/>, but refuses a call to any keyspace except the default one.</summary>
-    public async ValueTask<EtcdResult> ProposeInDefault(KvCommand command, EtcdCall call)
+    public async ValueTask<RpcResult> ProposeInDefault(KvCommand command, RpcCall call)
     {
-        if (!served.IsDefault) { return EtcdErrors.OnlyInDefaultKeyspace; }
+        if (!served.IsDefault) { return RpcErrors.OnlyInDefaultKeyspace; }
         return await Propose(command, call).ConfigureAwait(false);
     }
 
     // The shard that keeps the records may be the first, whose machine judges who asks; or the cluster's own, which
     // knows no users: then this does, by a fresh view.
-    public async ValueTask<EtcdResult> Propose(KvCommand command, EtcdCall call)
+    public async ValueTask<RpcResult> Propose(KvCommand command, RpcCall call)
     {
         var payload = new ByteWriter();
         command.Encode(payload);
         if (Shard == _shard)
         {
-            (KvReply? judged, EtcdError? failure) =
+            (KvReply? judged, RpcError? failure) =
                 await served.Replicate(payload.WrittenMemory, call).ConfigureAwait(false);
             if (judged is null) { return failure!; }
             if (judged is not KvReply.Refused { Refusal: KvRefusal.KeptElsewhere }) { return served.Answer(judged); }
         }
 
-        (IReadView? view, EtcdError? denied) = await served.Read(
+        (IReadView? view, RpcError? denied) = await served.Read(
             ReadLevel.Linearizable, call, allowedOnLearner: false, KvNeeds.Root).ConfigureAwait(false);
         if (view is null) { return denied!; }
         long revision;

@@ -46,7 +46,7 @@ public sealed class DashboardServer : IFrontDoor
         _host = host;
         _log = log;
         MemberClock time = host.Options.Time;
-        _sessions = new(time, options.Token, () => host.Doors.OfType<EtcdServer>().FirstOrDefault() is { } etcd
+        _sessions = new(time, options.Token, () => host.Doors.OfType<RpcServer>().FirstOrDefault() is { } etcd
             ? AdminService.Of(etcd.ServiceOf(null)!).ClusterLogins
             : null);
         _routes = options.Routes.ToFrozenDictionary(static route => "/api/" + route.Path, StringComparer.Ordinal);

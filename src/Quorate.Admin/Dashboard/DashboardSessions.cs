@@ -33,9 +33,9 @@ internal sealed class DashboardSessions(MemberClock clock, Func<string?> token, 
     public async ValueTask<(string? Session, string? Problem)> BeginAsync(string name, string password, CancellationToken stop)
     {
         if (users() is not { } logins) { return (null, "Authentication is not enabled."); }
-        (UserRights? rights, EtcdError? error) = await logins.LoginAsync(name, password, stop).ConfigureAwait(false);
+        (UserRights? rights, RpcError? error) = await logins.LoginAsync(name, password, stop).ConfigureAwait(false);
         return rights is null
-            ? (null, error == EtcdErrors.AuthFailed ? DashboardAnswer.WrongPassword : error!.Message)
+            ? (null, error == RpcErrors.AuthFailed ? DashboardAnswer.WrongPassword : error!.Message)
             : (Add(name, rights.PasswordRevision, Encoding.UTF8.GetBytes(password)), null);
     }
 
@@ -57,10 +57,10 @@ internal sealed class DashboardSessions(MemberClock clock, Func<string?> token, 
         if (entry.User.Length == 0 && !hasUsers && IsHashOfToken(secret)) { return new DashboardSession("", from); }
         if (entry.User.Length > 0 && hasUsers && !isRested)
         {
-            (UserRights? rights, EtcdError? error) =
+            (UserRights? rights, RpcError? error) =
                 await users()!.RenewAsync(entry.User, entry.Revision, stop).ConfigureAwait(false);
             if (rights is not null) { return Of(new(entry.User, Encoding.UTF8.GetString(secret)), rights, from); }
-            if (error != EtcdErrors.AuthFailed) { return null; } // The session resumes when the users can be read.
+            if (error != RpcErrors.AuthFailed) { return null; } // The session resumes when the users can be read.
         }
 
         End(session);

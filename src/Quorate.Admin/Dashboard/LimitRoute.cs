@@ -38,7 +38,7 @@ internal static class LimitRoute
         }
 
         using var client =
-            new AdminClient(host.Doors.OfType<EtcdServer>().First(), KeyspaceRules.DefaultName, request);
+            new AdminClient(host.Doors.OfType<RpcServer>().First(), KeyspaceRules.DefaultName, request);
         DashboardLogin? login = request.Session.Login ?? request.Login;
         try
         {
@@ -50,7 +50,7 @@ internal static class LimitRoute
         }
         catch (Exception e) when (e is RefusedException or HttpRequestException)
         {
-            EtcdError error = (e as RefusedException)?.Error ?? EtcdErrors.ConnectionLost;
+            RpcError error = (e as RefusedException)?.Error ?? RpcErrors.ConnectionLost;
             return UserRoutes.Refusal(error, KeyspaceRules.DefaultName, login, isAction: true);
         }
     }

@@ -26,13 +26,13 @@ public static class MaintenanceRoutes
             return DashboardAnswer.Refuse(StatusCodes.Status400BadRequest, "'keyspace' must name a keyspace.");
         }
 
-        if (host.Doors.OfType<EtcdServer>().FirstOrDefault()?.ServiceOf(keyspace) is not { } service)
+        if (host.Doors.OfType<RpcServer>().FirstOrDefault()?.ServiceOf(keyspace) is not { } service)
         {
             return DashboardAnswer.Refuse(StatusCodes.Status404NotFound, $"The keyspace '{keyspace}' does not exist.");
         }
 
         request = request.For(keyspace);
-        (EtcdCall call, DashboardAnswer? refusal) = await EtcdCaller.IdentifyAsync(service, keyspace, request).ConfigureAwait(false);
+        (RpcCall call, DashboardAnswer? refusal) = await EtcdCaller.IdentifyAsync(service, keyspace, request).ConfigureAwait(false);
         if (refusal is not null) { return refusal; }
         try
         {
@@ -78,13 +78,13 @@ public static class MaintenanceRoutes
         return DashboardAnswer.Done(raised.Alarms.Count == 0 ? $"{keeper.Keyspace} has no alarm" : $"disarmed {string.Join(", ", raised.Alarms.Select(static alarm => alarm.Alarm))} of {keeper.Keyspace}");
     }
 
-    private sealed record Keeper(string Keyspace, RpcService Service, EtcdCall Call)
+    private sealed record Keeper(string Keyspace, RpcService Service, RpcCall Call)
     {
         /// <summary>Calls an RPC as its table has it, rights included.</summary>
         public async ValueTask<T> AskAsync<T>(string path, IMessage request)
             where T : IMessage
         {
-            EtcdResult result = await (await Service.Serve(Service.Rpcs.ByPath[path], request, Call).ConfigureAwait(false)).InOne().ConfigureAwait(false);
+            RpcResult result = await (await Service.Serve(Service.Rpcs.ByPath[path], request, Call).ConfigureAwait(false)).InOne().ConfigureAwait(false);
             return result.Error is { } error ? throw new RefusedException(error) : (T)result.Response!;
         }
     }

@@ -27,7 +27,7 @@ internal static class SecurityRoute
                 + "'quorate auth status --user root'.");
         }
 
-        var admin = AdminService.Of(host.Doors.OfType<EtcdServer>().First().ServiceOf(null)!);
+        var admin = AdminService.Of(host.Doors.OfType<RpcServer>().First().ServiceOf(null)!);
         ExposureListResponse list = await admin.Exposure.ListAsync(request.Stop).ConfigureAwait(false);
         return DashboardAnswer.Json(new JsonObject
         {

@@ -24,7 +24,7 @@ internal static class TransactionsRoute
     private static async ValueTask<DashboardAnswer> ServeAsync(DoorHost host, DashboardRequest request)
     {
         DashboardSession session = request.Session;
-        var admin = AdminService.Of(host.Doors.OfType<EtcdServer>().First().ServiceOf(null)!);
+        var admin = AdminService.Of(host.Doors.OfType<RpcServer>().First().ServiceOf(null)!);
         ImmutableArray<ShardTransactions> shards =
             await admin.Transactions.SurveyAsync(session.Sees, request.Stop).ConfigureAwait(false);
         JsonNode[] open =

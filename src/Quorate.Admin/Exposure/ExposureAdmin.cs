@@ -10,9 +10,9 @@ namespace Quorate.FrontDoors.Admin;
 /// <param name="survey">Asks all members for their ports; null if no member is asked.</param>
 internal sealed class ExposureAdmin(ServedKeyspace served, ExposureSurvey? survey)
 {
-    public async ValueTask<EtcdResult> List(EtcdCall call) => served.IsDefault
-        ? EtcdResult.Of(await ListAsync(call.Stop).ConfigureAwait(false))
-        : EtcdErrors.OnlyInDefaultKeyspace;
+    public async ValueTask<RpcResult> List(RpcCall call) => served.IsDefault
+        ? RpcResult.Of(await ListAsync(call.Stop).ConfigureAwait(false))
+        : RpcErrors.OnlyInDefaultKeyspace;
 
     /// <summary>Builds the list for a caller that was authorized.</summary>
     public async Task<ExposureListResponse> ListAsync(CancellationToken stop)

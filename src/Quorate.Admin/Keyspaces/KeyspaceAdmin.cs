@@ -32,34 +32,34 @@ internal sealed class KeyspaceAdmin(
     private readonly MemberServices _member = served.Member;
     private readonly INodeClient _node = served.Node;
 
-    public async ValueTask<EtcdResult> Create(KeyspaceCreateRequest request, EtcdCall call)
+    public async ValueTask<RpcResult> Create(KeyspaceCreateRequest request, RpcCall call)
     {
         // Clients of the first release say none.
         MachineKind? kind = request.Kind.Length == 0 ? Catalog.KeyValue : served.Kinds.Find(request.Kind);
-        if (kind is null) { return EtcdErrors.UnknownKind(request.Kind, served.Kinds); }
+        if (kind is null) { return RpcErrors.UnknownKind(request.Kind, served.Kinds); }
         bool needsLevel = kind.Level > FeatureLevel.First || request.Groups > 1 || request.Copies > 0
             || request.Limits is not null;
         if (needsLevel) { await ClusterSetUp.WaitForLevelAsync(_node, call.Stop).ConfigureAwait(false); }
         if (_node.Level < kind.Level)
         {
-            return EtcdErrors.NotEverywhere($"{kind.Name} keyspaces", kind.Level, _node.MemberLevels);
+            return RpcErrors.NotEverywhere($"{kind.Name} keyspaces", kind.Level, _node.MemberLevels);
         }
 
         string policy = request.MaxMemoryPolicy.Length == 0 ? UsualPolicy : request.MaxMemoryPolicy;
         byte[]? limit = request.MaxMemory > 0 ? kind.LimitMemory?.Invoke(request.MaxMemory, policy) : null;
         if (limit is null && (request.MaxMemory != 0 || request.MaxMemoryPolicy.Length > 0))
         {
-            return EtcdErrors.NoCache(kind, policy);
+            return RpcErrors.NoCache(kind, policy);
         }
 
         if (request.Limits is not null && LimitAdmin.Objection(_node, request.Limits) is { } bad) { return bad; }
-        if (request.Groups < 0) { return EtcdErrors.KeyspaceGroups; }
+        if (request.Groups < 0) { return RpcErrors.KeyspaceGroups; }
         if (request.Groups > 1)
         {
-            if (kind.Slots is null) { return EtcdErrors.OneGroup(kind, served.Kinds); }
+            if (kind.Slots is null) { return RpcErrors.OneGroup(kind, served.Kinds); }
             if (_node.Level < kind.ShardedLevel)
             {
-                return EtcdErrors.NotEverywhere("sharded keyspaces", kind.ShardedLevel, _node.MemberLevels);
+                return RpcErrors.NotEverywhere("sharded keyspaces", kind.ShardedLevel, _node.MemberLevels);
             }
         }
 
@@ -67,10 +67,10 @@ internal sealed class KeyspaceAdmin(
         if (AutoSplitRules.Objection(_node, request.AutoSplit, isSharded, isCache) is { } wrong) { return wrong; }
         bool splitsByDefault = isSharded && !isCache && _node.Level >= FeatureLevel.AutomaticSplits;
         var erasure = new ErasureScheme(request.ErasureData, request.ErasureParity);
-        EtcdError? unfit = await ErasureRules.ObjectionAsync(_node, kind, erasure, call.Stop).ConfigureAwait(false);
+        RpcError? unfit = await ErasureRules.ObjectionAsync(_node, kind, erasure, call.Stop).ConfigureAwait(false);
         if (unfit is not null) { return unfit; }
         int copies = request.Sites is null ? request.Copies : 0;
-        (ImmutableArray<NodeId> places, EtcdError? error) = await placement.PlacesFor(
+        (ImmutableArray<NodeId> places, RpcError? error) = await placement.PlacesFor(
             copies, isNew: request.Groups <= 1 || copies == 0, call.Stop).ConfigureAwait(false);
         if (error is not null) { return error; }
         var create = new KvCommand.KeyspaceCreate(request.Name, request.QuotaBytes)
@@ -90,7 +90,7 @@ internal sealed class KeyspaceAdmin(
 
         (create, error) = await LabelAdmin.TieAsync(_node, create, request.Label, call.Stop).ConfigureAwait(false);
         if (error is not null) { return error; }
-        EtcdResult result = await records.ProposeInDefault(create, call).ConfigureAwait(false);
+        RpcResult result = await records.ProposeInDefault(create, call).ConfigureAwait(false);
         if (result.Error is not null) { return result; }
         ((KeyspaceResponse)result.Response!).AutoSplit = AutoSplitRules.MessageOf(create.AutoSplit);
         if (request.Sites is not null && result.Response is KeyspaceResponse response)
@@ -101,7 +101,7 @@ internal sealed class KeyspaceAdmin(
 
         if (request.Limits is not null && result.Response is KeyspaceResponse created)
         {
-            EtcdResult limited = await limits.SetAfterCreation(request, call).ConfigureAwait(false);
+            RpcResult limited = await limits.SetAfterCreation(request, call).ConfigureAwait(false);
             if (limited.Response is not KeyspaceResponse set) { return limited; }
             created.Limits = set.Limits;
         }
@@ -112,51 +112,51 @@ internal sealed class KeyspaceAdmin(
         // It is there, empty, and as soon as it is served its first command makes a cache of it.
         return await TellKeyspace(request.Name, kind, limit, call).ConfigureAwait(false)
             ? result
-            : EtcdErrors.NoLimitYet(request.Name);
+            : RpcErrors.NoLimitYet(request.Name);
     }
 
-    public ValueTask<EtcdResult> Update(KeyspaceUpdateRequest request, EtcdCall call) =>
+    public ValueTask<RpcResult> Update(KeyspaceUpdateRequest request, RpcCall call) =>
         records.ProposeInDefault(new KvCommand.KeyspaceUpdate(request.Name, request.QuotaBytes), call);
 
-    public ValueTask<EtcdResult> Delete(KeyspaceDeleteRequest request, EtcdCall call) =>
+    public ValueTask<RpcResult> Delete(KeyspaceDeleteRequest request, RpcCall call) =>
         request.Name == KeyspaceRules.DefaultName ? restores.DeleteDefault(call) : deletion.RunAsync(request, call);
 
-    public async ValueTask<EtcdResult> SetChanges(KeyspaceChangesRequest request, EtcdCall call)
+    public async ValueTask<RpcResult> SetChanges(KeyspaceChangesRequest request, RpcCall call)
     {
         if (_node.Level < FeatureLevel.ChangeTopics)
         {
-            return EtcdErrors.NotEverywhere("change topics", FeatureLevel.ChangeTopics, _node.MemberLevels);
+            return RpcErrors.NotEverywhere("change topics", FeatureLevel.ChangeTopics, _node.MemberLevels);
         }
 
-        if (!served.IsDefault) { return EtcdErrors.OnlyInDefaultKeyspace; }
+        if (!served.IsDefault) { return RpcErrors.OnlyInDefaultKeyspace; }
         if (await records.CatchUp(call).ConfigureAwait(false) is { } behind) { return behind; }
         Keyspace? keyspace = _node.Keyspaces.Find(request.Name);
-        if (keyspace is { DataRole.HasSlots: true }) { return EtcdErrors.NoOrderedChanges; }
+        if (keyspace is { DataRole.HasSlots: true }) { return RpcErrors.NoOrderedChanges; }
         MachineKind? kind = keyspace is null ? Catalog.KeyValue : served.Kinds.Find(keyspace.Machine);
         if (kind is not { HasChanges: true })
         {
-            return EtcdErrors.NoChanges(request.Name, kind?.Name ?? "unknown", served.Kinds);
+            return RpcErrors.NoChanges(request.Name, kind?.Name ?? "unknown", served.Kinds);
         }
 
         if (request.On && request.Name != KeyspaceRules.DefaultName)
         {
-            if (keyspace is null) { return EtcdErrors.KeyspaceNotFound; }
+            if (keyspace is null) { return RpcErrors.KeyspaceNotFound; }
             var check = new AdministratorCheck(_node, _member.Auth, served.Kinds);
-            EtcdError? objection =
+            RpcError? objection =
                 await check.ObjectionAsync(keyspace, call with { Token = request.KeyspaceToken }).ConfigureAwait(false);
             if (objection is not null) { return objection; }
         }
 
-        EtcdResult result = await records.ProposeInDefault(
+        RpcResult result = await records.ProposeInDefault(
             new KvCommand.KeyspaceTell(request.Name, request.On), call).ConfigureAwait(false);
         if (result.Error is not null || kind.Journal is not { } journal) { return result; }
         return await TellKeyspace(request.Name, kind, journal.Command(request.On), call).ConfigureAwait(false)
             ? result
-            : EtcdErrors.ChangesNotKeptYet(request.Name);
+            : RpcErrors.ChangesNotKeptYet(request.Name);
     }
 
     // Until each of its groups has done a command; false if the caller has no more time.
-    private async ValueTask<bool> TellKeyspace(string name, MachineKind kind, byte[] command, EtcdCall call)
+    private async ValueTask<bool> TellKeyspace(string name, MachineKind kind, byte[] command, RpcCall call)
     {
         var node = RoutedNodeClient.ForAnyMember(_node, kind.Name);
         HashSet<ShardId> told = [];

@@ -28,7 +28,7 @@ internal sealed class KeyspaceDeletion(ServedKeyspace served, ClusterRecords rec
     private readonly INodeClient _node = served.Node;
 
     /// <summary>Deletes any keyspace but the default one.</summary>
-    public async ValueTask<EtcdResult> RunAsync(KeyspaceDeleteRequest request, EtcdCall call)
+    public async ValueTask<RpcResult> RunAsync(KeyspaceDeleteRequest request, RpcCall call)
     {
         var delete = new KvCommand.KeyspaceDelete(request.Name);
         if (request.Force || !served.IsDefault || _node.Level < FeatureLevel.Transactions || transactions.Door is null)
@@ -47,11 +47,11 @@ internal sealed class KeyspaceDeletion(ServedKeyspace served, ClusterRecords rec
                 return busy;
             }
 
-            if (call.Stop.IsCancellationRequested) { return EtcdErrors.Canceled; }
+            if (call.Stop.IsCancellationRequested) { return RpcErrors.Canceled; }
             mayBeDeleted = true;
-            EtcdResult result = await records.ProposeInDefault(delete, call).ConfigureAwait(false);
-            mayBeDeleted = result.Error is null || result.Error == EtcdErrors.TimedOut
-                || result.Error == EtcdErrors.TimedOutLeaderFailed;
+            RpcResult result = await records.ProposeInDefault(delete, call).ConfigureAwait(false);
+            mayBeDeleted = result.Error is null || result.Error == RpcErrors.TimedOut
+                || result.Error == RpcErrors.TimedOutLeaderFailed;
             return result;
         }
         finally
@@ -67,7 +67,7 @@ internal sealed class KeyspaceDeletion(ServedKeyspace served, ClusterRecords rec
 
     // A shard that confirms no gate for longer than an election takes has no quorum, and commits nothing either. What a
     // replica shows of it must do, so that such a keyspace can be deleted.
-    private async Task<EtcdError?> DrainAsync(
+    private async Task<RpcError?> DrainAsync(
         string name, ulong owner, Dictionary<ShardId, bool> closed, CancellationToken stop)
     {
         long began = _node.Time.GetTimestamp();

@@ -18,10 +18,10 @@ internal sealed class KeyspaceListing(ServedKeyspace served, ClusterRecords reco
     private readonly INodeClient _node = served.Node;
     private readonly ShardId _shard = served.Shard;
 
-    public async ValueTask<EtcdResult> List(KeyspaceListRequest request, EtcdCall call)
+    public async ValueTask<RpcResult> List(KeyspaceListRequest request, RpcCall call)
     {
-        if (!served.IsDefault) { return EtcdErrors.OnlyInDefaultKeyspace; }
-        (IReadView? view, EtcdError? error) = await served.Read(
+        if (!served.IsDefault) { return RpcErrors.OnlyInDefaultKeyspace; }
+        (IReadView? view, RpcError? error) = await served.Read(
             ReadLevel.Linearizable, call, allowedOnLearner: false, KvNeeds.Root).ConfigureAwait(false);
         if (view is null) { return error!; }
         var response = new KeyspaceListResponse();
@@ -67,7 +67,7 @@ internal sealed class KeyspaceListing(ServedKeyspace served, ClusterRecords reco
             response.Keyspaces.Add(info);
         }
 
-        return EtcdResult.Of(response);
+        return RpcResult.Of(response);
     }
 
     private KeyspaceInfo Describe(Keyspace keyspace, Dictionary<ShardId, (NodeId Leader, long Bytes)> held)

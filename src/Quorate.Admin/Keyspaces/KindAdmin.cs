@@ -16,19 +16,19 @@ internal sealed class KindAdmin(ServedKeyspace served)
 {
     private const int MaxAttempts = 32;
 
-    public async ValueTask<EtcdResult> Run(KindCommandRequest request, EtcdCall call, int attempt = 1)
+    public async ValueTask<RpcResult> Run(KindCommandRequest request, RpcCall call, int attempt = 1)
     {
         DoorKind? kind = served.Member.Kinds.Find(served.Machine);
         KindCommand? command =
             kind?.Name == request.Kind ? kind.Commands.FirstOrDefault(one => one.Name == request.Command) : null;
         KvNeeds needs = command is { IsForEveryUser: true } ? KvNeeds.User : KvNeeds.Root;
-        (IReadView? opened, EtcdError? error) =
+        (IReadView? opened, RpcError? error) =
             await served.Read(ReadLevel.Linearizable, call, allowedOnLearner: false, needs).ConfigureAwait(false);
         using IReadView? view = opened;
         if (view is null) { return error!; }
         if (command is null || served.Node.Keyspaces.Find(served.Shard) is not { } keyspace)
         {
-            return new EtcdError(
+            return new RpcError(
                 GrpcStatus.FailedPrecondition,
                 $"the keyspace {served.Name} is of the kind {served.Kinds.NameOf(served.Machine)}, which "
                 + "does not have this command; choose another keyspace with --keyspace");
@@ -45,7 +45,7 @@ internal sealed class KindAdmin(ServedKeyspace served)
                     Sender = SenderOf(view, call),
                     IsAdministrator = served.Access.Gate.Check(view, call, KvNeeds.Root) == KvRefusal.None,
                 }).ConfigureAwait(false);
-            return EtcdResult.Of(new KindCommandResponse { Payload = UnsafeByteOperations.UnsafeWrap(reply) });
+            return RpcResult.Of(new KindCommandResponse { Payload = UnsafeByteOperations.UnsafeWrap(reply) });
         }
         catch (KindCommandException e) when (e.IsOutdated && attempt < MaxAttempts)
         {
@@ -55,12 +55,12 @@ internal sealed class KindAdmin(ServedKeyspace served)
         {
             // The command may have done a part of its work, so it must not be sent on to another member.
             return e.Outcome is { } outcome
-                ? EtcdErrors.Of(outcome == RequestOutcome.NoShard ? RequestOutcome.NoLeader : outcome)
-                : new EtcdError(e.IsDenied ? GrpcStatus.PermissionDenied : GrpcStatus.FailedPrecondition, e.Message);
+                ? RpcErrors.Of(outcome == RequestOutcome.NoShard ? RequestOutcome.NoLeader : outcome)
+                : new RpcError(e.IsDenied ? GrpcStatus.PermissionDenied : GrpcStatus.FailedPrecondition, e.Message);
         }
     }
 
-    private string SenderOf(IReadView view, EtcdCall call)
+    private string SenderOf(IReadView view, RpcCall call)
     {
         if (!served.AsksForUsers(view)) { return ""; }
         KvCaller caller = served.Access.Gate.Identify(call, view).Caller;

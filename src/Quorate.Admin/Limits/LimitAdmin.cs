@@ -30,7 +30,7 @@ internal sealed class LimitAdmin(ServedKeyspace served, ClusterRecords records)
     };
 
     /// <summary>Returns why these limits cannot be set; null if they can.</summary>
-    public static EtcdError? Objection(INodeClient node, LimitSettings asked) =>
+    public static RpcError? Objection(INodeClient node, LimitSettings asked) =>
         asked.Connections < 0 ? Invalid("the limit of connections must be 0 (no limit) or more")
         : asked.RequestsPerSecond < 0 ? Invalid("the limit of requests per second must be 0 (no limit) or more")
         : asked.BytesPerSecond is < 0 or > KeyspaceLimits.MaxBytesPerSecond
@@ -38,12 +38,12 @@ internal sealed class LimitAdmin(ServedKeyspace served, ClusterRecords records)
         : asked is { HasWeight: true, Weight: < 1 or > KeyspaceLimits.MaxWeight }
             ? Invalid($"the weight must be from 1 to {KeyspaceLimits.MaxWeight}")
         : node.Level < FeatureLevel.KeyspaceLimits
-            ? EtcdErrors.NotEverywhere("keyspace limits", FeatureLevel.KeyspaceLimits, node.MemberLevels)
+            ? RpcErrors.NotEverywhere("keyspace limits", FeatureLevel.KeyspaceLimits, node.MemberLevels)
         : null;
 
-    public async ValueTask<EtcdResult> Set(KeyspaceLimitsRequest request, EtcdCall call)
+    public async ValueTask<RpcResult> Set(KeyspaceLimitsRequest request, RpcCall call)
     {
-        if (!served.IsDefault) { return EtcdErrors.OnlyInDefaultKeyspace; }
+        if (!served.IsDefault) { return RpcErrors.OnlyInDefaultKeyspace; }
         if (await served.RequireRoot(call, allowedOnLearner: false).ConfigureAwait(false) is { } denied)
         {
             return denied;
@@ -53,7 +53,7 @@ internal sealed class LimitAdmin(ServedKeyspace served, ClusterRecords records)
         LimitSettings asked = request.Limits ?? new();
         if (Objection(served.Node, asked) is { } objection) { return objection; }
         KvCommand.KeyspaceSetLimits command = CommandOf(request.Name, asked);
-        EtcdResult result = await records.Propose(command, call).ConfigureAwait(false);
+        RpcResult result = await records.Propose(command, call).ConfigureAwait(false);
         if (result.Response is KeyspaceResponse response)
         {
             // The change is made, so a member that cannot catch up reports it on top of the limits that it knows.
@@ -65,14 +65,14 @@ internal sealed class LimitAdmin(ServedKeyspace served, ClusterRecords records)
     }
 
     /// <summary>Sets the limits of a keyspace that was just created.</summary>
-    public async ValueTask<EtcdResult> SetAfterCreation(KeyspaceCreateRequest request, EtcdCall call)
+    public async ValueTask<RpcResult> SetAfterCreation(KeyspaceCreateRequest request, RpcCall call)
     {
-        EtcdResult result =
+        RpcResult result =
             await Set(new() { Name = request.Name, Limits = request.Limits }, call).ConfigureAwait(false);
-        return result.Error is null ? result : new EtcdError(
+        return result.Error is null ? result : new RpcError(
             GrpcStatus.Unavailable,
             $"keyspace {request.Name} was created, but may lack its limits; set them with 'quorate keyspace update'");
     }
 
-    private static EtcdError Invalid(string message) => new(GrpcStatus.InvalidArgument, message);
+    private static RpcError Invalid(string message) => new(GrpcStatus.InvalidArgument, message);
 }

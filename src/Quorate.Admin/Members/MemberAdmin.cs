@@ -24,11 +24,11 @@ internal sealed class MemberAdmin(ServedKeyspace served, ClusterRecords records,
     private readonly INodeClient _node = served.Node;
     private readonly ShardId _shard = served.Shard;
 
-    public async ValueTask<EtcdResult> List(MemberListRequest request, EtcdCall call)
+    public async ValueTask<RpcResult> List(MemberListRequest request, RpcCall call)
     {
         bool showsLabels = await MaySeeLabels(call).ConfigureAwait(false);
         ReadLevel level = request.Linearizable ? ReadLevel.Linearizable : ReadLevel.Local;
-        (IReadView? view, EtcdError? error) = await ReadMembers(level, call).ConfigureAwait(false);
+        (IReadView? view, RpcError? error) = await ReadMembers(level, call).ConfigureAwait(false);
         if (view is null) { return error!; }
         using (view)
         {
@@ -38,19 +38,19 @@ internal sealed class MemberAdmin(ServedKeyspace served, ClusterRecords records,
                 RequiresEncryption = EncryptionBook.Read(view).IsRequired,
             };
             AddMembers(response.Members, view, showsLabels);
-            return EtcdResult.Of(response);
+            return RpcResult.Of(response);
         }
     }
 
-    public async ValueTask<EtcdResult> Add(MemberAddRequest request, EtcdCall call)
+    public async ValueTask<RpcResult> Add(MemberAddRequest request, RpcCall call)
     {
-        if (!AreUrls(request.PeerURLs)) { return EtcdErrors.MemberBadUrls; }
+        if (!AreUrls(request.PeerURLs)) { return RpcErrors.MemberBadUrls; }
         if (_node.StatusOf(records.Shard)?.Members.Any(member => IsGivenUp(member.Node)) == true)
         {
-            return EtcdErrors.RecoveryUnfinished;
+            return RpcErrors.RecoveryUnfinished;
         }
 
-        (ulong id, EtcdError? error) = await ProposeMember(
+        (ulong id, RpcError? error) = await ProposeMember(
             new KvCommand.MemberAdd(request.IsLearner, [.. request.PeerURLs]), call).ConfigureAwait(false);
         if (error is not null) { return error; }
         var response = new MemberAddResponse { Header = served.ClusterHeader() };
@@ -64,86 +64,86 @@ internal sealed class MemberAdmin(ServedKeyspace served, ClusterRecords records,
         }
 
         response.Member = response.Members.First(member => member.ID == id);
-        return EtcdResult.Of(response);
+        return RpcResult.Of(response);
     }
 
-    public async ValueTask<EtcdResult> Promote(MemberPromoteRequest request, EtcdCall call)
+    public async ValueTask<RpcResult> Promote(MemberPromoteRequest request, RpcCall call)
     {
-        (_, EtcdError? error) =
+        (_, RpcError? error) =
             await ProposeMember(new KvCommand.MemberPromote(request.ID), call).ConfigureAwait(false);
         if (error is not null) { return error; }
         var response = new MemberPromoteResponse { Header = served.ClusterHeader() };
         await AddMembersNow(response.Members, call).ConfigureAwait(false);
-        return EtcdResult.Of(response);
+        return RpcResult.Of(response);
     }
 
-    public async ValueTask<EtcdResult> Update(MemberUpdateRequest request, EtcdCall call)
+    public async ValueTask<RpcResult> Update(MemberUpdateRequest request, RpcCall call)
     {
         // etcd 3.4 takes any text here; its peers could never connect to it.
-        if (!AreUrls(request.PeerURLs)) { return EtcdErrors.MemberBadUrls; }
-        (_, EtcdError? error) = await ProposeMember(
+        if (!AreUrls(request.PeerURLs)) { return RpcErrors.MemberBadUrls; }
+        (_, RpcError? error) = await ProposeMember(
             new KvCommand.MemberUpdate(request.ID, [.. request.PeerURLs]), call).ConfigureAwait(false);
         if (error is not null) { return error; }
         var response = new MemberUpdateResponse { Header = served.ClusterHeader() };
         await AddMembersNow(response.Members, call).ConfigureAwait(false);
-        return EtcdResult.Of(response);
+        return RpcResult.Of(response);
     }
 
-    public async ValueTask<EtcdResult> Remove(MemberRemoveRequest request, EtcdCall call)
+    public async ValueTask<RpcResult> Remove(MemberRemoveRequest request, RpcCall call)
     {
-        if (!served.IsDefault) { return EtcdErrors.OnlyInDefaultKeyspace; }
+        if (!served.IsDefault) { return RpcErrors.OnlyInDefaultKeyspace; }
         if (_node.PlacementMap?.TraitsOf(new(request.ID)).Labels.IsEmpty == false
             && await _node.PlacementsAsync().ConfigureAwait(false) is { } report
             && LabelRules.AgainstLeaving(report, new(request.ID), _node.IsConnectedTo(new(request.ID))) is { } reason)
         {
-            return EtcdErrors.CannotLeave(reason);
+            return RpcErrors.CannotLeave(reason);
         }
 
         if (await AskVolumes(new(request.ID), call).ConfigureAwait(false) is { } objection) { return objection; }
         if (await ProposeRemoval(request.ID, call).ConfigureAwait(false) is { } error) { return error; }
         var response = new MemberRemoveResponse { Header = served.ClusterHeader() };
         await AddMembersNow(response.Members, call).ConfigureAwait(false);
-        return EtcdResult.Of(response);
+        return RpcResult.Of(response);
     }
 
-    public async ValueTask<EtcdResult> MoveLeader(MoveLeaderRequest request, EtcdCall call)
+    public async ValueTask<RpcResult> MoveLeader(MoveLeaderRequest request, RpcCall call)
     {
         if (served.Refusal(call, allowedOnLearner: false) is { } refusal) { return refusal; }
         if (_node.StatusOf(_shard) is not { } status || status.LeaderNode != _node.Node)
         {
-            return EtcdErrors.NotLeader;
+            return RpcErrors.NotLeader;
         }
 
         var to = new NodeId(request.TargetID);
         if (!status.Members.Any(member => member.Node == to) || status.Learners.Contains(to))
         {
-            return EtcdErrors.BadLeaderTransferee;
+            return RpcErrors.BadLeaderTransferee;
         }
 
         return to == _node.Node || await _node.HandOverAsync(_shard, to).ConfigureAwait(false)
-            ? EtcdResult.Of(new MoveLeaderResponse())
-            : EtcdErrors.LeaderTransferTimedOut;
+            ? RpcResult.Of(new MoveLeaderResponse())
+            : RpcErrors.LeaderTransferTimedOut;
     }
 
     // The cluster's records show where volumes are, but only a volume knows which replicas have its files.
-    private async ValueTask<EtcdError?> AskVolumes(NodeId member, EtcdCall call)
+    private async ValueTask<RpcError?> AskVolumes(NodeId member, RpcCall call)
     {
         ShardId[] volumes = safety.VolumesOn(member);
         if (volumes is []) { return null; }
         SafetyFacts? facts = await safety.WithChunksAsync(volumes, call.Stop).ConfigureAwait(false);
-        if (facts is null || !volumes.All(facts.Chunks.ContainsKey)) { return EtcdErrors.Unhealthy; }
-        return ChunkSafety.AgainstRemoval(facts, member) is { } objection ? EtcdErrors.CannotLeave(objection) : null;
+        if (facts is null || !volumes.All(facts.Chunks.ContainsKey)) { return RpcErrors.Unhealthy; }
+        return ChunkSafety.AgainstRemoval(facts, member) is { } objection ? RpcErrors.CannotLeave(objection) : null;
     }
 
     // Groups follow a change of the members, and tell the map a moment later. Who promotes one member and removes the
     // other at once is not refused for that moment.
-    private async ValueTask<EtcdError?> ProposeRemoval(ulong id, EtcdCall call)
+    private async ValueTask<RpcError?> ProposeRemoval(ulong id, RpcCall call)
     {
         bool isLast = false;
         for (int attempt = 1; ; attempt++)
         {
-            (_, EtcdError? error) = await ProposeMember(new KvCommand.MemberRemove(id), call).ConfigureAwait(false);
-            if (error != EtcdErrors.Unhealthy || isLast
+            (_, RpcError? error) = await ProposeMember(new KvCommand.MemberRemove(id), call).ConfigureAwait(false);
+            if (error != RpcErrors.Unhealthy || isLast
                 || await _node.PlacementsAsync().ConfigureAwait(false) is not { } report)
             {
                 return error;
@@ -155,19 +155,19 @@ internal sealed class MemberAdmin(ServedKeyspace served, ClusterRecords records,
         }
     }
 
-    private async ValueTask<(ulong Id, EtcdError? Error)> ProposeMember(KvCommand command, EtcdCall call)
+    private async ValueTask<(ulong Id, RpcError? Error)> ProposeMember(KvCommand command, RpcCall call)
     {
-        if (!served.IsDefault) { return (0, EtcdErrors.OnlyInDefaultKeyspace); }
+        if (!served.IsDefault) { return (0, RpcErrors.OnlyInDefaultKeyspace); }
         KvRefusal refusal = RequestChecks.Check(command, _member.MaxTxnOps);
-        EtcdResult result = refusal == KvRefusal.None
+        RpcResult result = refusal == KvRefusal.None
             ? await records.Propose(command, call).ConfigureAwait(false)
-            : EtcdErrors.Of(refusal);
+            : RpcErrors.Of(refusal);
         return result.Response is MemberAddResponse { Member.ID: var id } ? (id, null) : (0, result.Error);
     }
 
     // As this node has applied it, its own command included. What was done is not undone by a node that stops in
     // between.
-    private async ValueTask AddMembersNow(RepeatedField<Member> members, EtcdCall call)
+    private async ValueTask AddMembersNow(RepeatedField<Member> members, RpcCall call)
     {
         ReadResult read = await _node.ReadAsync(records.Shard, ReadLevel.Local, call.Stop).ConfigureAwait(false);
         if (read.View is not { } view) { return; }
@@ -176,7 +176,7 @@ internal sealed class MemberAdmin(ServedKeyspace served, ClusterRecords records,
 
     // The list must work without a quorum, so only this member's state decides. Without the users of the default
     // keyspace, nobody is known to be root, and the lock decides.
-    private async ValueTask<bool> MaySeeLabels(EtcdCall call)
+    private async ValueTask<bool> MaySeeLabels(RpcCall call)
     {
         using IReadView? users = served.IsDefault
             ? (await _node.ReadAsync(_shard, ReadLevel.Local, call.Stop).ConfigureAwait(false)).View
@@ -200,9 +200,9 @@ internal sealed class MemberAdmin(ServedKeyspace served, ClusterRecords records,
         foreach (ShardMember place in places.Where(place => !IsGivenUp(place.Node)))
         {
             MemberRecord? record = MemberQueries.Find(view, place.Node);
-            EtcdMember known = record is not null
-                ? new EtcdMember(record.Name, record.PeerUrls, record.ClientUrls)
-                : _member.Members(place.Node) ?? EtcdMember.Unknown;
+            MemberUrls known = record is not null
+                ? new MemberUrls(record.Name, record.PeerUrls, record.ClientUrls)
+                : _member.Members(place.Node) ?? MemberUrls.Unknown;
             var member = new Member { ID = place.Node.Value, Name = known.Name, IsLearner = place.IsLearner };
             member.PeerURLs.AddRange(known.PeerUrls);
             member.ClientURLs.AddRange(ClientUrls(place.Node, known));
@@ -214,7 +214,7 @@ internal sealed class MemberAdmin(ServedKeyspace served, ClusterRecords records,
     private bool IsGivenUp(NodeId member) => _node is IRecoverableNode own && own.HasGivenUp(member);
 
     // The records of members are the cluster's, whichever keyspace is asked.
-    private async ValueTask<(IReadView? View, EtcdError? Error)> ReadMembers(ReadLevel level, EtcdCall call)
+    private async ValueTask<(IReadView? View, RpcError? Error)> ReadMembers(ReadLevel level, RpcCall call)
     {
         if (records.Shard == _shard)
         {
@@ -223,12 +223,12 @@ internal sealed class MemberAdmin(ServedKeyspace served, ClusterRecords records,
 
         if (served.Refusal(call, allowedOnLearner: false) is { } refusal) { return (null, refusal); }
         ReadResult read = await _node.ReadAsync(records.Shard, level, call.Stop).ConfigureAwait(false);
-        return read.Outcome == RequestOutcome.Done ? (read.View, null) : (null, EtcdErrors.Of(read.Outcome));
+        return read.Outcome == RequestOutcome.Done ? (read.View, null) : (null, RpcErrors.Of(read.Outcome));
     }
 
     // Clients connect to all URLs in the list. At the main URLs those of a keyspace's port would get another
     // keyspace, and of the other members' ports this member knows nothing.
-    private ImmutableArray<string> ClientUrls(NodeId place, EtcdMember known) =>
+    private ImmutableArray<string> ClientUrls(NodeId place, MemberUrls known) =>
         served.Urls.IsEmpty ? known.ClientUrls : place == _node.Node ? served.Urls : [];
 
     // etcd's rules for peer URLs (types.NewURLs), but for unix sockets, on which members do not listen here.

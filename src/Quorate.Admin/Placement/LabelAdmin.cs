@@ -15,7 +15,7 @@ internal static class LabelAdmin
     /// <param name="need">The keyspace and the label.</param>
     /// <param name="isRestore">True if the label is that of a backup.</param>
     /// <param name="stop">Gives up.</param>
-    public static async ValueTask<EtcdError?> ObjectionAsync(
+    public static async ValueTask<RpcError?> ObjectionAsync(
         INodeClient node, LabelNeed need, bool isRestore, CancellationToken stop)
     {
         if (need.Label.Length == 0) { return null; }
@@ -25,20 +25,20 @@ internal static class LabelAdmin
         }
 
         if (await AgainstLevelAsync(node, stop).ConfigureAwait(false) is { } early) { return early; }
-        if (need.Replicas == 0) { return EtcdErrors.LabelNeedsReplicas; }
+        if (need.Replicas == 0) { return RpcErrors.LabelNeedsReplicas; }
         return await ClusterSetUp.ZonesAsync(node, stop).ConfigureAwait(false) is not { } report
-            ? EtcdErrors.ClusterRecordsMove
+            ? RpcErrors.ClusterRecordsMove
             : LabelRules.Shortage(report, need) is not { } shortage ? null
             : Unfit($"{shortage}; start more members with --labels {need.Label}", isRestore);
     }
 
     /// <summary>The error for a cluster in which some members do not know labels; null for any other.</summary>
-    public static async ValueTask<EtcdError?> AgainstLevelAsync(INodeClient node, CancellationToken stop)
+    public static async ValueTask<RpcError?> AgainstLevelAsync(INodeClient node, CancellationToken stop)
     {
         await ClusterSetUp.WaitForLevelAsync(node, stop).ConfigureAwait(false);
         return node.Level >= FeatureLevel.Labels
             ? null
-            : EtcdErrors.NotEverywhere("labels", FeatureLevel.Labels, node.MemberLevels);
+            : RpcErrors.NotEverywhere("labels", FeatureLevel.Labels, node.MemberLevels);
     }
 
     /// <summary>Ties a keyspace that is about to be created, and chooses its members again.</summary>
@@ -46,20 +46,20 @@ internal static class LabelAdmin
     /// <param name="create">The command, with the members that it would have without a label.</param>
     /// <param name="label">The label; if it is empty, the command is returned unchanged.</param>
     /// <param name="stop">Gives up.</param>
-    public static async ValueTask<(KvCommand.KeyspaceCreate Create, EtcdError? Error)> TieAsync(
+    public static async ValueTask<(KvCommand.KeyspaceCreate Create, RpcError? Error)> TieAsync(
         INodeClient node, KvCommand.KeyspaceCreate create, string label, CancellationToken stop)
     {
         if (label.Length == 0) { return (create, null); }
         bool isRestore = create.Restore is not null;
         int replicas = create.Sites.FirstOrDefault()?.Members.Length ?? create.Copies;
         ImmutableArray<string> regions = [.. create.Sites.Select(static site => site.Region)];
-        EtcdError? error = await ObjectionAsync(
+        RpcError? error = await ObjectionAsync(
             node, new(create.Name, label, replicas, create.Erasure, regions), isRestore, stop).ConfigureAwait(false);
         if (error is not null) { return (create, error); }
         int copies = create.Places.Length;
         if (await ClusterSetUp.PlacementsAsync(node, copies, stop, label).ConfigureAwait(false) is not { } report)
         {
-            return (create, EtcdErrors.ClusterRecordsMove);
+            return (create, RpcErrors.ClusterRecordsMove);
         }
 
         report = report.Having(label);
@@ -82,6 +82,6 @@ internal static class LabelAdmin
                 isRestore));
     }
 
-    private static EtcdError Unfit(string reason, bool isRestore) => new(
+    private static RpcError Unfit(string reason, bool isRestore) => new(
         GrpcStatus.FailedPrecondition, isRestore ? $"{reason}, or restore without the label: add --no-label" : reason);
 }

@@ -33,9 +33,9 @@ internal sealed class PlacementAdmin(ServedKeyspace served, ClusterRecords recor
 
     private readonly INodeClient _node = served.Node;
 
-    public async ValueTask<EtcdResult> SetCopies(KeyspaceCopiesRequest request, EtcdCall call)
+    public async ValueTask<RpcResult> SetCopies(KeyspaceCopiesRequest request, RpcCall call)
     {
-        EtcdError? error = await AgainstCopies(request.Name, request.Copies, call.Stop).ConfigureAwait(false);
+        RpcError? error = await AgainstCopies(request.Name, request.Copies, call.Stop).ConfigureAwait(false);
         if (error is null && Find(request.Name) is { } keyspace && _node.PlacementMap is { } map)
         {
             LabelNeed need = LabelNeed.Of(keyspace, map.LabelOf(keyspace), request.Copies);
@@ -46,14 +46,14 @@ internal sealed class PlacementAdmin(ServedKeyspace served, ClusterRecords recor
             new KvCommand.KeyspaceCopies(request.Name, request.Copies), call).ConfigureAwait(false);
     }
 
-    public async ValueTask<EtcdResult> SetLabel(KeyspaceLabelRequest request, EtcdCall call)
+    public async ValueTask<RpcResult> SetLabel(KeyspaceLabelRequest request, RpcCall call)
     {
-        if (!served.IsDefault) { return EtcdErrors.OnlyInDefaultKeyspace; }
-        EtcdError? error = await served.RequireRoot(call, allowedOnLearner: false).ConfigureAwait(false)
+        if (!served.IsDefault) { return RpcErrors.OnlyInDefaultKeyspace; }
+        RpcError? error = await served.RequireRoot(call, allowedOnLearner: false).ConfigureAwait(false)
             ?? await LabelAdmin.AgainstLevelAsync(_node, call.Stop).ConfigureAwait(false)
             ?? await records.CatchUp(call).ConfigureAwait(false);
         if (error is not null) { return error; }
-        if (Find(request.Name) is not { } keyspace) { return EtcdErrors.KeyspaceNotFound; }
+        if (Find(request.Name) is not { } keyspace) { return RpcErrors.KeyspaceNotFound; }
         if (request.Copies != 0)
         {
             error = await AgainstCopies(request.Name, request.Copies, call.Stop).ConfigureAwait(false);
@@ -66,9 +66,9 @@ internal sealed class PlacementAdmin(ServedKeyspace served, ClusterRecords recor
             new KvCommand.KeyspaceLabel(request.Name, request.Label, request.Copies), call).ConfigureAwait(false);
     }
 
-    public async ValueTask<EtcdResult> Status(PlacementStatusRequest request, EtcdCall call)
+    public async ValueTask<RpcResult> Status(PlacementStatusRequest request, RpcCall call)
     {
-        if (!served.IsDefault) { return EtcdErrors.OnlyInDefaultKeyspace; }
+        if (!served.IsDefault) { return RpcErrors.OnlyInDefaultKeyspace; }
         var response = new PlacementStatusResponse { Header = served.ClusterHeader(), FeatureLevel = _node.Level };
         response.Lacking.AddRange(_node.MemberLevels
             .Where(static member => !(member.Level >= FeatureLevel.Newest))
@@ -85,25 +85,25 @@ internal sealed class PlacementAdmin(ServedKeyspace served, ClusterRecords recor
         }
 
         if (request.WithSafety) { PlacementAnswer.AddVerdict(response, facts); }
-        return EtcdResult.Of(response);
+        return RpcResult.Of(response);
     }
 
-    public async ValueTask<EtcdResult> SetMemberMode(MemberModeRequest request, EtcdCall call)
+    public async ValueTask<RpcResult> SetMemberMode(MemberModeRequest request, RpcCall call)
     {
-        if (!served.IsDefault) { return EtcdErrors.OnlyInDefaultKeyspace; }
+        if (!served.IsDefault) { return RpcErrors.OnlyInDefaultKeyspace; }
         bool isKnown = Modes.TryGetValue(request.Mode, out MemberMode mode);
         bool hasValidDuration = mode == MemberMode.Maintenance
             ? request.Milliseconds is >= 1000 and <= MostMaintenance
             : request.Milliseconds == 0;
-        if (!isKnown || !hasValidDuration) { return EtcdErrors.MemberMode; }
+        if (!isKnown || !hasValidDuration) { return RpcErrors.MemberMode; }
         if (_node.Level < FeatureLevel.Copies)
         {
-            return EtcdErrors.NotEverywhere("draining and maintenance", FeatureLevel.Copies, _node.MemberLevels);
+            return RpcErrors.NotEverywhere("draining and maintenance", FeatureLevel.Copies, _node.MemberLevels);
         }
 
         if (mode == MemberMode.Leaving && _node.PlacementMap?.IsStandby(new(request.Id)) == true)
         {
-            return EtcdErrors.CannotLeave("a standby member needs no drain; remove it with quorate member remove");
+            return RpcErrors.CannotLeave("a standby member needs no drain; remove it with quorate member remove");
         }
 
         if (mode == MemberMode.Leaving)
@@ -112,48 +112,48 @@ internal sealed class PlacementAdmin(ServedKeyspace served, ClusterRecords recor
             ShardId[] volumes = request.Force || _node.IsConnectedTo(member) ? [] : safety.VolumesOn(member);
             if (await safety.WithChunksAsync(volumes, call.Stop).ConfigureAwait(false) is not { } facts)
             {
-                return EtcdErrors.ClusterRecordsMove;
+                return RpcErrors.ClusterRecordsMove;
             }
 
             string? objection =
                 LeaveRules.Objection(facts.Placement, member, facts.KeyspaceOf, request.Force, _node.Keyspaces)
                 ?? LabelRules.AgainstLeaving(facts.Placement, member, _node.IsConnectedTo(member))
                 ?? ChunkSafety.AgainstDrain(facts, member);
-            if (objection is not null) { return EtcdErrors.CannotLeave(objection); }
+            if (objection is not null) { return RpcErrors.CannotLeave(objection); }
         }
 
-        EtcdResult result = await records.Propose(
+        RpcResult result = await records.Propose(
             new KvCommand.MemberSetMode(request.Id, mode, request.Milliseconds), call).ConfigureAwait(false);
         return result.Error is not null
             ? result
-            : EtcdResult.Of(new MemberModeResponse { Header = served.ClusterHeader() });
+            : RpcResult.Of(new MemberModeResponse { Header = served.ClusterHeader() });
     }
 
     // The step is one like the planner's: it does nothing if the shard's places have changed since they were judged,
     // and the map tells whether it did.
-    public async ValueTask<EtcdResult> Move(ShardMoveRequest request, EtcdCall call)
+    public async ValueTask<RpcResult> Move(ShardMoveRequest request, RpcCall call)
     {
-        if (!served.IsDefault) { return EtcdErrors.OnlyInDefaultKeyspace; }
+        if (!served.IsDefault) { return RpcErrors.OnlyInDefaultKeyspace; }
         if (_node.Level < FeatureLevel.Copies)
         {
-            return EtcdErrors.NotEverywhere("replica moves", FeatureLevel.Copies, _node.MemberLevels);
+            return RpcErrors.NotEverywhere("replica moves", FeatureLevel.Copies, _node.MemberLevels);
         }
 
-        EtcdError? denied = await served.RequireRoot(call, allowedOnLearner: false).ConfigureAwait(false);
+        RpcError? denied = await served.RequireRoot(call, allowedOnLearner: false).ConfigureAwait(false);
         if (denied is not null) { return denied; }
         ReadResult read =
             await _node.ReadAsync(_node.ClusterShard, ReadLevel.Linearizable, call.Stop).ConfigureAwait(false);
-        if (read.View is null) { return EtcdErrors.Of(read.Outcome); }
+        if (read.View is null) { return RpcErrors.Of(read.Outcome); }
         Dictionary<NodeId, string> names = NamesIn(read);
         if (await _node.PlacementsAsync().ConfigureAwait(false) is not { } report)
         {
-            return EtcdErrors.ClusterRecordsMove;
+            return RpcErrors.ClusterRecordsMove;
         }
 
         (ShardId shard, NodeId from, NodeId to) = (new(request.Shard), new(request.From), new(request.To));
         string? objection = MoveRules.Objection(
             report, _node.Keyspaces.Find(shard), shard, from, to, node => names.GetValueOrDefault(node, ""));
-        if (objection is not null) { return EtcdErrors.CannotMove(objection); }
+        if (objection is not null) { return RpcErrors.CannotMove(objection); }
 
         Term term = served.BeginProposal();
         RequestOutcome outcome =
@@ -161,38 +161,38 @@ internal sealed class PlacementAdmin(ServedKeyspace served, ClusterRecords recor
         if (served.FailureOf(outcome, term) is { } error) { return error; }
         if (await _node.PlacementsAsync().ConfigureAwait(false) is not { } after)
         {
-            return EtcdErrors.Of(RequestOutcome.Unknown);
+            return RpcErrors.Of(RequestOutcome.Unknown);
         }
 
         return after.Table.Find(shard) is { } placed && placed.On(to) is not null && placed.On(from) is null
-            ? EtcdResult.Of(new ShardMoveResponse { Header = served.ClusterHeader() })
-            : EtcdErrors.CannotMove(
+            ? RpcResult.Of(new ShardMoveResponse { Header = served.ClusterHeader() })
+            : RpcErrors.CannotMove(
                 "the shard's placement or the cluster's members changed during the request, and nothing was moved; "
                 + "check quorate cluster status, and try again");
     }
 
-    public async ValueTask<EtcdResult> Switch(SwitchRequest request, EtcdCall call)
+    public async ValueTask<RpcResult> Switch(SwitchRequest request, RpcCall call)
     {
-        if (!served.IsDefault) { return EtcdErrors.OnlyInDefaultKeyspace; }
+        if (!served.IsDefault) { return RpcErrors.OnlyInDefaultKeyspace; }
         if (_node.Level < FeatureLevel.StandbyMembers)
         {
-            return EtcdErrors.NotEverywhere("standby members", FeatureLevel.StandbyMembers, _node.MemberLevels);
+            return RpcErrors.NotEverywhere("standby members", FeatureLevel.StandbyMembers, _node.MemberLevels);
         }
 
-        EtcdError? denied = await served.RequireRoot(call, allowedOnLearner: false).ConfigureAwait(false);
+        RpcError? denied = await served.RequireRoot(call, allowedOnLearner: false).ConfigureAwait(false);
         if (denied is not null) { return denied; }
         ReadResult read =
             await _node.ReadAsync(_node.ClusterShard, ReadLevel.Linearizable, call.Stop).ConfigureAwait(false);
-        if (read.View is null) { return EtcdErrors.Of(read.Outcome); }
+        if (read.View is null) { return RpcErrors.Of(read.Outcome); }
         read.View.Dispose();
-        if (await safety.LocalAsync().ConfigureAwait(false) is not { } facts) { return EtcdErrors.ClusterRecordsMove; }
+        if (await safety.LocalAsync().ConfigureAwait(false) is not { } facts) { return RpcErrors.ClusterRecordsMove; }
         var to = new NodeId(request.To);
         string? objection = SwitchRules.Objection(facts, to, request.Force);
-        if (objection is not null) { return new EtcdError(GrpcStatus.FailedPrecondition, objection); }
+        if (objection is not null) { return new RpcError(GrpcStatus.FailedPrecondition, objection); }
         Term term = served.BeginProposal();
         return served.FailureOf(await _node.SwitchAsync(to).ConfigureAwait(false), term) is { } error
             ? error
-            : EtcdResult.Of(new SwitchResponse { Header = served.ClusterHeader() });
+            : RpcResult.Of(new SwitchResponse { Header = served.ClusterHeader() });
     }
 
     // Ends the read.
@@ -206,37 +206,37 @@ internal sealed class PlacementAdmin(ServedKeyspace served, ClusterRecords recor
     }
 
     // Where a new keyspace begins; none if all members hold it. Nothing is begun that could not be whole.
-    public async ValueTask<(ImmutableArray<NodeId> Places, EtcdError? Error)> PlacesFor(
+    public async ValueTask<(ImmutableArray<NodeId> Places, RpcError? Error)> PlacesFor(
         int copies, bool isNew, CancellationToken stop)
     {
-        if (!KeyspaceRules.IsNumberOfCopies(copies)) { return ([], EtcdErrors.KeyspaceCopies); }
+        if (!KeyspaceRules.IsNumberOfCopies(copies)) { return ([], RpcErrors.KeyspaceCopies); }
         if (copies == 0 && isNew) { return ([], null); }
         if (_node.Level < FeatureLevel.Copies)
         {
-            return ([], EtcdErrors.NotEverywhere("replication factors", FeatureLevel.Copies, _node.MemberLevels));
+            return ([], RpcErrors.NotEverywhere("replication factors", FeatureLevel.Copies, _node.MemberLevels));
         }
 
         PlacementReport? report =
             await ClusterSetUp.PlacementsAsync(_node, isNew ? copies : 0, stop).ConfigureAwait(false);
-        if (report is null) { return ([], EtcdErrors.ClusterRecordsMove); }
+        if (report is null) { return ([], RpcErrors.ClusterRecordsMove); }
         if (!isNew)
         {
             int members =
                 report.Nodes.Count(static member => member is { IsVoter: true, Mode: not MemberMode.Leaving });
-            return ([], members < copies ? EtcdErrors.TooManyCopies(copies, members) : null);
+            return ([], members < copies ? RpcErrors.TooManyCopies(copies, members) : null);
         }
 
         ImmutableArray<NodeId> places = report.PlacesFor(_node.Keyspaces.Next, copies);
-        return places.Length < copies ? ([], EtcdErrors.TooManyCopies(copies, places.Length)) : (places, null);
+        return places.Length < copies ? ([], RpcErrors.TooManyCopies(copies, places.Length)) : (places, null);
     }
 
-    private async ValueTask<EtcdError?> AgainstCopies(string name, int copies, CancellationToken stop)
+    private async ValueTask<RpcError?> AgainstCopies(string name, int copies, CancellationToken stop)
     {
-        (_, EtcdError? error) = await PlacesFor(copies, isNew: false, stop).ConfigureAwait(false);
+        (_, RpcError? error) = await PlacesFor(copies, isNew: false, stop).ConfigureAwait(false);
         if (error is not null || _node.Keyspaces.Find(name) is not { HasSites: true } keyspace) { return error; }
         return await ClusterSetUp.ZonesAsync(_node, stop).ConfigureAwait(false) is { } report
             ? SiteAdmin.AgainstReplicas(keyspace, copies, report)
-            : EtcdErrors.ClusterRecordsMove;
+            : RpcErrors.ClusterRecordsMove;
     }
 
     private Keyspace? Find(string name) =>

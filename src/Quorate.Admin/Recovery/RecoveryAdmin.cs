@@ -13,7 +13,7 @@ namespace Quorate.FrontDoors.Admin;
 /// <param name="served">The keyspace that is called.</param>
 internal sealed class RecoveryAdmin(ServedKeyspace served)
 {
-    private static readonly EtcdError NotSupported = new(GrpcStatus.Unimplemented, "this server cannot recover shards");
+    private static readonly RpcError NotSupported = new(GrpcStatus.Unimplemented, "this server cannot recover shards");
 
     private readonly RecoveryDriver? _driver = RecoveryDriver.Of(served.Node);
 
@@ -33,9 +33,9 @@ internal sealed class RecoveryAdmin(ServedKeyspace served)
             SurvivingVoters = left.Length,
         };
 
-    public async ValueTask<EtcdResult> Plan(RecoveryPlanRequest request, EtcdCall call)
+    public async ValueTask<RpcResult> Plan(RecoveryPlanRequest request, RpcCall call)
     {
-        if (!served.IsDefault) { return EtcdErrors.OnlyInDefaultKeyspace; }
+        if (!served.IsDefault) { return RpcErrors.OnlyInDefaultKeyspace; }
         if (_driver is null) { return NotSupported; }
         RecoveryMembers members = await RecoveryMembers.ReadAsync(served.Node, call.Stop).ConfigureAwait(false);
         RecoveryPlan plan = await _driver.PlanAsync(call.Stop).ConfigureAwait(false);
@@ -50,7 +50,7 @@ internal sealed class RecoveryAdmin(ServedKeyspace served)
             chunks.RemoveAll(one => one.Missing == 0 && !plan.Shards.Any(shard => shard.Keyspace == one.Keyspace));
         }
 
-        return EtcdResult.Of(new RecoveryPlanResponse
+        return RpcResult.Of(new RecoveryPlanResponse
         {
             Header = served.ClusterHeader(),
             Survivors = { plan.Survivors.Select(members.Describe) },
@@ -66,9 +66,9 @@ internal sealed class RecoveryAdmin(ServedKeyspace served)
         });
     }
 
-    public async ValueTask<EtcdResult> Step(RecoveryStepRequest request, EtcdCall call)
+    public async ValueTask<RpcResult> Step(RecoveryStepRequest request, RpcCall call)
     {
-        if (!served.IsDefault) { return EtcdErrors.OnlyInDefaultKeyspace; }
+        if (!served.IsDefault) { return RpcErrors.OnlyInDefaultKeyspace; }
         if (_driver is null) { return NotSupported; }
         RecoveryMembers members = await RecoveryMembers.ReadAsync(served.Node, call.Stop).ConfigureAwait(false);
         if (!request.Survivors.Contains(served.Node.Node.Value))
@@ -83,7 +83,7 @@ internal sealed class RecoveryAdmin(ServedKeyspace served)
         RecoveryProgress progress = await _driver.StepAsync(
             request.Survivors.Select(static id => new NodeId(id)), confirmed, call.Stop).ConfigureAwait(false);
         if (progress.Objection is { } objection) { return Refusal(members, objection); }
-        return EtcdResult.Of(new RecoveryStepResponse
+        return RpcResult.Of(new RecoveryStepResponse
         {
             Header = served.ClusterHeader(),
             IsDone = progress.Waiting is null,
@@ -91,11 +91,11 @@ internal sealed class RecoveryAdmin(ServedKeyspace served)
         });
     }
 
-    private static EtcdError Refusal(RecoveryMembers members, string objection) =>
+    private static RpcError Refusal(RecoveryMembers members, string objection) =>
         new(GrpcStatus.FailedPrecondition, members.WithNames(objection));
 
     // Chunks travel apart from the logs, so the last writes of the shards do not cover them.
-    private async Task<List<RecoveryChunks>> CountChunksAsync(RecoveryPlan plan, EtcdCall call)
+    private async Task<List<RecoveryChunks>> CountChunksAsync(RecoveryPlan plan, RpcCall call)
     {
         List<RecoveryChunks> all = [];
         foreach (IChunkDoor door in served.Member.Kinds.All.Select(static kind => kind.Chunks).OfType<IChunkDoor>())

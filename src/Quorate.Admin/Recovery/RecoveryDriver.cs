@@ -104,7 +104,7 @@ internal sealed class RecoveryDriver(INodeClient node, IRecoverableNode own)
         if (member == node.Node) { return (await AnswerAsync(question).ConfigureAwait(false)).Reply; }
         if (node.ShardCalls is not { } calls) { return null; }
         using CancellationTokenSource time = node.Time.Limit(AskTimeout, stop);
-        var request = new ShardRequest(EtcdServer.DoorName, ShardRequest.NoShard, question, ChangesNothing: true);
+        var request = new ShardRequest(RpcServer.DoorName, ShardRequest.NoShard, question, ChangesNothing: true);
         ProposeResult result = await calls.AskMemberAsync(member, request, time.Token).ConfigureAwait(false);
         stop.ThrowIfCancellationRequested(); // A member that was not waited for must not count as lost.
         if (result.Outcome != RequestOutcome.Done) { return null; }

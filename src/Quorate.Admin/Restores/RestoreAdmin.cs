@@ -30,18 +30,18 @@ internal sealed class RestoreAdmin(
     private readonly INodeClient _node = served.Node;
     private readonly RestoreSender _sender = new(served.Node);
 
-    public async ValueTask<EtcdResult> Begin(RestoreBeginRequest request, EtcdCall call)
+    public async ValueTask<RpcResult> Begin(RestoreBeginRequest request, RpcCall call)
     {
         await ClusterSetUp.WaitForLevelAsync(_node, call.Stop).ConfigureAwait(false);
         if (await Admit(call).ConfigureAwait(false) is { } denied) { return denied; }
         if (served.Kinds.Find(request.Kind) is not { } kind)
         {
-            return EtcdErrors.UnknownKind(request.Kind, served.Kinds);
+            return RpcErrors.UnknownKind(request.Kind, served.Kinds);
         }
 
         ImmutableArray<SlotRange> slots = SlotsOf(request);
         if (Objection(request, kind, slots) is { } objection) { return objection; }
-        EtcdError? error = request.Name == Default
+        RpcError? error = request.Name == Default
             ? await BeginDefault(request, call).ConfigureAwait(false)
             : await BeginNew(request, kind, slots, call).ConfigureAwait(false);
         if (error is null && !request.CheckOnly && request.Limits is { } limits)
@@ -60,10 +60,10 @@ internal sealed class RestoreAdmin(
         });
     }
 
-    public async ValueTask<EtcdResult> Write(RestoreWriteRequest request, EtcdCall call)
+    public async ValueTask<RpcResult> Write(RestoreWriteRequest request, RpcCall call)
     {
-        if (request.Records.Length > MaxBatchBytes) { return EtcdErrors.RequestTooLarge; }
-        (ShardId shard, EtcdError? error) =
+        if (request.Records.Length > MaxBatchBytes) { return RpcErrors.RequestTooLarge; }
+        (ShardId shard, RpcError? error) =
             await ShardOf(request.Name, request.Id, request.Shard, call).ConfigureAwait(false);
         if (error is null && request.Number == 0 && request.Name != Default)
         {
@@ -82,9 +82,9 @@ internal sealed class RestoreAdmin(
         return error is null ? Answer(new()) : error;
     }
 
-    public async ValueTask<EtcdResult> Seal(RestoreSealRequest request, EtcdCall call)
+    public async ValueTask<RpcResult> Seal(RestoreSealRequest request, RpcCall call)
     {
-        (ShardId shard, EtcdError? error) =
+        (ShardId shard, RpcError? error) =
             await ShardOf(request.Name, request.Id, request.Shard, call).ConfigureAwait(false);
         if (error is not null) { return error; }
         var step = new RestoreStep(RestoreAction.Seal, request.Id)
@@ -97,7 +97,7 @@ internal sealed class RestoreAdmin(
         return error is null ? Answer(new() { More = reply == RestoreReply.More }) : error;
     }
 
-    public async ValueTask<EtcdResult> Finish(RestoreFinishRequest request, EtcdCall call)
+    public async ValueTask<RpcResult> Finish(RestoreFinishRequest request, RpcCall call)
     {
         if (await Admit(call).ConfigureAwait(false) is { } denied) { return denied; }
         ReadOnlyMemory<byte> open = new RestoreStep(RestoreAction.Open, request.Id)
@@ -105,7 +105,7 @@ internal sealed class RestoreAdmin(
             Number = request.ContinuesHistory ? 1u : 0,
             Source = request.EpochReached,
         }.Encode();
-        (RestoreReply reply, EtcdError? error) = (RestoreReply.Done, null);
+        (RestoreReply reply, RpcError? error) = (RestoreReply.Done, null);
         if (request.Name == Default)
         {
             (reply, error) = await _sender.StepAsync(Default, served.Shard, open, call.Stop).ConfigureAwait(false);
@@ -124,11 +124,11 @@ internal sealed class RestoreAdmin(
         return Answer(new() { KeptUsers = reply == RestoreReply.KeptUsers });
     }
 
-    public async ValueTask<EtcdResult> Cancel(RestoreCancelRequest request, EtcdCall call)
+    public async ValueTask<RpcResult> Cancel(RestoreCancelRequest request, RpcCall call)
     {
         if (request.Id == 0) { return RestoreErrors.NoId; }
         if (await Admit(call).ConfigureAwait(false) is { } denied) { return denied; }
-        EtcdError? error = RestoreErrors.NotRunning;
+        RpcError? error = RestoreErrors.NotRunning;
         if (request.Name == Default)
         {
             var step = new RestoreStep(RestoreAction.Cancel, request.Id);
@@ -149,13 +149,13 @@ internal sealed class RestoreAdmin(
     }
 
     /// <summary>Serves the deletion of the default keyspace, which can only cancel its restore.</summary>
-    public async ValueTask<EtcdResult> DeleteDefault(EtcdCall call)
+    public async ValueTask<RpcResult> DeleteDefault(RpcCall call)
     {
-        if (served.IsDefault && _node.Level < FeatureLevel.LiveRestore) { return EtcdErrors.KeyspaceIsDefault; }
-        EtcdError? error = await Admit(call).ConfigureAwait(false)
+        if (served.IsDefault && _node.Level < FeatureLevel.LiveRestore) { return RpcErrors.KeyspaceIsDefault; }
+        RpcError? error = await Admit(call).ConfigureAwait(false)
             ?? await Step(Default, served.Shard, new(RestoreAction.Cancel, Id: 0), call).ConfigureAwait(false);
-        if (error is not null) { return error == RestoreErrors.NotRunning ? EtcdErrors.KeyspaceIsDefault : error; }
-        return EtcdResult.Of(new KeyspaceResponse { Header = served.Header(revision: 1), Shard = served.Shard.Value });
+        if (error is not null) { return error == RestoreErrors.NotRunning ? RpcErrors.KeyspaceIsDefault : error; }
+        return RpcResult.Of(new KeyspaceResponse { Header = served.Header(revision: 1), Shard = served.Shard.Value });
     }
 
     private static ImmutableArray<SlotRange> SlotsOf(RestoreBeginRequest request) =>
@@ -170,27 +170,27 @@ internal sealed class RestoreAdmin(
     private static ErasureScheme ErasureOf(RestoreBeginRequest request) =>
         new(request.DataFragments, request.ParityFragments);
 
-    private EtcdError? Objection(RestoreBeginRequest request, MachineKind kind, ImmutableArray<SlotRange> slots) =>
+    private RpcError? Objection(RestoreBeginRequest request, MachineKind kind, ImmutableArray<SlotRange> slots) =>
         request.Id == 0 ? RestoreErrors.NoId
-        : !KeyspaceRules.IsName(request.Name) ? EtcdErrors.Of(KvRefusal.KeyspaceName)
-        : request.QuotaBytes < 0 ? EtcdErrors.KeyspaceQuota
+        : !KeyspaceRules.IsName(request.Name) ? RpcErrors.Of(KvRefusal.KeyspaceName)
+        : request.QuotaBytes < 0 ? RpcErrors.KeyspaceQuota
         : request.Limits is not null && LimitAdmin.Objection(_node, request.Limits) is { } unfit ? unfit
         : AutoSplitRules.Objection(_node, request.AutoSplit, !slots.IsEmpty, isCache: false) is { } wrong ? wrong
         : request.NotBefore > _node.AgreedTime.ToUnixTimeMilliseconds() ? RestoreErrors.ClockIsBehind(_node.AgreedTime)
         : request.Name == Default && kind.Id != Catalog.KeyValue.Id ? RestoreErrors.DefaultIsEtcd(kind.Name)
-        : _node.Level < kind.Level ? EtcdErrors.NotEverywhere($"{kind.Name} keyspaces", kind.Level, _node.MemberLevels)
+        : _node.Level < kind.Level ? RpcErrors.NotEverywhere($"{kind.Name} keyspaces", kind.Level, _node.MemberLevels)
         : ErasureOf(request) != default && (kind.Volumes is null || !ErasureOf(request).IsValid) ? RestoreErrors.Erasure
         : request.Sites is not null && (request.Name == Default || request.DumpedSites < 1) ? RestoreErrors.NoSuchShard
         : slots.IsEmpty ? null
-        : kind.Slots is null ? EtcdErrors.OneGroup(kind, served.Kinds)
+        : kind.Slots is null ? RpcErrors.OneGroup(kind, served.Kinds)
         : _node.Level < kind.ShardedLevel
-            ? EtcdErrors.NotEverywhere("sharded keyspaces", kind.ShardedLevel, _node.MemberLevels)
+            ? RpcErrors.NotEverywhere("sharded keyspaces", kind.ShardedLevel, _node.MemberLevels)
         : KeyspaceRules.CoverAllSlots(slots) ? null
         : RestoreErrors.Slots;
 
-    private async ValueTask<EtcdError?> BeginDefault(RestoreBeginRequest request, EtcdCall call)
+    private async ValueTask<RpcError?> BeginDefault(RestoreBeginRequest request, RpcCall call)
     {
-        (_, EtcdError? error) =
+        (_, RpcError? error) =
             await placement.PlacesFor(request.Copies, isNew: false, call.Stop).ConfigureAwait(false);
 
         // If the backup has no label, the keyspace keeps its own, as it does with its replication factor.
@@ -211,8 +211,8 @@ internal sealed class RestoreAdmin(
             : await ChangeMap(place, call).ConfigureAwait(false);
     }
 
-    private async ValueTask<EtcdError?> BeginNew(
-        RestoreBeginRequest request, MachineKind kind, ImmutableArray<SlotRange> slots, EtcdCall call)
+    private async ValueTask<RpcError?> BeginNew(
+        RestoreBeginRequest request, MachineKind kind, ImmutableArray<SlotRange> slots, RpcCall call)
     {
         if (Find(request.Name, request.Id) is not null) { return null; }
         Keyspace? present = _node.Keyspaces.Find(request.Name);
@@ -223,9 +223,9 @@ internal sealed class RestoreAdmin(
 
         long shards = Math.Max(1L, slots.Length) + (request.Sites?.Count ?? 0);
         int others = _node.Keyspaces.ShardCount - (_node.Keyspaces.FindAny(request.Name)?.AllShards.Count() ?? 0);
-        if (others + shards > KeyspaceRules.MaxKeyspaces) { return EtcdErrors.TooManyKeyspaces; }
+        if (others + shards > KeyspaceRules.MaxKeyspaces) { return RpcErrors.TooManyKeyspaces; }
         int copies = request.Sites is null ? request.Copies : 0;
-        (ImmutableArray<NodeId> places, EtcdError? error) = await placement.PlacesFor(
+        (ImmutableArray<NodeId> places, RpcError? error) = await placement.PlacesFor(
             copies, isNew: slots.IsEmpty || copies == 0, call.Stop).ConfigureAwait(false);
         var create = new KvCommand.KeyspaceCreate(request.Name, request.QuotaBytes)
         {
@@ -267,12 +267,12 @@ internal sealed class RestoreAdmin(
     }
 
     // All shards open at the end, so that no deadline in an early shard runs while a late one is filled.
-    private async ValueTask<EtcdError?> Publish(
-        Keyspace keyspace, ReadOnlyMemory<byte> open, RestoreFinishRequest request, EtcdCall call)
+    private async ValueTask<RpcError?> Publish(
+        Keyspace keyspace, ReadOnlyMemory<byte> open, RestoreFinishRequest request, RpcCall call)
     {
         foreach (ShardId[] shards in FilledShards(keyspace).Chunk(ShardsAtOnce))
         {
-            (RestoreReply Reply, EtcdError? Error)[] replies = await Task.WhenAll(
+            (RestoreReply Reply, RpcError? Error)[] replies = await Task.WhenAll(
                 shards.Select(shard => _sender.StepAsync(keyspace.Name, shard, open, call.Stop))).ConfigureAwait(false);
             if (replies.FirstOrDefault(static one => one.Error is not null).Error is { } error) { return error; }
         }
@@ -282,7 +282,7 @@ internal sealed class RestoreAdmin(
         {
             ProposeResult result = await _sender
                 .ProposeAsync(keyspace.Shard, journal.Command(request.Changes), call.Stop).ConfigureAwait(false);
-            if (result.Outcome != RequestOutcome.Done) { return EtcdErrors.Of(result.Outcome); }
+            if (result.Outcome != RequestOutcome.Done) { return RpcErrors.Of(result.Outcome); }
         }
 
         var end = new KvCommand.KeyspaceRestoreEnd(keyspace.Name, request.Id, IsComplete: true);
@@ -290,20 +290,20 @@ internal sealed class RestoreAdmin(
     }
 
     // Afterwards this member's map is as new as the call.
-    private async ValueTask<EtcdError?> Admit(EtcdCall call)
+    private async ValueTask<RpcError?> Admit(RpcCall call)
     {
-        if (!served.IsDefault) { return EtcdErrors.OnlyInDefaultKeyspace; }
-        EtcdError? denied = await served.RequireRoot(call, allowedOnLearner: false).ConfigureAwait(false);
+        if (!served.IsDefault) { return RpcErrors.OnlyInDefaultKeyspace; }
+        RpcError? denied = await served.RequireRoot(call, allowedOnLearner: false).ConfigureAwait(false);
         if (denied is not null) { return denied; }
         if (await records.CatchUp(call).ConfigureAwait(false) is { } behind) { return behind; }
         return _node.Level >= FeatureLevel.LiveRestore
             ? null
-            : EtcdErrors.NotEverywhere("restores into a running cluster", FeatureLevel.LiveRestore, _node.MemberLevels);
+            : RpcErrors.NotEverywhere("restores into a running cluster", FeatureLevel.LiveRestore, _node.MemberLevels);
     }
 
     /// <summary>Admits the caller, and finds a shard of a running restore by its position.</summary>
-    public async ValueTask<(ShardId Shard, EtcdError? Error)> ShardOf(
-        string name, ulong id, int position, EtcdCall call)
+    public async ValueTask<(ShardId Shard, RpcError? Error)> ShardOf(
+        string name, ulong id, int position, RpcCall call)
     {
         if (await Admit(call).ConfigureAwait(false) is { } denied) { return (default, denied); }
         IEnumerable<ShardId>? shards = name == Default ? [served.Shard]
@@ -317,22 +317,22 @@ internal sealed class RestoreAdmin(
     private Keyspace? Find(string name, ulong id) =>
         _node.Keyspaces.FindAny(name) is { Restore: { } restore } keyspace && restore.Id == id ? keyspace : null;
 
-    private async ValueTask<EtcdError?> Step(string name, ShardId shard, RestoreStep step, EtcdCall call) =>
+    private async ValueTask<RpcError?> Step(string name, ShardId shard, RestoreStep step, RpcCall call) =>
         (await _sender.StepAsync(name, shard, step.Encode(), call.Stop).ConfigureAwait(false)).Error;
 
     // The caller was admitted before, and a restore of the default keyspace may have replaced its user since.
-    private async ValueTask<EtcdError?> ChangeMap(KvCommand command, EtcdCall call) =>
+    private async ValueTask<RpcError?> ChangeMap(KvCommand command, RpcCall call) =>
         await MemberCommands.ProposeAsync(_node, command, call.Stop).ConfigureAwait(false) switch
         {
-            null => EtcdErrors.TimedOut,
+            null => RpcErrors.TimedOut,
             KvReply.Refused { Refusal: KvRefusal.KeyspaceNotFound } => RestoreErrors.NotRunning,
-            KvReply.Refused refused => EtcdErrors.Of(refused.Refusal),
+            KvReply.Refused refused => RpcErrors.Of(refused.Refusal),
             _ => null,
         };
 
-    private EtcdResult Answer(RestoreResponse response)
+    private RpcResult Answer(RestoreResponse response)
     {
         response.Header = served.ClusterHeader();
-        return EtcdResult.Of(response);
+        return RpcResult.Of(response);
     }
 }

@@ -7,36 +7,36 @@ namespace Quorate.FrontDoors.Admin;
 /// <summary>The errors of restores into a running cluster.</summary>
 internal static class RestoreErrors
 {
-    public static readonly EtcdError NotRunning = Of(
+    public static readonly RpcError NotRunning = Of(
         GrpcStatus.FailedPrecondition, "this restore was canceled, or another restore of the keyspace has taken over");
 
-    public static readonly EtcdError InvalidRecords = Of(
+    public static readonly RpcError InvalidRecords = Of(
         GrpcStatus.DataLoss, "the backup has records that do not belong in a keyspace of its kind");
 
-    public static readonly EtcdError NoId = Of(GrpcStatus.InvalidArgument, "a restore needs an id other than 0");
+    public static readonly RpcError NoId = Of(GrpcStatus.InvalidArgument, "a restore needs an id other than 0");
 
-    public static readonly EtcdError NoSuchShard =
+    public static readonly RpcError NoSuchShard =
         Of(GrpcStatus.InvalidArgument, "the keyspace has no shard at this position");
 
-    public static readonly EtcdError Slots =
+    public static readonly RpcError Slots =
         Of(GrpcStatus.InvalidArgument, "the shards of the backup do not cover all hash slots in order");
 
-    public static readonly EtcdError Erasure =
+    public static readonly RpcError Erasure =
         Of(GrpcStatus.InvalidArgument, "the erasure code of the backup is not valid for a keyspace of its kind");
 
-    private static readonly EtcdError OutOfOrder =
+    private static readonly RpcError OutOfOrder =
         Of(GrpcStatus.FailedPrecondition, "an earlier step of this restore is missing");
 
-    public static EtcdError DefaultIsEtcd(string kind) => Of(
+    public static RpcError DefaultIsEtcd(string kind) => Of(
         GrpcStatus.FailedPrecondition,
         $"default is an etcd keyspace, but the backup has a {kind} keyspace; restore it under another name");
 
-    public static EtcdError ClockIsBehind(DateTimeOffset now) => Of(
+    public static RpcError ClockIsBehind(DateTimeOffset now) => Of(
         GrpcStatus.FailedPrecondition,
         $"the cluster's clock ({now:u}) is earlier than the backup, so identifiers could be used twice; correct the "
         + "members' clocks, or add --ignore-clock if the backup's time is wrong");
 
-    public static EtcdError Taken(string name) => Of(
+    public static RpcError Taken(string name) => Of(
         GrpcStatus.AlreadyExists,
         name == KeyspaceRules.DefaultName
             ? "the default keyspace has been written to, and a restore never overwrites data; restore under another "
@@ -45,7 +45,7 @@ internal static class RestoreErrors
                 + "the keyspace first");
 
     /// <summary>The error that a shard's reply means; null if it means none.</summary>
-    public static EtcdError? Of(RestoreReply reply, string name) => reply switch
+    public static RpcError? Of(RestoreReply reply, string name) => reply switch
     {
         RestoreReply.Done or RestoreReply.More or RestoreReply.KeptUsers => null,
         RestoreReply.InUse => Taken(name),
@@ -54,8 +54,8 @@ internal static class RestoreErrors
         RestoreReply.Invalid => InvalidRecords,
 
         // The shard's leader learns of the feature level in a moment, and clients repeat a call after this error.
-        _ => EtcdErrors.TooManyRequests,
+        _ => RpcErrors.TooManyRequests,
     };
 
-    private static EtcdError Of(GrpcStatus status, string words) => new(status, "etcdserver: " + words);
+    private static RpcError Of(GrpcStatus status, string words) => new(status, "etcdserver: " + words);
 }

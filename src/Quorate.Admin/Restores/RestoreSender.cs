@@ -32,11 +32,11 @@ internal sealed class RestoreSender(INodeClient node)
     /// <param name="shard">The shard.</param>
     /// <param name="step">An encoded <see cref="RestoreStep"/>.</param>
     /// <param name="stop">Stops waiting.</param>
-    public async Task<(RestoreReply Reply, EtcdError? Error)> StepAsync(
+    public async Task<(RestoreReply Reply, RpcError? Error)> StepAsync(
         string name, ShardId shard, ReadOnlyMemory<byte> step, CancellationToken stop)
     {
         ProposeResult result = await ProposeAsync(shard, step, stop).ConfigureAwait(false);
-        if (result.Outcome != RequestOutcome.Done) { return (default, EtcdErrors.Of(result.Outcome)); }
+        if (result.Outcome != RequestOutcome.Done) { return (default, RpcErrors.Of(result.Outcome)); }
         RestoreReply reply = result.Reply.Span is [byte only] ? (RestoreReply)only : RestoreReply.TooEarly;
         return (reply, RestoreErrors.Of(reply, name));
     }
@@ -48,7 +48,7 @@ internal sealed class RestoreSender(INodeClient node)
         if (!node.Shows(shard) && node.ShardCalls is { } others)
         {
             byte[] question = [.. Mark, .. command.Span];
-            var request = new ShardRequest(EtcdServer.DoorName, shard, question, ChangesNothing: true);
+            var request = new ShardRequest(RpcServer.DoorName, shard, question, ChangesNothing: true);
             if (await others.AskAsync(request, stop).ConfigureAwait(false) is { } answer) { return answer; }
         }
 

@@ -17,7 +17,7 @@ internal static class SafetyQuestion
     public const int Level = FeatureLevel.FifthRelease;
 
     private static readonly ShardRequest Request =
-        new(EtcdServer.DoorName, ShardRequest.NoShard, new byte[] { 0x56 }, ChangesNothing: true);
+        new(RpcServer.DoorName, ShardRequest.NoShard, new byte[] { 0x56 }, ChangesNothing: true);
 
     public static bool IsQuestion(ShardId shard, ReadOnlySpan<byte> question) =>
         shard == Request.Shard && question.SequenceEqual(Request.Body.Span);

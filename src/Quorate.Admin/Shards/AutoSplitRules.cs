@@ -25,7 +25,7 @@ internal static class AutoSplitRules
         policy.IsOn ? new() { Bytes = policy.Bytes, BytesPerSecond = policy.BytesPerSecond } : null;
 
     /// <summary>Returns why a keyspace cannot have these settings; null if it can, or if there are none.</summary>
-    public static EtcdError? Objection(INodeClient node, AutoSplitSettings? asked, bool isSharded, bool isCache) =>
+    public static RpcError? Objection(INodeClient node, AutoSplitSettings? asked, bool isSharded, bool isCache) =>
         asked is null or { Off: true, HasBytes: false, HasBytesPerSecond: false } ? null
         : asked.Off ? Invalid("automatic splits cannot be off and have a threshold")
         : asked.Bytes is not 0 and < SplitPolicy.MinBytes
@@ -33,10 +33,10 @@ internal static class AutoSplitRules
         : asked.BytesPerSecond is not 0 and < SplitPolicy.MinBytesPerSecond
             ? Invalid("the rate of writes at which a shard splits must be 0 (never) or at least 10 kB per second")
         : !isSharded ? Invalid("only a keyspace that was created with several shards can split them")
-        : isCache ? EtcdErrors.ShardOfCache
+        : isCache ? RpcErrors.ShardOfCache
         : node.Level < FeatureLevel.AutomaticSplits
-            ? EtcdErrors.NotEverywhere("automatic splits", FeatureLevel.AutomaticSplits, node.MemberLevels)
+            ? RpcErrors.NotEverywhere("automatic splits", FeatureLevel.AutomaticSplits, node.MemberLevels)
         : null;
 
-    private static EtcdError Invalid(string message) => new(GrpcStatus.InvalidArgument, message);
+    private static RpcError Invalid(string message) => new(GrpcStatus.InvalidArgument, message);
 }

@@ -14,29 +14,29 @@ internal sealed class ShardAdmin(ServedKeyspace served, ClusterRecords records)
 {
     private readonly INodeClient _node = served.Node;
 
-    public async ValueTask<EtcdResult> Split(ShardSplitRequest request, EtcdCall call)
+    public async ValueTask<RpcResult> Split(ShardSplitRequest request, RpcCall call)
     {
-        if (request.Slot is < 0 or >= SlotRange.Count) { return EtcdErrors.ShardSlot; }
+        if (request.Slot is < 0 or >= SlotRange.Count) { return RpcErrors.ShardSlot; }
         if (_node.Level < FeatureLevel.Splits)
         {
-            return EtcdErrors.NotEverywhere("shard splits", FeatureLevel.Splits, _node.MemberLevels);
+            return RpcErrors.NotEverywhere("shard splits", FeatureLevel.Splits, _node.MemberLevels);
         }
 
-        return await IsCache(new(request.Shard), call).ConfigureAwait(false) ? EtcdErrors.ShardOfCache
+        return await IsCache(new(request.Shard), call).ConfigureAwait(false) ? RpcErrors.ShardOfCache
             : await records.ProposeInDefault(
                 new KvCommand.ShardSplit(request.Shard, request.Slot), call).ConfigureAwait(false);
     }
 
-    public async ValueTask<EtcdResult> SetAutoSplit(KeyspaceAutoSplitRequest request, EtcdCall call)
+    public async ValueTask<RpcResult> SetAutoSplit(KeyspaceAutoSplitRequest request, RpcCall call)
     {
-        if (!served.IsDefault) { return EtcdErrors.OnlyInDefaultKeyspace; }
-        EtcdError? error = await served.RequireRoot(call, allowedOnLearner: false).ConfigureAwait(false)
+        if (!served.IsDefault) { return RpcErrors.OnlyInDefaultKeyspace; }
+        RpcError? error = await served.RequireRoot(call, allowedOnLearner: false).ConfigureAwait(false)
             ?? await records.CatchUp(call).ConfigureAwait(false);
         if (error is not null) { return error; }
         await ClusterSetUp.WaitForLevelAsync(_node, call.Stop).ConfigureAwait(false);
         if (_node.Level < FeatureLevel.AutomaticSplits)
         {
-            return EtcdErrors.NotEverywhere("automatic splits", FeatureLevel.AutomaticSplits, _node.MemberLevels);
+            return RpcErrors.NotEverywhere("automatic splits", FeatureLevel.AutomaticSplits, _node.MemberLevels);
         }
 
         // The command reports a keyspace that does not exist, or is the default one.
@@ -50,7 +50,7 @@ internal sealed class ShardAdmin(ServedKeyspace served, ClusterRecords records)
 
     // The group itself refuses too, but nobody hears why. All of a keyspace have the same limit, and the first is on
     // each member.
-    private async ValueTask<bool> IsCache(ShardId shard, EtcdCall call)
+    private async ValueTask<bool> IsCache(ShardId shard, RpcCall call)
     {
         if (_node.Keyspaces.Find(shard) is not { DataRole.HasSlots: true } keyspace || !_node.Shows(keyspace.Shard))
         {

@@ -17,17 +17,17 @@ internal sealed class SiteAdmin(ServedKeyspace served, ClusterRecords records)
 {
     private const int RegionReplicas = 3;
 
-    private static readonly EtcdError OneReplica = Invalid(
+    private static readonly RpcError OneReplica = Invalid(
         "a site without a region has exactly one replica; use --regions for sites with several replicas");
 
-    private static readonly EtcdError BadRegions = Invalid(
+    private static readonly RpcError BadRegions = Invalid(
         $"a keyspace has at most {KeyspaceSite.MaxCount} sites, and one in each region; a region's name has 1 to "
         + $"{KeyspaceRules.MaxNameLength} letters, digits, dots, dashes and underscores");
 
     private readonly INodeClient _node = served.Node;
 
     /// <summary>Why the sites of a keyspace cannot have this replication factor; null if they can.</summary>
-    public static EtcdError? AgainstReplicas(Keyspace keyspace, int replicas, PlacementReport report) =>
+    public static RpcError? AgainstReplicas(Keyspace keyspace, int replicas, PlacementReport report) =>
         !keyspace.HasRegions ? (replicas == 1 ? null : OneReplica)
         : replicas == 0 ? Invalid("a site stays in its region, so --replicas must be 1, 3, 5 or 7")
         : SitePlaces.Choose(report, keyspace.Sites.Select(static site => site.Region), replicas, [], mayShare: true)
@@ -39,23 +39,23 @@ internal sealed class SiteAdmin(ServedKeyspace served, ClusterRecords records)
     /// <param name="kind">The keyspace's kind.</param>
     /// <param name="asked">The sites that the operator asks for, or that a backup had.</param>
     /// <param name="stop">Gives up.</param>
-    public async ValueTask<(KvCommand.KeyspaceCreate Create, EtcdError? Error)> PlanAsync(
+    public async ValueTask<(KvCommand.KeyspaceCreate Create, RpcError? Error)> PlanAsync(
         KvCommand.KeyspaceCreate create, MachineKind kind, SiteSettings asked, CancellationToken stop)
     {
         bool hasRegions = asked.Regions.Count > 0;
         int count = hasRegions ? asked.Regions.Count : asked.Count;
         int replicas = create.Copies != 0 ? create.Copies : hasRegions ? RegionReplicas : 1;
         SiteQuorums quorums = With(new(hasRegions ? 1 : (count / 2) + 1, Read: 1), asked.Write, asked.Read);
-        EtcdError? error =
+        RpcError? error =
             !kind.AllowsSites ? Invalid($"{kind.Name} keyspaces cannot have sites; omit --sites and --regions")
             : _node.Level < FeatureLevel.AvailableKeyspaces
-                ? EtcdErrors.NotEverywhere("available keyspaces", FeatureLevel.AvailableKeyspaces, _node.MemberLevels)
+                ? RpcErrors.NotEverywhere("available keyspaces", FeatureLevel.AvailableKeyspaces, _node.MemberLevels)
             : create.Groups > 1 ? Invalid("a keyspace with sites cannot be sharded; omit --shards")
             : asked.Count != 0 && asked.Count != count ? Invalid("each region has one site; omit --sites")
             : count < (create.Restore is null ? KeyspaceSite.MinCount : 1) || count > KeyspaceSite.MaxCount
                 ? Invalid($"a keyspace needs {KeyspaceSite.MinCount} to {KeyspaceSite.MaxCount} sites, not {count}")
             : hasRegions && (asked.Regions[0].Length == 0 || !KeyspaceRules.AreSiteRegions(asked.Regions)) ? BadRegions
-            : !KeyspaceRules.IsNumberOfCopies(replicas) ? EtcdErrors.KeyspaceCopies
+            : !KeyspaceRules.IsNumberOfCopies(replicas) ? RpcErrors.KeyspaceCopies
             : !hasRegions && replicas != 1 ? OneReplica
             : AgainstQuorums(quorums, count, acceptsLoss: hasRegions || asked.AcceptWriteLoss);
         if (error is not null) { return (create, error); }
@@ -67,10 +67,10 @@ internal sealed class SiteAdmin(ServedKeyspace served, ClusterRecords records)
     }
 
     /// <summary>Adds, removes or replaces a site, and changes W and R.</summary>
-    public async ValueTask<EtcdResult> Change(KeyspaceSitesRequest request, EtcdCall call)
+    public async ValueTask<RpcResult> Change(KeyspaceSitesRequest request, RpcCall call)
     {
-        if (!served.IsDefault) { return EtcdErrors.OnlyInDefaultKeyspace; }
-        EtcdError? error = await served.RequireRoot(call, allowedOnLearner: false).ConfigureAwait(false);
+        if (!served.IsDefault) { return RpcErrors.OnlyInDefaultKeyspace; }
+        RpcError? error = await served.RequireRoot(call, allowedOnLearner: false).ConfigureAwait(false);
         if (error is not null) { return error; }
         if (await records.CatchUp(call).ConfigureAwait(false) is { } behind) { return behind; }
         if (_node.Keyspaces.Find(request.Name) is not { HasSites: true } keyspace)
@@ -91,7 +91,7 @@ internal sealed class SiteAdmin(ServedKeyspace served, ClusterRecords records)
         error = request.Remove != 0 && removed is null
                 ? Unfit($"keyspace {keyspace.Name} has no site {request.Remove}; 'quorate site list' shows its sites")
             : removed is not null && keyspace.Sites.All(
-                site => site == removed || site.IsFilling || _node.IsVacant(site.Shard)) ? EtcdErrors.LastFilledSite
+                site => site == removed || site.IsFilling || _node.IsVacant(site.Shard)) ? RpcErrors.LastFilledSite
             : request.Add && keyspace.HasRegions != (region.Length > 0) ? Invalid(keyspace.HasRegions
                 ? $"keyspace {keyspace.Name} has a site in each of its regions; name the new one with --region"
                 : $"keyspace {keyspace.Name} has no regions; omit --region")
@@ -117,7 +117,7 @@ internal sealed class SiteAdmin(ServedKeyspace served, ClusterRecords records)
     private static SiteQuorums With(SiteQuorums usual, int write, int read) =>
         new(write == 0 ? usual.Write : write, read == 0 ? usual.Read : read);
 
-    private static EtcdError? AgainstQuorums(SiteQuorums quorums, int sites, bool acceptsLoss) =>
+    private static RpcError? AgainstQuorums(SiteQuorums quorums, int sites, bool acceptsLoss) =>
         !quorums.Fit(sites) ? Invalid(
             $"--write would be {quorums.Write} and --read {quorums.Read}, but both must be from 1 to {sites}, the "
             + "number of sites; give other values")
@@ -125,18 +125,18 @@ internal sealed class SiteAdmin(ServedKeyspace served, ClusterRecords records)
             "with --write 1, the loss of one disk can lose acknowledged writes; add --accept-write-loss to allow that")
         : null;
 
-    private static EtcdError TooFewMembers(SitePlace place, int replicas) => Unfit(place.Region.Length == 0
+    private static RpcError TooFewMembers(SitePlace place, int replicas) => Unfit(place.Region.Length == 0
         ? "each site needs a reachable member of its own, and there are too few; start or add members first"
         : $"the site in region {place.Region} needs {replicas} reachable members whose --zone is {place.Region} or "
             + $"starts with {place.Region}/, but there are {place.Members.Length}; start or add members there, or "
             + "lower --replicas");
 
-    private static EtcdError Invalid(string reason) => new(GrpcStatus.InvalidArgument, reason);
+    private static RpcError Invalid(string reason) => new(GrpcStatus.InvalidArgument, reason);
 
-    private static EtcdError Unfit(string reason) => new(GrpcStatus.FailedPrecondition, reason);
+    private static RpcError Unfit(string reason) => new(GrpcStatus.FailedPrecondition, reason);
 
     // No other members are free. The new site waits for the old one's members, or for the members that replace them.
-    private async ValueTask<EtcdResult> ReplaceInPlaceAsync(Keyspace keyspace, KeyspaceSite site)
+    private async ValueTask<RpcResult> ReplaceInPlaceAsync(Keyspace keyspace, KeyspaceSite site)
     {
         Term term = served.BeginProposal();
         RequestOutcome outcome = await _node.ReplaceSiteAsync(site.Shard).ConfigureAwait(false);
@@ -145,28 +145,28 @@ internal sealed class SiteAdmin(ServedKeyspace served, ClusterRecords records)
         // This call goes through the node's loop, so its map has the entry.
         if (await _node.PlacementsAsync().ConfigureAwait(false) is not { } report)
         {
-            return EtcdErrors.Of(RequestOutcome.Unknown);
+            return RpcErrors.Of(RequestOutcome.Unknown);
         }
 
         if (report.Keyspaces.Find(keyspace.Shard) is not { } after || after.SiteOf(site.Shard) is not null)
         {
-            return EtcdErrors.SitesChanged;
+            return RpcErrors.SitesChanged;
         }
 
-        return EtcdResult.Of(new KeyspaceResponse
+        return RpcResult.Of(new KeyspaceResponse
         {
             Header = served.ClusterHeader(),
             Shard = after.Sites.Max(static one => one.Shard.Value),
         });
     }
 
-    private async ValueTask<(ImmutableArray<SitePlace> Places, EtcdError? Error)> PlaceAsync(
+    private async ValueTask<(ImmutableArray<SitePlace> Places, RpcError? Error)> PlaceAsync(
         IEnumerable<string> regions, int replicas, Keyspace? keyspace, ShardId removed, bool mayShare,
         CancellationToken stop)
     {
         if (await ClusterSetUp.ZonesAsync(_node, stop).ConfigureAwait(false) is not { } report)
         {
-            return ([], EtcdErrors.ClusterRecordsMove);
+            return ([], RpcErrors.ClusterRecordsMove);
         }
 
         report = report with

@@ -20,9 +20,9 @@ internal sealed class TransactionAdmin(ServedKeyspace served)
 {
     private static readonly TimeSpan CallTime = TimeSpan.FromMilliseconds(1500);
 
-    private static readonly EtcdError NotServed = new(GrpcStatus.Unimplemented, "this server has no transactions");
+    private static readonly RpcError NotServed = new(GrpcStatus.Unimplemented, "this server has no transactions");
 
-    private static readonly EtcdError BadSettlement = new(
+    private static readonly RpcError BadSettlement = new(
         GrpcStatus.InvalidArgument,
         "give an attempt as 'quorate transaction list' prints it, and the decision commit or abort");
 
@@ -38,9 +38,9 @@ internal sealed class TransactionAdmin(ServedKeyspace served)
         _node.Keyspaces.All.SelectMany(static keyspace => keyspace.Shards).Prepend(ShardId.First);
 
     /// <summary>Says why a feature of transactions cannot be used; null if it can.</summary>
-    public async ValueTask<EtcdError?> ObjectionAsync(string feature, EtcdCall call)
+    public async ValueTask<RpcError?> ObjectionAsync(string feature, RpcCall call)
     {
-        if (!served.IsDefault) { return EtcdErrors.OnlyInDefaultKeyspace; }
+        if (!served.IsDefault) { return RpcErrors.OnlyInDefaultKeyspace; }
         if (Door is null) { return NotServed; }
         if (_node.Level < FeatureLevel.Transactions)
         {
@@ -48,19 +48,19 @@ internal sealed class TransactionAdmin(ServedKeyspace served)
         }
 
         return _node.Level < FeatureLevel.Transactions
-            ? EtcdErrors.NotEverywhere(feature, FeatureLevel.Transactions, _node.MemberLevels)
+            ? RpcErrors.NotEverywhere(feature, FeatureLevel.Transactions, _node.MemberLevels)
             : null;
     }
 
     /// <summary>Checks the caller against the current users, and waits until this member knows all keyspaces.</summary>
-    public async ValueTask<EtcdError?> CatchUpAsync(EtcdCall call)
+    public async ValueTask<RpcError?> CatchUpAsync(RpcCall call)
     {
-        EtcdError? denied = await served.RequireRoot(call, allowedOnLearner: false).ConfigureAwait(false);
+        RpcError? denied = await served.RequireRoot(call, allowedOnLearner: false).ConfigureAwait(false);
         if (denied is not null) { return denied; }
         ReadResult map =
             await _node.ReadAsync(_node.ClusterShard, ReadLevel.Linearizable, call.Stop).ConfigureAwait(false);
         map.View?.Dispose();
-        return map.View is null ? EtcdErrors.Of(map.Outcome) : null;
+        return map.View is null ? RpcErrors.Of(map.Outcome) : null;
     }
 
     /// <summary>Asks the same question about several shards, each with a time limit.</summary>
@@ -90,12 +90,12 @@ internal sealed class TransactionAdmin(ServedKeyspace served)
             return await _node.SendAsync(one.Shard, one.Command, limit.Token).ConfigureAwait(false);
         });
 
-    public async ValueTask<EtcdResult> List(EtcdCall call)
+    public async ValueTask<RpcResult> List(RpcCall call)
     {
         if (await ObjectionAsync("transactions", call).ConfigureAwait(false) is { } error) { return error; }
         ImmutableArray<ShardTransactions> reports =
             await InspectAsync(AllShards, new() { WithDetails = true }, call.Stop).ConfigureAwait(false);
-        return EtcdResult.Of(new TransactionListResponse
+        return RpcResult.Of(new TransactionListResponse
         {
             Header = served.ClusterHeader(),
             Shards =
@@ -105,7 +105,7 @@ internal sealed class TransactionAdmin(ServedKeyspace served)
         });
     }
 
-    public async ValueTask<EtcdResult> SettleByHand(TransactionSettleRequest request, EtcdCall call)
+    public async ValueTask<RpcResult> SettleByHand(TransactionSettleRequest request, RpcCall call)
     {
         if (AttemptId.Parse(request.Attempt) is not { } attempt || request.Decision is not ("commit" or "abort"))
         {
@@ -118,7 +118,7 @@ internal sealed class TransactionAdmin(ServedKeyspace served)
         ShardTransactions[] holders = [.. reports.Where(static one => one.Parts.Count > 0)];
         if (holders.Length == 0)
         {
-            return new EtcdError(
+            return new RpcError(
                 GrpcStatus.FailedPrecondition, $"no shard that answers holds a prepared part of attempt {attempt}");
         }
 
@@ -137,7 +137,7 @@ internal sealed class TransactionAdmin(ServedKeyspace served)
             .ToLookup(static one => one.Second.Status == TransactionStatus.Done, static one => one.First.Shard);
         IEnumerable<ulong> silent = reports.Where(one => one.Member == 0 && one.Shard != coordinator.Value)
             .Select(static one => one.Shard);
-        return EtcdResult.Of(new TransactionSettleResponse
+        return RpcResult.Of(new TransactionSettleResponse
         {
             Header = served.ClusterHeader(),
             Settled = { settled[true] },
@@ -145,15 +145,15 @@ internal sealed class TransactionAdmin(ServedKeyspace served)
         });
     }
 
-    public async ValueTask<EtcdResult> Reopen(TransactionReopenRequest request, EtcdCall call)
+    public async ValueTask<RpcResult> Reopen(TransactionReopenRequest request, RpcCall call)
     {
-        EtcdError? error = await ObjectionAsync("transactions", call).ConfigureAwait(false)
+        RpcError? error = await ObjectionAsync("transactions", call).ConfigureAwait(false)
             ?? await CatchUpAsync(call).ConfigureAwait(false);
         if (error is not null) { return error; }
         IEnumerable<ShardId>? shards = request.Keyspace == KeyspaceRules.DefaultName
             ? [ShardId.First]
             : _node.Keyspaces.Find(request.Keyspace)?.Shards;
-        if (shards is null) { return EtcdErrors.KeyspaceNotFound; }
+        if (shards is null) { return RpcErrors.KeyspaceNotFound; }
         ImmutableArray<ShardTransactions> reports =
             await InspectAsync(shards, new() { Linearizable = true }, call.Stop).ConfigureAwait(false);
         ImmutableArray<TransactionReply> replies = await SendAsync(
@@ -163,17 +163,17 @@ internal sealed class TransactionAdmin(ServedKeyspace served)
             call.Stop).ConfigureAwait(false);
         return reports.Any(static one => one.Member == 0)
             || replies.Any(static one => one.Status != TransactionStatus.Done)
-            ? new EtcdError(
+            ? new RpcError(
                 GrpcStatus.FailedPrecondition,
                 $"a shard of keyspace {request.Keyspace} did not answer, and its gate may still be closed; repeat the "
                 + "command when it has a quorum")
-            : EtcdResult.Of(new TransactionReopenResponse { Header = served.ClusterHeader(), Opened = replies.Length });
+            : RpcResult.Of(new TransactionReopenResponse { Header = served.ClusterHeader(), Opened = replies.Length });
     }
 
     private CancellationTokenSource Limit(CancellationToken stop) => _node.Time.Limit(CallTime, stop);
 
     // A read, unlike Resolve, does not abort an attempt that its driver is about to commit.
-    private async Task<EtcdError?> RefusalAsync(AttemptId attempt, ShardId coordinator, EtcdCall call)
+    private async Task<RpcError?> RefusalAsync(AttemptId attempt, ShardId coordinator, RpcCall call)
     {
         ImmutableArray<ShardTransactions> reports =
             await InspectAsync([coordinator], new() { Linearizable = true }, call.Stop).ConfigureAwait(false);

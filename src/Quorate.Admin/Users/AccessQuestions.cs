@@ -93,7 +93,7 @@ internal static class AccessQuestions
     {
         if (node.ShardCalls is not { } others || node.Level < FeatureLevel.ClusterUsers) { return null; }
         byte[] question = [.. Prefix, .. body];
-        var request = new ShardRequest(EtcdServer.DoorName, shard, question, ChangesNothing: true);
+        var request = new ShardRequest(RpcServer.DoorName, shard, question, ChangesNothing: true);
         return ReplyOf(await others.AskAsync(request, stop).ConfigureAwait(false));
     }
 

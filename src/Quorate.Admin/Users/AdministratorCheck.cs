@@ -16,7 +16,7 @@ namespace Quorate.FrontDoors.Admin;
 /// <param name="node">This member.</param>
 /// <param name="options">How tokens are verified.</param>
 /// <param name="catalog">The kinds of keyspace.</param>
-internal sealed class AdministratorCheck(INodeClient node, EtcdAuthOptions options, Catalog catalog)
+internal sealed class AdministratorCheck(INodeClient node, AuthOptions options, Catalog catalog)
 {
     // No question of GroupDump begins so: it would ask for a group whose number is above int.MaxValue.
     private static ReadOnlySpan<byte> Mark => [0xFF, 0xFF, 0xFF, 0xFF, 0x0F];
@@ -27,7 +27,7 @@ internal sealed class AdministratorCheck(INodeClient node, EtcdAuthOptions optio
     /// <summary>Why the client may not publish a keyspace's data; null if it may.</summary>
     /// <param name="keyspace">Any but the default keyspace.</param>
     /// <param name="call">Its token is one of that keyspace.</param>
-    public async ValueTask<EtcdError?> ObjectionAsync(Keyspace keyspace, EtcdCall call)
+    public async ValueTask<RpcError?> ObjectionAsync(Keyspace keyspace, RpcCall call)
     {
         var bytes = new ByteWriter();
         bytes.Raw(Mark);
@@ -38,12 +38,12 @@ internal sealed class AdministratorCheck(INodeClient node, EtcdAuthOptions optio
         {
             if (node.Level < FeatureLevel.AdministratorChecks)
             {
-                return EtcdErrors.NotEverywhere(
+                return RpcErrors.NotEverywhere(
                     "logins to keyspaces on other members", FeatureLevel.AdministratorChecks, node.MemberLevels);
             }
 
             var question = new ShardRequest(
-                EtcdServer.DoorName, keyspace.Shard, bytes.WrittenMemory, ChangesNothing: true);
+                RpcServer.DoorName, keyspace.Shard, bytes.WrittenMemory, ChangesNothing: true);
             answer = await others.AskAsync(question, call.Stop).ConfigureAwait(false);
         }
 
@@ -53,9 +53,9 @@ internal sealed class AdministratorCheck(INodeClient node, EtcdAuthOptions optio
             result = new(own.Outcome, own.Reply);
         }
 
-        return result.Outcome != RequestOutcome.Done ? EtcdErrors.Of(result.Outcome)
+        return result.Outcome != RequestOutcome.Done ? RpcErrors.Of(result.Outcome)
             : result.Reply.Span is [1] ? null
-            : EtcdErrors.AdministratorNeeded(keyspace.Name);
+            : RpcErrors.AdministratorNeeded(keyspace.Name);
     }
 
     /// <summary>Answers the question from a linearizable view.</summary>
@@ -72,7 +72,7 @@ internal sealed class AdministratorCheck(INodeClient node, EtcdAuthOptions optio
         }
     }
 
-    private static EtcdCall CallOf(ReadOnlySpan<byte> question, CancellationToken stop)
+    private static RpcCall CallOf(ReadOnlySpan<byte> question, CancellationToken stop)
     {
         var reader = new ByteReader(question[Mark.Length..]);
         (string token, string user) = (reader.Text(), reader.Text());

@@ -22,58 +22,58 @@ internal sealed class ClusterAccessAdmin(ServedKeyspace served, UserAdmin users)
 
     private readonly INodeClient _node = served.Node;
 
-    public async ValueTask<EtcdResult> SetLock(LockClusterRequest request, EtcdCall call)
+    public async ValueTask<RpcResult> SetLock(LockClusterRequest request, RpcCall call)
     {
         if (await ObjectionAsync(call).ConfigureAwait(false) is { } objection) { return objection; }
         ReadResult records =
             await _node.ReadAsync(_node.ClusterShard, ReadLevel.Linearizable, call.Stop).ConfigureAwait(false);
-        if (records.View is null) { return EtcdErrors.Of(records.Outcome); }
+        if (records.View is null) { return RpcErrors.Of(records.Outcome); }
         records.View.Dispose();
         var change = new KvCommand.ClusterLock(request.Locked, request.Locked ? 0 : _node.Keyspaces.LockId);
         return await ChangeAsync(change, call).ConfigureAwait(false);
     }
 
-    public async ValueTask<EtcdResult> SetTrust(TrustClusterRequest request, EtcdCall call)
+    public async ValueTask<RpcResult> SetTrust(TrustClusterRequest request, RpcCall call)
     {
-        if (served.IsDefault) { return EtcdErrors.TrustInDefault; }
+        if (served.IsDefault) { return RpcErrors.TrustInDefault; }
         if (await LevelObjectionAsync(call).ConfigureAwait(false) is { } objection) { return objection; }
-        EtcdResult result = await users.Administer(
+        RpcResult result = await users.Administer(
             new KvCommand.TrustSet(request.Trusted), call,
             static header => new TrustClusterResponse { Header = header }).ConfigureAwait(false);
-        return result.Error == EtcdErrors.ClusterLocked ? EtcdErrors.TrustIsLocked : result;
+        return result.Error == RpcErrors.ClusterLocked ? RpcErrors.TrustIsLocked : result;
     }
 
-    public async ValueTask<EtcdResult> SetPublic(PublicBucketRequest request, EtcdCall call)
+    public async ValueTask<RpcResult> SetPublic(PublicBucketRequest request, RpcCall call)
     {
         if (await ObjectionAsync(call).ConfigureAwait(false) is { } objection) { return objection; }
         if (_node.Level < FeatureLevel.BucketSettings)
         {
-            return EtcdErrors.NotEverywhere("public buckets", FeatureLevel.BucketSettings, _node.MemberLevels);
+            return RpcErrors.NotEverywhere("public buckets", FeatureLevel.BucketSettings, _node.MemberLevels);
         }
 
         if (PublicBuckets.ProblemOf(request.Keyspace, request.Bucket) is { } problem)
         {
-            return EtcdErrors.InvalidGrant(problem);
+            return RpcErrors.InvalidGrant(problem);
         }
 
         if (request.Allowed && _node.Keyspaces.Find(request.Keyspace) is { } keyspace
             && served.Member.Kinds.Find(keyspace.Machine)?.PublicBucketsIn is null)
         {
-            return EtcdErrors.InvalidGrant($"the keyspace {keyspace.Name} has no buckets; name an S3 keyspace");
+            return RpcErrors.InvalidGrant($"the keyspace {keyspace.Name} has no buckets; name an S3 keyspace");
         }
 
-        EtcdResult result = await users.Administer(
+        RpcResult result = await users.Administer(
             new KvCommand.PublicBucketSet(request.Keyspace, request.Bucket, request.Allowed), call,
             static header => new AccessResponse { Header = header }).ConfigureAwait(false);
-        string? refusal = result.Error == EtcdErrors.PermissionNotGranted
+        string? refusal = result.Error == RpcErrors.PermissionNotGranted
             ? "the bucket is not exempt from the lock; 'quorate auth status --user root' lists those that are"
-            : result.Error == EtcdErrors.TooManyGrants
+            : result.Error == RpcErrors.TooManyGrants
                 ? $"at most {KeyspaceGrant.MaxPerRole} buckets can be exempt from the lock"
             : null;
-        return refusal is null ? result : new EtcdError(GrpcStatus.FailedPrecondition, refusal);
+        return refusal is null ? result : new RpcError(GrpcStatus.FailedPrecondition, refusal);
     }
 
-    public async ValueTask<EtcdResult> Grant(KeyspaceGrantRequest request, EtcdCall call)
+    public async ValueTask<RpcResult> Grant(KeyspaceGrantRequest request, RpcCall call)
     {
         GrantedRight asked = request.Grant ?? new();
         var grant = new KeyspaceGrant(asked.Keyspace, KeyspaceRights.Parse(asked.Right + asked.Rights), asked.Prefix)
@@ -85,17 +85,17 @@ internal sealed class ClusterAccessAdmin(ServedKeyspace served, UserAdmin users)
             ? "the field 'right' takes only read, readwrite or admin, without an exact name; use only 'rights'"
             : grant.Problem;
         return problem is not null
-            ? EtcdErrors.InvalidGrant(problem)
+            ? RpcErrors.InvalidGrant(problem)
             : await SetGrantAsync(request.Role, grant, call).ConfigureAwait(false);
     }
 
-    public async ValueTask<EtcdResult> Revoke(KeyspaceRevokeRequest request, EtcdCall call)
+    public async ValueTask<RpcResult> Revoke(KeyspaceRevokeRequest request, RpcCall call)
     {
         if (await ObjectionAsync(call).ConfigureAwait(false) is { } objection) { return objection; }
         bool isExact = request.ExactName.Length > 0;
         if (isExact && request.Prefix != NoPrefix)
         {
-            return EtcdErrors.InvalidGrant("with 'exact_name', the field 'prefix' must be one space");
+            return RpcErrors.InvalidGrant("with 'exact_name', the field 'prefix' must be one space");
         }
 
         var none = new KeyspaceGrant(request.Keyspace, KeyspaceRight.None, isExact ? request.ExactName : request.Prefix)
@@ -105,46 +105,46 @@ internal sealed class ClusterAccessAdmin(ServedKeyspace served, UserAdmin users)
         return await SetGrantAsync(request.Role, none, call).ConfigureAwait(false);
     }
 
-    public async ValueTask<EtcdResult> Grants(KeyspaceGrantsRequest request, EtcdCall call)
+    public async ValueTask<RpcResult> Grants(KeyspaceGrantsRequest request, RpcCall call)
     {
-        if (!served.IsDefault) { return EtcdErrors.ClusterUsersInDefault; }
-        (IReadView? view, EtcdError? error) = await served.Read(
+        if (!served.IsDefault) { return RpcErrors.ClusterUsersInDefault; }
+        (IReadView? view, RpcError? error) = await served.Read(
             ReadLevel.Linearizable, call, allowedOnLearner: false, KvNeeds.Root).ConfigureAwait(false);
         if (view is null) { return error!; }
         using (view)
         {
-            if (AuthQueries.Role(view, request.Role) is null) { return EtcdErrors.RoleNotFound; }
+            if (AuthQueries.Role(view, request.Role) is null) { return RpcErrors.RoleNotFound; }
             var response = new KeyspaceGrantsResponse { Header = served.Header(served.RevisionOf(view)) };
             response.Grants.AddRange(ClusterUsers.GrantsOf(view, request.Role).Select(MessageOf));
-            return EtcdResult.Of(response);
+            return RpcResult.Of(response);
         }
     }
 
-    private async ValueTask<EtcdError?> ObjectionAsync(EtcdCall call) =>
-        served.IsDefault ? await LevelObjectionAsync(call).ConfigureAwait(false) : EtcdErrors.ClusterUsersInDefault;
+    private async ValueTask<RpcError?> ObjectionAsync(RpcCall call) =>
+        served.IsDefault ? await LevelObjectionAsync(call).ConfigureAwait(false) : RpcErrors.ClusterUsersInDefault;
 
-    private async ValueTask<EtcdError?> LevelObjectionAsync(EtcdCall call)
+    private async ValueTask<RpcError?> LevelObjectionAsync(RpcCall call)
     {
         await ClusterSetUp.WaitForLevelAsync(_node, call.Stop).ConfigureAwait(false);
         return _node.Level < FeatureLevel.ClusterUsers
-            ? EtcdErrors.NotEverywhere("cluster-wide users", FeatureLevel.ClusterUsers, _node.MemberLevels)
+            ? RpcErrors.NotEverywhere("cluster-wide users", FeatureLevel.ClusterUsers, _node.MemberLevels)
             : null;
     }
 
-    private async ValueTask<EtcdResult> SetGrantAsync(string role, KeyspaceGrant grant, EtcdCall call)
+    private async ValueTask<RpcResult> SetGrantAsync(string role, KeyspaceGrant grant, RpcCall call)
     {
         if (grant.IsNarrow && _node.Level < FeatureLevel.NarrowGrants)
         {
-            return EtcdErrors.NotEverywhere(
+            return RpcErrors.NotEverywhere(
                 "exact grants and the rights write and manage", FeatureLevel.NarrowGrants, _node.MemberLevels);
         }
 
         return await ChangeAsync(new KvCommand.KeyspaceGrantSet(role, grant), call).ConfigureAwait(false);
     }
 
-    private async ValueTask<EtcdResult> ChangeAsync(KvCommand.Auth change, EtcdCall call)
+    private async ValueTask<RpcResult> ChangeAsync(KvCommand.Auth change, RpcCall call)
     {
-        EtcdResult result = await users.Administer(
+        RpcResult result = await users.Administer(
             change, call, static header => new AccessResponse { Header = header }).ConfigureAwait(false);
         if (result.Response is not AccessResponse response) { return result; }
         await AddKeyspacesAsync(response, change, call.Stop).ConfigureAwait(false);

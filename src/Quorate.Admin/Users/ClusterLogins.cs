@@ -32,15 +32,15 @@ internal sealed class ClusterLogins(INodeClient node, Logins logins)
     public async ValueTask<bool> AreRequiredAsync(CancellationToken stop) =>
         IsLocked || await logins.AsksForUsers(stop).ConfigureAwait(false);
 
-    /// <summary>Checks a password. The error is <see cref="EtcdErrors.AuthFailed"/> if it is wrong.</summary>
-    public ValueTask<(UserRights? Rights, EtcdError? Error)> LoginAsync(
+    /// <summary>Checks a password. The error is <see cref="RpcErrors.AuthFailed"/> if it is wrong.</summary>
+    public ValueTask<(UserRights? Rights, RpcError? Error)> LoginAsync(
         string name, string password, CancellationToken stop) => CheckAsync(name, ByPassword, password, stop);
 
     /// <summary>
-    /// The present rights of a user who has logged in. The error is <see cref="EtcdErrors.AuthFailed"/> if the user was
+    /// The present rights of a user who has logged in. The error is <see cref="RpcErrors.AuthFailed"/> if the user was
     /// deleted or has another password.
     /// </summary>
-    public ValueTask<(UserRights? Rights, EtcdError? Error)> RenewAsync(
+    public ValueTask<(UserRights? Rights, RpcError? Error)> RenewAsync(
         string name, long passwordRevision, CancellationToken stop) => CheckAsync(name, passwordRevision, "", stop);
 
     /// <summary>Answers another member.</summary>
@@ -49,15 +49,15 @@ internal sealed class ClusterLogins(INodeClient node, Logins logins)
         var reader = new ByteReader(question.Span[Mark.Length..]);
         (string name, long revision, string password) = (reader.Text(), reader.VarInt(), reader.Text());
         if (!reader.AtEnd) { return new(RequestOutcome.Done, default); }
-        (UserRights? rights, EtcdError? error) =
+        (UserRights? rights, RpcError? error) =
             await CheckHereAsync(name, revision, password, stop).ConfigureAwait(false);
         var reply = new ByteWriter();
         rights?.Write(reply);
-        bool isDecided = rights is not null || error == EtcdErrors.AuthFailed;
+        bool isDecided = rights is not null || error == RpcErrors.AuthFailed;
         return new(isDecided ? RequestOutcome.Done : RequestOutcome.NoShard, reply.WrittenMemory);
     }
 
-    private async ValueTask<(UserRights? Rights, EtcdError? Error)> CheckAsync(
+    private async ValueTask<(UserRights? Rights, RpcError? Error)> CheckAsync(
         string name, long revision, string password, CancellationToken stop)
     {
         // The lock implies that every member knows the question.
@@ -69,11 +69,11 @@ internal sealed class ClusterLogins(INodeClient node, Logins logins)
             question.VarInt(revision);
             question.Text(password);
             var request =
-                new ShardRequest(EtcdServer.DoorName, ShardId.First, question.WrittenMemory, ChangesNothing: true);
+                new ShardRequest(RpcServer.DoorName, ShardId.First, question.WrittenMemory, ChangesNothing: true);
             if (await others.AskAsync(request, stop).ConfigureAwait(false) is { } answer)
             {
-                return answer.Outcome != RequestOutcome.Done ? (null, EtcdErrors.Of(answer.Outcome))
-                    : answer.Reply.IsEmpty ? (null, EtcdErrors.AuthFailed)
+                return answer.Outcome != RequestOutcome.Done ? (null, RpcErrors.Of(answer.Outcome))
+                    : answer.Reply.IsEmpty ? (null, RpcErrors.AuthFailed)
                     : (UserRights.Read(answer.Reply.Span), null);
             }
         }
@@ -81,22 +81,22 @@ internal sealed class ClusterLogins(INodeClient node, Logins logins)
         return await CheckHereAsync(name, revision, password, stop).ConfigureAwait(false);
     }
 
-    private async ValueTask<(UserRights? Rights, EtcdError? Error)> CheckHereAsync(
+    private async ValueTask<(UserRights? Rights, RpcError? Error)> CheckHereAsync(
         string name, long revision, string password, CancellationToken stop)
     {
         if (revision == ByPassword)
         {
-            (revision, EtcdError? wrong) = await logins.Recognize(name, password, stop).ConfigureAwait(false);
+            (revision, RpcError? wrong) = await logins.Recognize(name, password, stop).ConfigureAwait(false);
             if (wrong is not null) { return (null, wrong); }
         }
 
         ReadResult read = await node.ReadAsync(ShardId.First, ReadLevel.Local, stop).ConfigureAwait(false);
         using IReadView? view = read.View;
-        if (view is null) { return (null, EtcdErrors.Of(read.Outcome)); }
+        if (view is null) { return (null, RpcErrors.Of(read.Outcome)); }
 
         // The password may be newer than this member's state.
         return AuthQueries.User(view, name) is { } user && user.PasswordRevision <= revision
             ? (UserRights.Of(view, user) with { PasswordRevision = revision }, null)
-            : (null, EtcdErrors.AuthFailed);
+            : (null, RpcErrors.AuthFailed);
     }
 }

@@ -12,7 +12,7 @@ namespace Quorate.FrontDoors.Admin;
 internal sealed class LocalLogins(ServedKeyspace served, Logins logins)
 {
     /// <summary>The call with its password replaced by the verified user, or the reason to refuse it.</summary>
-    public async ValueTask<(EtcdCall Call, EtcdError? Error)> IdentifyAsync(EtcdCall call)
+    public async ValueTask<(RpcCall Call, RpcError? Error)> IdentifyAsync(RpcCall call)
     {
         (string Name, string Password)? login = ProtocolLogin.Read(call.Token);
 
@@ -24,8 +24,8 @@ internal sealed class LocalLogins(ServedKeyspace served, Logins logins)
             return (call, null);
         }
 
-        if (login is not var (name, password)) { return (call, EtcdErrors.UserNameEmpty); }
-        (_, EtcdError? error) = await logins.Recognize(name, password, call.Stop).ConfigureAwait(false);
+        if (login is not var (name, password)) { return (call, RpcErrors.UserNameEmpty); }
+        (_, RpcError? error) = await logins.Recognize(name, password, call.Stop).ConfigureAwait(false);
 
         // The token may be that of a user of the keyspace's own protocol, which the usual check knows.
         if (error is not null && served.Access.Gate.ProtocolUsers is not null) { return (call, null); }

@@ -28,24 +28,24 @@ internal sealed class Logins(ServedKeyspace served, Passwords passwords, UserAdm
     private readonly AuthGate _auth = served.Access.Gate;
 
     /// <summary>Gives a token for a password. It is good at every member, as soon as this is answered.</summary>
-    public async ValueTask<EtcdResult> Authenticate(AuthenticateRequest request, EtcdCall call)
+    public async ValueTask<RpcResult> Authenticate(AuthenticateRequest request, RpcCall call)
     {
         try { return await IssueToken(request, call).ConfigureAwait(false); }
-        catch (PasswordsBusyException) { return EtcdErrors.TooManyRequests; }
+        catch (PasswordsBusyException) { return RpcErrors.TooManyRequests; }
     }
 
-    private async ValueTask<EtcdResult> IssueToken(AuthenticateRequest request, EtcdCall call)
+    private async ValueTask<RpcResult> IssueToken(AuthenticateRequest request, RpcCall call)
     {
         while (true)
         {
-            (IReadView? view, EtcdError? error) =
+            (IReadView? view, RpcError? error) =
                 await served.Read(
                     ReadLevel.Linearizable, call, allowedOnLearner: false, KvNeeds.Nothing).ConfigureAwait(false);
             if (view is null) { return error!; }
             LoginCandidates found;
             ResponseHeader header;
             KvAuthState state;
-            EtcdResult otherwise;
+            RpcResult otherwise;
             using (view)
             {
                 (state, header) = (_auth.StateOf(view), served.Header(served.RevisionOf(view)));
@@ -57,7 +57,7 @@ internal sealed class Logins(ServedKeyspace served, Passwords passwords, UserAdm
             }
 
             if (found.OfCluster is null && otherwise.Error is null) { return otherwise; }
-            if (found is { OfCluster: null, Own.HasPassword: false }) { return EtcdErrors.NoPasswordUser; }
+            if (found is { OfCluster: null, Own.HasPassword: false }) { return RpcErrors.NoPasswordUser; }
             KvUser? user = await passwords.Recognize(
                 found, new(served.Name, request.Name, request.Password), _member.Auth.PasswordCost, call.Stop)
                 .ConfigureAwait(false);
@@ -74,12 +74,12 @@ internal sealed class Logins(ServedKeyspace served, Passwords passwords, UserAdm
             {
                 // If the password was changed while it was compared, the revision is an old one.
                 return signed.CanSign
-                    ? EtcdResult.Of(new AuthenticateResponse
+                    ? RpcResult.Of(new AuthenticateResponse
                     {
                         Header = header,
                         Token = signed.Sign(_shard, user.Name, revision, _node.AgreedTime),
                     })
-                    : EtcdErrors.VerifyOnly;
+                    : RpcErrors.VerifyOnly;
             }
 
             string token = NewToken();
@@ -87,12 +87,12 @@ internal sealed class Logins(ServedKeyspace served, Passwords passwords, UserAdm
             served.Access.TokenUses.IsRenewalDue(hash, _node.Time.Milliseconds);
             var add = new KvCommand.TokenAdd(
                 user.Name, user.PasswordRevision, hash, served.Access.TokenUses.LifeMilliseconds);
-            EtcdResult added = await users.Administer(
+            RpcResult added = await users.Administer(
                 add, call with { IsMember = true },
                 header => new AuthenticateResponse { Header = header, Token = token }).ConfigureAwait(false);
 
             // The password was changed while it was compared.
-            if (added.Error != EtcdErrors.OldAuthRevision) { return added; }
+            if (added.Error != RpcErrors.OldAuthRevision) { return added; }
         }
     }
 
@@ -106,13 +106,13 @@ internal sealed class Logins(ServedKeyspace served, Passwords passwords, UserAdm
 
     /// <summary>Looks at a password, which takes as long as any login.</summary>
     /// <returns>The revision of the password; or why it is not taken.</returns>
-    public async ValueTask<(long Revision, EtcdError? Error)> Recognize(
+    public async ValueTask<(long Revision, RpcError? Error)> Recognize(
         string name, string password, CancellationToken stop)
     {
         bool hasLeader = _node.StatusOf(_shard) is { Leader.IsNone: false };
         ReadResult read = await _node.ReadAsync(
             _shard, hasLeader ? ReadLevel.Linearizable : ReadLevel.Local, stop).ConfigureAwait(false);
-        if (read.View is not { } view) { return (0, EtcdErrors.Of(read.Outcome)); }
+        if (read.View is not { } view) { return (0, RpcErrors.Of(read.Outcome)); }
         LoginCandidates found;
         using (view) { found = AuthQueries.Candidates(view, name); }
 
@@ -123,20 +123,20 @@ internal sealed class Logins(ServedKeyspace served, Passwords passwords, UserAdm
             KvUser? user = await passwords
                 .Recognize(found, new(served.Name, name, password), _member.Auth.PasswordCost, stop)
                 .ConfigureAwait(false);
-            return user is not null ? (user.PasswordRevision, null) : (0, EtcdErrors.AuthFailed);
+            return user is not null ? (user.PasswordRevision, null) : (0, RpcErrors.AuthFailed);
         }
-        catch (PasswordsBusyException) { return (0, EtcdErrors.TooManyRequests); }
+        catch (PasswordsBusyException) { return (0, RpcErrors.TooManyRequests); }
     }
 
     // Any other client continues without a login, and is refused where that matters.
-    private EtcdResult AuthenticateProtocolUser(IReadView view, in KvAuthState state, AuthenticateRequest request)
+    private RpcResult AuthenticateProtocolUser(IReadView view, in KvAuthState state, AuthenticateRequest request)
     {
-        if (state is { IsEnabled: true, IsOnlyLocked: false }) { return EtcdErrors.AuthFailed; }
+        if (state is { IsEnabled: true, IsOnlyLocked: false }) { return RpcErrors.AuthFailed; }
         string token = ProtocolLogin.TokenOf(request.Name, request.Password);
         return _auth.ProtocolUsers is { } own && own.RequireLogin(view)
             && ProtocolLogin.IsAdministrator(own, view, token)
-            ? EtcdResult.Of(new AuthenticateResponse { Header = served.Header(served.RevisionOf(view)), Token = token })
-            : state.IsEnabled ? EtcdErrors.AuthFailed : EtcdErrors.AuthNotEnabled;
+            ? RpcResult.Of(new AuthenticateResponse { Header = served.Header(served.RevisionOf(view)), Token = token })
+            : state.IsEnabled ? RpcErrors.AuthFailed : RpcErrors.AuthNotEnabled;
     }
 
     private static string NewToken() => Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(TokenBytes));

@@ -23,17 +23,17 @@ internal sealed class UserAdmin(ServedKeyspace served, Passwords passwords, User
     private readonly MemberServices _member = served.Member;
     private readonly AuthGate _auth = served.Access.Gate;
 
-    public ValueTask<EtcdResult> AuthEnable(AuthEnableRequest request, EtcdCall call) =>
+    public ValueTask<RpcResult> AuthEnable(AuthEnableRequest request, RpcCall call) =>
         Administer(new KvCommand.AuthEnable(), call, static header => new AuthEnableResponse { Header = header });
 
-    public ValueTask<EtcdResult> AuthDisable(AuthDisableRequest request, EtcdCall call) =>
+    public ValueTask<RpcResult> AuthDisable(AuthDisableRequest request, RpcCall call) =>
         Administer(new KvCommand.AuthDisable(), call, static header => new AuthDisableResponse { Header = header });
 
-    public ValueTask<EtcdResult> AuthStatus(AuthStatusRequest request, EtcdCall call) =>
+    public ValueTask<RpcResult> AuthStatus(AuthStatusRequest request, RpcCall call) =>
         Look(call, KvNeeds.Nothing, (view, header) =>
         {
             KvAuthState state = _auth.StateOf(view);
-            return EtcdResult.Of(new AuthStatusResponse
+            return RpcResult.Of(new AuthStatusResponse
             {
                 Header = header,
                 Enabled = state.IsEnabled,
@@ -41,10 +41,10 @@ internal sealed class UserAdmin(ServedKeyspace served, Passwords passwords, User
             });
         }, call.Reads is { IsTold: true } ? served.LevelOf(call, isSerializable: false) : null);
 
-    public async ValueTask<EtcdResult> UserAdd(AuthUserAddRequest request, EtcdCall call)
+    public async ValueTask<RpcResult> UserAdd(AuthUserAddRequest request, RpcCall call)
     {
         bool hasPassword = request.Options is not { NoPassword: true };
-        (byte[] password, EtcdError? error) =
+        (byte[] password, RpcError? error) =
             await Hash(hasPassword ? request.Password : null, call.Stop).ConfigureAwait(false);
         return error is not null ? error : await Administer(
             new KvCommand.UserAdd(request.Name, password, hasPassword), call,
@@ -53,31 +53,31 @@ internal sealed class UserAdmin(ServedKeyspace served, Passwords passwords, User
     }
 
     // To oneself, or to root.
-    public ValueTask<EtcdResult> UserGet(AuthUserGetRequest request, EtcdCall call) =>
+    public ValueTask<RpcResult> UserGet(AuthUserGetRequest request, RpcCall call) =>
         LookAs(call, (view, caller, refusal, header) =>
         {
-            if (refusal != KvRefusal.None && caller.User != request.Name) { return EtcdErrors.Of(refusal); }
-            if (AuthQueries.User(view, request.Name) is not { } user) { return EtcdErrors.UserNotFound; }
+            if (refusal != KvRefusal.None && caller.User != request.Name) { return RpcErrors.Of(refusal); }
+            if (AuthQueries.User(view, request.Name) is not { } user) { return RpcErrors.UserNotFound; }
             var response = new AuthUserGetResponse { Header = header };
             response.Roles.AddRange(user.Roles);
-            return EtcdResult.Of(response);
+            return RpcResult.Of(response);
         });
 
-    public ValueTask<EtcdResult> UserList(AuthUserListRequest request, EtcdCall call) =>
+    public ValueTask<RpcResult> UserList(AuthUserListRequest request, RpcCall call) =>
         Look(call, KvNeeds.Root, static (view, header) =>
         {
             var response = new AuthUserListResponse { Header = header };
             response.Users.AddRange(AuthQueries.Users(view).Select(static user => user.Name));
-            return EtcdResult.Of(response);
+            return RpcResult.Of(response);
         });
 
-    public ValueTask<EtcdResult> UserDelete(AuthUserDeleteRequest request, EtcdCall call) => Administer(
+    public ValueTask<RpcResult> UserDelete(AuthUserDeleteRequest request, RpcCall call) => Administer(
         new KvCommand.UserDelete(request.Name), call, static header => new AuthUserDeleteResponse { Header = header });
 
-    public async ValueTask<EtcdResult> UserChangePassword(AuthUserChangePasswordRequest request, EtcdCall call)
+    public async ValueTask<RpcResult> UserChangePassword(AuthUserChangePasswordRequest request, RpcCall call)
     {
         // Nobody can log in with an empty one any more (etcd).
-        (byte[] password, EtcdError? error) =
+        (byte[] password, RpcError? error) =
             await Hash(request.Password.Length > 0 ? request.Password : null, call.Stop).ConfigureAwait(false);
         return error is not null ? error : await Administer(
             new KvCommand.UserSetPassword(request.Name, password), call,
@@ -85,51 +85,51 @@ internal sealed class UserAdmin(ServedKeyspace served, Passwords passwords, User
             () => AddVerifiers(request.Name, password, request.Password, call.Stop)).ConfigureAwait(false);
     }
 
-    public ValueTask<EtcdResult> UserGrantRole(AuthUserGrantRoleRequest request, EtcdCall call) => Administer(
+    public ValueTask<RpcResult> UserGrantRole(AuthUserGrantRoleRequest request, RpcCall call) => Administer(
         new KvCommand.UserGrantRole(request.User, request.Role), call,
         static header => new AuthUserGrantRoleResponse { Header = header });
 
-    public ValueTask<EtcdResult> UserRevokeRole(AuthUserRevokeRoleRequest request, EtcdCall call) => Administer(
+    public ValueTask<RpcResult> UserRevokeRole(AuthUserRevokeRoleRequest request, RpcCall call) => Administer(
         new KvCommand.UserRevokeRole(request.Name, request.Role), call,
         static header => new AuthUserRevokeRoleResponse { Header = header });
 
-    public ValueTask<EtcdResult> RoleAdd(AuthRoleAddRequest request, EtcdCall call) => Administer(
+    public ValueTask<RpcResult> RoleAdd(AuthRoleAddRequest request, RpcCall call) => Administer(
         new KvCommand.RoleAdd(request.Name), call, static header => new AuthRoleAddResponse { Header = header });
 
     // To those who have it, or to root.
-    public ValueTask<EtcdResult> RoleGet(AuthRoleGetRequest request, EtcdCall call) =>
+    public ValueTask<RpcResult> RoleGet(AuthRoleGetRequest request, RpcCall call) =>
         LookAs(call, (view, caller, refusal, header) =>
         {
             bool hasIt = AuthQueries.User(view, caller.User) is { } user && user.Roles.Contains(request.Role);
-            if (refusal != KvRefusal.None && !hasIt) { return EtcdErrors.Of(refusal); }
-            if (AuthQueries.Role(view, request.Role) is not { } role) { return EtcdErrors.RoleNotFound; }
+            if (refusal != KvRefusal.None && !hasIt) { return RpcErrors.Of(refusal); }
+            if (AuthQueries.Role(view, request.Role) is not { } role) { return RpcErrors.RoleNotFound; }
             var response = new AuthRoleGetResponse { Header = header };
             if (role.Name == KvUser.Root) { response.Perm.Add(ToMessage(KvPermission.OfRoot)); }
             else { response.Perm.AddRange(role.Permissions.Select(ToMessage)); }
-            return EtcdResult.Of(response);
+            return RpcResult.Of(response);
         });
 
-    public ValueTask<EtcdResult> RoleList(AuthRoleListRequest request, EtcdCall call) =>
+    public ValueTask<RpcResult> RoleList(AuthRoleListRequest request, RpcCall call) =>
         Look(call, KvNeeds.Root, static (view, header) =>
         {
             var response = new AuthRoleListResponse { Header = header };
             response.Roles.AddRange(AuthQueries.Roles(view).Select(static role => role.Name));
-            return EtcdResult.Of(response);
+            return RpcResult.Of(response);
         });
 
-    public ValueTask<EtcdResult> RoleDelete(AuthRoleDeleteRequest request, EtcdCall call) => Administer(
+    public ValueTask<RpcResult> RoleDelete(AuthRoleDeleteRequest request, RpcCall call) => Administer(
         new KvCommand.RoleDelete(request.Role), call, static header => new AuthRoleDeleteResponse { Header = header });
 
-    public ValueTask<EtcdResult> RoleGrantPermission(AuthRoleGrantPermissionRequest request, EtcdCall call)
+    public ValueTask<RpcResult> RoleGrantPermission(AuthRoleGrantPermissionRequest request, RpcCall call)
     {
-        if (request.Perm is not { } given) { return new(EtcdErrors.PermissionNotGiven); }
+        if (request.Perm is not { } given) { return new(RpcErrors.PermissionNotGiven); }
         var permission = new KvPermission((KvPermissionType)given.PermType, given.Key.Memory, given.RangeEnd.Memory);
         return Administer(
             new KvCommand.RoleGrant(request.Name, permission), call,
             static header => new AuthRoleGrantPermissionResponse { Header = header });
     }
 
-    public ValueTask<EtcdResult> RoleRevokePermission(AuthRoleRevokePermissionRequest request, EtcdCall call) =>
+    public ValueTask<RpcResult> RoleRevokePermission(AuthRoleRevokePermissionRequest request, RpcCall call) =>
         Administer(
             new KvCommand.RoleRevoke(request.Role, request.Key.Memory, request.RangeEnd.Memory), call,
             static header => new AuthRoleRevokePermissionResponse { Header = header });
@@ -140,14 +140,14 @@ internal sealed class UserAdmin(ServedKeyspace served, Passwords passwords, User
     /// <param name="call">The caller.</param>
     /// <param name="answer">Builds the response.</param>
     /// <param name="then">Runs after the change, before it is copied to the keyspaces.</param>
-    public async ValueTask<EtcdResult> Administer(
-        KvCommand.Auth command, EtcdCall call, Func<ResponseHeader, IMessage> answer,
+    public async ValueTask<RpcResult> Administer(
+        KvCommand.Auth command, RpcCall call, Func<ResponseHeader, IMessage> answer,
         Func<ValueTask<bool>>? then = null)
     {
         // Otherwise anyone could become root of a keyspace that its protocol protects, and then take a snapshot.
         if (_auth.ProtocolUsers is not null && !call.IsMember)
         {
-            (IReadView? view, EtcdError? refusal) = await served.Read(
+            (IReadView? view, RpcError? refusal) = await served.Read(
                 ReadLevel.Linearizable, call, allowedOnLearner: false, KvNeeds.Root).ConfigureAwait(false);
             view?.Dispose();
             if (refusal is not null) { return refusal; }
@@ -155,14 +155,14 @@ internal sealed class UserAdmin(ServedKeyspace served, Passwords passwords, User
 
         var bytes = new ByteWriter();
         command.Encode(bytes);
-        (KvReply? reply, EtcdError? error) = await served.Replicate(bytes.WrittenMemory, call).ConfigureAwait(false);
+        (KvReply? reply, RpcError? error) = await served.Replicate(bytes.WrittenMemory, call).ConfigureAwait(false);
         if (reply is null) { return error!; }
-        if (reply is KvReply.Refused refused) { return EtcdErrors.Of(refused.Refusal); }
+        if (reply is KvReply.Refused refused) { return RpcErrors.Of(refused.Refusal); }
         if (then is not null) { await then().ConfigureAwait(false); }
         bool isCopied = served.IsDefault && !call.IsMember;
         return isCopied && await spreader.SpreadAsync(call.Stop).ConfigureAwait(false) is { } pending
             ? pending
-            : EtcdResult.Of(answer(served.Header(reply.Revision)));
+            : RpcResult.Of(answer(served.Header(reply.Revision)));
     }
 
     /// <summary>Stores a cluster user's password in the forms that other kinds need, if it lacks any.</summary>
@@ -192,9 +192,9 @@ internal sealed class UserAdmin(ServedKeyspace served, Passwords passwords, User
         {
             byte[] verifier = await new Passwords(kind.PasswordForm)
                 .Hash(AsOperator(password), _member.Auth.PasswordCost, stop).ConfigureAwait(false);
-            EtcdResult stored = await Administer(
+            RpcResult stored = await Administer(
                 new KvCommand.VerifierSet(name, hash, kind.Machine.Id, verifier),
-                new EtcdCall(RequireLeader: false, stop) { IsMember = true },
+                new RpcCall(RequireLeader: false, stop) { IsMember = true },
                 static header => header).ConfigureAwait(false);
             hasStored |= stored.Error is null;
         }
@@ -207,18 +207,18 @@ internal sealed class UserAdmin(ServedKeyspace served, Passwords passwords, User
         kind.PasswordForm != PasswordForm.Hash && !user.Password.IsEmpty
         && ClusterUsers.VerifierOf(view, user, kind.Machine.Id).IsEmpty);
 
-    private async ValueTask<EtcdResult> Look(
-        EtcdCall call, KvNeeds needs, Func<IReadView, ResponseHeader, EtcdResult> look, ReadLevel? level = null)
+    private async ValueTask<RpcResult> Look(
+        RpcCall call, KvNeeds needs, Func<IReadView, ResponseHeader, RpcResult> look, ReadLevel? level = null)
     {
-        (IReadView? view, EtcdError? error) = await served.Read(
+        (IReadView? view, RpcError? error) = await served.Read(
             level ?? ReadLevel.Linearizable, call, allowedOnLearner: false, needs).ConfigureAwait(false);
         if (view is null) { return error!; }
         using (view) { return look(view, served.Header(served.RevisionOf(view))); }
     }
 
     // The refusal that the caller gets unless it asks for what is its own.
-    private ValueTask<EtcdResult> LookAs(
-        EtcdCall call, Func<IReadView, KvCaller, KvRefusal, ResponseHeader, EtcdResult> look) =>
+    private ValueTask<RpcResult> LookAs(
+        RpcCall call, Func<IReadView, KvCaller, KvRefusal, ResponseHeader, RpcResult> look) =>
         Look(call, KvNeeds.Nothing, (view, header) =>
         {
             KvRefusal refusal = _auth.Check(view, call, KvNeeds.Root);
@@ -227,12 +227,12 @@ internal sealed class UserAdmin(ServedKeyspace served, Passwords passwords, User
         });
 
     // Null: no password; what is made of it is empty.
-    private async ValueTask<(byte[] Hash, EtcdError? Error)> Hash(string? password, CancellationToken stop)
+    private async ValueTask<(byte[] Hash, RpcError? Error)> Hash(string? password, CancellationToken stop)
     {
         if (password is null) { return ([], null); }
         if (Encoding.UTF8.GetByteCount(password) > PasswordHash.MaxPasswordBytes)
         {
-            return ([], EtcdErrors.PasswordTooLong);
+            return ([], RpcErrors.PasswordTooLong);
         }
 
         try
@@ -240,7 +240,7 @@ internal sealed class UserAdmin(ServedKeyspace served, Passwords passwords, User
             int cost = _member.Auth.PasswordCost;
             return (await passwords.Hash(AsOperator(password), cost, stop).ConfigureAwait(false), null);
         }
-        catch (PasswordsBusyException) { return ([], EtcdErrors.TooManyRequests); }
+        catch (PasswordsBusyException) { return ([], RpcErrors.TooManyRequests); }
     }
 
     // A new password takes the operator's turn, so that failing logins do not delay it.

@@ -35,7 +35,7 @@ internal sealed class UserSpreader(INodeClient node)
     /// <summary>Brings keyspaces up to date. Returns an error that names those without progress, or null.</summary>
     /// <param name="stop">Gives up.</param>
     /// <param name="only">The name of one keyspace; null for all of them.</param>
-    public async ValueTask<EtcdError?> SpreadAsync(CancellationToken stop, string? only = null)
+    public async ValueTask<RpcError?> SpreadAsync(CancellationToken stop, string? only = null)
     {
         if (!await IsInUseAsync(stop).ConfigureAwait(false)) { return null; }
         long progressed = node.Time.GetTimestamp();
@@ -49,7 +49,7 @@ internal sealed class UserSpreader(INodeClient node)
             if (progress.Late.Count == 0) { return null; }
             if (stop.IsCancellationRequested || node.Time.GetElapsedTime(progressed) > MaxWithoutProgress)
             {
-                return EtcdErrors.UsersNotCopied(progress.Late);
+                return RpcErrors.UsersNotCopied(progress.Late);
             }
 
             await Task.Delay(ClusterRecords.BetweenAttempts, node.Time, CancellationToken.None).ConfigureAwait(false);

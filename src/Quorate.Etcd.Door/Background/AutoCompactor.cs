@@ -18,7 +18,7 @@ internal sealed class AutoCompactor : IAsyncDisposable
     private const string TaskName = "auto-compaction";
 
     private readonly long _start;
-    private readonly EtcdServerOptions _options;
+    private readonly RpcServerOptions _options;
     private readonly Func<string, RpcService?> _serviceOf;
     private readonly INodeLog _log;
     private readonly CancellationTokenSource _stop = new();
@@ -28,7 +28,7 @@ internal sealed class AutoCompactor : IAsyncDisposable
     /// <param name="options">Of the default keyspace; with a retention.</param>
     /// <param name="serviceOf">The API of a keyspace; null if there is none now.</param>
     /// <param name="log">Gets a line for each compaction.</param>
-    public AutoCompactor(EtcdServerOptions options, Func<string, RpcService?> serviceOf, INodeLog log)
+    public AutoCompactor(RpcServerOptions options, Func<string, RpcService?> serviceOf, INodeLog log)
     {
         _options = options;
         _serviceOf = serviceOf;
@@ -78,7 +78,7 @@ internal sealed class AutoCompactor : IAsyncDisposable
             TimeSpan now = _options.Node.Time.GetElapsedTime(start);
             long? due = watched.Rule.Look(now, watched.Revision, status.Role == Role.Leader, watched.Gaps);
             if (due is not { } revision || _serviceOf(keyspace)?.Keys is not EtcdService service) { return; }
-            EtcdError? error = await service.CompactTo(revision, _stop.Token).ConfigureAwait(false);
+            RpcError? error = await service.CompactTo(revision, _stop.Token).ConfigureAwait(false);
             if (error is null) { watched.Rule.Done(now, revision); }
             _log.Write(
                 error is null ? LogSeverity.Info : LogSeverity.Warning, error is null ? "auto-compacted" : "auto-compaction-failed",

@@ -19,7 +19,7 @@ internal sealed class WatchDriver : IAsyncDisposable
     private readonly Task _running;
     private volatile bool _isStopping;
 
-    public WatchDriver(EtcdService service, EtcdServiceOptions options)
+    public WatchDriver(EtcdService service, RpcServiceOptions options)
     {
         _service = service;
         _supervisor = options.Node.Supervisor;

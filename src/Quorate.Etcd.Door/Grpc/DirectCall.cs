@@ -30,7 +30,7 @@ internal sealed class DirectCall : CallSubject, IInlineCaller
     private readonly ProposalBuffers _buffers = new(); // Of a get: its key, and room for the key's place in the store.
     private UnaryRoute _route = null!;
     private EtcdService _service = null!;
-    private EtcdCall _call;
+    private RpcCall _call;
     private Term _term;
     private long _start;
     private bool _isRead;
@@ -112,7 +112,7 @@ internal sealed class DirectCall : CallSubject, IInlineCaller
         }
         catch (Exception e)
         {
-            _ = route.FinishAsync(_stream, ValueTask.FromException<EtcdResult>(e), _start, this);
+            _ = route.FinishAsync(_stream, ValueTask.FromException<RpcResult>(e), _start, this);
             return true;
         }
         finally
@@ -146,14 +146,14 @@ internal sealed class DirectCall : CallSubject, IInlineCaller
     private void GoOn()
     {
         ValueTask sending = default;
-        ValueTask<EtcdResult>? general;
+        ValueTask<RpcResult>? general;
         try
         {
             general = _isRead ? AnswerRead(ref sending) : AnswerProposal(ref sending);
         }
         catch (Exception e)
         {
-            general = ValueTask.FromException<EtcdResult>(e); // A damaged file, above all.
+            general = ValueTask.FromException<RpcResult>(e); // A damaged file, above all.
         }
 
         // The next call may begin as soon as this one is ended, so nothing of this object is looked at after that.
@@ -164,7 +164,7 @@ internal sealed class DirectCall : CallSubject, IInlineCaller
     }
 
     // Null: the answer is on its way.
-    private ValueTask<EtcdResult>? AnswerProposal(ref ValueTask sending)
+    private ValueTask<RpcResult>? AnswerProposal(ref ValueTask sending)
     {
         ProposeResult proposed = _proposing.GetResult();
         Times = proposed.Times;
@@ -178,11 +178,11 @@ internal sealed class DirectCall : CallSubject, IInlineCaller
         return null;
     }
 
-    private ValueTask<EtcdResult>? AnswerRead(ref ValueTask sending)
+    private ValueTask<RpcResult>? AnswerRead(ref ValueTask sending)
     {
         ReadResult read = _reading.GetResult();
         Times = read.Times;
-        if (read.View is not { } view) { return new(EtcdErrors.Of(read.Outcome)); }
+        if (read.View is not { } view) { return new(RpcErrors.Of(read.Outcome)); }
         bool isLarge = false;
         try
         {

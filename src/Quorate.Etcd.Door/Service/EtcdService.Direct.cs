@@ -18,7 +18,7 @@ internal sealed partial class EtcdService
     }
 
     /// <summary>Opens a view; see <see cref="INodeClient.ReadAsync"/>.</summary>
-    public ValueTask<ReadResult> ReadDirectly(ReadLevel level, EtcdCall call) => _node.ReadAsync(_shard, level, call.Stop);
+    public ValueTask<ReadResult> ReadDirectly(ReadLevel level, RpcCall call) => _node.ReadAsync(_shard, level, call.Stop);
 
     /// <summary>The answer to a short reply.</summary>
     public DirectAnswer AnswerOf(in KvShortReply reply) =>
@@ -27,7 +27,7 @@ internal sealed partial class EtcdService
     /// <summary>The answer to any other reply.</summary>
     /// <param name="buffers">What was proposed, and what the machine said.</param>
     /// <param name="call">The call.</param>
-    public ValueTask<EtcdResult> AnswerAtLength(ProposalBuffers buffers, EtcdCall call)
+    public ValueTask<RpcResult> AnswerAtLength(ProposalBuffers buffers, RpcCall call)
     {
         KvReply reply = ServedKeyspace.Decoded(buffers.Reply.ToArray());
 

@@ -10,14 +10,14 @@ namespace Quorate.FrontDoors.Etcd;
 // v3electionpb.Election.
 internal sealed partial class EtcdService
 {
-    public ValueTask<EtcdResult> Campaign(CampaignRequest request, EtcdCall call) => ServeRecipe(call, async inner =>
+    public ValueTask<RpcResult> Campaign(CampaignRequest request, RpcCall call) => ServeRecipe(call, async inner =>
     {
-        (QueueEntry? place, EtcdError? error) = await Enqueue(request.Name, request.Lease, request.Value, inner).ConfigureAwait(false);
+        (QueueEntry? place, RpcError? error) = await Enqueue(request.Name, request.Lease, request.Value, inner).ConfigureAwait(false);
         if (place is null) { return error!; }
         var leader = new LeaderKey { Name = request.Name, Key = place.Key, Rev = place.Revision, Lease = place.Lease };
         if (place.OldValue is { } old && old != request.Value)
         {
-            EtcdResult proclaimed = await Proclaim(leader, request.Value, inner).ConfigureAwait(false);
+            RpcResult proclaimed = await Proclaim(leader, request.Value, inner).ConfigureAwait(false);
             if (proclaimed.Error is not null)
             {
                 await Leave(place, inner).ConfigureAwait(false);
@@ -27,49 +27,49 @@ internal sealed partial class EtcdService
 
         if (!place.IsFirst)
         {
-            (_, error) = await WaitToBeFirst(place, EtcdErrors.ElectionNotLeader, inner).ConfigureAwait(false);
+            (_, error) = await WaitToBeFirst(place, RpcErrors.ElectionNotLeader, inner).ConfigureAwait(false);
             request.Lease = place.Lease; // As for a lock.
             if (error is not null) { return error; }
         }
 
-        return EtcdResult.Of(new CampaignResponse { Header = place.Header, Leader = leader });
+        return RpcResult.Of(new CampaignResponse { Header = place.Header, Leader = leader });
     });
 
-    public ValueTask<EtcdResult> Proclaim(ProclaimRequest request, EtcdCall call) => ServeRecipe(
-        call, inner => request.Leader is { } leader ? Proclaim(leader, request.Value, inner) : new(EtcdErrors.MissingLeaderKey));
+    public ValueTask<RpcResult> Proclaim(ProclaimRequest request, RpcCall call) => ServeRecipe(
+        call, inner => request.Leader is { } leader ? Proclaim(leader, request.Value, inner) : new(RpcErrors.MissingLeaderKey));
 
-    public ValueTask<EtcdResult> Leader(LeaderRequest request, EtcdCall call) => ServeRecipe(call, async inner =>
+    public ValueTask<RpcResult> Leader(LeaderRequest request, RpcCall call) => ServeRecipe(call, async inner =>
     {
-        EtcdResult read = await (await Range(QueueEntry.First(request.Name), inner).ConfigureAwait(false)).InOne().ConfigureAwait(false);
+        RpcResult read = await (await Range(QueueEntry.First(request.Name), inner).ConfigureAwait(false)).InOne().ConfigureAwait(false);
         if (read.Response is not RangeResponse response) { return read; }
         return response.Kvs.Count == 0
-            ? EtcdErrors.ElectionNoLeader
-            : EtcdResult.Of(new LeaderResponse { Header = response.Header, Kv = response.Kvs[0] });
+            ? RpcErrors.ElectionNoLeader
+            : RpcResult.Of(new LeaderResponse { Header = response.Header, Kv = response.Kvs[0] });
     });
 
-    public ValueTask<EtcdResult> Resign(ResignRequest request, EtcdCall call) => ServeRecipe(call, async inner =>
+    public ValueTask<RpcResult> Resign(ResignRequest request, RpcCall call) => ServeRecipe(call, async inner =>
     {
-        if (request.Leader is not { } leader) { return EtcdErrors.MissingLeaderKey; }
+        if (request.Leader is not { } leader) { return RpcErrors.MissingLeaderKey; }
         var delete = new RequestOp { RequestDeleteRange = new DeleteRangeRequest { Key = leader.Key } };
-        EtcdResult result = await Txn(QueueEntry.IfCreatedAt(leader.Key, leader.Rev, delete), inner).ConfigureAwait(false);
+        RpcResult result = await Txn(QueueEntry.IfCreatedAt(leader.Key, leader.Rev, delete), inner).ConfigureAwait(false);
 
         // Whoever does not lead any more need not resign.
-        return result.Response is TxnResponse txn ? EtcdResult.Of(new ResignResponse { Header = txn.Header }) : result;
+        return result.Response is TxnResponse txn ? RpcResult.Of(new ResignResponse { Header = txn.Header }) : result;
     });
 
     /// <summary>Tells the leader and what it proclaims, then each value that it proclaims, then the next leader; until the caller goes.</summary>
-    public async ValueTask<EtcdError?> Observe(IEtcdStream stream, EtcdCall call)
+    public async ValueTask<RpcError?> Observe(IRpcStream stream, RpcCall call)
     {
         StreamRead read = await stream.ReadAsync(call.Stop).ConfigureAwait(false);
-        if (read.Request is not LeaderRequest request) { return read.Error ?? EtcdErrors.CutShort; }
+        if (read.Request is not LeaderRequest request) { return read.Error ?? RpcErrors.CutShort; }
         using CancellationTokenRegistration stopped = WakeOnStop(stream, call);
         KeyValue? told = null;
         var guard = new WatchGuard(Served.Access.Gate, OpenLocal);
         while (true)
         {
-            (IReadView? view, EtcdError? error) = await Served.Read(
+            (IReadView? view, RpcError? error) = await Served.Read(
                 ReadLevel.Linearizable, call, allowedOnLearner: false, NeedsOf(request.Name)).ConfigureAwait(false);
-            if (error == EtcdErrors.KeyspaceNotHere)
+            if (error == RpcErrors.KeyspaceNotHere)
             {
                 stream.Leave(new CarriedObservation(request, told));
                 return error;
@@ -107,18 +107,18 @@ internal sealed partial class EtcdService
         bool IsRevoked() => guard.IsDue && guard.Check([NeedsOf(request.Name)]) is not null;
     }
 
-    private async ValueTask<EtcdResult> Proclaim(LeaderKey leader, ByteString value, EtcdCall call)
+    private async ValueTask<RpcResult> Proclaim(LeaderKey leader, ByteString value, RpcCall call)
     {
-        (long lease, EtcdError? error) = await LeaseOf(leader.Lease, call).ConfigureAwait(false);
+        (long lease, RpcError? error) = await LeaseOf(leader.Lease, call).ConfigureAwait(false);
         if (error is not null) { return error; }
         var put = new RequestOp { RequestPut = new PutRequest { Key = leader.Key, Value = value, Lease = lease } };
-        EtcdResult result = await Txn(QueueEntry.IfCreatedAt(leader.Key, leader.Rev, put), call).ConfigureAwait(false);
+        RpcResult result = await Txn(QueueEntry.IfCreatedAt(leader.Key, leader.Rev, put), call).ConfigureAwait(false);
         if (result.Response is not TxnResponse txn) { return result; }
-        return txn.Succeeded ? EtcdResult.Of(new ProclaimResponse { Header = txn.Header }) : EtcdErrors.ElectionNotLeader;
+        return txn.Succeeded ? RpcResult.Of(new ProclaimResponse { Header = txn.Header }) : RpcErrors.ElectionNotLeader;
     }
 
     // Whoever comes first into an empty queue leads. Null: the watch is lost.
-    private async ValueTask<KeyValue?> FirstToCome(IEtcdStream stream, ByteString name, long start, EtcdCall call)
+    private async ValueTask<KeyValue?> FirstToCome(IRpcStream stream, ByteString name, long start, RpcCall call)
     {
         using KeyWatch watch = NewWatch(stream);
         (ByteString key, ByteString end) = QueueEntry.KeysOf(name);
@@ -136,7 +136,7 @@ internal sealed partial class EtcdService
 
     // Tells what the leader proclaims, until its key is deleted or the watch is lost. Returns what was told last.
     private async ValueTask<KeyValue> Follow(
-        IEtcdStream stream, KeyValue leader, long start, EtcdCall call, Func<bool> isRevoked)
+        IRpcStream stream, KeyValue leader, long start, RpcCall call, Func<bool> isRevoked)
     {
         using KeyWatch watch = NewWatch(stream);
         watch.Add(leader.Key, ByteString.Empty, start, deletesOnly: false);
@@ -153,7 +153,7 @@ internal sealed partial class EtcdService
         return leader;
     }
 
-    private static async ValueTask Tell(IEtcdStream stream, ResponseHeader header, KeyValue leader, EtcdCall call)
+    private static async ValueTask Tell(IRpcStream stream, ResponseHeader header, KeyValue leader, RpcCall call)
     {
         await stream.WriteAsync(new LeaderResponse { Header = header, Kv = leader }, call.Stop).ConfigureAwait(false);
         await stream.FlushAsync(call.Stop).ConfigureAwait(false);

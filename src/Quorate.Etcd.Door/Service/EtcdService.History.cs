@@ -9,10 +9,10 @@ namespace Quorate.FrontDoors.Etcd;
 // The history of the keys: its hash, its bounds, and automatic compaction.
 internal sealed partial class EtcdService
 {
-    public async ValueTask<EtcdResult> HashKV(HashKVRequest request, EtcdCall call)
+    public async ValueTask<RpcResult> HashKV(HashKVRequest request, RpcCall call)
     {
         // This member's own state, as in etcd: what it shows is to be compared with the others'.
-        (IReadView? view, EtcdError? error) = await Served.Read(
+        (IReadView? view, RpcError? error) = await Served.Read(
             ReadLevel.Local, call, allowedOnLearner: false, KvNeeds.Nothing).ConfigureAwait(false);
         if (view is null) { return error!; }
         using (view)
@@ -22,7 +22,7 @@ internal sealed partial class EtcdService
                 var walk = new KvHistoryHash(view, request.Revision, share);
                 await _options.Memory.Turns.RunAsync(view, walk.Step, call.Stop).ConfigureAwait(false);
                 (KvRefusal refusal, KvHash hash) = walk.Take();
-                return refusal != KvRefusal.None ? ErrorOf(refusal) : EtcdResult.Of(new HashKVResponse
+                return refusal != KvRefusal.None ? ErrorOf(refusal) : RpcResult.Of(new HashKVResponse
                 {
                     Header = Served.Header(KvQueries.CurrentRevision(view)),
                     Hash = hash.Hash,
@@ -42,11 +42,11 @@ internal sealed partial class EtcdService
 
     /// <summary>Compacts on the server's own account.</summary>
     /// <returns>Null if it is compacted to there now, whoever did it; else why not.</returns>
-    public async ValueTask<EtcdError?> CompactTo(long revision, CancellationToken stop)
+    public async ValueTask<RpcError?> CompactTo(long revision, CancellationToken stop)
     {
-        var call = new EtcdCall(RequireLeader: false, stop) { IsMember = true };
-        EtcdResult result =
+        var call = new RpcCall(RequireLeader: false, stop) { IsMember = true };
+        RpcResult result =
             await ProposeChecked(new KvCommand.Compact(revision, Physical: false), call).ConfigureAwait(false);
-        return result.Error is { } error && error != EtcdErrors.Compacted ? error : null;
+        return result.Error is { } error && error != RpcErrors.Compacted ? error : null;
     }
 }

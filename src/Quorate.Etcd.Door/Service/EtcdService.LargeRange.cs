@@ -23,27 +23,27 @@ internal sealed partial class EtcdService
     /// <param name="response">The message.</param>
     /// <param name="bytes">About its size.</param>
     /// <param name="call">Who gets it.</param>
-    private ValueTask<EtcdResult> Whole(IMessage response, long bytes, EtcdCall call) =>
-        bytes <= PageBytes ? new(EtcdResult.Of(response)) : Large(response, bytes, call);
+    private ValueTask<RpcResult> Whole(IMessage response, long bytes, RpcCall call) =>
+        bytes <= PageBytes ? new(RpcResult.Of(response)) : Large(response, bytes, call);
 
     // By itself, so that small answers do not pay for what this captures.
-    private ValueTask<EtcdResult> Large(IMessage response, long bytes, EtcdCall call) =>
+    private ValueTask<RpcResult> Large(IMessage response, long bytes, RpcCall call) =>
         Shared(share => new(InParts([response], bytes, share, call)));
 
     /// <summary>Makes an answer with a share of the memory, which is given back when the answer has been sent.</summary>
-    private async ValueTask<EtcdResult> Shared(Func<RequestShare, ValueTask<EtcdResult>> answer)
+    private async ValueTask<RpcResult> Shared(Func<RequestShare, ValueTask<RpcResult>> answer)
     {
         RequestShare share = NewShare();
         bool isSending = false;
         try
         {
-            EtcdResult result = await answer(share).ConfigureAwait(false);
+            RpcResult result = await answer(share).ConfigureAwait(false);
             isSending = result.Parts is not null;
             return result;
         }
         catch (OutOfMemoryException)
         {
-            return EtcdErrors.NoMemory(_options.Memory.Bytes);
+            return RpcErrors.NoMemory(_options.Memory.Bytes);
         }
         finally
         {
@@ -53,11 +53,11 @@ internal sealed partial class EtcdService
 
     private RequestShare NewShare() => new(_options.Memory, _options.Shard == ShardId.First);
 
-    private EtcdError ErrorOf(KvRefusal refusal) =>
-        refusal == KvRefusal.TooLargeToSort ? EtcdErrors.NoMemory(_options.Memory.Bytes) : EtcdErrors.Of(refusal);
+    private RpcError ErrorOf(KvRefusal refusal) =>
+        refusal == KvRefusal.TooLargeToSort ? RpcErrors.NoMemory(_options.Memory.Bytes) : RpcErrors.Of(refusal);
 
     /// <summary>Reads a range over many keys.</summary>
-    private ValueTask<EtcdResult> ReadMany(IReadView view, RangeQuery query, EtcdCall call) => Shared(async share =>
+    private ValueTask<RpcResult> ReadMany(IReadView view, RangeQuery query, RpcCall call) => Shared(async share =>
     {
         var rest = new RangeRest();
         var walk = new RangeWalk(view, query, share, PageBytes, rest);
@@ -73,7 +73,7 @@ internal sealed partial class EtcdService
             rest.Add(record.Key.Length, record.Value.Length, record);
         }
 
-        if (restRecords == 0 && cost <= PageBytes) { return EtcdResult.Of(EtcdMessages.ToMessage(result, header)); }
+        if (restRecords == 0 && cost <= PageBytes) { return RpcResult.Of(EtcdMessages.ToMessage(result, header)); }
         var first = new RangeResponse { Header = header };
         var last = new RangeResponse { More = result.More, Count = result.Count };
         RangeQuery next = restRecords == 0 ? default : After(query, result) with
@@ -86,14 +86,14 @@ internal sealed partial class EtcdService
     });
 
     /// <summary>Runs a transaction that only reads. Its answer goes out range by range.</summary>
-    private ValueTask<EtcdResult> ReadTxn(IReadView view, KvCommand.Txn txn, EtcdCall call) => Shared(async share =>
+    private ValueTask<RpcResult> ReadTxn(IReadView view, KvCommand.Txn txn, RpcCall call) => Shared(async share =>
     {
         var walk = new TxnWalk(txn, share);
         await _options.Memory.Turns.RunAsync(view, walk.Step, call.Stop).ConfigureAwait(false);
         KvReply reply = walk.Take();
         if (reply is KvReply.Refused refused) { return ErrorOf(refused.Refusal); }
         var response = (TxnResponse)EtcdMessages.ToMessage(reply, Served.Header(reply.Revision));
-        if (share.Used <= PageBytes) { return EtcdResult.Of(response); }
+        if (share.Used <= PageBytes) { return RpcResult.Of(response); }
         IMessage[] parts =
         [
             new TxnResponse { Header = response.Header, Succeeded = response.Succeeded },
@@ -102,7 +102,7 @@ internal sealed partial class EtcdService
         return InParts(parts, parts.Max(static part => (long)part.CalculateSize()), share, call);
     });
 
-    private EtcdResult InParts(IReadOnlyList<IMessage> parts, long largest, RequestShare share, EtcdCall call) =>
+    private RpcResult InParts(IReadOnlyList<IMessage> parts, long largest, RequestShare share, RpcCall call) =>
         InParts(parts.ToAsyncEnumerable(), parts.Sum(static part => (long)part.CalculateSize()), largest, share, call);
 
     /// <summary>Sends an answer in parts. The share is theirs from now on, unless this refuses.</summary>
@@ -111,23 +111,23 @@ internal sealed partial class EtcdService
     /// <param name="largest">About the size of the largest, if that is beyond a page.</param>
     /// <param name="share">What the answer has taken already.</param>
     /// <param name="call">Who gets it.</param>
-    private EtcdResult InParts(IAsyncEnumerable<IMessage> parts, long size, long largest, RequestShare share, EtcdCall call)
+    private RpcResult InParts(IAsyncEnumerable<IMessage> parts, long size, long largest, RequestShare share, RpcCall call)
     {
-        if (size > int.MaxValue) { return EtcdErrors.AnswerTooLarge; }
-        if (!share.TryTake(Copies * Math.Max(largest, PageBytes))) { return EtcdErrors.NoMemory(_options.Memory.Bytes); }
+        if (size > int.MaxValue) { return RpcErrors.AnswerTooLarge; }
+        if (!share.TryTake(Copies * Math.Max(largest, PageBytes))) { return RpcErrors.NoMemory(_options.Memory.Bytes); }
 
         return Send(parts, size, share, call);
     }
 
     /// <summary>The same for an answer that has taken all that it needs.</summary>
-    private static EtcdResult Send(ImmutableArray<IMessage> parts, RequestShare share, EtcdCall call) =>
+    private static RpcResult Send(ImmutableArray<IMessage> parts, RequestShare share, RpcCall call) =>
         Send(parts.ToAsyncEnumerable(), parts.Sum(static part => (long)part.CalculateSize()), share, call);
 
-    private static EtcdResult Send(IAsyncEnumerable<IMessage> parts, long size, RequestShare share, EtcdCall call)
+    private static RpcResult Send(IAsyncEnumerable<IMessage> parts, long size, RequestShare share, RpcCall call)
     {
         // If the caller goes before the first part is asked for, nobody comes to the end of them.
         call.Stop.UnsafeRegister(static share => ((RequestShare)share!).Dispose(), share);
-        return EtcdResult.Of(new EtcdParts(size, Until(parts, share)));
+        return RpcResult.Of(new RpcParts(size, Until(parts, share)));
     }
 
     private static async IAsyncEnumerable<IMessage> Until(IAsyncEnumerable<IMessage> parts, RequestShare share)
@@ -141,7 +141,7 @@ internal sealed partial class EtcdService
     /// of that revision in between cuts the answer.
     /// </remarks>
     private async IAsyncEnumerable<IMessage> Parts(
-        RangeResponse first, ImmutableArray<KeyValueRecord> records, RangeQuery next, RangeResponse last, EtcdCall call)
+        RangeResponse first, ImmutableArray<KeyValueRecord> records, RangeQuery next, RangeResponse last, RpcCall call)
     {
         yield return first;
         for (int from = 0; from < records.Length;)
@@ -215,9 +215,9 @@ internal sealed partial class EtcdService
     /// <summary>Reads the first keys of a range, about a page of them, without a look at the rest.</summary>
     /// <param name="query">Not sorted.</param>
     /// <param name="call">Who may read them all.</param>
-    public async ValueTask<(RangeResult Result, EtcdError? Error)> ReadSome(RangeQuery query, EtcdCall call)
+    public async ValueTask<(RangeResult Result, RpcError? Error)> ReadSome(RangeQuery query, RpcCall call)
     {
-        (IReadView? view, EtcdError? error) = await Served.Read(
+        (IReadView? view, RpcError? error) = await Served.Read(
             ReadLevel.Local, call, allowedOnLearner: true,
             KvNeeds.Range(query.Key, query.RangeEnd)).ConfigureAwait(false);
         if (view is null) { return (default, error); }

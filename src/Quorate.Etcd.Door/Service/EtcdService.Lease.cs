@@ -18,27 +18,27 @@ internal sealed partial class EtcdService
     // As etcd: whoever loses its leader must find the next one before its lease ends.
     private long LeastLeaseSeconds => (long)Math.Ceiling(1.5 * _options.ElectionTimeout.TotalSeconds);
 
-    public ValueTask<EtcdResult> LeaseGrant(LeaseGrantRequest request, EtcdCall call) => ExceedsQuota(CostOfLease)
+    public ValueTask<RpcResult> LeaseGrant(LeaseGrantRequest request, RpcCall call) => ExceedsQuota(CostOfLease)
         ? RefuseForSpace(call, KvNeeds.User)
         : Propose(new KvCommand.LeaseGrant(request.ID, Math.Max(request.TTL, LeastLeaseSeconds)), call);
 
-    public ValueTask<EtcdResult> LeaseRevoke(LeaseRevokeRequest request, EtcdCall call) =>
+    public ValueTask<RpcResult> LeaseRevoke(LeaseRevokeRequest request, RpcCall call) =>
         Propose(new KvCommand.LeaseRevoke(request.ID), call);
 
     /// <summary>One renewal; a lease that does not exist is answered with a TTL of 0.</summary>
-    public async ValueTask<EtcdResult> LeaseRenew(LeaseKeepAliveRequest request, EtcdCall call)
+    public async ValueTask<RpcResult> LeaseRenew(LeaseKeepAliveRequest request, RpcCall call)
     {
-        EtcdResult result = await Propose(new KvCommand.LeaseRenew(request.ID), call).ConfigureAwait(false);
+        RpcResult result = await Propose(new KvCommand.LeaseRenew(request.ID), call).ConfigureAwait(false);
         if (result.Response is LeaseKeepAliveResponse response) { response.ID = request.ID; }
         return result;
     }
 
     /// <summary>Renews as often as asked, and answers in that order, until the caller has half-closed or a renewal fails.</summary>
     [SuppressMessage("Reliability", "CA2012", Justification = "Each is awaited once.")]
-    public async ValueTask<EtcdError?> LeaseKeepAlive(IEtcdStream stream, EtcdCall call)
+    public async ValueTask<RpcError?> LeaseKeepAlive(IRpcStream stream, RpcCall call)
     {
         var renewals = new List<Renewal>();
-        EtcdError? failure = null;
+        RpcError? failure = null;
         bool hasEnded = false;
         ValueTask<StreamRead> read = stream.ReadAsync(call.Stop);
         while (!hasEnded)
@@ -54,7 +54,7 @@ internal sealed partial class EtcdService
                 if (count == 0 && _node.Calls is not null && !_node.Shows(_shard))
                 {
                     stream.Leave(new CarriedRenewals(next.Request!));
-                    return EtcdErrors.KeyspaceNotHere;
+                    return RpcErrors.KeyspaceNotHere;
                 }
 
                 if (count == renewals.Count) { renewals.Add(new Renewal()); }
@@ -68,7 +68,7 @@ internal sealed partial class EtcdService
             {
                 Renewal renewal = renewals[i];
                 if (renewal.IsDirect && TryAnswer(renewal, await renewal.Proposing.ConfigureAwait(false), call)) { continue; }
-                EtcdResult result = await renewal.Serving.ConfigureAwait(false);
+                RpcResult result = await renewal.Serving.ConfigureAwait(false);
                 renewal.Error = result.Error;
                 if (result.Error is null) { renewal.Response = (LeaseKeepAliveResponse)result.Response!; }
             }
@@ -87,7 +87,7 @@ internal sealed partial class EtcdService
     }
 
     [SuppressMessage("Reliability", "CA2012", Justification = "LeaseKeepAlive awaits each once.")]
-    private void Begin(Renewal renewal, LeaseKeepAliveRequest request, EtcdCall call)
+    private void Begin(Renewal renewal, LeaseKeepAliveRequest request, RpcCall call)
     {
         renewal.Id = request.ID;
         renewal.IsDirect = Served.ServesDirectly(call, allowedOnLearner: false);
@@ -105,7 +105,7 @@ internal sealed partial class EtcdService
 
     // False: its answer is under way like that of any other request.
     [SuppressMessage("Reliability", "CA2012", Justification = "LeaseKeepAlive awaits it once.")]
-    private bool TryAnswer(Renewal renewal, in ProposeResult proposed, EtcdCall call)
+    private bool TryAnswer(Renewal renewal, in ProposeResult proposed, RpcCall call)
     {
         renewal.Error = Served.FailureOf(proposed.Outcome, renewal.Term);
         if (renewal.Error is not null) { return true; }
@@ -128,15 +128,15 @@ internal sealed partial class EtcdService
         public bool IsDirect;
         public Term Term;
         public ValueTask<ProposeResult> Proposing;
-        public ValueTask<EtcdResult> Serving;
+        public ValueTask<RpcResult> Serving;
         public LeaseKeepAliveResponse Response = new() { Header = new() };
-        public EtcdError? Error;
+        public RpcError? Error;
     }
 
-    public async ValueTask<EtcdResult> LeaseTimeToLive(LeaseTimeToLiveRequest request, EtcdCall call)
+    public async ValueTask<RpcResult> LeaseTimeToLive(LeaseTimeToLiveRequest request, RpcCall call)
     {
         if (Served.Refusal(call, allowedOnLearner: false) is { } refusal) { return refusal; }
-        (ReadResult read, EtcdError? error) = await Served.OpenUnlocked(
+        (ReadResult read, RpcError? error) = await Served.OpenUnlocked(
             call, request.Keys ? KvNeeds.LeaseKeys(request.ID) : KvNeeds.User).ConfigureAwait(false);
         if (read.View is not { } view) { return error!; }
         using (view)
@@ -147,25 +147,25 @@ internal sealed partial class EtcdService
                 ID = request.ID,
                 TTL = -1,
             };
-            if (LeaseQueries.Find(view, request.ID) is not { } lease) { return EtcdResult.Of(response); }
+            if (LeaseQueries.Find(view, request.ID) is not { } lease) { return RpcResult.Of(response); }
             response.TTL = Math.Max(0, lease.Deadline - read.Clock) / 1000;
             response.GrantedTTL = lease.Seconds;
-            return request.Keys ? await AddKeys(response, view, call).ConfigureAwait(false) : EtcdResult.Of(response);
+            return request.Keys ? await AddKeys(response, view, call).ConfigureAwait(false) : RpcResult.Of(response);
         }
     }
 
-    private ValueTask<EtcdResult> AddKeys(LeaseTimeToLiveResponse response, IReadView view, EtcdCall call) => Shared(async share =>
+    private ValueTask<RpcResult> AddKeys(LeaseTimeToLiveResponse response, IReadView view, RpcCall call) => Shared(async share =>
     {
         var walk = new LeaseKeyWalk(response.ID, share);
         await _options.Memory.Turns.RunAsync(view, walk.Step, call.Stop).ConfigureAwait(false);
-        if (walk.IsRefused) { return EtcdErrors.NoMemory(_options.Memory.Bytes); }
+        if (walk.IsRefused) { return RpcErrors.NoMemory(_options.Memory.Bytes); }
         response.Keys.AddRange(walk.Keys.Select(EtcdMessages.Wrap));
-        return share.Used <= PageBytes ? EtcdResult.Of(response) : InParts([response], response.CalculateSize(), share, call);
+        return share.Used <= PageBytes ? RpcResult.Of(response) : InParts([response], response.CalculateSize(), share, call);
     });
 
-    public async ValueTask<EtcdResult> LeaseLeases(LeaseLeasesRequest request, EtcdCall call)
+    public async ValueTask<RpcResult> LeaseLeases(LeaseLeasesRequest request, RpcCall call)
     {
-        (IReadView? view, EtcdError? error) = await Served.Read(
+        (IReadView? view, RpcError? error) = await Served.Read(
             ReadLevel.Linearizable, call, allowedOnLearner: false, KvNeeds.AllLeaseKeys).ConfigureAwait(false);
         if (view is null) { return error!; }
         using (view)
@@ -174,10 +174,10 @@ internal sealed partial class EtcdService
             {
                 var walk = new LeaseWalk(share);
                 await _options.Memory.Turns.RunAsync(view, walk.Step, call.Stop).ConfigureAwait(false);
-                if (walk.IsRefused) { return EtcdErrors.NoMemory(_options.Memory.Bytes); }
+                if (walk.IsRefused) { return RpcErrors.NoMemory(_options.Memory.Bytes); }
                 var response = new LeaseLeasesResponse { Header = Served.Header(KvQueries.CurrentRevision(view)) };
                 response.Leases.AddRange(walk.Take().Select(static id => new LeaseStatus { ID = id }));
-                return share.Used <= PageBytes ? EtcdResult.Of(response) : InParts([response], response.CalculateSize(), share, call);
+                return share.Used <= PageBytes ? RpcResult.Of(response) : InParts([response], response.CalculateSize(), share, call);
             }).ConfigureAwait(false);
         }
     }

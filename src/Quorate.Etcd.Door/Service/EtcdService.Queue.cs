@@ -14,10 +14,10 @@ internal sealed partial class EtcdService
     private const long OwnLeaseSeconds = 60;
 
     /// <summary>Takes a place at the end of a queue, or finds the one that the lease has already.</summary>
-    private async ValueTask<(QueueEntry? Place, EtcdError? Error)> Enqueue(ByteString name, long lease, ByteString value, EtcdCall call)
+    private async ValueTask<(QueueEntry? Place, RpcError? Error)> Enqueue(ByteString name, long lease, ByteString value, RpcCall call)
     {
         bool isOwn = lease == 0;
-        (lease, EtcdError? error) = await LeaseOf(lease, call).ConfigureAwait(false);
+        (lease, RpcError? error) = await LeaseOf(lease, call).ConfigureAwait(false);
         if (error is not null) { return (null, error); }
         ByteString key = QueueEntry.KeyOf(name, lease);
         var first = new RequestOp { RequestRange = QueueEntry.First(name) };
@@ -25,7 +25,7 @@ internal sealed partial class EtcdService
             key, 0, new RequestOp { RequestPut = new PutRequest { Key = key, Value = value, Lease = lease } }, first);
         txn.Failure.Add(new RequestOp { RequestRange = new RangeRequest { Key = key } });
         txn.Failure.Add(first);
-        EtcdResult result = await (await Txn(txn, call).ConfigureAwait(false)).InOne().ConfigureAwait(false);
+        RpcResult result = await (await Txn(txn, call).ConfigureAwait(false)).InOne().ConfigureAwait(false);
         if (result.Error is not null)
         {
             // Of an outcome that is unknown only this undoes the rest. A lease of the caller's may have had the place before.
@@ -48,7 +48,7 @@ internal sealed partial class EtcdService
     /// <summary>Waits until the place is the first; if that fails, for whatever reason, the place is given up.</summary>
     /// <returns>The header of the read that has found it first, or what went wrong.</returns>
     /// <exception cref="OperationCanceledException">The call is to stop.</exception>
-    private async ValueTask<(ResponseHeader? Header, EtcdError? Error)> WaitToBeFirst(QueueEntry place, EtcdError ifLost, EtcdCall call)
+    private async ValueTask<(ResponseHeader? Header, RpcError? Error)> WaitToBeFirst(QueueEntry place, RpcError ifLost, RpcCall call)
     {
         ResponseHeader? header = null;
         bool goesOn = false; // At another member, which finds the place.
@@ -60,11 +60,11 @@ internal sealed partial class EtcdService
             {
                 // One view for both questions: at its revision the place was held, and nobody was before it. Who may wait was judged when it
                 // entered the queue; its token may have ended since.
-                (IReadView? view, EtcdError? error) = await Served.Read(
+                (IReadView? view, RpcError? error) = await Served.Read(
                     ReadLevel.Linearizable, call, allowedOnLearner: false, KvNeeds.Nothing).ConfigureAwait(false);
                 if (view is null)
                 {
-                    goesOn = error == EtcdErrors.KeyspaceNotHere;
+                    goesOn = error == RpcErrors.KeyspaceNotHere;
                     return (null, error);
                 }
 
@@ -100,9 +100,9 @@ internal sealed partial class EtcdService
     }
 
     // If it fails, the place stays as long as its lease: that is what leases are for.
-    private async ValueTask Leave(QueueEntry place, EtcdCall call)
+    private async ValueTask Leave(QueueEntry place, RpcCall call)
     {
-        EtcdCall withoutCaller = WithoutCaller(call);
+        RpcCall withoutCaller = WithoutCaller(call);
         if (place.HasOwnLease)
         {
             await LeaseRevoke(new LeaseRevokeRequest { ID = place.Lease }, withoutCaller).ConfigureAwait(false);
@@ -114,11 +114,11 @@ internal sealed partial class EtcdService
     }
 
     /// <summary>The caller's lease, or, if it has none, a new one.</summary>
-    private async ValueTask<(long Lease, EtcdError? Error)> LeaseOf(long lease, EtcdCall call)
+    private async ValueTask<(long Lease, RpcError? Error)> LeaseOf(long lease, RpcCall call)
     {
         if (lease != 0) { return (lease, null); }
-        EtcdResult granted = await LeaseGrant(new LeaseGrantRequest { TTL = OwnLeaseSeconds, ID = call.OwnLease }, call).ConfigureAwait(false);
-        if (granted.Error == EtcdErrors.LeaseExists && call.OwnLease != 0) { return (call.OwnLease, null); } // Another member had made it for the same call.
+        RpcResult granted = await LeaseGrant(new LeaseGrantRequest { TTL = OwnLeaseSeconds, ID = call.OwnLease }, call).ConfigureAwait(false);
+        if (granted.Error == RpcErrors.LeaseExists && call.OwnLease != 0) { return (call.OwnLease, null); } // Another member had made it for the same call.
         return granted.Response is LeaseGrantResponse response ? (response.ID, null) : (0, granted.Error);
     }
 
@@ -141,22 +141,22 @@ internal sealed partial class EtcdService
     }
 
     // What is undone when the caller has gone must not stop because it has, nor because its token has ended.
-    private static EtcdCall WithoutCaller(EtcdCall call) => call with { Stop = CancellationToken.None, IsMember = true };
+    private static RpcCall WithoutCaller(RpcCall call) => call with { Stop = CancellationToken.None, IsMember = true };
 
-    private static CancellationTokenRegistration WakeOnStop(IWakeSignal signal, EtcdCall call) =>
+    private static CancellationTokenRegistration WakeOnStop(IWakeSignal signal, RpcCall call) =>
         call.Stop.UnsafeRegister(static waiting => ((IWakeSignal)waiting!).Wake(), signal);
 
     /// <summary>
     /// Serves an RPC of a recipe, which consists of other requests and may wait for long. Their errors get the code
     /// Unknown, as in etcd, where the recipe is a client of the server that it runs in.
     /// </summary>
-    private ValueTask<EtcdResult> ServeRecipe(EtcdCall call, Func<EtcdCall, ValueTask<EtcdResult>> recipe)
+    private ValueTask<RpcResult> ServeRecipe(RpcCall call, Func<RpcCall, ValueTask<RpcResult>> recipe)
     {
         if (Served.Refusal(call, allowedOnLearner: false) is { } refusal) { return new(refusal); }
         return _shared.ServeLasting(call with { RequireLeader = false }, async inner =>
         {
-            EtcdResult result = await recipe(inner).ConfigureAwait(false);
-            return result.Error is { } error && error != EtcdErrors.KeyspaceNotHere
+            RpcResult result = await recipe(inner).ConfigureAwait(false);
+            return result.Error is { } error && error != RpcErrors.KeyspaceNotHere
                 ? error with { Status = GrpcStatus.Unknown }
                 : result;
         });

@@ -36,21 +36,21 @@ internal sealed partial class EtcdService
         && _node.StatusOf(_shard) is { } status && status.DiskBytes + bytes >= quota;
 
     // Whoever may not write may not raise it either.
-    private async ValueTask<EtcdResult> RefuseForSpace(EtcdCall call, KvNeeds needs)
+    private async ValueTask<RpcResult> RefuseForSpace(RpcCall call, KvNeeds needs)
     {
         // Raised once: a client that goes on trying must not fill the log.
         var alarm = new KvAlarm(_node.Node.Value, KvAlarmType.NoSpace);
-        (IReadView? view, EtcdError? error) = await Served.Read(
+        (IReadView? view, RpcError? error) = await Served.Read(
             ReadLevel.Local, call, allowedOnLearner: false, needs).ConfigureAwait(false);
         if (view is null) { return error!; }
         bool isRaised;
         using (view) { isRaised = KvQueries.Alarms(view).Contains(alarm); }
         if (!isRaised)
         {
-            EtcdResult raised = await Propose(new KvCommand.Alarm(Raise: true, alarm.Member, alarm.Type), call with { IsMember = true }).ConfigureAwait(false);
+            RpcResult raised = await Propose(new KvCommand.Alarm(Raise: true, alarm.Member, alarm.Type), call with { IsMember = true }).ConfigureAwait(false);
             if (raised.Error is { } failed) { return failed; }
         }
 
-        return EtcdErrors.NoSpace;
+        return RpcErrors.NoSpace;
     }
 }

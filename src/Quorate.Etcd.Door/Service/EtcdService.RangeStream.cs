@@ -13,15 +13,15 @@ internal sealed partial class EtcdService
     /// All pages are of the revision of the first. No view is held while the client reads: a compaction in between ends the
     /// stream with "compacted", as in etcd.
     /// </remarks>
-    public async ValueTask<EtcdError?> RangeStream(IEtcdStream stream, EtcdCall call)
+    public async ValueTask<RpcError?> RangeStream(IRpcStream stream, RpcCall call)
     {
         StreamRead read = await stream.ReadAsync(call.Stop).ConfigureAwait(false);
-        if (read.Request is not RangeRequest request) { return read.Error ?? EtcdErrors.CutShort; }
+        if (read.Request is not RangeRequest request) { return read.Error ?? RpcErrors.CutShort; }
         RangeQuery query = EtcdMessages.ToQuery(request);
         KvRefusal refusal = RequestChecks.Check(query);
-        if (refusal != KvRefusal.None) { return EtcdErrors.Of(refusal); }
-        if (query.SortTarget != KvSortTarget.Key || query.SortOrder == KvSortOrder.Descending) { return EtcdErrors.NoSortInStreams; }
-        if (query.HasRevisionFilter) { return EtcdErrors.NoFiltersInStreams; }
+        if (refusal != KvRefusal.None) { return RpcErrors.Of(refusal); }
+        if (query.SortTarget != KvSortTarget.Key || query.SortOrder == KvSortOrder.Descending) { return RpcErrors.NoSortInStreams; }
+        if (query.HasRevisionFilter) { return RpcErrors.NoFiltersInStreams; }
 
         ReadLevel level = Served.LevelOf(call, request.Serializable);
         KvNeeds needs = KvNeeds.Range(query.Key, query.RangeEnd);
@@ -29,7 +29,7 @@ internal sealed partial class EtcdService
         using RequestShare share = NewShare();
         while (true)
         {
-            (IReadView? view, EtcdError? error) =
+            (IReadView? view, RpcError? error) =
                 await Served.Read(level, call, allowedOnLearner: false, needs).ConfigureAwait(false);
             if (view is null) { return error; }
             RangeResult page;
@@ -41,11 +41,11 @@ internal sealed partial class EtcdService
                 if (isLast && page.More) { page = page with { Count = page.Count + await Rest(view, After(query, page), call.Stop).ConfigureAwait(false) }; }
             }
 
-            if (page.Refusal != KvRefusal.None) { return EtcdErrors.Of(page.Refusal); }
+            if (page.Refusal != KvRefusal.None) { return RpcErrors.Of(page.Refusal); }
             if (!isLast) { sent += page.Count; }
             RangeResponse response = EtcdMessages.ToMessage(page, isLast ? Served.Header(page.Revision) : null);
             long held = (long)Copies * response.CalculateSize();
-            if (held > share.Used && !share.TryTake(held - share.Used)) { return EtcdErrors.NoMemory(_options.Memory.Bytes); }
+            if (held > share.Used && !share.TryTake(held - share.Used)) { return RpcErrors.NoMemory(_options.Memory.Bytes); }
             response.Count = isLast ? sent + page.Count : 0;
             response.More = isLast && page.More;
             await stream.WriteAsync(new RangeStreamResponse { RangeResponse = response }, call.Stop).ConfigureAwait(false);

@@ -17,12 +17,12 @@ internal sealed partial class EtcdService
     /// <summary>Tells this node's watchers. Whoever owns the service calls it when the shard has changed.</summary>
     public WatchHub Watches { get; }
 
-    public async ValueTask<EtcdError?> Watch(IEtcdStream stream, EtcdCall call)
+    public async ValueTask<RpcError?> Watch(IRpcStream stream, RpcCall call)
     {
         var session = new WatchSession(
             Watches, OpenLocal, Served.Header, stream.Wake, _options.MaxRequestBytes, _options.MaxWatchQueueBytes);
         var guard = new WatchGuard(Served.Access.Gate, OpenLocal);
-        using CancellationTokenRegistration stopped = call.Stop.UnsafeRegister(static waiting => ((IEtcdStream)waiting!).Wake(), stream);
+        using CancellationTokenRegistration stopped = call.Stop.UnsafeRegister(static waiting => ((IRpcStream)waiting!).Wake(), stream);
         using var reads = CancellationTokenSource.CreateLinkedTokenSource(call.Stop);
         try
         {
@@ -37,9 +37,9 @@ internal sealed partial class EtcdService
 
                     if (read.Request is WatchRequest request)
                     {
-                        (string? reason, EtcdError? unjudged) =
+                        (string? reason, RpcError? unjudged) =
                             await Denied(request, call, guard).ConfigureAwait(false);
-                        bool isForwarded = unjudged == EtcdErrors.KeyspaceNotHere && _node.Calls is not null;
+                        bool isForwarded = unjudged == RpcErrors.KeyspaceNotHere && _node.Calls is not null;
                         if (isForwarded) { session.LeaveUnserved(request.CreateRequest); }
                         else if (unjudged is not null) { return unjudged; }
                         else if (reason is not null) { session.Refuse(reason); }
@@ -53,7 +53,7 @@ internal sealed partial class EtcdService
                 if (session.Failure is { } failure)
                 {
                     if (guard.IsDue && guard.Check(RangesOf(session)) is { } revoked) { return revoked; }
-                    if (failure == EtcdErrors.KeyspaceNotHere) { await Leave(stream, session, reading, reads, call.Stop).ConfigureAwait(false); }
+                    if (failure == RpcErrors.KeyspaceNotHere) { await Leave(stream, session, reading, reads, call.Stop).ConfigureAwait(false); }
                     return failure;
                 }
 
@@ -73,7 +73,7 @@ internal sealed partial class EtcdService
                 else if (!hasWritten) { await stream.WaitAsync().ConfigureAwait(false); }
             }
 
-            return EtcdErrors.Canceled;
+            return RpcErrors.Canceled;
         }
         finally
         {
@@ -86,7 +86,7 @@ internal sealed partial class EtcdService
     private static void EndReads(CancellationTokenSource reads) => reads.Cancel();
 
     // What there is to tell is told; the rest is for another member.
-    private static async ValueTask Leave(IEtcdStream stream, WatchSession session, Task<StreamRead>? reading, CancellationTokenSource reads, CancellationToken stop)
+    private static async ValueTask Leave(IRpcStream stream, WatchSession session, Task<StreamRead>? reading, CancellationTokenSource reads, CancellationToken stop)
     {
         session.Detach();
         while (session.TryTake(out EncodedWatchResponse response)) { await stream.WriteAsync(response, stop).ConfigureAwait(false); }
@@ -106,12 +106,12 @@ internal sealed partial class EtcdService
     }
 
     // Why a watch is refused to its caller, in etcd's form; or why nobody can tell, which ends the stream. Whoever may begin one keeps it, as in etcd.
-    private async ValueTask<(string? Reason, EtcdError? Unjudged)> Denied(
-        WatchRequest request, EtcdCall call, WatchGuard guard)
+    private async ValueTask<(string? Reason, RpcError? Unjudged)> Denied(
+        WatchRequest request, RpcCall call, WatchGuard guard)
     {
         if (request.CreateRequest is not { StartRevision: >= 0 } create) { return default; }
         ByteString key = create.Key.IsEmpty ? ByteString.CopyFrom(0) : create.Key;
-        (ReadResult read, EtcdError? error) = await Served.Access.Open(
+        (ReadResult read, RpcError? error) = await Served.Access.Open(
             ReadLevel.Local, call, KvNeeds.Range(key.Memory, create.RangeEnd.Memory)).ConfigureAwait(false);
         using (IReadView? view = read.View)
         {
@@ -139,7 +139,7 @@ internal sealed partial class EtcdService
         }
     }
 
-    private static Task<StreamRead> NextRequest(IEtcdStream stream, CancellationToken stop)
+    private static Task<StreamRead> NextRequest(IRpcStream stream, CancellationToken stop)
     {
         Task<StreamRead> reading = stream.ReadAsync(stop).AsTask();
         if (reading.IsCompleted) { stream.Wake(); }

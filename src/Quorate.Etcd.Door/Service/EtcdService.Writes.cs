@@ -21,7 +21,7 @@ internal sealed partial class EtcdService
     private readonly SemaphoreSlim _largeWrites = new(1);
 
     /// <summary>Replicates a write that was checked, if its cost is within the limits.</summary>
-    private ValueTask<EtcdResult> ProposeWrite(KvCommand.Op operation, EtcdCall call)
+    private ValueTask<RpcResult> ProposeWrite(KvCommand.Op operation, RpcCall call)
     {
         bool isLittle = operation switch
         {
@@ -32,24 +32,24 @@ internal sealed partial class EtcdService
         return isLittle ? ProposeLittle(operation, call) : Shared(share => ProposeCounted(operation, share, call));
     }
 
-    private async ValueTask<EtcdResult> ProposeLittle(KvCommand.Op operation, EtcdCall call)
+    private async ValueTask<RpcResult> ProposeLittle(KvCommand.Op operation, RpcCall call)
     {
         var bytes = new ByteWriter();
         operation.Encode(bytes);
-        (KvReply? reply, EtcdError? error) = await Served.Replicate(bytes.WrittenMemory, call).ConfigureAwait(false);
+        (KvReply? reply, RpcError? error) = await Served.Replicate(bytes.WrittenMemory, call).ConfigureAwait(false);
         return reply is null ? error! : await AnswerLittle(reply, call).ConfigureAwait(false);
     }
 
     // A list that only read has changed nothing, so its answer may still be refused for want of memory.
-    private ValueTask<EtcdResult> AnswerLittle(KvReply reply, EtcdCall call)
+    private ValueTask<RpcResult> AnswerLittle(KvReply reply, RpcCall call)
     {
-        EtcdResult answer = Answer(reply);
+        RpcResult answer = Answer(reply);
         return reply is KvReply.Txn { Responses.IsEmpty: false } txn && txn.Responses.All(static one => one is KvReply.Range)
             ? Whole(answer.Response!, answer.Response!.CalculateSize(), call)
             : new(answer);
     }
 
-    private async ValueTask<EtcdResult> ProposeCounted(KvCommand.Op operation, RequestShare share, EtcdCall call)
+    private async ValueTask<RpcResult> ProposeCounted(KvCommand.Op operation, RequestShare share, RpcCall call)
     {
         bool isLarge = false;
         try
@@ -63,14 +63,14 @@ internal sealed partial class EtcdService
             }
 
             bool takesSteps = operation is KvCommand.DeleteRange { PrevKv: false };
-            if (cost is not null && !takesSteps && (cost.IsTooMuch || cost.PassedBytes > MostPassedBytes)) { return EtcdErrors.TooMuch; }
-            if (cost is not null && !share.TryTake(Copies * cost.AnswerBytes)) { return EtcdErrors.NoMemory(_options.Memory.Bytes); }
+            if (cost is not null && !takesSteps && (cost.IsTooMuch || cost.PassedBytes > MostPassedBytes)) { return RpcErrors.TooMuch; }
+            if (cost is not null && !share.TryTake(Copies * cost.AnswerBytes)) { return RpcErrors.NoMemory(_options.Memory.Bytes); }
             var bytes = new ByteWriter();
             operation.Encode(bytes);
-            (KvReply? reply, EtcdError? error) =
+            (KvReply? reply, RpcError? error) =
                 await Served.Replicate(bytes.WrittenMemory, call).ConfigureAwait(false);
             if (reply is null) { return error!; }
-            EtcdResult result = Answer(reply);
+            RpcResult result = Answer(reply);
             return share.Used > PageBytes && result.Response is { } response ? Send([.. PartsOf(response)], share, call) : result;
         }
         finally
@@ -83,7 +83,7 @@ internal sealed partial class EtcdService
         cost is not null && (cost.Keys > LargeWriteKeys || cost.AnswerBytes + cost.DeletedBytes > LargeWriteBytes || cost.PassedBytes > LargeWriteBytes);
 
     // Null if this member cannot tell whether the caller may: that is judged where the command is applied, and so is its cost.
-    private async ValueTask<CommandCost?> CostOf(KvCommand.Op operation, EtcdCall call)
+    private async ValueTask<CommandCost?> CostOf(KvCommand.Op operation, RpcCall call)
     {
         KvCommand.Txn txn = operation as KvCommand.Txn ?? new([], [operation], []);
         (IReadView? view, _) =

@@ -15,7 +15,7 @@ namespace Quorate.FrontDoors.Etcd;
 internal sealed partial class EtcdService : IKeyService
 {
     private readonly RpcService _shared;
-    private readonly EtcdServiceOptions _options;
+    private readonly RpcServiceOptions _options;
     private readonly INodeClient _node;
     private readonly ShardId _shard;
     private readonly Func<IWakeSignal> _newSignal;
@@ -23,7 +23,7 @@ internal sealed partial class EtcdService : IKeyService
     /// <param name="shared">Serves what keyspaces of all kinds have.</param>
     /// <param name="options">What to serve.</param>
     /// <param name="newSignal">Creates the signal on which a lock or a campaign waits.</param>
-    public EtcdService(RpcService shared, EtcdServiceOptions options, Func<IWakeSignal> newSignal)
+    public EtcdService(RpcService shared, RpcServiceOptions options, Func<IWakeSignal> newSignal)
     {
         _shared = shared;
         _options = options;
@@ -45,13 +45,13 @@ internal sealed partial class EtcdService : IKeyService
 
     /// <summary>Replicates a command that was checked, and translates the machine's reply.</summary>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    private async ValueTask<EtcdResult> Propose(ReadOnlyMemory<byte> command, EtcdCall call)
+    private async ValueTask<RpcResult> Propose(ReadOnlyMemory<byte> command, RpcCall call)
     {
-        (KvReply? reply, EtcdError? error) = await Served.Replicate(command, call).ConfigureAwait(false);
+        (KvReply? reply, RpcError? error) = await Served.Replicate(command, call).ConfigureAwait(false);
         return reply is null ? error! : Answer(reply);
     }
 
-    private EtcdResult Answer(KvReply reply) => reply is KvReply.Refused refused
-        ? EtcdErrors.Of(refused.Refusal)
-        : EtcdResult.Of(EtcdMessages.ToMessage(reply, Served.Header(reply.Revision)));
+    private RpcResult Answer(KvReply reply) => reply is KvReply.Refused refused
+        ? RpcErrors.Of(refused.Refusal)
+        : RpcResult.Of(EtcdMessages.ToMessage(reply, Served.Header(reply.Revision)));
 }

@@ -20,7 +20,7 @@ internal sealed class WatchGuard(AuthGate gate, Func<IReadView?> open)
         && (state.IsLocked || ClusterUser.IsQualified(_caller.User) || (state.HasCopy && _caller.IsCertified));
 
     /// <summary>Notes the caller of a watch that a view has allowed. Its token may expire afterwards.</summary>
-    public void Admit(IReadView view, EtcdCall call)
+    public void Admit(IReadView view, RpcCall call)
     {
         KvAuthState state = gate.StateOf(view);
         _revision ??= state.Revision;
@@ -35,15 +35,15 @@ internal sealed class WatchGuard(AuthGate gate, Func<IReadView?> open)
     }
 
     /// <summary>Why the stream must end; null if its caller may still read all ranges.</summary>
-    public EtcdError? Check(IEnumerable<KvNeeds> ranges)
+    public RpcError? Check(IEnumerable<KvNeeds> ranges)
     {
         using IReadView? view = open();
-        if (view is null) { return EtcdErrors.KeyspaceNotHere; }
+        if (view is null) { return RpcErrors.KeyspaceNotHere; }
         KvAuthState state = gate.StateOf(view);
         foreach (KvNeeds needs in ranges.Prepend(KvNeeds.User))
         {
             KvRefusal refusal = gate.Check(view, state, _caller, needs);
-            if (refusal != KvRefusal.None) { return EtcdErrors.Of(refusal); }
+            if (refusal != KvRefusal.None) { return RpcErrors.Of(refusal); }
         }
 
         _revision = state.Revision;

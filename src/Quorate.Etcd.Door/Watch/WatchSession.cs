@@ -71,7 +71,7 @@ internal sealed class WatchSession
     }
 
     /// <summary>Why the stream must end, its client to go elsewhere: this node does not hold the shard (any more). Null as long as it does.</summary>
-    public EtcdError? Failure { get; private set; }
+    public RpcError? Failure { get; private set; }
 
     /// <summary>All that live.</summary>
     public IReadOnlyCollection<Watcher> Watchers => _watchers.Values;
@@ -108,7 +108,7 @@ internal sealed class WatchSession
 
     /// <summary>Leaves a request to the next member, because this one has lost its replica.</summary>
     public void LeaveUnserved(WatchCreateRequest request) =>
-        (Failure, _unserved) = (EtcdErrors.KeyspaceNotHere, request);
+        (Failure, _unserved) = (RpcErrors.KeyspaceNotHere, request);
 
     /// <summary>Answers a request for a watch with the reason why there is none.</summary>
     public void Refuse(string reason) => Enqueue(new Item(Kind.Refused, AllWatches, CurrentRevision()) { Reason = reason });
@@ -167,7 +167,7 @@ internal sealed class WatchSession
         {
             if (view is null)
             {
-                Failure = EtcdErrors.Of(RequestOutcome.NoShard);
+                Failure = RpcErrors.Of(RequestOutcome.NoShard);
                 return false;
             }
 
@@ -287,9 +287,9 @@ internal sealed class WatchSession
         byte[] key = request.Key.IsEmpty ? [0] : request.Key.ToByteArray();
         byte[]? end = request.RangeEnd.IsEmpty ? null : request.RangeEnd.Span is [0] ? [] : request.RangeEnd.ToByteArray();
         long id = request.WatchId;
-        string? refusal = request.StartRevision < 0 ? EtcdErrors.Compacted.Message
-            : end is { Length: > 0 } && key.AsSpan().SequenceCompareTo(end) >= 0 ? EtcdErrors.EmptyWatchRange
-            : id != 0 && _watchers.ContainsKey(id) ? EtcdErrors.DuplicateWatchId
+        string? refusal = request.StartRevision < 0 ? RpcErrors.Compacted.Message
+            : end is { Length: > 0 } && key.AsSpan().SequenceCompareTo(end) >= 0 ? RpcErrors.EmptyWatchRange
+            : id != 0 && _watchers.ContainsKey(id) ? RpcErrors.DuplicateWatchId
             : null;
         if (refusal is not null)
         {

@@ -59,7 +59,7 @@ internal sealed class AuthGate
 
     /// <summary>Who sends a request, as of a view in which users are asked for.</summary>
     /// <returns>Nobody if the request does not say; an error if what it says is not true.</returns>
-    public (KvCaller Caller, KvRefusal Refusal) Identify(EtcdCall call, IReadView view)
+    public (KvCaller Caller, KvRefusal Refusal) Identify(RpcCall call, IReadView view)
     {
         if (call.IsMember) { return (KvCaller.Member, KvRefusal.None); }
         if (call.Token is { } token)
@@ -90,7 +90,7 @@ internal sealed class AuthGate
     }
 
     /// <summary>Judges a read of a view.</summary>
-    public KvRefusal Check(IReadView view, EtcdCall call, in KvNeeds needs)
+    public KvRefusal Check(IReadView view, RpcCall call, in KvNeeds needs)
     {
         KvAuthState state = StateOf(view);
         if (needs.IsNothing) { return KvRefusal.None; }
@@ -109,13 +109,13 @@ internal sealed class AuthGate
             or KvRefusal.ProtocolLoginNeeded;
 
     // What takes the role root in other keyspaces takes an administrator of the protocol here.
-    private KvRefusal CheckProtocolLogin(IReadView view, in KvAuthState state, EtcdCall call) =>
+    private KvRefusal CheckProtocolLogin(IReadView view, in KvAuthState state, RpcCall call) =>
         ProtocolUsers is not { } users || call.IsMember || !users.RequireLogin(view)
             || ProtocolLogin.IsAdministrator(users, view, call.Token) || IsClusterAdministrator(view, state, call)
             ? KvRefusal.None
             : KvRefusal.ProtocolLoginNeeded;
 
-    private bool IsClusterAdministrator(IReadView view, in KvAuthState state, EtcdCall call) =>
+    private bool IsClusterAdministrator(IReadView view, in KvAuthState state, RpcCall call) =>
         state.TrustsCluster && Identify(call, view) is (var caller, KvRefusal.None)
         && AccessOf(view, state, caller) is { OfCluster: not null }
         && Check(view, state with { IsEnabled = true }, caller, KvNeeds.Root) == KvRefusal.None;

@@ -15,10 +15,10 @@ internal static class KeyspaceChoice
     private const string Prefix = "/keyspaces/";
 
     /// <summary>The name that was asked for, null if none was; or why it cannot be told. Takes the name out of the request's path.</summary>
-    public static (string? Name, EtcdError? Error) Of(HttpContext context)
+    public static (string? Name, RpcError? Error) Of(HttpContext context)
     {
         string path = context.Request.Path.Value ?? "";
-        (string? Name, EtcdError? Error) choice = Of(
+        (string? Name, RpcError? Error) choice = Of(
             context.Features.Get<DoorPort>()?.Keyspace, context.Request.Headers.TryGetValue(Header, out var value) ? value.ToString() : null, ref path);
         context.Request.Path = path;
         return choice;
@@ -28,10 +28,10 @@ internal static class KeyspaceChoice
     /// <param name="portKeyspace">The port's keyspace, if it is for one.</param>
     /// <param name="header">The metadata's or header's, if it is there.</param>
     /// <param name="path">The request's path; a keyspace in it is taken out.</param>
-    public static (string? Name, EtcdError? Error) Of(string? portKeyspace, string? header, ref string path)
+    public static (string? Name, RpcError? Error) Of(string? portKeyspace, string? header, ref string path)
     {
         string? name = portKeyspace;
-        EtcdError? error = null;
+        RpcError? error = null;
         Add(header, ref name, ref error);
         if (path.StartsWith(Prefix, StringComparison.Ordinal))
         {
@@ -43,10 +43,10 @@ internal static class KeyspaceChoice
         return (name, error);
     }
 
-    private static void Add(string? added, ref string? name, ref EtcdError? error)
+    private static void Add(string? added, ref string? name, ref RpcError? error)
     {
         if (added is null) { return; }
-        if (name is not null && name != added) { error ??= EtcdErrors.KeyspacesContradict; }
+        if (name is not null && name != added) { error ??= RpcErrors.KeyspacesContradict; }
         name ??= added;
     }
 }

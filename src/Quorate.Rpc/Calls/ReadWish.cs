@@ -27,13 +27,13 @@ internal sealed class ReadWish
         _tell = tell;
         bool isRead = !text.StartsWith(Session, StringComparison.Ordinal) ? ReadLevelText.TryParse(text, out _level)
             : TryReadRevision(text.AsSpan(Session.Length), out _revision) || TryReadToken(text[Session.Length..], out _level);
-        if (!isRead) { Objection = EtcdErrors.NoReadLevel(text.Length <= MostQuoted ? text : text[..MostQuoted] + "..."); }
+        if (!isRead) { Objection = RpcErrors.NoReadLevel(text.Length <= MostQuoted ? text : text[..MostQuoted] + "..."); }
     }
 
     private ReadWish(in ReadLevel level) => _level = level;
 
     /// <summary>Why the request cannot be served; null if it can.</summary>
-    public EtcdError? Objection { get; }
+    public RpcError? Objection { get; }
 
     /// <summary>True if what the answer was is told.</summary>
     public bool IsTold => _tell is not null;

@@ -17,7 +17,7 @@ internal sealed class GrpcAdaptor
         Func<string, IDirectPath?> directPathOf)
     {
         _service = service;
-        _newRoute = path => service.Rpcs.ByPath.TryGetValue(path, out EtcdRpc? unary)
+        _newRoute = path => service.Rpcs.ByPath.TryGetValue(path, out UnaryRpc? unary)
             ? new UnaryRoute(service, unary, maxMessageBytes, meters, meters.Of(path), router, directPathOf(path))
             : new StreamRoute(
                 service, service.Rpcs.StreamsByPath[path], maxMessageBytes, meters, meters.Of(path), router);
@@ -27,7 +27,7 @@ internal sealed class GrpcAdaptor
     public void Open(Http2Stream stream)
     {
         if (RouteOf(stream.Path!) is not { } route) { GrpcMessages.Refuse(stream, NotServed(stream.Path!)); }
-        else if (stream.Encoding is not (null or "identity")) { GrpcMessages.Refuse(stream, EtcdErrors.CompressionNotSupported(stream.Encoding)); }
+        else if (stream.Encoding is not (null or "identity")) { GrpcMessages.Refuse(stream, RpcErrors.CompressionNotSupported(stream.Encoding)); }
         else if (_service.ObjectionTo(stream.Path!) is { } objection) { GrpcMessages.Refuse(stream, objection); }
         else { stream.Call = route; }
     }
@@ -38,13 +38,13 @@ internal sealed class GrpcAdaptor
             ? _routes.GetOrAdd(path, _newRoute)
         : null;
 
-    private EtcdError NotServed(string path)
+    private RpcError NotServed(string path)
     {
         int slash = path.LastIndexOf('/');
-        if (slash <= 0) { return EtcdErrors.MalformedPath(path); }
+        if (slash <= 0) { return RpcErrors.MalformedPath(path); }
         string service = path[1..slash];
         return _service.Rpcs.Services.Contains(service)
-            ? EtcdErrors.UnknownMethod(path[(slash + 1)..], service)
-            : EtcdErrors.UnknownService(service);
+            ? RpcErrors.UnknownMethod(path[(slash + 1)..], service)
+            : RpcErrors.UnknownService(service);
     }
 }

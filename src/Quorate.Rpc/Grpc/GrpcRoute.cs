@@ -34,7 +34,7 @@ internal abstract class GrpcRoute(RpcService service, int maxMessageBytes, DoorM
     /// <inheritdoc/>
     public bool MayBegin(Http2Stream stream, ReadOnlySpan<byte> prefix, out int length)
     {
-        EtcdError? refusal = GrpcMessages.ReadPrefix(prefix, MaxMessageBytes, out length);
+        RpcError? refusal = GrpcMessages.ReadPrefix(prefix, MaxMessageBytes, out length);
         if (refusal is null) { return true; }
         long start = Meter.Start();
         Meter.End(GrpcMessages.Refuse(stream, refusal), start);
@@ -45,10 +45,10 @@ internal abstract class GrpcRoute(RpcService service, int maxMessageBytes, DoorM
     public abstract void Start(Http2Stream stream, in ReadOnlySequence<byte> message, bool isWhole, bool othersWait);
 
     /// <summary>What comes with the request besides its message. Starts the caller's deadline.</summary>
-    public static EtcdCall CallOf(Http2Stream stream)
+    public static RpcCall CallOf(Http2Stream stream)
     {
         if (GrpcTimeout.Parse(stream.Timeout) is { } timeout) { stream.CancelAfter(timeout); }
-        return new EtcdCall(
+        return new RpcCall(
             stream.RequiresLeader, stream.Stop, stream.User, stream.Token ?? TokenHeader.WithoutBearer(stream.Authorization))
         {
             From = stream.Client,
@@ -69,21 +69,21 @@ internal abstract class GrpcRoute(RpcService service, int maxMessageBytes, DoorM
     protected SlowRequest Describe(Http2Stream stream, GrpcStatus status, TimeSpan took, CallSubject subject)
     {
         string? token = stream.Token ?? TokenHeader.WithoutBearer(stream.Authorization);
-        string user = Served.Access.NameOf(new EtcdCall(RequireLeader: false, default, stream.User, token));
+        string user = Served.Access.NameOf(new RpcCall(RequireLeader: false, default, stream.User, token));
         byte[] key = Served.MayReportKeys ? SlowRequests.Cut(subject.Key.Span) : [];
         return new("etcd", Meter.Call, key, took, status == GrpcStatus.OK ? "ok" : subject.Refusal ?? status.ToString(), stream.Client, user, subject.Times);
     }
 
     // The caller's own deadline explains all that fails after it (etcd answers with the context's error, too).
-    protected static EtcdError Explained(EtcdError error, Http2Stream stream) =>
+    protected static RpcError Explained(RpcError error, Http2Stream stream) =>
         !stream.Stop.IsCancellationRequested ? error
-        : stream.IsAborted ? EtcdErrors.Canceled
-        : EtcdErrors.DeadlineExceeded;
+        : stream.IsAborted ? RpcErrors.Canceled
+        : RpcErrors.DeadlineExceeded;
 }
 
 /// <summary>A unary RPC.</summary>
 internal sealed class UnaryRoute(
-    RpcService service, EtcdRpc rpc, int maxMessageBytes, DoorMeters meters, RpcMeter meter, CallRouter? router,
+    RpcService service, UnaryRpc rpc, int maxMessageBytes, DoorMeters meters, RpcMeter meter, CallRouter? router,
     IDirectPath? direct)
     : GrpcRoute(service, maxMessageBytes, meters, meter)
 {
@@ -121,7 +121,7 @@ internal sealed class UnaryRoute(
             }
         }
 
-        StreamRead read = isWhole ? GrpcMessages.Parse(message, rpc.Parser) : new(null, EtcdErrors.CutShort);
+        StreamRead read = isWhole ? GrpcMessages.Parse(message, rpc.Parser) : new(null, RpcErrors.CutShort);
         if (read.Request is not null) { Meters.CountReceived(Meter, (int)message.Length); }
         if (!IsBrief(read.Request))
         {
@@ -196,7 +196,7 @@ internal sealed class UnaryRoute(
 
     private async Task ServeLaterAsync(Http2Stream stream, byte[] request, ThrottleTurn turn)
     {
-        EtcdError? refusal = await LimitedCalls.WaitAsync(_throttle!, turn, stream, request.Length)
+        RpcError? refusal = await LimitedCalls.WaitAsync(_throttle!, turn, stream, request.Length)
             .ConfigureAwait(false);
         StreamRead read = refusal is null ? GrpcMessages.Parse(new(request), rpc.Parser) : new(null, refusal);
         if (read.Request is not null) { Meters.CountReceived(Meter, request.Length); }
@@ -207,14 +207,14 @@ internal sealed class UnaryRoute(
     {
         long start = Meter.Start();
         var subject = new MessageSubject(read.Request);
-        ValueTask<EtcdResult> serving;
+        ValueTask<RpcResult> serving;
         try
         {
             serving = read.Request is null ? new(read.Error!) : Service.Serve(rpc, read.Request, CallOf(stream) with { Subject = subject });
         }
         catch (Exception e)
         {
-            serving = ValueTask.FromException<EtcdResult>(e);
+            serving = ValueTask.FromException<RpcResult>(e);
         }
 
         return FinishAsync(stream, serving, start, subject);
@@ -222,10 +222,10 @@ internal sealed class UnaryRoute(
 
     /// <summary>Waits for a call's result, answers and ends it.</summary>
     [SuppressMessage("Design", "CA1031", Justification = "Whatever goes wrong, the call must be answered and released.")]
-    public async Task FinishAsync(Http2Stream stream, ValueTask<EtcdResult> serving, long start, CallSubject subject)
+    public async Task FinishAsync(Http2Stream stream, ValueTask<RpcResult> serving, long start, CallSubject subject)
     {
         GrpcStatus status = GrpcStatus.Canceled;
-        EtcdResult result;
+        RpcResult result;
         bool goesOn = false;
         try
         {
@@ -235,7 +235,7 @@ internal sealed class UnaryRoute(
             }
             catch (OperationCanceledException)
             {
-                result = EtcdErrors.Canceled;
+                result = RpcErrors.Canceled;
             }
             catch (Exception e)
             {
@@ -243,7 +243,7 @@ internal sealed class UnaryRoute(
             }
 
             subject.Refusal = result.Error?.Message;
-            goesOn = result.Error == EtcdErrors.KeyspaceNotHere && router is not null && subject.Request is { } request && router.TryGoOn(stream, Service.Keyspace, request);
+            goesOn = result.Error == RpcErrors.KeyspaceNotHere && router is not null && subject.Request is { } request && router.TryGoOn(stream, Service.Keyspace, request);
             if (goesOn) { return; }
             status = result.Error is { } error
                 ? GrpcMessages.Refuse(stream, Explained(error, stream))
@@ -262,11 +262,11 @@ internal sealed class UnaryRoute(
         }
     }
 
-    private async ValueTask<GrpcStatus> AnswerAsync(Http2Stream stream, EtcdResult result)
+    private async ValueTask<GrpcStatus> AnswerAsync(Http2Stream stream, RpcResult result)
     {
         // A size that does not fit overflows into a negative one.
         long size = result.Parts?.Size ?? result.Response!.CalculateSize();
-        if (size is < 0 or > int.MaxValue) { return GrpcMessages.Refuse(stream, EtcdErrors.AnswerTooLarge); }
+        if (size is < 0 or > int.MaxValue) { return GrpcMessages.Refuse(stream, RpcErrors.AnswerTooLarge); }
         if (result.Parts is { } parts)
         {
             await GrpcMessages.SendAsync(stream, parts).ConfigureAwait(false);
@@ -284,7 +284,7 @@ internal sealed class UnaryRoute(
 }
 
 /// <summary>A streaming RPC.</summary>
-internal sealed class StreamRoute(RpcService service, EtcdStreamRpc rpc, int maxMessageBytes, DoorMeters meters, RpcMeter meter, CallRouter? router)
+internal sealed class StreamRoute(RpcService service, StreamRpc rpc, int maxMessageBytes, DoorMeters meters, RpcMeter meter, CallRouter? router)
     : GrpcRoute(service, maxMessageBytes, meters, meter)
 {
     /// <inheritdoc/>
@@ -306,7 +306,7 @@ internal sealed class StreamRoute(RpcService service, EtcdStreamRpc rpc, int max
         bool goesOn = false;
         try
         {
-            EtcdError? error;
+            RpcError? error;
             try
             {
                 error = await Service.Serve(rpc, requests, CallOf(stream)).ConfigureAwait(false);
@@ -325,7 +325,7 @@ internal sealed class StreamRoute(RpcService service, EtcdStreamRpc rpc, int max
             else
             {
                 await requests.FlushWrittenAsync().ConfigureAwait(false);
-                goesOn = requests.HasLeft && error == EtcdErrors.KeyspaceNotHere && router?.TryGoOn(stream, Service.Keyspace, request: null) == true;
+                goesOn = requests.HasLeft && error == RpcErrors.KeyspaceNotHere && router?.TryGoOn(stream, Service.Keyspace, request: null) == true;
                 if (goesOn) { return; }
                 status = GrpcMessages.Refuse(stream, Explained(error, stream));
             }

@@ -9,7 +9,7 @@ using Quorate.FrontDoors.Routing;
 namespace Quorate.FrontDoors.Etcd;
 
 /// <summary>A streaming RPC over one stream of HTTP/2: its body brings requests, the response's body takes the answers.</summary>
-internal sealed class GrpcStream : IEtcdStream
+internal sealed class GrpcStream : IRpcStream
 {
     // Beyond this, a row of responses goes out before it is complete.
     private const int FlushBytes = 64 * 1024;

@@ -27,9 +27,9 @@ internal sealed class MetricsAccess(MemberServices member, IAdminService admin)
             return static _ => false;
         }
 
-        (UserRights? rights, EtcdError? error) =
+        (UserRights? rights, RpcError? error) =
             await admin.LoginAsync(login.Name, login.Password, context.RequestAborted);
-        bool isWrong = error == EtcdErrors.AuthFailed;
+        bool isWrong = error == RpcErrors.AuthFailed;
 
         // Monitoring matters most while the users cannot be read.
         if (rights is null && !isWrong) { return static _ => false; }

@@ -16,11 +16,11 @@ internal sealed class StatusPages
         $$"""{"etcdserver":"{{EtcdVersion.Server}}","etcdcluster":"{{EtcdVersion.Cluster}}","storage":"{{EtcdVersion.Cluster}}"}""";
 
     private readonly RpcService _service;
-    private readonly EtcdMetrics _metrics;
+    private readonly MetricsPage _metrics;
     private readonly HealthMeter _meter;
     private readonly MetricsAccess _access;
 
-    public StatusPages(RpcService service, EtcdMetrics metrics, HealthMeter meter, MetricsAccess access)
+    public StatusPages(RpcService service, MetricsPage metrics, HealthMeter meter, MetricsAccess access)
     {
         _access = access;
         _service = service;
@@ -44,7 +44,7 @@ internal sealed class StatusPages
         }
         catch (Exception e) when (e is not OperationCanceledException && !BrokenConnection.IsCauseOf(e))
         {
-            EtcdError error = _service.Failed(context.Request.Path, e);
+            RpcError error = _service.Failed(context.Request.Path, e);
             await Write(context, StatusCodes.Status500InternalServerError, PlainText, error.Message + "\n");
         }
     }

@@ -14,9 +14,9 @@ internal static class GrpcMessages
     private const int PrefixBytes = Http2Connection.GrpcPrefixBytes;
 
     /// <summary>Ends a call with an error.</summary>
-    public static GrpcStatus Refuse(Http2Stream stream, EtcdError error)
+    public static GrpcStatus Refuse(Http2Stream stream, RpcError error)
     {
-        bool goesOn = error == EtcdErrors.KeyspaceNotHere || (error == EtcdErrors.Stopped && stream.OwnLease is not null); // The next member finds the place in the queue.
+        bool goesOn = error == RpcErrors.KeyspaceNotHere || (error == RpcErrors.Stopped && stream.OwnLease is not null); // The next member finds the place in the queue.
         if (goesOn && stream.Connection.TryDecline(stream)) { return error.Status; }
         stream.Connection.Finish(stream, (int)error.Status, GrpcMessageText.Encode(error.Message));
         return error.Status;
@@ -33,7 +33,7 @@ internal static class GrpcMessages
             ReadOnlySequence<byte> buffer = read.Buffer;
             if (buffer.Length >= PrefixBytes)
             {
-                EtcdError? refusal = ReadPrefix(buffer, maxMessageBytes, out int length);
+                RpcError? refusal = ReadPrefix(buffer, maxMessageBytes, out int length);
                 if (refusal is not null)
                 {
                     body.AdvanceTo(buffer.End);
@@ -50,7 +50,7 @@ internal static class GrpcMessages
             }
 
             body.AdvanceTo(buffer.Start, buffer.End);
-            if (read.IsCompleted) { return new(null, buffer.IsEmpty ? null : EtcdErrors.CutShort); }
+            if (read.IsCompleted) { return new(null, buffer.IsEmpty ? null : RpcErrors.CutShort); }
         }
     }
 
@@ -70,7 +70,7 @@ internal static class GrpcMessages
     /// <summary>Sends one message that comes in parts, each as soon as the one before is on its way.</summary>
     /// <exception cref="AnswerCutException">A part cannot be read any more; what was sent is not a whole message.</exception>
     /// <exception cref="OperationCanceledException">Nobody reads the answer.</exception>
-    public static async Task SendAsync(Http2Stream stream, EtcdParts parts)
+    public static async Task SendAsync(Http2Stream stream, RpcParts parts)
     {
         var buffer = new ArrayBufferWriter<byte>();
         Span<byte> prefix = buffer.GetSpan(PrefixBytes);
@@ -91,12 +91,12 @@ internal static class GrpcMessages
 
     /// <summary>Reads what goes before a message. The length is the client's claim: it is compared with the limit before any byte is waited for.</summary>
     /// <returns>Why the message cannot be taken; null if it can.</returns>
-    public static EtcdError? ReadPrefix(ReadOnlySpan<byte> prefix, int maxMessageBytes, out int length)
+    public static RpcError? ReadPrefix(ReadOnlySpan<byte> prefix, int maxMessageBytes, out int length)
     {
         length = 0;
-        if (prefix[0] != 0) { return EtcdErrors.CompressedWithoutEncoding; }
+        if (prefix[0] != 0) { return RpcErrors.CompressedWithoutEncoding; }
         uint claim = BinaryPrimitives.ReadUInt32BigEndian(prefix[1..]);
-        if (claim > maxMessageBytes) { return EtcdErrors.MessageTooLarge(claim, maxMessageBytes); }
+        if (claim > maxMessageBytes) { return RpcErrors.MessageTooLarge(claim, maxMessageBytes); }
         length = (int)claim;
         return null;
     }
@@ -110,16 +110,16 @@ internal static class GrpcMessages
         }
         catch (InvalidProtocolBufferException e)
         {
-            return new(null, EtcdErrors.Unreadable(e.Message));
+            return new(null, RpcErrors.Unreadable(e.Message));
         }
         catch (Exception e) when (e is IndexOutOfRangeException or ArgumentException or OverflowException)
         {
             // Some versions of Google.Protobuf throw these for a nested message of 2^31-1 bytes.
-            return new(null, EtcdErrors.Unreadable("a length is out of bounds"));
+            return new(null, RpcErrors.Unreadable("a length is out of bounds"));
         }
     }
 
-    private static EtcdError? ReadPrefix(in ReadOnlySequence<byte> buffer, int maxMessageBytes, out int length)
+    private static RpcError? ReadPrefix(in ReadOnlySequence<byte> buffer, int maxMessageBytes, out int length)
     {
         Span<byte> prefix = stackalloc byte[PrefixBytes];
         buffer.Slice(0, PrefixBytes).CopyTo(prefix);

@@ -544,7 +544,7 @@ internal sealed partial class Http2Connection
         if (_partial.Bytes > _limits.MaxPartialBytes) { Abandon(stream.Id, Http2Error.EnhanceYourCalm); }
         else if (_partial.Exceeds(stream))
         {
-            GrpcMessages.Refuse(stream, EtcdErrors.NoRequestMemory(_partial.MaxHeldBytes));
+            GrpcMessages.Refuse(stream, RpcErrors.NoRequestMemory(_partial.MaxHeldBytes));
             DropRefused(stream);
         }
     }

@@ -43,17 +43,17 @@ internal sealed class JsonGateway
     /// <summary>Serves one request, whatever is wrong with it.</summary>
     public async Task ServeAsync(HttpContext context)
     {
-        (EtcdRpc? rpc, EtcdStreamRpc? streamRpc) = RpcOf(context.Request);
+        (UnaryRpc? rpc, StreamRpc? streamRpc) = RpcOf(context.Request);
         if (rpc is null && streamRpc is null)
         {
-            Refuse(context, new EtcdError(GrpcStatus.NotFound, "Not Found"));
+            Refuse(context, new RpcError(GrpcStatus.NotFound, "Not Found"));
             return;
         }
 
         if (context.Request.Method != HttpMethods.Post)
         {
             context.Response.Headers.Allow = HttpMethods.Post;
-            Refuse(context, new EtcdError(GrpcStatus.Unimplemented, "Method Not Allowed"), StatusCodes.Status405MethodNotAllowed);
+            Refuse(context, new RpcError(GrpcStatus.Unimplemented, "Method Not Allowed"), StatusCodes.Status405MethodNotAllowed);
             return;
         }
 
@@ -61,7 +61,7 @@ internal sealed class JsonGateway
         if (_router is not null && await _router.TryServeAsync(context, _service, path, Refuse)) { return; }
         if (context.Features.Get<SoughtKeyspace>() is not null)
         {
-            Refuse(context, EtcdErrors.KeyspaceNotHere);
+            Refuse(context, RpcErrors.KeyspaceNotHere);
             return;
         }
 
@@ -71,7 +71,7 @@ internal sealed class JsonGateway
             return;
         }
 
-        var call = new EtcdCall(
+        var call = new RpcCall(
             context.Request.Headers["Grpc-Metadata-hasleader"] == "true", context.RequestAborted,
             Token: TokenHeader.Of(context.Request.Headers, TokenHeader.Json))
         {
@@ -84,7 +84,7 @@ internal sealed class JsonGateway
     }
 
     /// <summary>What a request asks for; two nulls if that is nothing here.</summary>
-    public (EtcdRpc? Unary, EtcdStreamRpc? Stream) RpcOf(HttpRequest request)
+    public (UnaryRpc? Unary, StreamRpc? Stream) RpcOf(HttpRequest request)
     {
         string path = request.Path.Value ?? "";
         const string Beta = "/v3beta/";
@@ -93,18 +93,18 @@ internal sealed class JsonGateway
         return (rpcs.ByJsonPath.GetValueOrDefault(path), rpcs.StreamsByJsonPath.GetValueOrDefault(path));
     }
 
-    private async Task ServeUnary(HttpContext context, EtcdRpc rpc, EtcdCall call)
+    private async Task ServeUnary(HttpContext context, UnaryRpc rpc, RpcCall call)
     {
         long begun = Stopwatch.GetTimestamp();
         var subject = new MessageSubject(null);
         KeyspaceThrottle? throttle = _service.ThrottleOf(rpc.Path);
-        EtcdResult result;
+        RpcResult result;
         try
         {
             if (throttle?.Admit(bytes: 0) is { MustWait: true } turn
                 && !await throttle.TryHoldAsync(turn, bytes: 0, TimeSpan.MaxValue, call.Stop))
             {
-                Refuse(context, EtcdErrors.TooManyRequests);
+                Refuse(context, RpcErrors.TooManyRequests);
                 return;
             }
 
@@ -119,7 +119,7 @@ internal sealed class JsonGateway
         }
         catch (OperationCanceledException)
         {
-            result = EtcdErrors.Canceled;
+            result = RpcErrors.Canceled;
         }
         catch (Exception e) when (BrokenConnection.IsCauseOf(e))
         {
@@ -144,7 +144,7 @@ internal sealed class JsonGateway
     }
 
     // To OpenTelemetry it is a request of HTTP (semantic conventions 1.45, "HTTP server").
-    private TracedRequest Trace(HttpContext context, EtcdRpc rpc, long begun, ActivityContext parent, EtcdError? error, MessageSubject subject)
+    private TracedRequest Trace(HttpContext context, UnaryRpc rpc, long begun, ActivityContext parent, RpcError? error, MessageSubject subject)
     {
         (string server, string client) = (EndOf(context.Connection.LocalIpAddress, context.Connection.LocalPort), EndOf(context.Connection.RemoteIpAddress, context.Connection.RemotePort));
         int status = context.Response.StatusCode;
@@ -161,7 +161,7 @@ internal sealed class JsonGateway
 
     private static string EndOf(IPAddress? address, int port) => address is null ? "" : new IPEndPoint(address, port).ToString();
 
-    private async Task WriteParts(HttpContext context, EtcdRpc rpc, EtcdParts parts, EtcdCall call)
+    private async Task WriteParts(HttpContext context, UnaryRpc rpc, RpcParts parts, RpcCall call)
     {
         try
         {
@@ -177,7 +177,7 @@ internal sealed class JsonGateway
         }
     }
 
-    private async Task ServeStream(HttpContext context, EtcdStreamRpc rpc, EtcdCall call)
+    private async Task ServeStream(HttpContext context, StreamRpc rpc, RpcCall call)
     {
         // A watcher may say nothing for days, and be told nothing.
         if (context.Features.Get<IHttpMinRequestBodyDataRateFeature>() is { } requests) { requests.MinDataRate = null; }
@@ -185,7 +185,7 @@ internal sealed class JsonGateway
         var stream = new JsonStream(context, rpc, _maxBodyBytes) { Throttle = _service.ThrottleOf(rpc.Path) };
         try
         {
-            EtcdError? error = await _service.Serve(rpc, stream, call);
+            RpcError? error = await _service.Serve(rpc, stream, call);
             if (error is not null) { stream.WriteError(error); }
         }
         catch (Exception e) when (BrokenConnection.IsCauseOf(e))
@@ -199,9 +199,9 @@ internal sealed class JsonGateway
     }
 
     private async ValueTask<StreamRead> ReadMessage(
-        HttpRequest request, EtcdRpc rpc, MemoryShare memory, KeyspaceThrottle? throttle, CancellationToken stop)
+        HttpRequest request, UnaryRpc rpc, MemoryShare memory, KeyspaceThrottle? throttle, CancellationToken stop)
     {
-        EtcdError tooLarge = EtcdErrors.MessageTooLarge((uint)Math.Min(request.ContentLength ?? 0, uint.MaxValue), _maxBodyBytes);
+        RpcError tooLarge = RpcErrors.MessageTooLarge((uint)Math.Min(request.ContentLength ?? 0, uint.MaxValue), _maxBodyBytes);
         if (request.ContentLength > _maxBodyBytes) { return new(null, tooLarge); }
         PipeReader body = request.BodyReader;
         long progress = 0;
@@ -242,7 +242,7 @@ internal sealed class JsonGateway
         }
         catch (JsonException e)
         {
-            return new(null, new EtcdError(GrpcStatus.InvalidArgument, e.Message));
+            return new(null, new RpcError(GrpcStatus.InvalidArgument, e.Message));
         }
     }
 
@@ -258,9 +258,9 @@ internal sealed class JsonGateway
 
     /// <summary>Answers a request with an error.</summary>
     /// <remarks>All three fields: gateway v1 (etcd to 3.5) has "error" and "message", v2 has only the latter; clients read either.</remarks>
-    public static void Refuse(HttpContext context, EtcdError error) => Refuse(context, error, HttpStatus(error.Status));
+    public static void Refuse(HttpContext context, RpcError error) => Refuse(context, error, HttpStatus(error.Status));
 
-    private static void Refuse(HttpContext context, EtcdError error, int status)
+    private static void Refuse(HttpContext context, RpcError error, int status)
     {
         context.Response.StatusCode = status;
         context.Response.ContentType = "application/json";

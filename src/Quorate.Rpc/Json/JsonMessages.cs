@@ -27,7 +27,7 @@ internal static class JsonMessages
 
     /// <summary>Writes one message that comes in parts, each as soon as the one before is on its way.</summary>
     /// <exception cref="AnswerCutException">A part cannot be read any more; what was written is not a whole object.</exception>
-    public static async Task WriteAsync(PipeWriter output, EtcdParts parts, CancellationToken stop)
+    public static async Task WriteAsync(PipeWriter output, RpcParts parts, CancellationToken stop)
     {
         await using var json = new Utf8JsonWriter((IBufferWriter<byte>)output, Options);
         FieldDescriptor? openArray = null;

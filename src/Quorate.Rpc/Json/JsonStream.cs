@@ -11,7 +11,7 @@ namespace Quorate.FrontDoors.Etcd;
 /// A streaming RPC over the gateway: JSON objects one after the other in the request's body, and a line
 /// <c>{"result":...}</c> for each response. The end of the body is the caller's half-close.
 /// </summary>
-internal sealed class JsonStream : IEtcdStream
+internal sealed class JsonStream : IRpcStream
 {
     private const int FlushBytes = 64 * 1024;
 
@@ -20,7 +20,7 @@ internal sealed class JsonStream : IEtcdStream
     private readonly WakeSignal _signal = new();
     private readonly HttpResponse _response;
     private readonly PipeReader _body;
-    private readonly EtcdStreamRpc _rpc;
+    private readonly StreamRpc _rpc;
     private readonly int _maxBytes;
     private Task<StreamRead>? _reading;
     private bool _hasWritten;
@@ -29,7 +29,7 @@ internal sealed class JsonStream : IEtcdStream
     private JsonReaderState _state = new(ReaderOptions);
     private long _scanned;
 
-    public JsonStream(HttpContext context, EtcdStreamRpc rpc, int maxBytes)
+    public JsonStream(HttpContext context, StreamRpc rpc, int maxBytes)
     {
         _response = context.Response;
         _response.ContentType = "application/json";
@@ -61,7 +61,7 @@ internal sealed class JsonStream : IEtcdStream
     }
 
     /// <summary>Writes why the stream failed, in the shape of both versions of etcd's gateway.</summary>
-    public void WriteError(EtcdError error)
+    public void WriteError(RpcError error)
     {
         int status = JsonGateway.HttpStatus(error.Status);
         if (!_hasWritten) { _response.StatusCode = status; }
@@ -121,7 +121,7 @@ internal sealed class JsonStream : IEtcdStream
             if (buffer.Length > _maxBytes)
             {
                 _body.AdvanceTo(buffer.End);
-                return new(null, EtcdErrors.MessageTooLarge((uint)Math.Min(buffer.Length, uint.MaxValue), _maxBytes));
+                return new(null, RpcErrors.MessageTooLarge((uint)Math.Min(buffer.Length, uint.MaxValue), _maxBytes));
             }
 
             if (buffer.IsEmpty && read.IsCompleted)
@@ -130,7 +130,7 @@ internal sealed class JsonStream : IEtcdStream
                 return default;
             }
 
-            (long length, EtcdError? error) = Scan(buffer, read.IsCompleted);
+            (long length, RpcError? error) = Scan(buffer, read.IsCompleted);
             if (length > 0)
             {
                 StreamRead message = JsonGateway.Parse(buffer.Slice(0, length), _rpc.RequestType);
@@ -145,7 +145,7 @@ internal sealed class JsonStream : IEtcdStream
     }
 
     // The length of the first value, or 0 if it is not whole yet.
-    private (long Length, EtcdError? Error) Scan(ReadOnlySequence<byte> buffer, bool isLast)
+    private (long Length, RpcError? Error) Scan(ReadOnlySequence<byte> buffer, bool isLast)
     {
         var reader = new Utf8JsonReader(buffer.Slice(_scanned), isLast, _state);
         try
@@ -161,12 +161,12 @@ internal sealed class JsonStream : IEtcdStream
         }
         catch (JsonException e)
         {
-            return (0, new EtcdError(GrpcStatus.InvalidArgument, e.Message));
+            return (0, new RpcError(GrpcStatus.InvalidArgument, e.Message));
         }
 
         _scanned += reader.BytesConsumed;
         _state = reader.CurrentState;
-        return (0, isLast ? EtcdErrors.CutShort : null);
+        return (0, isLast ? RpcErrors.CutShort : null);
     }
 
     private static long SpaceAtStart(ReadOnlySequence<byte> buffer)

@@ -17,7 +17,7 @@ internal sealed class KeyspaceDoor : IAsyncDisposable
     private readonly IAsyncDisposable? _watches;
 
     public KeyspaceDoor(
-        EtcdServerOptions options, PortServices services, Action<string, Exception> reportBug, CallRouter? router,
+        RpcServerOptions options, PortServices services, Action<string, Exception> reportBug, CallRouter? router,
         KeyspaceDoor? ofDefault)
     {
         Service = services.Open(options, reportBug);
@@ -31,7 +31,7 @@ internal sealed class KeyspaceDoor : IAsyncDisposable
             Gateway,
             new TransactionRoute(Service.Served),
             new StatusPages(
-                Service, new EtcdMetrics(Service, options, meters), meters.Health,
+                Service, new MetricsPage(Service, options, meters), meters.Health,
                 new MetricsAccess(options, (ofDefault ?? this).Service.Admin)),
             new HttpAccess(options.HostWhitelist, options.Cors),
             clientPortsAreGrpcOnly: options.Ports.Any(static port => port.Role == PortRole.Http));

@@ -19,7 +19,7 @@ namespace Quorate.FrontDoors.Etcd;
 /// </summary>
 internal sealed class KeyspaceDoors : IHttp2Server, IAsyncDisposable
 {
-    private readonly EtcdServerOptions _options;
+    private readonly RpcServerOptions _options;
     private readonly PortServices _services;
     private readonly Action<string, Exception> _reportBug;
     private readonly Lock _gate = new();
@@ -37,7 +37,7 @@ internal sealed class KeyspaceDoors : IHttp2Server, IAsyncDisposable
     /// <param name="reportBug">As <see cref="RpcService"/>'s.</param>
     /// <param name="host">Carries the connections to other members.</param>
     public KeyspaceDoors(
-        EtcdServerOptions options, PortServices services, INodeLog log, Action<string, Exception> reportBug,
+        RpcServerOptions options, PortServices services, INodeLog log, Action<string, Exception> reportBug,
         DoorHost host)
     {
         int maxMessageBytes = options.MaxRequestBytes + KeyspaceDoor.OverheadBytes;
@@ -68,7 +68,7 @@ internal sealed class KeyspaceDoors : IHttp2Server, IAsyncDisposable
     public Task ServeAsync(HttpContext context)
     {
         if (context.Features.Get<CallingMember>() is not null) { return ServeMemberAsync(context); }
-        (string? name, EtcdError? error) = KeyspaceChoice.Of(context);
+        (string? name, RpcError? error) = KeyspaceChoice.Of(context);
         if (error is null && TransactionRoute.Claims(context))
         {
             if (name is not null) { context.Features.Set(new SoughtKeyspace(name)); }
@@ -83,7 +83,7 @@ internal sealed class KeyspaceDoors : IHttp2Server, IAsyncDisposable
 
         KeyspaceDoor? door = error is null ? Find(name, out error) : null;
         if (door is not null) { return door.ServeAsync(context); }
-        if (error == EtcdErrors.KeyspaceNotHere && _default.Gateway.RpcOf(context.Request) is not (null, null))
+        if (error == RpcErrors.KeyspaceNotHere && _default.Gateway.RpcOf(context.Request) is not (null, null))
         {
             context.Features.Set(new SoughtKeyspace(name!));
             return _default.ServeAsync(context);
@@ -97,12 +97,12 @@ internal sealed class KeyspaceDoors : IHttp2Server, IAsyncDisposable
     public void Open(Http2Stream stream)
     {
         string path = stream.Path!;
-        (string? name, EtcdError? error) = KeyspaceChoice.Of(stream.Connection.Port?.Keyspace, stream.Keyspace, ref path);
+        (string? name, RpcError? error) = KeyspaceChoice.Of(stream.Connection.Port?.Keyspace, stream.Keyspace, ref path);
         stream.Path = path;
         if (stream.Connection.IsOfMember)
         {
             if (FindShown(name) is { } shown) { shown.Grpc.Open(stream); }
-            else { GrpcMessages.Refuse(stream, EtcdErrors.KeyspaceNotHere); }
+            else { GrpcMessages.Refuse(stream, RpcErrors.KeyspaceNotHere); }
             return;
         }
 
@@ -152,12 +152,12 @@ internal sealed class KeyspaceDoors : IHttp2Server, IAsyncDisposable
     }
 
     // Keyspaces share the client port, so a connection counts for one from its first limited call to it.
-    private EtcdError? Join(ConnectionKeyspaces? joined, string? name, string path)
+    private RpcError? Join(ConnectionKeyspaces? joined, string? name, string path)
     {
         name ??= KeyspaceRules.DefaultName;
         return joined is null || joined.Has(name) || !_services.Rpcs.IsLimited(path) || joined.TryJoin(name)
             ? null
-            : EtcdErrors.TooManyConnections(name);
+            : RpcErrors.TooManyConnections(name);
     }
 
     // Whom a member that serves no other has to ask: what it sends on was judged by its own rules for HTTP.
@@ -180,22 +180,22 @@ internal sealed class KeyspaceDoors : IHttp2Server, IAsyncDisposable
     private ShardId ShardOf(string? name) =>
         name is null or KeyspaceRules.DefaultName ? _options.Shard : _options.Node.Keyspaces.Find(name)?.Shard ?? _options.Node.ShardOfUnknown();
 
-    private KeyspaceDoor? Find(string? name, out EtcdError? error)
+    private KeyspaceDoor? Find(string? name, out RpcError? error)
     {
         error = null;
         if (name is null or KeyspaceRules.DefaultName) { return _default; }
         if (_options.Node.Keyspaces.Find(name) is not { } keyspace)
         {
-            error = !_options.Node.Shows(_options.Node.ShardOfUnknown()) ? EtcdErrors.KeyspaceNotHere
-                : _options.Node.Keyspaces.FindAny(name) is null ? EtcdErrors.KeyspaceNotFound
-                : EtcdErrors.Restoring;
+            error = !_options.Node.Shows(_options.Node.ShardOfUnknown()) ? RpcErrors.KeyspaceNotHere
+                : _options.Node.Keyspaces.FindAny(name) is null ? RpcErrors.KeyspaceNotFound
+                : RpcErrors.Restoring;
             return null;
         }
 
         return _others.TryGetValue(keyspace.Shard, out KeyspaceDoor? door) ? door : Open(keyspace, out error);
     }
 
-    private KeyspaceDoor? Open(Keyspace keyspace, out EtcdError? error)
+    private KeyspaceDoor? Open(Keyspace keyspace, out RpcError? error)
     {
         error = null;
         lock (_gate)
@@ -203,11 +203,11 @@ internal sealed class KeyspaceDoors : IHttp2Server, IAsyncDisposable
             if (_others.TryGetValue(keyspace.Shard, out KeyspaceDoor? known)) { return known; }
             if (_isStopping)
             {
-                error = EtcdErrors.Stopped;
+                error = RpcErrors.Stopped;
                 return null;
             }
 
-            EtcdServerOptions options = _options with
+            RpcServerOptions options = _options with
             {
                 Shard = keyspace.Shard,
                 Keyspace = keyspace.Name,
@@ -241,7 +241,7 @@ internal sealed class KeyspaceDoors : IHttp2Server, IAsyncDisposable
             _others = _others.Remove(shard);
         }
 
-        door.Service.EndStreams(EtcdErrors.KeyspaceNotFound);
+        door.Service.EndStreams(RpcErrors.KeyspaceNotFound);
         _ = door.DisposeAsync().AsTask(); // Its driver ends by itself; nothing of it is waited for.
     }
 }

@@ -9,6 +9,6 @@ internal sealed record PortServices(RpcTable Rpcs, Administration Admin, IKeyApi
     /// <summary>Creates the service of one keyspace.</summary>
     /// <param name="options">What to serve.</param>
     /// <param name="reportBug">Takes the RPC and the exception of a failure that must not happen.</param>
-    public RpcService Open(EtcdServiceOptions options, Action<string, Exception> reportBug) =>
+    public RpcService Open(RpcServiceOptions options, Action<string, Exception> reportBug) =>
         new(options, Rpcs, Admin.Open, Keys.Open, reportBug);
 }

@@ -20,10 +20,10 @@ internal static class LimitedCalls
         && message.FirstSpan.SequenceEqual(HealthRequest);
 
     /// <summary>Counts the connection of a Range that is no health check. Returns an error at the limit.</summary>
-    public static EtcdError? JoinRange(Http2Stream stream, string keyspace, in ReadOnlySequence<byte> message) =>
+    public static RpcError? JoinRange(Http2Stream stream, string keyspace, in ReadOnlySequence<byte> message) =>
         stream.Path == RangePath && !stream.Connection.IsOfMember && !IsHealthCheck(stream, message)
         && stream.Connection.Keyspaces?.TryJoin(keyspace) == false
-            ? EtcdErrors.TooManyConnections(keyspace)
+            ? RpcErrors.TooManyConnections(keyspace)
             : null;
 
     /// <summary>Waits for a call's turn. Returns its error if it must not run. The task never fails.</summary>
@@ -31,7 +31,7 @@ internal static class LimitedCalls
     /// <param name="turn">The call's turn.</param>
     /// <param name="stream">The call.</param>
     /// <param name="bytes">The size of its request, of which the caller holds a copy.</param>
-    public static async ValueTask<EtcdError?> WaitAsync(
+    public static async ValueTask<RpcError?> WaitAsync(
         KeyspaceThrottle throttle, ThrottleTurn turn, Http2Stream stream, int bytes)
     {
         stream.Connection.ReturnMemory(stream);
@@ -42,11 +42,11 @@ internal static class LimitedCalls
         {
             bool mayRun = await throttle.TryHoldAsync(turn, bytes, timeout, stream.Stop).ConfigureAwait(false);
             await default(PoolThread); // Without a pause, this is still the connection's thread.
-            return mayRun ? null : EtcdErrors.TooManyRequests;
+            return mayRun ? null : RpcErrors.TooManyRequests;
         }
         catch (OperationCanceledException)
         {
-            return EtcdErrors.Canceled;
+            return RpcErrors.Canceled;
         }
     }
 }

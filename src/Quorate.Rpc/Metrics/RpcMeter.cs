@@ -6,14 +6,14 @@ namespace Quorate.FrontDoors.Metrics;
 internal sealed class RpcMeter : CallMeter
 {
     private const int Statuses = 17; // Of gRPC, 0 to 16.
-    private readonly EtcdStreamRpc? _stream;
+    private readonly StreamRpc? _stream;
     private long _started;
     private long _received;
     private long _sent;
 
     /// <param name="path"><c>/package.Service/Method</c>.</param>
     /// <param name="stream">The RPC, if it has a stream; null if it is unary.</param>
-    public RpcMeter(string path, EtcdStreamRpc? stream)
+    public RpcMeter(string path, StreamRpc? stream)
         : base(path[(path.LastIndexOf('.') + 1)..], Statuses)
     {
         int slash = path.LastIndexOf('/');

@@ -10,7 +10,7 @@ internal static class SecurityMetrics
     private const string Start = "quorate_certificate_start_timestamp_seconds";
 
     /// <summary>Adds them to the metrics page.</summary>
-    public static void Write(MetricsText page, EtcdServiceOptions options)
+    public static void Write(MetricsText page, RpcServiceOptions options)
     {
         page.One(
             "quorate_audit_events_dropped_total", "counter", "Events that are missing from the audit log.",

@@ -9,7 +9,7 @@ namespace Quorate.FrontDoors.Metrics;
 
 /// <summary>The size and the replicas of each keyspace, whatever its kind. Thread-safe.</summary>
 /// <param name="options">Those of the keyspace whose page it is. The default keyspace's page covers all.</param>
-internal sealed class StoreMetrics(EtcdServerOptions options)
+internal sealed class StoreMetrics(RpcServerOptions options)
 {
     private static readonly Keyspace Default =
         new(KeyspaceRules.DefaultName, ShardId.First, Catalog.KeyValue.Id, [], QuotaBytes: 0);

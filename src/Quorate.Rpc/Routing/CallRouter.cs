@@ -79,12 +79,12 @@ internal sealed class CallRouter : IAsyncDisposable
             : Rpcs.StreamsByPath[rpc].NewResumable?.Invoke();
 
     /// <summary>What a client is told whose call was not answered.</summary>
-    public static EtcdError ErrorOf(SentCallEnd end) => end switch
+    public static RpcError ErrorOf(SentCallEnd end) => end switch
     {
-        SentCallEnd.Declined => EtcdErrors.KeyspaceNotHere,
-        SentCallEnd.Crowded => EtcdErrors.TooManyRequests,
-        SentCallEnd.GivenUp => EtcdErrors.Stopped,
-        _ => EtcdErrors.ConnectionLost,
+        SentCallEnd.Declined => RpcErrors.KeyspaceNotHere,
+        SentCallEnd.Crowded => RpcErrors.TooManyRequests,
+        SentCallEnd.GivenUp => RpcErrors.Stopped,
+        _ => RpcErrors.ConnectionLost,
     };
 
     /// <summary>Whether another member is to serve a call. A joining member forwards all until it votes.</summary>
@@ -114,7 +114,7 @@ internal sealed class CallRouter : IAsyncDisposable
     /// <summary>Has another member's gateway serve a request.</summary>
     /// <returns>False: it is to be served here.</returns>
     public async ValueTask<bool> TryServeAsync(
-        HttpContext context, RpcService service, string rpc, Action<HttpContext, EtcdError> refuse)
+        HttpContext context, RpcService service, string rpc, Action<HttpContext, RpcError> refuse)
     {
         string? sought = context.Features.Get<SoughtKeyspace>()?.Name;
         if (context.Features.Get<CallingMember>() is not null || !SendsOn(sought is null ? service.Shard : _node.ShardOfUnknown(), rpc)) { return false; }

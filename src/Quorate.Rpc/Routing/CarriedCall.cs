@@ -34,7 +34,7 @@ internal sealed class CarriedCall(CallRouter router, Http2Stream stream, Resumab
     public override bool MayRepeat => carried.CanGoOn;
 
     /// <summary>What the client is told, if it has sent what is no request; else null.</summary>
-    public EtcdError? Refusal { get; private set; }
+    public RpcError? Refusal { get; private set; }
 
     /// <inheritdoc/>
     protected override PipeReader? Requests => stream.Requests!.Reader;
@@ -152,8 +152,8 @@ internal sealed class CarriedCall(CallRouter router, Http2Stream stream, Resumab
     // How the member has ended it.
     private sealed class Status : IHeaderSink
     {
-        private static readonly string NoLeader = GrpcMessageText.Encode(EtcdErrors.NoLeader.Message);
-        private static readonly string[] OfMember = [GrpcMessageText.Encode(EtcdErrors.Stopped.Message), GrpcMessageText.Encode(EtcdErrors.KeyspaceNotHere.Message)];
+        private static readonly string NoLeader = GrpcMessageText.Encode(RpcErrors.NoLeader.Message);
+        private static readonly string[] OfMember = [GrpcMessageText.Encode(RpcErrors.Stopped.Message), GrpcMessageText.Encode(RpcErrors.KeyspaceNotHere.Message)];
 
         public int Code { get; private set; }
 

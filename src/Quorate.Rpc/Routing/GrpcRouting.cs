@@ -22,7 +22,7 @@ internal sealed class GrpcRouting(CallRouter router, IHttp2Server doors, bool is
     /// <inheritdoc/>
     public bool MayBegin(Http2Stream stream, ReadOnlySpan<byte> prefix, out int length)
     {
-        EtcdError? refusal = GrpcMessages.ReadPrefix(prefix, maxMessageBytes, out length);
+        RpcError? refusal = GrpcMessages.ReadPrefix(prefix, maxMessageBytes, out length);
         if (refusal is not null) { GrpcMessages.Refuse(stream, refusal); }
         return refusal is null;
     }
@@ -30,7 +30,7 @@ internal sealed class GrpcRouting(CallRouter router, IHttp2Server doors, bool is
     /// <inheritdoc/>
     public void Start(Http2Stream stream, in ReadOnlySequence<byte> message, bool isWhole, bool othersWait)
     {
-        if ((isWhole ? LimitedCalls.JoinRange(stream, stream.Keyspace!, message) : EtcdErrors.CutShort) is { } refusal)
+        if ((isWhole ? LimitedCalls.JoinRange(stream, stream.Keyspace!, message) : RpcErrors.CutShort) is { } refusal)
         {
             GrpcMessages.Refuse(stream, refusal);
             stream.Connection.Release(stream);
@@ -132,11 +132,11 @@ internal sealed class GrpcRouting(CallRouter router, IHttp2Server doors, bool is
         }
     }
 
-    private static EtcdError ErrorOf(SentCallEnd end, Http2Stream stream) =>
+    private static RpcError ErrorOf(SentCallEnd end, Http2Stream stream) =>
         end != SentCallEnd.GivenUp ? CallRouter.ErrorOf(end)
-        : stream.IsAborted ? EtcdErrors.Canceled
-        : stream.Stop.IsCancellationRequested ? EtcdErrors.DeadlineExceeded
-        : EtcdErrors.Stopped;
+        : stream.IsAborted ? RpcErrors.Canceled
+        : stream.Stop.IsCancellationRequested ? RpcErrors.DeadlineExceeded
+        : RpcErrors.Stopped;
 
     private sealed class Call(CallRouter router, Http2Stream stream, byte[] request, bool isStreaming, TimeSpan? time, CancellationToken stop)
         : RoutedCall(router.Callers, stream.Keyspace!, router.Rpcs.IsRepeatable(stream.Path!) || stream.OwnLease is not null, time, stop)

@@ -90,7 +90,7 @@ internal static class AuditedRpcs
 
     /// <summary>Describes a call that has ended.</summary>
     public static AuditEvent Describe(
-        string name, string keyspace, string user, EtcdCall call, IMessage? request, EtcdError? error)
+        string name, string keyspace, string user, RpcCall call, IMessage? request, RpcError? error)
     {
         List<LogField> details = [];
         if (request is AuthenticateRequest login) { user = login.Name; }
@@ -103,14 +103,14 @@ internal static class AuditedRpcs
     }
 
     /// <summary>Classifies the error that a client got.</summary>
-    public static AuditOutcome OutcomeOf(EtcdError? error) => error switch
+    public static AuditOutcome OutcomeOf(RpcError? error) => error switch
     {
         null => AuditOutcome.Ok,
         { Status: GrpcStatus.PermissionDenied or GrpcStatus.Unauthenticated } => AuditOutcome.Denied,
         { Status: GrpcStatus.Unavailable or GrpcStatus.DeadlineExceeded or GrpcStatus.Canceled } =>
             AuditOutcome.Unknown,
-        _ when error == EtcdErrors.AuthFailed || error == EtcdErrors.UserNameEmpty
-            || error == EtcdErrors.NoPasswordUser => AuditOutcome.Denied,
+        _ when error == RpcErrors.AuthFailed || error == RpcErrors.UserNameEmpty
+            || error == RpcErrors.NoPasswordUser => AuditOutcome.Denied,
         _ => AuditOutcome.Failed,
     };
 

@@ -12,7 +12,7 @@ namespace Quorate.FrontDoors.Etcd;
 /// <param name="Streams">Its streaming RPCs.</param>
 /// <param name="Open">Creates the administration's handlers for one keyspace.</param>
 internal sealed record Administration(
-    ImmutableArray<EtcdRpc> Calls, ImmutableArray<EtcdStreamRpc> Streams, Func<ServedKeyspace, IAdminService> Open);
+    ImmutableArray<UnaryRpc> Calls, ImmutableArray<StreamRpc> Streams, Func<ServedKeyspace, IAdminService> Open);
 
 /// <summary>What the client port asks of the administration of a keyspace.</summary>
 internal interface IAdminService
@@ -21,10 +21,10 @@ internal interface IAdminService
     Passwords Passwords { get; }
 
     /// <summary>Identifies the caller of an RPC that needs no quorum, or says why it is refused.</summary>
-    ValueTask<(EtcdCall Call, EtcdError? Error)> IdentifyAsync(EtcdCall call);
+    ValueTask<(RpcCall Call, RpcError? Error)> IdentifyAsync(RpcCall call);
 
     /// <summary>Checks the password of a user of the cluster. Only for the default keyspace.</summary>
-    ValueTask<(UserRights? Rights, EtcdError? Error)> LoginAsync(string name, string password, CancellationToken stop);
+    ValueTask<(UserRights? Rights, RpcError? Error)> LoginAsync(string name, string password, CancellationToken stop);
 
     /// <summary>Answers another member's question to the client port. Only for the default keyspace.</summary>
     ValueTask<ShardAnswer> AnswerAsync(ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop);

@@ -16,11 +16,11 @@ internal interface IKeyService
     ValueTask RaiseNoSpaceAlarm(CancellationToken stop);
 
     /// <summary>Reads the first page of a range from this member's replica.</summary>
-    ValueTask<(RangeResult Result, EtcdError? Error)> ReadSome(RangeQuery query, EtcdCall call);
+    ValueTask<(RangeResult Result, RpcError? Error)> ReadSome(RangeQuery query, RpcCall call);
 
     /// <summary>Serves the RPC of this name.</summary>
-    ValueTask<EtcdResult> Txn(TxnRequest request, EtcdCall call);
+    ValueTask<RpcResult> Txn(TxnRequest request, RpcCall call);
 
     /// <summary>Serves the RPC of this name.</summary>
-    ValueTask<EtcdResult> LeaseTimeToLive(LeaseTimeToLiveRequest request, EtcdCall call);
+    ValueTask<RpcResult> LeaseTimeToLive(LeaseTimeToLiveRequest request, RpcCall call);
 }

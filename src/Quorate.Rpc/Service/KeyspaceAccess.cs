@@ -13,7 +13,7 @@ namespace Quorate.FrontDoors.Etcd;
 /// </summary>
 internal sealed class KeyspaceAccess
 {
-    private readonly EtcdAuthOptions _options;
+    private readonly AuthOptions _options;
     private readonly INodeClient _node;
     private readonly ShardId _shard;
     private readonly Action<Exception> _renewalFailed;
@@ -21,7 +21,7 @@ internal sealed class KeyspaceAccess
     /// <param name="options">What is served.</param>
     /// <param name="machine">The id of the keyspace's kind.</param>
     /// <param name="renewalFailed">Takes an exception from the renewal of a token, for which no caller waits.</param>
-    public KeyspaceAccess(EtcdServiceOptions options, int machine, Action<Exception> renewalFailed)
+    public KeyspaceAccess(RpcServiceOptions options, int machine, Action<Exception> renewalFailed)
     {
         _options = options.Auth;
         _node = options.Node;
@@ -45,23 +45,23 @@ internal sealed class KeyspaceAccess
     public AuthGate Gate { get; }
 
     /// <summary>Judges what does not depend on the request.</summary>
-    public async ValueTask<EtcdError?> Judge(EtcdAccess access, EtcdCall call)
+    public async ValueTask<RpcError?> Judge(RpcAccess access, RpcCall call)
     {
-        if (access == EtcdAccess.BeforeLogin)
+        if (access == RpcAccess.BeforeLogin)
         {
-            access = _options.ProtectsMemberList ? EtcdAccess.AnyUser : EtcdAccess.Everyone;
+            access = _options.ProtectsMemberList ? RpcAccess.AnyUser : RpcAccess.Everyone;
         }
 
-        if (access is EtcdAccess.Everyone or EtcdAccess.ByRequest) { return null; }
-        KvNeeds needs = access == EtcdAccess.AnyUser ? KvNeeds.User : KvNeeds.Root;
-        (ReadResult read, EtcdError? error) = await Open(ReadLevel.Local, call, needs).ConfigureAwait(false);
+        if (access is RpcAccess.Everyone or RpcAccess.ByRequest) { return null; }
+        KvNeeds needs = access == RpcAccess.AnyUser ? KvNeeds.User : KvNeeds.Root;
+        (ReadResult read, RpcError? error) = await Open(ReadLevel.Local, call, needs).ConfigureAwait(false);
         read.View?.Dispose();
 
         bool isAnonymous = call is { Token: null, CertificateUser: null, IsMember: false };
-        if (isAnonymous && _node.Keyspaces.IsLocked) { return EtcdErrors.Of(KvRefusal.UserNameEmpty); }
+        if (isAnonymous && _node.Keyspaces.IsLocked) { return RpcErrors.Of(KvRefusal.UserNameEmpty); }
 
         // Without the shard nobody knows the users; the little that any user may ask of such a node tells nothing.
-        return read.Outcome == RequestOutcome.Done || access != EtcdAccess.AnyUser ? error : null;
+        return read.Outcome == RequestOutcome.Done || access != RpcAccess.AnyUser ? error : null;
     }
 
     /// <summary>
@@ -70,11 +70,11 @@ internal sealed class KeyspaceAccess
     /// </summary>
     /// <returns>A result that is Done has a view, or the error is the caller's.</returns>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    public async ValueTask<(ReadResult Read, EtcdError? Error)> Open(ReadLevel level, EtcdCall call, KvNeeds needs)
+    public async ValueTask<(ReadResult Read, RpcError? Error)> Open(ReadLevel level, RpcCall call, KvNeeds needs)
     {
         ReadResult read = await _node.ReadAsync(_shard, level, call.Stop).ConfigureAwait(false);
         call.Subject?.Times ??= read.Times;
-        if (read.View is null) { return (read, EtcdErrors.Of(read.Outcome)); }
+        if (read.View is null) { return (read, RpcErrors.Of(read.Outcome)); }
         KvRefusal refusal = Judge(read.View, call, needs);
         if (refusal == KvRefusal.None) { return (read, null); }
         read.View.Dispose();
@@ -89,11 +89,11 @@ internal sealed class KeyspaceAccess
             }
         }
 
-        return (read with { View = null }, EtcdErrors.Of(refusal));
+        return (read with { View = null }, RpcErrors.Of(refusal));
     }
 
     // A view is disposed of, whatever happens.
-    private KvRefusal Judge(IReadView view, EtcdCall call, in KvNeeds needs)
+    private KvRefusal Judge(IReadView view, RpcCall call, in KvNeeds needs)
     {
         try
         {
@@ -107,19 +107,19 @@ internal sealed class KeyspaceAccess
     }
 
     /// <summary>Puts the sender around a command, if users are asked for.</summary>
-    public async ValueTask<(ReadOnlyMemory<byte> Command, EtcdError? Error)> WithSender(
-        ReadOnlyMemory<byte> command, EtcdCall call)
+    public async ValueTask<(ReadOnlyMemory<byte> Command, RpcError? Error)> WithSender(
+        ReadOnlyMemory<byte> command, RpcCall call)
     {
         ReadResult read = await _node.ReadAsync(_shard, ReadLevel.Local, call.Stop).ConfigureAwait(false);
-        if (read.View is null) { return (default, EtcdErrors.Of(read.Outcome)); }
+        if (read.View is null) { return (default, RpcErrors.Of(read.Outcome)); }
         (KvCaller? caller, KvRefusal refusal) = SenderOf(read.View, call);
         if (refusal != KvRefusal.None)
         {
             // The token may be younger than this node's state.
             read = await _node.ReadAsync(_shard, ReadLevel.Linearizable, call.Stop).ConfigureAwait(false);
-            if (read.View is null) { return (default, EtcdErrors.Of(read.Outcome)); }
+            if (read.View is null) { return (default, RpcErrors.Of(read.Outcome)); }
             (caller, refusal) = SenderOf(read.View, call);
-            if (refusal != KvRefusal.None) { return (default, EtcdErrors.Of(refusal)); }
+            if (refusal != KvRefusal.None) { return (default, RpcErrors.Of(refusal)); }
         }
 
         if (caller is not { } sender) { return (command, null); }
@@ -129,7 +129,7 @@ internal sealed class KeyspaceAccess
     }
 
     /// <summary>The caller's name for people; empty if he has none, or this node cannot tell.</summary>
-    public string NameOf(EtcdCall call)
+    public string NameOf(RpcCall call)
     {
         if (call is { Token: null, CertificateUser: null }) { return ""; }
         try
@@ -149,7 +149,7 @@ internal sealed class KeyspaceAccess
     }
 
     // Null: users are not asked for.
-    private (KvCaller? Caller, KvRefusal Refusal) SenderOf(IReadView view, EtcdCall call)
+    private (KvCaller? Caller, KvRefusal Refusal) SenderOf(IReadView view, RpcCall call)
     {
         using (view)
         {

@@ -13,9 +13,9 @@ namespace Quorate.FrontDoors.Etcd;
 /// <param name="Name">For people. Empty: the member has not started yet.</param>
 /// <param name="PeerUrls">Where its peers reach it.</param>
 /// <param name="ClientUrls">Where clients reach it. They connect to all of these, so each must work.</param>
-public sealed record EtcdMember(string Name, ImmutableArray<string> PeerUrls, ImmutableArray<string> ClientUrls)
+public sealed record MemberUrls(string Name, ImmutableArray<string> PeerUrls, ImmutableArray<string> ClientUrls)
 {
-    internal static readonly EtcdMember Unknown = new("", [], []);
+    internal static readonly MemberUrls Unknown = new("", [], []);
 }
 
 /// <summary>What a member provides to the handlers of all its keyspaces, and the limits that they share.</summary>
@@ -28,7 +28,7 @@ public abstract record MemberServices
     internal DoorKinds Kinds { get; init; } = DoorKinds.None;
 
     /// <summary>Describes a member; null if it is unknown. Each MemberList calls it, so it must be quick.</summary>
-    public required Func<NodeId, EtcdMember?> Members { get; init; }
+    public required Func<NodeId, MemberUrls?> Members { get; init; }
 
     /// <summary>The largest command of a write, in bytes. Default: 1.5 MiB, as etcd's --max-request-bytes.</summary>
     public int MaxRequestBytes { get; init; } = 1536 * 1024;
@@ -52,5 +52,5 @@ public abstract record MemberServices
     internal DoorScheduler Scheduler { get => field ??= DoorScheduler.Of(Node); init; }
 
     /// <summary>How users log in, once authentication is enabled.</summary>
-    public EtcdAuthOptions Auth { get; init; } = new();
+    public AuthOptions Auth { get; init; } = new();
 }

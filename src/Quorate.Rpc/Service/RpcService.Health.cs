@@ -44,15 +44,15 @@ internal sealed partial class RpcService
     // This outlasts a survey, so the verdict is never an older one.
     private static readonly TimeSpan SafetyWait = TimeSpan.FromSeconds(6);
 
-    public async ValueTask<EtcdResult> HealthCheck(HealthCheckRequest request, EtcdCall call)
+    public async ValueTask<RpcResult> HealthCheck(HealthCheckRequest request, RpcCall call)
     {
         HealthCheckResponse answer = await HealthOf(request.Service, call.Stop).ConfigureAwait(false);
         return answer.Status == HealthCheckResponse.Types.ServingStatus.ServiceUnknown
-            ? new EtcdError(GrpcStatus.NotFound, "unknown service")
-            : EtcdResult.Of(answer);
+            ? new RpcError(GrpcStatus.NotFound, "unknown service")
+            : RpcResult.Of(answer);
     }
 
-    public async ValueTask<EtcdResult> HealthList(HealthListRequest request, EtcdCall call)
+    public async ValueTask<RpcResult> HealthList(HealthListRequest request, RpcCall call)
     {
         var answer = new HealthListResponse();
         foreach (string service in HealthServices)
@@ -60,17 +60,17 @@ internal sealed partial class RpcService
             answer.Statuses.Add(service, await HealthOf(service, call.Stop).ConfigureAwait(false));
         }
 
-        return EtcdResult.Of(answer);
+        return RpcResult.Of(answer);
     }
 
     /// <remarks>Whether reads succeed is known only to who reads, so it looks again every election timeout.</remarks>
-    public async ValueTask<EtcdError?> HealthWatch(IEtcdStream stream, EtcdCall call)
+    public async ValueTask<RpcError?> HealthWatch(IRpcStream stream, RpcCall call)
     {
         StreamRead read = await stream.ReadAsync(call.Stop).ConfigureAwait(false);
-        if (read.Request is not HealthCheckRequest request) { return read.Error ?? EtcdErrors.CutShort; }
-        using CancellationTokenRegistration stopped = call.Stop.UnsafeRegister(static waiting => ((IEtcdStream)waiting!).Wake(), stream);
+        if (read.Request is not HealthCheckRequest request) { return read.Error ?? RpcErrors.CutShort; }
+        using CancellationTokenRegistration stopped = call.Stop.UnsafeRegister(static waiting => ((IRpcStream)waiting!).Wake(), stream);
         await using ITimer looks = _node.Time.CreateTimer(
-            static waiting => ((IEtcdStream)waiting!).Wake(), stream,
+            static waiting => ((IRpcStream)waiting!).Wake(), stream,
             _options.ElectionTimeout, _options.ElectionTimeout);
         HealthCheckResponse? told = null;
         while (!call.Stop.IsCancellationRequested)
@@ -86,7 +86,7 @@ internal sealed partial class RpcService
             await stream.WaitAsync().ConfigureAwait(false);
         }
 
-        return EtcdErrors.Canceled;
+        return RpcErrors.Canceled;
     }
 
     private async ValueTask<HealthCheckResponse> HealthOf(string service, CancellationToken stop)
@@ -154,7 +154,7 @@ internal sealed partial class RpcService
         "serializable_read" => await Unhealthy(ReadLevel.Local, static _ => false, stop).ConfigureAwait(false),
         "linearizable_read" => await Unhealthy(ReadLevel.Linearizable, static _ => false, stop).ConfigureAwait(false),
         "data_corruption" => await Unhealthy(ReadLevel.Local, static alarm => alarm == KvAlarmType.Corrupt, stop).ConfigureAwait(false),
-        "non_learner" => Served.RefusesAsLearner ? EtcdErrors.NotSupportedForLearner.Message : null,
+        "non_learner" => Served.RefusesAsLearner ? RpcErrors.NotSupportedForLearner.Message : null,
         HealthService => await Health(isLocal: false, [], stop).ConfigureAwait(false),
         _ when HealthProblem.MemberChecks.Contains(check) => Problems.FirstOrDefault(one => one.Check == check)?.Reason,
         _ => await CheckedDoors.First(door => door.Name == check).Objection!(stop).ConfigureAwait(false),
@@ -178,8 +178,8 @@ internal sealed partial class RpcService
         bool? isElsewhere = _node.StatusOf(_shard) is null ? await _node.IsElsewhereAsync(_shard, level, stop).ConfigureAwait(false) : false;
         if (isElsewhere is not false) { return isElsewhere is true ? starting : "RAFT NO LEADER"; }
         if (level == ReadLevel.Linearizable && _node.StatusOf(_shard) is { Leader.IsNone: true }) { return "RAFT NO LEADER"; }
-        (IReadView? view, EtcdError? error) = await Served.Read(
-            level, new EtcdCall(RequireLeader: false, stop), allowedOnLearner: level == ReadLevel.Local,
+        (IReadView? view, RpcError? error) = await Served.Read(
+            level, new RpcCall(RequireLeader: false, stop), allowedOnLearner: level == ReadLevel.Local,
             KvNeeds.Nothing).ConfigureAwait(false);
         if (view is null) { return "RANGE ERROR:" + error!.Message; }
         using (view)

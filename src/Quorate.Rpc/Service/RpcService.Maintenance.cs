@@ -12,7 +12,7 @@ namespace Quorate.FrontDoors.Etcd;
 // etcdserverpb.Maintenance: what the node says of itself, and what is done with its space.
 internal sealed partial class RpcService
 {
-    public async ValueTask<EtcdResult> Status(StatusRequest request, EtcdCall call)
+    public async ValueTask<RpcResult> Status(StatusRequest request, RpcCall call)
     {
         // The one RPC that answers whatever state this node is in.
         ReadResult read = await _node.ReadAsync(_shard, ReadLevel.Local, call.Stop).ConfigureAwait(false);
@@ -54,10 +54,10 @@ internal sealed partial class RpcService
             response.DbSize = response.DbSizeInUse = report?.Held().GetValueOrDefault(_shard).Bytes ?? 0;
         }
 
-        if (response.Leader == 0) { response.Errors.Add(EtcdErrors.NoLeader.Message); }
+        if (response.Leader == 0) { response.Errors.Add(RpcErrors.NoLeader.Message); }
         else if (_node.StartObjection is { } starting) { response.Errors.Add(starting); }
         if (_node.HoldReason is { } held) { response.Errors.Add(held); }
-        response.Errors.Add(alarms.Union(_node.AlarmsOfOtherShards(_shard)).Select(EtcdErrors.AlarmText));
+        response.Errors.Add(alarms.Union(_node.AlarmsOfOtherShards(_shard)).Select(RpcErrors.AlarmText));
         response.Errors.Add((await AllProblemsAsync(call.Stop).ConfigureAwait(false)).Select(static one => one.Reason));
         if (ShardHealth.Objection(_node, _options.Keyspace) is { } missing) { response.Errors.Add(missing); }
         foreach (IFrontDoor door in CheckedDoors)
@@ -65,10 +65,10 @@ internal sealed partial class RpcService
             if (await door.Objection!(call.Stop).ConfigureAwait(false) is { } objection) { response.Errors.Add($"{door.Name}: {objection}"); }
         }
 
-        return EtcdResult.Of(response);
+        return RpcResult.Of(response);
     }
 
-    public async ValueTask<EtcdResult> Alarm(AlarmRequest request, EtcdCall call)
+    public async ValueTask<RpcResult> Alarm(AlarmRequest request, RpcCall call)
     {
         var type = (KvAlarmType)request.Alarm;
         bool raises = request.Action == AlarmRequest.Types.AlarmAction.Activate;
@@ -77,52 +77,52 @@ internal sealed partial class RpcService
             : null;
 
         // The first shard holds the users, so it decides whether the caller may go on.
-        EtcdResult first = change is null
+        RpcResult first = change is null
             ? await ListAlarms(call).ConfigureAwait(false)
             : await ChangeAlarm(change, call).ConfigureAwait(false);
         if (first.Response is not AlarmResponse response) { return first; }
-        (KvAlarm[] others, EtcdError? error) =
+        (KvAlarm[] others, RpcError? error) =
             await ShardAlarms.AskAllAsync(_node, _shard, change, call.Stop).ConfigureAwait(false);
-        return error ?? EtcdResult.Of(SharedMessages.ToMessage(
+        return error ?? RpcResult.Of(SharedMessages.ToMessage(
             response.Alarms.Select(static alarm => new KvAlarm(alarm.MemberID, (KvAlarmType)alarm.Alarm)).Union(others)
                 .Where(alarm => type == KvAlarmType.None || alarm.Type == type),
             response.Header));
     }
 
-    private async ValueTask<EtcdResult> ChangeAlarm(KvCommand change, EtcdCall call)
+    private async ValueTask<RpcResult> ChangeAlarm(KvCommand change, RpcCall call)
     {
         KvRefusal refusal = RequestChecks.Check(change, _options.MaxTxnOps);
-        if (refusal != KvRefusal.None) { return EtcdErrors.Of(refusal); }
+        if (refusal != KvRefusal.None) { return RpcErrors.Of(refusal); }
         var bytes = new ByteWriter();
         change.Encode(bytes);
-        (KvReply? reply, EtcdError? error) = await Served.Replicate(bytes.WrittenMemory, call).ConfigureAwait(false);
+        (KvReply? reply, RpcError? error) = await Served.Replicate(bytes.WrittenMemory, call).ConfigureAwait(false);
         return reply is null ? error! : Served.Answer(reply);
     }
 
-    private async ValueTask<EtcdResult> ListAlarms(EtcdCall call)
+    private async ValueTask<RpcResult> ListAlarms(RpcCall call)
     {
-        (IReadView? view, EtcdError? error) = await Served.Read(
+        (IReadView? view, RpcError? error) = await Served.Read(
             ReadLevel.Linearizable, call, allowedOnLearner: false, KvNeeds.Nothing).ConfigureAwait(false);
         if (view is null) { return error!; }
         using (view)
         {
             ResponseHeader header = Served.Header(Served.RevisionOf(view));
-            return EtcdResult.Of(SharedMessages.ToMessage(KvQueries.Alarms(view), header));
+            return RpcResult.Of(SharedMessages.ToMessage(KvQueries.Alarms(view), header));
         }
     }
 
     /// <summary>There is nothing to stop for: asks for the space of what was forgotten, and answers at once.</summary>
-    public ValueTask<EtcdResult> Defragment(DefragmentRequest request, EtcdCall call)
+    public ValueTask<RpcResult> Defragment(DefragmentRequest request, RpcCall call)
     {
         if (Served.Refusal(call, allowedOnLearner: false) is { } refusal) { return new(refusal); }
         foreach (ShardId shard in _node.ShardsOfKeyspace(_shard)) { _node.Reclaim(shard); }
-        return new(EtcdResult.Of(new DefragmentResponse())); // Without a header, as in etcd.
+        return new(RpcResult.Of(new DefragmentResponse())); // Without a header, as in etcd.
     }
 
     /// <summary>Hashes all shards but volumes. Members agree on it only while nothing is written.</summary>
-    public async ValueTask<EtcdResult> Hash(HashRequest request, EtcdCall call)
+    public async ValueTask<RpcResult> Hash(HashRequest request, RpcCall call)
     {
-        (IReadView? view, EtcdError? error) = await Served.Read(
+        (IReadView? view, RpcError? error) = await Served.Read(
             ReadLevel.Local, call, allowedOnLearner: false, KvNeeds.Nothing).ConfigureAwait(false);
         if (view is null) { return error!; }
         using (view)
@@ -136,11 +136,11 @@ internal sealed partial class RpcService
                 if (shard == _shard) { continue; }
                 ReadResult read = await _node.ReadAsync(shard, ReadLevel.Local, call.Stop).ConfigureAwait(false);
                 using IReadView? other = read.View;
-                if (other is null) { return EtcdErrors.LacksShards; }
+                if (other is null) { return RpcErrors.LacksShards; }
                 hash = unchecked((hash * 31) + await HashOf(other).ConfigureAwait(false));
             }
 
-            return EtcdResult.Of(new HashResponse
+            return RpcResult.Of(new HashResponse
             {
                 Header = Served.Header(Served.RevisionOf(view)),
                 Hash = (uint)(hash >> 32) ^ (uint)hash,
@@ -156,17 +156,17 @@ internal sealed partial class RpcService
     }
 
     /// <summary>No version of etcd reads this program's files, so there is none to go down to; what is asked is judged as etcd does.</summary>
-    public async ValueTask<EtcdResult> Downgrade(DowngradeRequest request, EtcdCall call)
+    public async ValueTask<RpcResult> Downgrade(DowngradeRequest request, RpcCall call)
     {
         if (request.Action == DowngradeRequest.Types.DowngradeAction.Cancel)
         {
-            (IReadView? view, EtcdError? error) = await Served.Read(
+            (IReadView? view, RpcError? error) = await Served.Read(
                 ReadLevel.Linearizable, call, allowedOnLearner: false, KvNeeds.Nothing).ConfigureAwait(false);
             view?.Dispose();
-            return error ?? EtcdErrors.NoDowngrade;
+            return error ?? RpcErrors.NoDowngrade;
         }
 
-        return IsVersion(request.Version) ? EtcdErrors.InvalidDowngradeTarget : EtcdErrors.WrongDowngradeVersion;
+        return IsVersion(request.Version) ? RpcErrors.InvalidDowngradeTarget : RpcErrors.WrongDowngradeVersion;
     }
 
     // The default keyspace answers for the whole member.

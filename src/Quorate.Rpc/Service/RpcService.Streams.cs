@@ -23,15 +23,15 @@ internal sealed partial class RpcService
     /// <summary>Serves one streaming RPC to its end. The read that may be under way then has been cancelled.</summary>
     /// <returns>Why it failed; null if it did not.</returns>
     /// <exception cref="IOException">The connection broke.</exception>
-    public async ValueTask<EtcdError?> Serve(EtcdStreamRpc rpc, IEtcdStream stream, EtcdCall call)
+    public async ValueTask<RpcError?> Serve(StreamRpc rpc, IRpcStream stream, RpcCall call)
     {
         var audited = AuditedCall.Begin(Served, rpc.Path, request: null, call);
-        EtcdError? error = EtcdErrors.Canceled;
+        RpcError? error = RpcErrors.Canceled;
         try { return error = await Dispatch(rpc, stream, call).ConfigureAwait(false); }
         finally { audited?.End(request: null, error); }
     }
 
-    private async ValueTask<EtcdError?> Dispatch(EtcdStreamRpc rpc, IEtcdStream stream, EtcdCall call)
+    private async ValueTask<RpcError?> Dispatch(StreamRpc rpc, IRpcStream stream, RpcCall call)
     {
         if (call.Reads is not null && ObjectionTo(call.Reads) is { } objection) { return objection; }
         bool requiresLeader = call.RequireLeader;
@@ -44,7 +44,7 @@ internal sealed partial class RpcService
         if (Served.Refusal(call, rpc.AllowedOnLearner) is { } refusal) { return refusal; }
         if (rpc.NeedsNoQuorum)
         {
-            (call, EtcdError? unknown) = await Admin.IdentifyAsync(call).ConfigureAwait(false);
+            (call, RpcError? unknown) = await Admin.IdentifyAsync(call).ConfigureAwait(false);
             if (unknown is not null) { return unknown; }
         }
 
@@ -52,18 +52,18 @@ internal sealed partial class RpcService
         using var open = new ServedStream(call with { RequireLeader = requiresLeader });
         lock (_streamsGate)
         {
-            if (_streamsEnded) { return EtcdErrors.Stopped; }
+            if (_streamsEnded) { return RpcErrors.Stopped; }
             _streams.Add(open);
         }
 
-        EtcdError? error;
+        RpcError? error;
         try
         {
             error = await rpc.Handler(this, stream, call with { Stop = open.Stop }).ConfigureAwait(false);
         }
         catch (OperationCanceledException)
         {
-            error = EtcdErrors.Canceled;
+            error = RpcErrors.Canceled;
         }
         catch (Exception e) when (!Host.BrokenConnection.IsCauseOf(e))
         {
@@ -79,25 +79,25 @@ internal sealed partial class RpcService
     }
 
     /// <summary>Serves a unary call that may wait for long. It is cancelled when the streams are ended.</summary>
-    public async ValueTask<EtcdResult> ServeLasting(EtcdCall call, Func<EtcdCall, ValueTask<EtcdResult>> handler)
+    public async ValueTask<RpcResult> ServeLasting(RpcCall call, Func<RpcCall, ValueTask<RpcResult>> handler)
     {
         using var open = new ServedStream(call);
         lock (_streamsGate)
         {
-            if (_streamsEnded) { return EtcdErrors.Stopped; }
+            if (_streamsEnded) { return RpcErrors.Stopped; }
             _streams.Add(open);
         }
 
-        EtcdError error;
+        RpcError error;
         try
         {
-            EtcdResult result = await handler(call with { Stop = open.Stop }).ConfigureAwait(false);
+            RpcResult result = await handler(call with { Stop = open.Stop }).ConfigureAwait(false);
             if (result.Error is null) { return result; }
             error = result.Error;
         }
         catch (OperationCanceledException)
         {
-            error = EtcdErrors.Canceled;
+            error = RpcErrors.Canceled;
         }
         finally
         {
@@ -109,10 +109,10 @@ internal sealed partial class RpcService
     }
 
     /// <summary>Ends all streams, and refuses new ones: the server is about to stop.</summary>
-    public void EndStreams() => EndStreams(EtcdErrors.Stopped);
+    public void EndStreams() => EndStreams(RpcErrors.Stopped);
 
     /// <summary>Ends all streams for that reason, and refuses new ones.</summary>
-    public void EndStreams(EtcdError reason) => EndStreams(reason, isLast: true, static _ => true);
+    public void EndStreams(RpcError reason) => EndStreams(reason, isLast: true, static _ => true);
 
     /// <summary>To be called every election timeout: ends the streams that want a leader if there has been none for three of them.</summary>
     public void CheckLeader()
@@ -120,10 +120,10 @@ internal sealed partial class RpcService
         bool hasLeader = _node.StatusOf(_shard) is { Leader.IsNone: false };
         _checksWithoutLeader = hasLeader ? 0 : _checksWithoutLeader + 1;
         if (_checksWithoutLeader < MostChecksWithoutLeader) { return; }
-        EndStreams(EtcdErrors.NoLeader, isLast: false, static stream => stream.RequiresLeader);
+        EndStreams(RpcErrors.NoLeader, isLast: false, static stream => stream.RequiresLeader);
     }
 
-    private void EndStreams(EtcdError reason, bool isLast, Func<ServedStream, bool> which)
+    private void EndStreams(RpcError reason, bool isLast, Func<ServedStream, bool> which)
     {
         ServedStream[] ended;
         lock (_streamsGate)
@@ -141,7 +141,7 @@ internal sealed partial class RpcService
         private readonly CancellationTokenSource _stop;
         private bool _hasEnded;
 
-        public ServedStream(EtcdCall call)
+        public ServedStream(RpcCall call)
         {
             _stop = CancellationTokenSource.CreateLinkedTokenSource(call.Stop);
             Stop = _stop.Token;
@@ -153,9 +153,9 @@ internal sealed partial class RpcService
         public bool RequiresLeader { get; }
 
         /// <summary>Why the server ended it; null if it did not.</summary>
-        public EtcdError? Reason { get; private set; }
+        public RpcError? Reason { get; private set; }
 
-        public void End(EtcdError? reason)
+        public void End(RpcError? reason)
         {
             lock (_gate)
             {

@@ -13,7 +13,7 @@ namespace Quorate.FrontDoors.Etcd;
 /// </summary>
 internal sealed partial class RpcService
 {
-    private readonly EtcdServiceOptions _options;
+    private readonly RpcServiceOptions _options;
     private readonly INodeClient _node;
     private readonly ShardId _shard;
 
@@ -23,8 +23,8 @@ internal sealed partial class RpcService
     /// <param name="openKeys">Creates <see cref="Keys"/>, if the keyspace is an etcd keyspace.</param>
     /// <param name="reportBug">Takes the RPC and the exception of a failure that must not happen.</param>
     public RpcService(
-        EtcdServiceOptions options, RpcTable rpcs, Func<ServedKeyspace, IAdminService> openAdmin,
-        Func<RpcService, EtcdServiceOptions, IKeyService> openKeys, Action<string, Exception> reportBug)
+        RpcServiceOptions options, RpcTable rpcs, Func<ServedKeyspace, IAdminService> openAdmin,
+        Func<RpcService, RpcServiceOptions, IKeyService> openKeys, Action<string, Exception> reportBug)
     {
         _options = options;
         _node = options.Node;
@@ -54,36 +54,36 @@ internal sealed partial class RpcService
     public string Keyspace => _options.Keyspace;
 
     /// <inheritdoc cref="ServedKeyspace.Failed"/>
-    public EtcdError Failed(string rpc, Exception exception) => Served.Failed(rpc, exception);
+    public RpcError Failed(string rpc, Exception exception) => Served.Failed(rpc, exception);
 
     /// <summary>Serves one unary RPC.</summary>
-    public ValueTask<EtcdResult> Serve(EtcdRpc rpc, IMessage request, EtcdCall call) =>
+    public ValueTask<RpcResult> Serve(UnaryRpc rpc, IMessage request, RpcCall call) =>
         AuditedCall.Begin(Served, rpc.Path, request, call) is { } audited
             ? ServeAudited(rpc, request, call, audited)
             : Dispatch(rpc, request, call);
 
-    private async ValueTask<EtcdResult> ServeAudited(EtcdRpc rpc, IMessage request, EtcdCall call, AuditedCall audited)
+    private async ValueTask<RpcResult> ServeAudited(UnaryRpc rpc, IMessage request, RpcCall call, AuditedCall audited)
     {
-        EtcdResult result = EtcdErrors.Canceled; // After an exception, the outcome is unknown.
+        RpcResult result = RpcErrors.Canceled; // After an exception, the outcome is unknown.
         try { return result = await Dispatch(rpc, request, call).ConfigureAwait(false); }
         finally { audited.End(request, result.Error); }
     }
 
-    private ValueTask<EtcdResult> Dispatch(EtcdRpc rpc, IMessage request, EtcdCall call) =>
+    private ValueTask<RpcResult> Dispatch(UnaryRpc rpc, IMessage request, RpcCall call) =>
         call.Reads is not null && ObjectionTo(call.Reads) is { } objection ? new(objection)
-        : rpc.Access is EtcdAccess.Everyone or EtcdAccess.ByRequest ? rpc.Handler(this, request, call)
+        : rpc.Access is RpcAccess.Everyone or RpcAccess.ByRequest ? rpc.Handler(this, request, call)
         : ServeIfAllowed(rpc, request, call);
 
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    private async ValueTask<EtcdResult> ServeIfAllowed(EtcdRpc rpc, IMessage request, EtcdCall call)
+    private async ValueTask<RpcResult> ServeIfAllowed(UnaryRpc rpc, IMessage request, RpcCall call)
     {
         if (rpc.NeedsNoQuorum)
         {
-            (call, EtcdError? unknown) = await Admin.IdentifyAsync(call).ConfigureAwait(false);
+            (call, RpcError? unknown) = await Admin.IdentifyAsync(call).ConfigureAwait(false);
             if (unknown is not null) { return unknown; }
         }
 
-        EtcdAccess access = rpc.AccessOf?.Invoke(request) ?? rpc.Access;
+        RpcAccess access = rpc.AccessOf?.Invoke(request) ?? rpc.Access;
         return await Served.Access.Judge(access, call).ConfigureAwait(false) is { } refusal
             ? refusal
             : await rpc.Handler(this, request, call).ConfigureAwait(false);
@@ -93,13 +93,13 @@ internal sealed partial class RpcService
     public KeyspaceThrottle? ThrottleOf(string path) => Rpcs.IsLimited(path) ? Served.Throttle : null;
 
     /// <summary>Why an RPC is not served for this keyspace to any caller; null if it is.</summary>
-    public EtcdError? ObjectionTo(string path) =>
+    public RpcError? ObjectionTo(string path) =>
         Keys is null && Rpcs.IsAboutKeys(path)
-            ? EtcdErrors.OtherKind(_options.Keyspace, Served.Kinds.NameOf(Served.Machine))
+            ? RpcErrors.OtherKind(_options.Keyspace, Served.Kinds.NameOf(Served.Machine))
             : null;
 
     // What tells nothing about keys has been served by this member at least.
-    private EtcdError? ObjectionTo(ReadWish wish)
+    private RpcError? ObjectionTo(ReadWish wish)
     {
         if (wish.Objection is { } objection) { return objection; }
         if (wish.IsTold) { Served.Tell(wish, served: null, revision: 0); }

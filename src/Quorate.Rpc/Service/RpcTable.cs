@@ -6,22 +6,22 @@ namespace Quorate.FrontDoors.Etcd;
 /// <summary>The RPCs that the client port serves, by their paths.</summary>
 /// <param name="calls">The unary RPCs.</param>
 /// <param name="streams">The streaming RPCs.</param>
-internal sealed class RpcTable(ImmutableArray<EtcdRpc> calls, ImmutableArray<EtcdStreamRpc> streams)
+internal sealed class RpcTable(ImmutableArray<UnaryRpc> calls, ImmutableArray<StreamRpc> streams)
 {
-    public ImmutableArray<EtcdRpc> All { get; } = calls;
+    public ImmutableArray<UnaryRpc> All { get; } = calls;
 
-    public ImmutableArray<EtcdStreamRpc> Streams { get; } = streams;
+    public ImmutableArray<StreamRpc> Streams { get; } = streams;
 
-    public FrozenDictionary<string, EtcdRpc> ByPath { get; } = calls.ToFrozenDictionary(rpc => rpc.Path);
+    public FrozenDictionary<string, UnaryRpc> ByPath { get; } = calls.ToFrozenDictionary(rpc => rpc.Path);
 
-    public FrozenDictionary<string, EtcdRpc> ByJsonPath { get; } = calls.Select(rpc => (Path: rpc.JsonPath, Rpc: rpc))
+    public FrozenDictionary<string, UnaryRpc> ByJsonPath { get; } = calls.Select(rpc => (Path: rpc.JsonPath, Rpc: rpc))
         .Concat(calls.Select(rpc => (Path: rpc.OldJsonPath, Rpc: rpc)))
         .Where(pair => pair.Path is not null)
         .ToFrozenDictionary(pair => pair.Path!, pair => pair.Rpc);
 
-    public FrozenDictionary<string, EtcdStreamRpc> StreamsByPath { get; } = streams.ToFrozenDictionary(rpc => rpc.Path);
+    public FrozenDictionary<string, StreamRpc> StreamsByPath { get; } = streams.ToFrozenDictionary(rpc => rpc.Path);
 
-    public FrozenDictionary<string, EtcdStreamRpc> StreamsByJsonPath { get; } =
+    public FrozenDictionary<string, StreamRpc> StreamsByJsonPath { get; } =
         streams.Where(rpc => rpc.JsonPath is not null).ToFrozenDictionary(rpc => rpc.JsonPath!);
 
     /// <summary>The services that have an RPC here. gRPC refuses unknown methods and services differently.</summary>
@@ -36,14 +36,14 @@ internal sealed class RpcTable(ImmutableArray<EtcdRpc> calls, ImmutableArray<Etc
     public bool IsRepeatable(string path) => ByPath.GetValueOrDefault(path) is { OnlyReads: true }
         || StreamsByPath.GetValueOrDefault(path) is { IsRepeatable: true };
 
-    /// <inheritdoc cref="EtcdRpc.IsAboutKeys"/>
+    /// <inheritdoc cref="UnaryRpc.IsAboutKeys"/>
     public bool IsAboutKeys(string path) => ByPath.GetValueOrDefault(path) is { IsAboutKeys: true }
         || StreamsByPath.GetValueOrDefault(path) is { IsAboutKeys: true };
 
-    /// <inheritdoc cref="EtcdRpc.IsLimited"/>
+    /// <inheritdoc cref="UnaryRpc.IsLimited"/>
     public bool IsLimited(string path) => ByPath.GetValueOrDefault(path) is { IsLimited: true }
         || StreamsByPath.GetValueOrDefault(path) is { IsLimited: true };
 
-    /// <inheritdoc cref="EtcdRpc.Queues"/>
+    /// <inheritdoc cref="UnaryRpc.Queues"/>
     public bool Queues(string path) => ByPath.GetValueOrDefault(path) is { Queues: true };
 }

@@ -27,7 +27,7 @@ internal sealed class ServedKeyspace
 
     /// <param name="options">What to serve.</param>
     /// <param name="reportBug">Takes the RPC and the exception of a failure that must not happen.</param>
-    public ServedKeyspace(EtcdServiceOptions options, Action<string, Exception> reportBug)
+    public ServedKeyspace(RpcServiceOptions options, Action<string, Exception> reportBug)
     {
         Member = options;
         (Name, Urls) = (options.Keyspace, options.KeyspaceUrls);
@@ -43,10 +43,10 @@ internal sealed class ServedKeyspace
     /// <summary>What this member provides to all keyspaces.</summary>
     public MemberServices Member { get; }
 
-    /// <inheritdoc cref="EtcdServiceOptions.Keyspace"/>
+    /// <inheritdoc cref="RpcServiceOptions.Keyspace"/>
     public string Name { get; }
 
-    /// <inheritdoc cref="EtcdServiceOptions.KeyspaceUrls"/>
+    /// <inheritdoc cref="RpcServiceOptions.KeyspaceUrls"/>
     public ImmutableArray<string> Urls { get; }
 
     /// <summary>This member.</summary>
@@ -112,28 +112,28 @@ internal sealed class ServedKeyspace
     /// An exception came out of an RPC: a bug, or a disk that does not read. The client learns only that it failed; of
     /// damage the node gets a report, so that it heals.
     /// </summary>
-    public EtcdError Failed(string rpc, Exception exception)
+    public RpcError Failed(string rpc, Exception exception)
     {
-        if (exception is OutOfMemoryException) { return EtcdErrors.NoMemory(Member.Memory.Bytes); }
+        if (exception is OutOfMemoryException) { return RpcErrors.NoMemory(Member.Memory.Bytes); }
         _reportBug(rpc, exception);
-        if (exception is not CorruptFileException damage) { return EtcdErrors.Internal; }
+        if (exception is not CorruptFileException damage) { return RpcErrors.Internal; }
 
         // A backup reads all groups. Of whose files it is, each knows itself.
         foreach (ShardId shard in Node.ShardsOfKeyspace(Shard)) { Node.Damaged(shard, damage); }
-        return EtcdErrors.Corrupt;
+        return RpcErrors.Corrupt;
     }
 
     /// <summary>Why this member refuses at once, whatever is asked; null if it does not.</summary>
-    public EtcdError? Refusal(EtcdCall call, bool allowedOnLearner)
+    public RpcError? Refusal(RpcCall call, bool allowedOnLearner)
     {
         if (!call.RequireLeader && allowedOnLearner) { return null; }
         if (Node.StatusOf(Shard) is not { } status) { return null; }
-        if (!allowedOnLearner && RefusesAsLearner) { return EtcdErrors.NotSupportedForLearner; }
-        return call.RequireLeader && status.Leader.IsNone ? EtcdErrors.NoLeader : null;
+        if (!allowedOnLearner && RefusesAsLearner) { return RpcErrors.NotSupportedForLearner; }
+        return call.RequireLeader && status.Leader.IsNone ? RpcErrors.NoLeader : null;
     }
 
     /// <summary>True if nobody is asked who he is, and the node is none that refuses at once.</summary>
-    public bool ServesDirectly(EtcdCall call, bool allowedOnLearner) =>
+    public bool ServesDirectly(RpcCall call, bool allowedOnLearner) =>
         _auth.WasOff && Refusal(call, allowedOnLearner) is null;
 
     /// <summary>Whether users are asked for, as of a view.</summary>
@@ -142,7 +142,7 @@ internal sealed class ServedKeyspace
     /// <summary>How fresh a read of keys must be.</summary>
     /// <param name="call">The call.</param>
     /// <param name="isSerializable">What its message says.</param>
-    public ReadLevel LevelOf(in EtcdCall call, bool isSerializable)
+    public ReadLevel LevelOf(in RpcCall call, bool isSerializable)
     {
         if (call.Reads is not { } wish) { return isSerializable ? ReadLevel.Local : ReadLevel.Linearizable; }
 
@@ -153,11 +153,11 @@ internal sealed class ServedKeyspace
 
     /// <summary>Opens a view that the caller may read, or says why not.</summary>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    public async ValueTask<(IReadView? View, EtcdError? Error)> Read(
-        ReadLevel level, EtcdCall call, bool allowedOnLearner, KvNeeds needs)
+    public async ValueTask<(IReadView? View, RpcError? Error)> Read(
+        ReadLevel level, RpcCall call, bool allowedOnLearner, KvNeeds needs)
     {
         if (Refusal(call, allowedOnLearner) is { } refusal) { return (null, refusal); }
-        (ReadResult read, EtcdError? error) = await Access.Open(level, call, needs).ConfigureAwait(false);
+        (ReadResult read, RpcError? error) = await Access.Open(level, call, needs).ConfigureAwait(false);
         if (level.Kind == ReadKind.Linearizable && IsLocked(read.View, needs))
         {
             (read, error) = await OpenUnlocked(call, needs).ConfigureAwait(false);
@@ -168,9 +168,9 @@ internal sealed class ServedKeyspace
     }
 
     /// <summary>Returns null if the caller is root by the current users, and otherwise the error.</summary>
-    public async ValueTask<EtcdError?> RequireRoot(EtcdCall call, bool allowedOnLearner)
+    public async ValueTask<RpcError?> RequireRoot(RpcCall call, bool allowedOnLearner)
     {
-        (IReadView? view, EtcdError? error) =
+        (IReadView? view, RpcError? error) =
             await Read(ReadLevel.Linearizable, call, allowedOnLearner, KvNeeds.Root).ConfigureAwait(false);
         view?.Dispose();
         return error;
@@ -192,17 +192,17 @@ internal sealed class ServedKeyspace
     }
 
     /// <summary>Opens a linearizable view in which no transaction is about to change what the caller reads.</summary>
-    public async ValueTask<(ReadResult Read, EtcdError? Error)> OpenUnlocked(EtcdCall call, KvNeeds needs)
+    public async ValueTask<(ReadResult Read, RpcError? Error)> OpenUnlocked(RpcCall call, KvNeeds needs)
     {
         using var wait = new LockWait(Node, Member.Scheduler);
         do
         {
-            (ReadResult read, EtcdError? error) =
+            (ReadResult read, RpcError? error) =
                 await Access.Open(ReadLevel.Linearizable, call, needs).ConfigureAwait(false);
             if (!IsLocked(read.View, needs)) { return (read, error); }
         }
         while (await wait.PauseAsync(Shard, call.Stop).ConfigureAwait(false));
-        return (default, EtcdErrors.Of(KvRefusal.Locked));
+        return (default, RpcErrors.Of(KvRefusal.Locked));
     }
 
     /// <summary>Tells a caller who wants to know what he was given.</summary>
@@ -228,28 +228,28 @@ internal sealed class ServedKeyspace
 
     /// <summary>Replicates a command with its sender, if users are asked for.</summary>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    public async ValueTask<(KvReply? Reply, EtcdError? Error)> Replicate(ReadOnlyMemory<byte> command, EtcdCall call)
+    public async ValueTask<(KvReply? Reply, RpcError? Error)> Replicate(ReadOnlyMemory<byte> command, RpcCall call)
     {
-        if (command.Length > Member.MaxRequestBytes) { return (null, EtcdErrors.RequestTooLarge); }
+        if (command.Length > Member.MaxRequestBytes) { return (null, RpcErrors.RequestTooLarge); }
         if (Refusal(call, allowedOnLearner: false) is { } refusal) { return (null, refusal); }
         if (!KvCommand.NeedsSender(command.Span)) { return await ReplicateAsIs(command, call).ConfigureAwait(false); }
         if (_auth.WasOff)
         {
-            (KvReply? reply, EtcdError? error) = await ReplicateAsIs(command, call).ConfigureAwait(false);
+            (KvReply? reply, RpcError? error) = await ReplicateAsIs(command, call).ConfigureAwait(false);
             if (reply is not KvReply.Refused { Refusal: KvRefusal.UserNameEmpty }) { return (reply, error); }
 
             // Nothing happened. Perhaps since users are asked for by now: this node has that state, as it has the
             // reply.
         }
 
-        (ReadOnlyMemory<byte> signed, EtcdError? unknown) =
+        (ReadOnlyMemory<byte> signed, RpcError? unknown) =
             await Access.WithSender(command, call).ConfigureAwait(false);
         return unknown is null ? await ReplicateAsIs(signed, call).ConfigureAwait(false) : (null, unknown);
     }
 
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    private async ValueTask<(KvReply? Reply, EtcdError? Error)> ReplicateAsIs(
-        ReadOnlyMemory<byte> command, EtcdCall call)
+    private async ValueTask<(KvReply? Reply, RpcError? Error)> ReplicateAsIs(
+        ReadOnlyMemory<byte> command, RpcCall call)
     {
         LockWait? wait = null;
         try
@@ -278,7 +278,7 @@ internal sealed class ServedKeyspace
     }
 
     /// <summary>Proposes a command; <see cref="FailureOf"/> must follow, with the term.</summary>
-    public ValueTask<ProposeResult> ProposeDirectly(ProposalBuffers buffers, EtcdCall call, out Term term)
+    public ValueTask<ProposeResult> ProposeDirectly(ProposalBuffers buffers, RpcCall call, out Term term)
     {
         term = BeginProposal();
         return Node.ProposeAsync(Shard, buffers, call.Stop);
@@ -294,7 +294,7 @@ internal sealed class ServedKeyspace
     /// <summary>The error for the caller of a proposal that has ended; null if it is done.</summary>
     /// <param name="outcome">What became of it.</param>
     /// <param name="term">The term in which it began.</param>
-    public EtcdError? FailureOf(RequestOutcome outcome, Term term)
+    public RpcError? FailureOf(RequestOutcome outcome, Term term)
     {
         Interlocked.Decrement(ref _pendingProposals);
         if (outcome == RequestOutcome.Done) { return null; }
@@ -302,8 +302,8 @@ internal sealed class ServedKeyspace
         ShardStatus? status = Node.StatusOf(Shard);
         bool leaderFailed = status is not null && (status.Leader.IsNone || status.Term != term);
         return outcome == RequestOutcome.Unknown && leaderFailed
-            ? EtcdErrors.TimedOutLeaderFailed
-            : EtcdErrors.Of(outcome);
+            ? RpcErrors.TimedOutLeaderFailed
+            : RpcErrors.Of(outcome);
     }
 
     public static KvReply Decoded(ReadOnlyMemory<byte> reply)
@@ -315,9 +315,9 @@ internal sealed class ServedKeyspace
     }
 
     /// <summary>Translates the reply to a command about alarms, keyspaces or members.</summary>
-    public EtcdResult Answer(KvReply reply) => reply is KvReply.Refused refused
-        ? EtcdErrors.Of(refused.Refusal)
-        : EtcdResult.Of(SharedMessages.ToMessage(reply, Header(reply.Revision)));
+    public RpcResult Answer(KvReply reply) => reply is KvReply.Refused refused
+        ? RpcErrors.Of(refused.Refusal)
+        : RpcResult.Of(SharedMessages.ToMessage(reply, Header(reply.Revision)));
 
     public ResponseHeader Header(long revision)
     {

@@ -18,7 +18,7 @@ internal static class ShardAlarms
 
     /// <summary>Applies a change to each shard, or lists their alarms. The caller has checked the rights.</summary>
     /// <remarks>It omits shards without a quorum. They accept no writes, and the health checks name them.</remarks>
-    public static async Task<(KvAlarm[] Alarms, EtcdError? Error)> AskAllAsync(
+    public static async Task<(KvAlarm[] Alarms, RpcError? Error)> AskAllAsync(
         INodeClient node, ShardId first, KvCommand.Alarm? change, CancellationToken stop)
     {
         if (node.Keyspaces.Find(first) is not { } keyspace) { return ([], null); }
@@ -33,9 +33,9 @@ internal static class ShardAlarms
         List<KvAlarm> alarms = [];
         foreach (ProposeResult answer in answers)
         {
-            if (answer.Outcome != RequestOutcome.Done) { return ([], EtcdErrors.TimedOut); }
+            if (answer.Outcome != RequestOutcome.Done) { return ([], RpcErrors.TimedOut); }
             KvReply reply = ServedKeyspace.Decoded(answer.Reply);
-            if (reply is KvReply.Refused refused) { return ([], EtcdErrors.Of(refused.Refusal)); }
+            if (reply is KvReply.Refused refused) { return ([], RpcErrors.Of(refused.Refusal)); }
             alarms.AddRange(((KvReply.Alarm)reply).Alarms);
         }
 

@@ -21,7 +21,7 @@ internal static class GroupDump
     /// <param name="kind">Its kind.</param>
     /// <param name="group">Which group it is.</param>
     /// <param name="since">0: everything. Else the changes after this revision.</param>
-    public static (DumpHeader Header, EtcdError? Error) Describe(INodeClient node, IReadView view, ShardId shard, MachineKind kind, DumpGroup group, long since)
+    public static (DumpHeader Header, RpcError? Error) Describe(INodeClient node, IReadView view, ShardId shard, MachineKind kind, DumpGroup group, long since)
     {
         var header = new DumpHeader(node.Cluster.Value, since, Revision: 0, Compacted: 0, $"quorate {EtcdVersion.Server}")
         {
@@ -41,9 +41,9 @@ internal static class GroupDump
         bool hasChanged = group.IsWhole
             ? own is null || group.Count > own.RedundantShards.Count() + 1
             : group != default && kind.Slots?.SlotsOf(view) is { } slots && slots != group.Slots;
-        if (hasChanged) { return (header, EtcdErrors.KeyspaceGroupsChange); }
+        if (hasChanged) { return (header, RpcErrors.KeyspaceGroupsChange); }
         KvRefusal refusal = kind.Dumps.Describe(view, ref header);
-        return (header, refusal == KvRefusal.None ? null : EtcdErrors.Of(refusal));
+        return (header, refusal == KvRefusal.None ? null : RpcErrors.Of(refusal));
     }
 
     /// <summary>Asks another member for the dump of a group.</summary>
@@ -61,7 +61,7 @@ internal static class GroupDump
         ReadResult read = await node.ReadAsync(shard, ReadLevel.Linearizable, stop).ConfigureAwait(false);
         if (read.View is not { } view) { return new(read.Outcome, default); }
         MachineKind kind = catalog.Find(node.Keyspaces.Find(shard)?.Machine ?? Catalog.KeyValue.Id)!;
-        (DumpHeader header, EtcdError? error) = Describe(node, view, shard, kind, Read(question.Span), since: 0);
+        (DumpHeader header, RpcError? error) = Describe(node, view, shard, kind, Read(question.Span), since: 0);
         if (error is null) { return new(RequestOutcome.Done, default) { Rest = to => SendAsync(node, view, header, kind, to, stop) }; }
         view.Dispose();
         return new(RequestOutcome.Done, default);

@@ -61,7 +61,7 @@ internal sealed record PartLogin(KvCaller? Caller, (string User, string Password
 
     private static PartLogin? Identify(AuthGate gate, IReadView view, KvAuthState state, PartCredentials credentials)
     {
-        var call = new EtcdCall(RequireLeader: false, default, credentials.CertificateUser, credentials.Token);
+        var call = new RpcCall(RequireLeader: false, default, credentials.CertificateUser, credentials.Token);
         (KvCaller caller, KvRefusal refusal) = gate.Identify(call, view);
         bool isValid = refusal == KvRefusal.None
             && gate.Check(view, state with { IsEnabled = true }, caller, KvNeeds.User) == KvRefusal.None;

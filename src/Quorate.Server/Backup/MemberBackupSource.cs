@@ -97,14 +97,14 @@ internal sealed class MemberBackupSource(INodeClient node, DoorKinds kinds, Tran
     private static void Demand(RequestOutcome outcome, CancellationToken stop)
     {
         stop.ThrowIfCancellationRequested();
-        if (outcome != RequestOutcome.Done) { throw new BackupInterruptedException(EtcdErrors.Of(outcome).Message); }
+        if (outcome != RequestOutcome.Done) { throw new BackupInterruptedException(RpcErrors.Of(outcome).Message); }
     }
 
     private static async Task<bool> AskAsync(
         IShardCalls others, ShardId shard, ReadOnlyMemory<byte> question, Func<ReadOnlyMemory<byte>, ValueTask> take,
         CancellationToken stop)
     {
-        var request = new ShardRequest(EtcdServer.DoorName, shard, question, ChangesNothing: true) { Take = take };
+        var request = new ShardRequest(RpcServer.DoorName, shard, question, ChangesNothing: true) { Take = take };
         ProposeResult? answer = await others.AskAsync(request, stop);
         if (answer is { } result && !stop.IsCancellationRequested) { Demand(result.Outcome, stop); }
         return answer is { Outcome: RequestOutcome.Done };

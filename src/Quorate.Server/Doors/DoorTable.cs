@@ -103,7 +103,7 @@ internal static class DoorTable
 
     private static IEnumerable<IFrontDoor> Doors(DoorStart start)
     {
-        EtcdServer port = EtcdSettings.Make(start);
+        RpcServer port = EtcdSettings.Make(start);
         port.Forwarding?.Install();
         yield return port;
         var transactions =

@@ -12,23 +12,23 @@ namespace Quorate.Doors;
 internal static class EtcdSettings
 {
     /// <summary>Makes the door; there always is one.</summary>
-    public static EtcdServer Make(DoorStart start) =>
+    public static RpcServer Make(DoorStart start) =>
         new(Options(start), EtcdApi.With(Admin(start)), start.Host, start.Log);
 
     private static Administration Admin(DoorStart start) => AdminService.Describe(
         start.Dashboard.Survey, (location, stop) => start.Backups.CheckAsync(location, start.Node.Cluster, stop),
         start.Backups.Encrypts);
 
-    private static EtcdServerOptions Options(DoorStart start)
+    private static RpcServerOptions Options(DoorStart start)
     {
         ServerSettings settings = start.Settings;
 
         // Until the records of members say so.
         ImmutableDictionary<NodeId, MemberRecord> founders = start.Cluster.Founders.ToImmutableDictionary(m => new NodeId(m.Id));
-        EtcdMember? Member(NodeId id) =>
-            founders.TryGetValue(id, out MemberRecord? member) ? new EtcdMember(member.Name, member.PeerUrls, []) : null;
+        MemberUrls? Member(NodeId id) =>
+            founders.TryGetValue(id, out MemberRecord? member) ? new MemberUrls(member.Name, member.PeerUrls, []) : null;
 
-        return new EtcdServerOptions
+        return new RpcServerOptions
         {
             Node = start.Node,
             Kinds = start.Kinds,
@@ -42,7 +42,7 @@ internal static class EtcdSettings
             MaxTxnOps = settings.Door.MaxTxnOps,
             Memory = start.Memory,
             Certificates = start.Certificates,
-            Auth = new EtcdAuthOptions
+            Auth = new AuthOptions
             {
                 TokenLife = TimeSpan.FromSeconds(settings.Door.AuthTokenSeconds),
                 PasswordCost = settings.Door.BcryptCost,

@@ -25,7 +25,7 @@ internal static class LostMember
         {
             return await client.CallAsync(Rpcs.MemberRemove, remove, timeout, stop);
         }
-        catch (RpcFailure e) when (e.Message == EtcdErrors.HoldsSite.Message)
+        catch (RpcFailure e) when (e.Message == RpcErrors.HoldsSite.Message)
         {
             KeyspaceListResponse list = await client.CallAsync(Rpcs.KeyspaceList, new(), timeout, stop);
             foreach (KeyspaceInfo keyspace in list.Keyspaces.Where(static one => one.Write == 1))

@@ -191,7 +191,7 @@ internal sealed class SimEtcdClient
             _served = _server.Serve(call.Path, call.Request, call.Left, Answer, call.User);
         });
 
-        private void Answer(EtcdError? error, byte[] response)
+        private void Answer(RpcError? error, byte[] response)
         {
             if (IsOver) { return; }
             if (call.Random.Below(100) < _cluster.ClientLinks.LoseAnswerPercent)

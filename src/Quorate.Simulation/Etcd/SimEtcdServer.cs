@@ -70,11 +70,11 @@ internal sealed class SimEtcdServer
             var keys = new EtcdApi(() =>
                 new SimWakeSignal(_client, _client.Running ?? throw new InvariantException("nobody's call waits")));
             _service = (Services with { Keys = keys }).Open(
-                new EtcdServiceOptions
+                new RpcServiceOptions
                 {
                     Node = _client,
                     Shard = _shard,
-                    Members = static place => new EtcdMember($"{place}", [], []),
+                    Members = static place => new MemberUrls($"{place}", [], []),
                     MaxWatchQueueBytes = 2048,
                     Scheduler = new SimCallScheduler(_cluster, _node, _client, _routes),
                 },
@@ -94,16 +94,16 @@ internal sealed class SimEtcdServer
     /// <param name="answer">Takes an error or the answer's message, once, unless the node dies before.</param>
     /// <param name="user">Whom the caller's certificate names, if it has one.</param>
     /// <param name="isOfThisNode">It is to be answered from what this node holds, whether or not it shows that.</param>
-    public SimEtcdCall Serve(string path, byte[] request, long timeoutMicros, Action<EtcdError?, byte[]> answer, string? user = null, bool isOfThisNode = false)
+    public SimEtcdCall Serve(string path, byte[] request, long timeoutMicros, Action<RpcError?, byte[]> answer, string? user = null, bool isOfThisNode = false)
     {
         return Serve(new SimEtcdRequest(Keyspace, path, request, _cluster.Now + timeoutMicros, user), answer, isOfThisNode);
     }
 
     /// <summary>Serves a request that another node has sent on, or says that this one does not show the keyspace. Within <see cref="SimNode.Do"/> only.</summary>
-    public void ServeSentOn(SimEtcdRequest request, Action<EtcdError?, byte[]> answer)
+    public void ServeSentOn(SimEtcdRequest request, Action<RpcError?, byte[]> answer)
     {
         if (_client.Shows(_shard)) { Serve(request, answer, isServedHere: true); }
-        else { answer(EtcdErrors.KeyspaceNotHere, []); }
+        else { answer(RpcErrors.KeyspaceNotHere, []); }
     }
 
     /// <summary>Serves a streaming call. Within <see cref="SimNode.Do"/> only.</summary>
@@ -111,9 +111,9 @@ internal sealed class SimEtcdServer
     /// <param name="send">Takes each response.</param>
     /// <param name="ended">Hears that the service has ended it, with the error if there is one, unless the node dies before.</param>
     /// <param name="stream">Takes the requests.</param>
-    public SimEtcdCall ServeStream(string path, Action<byte[]> send, Action<EtcdError?> ended, out SimEtcdStream stream)
+    public SimEtcdCall ServeStream(string path, Action<byte[]> send, Action<RpcError?> ended, out SimEtcdStream stream)
     {
-        EtcdStreamRpc rpc = Services.Rpcs.StreamsByPath[path];
+        StreamRpc rpc = Services.Rpcs.StreamsByPath[path];
         RpcService service = Service;
         var call = new SimEtcdCall(_cluster, _node.Lives, c => ended(c.Error), e => service.Failed(path, e));
         var served = new SimEtcdStream(_client, call, rpc.Parser, send);
@@ -134,28 +134,28 @@ internal sealed class SimEtcdServer
 
     private string Keyspace => _node.Core!.Keyspaces.Find(_shard)?.Name ?? (_shard == ShardId.First ? KeyspaceRules.DefaultName : $"{_shard}");
 
-    private SimEtcdCall Serve(SimEtcdRequest request, Action<EtcdError?, byte[]> answer, bool isServedHere)
+    private SimEtcdCall Serve(SimEtcdRequest request, Action<RpcError?, byte[]> answer, bool isServedHere)
     {
         RpcService service = Service;
         var call = new SimEtcdCall(_cluster, _node.Lives, c => answer(c.Error, c.Response), e => service.Failed(request.Path, e));
         bool isElsewhere = !isServedHere && !_client.Shows(_shard) && Services.Rpcs.IsServedByAny(request.Path);
         _client.Step(call, () => call.Begin(isElsewhere
             ? RouteAsync(service, request, call)
-            : Handle(service, request.Path, request.Message, new EtcdCall(RequireLeader: false, call.Stop, request.User))));
+            : Handle(service, request.Path, request.Message, new RpcCall(RequireLeader: false, call.Stop, request.User))));
         if (!call.HasEnded) { _node.Later(Math.Max(1, request.Until - _cluster.Now), () => Cancel(call)); }
         return call;
     }
 
     // As GrpcRouting does.
-    private async ValueTask<EtcdResult> RouteAsync(RpcService service, SimEtcdRequest request, SimEtcdCall call)
+    private async ValueTask<RpcResult> RouteAsync(RpcService service, SimEtcdRequest request, SimEtcdCall call)
     {
         var routed = new SimRoutedCall(_cluster, _node, _client, _door.Servers, call, request, _routes);
         SentCallEnd end = await _search.RunAsync(routed).ConfigureAwait(false);
-        if (end == SentCallEnd.None) { return await Handle(service, request.Path, request.Message, new EtcdCall(RequireLeader: false, call.Stop, request.User)).ConfigureAwait(false); }
+        if (end == SentCallEnd.None) { return await Handle(service, request.Path, request.Message, new RpcCall(RequireLeader: false, call.Stop, request.User)).ConfigureAwait(false); }
         if (end != SentCallEnd.Answered) { return CallRouter.ErrorOf(end); }
         if (routed.Error is { } error) { return error; }
         call.PassedOn = routed.Response;
-        return EtcdResult.Of(new EncodedWatchResponse());
+        return RpcResult.Of(new EncodedWatchResponse());
     }
 
     // As CommandRouting does.
@@ -167,21 +167,21 @@ internal sealed class SimEtcdServer
     }
 
     // A stream of renewals is one renewal here: what lies around it, the stream, is the transport's.
-    private static ValueTask<EtcdResult> Handle(RpcService service, string path, byte[] request, EtcdCall call)
+    private static ValueTask<RpcResult> Handle(RpcService service, string path, byte[] request, RpcCall call)
     {
         if (path == Rpcs.LeaseKeepAlive.Path)
         {
             return EtcdService.Of(service).LeaseRenew(LeaseKeepAliveRequest.Parser.ParseFrom(request), call);
         }
 
-        EtcdRpc rpc = Services.Rpcs.ByPath[path];
+        UnaryRpc rpc = Services.Rpcs.ByPath[path];
         return service.Serve(rpc, rpc.Parser.ParseFrom(request), call);
     }
 
-    private static async ValueTask<EtcdResult> Serve(RpcService service, EtcdStreamRpc rpc, SimEtcdStream stream, SimEtcdCall call)
+    private static async ValueTask<RpcResult> Serve(RpcService service, StreamRpc rpc, SimEtcdStream stream, SimEtcdCall call)
     {
-        EtcdError? error = await service.Serve(rpc, stream, new EtcdCall(RequireLeader: false, call.Stop)).ConfigureAwait(false);
-        return error is null ? EtcdResult.Of(new EncodedWatchResponse()) : error;
+        RpcError? error = await service.Serve(rpc, stream, new RpcCall(RequireLeader: false, call.Stop)).ConfigureAwait(false);
+        return error is null ? RpcResult.Of(new EncodedWatchResponse()) : error;
     }
 
     // As WatchDriver does on the thread pool of a real node.
@@ -226,11 +226,11 @@ internal sealed class SimEtcdCall : IDisposable
 {
     private readonly SimCluster _cluster;
     private readonly Action<SimEtcdCall> _ended;
-    private readonly Func<Exception, EtcdError> _failed;
+    private readonly Func<Exception, RpcError> _failed;
     private readonly CancellationTokenSource _stop = new();
-    private Task<EtcdResult>? _result;
+    private Task<RpcResult>? _result;
 
-    public SimEtcdCall(SimCluster cluster, int life, Action<SimEtcdCall> ended, Func<Exception, EtcdError> failed)
+    public SimEtcdCall(SimCluster cluster, int life, Action<SimEtcdCall> ended, Func<Exception, RpcError> failed)
     {
         _cluster = cluster;
         Life = life;
@@ -248,7 +248,7 @@ internal sealed class SimEtcdCall : IDisposable
     public int Waiting { get; set; }
 
     /// <summary>Null if it went well.</summary>
-    public EtcdError? Error { get; private set; }
+    public RpcError? Error { get; private set; }
 
     /// <summary>The answer's message, if it went well.</summary>
     public byte[] Response { get; private set; } = [];
@@ -260,7 +260,7 @@ internal sealed class SimEtcdCall : IDisposable
     public bool HasEnded { get; private set; }
 
     /// <summary>The service has begun.</summary>
-    public void Begin(ValueTask<EtcdResult> result) => _result = Whole(result);
+    public void Begin(ValueTask<RpcResult> result) => _result = Whole(result);
 
     /// <summary>The caller gave up, or its deadline passed.</summary>
     public void Cancel() => _stop.Cancel();
@@ -277,10 +277,10 @@ internal sealed class SimEtcdCall : IDisposable
         }
 
         HasEnded = true;
-        EtcdResult result = Result();
+        RpcResult result = Result();
 
         // As GrpcAdaptor: the caller's own deadline explains all that fails after it.
-        if (result.Error is not null && _stop.IsCancellationRequested) { result = EtcdErrors.DeadlineExceeded; }
+        if (result.Error is not null && _stop.IsCancellationRequested) { result = RpcErrors.DeadlineExceeded; }
         Error = result.Error;
         Response = PassedOn ?? result.Response?.ToByteArray() ?? [];
         Dispose();
@@ -291,10 +291,10 @@ internal sealed class SimEtcdCall : IDisposable
     public void Dispose() => _stop.Dispose();
 
     // The parts of a large answer are read by the call's own code, as far as the simulated client reads them: at once.
-    private static async Task<EtcdResult> Whole(ValueTask<EtcdResult> result) => await (await result.ConfigureAwait(false)).InOne().ConfigureAwait(false);
+    private static async Task<RpcResult> Whole(ValueTask<RpcResult> result) => await (await result.ConfigureAwait(false)).InOne().ConfigureAwait(false);
 
     // As GrpcAdaptor: whatever comes out of the service is its failure.
-    private EtcdResult Result()
+    private RpcResult Result()
     {
         try
         {
@@ -302,7 +302,7 @@ internal sealed class SimEtcdCall : IDisposable
         }
         catch (Exception e) when (e is OperationCanceledException or AnswerCutException)
         {
-            return EtcdErrors.Canceled;
+            return RpcErrors.Canceled;
         }
         catch (Exception e) when (e is not SimCrashException)
         {

@@ -4,7 +4,7 @@ using Quorate.FrontDoors.Etcd;
 namespace Quorate.Simulation.Etcd;
 
 /// <summary>The server's end of a streaming call: what GrpcStream is over a real connection. All on the simulator's thread.</summary>
-internal sealed class SimEtcdStream(SimNodeClient client, SimEtcdCall call, MessageParser parser, Action<byte[]> send) : IEtcdStream
+internal sealed class SimEtcdStream(SimNodeClient client, SimEtcdCall call, MessageParser parser, Action<byte[]> send) : IRpcStream
 {
     // Responses that may be on their way before the server has to wait, as it does for a client's window.
     private const int Window = 4;
@@ -42,7 +42,7 @@ internal sealed class SimEtcdStream(SimNodeClient client, SimEtcdCall call, Mess
     public ValueTask<StreamRead> ReadAsync(CancellationToken stop)
     {
         if (_requests.TryDequeue(out StreamRead read)) { return new(read); }
-        _reading = new(call, new StreamRead(null, EtcdErrors.Canceled));
+        _reading = new(call, new StreamRead(null, RpcErrors.Canceled));
         _reading.CancelWith(stop);
         return _reading.Task;
     }

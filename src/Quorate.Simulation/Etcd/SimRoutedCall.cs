@@ -16,7 +16,7 @@ internal sealed class SimRoutedCall(SimCluster cluster, SimNode asked, SimNodeCl
     public override bool MayRepeat { get; } = SimEtcdServer.Services.Rpcs.IsRepeatable(request.Path);
 
     /// <summary>The refusal of the node that has served it; null if it went well.</summary>
-    public EtcdError? Error { get; private set; }
+    public RpcError? Error { get; private set; }
 
     /// <summary>The answer's message, if it went well.</summary>
     public byte[] Response { get; private set; } = [];
@@ -25,6 +25,6 @@ internal sealed class SimRoutedCall(SimCluster cluster, SimNode asked, SimNodeCl
     protected override void Serve(SimEtcdServer server, Action<Func<SentCallEnd>> answer) => server.ServeSentOn(request, (error, response) => answer(() =>
     {
         (Error, Response) = (error, response);
-        return error == EtcdErrors.KeyspaceNotHere ? SentCallEnd.Declined : SentCallEnd.Answered;
+        return error == RpcErrors.KeyspaceNotHere ? SentCallEnd.Declined : SentCallEnd.Answered;
     }));
 }

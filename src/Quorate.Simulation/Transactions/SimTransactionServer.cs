@@ -103,7 +103,7 @@ internal sealed class SimTransactionServer : SimDoorServer
             if (services.TryGetValue(name, out RpcService? known)) { return known; }
             Keyspace? served = name == KeyspaceRules.DefaultName ? Catalog.DefaultKeyspace : door.Keyspaces.Find(name);
             if (served is null) { return null; }
-            var options = new EtcdServiceOptions
+            var options = new RpcServiceOptions
             {
                 Node = door,
                 Scheduler = door,

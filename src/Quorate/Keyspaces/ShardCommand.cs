@@ -193,7 +193,7 @@ internal static class ShardCommand
             {
                 return await VerbCalls.CallAsync(client, Rpcs.ShardSplit, request, wait, isWrite: true, stop);
             }
-            catch (CliException e) when (e.InnerException?.Message == EtcdErrors.ShardBusy.Message
+            catch (CliException e) when (e.InnerException?.Message == RpcErrors.ShardBusy.Message
                 && Stopwatch.GetElapsedTime(start) < wait / 2)
             {
                 await Task.Delay(5 * BetweenLooks, stop);

@@ -95,7 +95,7 @@ internal sealed record EndpointStatus(
             string health = string.Join("; ", [e.Message, .. status is { Leader: > 0 } ? status.Errors : []]);
             return new EndpointStatus(endpoint, status, health, 0, e.WasSent)
             {
-                NeedsLogin = e.Message.Contains(EtcdErrors.UserNameEmpty.Message, StringComparison.Ordinal),
+                NeedsLogin = e.Message.Contains(RpcErrors.UserNameEmpty.Message, StringComparison.Ordinal),
             };
         }
     }

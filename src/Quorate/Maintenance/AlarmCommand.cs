@@ -41,7 +41,7 @@ internal static class AlarmCommand
             foreach (AlarmMember alarm in active.Alarms)
             {
                 if (disarms) { await DisarmAsync(client, alarm, wait, stop); }
-                if (!isJson) { output.WriteLine(EtcdErrors.AlarmText(new(alarm.MemberID, (KvAlarmType)alarm.Alarm))); }
+                if (!isJson) { output.WriteLine(RpcErrors.AlarmText(new(alarm.MemberID, (KvAlarmType)alarm.Alarm))); }
             }
 
             if (isJson) { KvOutput.Json(output, active); }

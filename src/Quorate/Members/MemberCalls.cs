@@ -41,12 +41,12 @@ internal static class MemberCalls
             return await VerbCalls.CallAsync(
                 client, Rpcs.MemberAdd, request, timeout, isWrite: true, cancellationToken);
         }
-        catch (CliException e) when (e.InnerException?.Message == EtcdErrors.Unhealthy.Message)
+        catch (CliException e) when (e.InnerException?.Message == RpcErrors.Unhealthy.Message)
         {
             // The leader sends this error in place of proposing the change, so the outcome is known.
             throw new CliException(
                 ExitCode.Precondition,
-                $"{EtcdErrors.Unhealthy.Message}: no member was added, because a voting member is unreachable. Start "
+                $"{RpcErrors.Unhealthy.Message}: no member was added, because a voting member is unreachable. Start "
                 + "or remove that member first; 'quorate cluster status' names it",
                 e);
         }
@@ -63,12 +63,12 @@ internal static class MemberCalls
             {
                 return await remove();
             }
-            catch (RpcFailure e) when (e.Message == EtcdErrors.Unhealthy.Message)
+            catch (RpcFailure e) when (e.Message == RpcErrors.Unhealthy.Message)
             {
                 // The leader sends this error in place of proposing the removal, so the outcome is known.
                 throw new CliException(
                     ExitCode.Precondition,
-                    $"{EtcdErrors.Unhealthy.Message}: the cluster or a keyspace needs this member. Nothing was "
+                    $"{RpcErrors.Unhealthy.Message}: the cluster or a keyspace needs this member. Nothing was "
                     + $"changed. Start the members that are down, or drain this one first: quorate member drain {name}",
                     e);
             }
@@ -76,8 +76,8 @@ internal static class MemberCalls
             {
                 // The leader counts a member as running for an election timeout after its last message.
                 bool mayPass = Stopwatch.GetElapsedTime(start) < (
-                    e.Message == EtcdErrors.HoldsVolumes.Message ? MaxSilenceWait
-                    : e.Message == EtcdErrors.HoldsSite.Message ? CallTime
+                    e.Message == RpcErrors.HoldsVolumes.Message ? MaxSilenceWait
+                    : e.Message == RpcErrors.HoldsSite.Message ? CallTime
                     : TimeSpan.Zero);
                 if (!mayPass || await QuorumAdvice.FindStatusAsync(client, stop) is not { } status
                     || !status.Members.Any(member => member.Id == id && member.SilenceMilliseconds > 0))

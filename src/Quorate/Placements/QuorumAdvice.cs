@@ -84,7 +84,7 @@ internal static class QuorumAdvice
 
     /// <summary>True if a call failed because no member that could be reached holds its keyspace.</summary>
     public static bool IsNotHeld(string failure) =>
-        failure.Contains(EtcdErrors.KeyspaceNotHere.Message, StringComparison.Ordinal);
+        failure.Contains(RpcErrors.KeyspaceNotHere.Message, StringComparison.Ordinal);
 
     private static async Task<PlacementStatusResponse?> FindAsync(
         RpcClient client, PlacementStatusRequest request, TimeSpan wait, CancellationToken stop)

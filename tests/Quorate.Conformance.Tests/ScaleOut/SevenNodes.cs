@@ -75,7 +75,7 @@ internal sealed class SevenNodes : IDisposable
                     await ask();
                     return;
                 }
-                catch (RpcFailure e) when (e.Message == EtcdErrors.KeyspaceExists.Message)
+                catch (RpcFailure e) when (e.Message == RpcErrors.KeyspaceExists.Message)
                 {
                     return; // The answer to an earlier attempt was lost.
                 }

@@ -71,7 +71,7 @@ internal sealed class DashboardDoor : IAsyncDisposable
                 };
                 return
                 [
-                    new EtcdServer(new EtcdServerOptions { Kinds = TestKinds.Doors, Node = node, Shard = FakeNode.Shard, Ports = [Local()], Members = _ => null, Auth = new EtcdAuthOptions { PasswordCost = 4 } }, EtcdApi.With(AdminService.Describe()), owner, log),
+                    new RpcServer(new RpcServerOptions { Kinds = TestKinds.Doors, Node = node, Shard = FakeNode.Shard, Ports = [Local()], Members = _ => null, Auth = new AuthOptions { PasswordCost = 4 } }, EtcdApi.With(AdminService.Describe()), owner, log),
                     new DashboardServer(change?.Invoke(options) ?? options, owner, log),
                     new RedisServer(new RedisServerOptions { Node = node, Listeners = new(), Ports = [] }),
                 ];

@@ -164,15 +164,15 @@ public class OtherKindTests
     {
         public ConcurrentQueue<string> Calls { get; } = new();
 
-        public IKeyService Open(RpcService service, EtcdServiceOptions options) => Called().Open(service, options);
+        public IKeyService Open(RpcService service, RpcServiceOptions options) => Called().Open(service, options);
 
-        public IAsyncDisposable StartWatches(RpcService service, EtcdServiceOptions options) =>
+        public IAsyncDisposable StartWatches(RpcService service, RpcServiceOptions options) =>
             Called().StartWatches(service, options);
 
         public IDirectPath? DirectPathOf(RpcService service, string rpc) => Called().DirectPathOf(service, rpc);
 
         public IAsyncDisposable StartCompaction(
-            EtcdServerOptions options, Func<string, RpcService?> serviceOf, INodeLog log) =>
+            RpcServerOptions options, Func<string, RpcService?> serviceOf, INodeLog log) =>
             Called().StartCompaction(options, serviceOf, log);
 
         public void WriteMetrics(MetricsText page, IEnumerable<RpcService> services)

@@ -19,7 +19,7 @@ internal sealed partial class KindDoor
         DoorKinds kinds = DoorTable.NewKinds();
         return kinds.All.SingleOrDefault(one => one.Name == sample.Name) is { } kind
             ? OpenAsync(kind, kinds.Catalog, memory, options, beside)
-            : StartAsync(kind: null, options, beside, (node, host, port, log) => new EtcdServer(
+            : StartAsync(kind: null, options, beside, (node, host, port, log) => new RpcServer(
                 new()
                 {
                     Kinds = kinds,

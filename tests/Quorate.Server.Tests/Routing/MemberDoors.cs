@@ -21,7 +21,7 @@ internal sealed class MemberDoors : IAsyncDisposable
 
     /// <summary>Opens them; members are numbered from 0, their ids from 0xA0.</summary>
     public static async Task<MemberDoors> Open(
-        int count, Func<EtcdServerOptions, EtcdServerOptions>? changeFirst = null, DoorHostOptions? firstHost = null, MachineKind? kind = null, Func<FakeNode, IFrontDoor>? beside = null)
+        int count, Func<RpcServerOptions, RpcServerOptions>? changeFirst = null, DoorHostOptions? firstHost = null, MachineKind? kind = null, Func<FakeNode, IFrontDoor>? beside = null)
     {
         var members = new MemberDoors();
         for (int i = 0; i < count; i++) { members._ways.Add(new Ways(IdOf(i), members._ways)); }

@@ -109,8 +109,8 @@ public sealed class MovingKeyspaceTests : IDisposable
                 },
             });
             node.SetLevel(FeatureLevel.Newest);
-            _doors.Add(await EtcdServer.StartAsync(
-                new EtcdServerOptions
+            _doors.Add(await RpcServer.StartAsync(
+                new RpcServerOptions
                 {
                     Kinds = TestKinds.Doors,
                     Node = node,

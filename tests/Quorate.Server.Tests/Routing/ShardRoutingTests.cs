@@ -29,7 +29,7 @@ public sealed class ShardRoutingTests
         Assert.Equal("$1 1", await Ask(asking, "GET a", changesNothing: true));
 
         var dump = new MemoryStream();
-        var question = new ShardRequest(EtcdServer.DoorName, FakeNode.Shard, GroupDump.Ask(default), ChangesNothing: true)
+        var question = new ShardRequest(RpcServer.DoorName, FakeNode.Shard, GroupDump.Ask(default), ChangesNothing: true)
         {
             Take = piece =>
             {

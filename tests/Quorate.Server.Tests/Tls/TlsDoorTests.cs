@@ -236,14 +236,14 @@ public sealed class TlsDoorTests : IAsyncDisposable
     private async Task<(IPEndPoint Plain, IPEndPoint Tls)> Open(Func<TlsIdentity, TlsIdentity>? change = null)
     {
         TlsIdentity tls = _ours.Options("server");
-        _server = await EtcdServer.StartAsync(
-            new EtcdServerOptions
+        _server = await RpcServer.StartAsync(
+            new RpcServerOptions
             {
                 Kinds = TestKinds.Doors,
                 Node = new FakeNode(),
                 Shard = FakeNode.Shard,
                 Ports = [new DoorPort("http", new IPEndPoint(IPAddress.Loopback, 0)), new DoorPort("https", new IPEndPoint(IPAddress.Loopback, 0)) { IsTls = true }],
-                Members = _ => new EtcdMember("one", ["http://peer:1"], ["http://client:2"]),
+                Members = _ => new MemberUrls("one", ["http://peer:1"], ["http://client:2"]),
             },
             EtcdApi.With(AdminService.Describe()),
             _log,

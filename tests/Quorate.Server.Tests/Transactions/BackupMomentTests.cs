@@ -72,7 +72,7 @@ public sealed class BackupMomentTests
         RpcService service = EtcdApi.With(AdminService.Describe()).Open(
             new() { Node = node, Shard = FakeNode.Shard, Members = static _ => null, Doors = [door] },
             static (rpc, exception) => throw new InvalidOperationException(rpc, exception));
-        EtcdError? refusal = await AdminService.Of(service).Transactions
+        RpcError? refusal = await AdminService.Of(service).Transactions
             .ObjectionAsync("backups as of one moment", default);
         Assert.Equal(GrpcStatus.FailedPrecondition, refusal?.Status);
         Assert.Contains("one moment: old runs an older version", refusal!.Message, StringComparison.Ordinal);

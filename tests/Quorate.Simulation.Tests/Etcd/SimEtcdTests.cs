@@ -65,7 +65,7 @@ public sealed class SimEtcdTests
         using var cluster = SimCluster.Start(4, new SimOptions());
         var client = new SimNodeClient(cluster, cluster.Nodes[0], new Prng(1));
         var call = new SimEtcdCall(cluster, cluster.Nodes[0].Lives, _ => { }, e => throw e);
-        var never = new TaskCompletionSource<EtcdResult>();
+        var never = new TaskCompletionSource<RpcResult>();
         SimulationException left = Assert.Throws<SimulationException>(() => client.Step(call, () => call.Begin(new(never.Task))));
         Assert.Contains("outside of the simulator's thread", left.Message, StringComparison.Ordinal);
     }

@@ -46,25 +46,25 @@ internal sealed class EtcdDoor : IAsyncDisposable
         Open(node: new() { Supervisor = new(new LogLines(), TimeProvider.System) });
 
     public static async Task<EtcdDoor> Open(
-        Func<EtcdServerOptions, EtcdServerOptions>? change = null, DoorHostOptions? host = null,
+        Func<RpcServerOptions, RpcServerOptions>? change = null, DoorHostOptions? host = null,
         IFrontDoor? beside = null, FakeNode? node = null, PortServices? services = null)
     {
         node ??= new FakeNode();
         var log = new LogLines();
-        var options = new EtcdServerOptions
+        var options = new RpcServerOptions
         {
             Kinds = TestKinds.Doors,
             Node = node,
             Shard = FakeNode.Shard,
             Ports = [new DoorPort("http", new IPEndPoint(IPAddress.Loopback, 0))],
-            Members = _ => new EtcdMember("one", ["http://peer:1"], ["http://client:2"]),
+            Members = _ => new MemberUrls("one", ["http://peer:1"], ["http://client:2"]),
         };
         host ??= new DoorHostOptions { DrainTimeout = TimeSpan.FromSeconds(5) };
         options = change?.Invoke(options) ?? options;
         services ??= EtcdApi.With(AdminService.Describe());
         return new EtcdDoor(node, beside is null
-            ? await EtcdServer.StartAsync(options, services, log, host)
-            : await DoorHost.StartAsync(host, host => [new EtcdServer(options, services, host, log), beside], log), log);
+            ? await RpcServer.StartAsync(options, services, log, host)
+            : await DoorHost.StartAsync(host, host => [new RpcServer(options, services, host, log), beside], log), log);
     }
 
     public Task<TResponse> Call<TRequest, TResponse>(
@@ -89,7 +89,7 @@ internal sealed class EtcdDoor : IAsyncDisposable
 
     public SlowRequests Slow => _host.Slow;
 
-    public int OpenStreams => ((EtcdServer)_host.Doors[0]).OpenStreams;
+    public int OpenStreams => ((RpcServer)_host.Doors[0]).OpenStreams;
 
     public RpcStream<TRequest, TResponse> OpenStream<TRequest, TResponse>(
         Rpc<TRequest, TResponse> method, bool requireLeader = false)

@@ -8,9 +8,9 @@ namespace Quorate.FrontDoors.Dashboard.Keys;
 internal static class EtcdCaller
 {
     /// <summary>What goes with his requests to the keyspace; or the answer that asks him for his name there.</summary>
-    public static async ValueTask<(EtcdCall Call, DashboardAnswer? Refusal)> IdentifyAsync(RpcService service, string keyspace, DashboardRequest request)
+    public static async ValueTask<(RpcCall Call, DashboardAnswer? Refusal)> IdentifyAsync(RpcService service, string keyspace, DashboardRequest request)
     {
-        var call = new EtcdCall(RequireLeader: false, request.Stop) { From = request.Session.From };
+        var call = new RpcCall(RequireLeader: false, request.Stop) { From = request.Session.From };
         Logins logins = AdminService.Of(service).Logins;
         if (!await logins.AsksForUsers(request.Stop).ConfigureAwait(false))
         {
@@ -21,9 +21,9 @@ internal static class EtcdCaller
 
         if (keyspace == KeyspaceRules.DefaultName && request.Session.User.Length > 0) { return (call with { CertificateUser = request.Session.User }, null); }
         if (request.Login is not { } login) { return (call, DashboardAnswer.AskForLogin(keyspace)); }
-        (long _, EtcdError? error) =
+        (long _, RpcError? error) =
             await logins.Recognize(login.Name, login.Password, request.Stop).ConfigureAwait(false);
-        if (error == EtcdErrors.AuthFailed)
+        if (error == RpcErrors.AuthFailed)
         {
             return (call, DashboardAnswer.AskForLogin(keyspace, DashboardAnswer.WrongPassword));
         }

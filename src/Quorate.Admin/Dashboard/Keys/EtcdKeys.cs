@@ -10,7 +10,7 @@ using Quorate.StateMachines.KeyValue;
 namespace Quorate.FrontDoors.Dashboard.Keys;
 
 /// <summary>The keys of an etcd keyspace, as this node has them, with the rights that the user has there.</summary>
-internal sealed class EtcdKeys(EtcdServer door, RpcService service, IKeyService keys, string keyspace) : IKeyBrowser
+internal sealed class EtcdKeys(RpcServer door, RpcService service, IKeyService keys, string keyspace) : IKeyBrowser
 {
     private const int MostVersions = 20;
     private const long MostListedBytes = 4 * 1024 * 1024; // Of keys and values that a list passes.
@@ -20,7 +20,7 @@ internal sealed class EtcdKeys(EtcdServer door, RpcService service, IKeyService 
     /// <inheritdoc/>
     public async ValueTask<DashboardAnswer> ListAsync(KeyQuestion question, DashboardRequest request)
     {
-        (EtcdCall call, DashboardAnswer? refusal) = await IdentifyAsync(request).ConfigureAwait(false);
+        (RpcCall call, DashboardAnswer? refusal) = await IdentifyAsync(request).ConfigureAwait(false);
         if (refusal is not null) { return refusal; }
         byte[] from = question.Key.Length == 0 ? [0] : question.Key;
         if (question.After is { } after && !TryGoOn(after, out from))
@@ -34,7 +34,7 @@ internal sealed class EtcdKeys(EtcdServer door, RpcService service, IKeyService 
         bool isMore;
         do
         {
-            (RangeResult page, EtcdError? error) = await keys.ReadSome(query, call).ConfigureAwait(false);
+            (RangeResult page, RpcError? error) = await keys.ReadSome(query, call).ConfigureAwait(false);
             if (error is not null) { return Refuse(error); }
             foreach (KeyValueRecord record in page.Records)
             {
@@ -56,9 +56,9 @@ internal sealed class EtcdKeys(EtcdServer door, RpcService service, IKeyService 
     /// <inheritdoc/>
     public async ValueTask<DashboardAnswer> ShowAsync(KeyQuestion question, DashboardRequest request)
     {
-        (EtcdCall call, DashboardAnswer? refusal) = await IdentifyAsync(request).ConfigureAwait(false);
+        (RpcCall call, DashboardAnswer? refusal) = await IdentifyAsync(request).ConfigureAwait(false);
         if (refusal is not null) { return refusal; }
-        (RangeResult found, EtcdError? error) = await keys.ReadSome(new RangeQuery { Key = question.Key, Revision = question.Revision ?? 0 }, call).ConfigureAwait(false);
+        (RangeResult found, RpcError? error) = await keys.ReadSome(new RangeQuery { Key = question.Key, Revision = question.Revision ?? 0 }, call).ConfigureAwait(false);
         if (error is not null) { return Refuse(error); }
         if (found.Records.IsEmpty) { return Missing(question); }
         JsonObject row = Describe(found.Records[0], question.Most);
@@ -69,14 +69,14 @@ internal sealed class EtcdKeys(EtcdServer door, RpcService service, IKeyService 
     /// <inheritdoc/>
     public async ValueTask<DashboardAnswer> VersionsAsync(KeyQuestion question, DashboardRequest request)
     {
-        (EtcdCall call, DashboardAnswer? refusal) = await IdentifyAsync(request).ConfigureAwait(false);
+        (RpcCall call, DashboardAnswer? refusal) = await IdentifyAsync(request).ConfigureAwait(false);
         if (refusal is not null) { return refusal; }
         var versions = new JsonArray();
         long revision = question.Revision ?? 0;
         while (versions.Count < MostVersions)
         {
-            (RangeResult found, EtcdError? error) = await keys.ReadSome(new RangeQuery { Key = question.Key, Revision = revision }, call).ConfigureAwait(false);
-            if (error == EtcdErrors.Compacted && versions.Count > 0) { return DashboardAnswer.Json(new JsonObject { ["versions"] = versions, ["compacted"] = true }); }
+            (RangeResult found, RpcError? error) = await keys.ReadSome(new RangeQuery { Key = question.Key, Revision = revision }, call).ConfigureAwait(false);
+            if (error == RpcErrors.Compacted && versions.Count > 0) { return DashboardAnswer.Json(new JsonObject { ["versions"] = versions, ["compacted"] = true }); }
             if (error is not null) { return Refuse(error); }
             if (found.Records.IsEmpty) { break; }
             KeyValueRecord record = found.Records[0];
@@ -122,7 +122,7 @@ internal sealed class EtcdKeys(EtcdServer door, RpcService service, IKeyService 
 
     private async ValueTask<DashboardAnswer> ChangeAsync(KeyQuestion question, DashboardRequest request, RequestOp change, string done)
     {
-        (EtcdCall call, DashboardAnswer? refusal) = await IdentifyAsync(request).ConfigureAwait(false);
+        (RpcCall call, DashboardAnswer? refusal) = await IdentifyAsync(request).ConfigureAwait(false);
         if (refusal is not null) { return refusal; }
         var txn = new TxnRequest { Success = { change } };
         if (question.Revision is { } seen)
@@ -130,7 +130,7 @@ internal sealed class EtcdKeys(EtcdServer door, RpcService service, IKeyService 
             txn.Compare.Add(new Compare { Key = ByteString.CopyFrom(question.Key), Target = Compare.Types.CompareTarget.Mod, Result = Compare.Types.CompareResult.Equal, ModRevision = seen });
         }
 
-        EtcdResult result = await keys.Txn(txn, call).ConfigureAwait(false);
+        RpcResult result = await keys.Txn(txn, call).ConfigureAwait(false);
         if (result.Error is { } error) { return Refuse(error); }
         var response = (TxnResponse)(await result.InOne().ConfigureAwait(false)).Response!;
         return response.Succeeded
@@ -142,16 +142,16 @@ internal sealed class EtcdKeys(EtcdServer door, RpcService service, IKeyService 
                     : "Another client has changed this key. Reload the key and try again.");
     }
 
-    private ValueTask<(EtcdCall Call, DashboardAnswer? Refusal)> IdentifyAsync(DashboardRequest request) => EtcdCaller.IdentifyAsync(service, keyspace, request);
+    private ValueTask<(RpcCall Call, DashboardAnswer? Refusal)> IdentifyAsync(DashboardRequest request) => EtcdCaller.IdentifyAsync(service, keyspace, request);
 
     // Seconds that the keys' leases are good for, as far as that is known soon.
-    private async ValueTask AddLeasesAsync(IEnumerable<JsonNode?> rows, EtcdCall call)
+    private async ValueTask AddLeasesAsync(IEnumerable<JsonNode?> rows, RpcCall call)
     {
         using CancellationTokenSource patience = service.Served.Node.Time.Limit(PatienceForLeases, call.Stop);
         await Task.WhenAll(rows.OfType<JsonObject>().Where(static row => row.ContainsKey("lease")).GroupBy(static row => (string)row["lease"]!).Select(async hanging =>
         {
             long id = long.Parse(hanging.Key, NumberStyles.HexNumber, CultureInfo.InvariantCulture);
-            EtcdResult result = await keys.LeaseTimeToLive(new LeaseTimeToLiveRequest { ID = id }, call with { Stop = patience.Token }).ConfigureAwait(false);
+            RpcResult result = await keys.LeaseTimeToLive(new LeaseTimeToLiveRequest { ID = id }, call with { Stop = patience.Token }).ConfigureAwait(false);
             if (result.Response is not LeaseTimeToLiveResponse { TTL: >= 0 and var seconds }) { return; }
             foreach (JsonObject row in hanging) { row["ttl"] = seconds * 1000; }
         })).ConfigureAwait(false);
@@ -193,5 +193,5 @@ internal sealed class EtcdKeys(EtcdServer door, RpcService service, IKeyService 
             ? $"The key did not exist at revision {revision}."
             : "The key does not exist.");
 
-    private static DashboardAnswer Refuse(EtcdError error) => DashboardAnswer.Refuse(JsonGateway.HttpStatus(error.Status), error.Message);
+    private static DashboardAnswer Refuse(RpcError error) => DashboardAnswer.Refuse(JsonGateway.HttpStatus(error.Status), error.Message);
 }

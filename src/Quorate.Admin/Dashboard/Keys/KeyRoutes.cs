@@ -91,7 +91,7 @@ public static class KeyRoutes
                 _ => throw Invariant.Unreachable(path),
             };
             return answer.Failure is { } failure
-                ? DashboardAnswer.Refuse(answer.Status, EtcdErrors.Of(failure).Message)
+                ? DashboardAnswer.Refuse(answer.Status, RpcErrors.Of(failure).Message)
                 : answer;
         }
         catch (CorruptFileException damage)
@@ -133,7 +133,7 @@ public static class KeyRoutes
         }
 
         bool isEtcd = keyspace is null ? name == KeyspaceRules.DefaultName : keyspace.Machine == Catalog.KeyValue.Id;
-        EtcdServer? door = host.Doors.OfType<EtcdServer>().FirstOrDefault();
+        RpcServer? door = host.Doors.OfType<RpcServer>().FirstOrDefault();
         return isEtcd && door?.ServiceOf(name) is { Keys: { } keys } service
             ? new EtcdKeys(door, service, keys, name)
             : null;

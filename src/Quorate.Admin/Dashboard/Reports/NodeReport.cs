@@ -100,7 +100,7 @@ public sealed class NodeReport(INodeClient node, Func<NodeCounters> counters, Ev
             report[TransactionRates.Part] = _transactions.Report(host.Transactions, Environment.TickCount64);
         }
 
-        if (node.Level >= SafetyQuestion.Level && Host?.Doors.OfType<EtcdServer>().FirstOrDefault() is { } door)
+        if (node.Level >= SafetyQuestion.Level && Host?.Doors.OfType<RpcServer>().FirstOrDefault() is { } door)
         {
             bool leads = node.StatusOf(node.ClusterShard)?.LeaderNode == node.Node;
             report[SeenVerdict.Part] =

@@ -21,7 +21,7 @@ internal sealed class AdminClient : IDisposable
     private readonly CancellationToken _stop;
 
     /// <summary>Creates a client for one request of a page.</summary>
-    public AdminClient(EtcdServer door, string keyspace, DashboardRequest request)
+    public AdminClient(RpcServer door, string keyspace, DashboardRequest request)
     {
         var port = new DoorPort(HttpDoorClient.Scheme, new IPEndPoint(IPAddress.None, 0));
         var handler = new SocketsHttpHandler
@@ -53,7 +53,7 @@ internal sealed class AdminClient : IDisposable
                 await AuthAsync("Authenticate", request, AuthenticateResponse.Parser).ConfigureAwait(false);
             _http.DefaultRequestHeaders.Add(TokenHeader.Grpc, response.Token);
         }
-        catch (RefusedException e) when (e.Error == EtcdErrors.AuthNotEnabled)
+        catch (RefusedException e) when (e.Error == RpcErrors.AuthNotEnabled)
         {
             // The keyspace accepts the calls without a token.
         }
@@ -79,7 +79,7 @@ internal sealed class AdminClient : IDisposable
         return Field(response, "grpc-status") switch
         {
             "0" => parser.ParseFrom(body.AsSpan(Prefix)),
-            null => throw new RefusedException(EtcdErrors.ConnectionLost),
+            null => throw new RefusedException(RpcErrors.ConnectionLost),
             string status => throw new RefusedException(new(
                 (GrpcStatus)int.Parse(status, CultureInfo.InvariantCulture),
                 Uri.UnescapeDataString(Field(response, "grpc-message") ?? ""))),

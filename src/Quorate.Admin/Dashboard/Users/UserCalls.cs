@@ -112,7 +112,7 @@ internal sealed class UserCalls(AdminClient client, JsonElement fields)
                 "UserGet", new AuthUserGetRequest { Name = name }, AuthUserGetResponse.Parser).ConfigureAwait(false);
             return new() { ["name"] = name, ["roles"] = Strings(user.Roles) };
         }
-        catch (RefusedException e) when (e.Error == EtcdErrors.UserNotFound)
+        catch (RefusedException e) when (e.Error == RpcErrors.UserNotFound)
         {
             return null;
         }

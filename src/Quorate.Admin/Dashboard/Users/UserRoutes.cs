@@ -53,7 +53,7 @@ internal static class UserRoutes
                 StatusCodes.Status403Forbidden, "The Users page needs the role root or a grant on the keyspace.");
         }
 
-        EtcdServer door = host.Doors.OfType<EtcdServer>().First();
+        RpcServer door = host.Doors.OfType<RpcServer>().First();
         if (door.ServiceOf(keyspace) is null)
         {
             return DashboardAnswer.Refuse(StatusCodes.Status404NotFound, $"The keyspace '{keyspace}' does not exist.");
@@ -73,36 +73,36 @@ internal static class UserRoutes
         }
         catch (HttpRequestException)
         {
-            return Refusal(EtcdErrors.ConnectionLost, keyspace, login, IsAction(path));
+            return Refusal(RpcErrors.ConnectionLost, keyspace, login, IsAction(path));
         }
     }
 
     /// <summary>The response to a call of <see cref="AdminClient"/> that has failed.</summary>
-    public static DashboardAnswer Refusal(EtcdError error, string keyspace, DashboardLogin? login, bool isAction)
+    public static DashboardAnswer Refusal(RpcError error, string keyspace, DashboardLogin? login, bool isAction)
     {
-        if (error == EtcdErrors.AuthFailed || error == EtcdErrors.NoPasswordUser)
+        if (error == RpcErrors.AuthFailed || error == RpcErrors.NoPasswordUser)
         {
             return DashboardAnswer.AskForLogin(keyspace, DashboardAnswer.WrongPassword);
         }
 
-        if (error == EtcdErrors.PasswordTooLong)
+        if (error == RpcErrors.PasswordTooLong)
         {
             return DashboardAnswer.Refuse(
                 StatusCodes.Status400BadRequest, $"A password can have at most {PasswordHash.MaxPasswordBytes} bytes.");
         }
 
         int status = JsonGateway.HttpStatus(error.Status);
-        bool isDenied = error == EtcdErrors.UserNameEmpty
+        bool isDenied = error == RpcErrors.UserNameEmpty
             || error.Status is GrpcStatus.PermissionDenied or GrpcStatus.Unauthenticated;
         if (isDenied && login is null) { return DashboardAnswer.AskForLogin(keyspace); }
         string text = error.Message.Replace("etcdserver: ", "", StringComparison.Ordinal).TrimEnd('.');
         string sentence = error switch
         {
-            _ when error == EtcdErrors.PermissionDenied =>
+            _ when error == RpcErrors.PermissionDenied =>
                 $"Only an administrator of the keyspace {keyspace} can manage its users, and {login?.Name} is not one.",
-            _ when error == EtcdErrors.NoSpace =>
+            _ when error == RpcErrors.NoSpace =>
                 "A disk is full, or the keyspace has reached its quota. Free some space or raise the quota.",
-            _ when error == EtcdErrors.InvalidAuthManagement =>
+            _ when error == RpcErrors.InvalidAuthManagement =>
                 "While authentication is enabled, the user root must exist and keep the role root.",
             _ when text.Length == 0 => $"The request failed with the status {error.Status}.",
             _ => $"{char.ToUpperInvariant(text[0])}{text[1..]}.",

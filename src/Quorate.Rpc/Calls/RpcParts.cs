@@ -8,7 +8,7 @@ namespace Quorate.FrontDoors.Etcd;
 /// Read once. Fails with <see cref="AnswerCutException"/> if the rest cannot be read any more: then the caller, who has a part of it, must not
 /// take it for the whole.
 /// </param>
-internal sealed record EtcdParts(long Size, IAsyncEnumerable<IMessage> Messages)
+internal sealed record RpcParts(long Size, IAsyncEnumerable<IMessage> Messages)
 {
     /// <summary>The answer as one message, for who needs it whole.</summary>
     public async ValueTask<IMessage> Merge()

@@ -3,7 +3,7 @@ using Quorate.FrontDoors.Common;
 namespace Quorate.FrontDoors.Etcd;
 
 /// <summary>How users show who they are.</summary>
-public sealed record EtcdAuthOptions
+public sealed record AuthOptions
 {
     /// <summary>Greatest <see cref="PasswordCost"/>: a login takes minutes.</summary>
     public const int MaxPasswordCost = 20;

@@ -5,7 +5,7 @@ namespace Quorate.FrontDoors.Etcd;
 
 /// <summary>A streaming RPC's way to its caller, whatever the transport. One handler uses it, one call at a time; <see cref="IWakeSignal.Wake"/>: anyone.</summary>
 /// <remarks>A read may be under way while the others are used: the two directions are independent.</remarks>
-internal interface IEtcdStream : IWakeSignal
+internal interface IRpcStream : IWakeSignal
 {
     /// <summary>Waits for the next request; one read at a time.</summary>
     /// <exception cref="OperationCanceledException">The token was cancelled.</exception>
@@ -19,7 +19,7 @@ internal interface IEtcdStream : IWakeSignal
     /// <exception cref="OperationCanceledException">The token was cancelled.</exception>
     ValueTask FlushAsync(CancellationToken stop);
 
-    /// <summary>The handler is about to end with <see cref="EtcdErrors.KeyspaceNotHere"/>: another member is to go on, and is told this.</summary>
+    /// <summary>The handler is about to end with <see cref="RpcErrors.KeyspaceNotHere"/>: another member is to go on, and is told this.</summary>
     void Leave(ResumableStream carried)
     {
         // Where that cannot be, the caller hears why it ends.
@@ -30,7 +30,7 @@ internal interface IEtcdStream : IWakeSignal
 }
 
 /// <summary>What a stream's caller sent: a request, something unreadable, or, with neither, that there is nothing more to come.</summary>
-internal readonly record struct StreamRead(IMessage? Request, EtcdError? Error)
+internal readonly record struct StreamRead(IMessage? Request, RpcError? Error)
 {
     /// <summary>The caller has half-closed: it still listens.</summary>
     public bool IsEnd => Request is null && Error is null;

@@ -9,12 +9,12 @@ namespace Quorate.FrontDoors.Etcd;
 /// <param name="Access">Who may call it.</param>
 /// <param name="Parser">Reads the request.</param>
 /// <param name="Handler">Serves it; takes the message that <paramref name="Parser"/> made.</param>
-internal sealed record EtcdRpc(
+internal sealed record UnaryRpc(
     string Path,
     string? JsonPath,
-    EtcdAccess Access,
+    RpcAccess Access,
     MessageParser Parser,
-    Func<RpcService, IMessage, EtcdCall, ValueTask<EtcdResult>> Handler)
+    Func<RpcService, IMessage, RpcCall, ValueTask<RpcResult>> Handler)
 {
     /// <summary>The request's type, for reading JSON. It is slow to build, so a start must not use it.</summary>
     public MessageDescriptor RequestType => Parser.ParseFrom(ByteString.Empty).Descriptor;
@@ -23,7 +23,7 @@ internal sealed record EtcdRpc(
     public string? OldJsonPath { get; init; }
 
     /// <summary>Who may send that request, if some may be sent by more than <see cref="Access"/> says.</summary>
-    public Func<IMessage, EtcdAccess>? AccessOf { get; init; }
+    public Func<IMessage, RpcAccess>? AccessOf { get; init; }
 
     /// <summary>True if it is served without a quorum, and so accepts a password in place of a token.</summary>
     public bool NeedsNoQuorum { get; init; }

@@ -10,14 +10,14 @@ namespace Quorate.FrontDoors.Etcd;
 /// <param name="Access">Who may call it.</param>
 /// <param name="Parser">Reads a request.</param>
 /// <param name="Handler">Serves it until it returns: null if all went well. Half-close by the caller does not stop it, the call's token does.</param>
-internal sealed record EtcdStreamRpc(
+internal sealed record StreamRpc(
     string Path,
     string? JsonPath,
-    EtcdAccess Access,
+    RpcAccess Access,
     MessageParser Parser,
-    Func<RpcService, IEtcdStream, EtcdCall, ValueTask<EtcdError?>> Handler)
+    Func<RpcService, IRpcStream, RpcCall, ValueTask<RpcError?>> Handler)
 {
-    /// <inheritdoc cref="EtcdRpc.RequestType"/>
+    /// <inheritdoc cref="UnaryRpc.RequestType"/>
     public MessageDescriptor RequestType => Parser.ParseFrom(ByteString.Empty).Descriptor;
 
     /// <summary>True if a call with <c>hasleader</c> may begin during an election.</summary>
@@ -26,10 +26,10 @@ internal sealed record EtcdStreamRpc(
     /// <summary>True if a learner serves it.</summary>
     public bool AllowedOnLearner { get; init; }
 
-    /// <inheritdoc cref="EtcdRpc.NeedsNoQuorum"/>
+    /// <inheritdoc cref="UnaryRpc.NeedsNoQuorum"/>
     public bool NeedsNoQuorum { get; init; }
 
-    /// <inheritdoc cref="EtcdRpc.IsOfOneMember"/>
+    /// <inheritdoc cref="UnaryRpc.IsOfOneMember"/>
     public bool IsOfOneMember { get; init; }
 
     /// <summary>True if a member may send it again. What most streams begin ends with them.</summary>
@@ -38,10 +38,10 @@ internal sealed record EtcdStreamRpc(
     /// <summary>Makes of a response the message that it stands for, if it was encoded beforehand.</summary>
     public Func<IMessage, IMessage> Decoded { get; init; } = static response => response;
 
-    /// <inheritdoc cref="EtcdRpc.IsAboutKeys"/>
+    /// <inheritdoc cref="UnaryRpc.IsAboutKeys"/>
     public bool IsAboutKeys { get; init; }
 
-    /// <inheritdoc cref="EtcdRpc.IsLimited"/>
+    /// <inheritdoc cref="UnaryRpc.IsLimited"/>
     public bool IsLimited { get; init; }
 
     /// <summary>Creates the state with which a stream continues on another member; null if it cannot.</summary>

@@ -9,7 +9,7 @@ using Quorate.StateMachines.Cluster;
 namespace Quorate.FrontDoors.Etcd;
 
 /// <summary>What the etcd API is served from, and its limits on requests.</summary>
-public record EtcdServiceOptions : MemberServices
+public record RpcServiceOptions : MemberServices
 {
     /// <summary>The shard that holds the keyspace.</summary>
     public required ShardId Shard { get; init; }
@@ -72,7 +72,7 @@ public record EtcdServiceOptions : MemberServices
 }
 
 /// <summary>Where the etcd API listens, and its limits on connections. Read once, when the server starts.</summary>
-public sealed record EtcdServerOptions : EtcdServiceOptions
+public sealed record RpcServerOptions : RpcServiceOptions
 {
     /// <summary>
     /// Where it listens; at least one port must be for clients. Those take gRPC and HTTP/1.1 alike, unless there are ports for <see cref="PortRole.Http"/>: then they take gRPC

@@ -3,9 +3,9 @@ using Google.Protobuf;
 namespace Quorate.FrontDoors.Etcd;
 
 /// <summary>An answer, whole or in parts, or an error.</summary>
-internal readonly record struct EtcdResult
+internal readonly record struct RpcResult
 {
-    private EtcdResult(IMessage? response, EtcdParts? parts, EtcdError? error)
+    private RpcResult(IMessage? response, RpcParts? parts, RpcError? error)
     {
         Response = response;
         Parts = parts;
@@ -16,19 +16,19 @@ internal readonly record struct EtcdResult
     public IMessage? Response { get; }
 
     /// <summary>The answer if it is a large one.</summary>
-    public EtcdParts? Parts { get; }
+    public RpcParts? Parts { get; }
 
     /// <summary>Null if it went well.</summary>
-    public EtcdError? Error { get; }
+    public RpcError? Error { get; }
 
     /// <summary>The same, with the answer as one message.</summary>
-    public async ValueTask<EtcdResult> InOne() => Parts is null ? this : Of(await Parts.Merge().ConfigureAwait(false));
+    public async ValueTask<RpcResult> InOne() => Parts is null ? this : Of(await Parts.Merge().ConfigureAwait(false));
 
-    public static EtcdResult Of(IMessage response) => new(response, null, null);
+    public static RpcResult Of(IMessage response) => new(response, null, null);
 
-    public static EtcdResult Of(EtcdParts parts) => new(null, parts, null);
+    public static RpcResult Of(RpcParts parts) => new(null, parts, null);
 
-    public static implicit operator EtcdResult(EtcdError error) => new(null, null, error);
+    public static implicit operator RpcResult(RpcError error) => new(null, null, error);
 }
 
 /// <summary>What comes with a request besides its message.</summary>
@@ -39,7 +39,7 @@ internal readonly record struct EtcdResult
 /// as in etcd.
 /// </param>
 /// <param name="Token">Metadata <c>token</c>, or <c>authorization</c> without "Bearer "; null if there is none.</param>
-internal readonly record struct EtcdCall(
+internal readonly record struct RpcCall(
     bool RequireLeader, CancellationToken Stop, string? CertificateUser = null, string? Token = null)
 {
     /// <summary>It is the server's own doing, not a client's: it may do everything.</summary>

@@ -1,7 +1,7 @@
 namespace Quorate.FrontDoors.Etcd;
 
 /// <summary>Who may call an RPC while users are asked for; etcd 3.7's rules but for <see cref="BeforeLogin"/>.</summary>
-internal enum EtcdAccess
+internal enum RpcAccess
 {
     /// <summary>Not declared: no table may say so, and a test sees to it.</summary>
     Undeclared = 0,
@@ -10,7 +10,7 @@ internal enum EtcdAccess
     Everyone,
 
     /// <summary>
-    /// Anybody, since clients ask for it before they log in; whoever has shown to be a user if <see cref="EtcdAuthOptions.ProtectsMemberList"/> says so.
+    /// Anybody, since clients ask for it before they log in; whoever has shown to be a user if <see cref="AuthOptions.ProtectsMemberList"/> says so.
     /// </summary>
     BeforeLogin,
 

@@ -17,7 +17,7 @@ namespace Quorate.FrontDoors.Etcd;
 /// The door of the client port: gRPC, its JSON gateway, the transaction API and the status pages. Members, metrics and
 /// the audit log know it by the name <c>etcd</c>.
 /// </summary>
-public sealed class EtcdServer : IShardDoor
+public sealed class RpcServer : IShardDoor
 {
     internal const string DoorName = DoorNames.Etcd;
 
@@ -33,7 +33,7 @@ public sealed class EtcdServer : IShardDoor
     /// <param name="host">Listens for it.</param>
     /// <param name="log">Gets a line for each failure of ours and, at most one per minute and kind, for noise from clients.</param>
     /// <exception cref="ArgumentException">The options have problems; the message names all of them.</exception>
-    internal EtcdServer(EtcdServerOptions options, PortServices services, DoorHost host, INodeLog log)
+    internal RpcServer(RpcServerOptions options, PortServices services, DoorHost host, INodeLog log)
     {
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(host);
@@ -98,10 +98,10 @@ public sealed class EtcdServer : IShardDoor
     /// <exception cref="ArgumentException">The options have problems; the message names all of them.</exception>
     /// <exception cref="IOException">An address cannot be listened on.</exception>
     internal static Task<DoorHost> StartAsync(
-        EtcdServerOptions options, PortServices services, INodeLog log, DoorHostOptions? hostOptions = null) =>
+        RpcServerOptions options, PortServices services, INodeLog log, DoorHostOptions? hostOptions = null) =>
         DoorHost.StartAsync(hostOptions ?? new(), host =>
         {
-            var door = new EtcdServer(options, services, host, log);
+            var door = new RpcServer(options, services, host, log);
             door.Forwarding?.Install();
             return [door];
         }, log);

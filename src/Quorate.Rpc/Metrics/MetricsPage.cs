@@ -13,19 +13,19 @@ namespace Quorate.FrontDoors.Metrics;
 /// The page <c>/metrics</c>: under etcd's names what means the same here, so that dashboards and alerts written for etcd go on;
 /// what etcd measures and this server does not have (bbolt's commits, Go's memory) is left out. To add one: a line here.
 /// </summary>
-internal sealed class EtcdMetrics
+internal sealed class MetricsPage
 {
     private const int FinerBounds = 5; // Below 5 ms, where etcd's begin.
 
     private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(200);
 
     private readonly RpcService _service;
-    private readonly EtcdServerOptions _options;
+    private readonly RpcServerOptions _options;
     private readonly DoorMeters _meters;
     private readonly ReplicaMetrics _replicas = new();
     private readonly StoreMetrics _stores;
 
-    public EtcdMetrics(RpcService service, EtcdServerOptions options, DoorMeters meters)
+    public MetricsPage(RpcService service, RpcServerOptions options, DoorMeters meters)
     {
         _service = service;
         _options = options;

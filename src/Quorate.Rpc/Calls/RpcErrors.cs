@@ -14,146 +14,146 @@ namespace Quorate.FrontDoors.Etcd;
 /// <summary>Why an RPC was refused or failed, in etcd's words. Clients match the text, not only the status.</summary>
 /// <param name="Status">The gRPC status.</param>
 /// <param name="Message">The text, as etcd sends it.</param>
-internal sealed record EtcdError(GrpcStatus Status, string Message);
+internal sealed record RpcError(GrpcStatus Status, string Message);
 
 /// <summary>
 /// All errors of the client port; the texts are those of etcd's api/v3rpc/rpctypes/error.go and, for the transport, of
 /// grpc-go, which every etcd answers with.
 /// </summary>
-internal static class EtcdErrors
+internal static class RpcErrors
 {
     // The request is wrong.
-    public static readonly EtcdError EmptyKey = Invalid("key is not provided");
-    public static readonly EtcdError KeyNotFound = Invalid("key not found");
-    public static readonly EtcdError ValueProvided = Invalid("value is provided");
-    public static readonly EtcdError LeaseProvided = Invalid("lease is provided");
-    public static readonly EtcdError TooManyOps = Invalid("too many operations in txn request");
-    public static readonly EtcdError DuplicateKey = Invalid("duplicate key given in txn request");
-    public static readonly EtcdError InvalidSortOption = Invalid("invalid sort option");
-    public static readonly EtcdError RequestTooLarge = Invalid("request is too large");
+    public static readonly RpcError EmptyKey = Invalid("key is not provided");
+    public static readonly RpcError KeyNotFound = Invalid("key not found");
+    public static readonly RpcError ValueProvided = Invalid("value is provided");
+    public static readonly RpcError LeaseProvided = Invalid("lease is provided");
+    public static readonly RpcError TooManyOps = Invalid("too many operations in txn request");
+    public static readonly RpcError DuplicateKey = Invalid("duplicate key given in txn request");
+    public static readonly RpcError InvalidSortOption = Invalid("invalid sort option");
+    public static readonly RpcError RequestTooLarge = Invalid("request is too large");
 
-    public static readonly EtcdError NoSortInStreams =
+    public static readonly RpcError NoSortInStreams =
         Of(GrpcStatus.Unimplemented, "RangeStream does not support custom sort orders");
-    public static readonly EtcdError NoFiltersInStreams =
+    public static readonly RpcError NoFiltersInStreams =
         Of(GrpcStatus.Unimplemented, "RangeStream does not support revision filters");
 
     // The state does not allow it.
-    public static readonly EtcdError Compacted =
+    public static readonly RpcError Compacted =
         Of(GrpcStatus.OutOfRange, "mvcc: required revision has been compacted");
-    public static readonly EtcdError FutureRevision =
+    public static readonly RpcError FutureRevision =
         Of(GrpcStatus.OutOfRange, "mvcc: required revision is a future revision");
-    public static readonly EtcdError LeaseExists = Of(GrpcStatus.FailedPrecondition, "lease already exists");
-    public static readonly EtcdError LeaseTooLong = Of(GrpcStatus.OutOfRange, "too large lease TTL");
-    public static readonly EtcdError LeaseNotFound = Of(GrpcStatus.NotFound, "requested lease not found");
-    public static readonly EtcdError NoSpace = Of(GrpcStatus.ResourceExhausted, "mvcc: database space exceeded");
-    public static readonly EtcdError WrongDowngradeVersion = Invalid("wrong downgrade target version format");
-    public static readonly EtcdError InvalidDowngradeTarget = Invalid("invalid downgrade target version");
-    public static readonly EtcdError NoDowngrade = Of(GrpcStatus.FailedPrecondition, "no inflight downgrade job");
-    public static readonly EtcdError NotSupportedForLearner =
+    public static readonly RpcError LeaseExists = Of(GrpcStatus.FailedPrecondition, "lease already exists");
+    public static readonly RpcError LeaseTooLong = Of(GrpcStatus.OutOfRange, "too large lease TTL");
+    public static readonly RpcError LeaseNotFound = Of(GrpcStatus.NotFound, "requested lease not found");
+    public static readonly RpcError NoSpace = Of(GrpcStatus.ResourceExhausted, "mvcc: database space exceeded");
+    public static readonly RpcError WrongDowngradeVersion = Invalid("wrong downgrade target version format");
+    public static readonly RpcError InvalidDowngradeTarget = Invalid("invalid downgrade target version");
+    public static readonly RpcError NoDowngrade = Of(GrpcStatus.FailedPrecondition, "no inflight downgrade job");
+    public static readonly RpcError NotSupportedForLearner =
         Of(GrpcStatus.FailedPrecondition, "rpc not supported for learner");
-    public static readonly EtcdError LacksShards = Of(
+    public static readonly RpcError LacksShards = Of(
         GrpcStatus.FailedPrecondition,
         "this member lacks some shards of the keyspace, so it cannot hash it; ask a member that holds all of them");
 
     // Of members.
-    public static readonly EtcdError MemberBadUrls = Invalid("given member URLs are invalid");
-    public static readonly EtcdError MemberNotFound = Of(GrpcStatus.NotFound, "member not found");
-    public static readonly EtcdError PeerUrlExists = Of(GrpcStatus.FailedPrecondition, "Peer URLs already exists");
-    public static readonly EtcdError TooManyLearners = Of(GrpcStatus.FailedPrecondition, "too many learner members in cluster");
-    public static readonly EtcdError NotLearner = Of(GrpcStatus.FailedPrecondition, "can only promote a learner member");
-    public static readonly EtcdError LearnerNotReady =
+    public static readonly RpcError MemberBadUrls = Invalid("given member URLs are invalid");
+    public static readonly RpcError MemberNotFound = Of(GrpcStatus.NotFound, "member not found");
+    public static readonly RpcError PeerUrlExists = Of(GrpcStatus.FailedPrecondition, "Peer URLs already exists");
+    public static readonly RpcError TooManyLearners = Of(GrpcStatus.FailedPrecondition, "too many learner members in cluster");
+    public static readonly RpcError NotLearner = Of(GrpcStatus.FailedPrecondition, "can only promote a learner member");
+    public static readonly RpcError LearnerNotReady =
         Of(GrpcStatus.FailedPrecondition, "can only promote a learner member which is in sync with leader");
 
-    public static readonly EtcdError StandbyMember = Of(
+    public static readonly RpcError StandbyMember = Of(
         GrpcStatus.FailedPrecondition,
         "a standby member cannot be promoted alone; to promote its region, run quorate cluster switch");
 
     // etcd 3.4 forgets to give this one a code, and clients see Unknown.
-    public static readonly EtcdError NotEnoughStarted =
+    public static readonly RpcError NotEnoughStarted =
         Of(GrpcStatus.Unknown, "re-configuration failed due to not enough started members");
-    public static readonly EtcdError Unhealthy = Of(GrpcStatus.Unavailable, "unhealthy cluster");
-    public static readonly EtcdError RecoveryUnfinished = new(
+    public static readonly RpcError Unhealthy = Of(GrpcStatus.Unavailable, "unhealthy cluster");
+    public static readonly RpcError RecoveryUnfinished = new(
         GrpcStatus.FailedPrecondition, "a recovery has not finished; if it was interrupted, run 'quorate recover'");
-    public static readonly EtcdError NotLeader = Of(GrpcStatus.FailedPrecondition, "not leader");
-    public static readonly EtcdError BadLeaderTransferee = Of(GrpcStatus.FailedPrecondition, "bad leader transferee");
-    public static readonly EtcdError LeaderTransferTimedOut =
+    public static readonly RpcError NotLeader = Of(GrpcStatus.FailedPrecondition, "not leader");
+    public static readonly RpcError BadLeaderTransferee = Of(GrpcStatus.FailedPrecondition, "bad leader transferee");
+    public static readonly RpcError LeaderTransferTimedOut =
         Of(GrpcStatus.Unavailable, "request timed out, leader transfer took too long");
 
     // Of users.
-    public static readonly EtcdError UserNameEmpty = Invalid("user name is empty");
-    public static readonly EtcdError RoleNameEmpty = Invalid("role name is empty");
-    public static readonly EtcdError AuthFailed = Invalid("authentication failed, invalid user ID or password");
-    public static readonly EtcdError PermissionNotGiven = Invalid("permission not given");
-    public static readonly EtcdError InvalidAuthManagement = Invalid("invalid auth management");
-    public static readonly EtcdError OldAuthRevision = Invalid("revision of auth store is old");
-    public static readonly EtcdError InvalidAuthToken = Of(GrpcStatus.Unauthenticated, "invalid auth token");
-    public static readonly EtcdError PermissionDenied = Of(GrpcStatus.PermissionDenied, "permission denied");
-    public static readonly EtcdError AuthNotEnabled = Of(GrpcStatus.FailedPrecondition, "authentication is not enabled");
-    public static readonly EtcdError RootUserMissing = Of(GrpcStatus.FailedPrecondition, "root user does not exist");
-    public static readonly EtcdError RootRoleMissing = Of(GrpcStatus.FailedPrecondition, "root user does not have root role");
-    public static readonly EtcdError UserExists = Of(GrpcStatus.FailedPrecondition, "user name already exists");
-    public static readonly EtcdError UserNotFound = Of(GrpcStatus.FailedPrecondition, "user name not found");
-    public static readonly EtcdError RoleExists = Of(GrpcStatus.FailedPrecondition, "role name already exists");
-    public static readonly EtcdError RoleNotFound = Of(GrpcStatus.FailedPrecondition, "role name not found");
-    public static readonly EtcdError RoleNotGranted = Of(GrpcStatus.FailedPrecondition, "role is not granted to the user");
-    public static readonly EtcdError PermissionNotGranted =
+    public static readonly RpcError UserNameEmpty = Invalid("user name is empty");
+    public static readonly RpcError RoleNameEmpty = Invalid("role name is empty");
+    public static readonly RpcError AuthFailed = Invalid("authentication failed, invalid user ID or password");
+    public static readonly RpcError PermissionNotGiven = Invalid("permission not given");
+    public static readonly RpcError InvalidAuthManagement = Invalid("invalid auth management");
+    public static readonly RpcError OldAuthRevision = Invalid("revision of auth store is old");
+    public static readonly RpcError InvalidAuthToken = Of(GrpcStatus.Unauthenticated, "invalid auth token");
+    public static readonly RpcError PermissionDenied = Of(GrpcStatus.PermissionDenied, "permission denied");
+    public static readonly RpcError AuthNotEnabled = Of(GrpcStatus.FailedPrecondition, "authentication is not enabled");
+    public static readonly RpcError RootUserMissing = Of(GrpcStatus.FailedPrecondition, "root user does not exist");
+    public static readonly RpcError RootRoleMissing = Of(GrpcStatus.FailedPrecondition, "root user does not have root role");
+    public static readonly RpcError UserExists = Of(GrpcStatus.FailedPrecondition, "user name already exists");
+    public static readonly RpcError UserNotFound = Of(GrpcStatus.FailedPrecondition, "user name not found");
+    public static readonly RpcError RoleExists = Of(GrpcStatus.FailedPrecondition, "role name already exists");
+    public static readonly RpcError RoleNotFound = Of(GrpcStatus.FailedPrecondition, "role name not found");
+    public static readonly RpcError RoleNotGranted = Of(GrpcStatus.FailedPrecondition, "role is not granted to the user");
+    public static readonly RpcError PermissionNotGranted =
         Of(GrpcStatus.FailedPrecondition, "permission is not granted to the role");
 
-    public static readonly EtcdError ProtocolLoginNeeded = Of(
+    public static readonly RpcError ProtocolLoginNeeded = Of(
         GrpcStatus.PermissionDenied,
         "permission denied: this keyspace has a Redis password or ACL users. Log in as a Redis user that may run all "
         + "commands on all keys (+@all ~*), for example with --user default:PASSWORD");
 
-    public static readonly EtcdError ClusterLocked = Of(
+    public static readonly RpcError ClusterLocked = Of(
         GrpcStatus.FailedPrecondition,
         "authentication cannot be disabled while the cluster is locked; run 'quorate auth unlock' first");
 
-    public static readonly EtcdError TrustIsLocked = Of(
+    public static readonly RpcError TrustIsLocked = Of(
         GrpcStatus.FailedPrecondition,
         "a keyspace cannot shut out the cluster's users while the cluster is locked; run 'quorate auth unlock' first");
 
-    public static readonly EtcdError TrustInDefault = Of(
+    public static readonly RpcError TrustInDefault = Of(
         GrpcStatus.FailedPrecondition,
         "the users of the default keyspace are the cluster's users; name another keyspace with --keyspace");
 
-    public static readonly EtcdError TooManyGrants = Of(
+    public static readonly RpcError TooManyGrants = Of(
         GrpcStatus.FailedPrecondition,
         $"a role has at most {KeyspaceGrant.MaxPerRole} keyspace grants; use a second role, or * for all keyspaces");
 
-    public static readonly EtcdError ClusterUsersInDefault = Of(
+    public static readonly RpcError ClusterUsersInDefault = Of(
         GrpcStatus.FailedPrecondition,
         "the cluster's users and its lock are managed through the default keyspace; omit --keyspace");
 
-    public static EtcdError InvalidGrant(string problem) => Invalid(problem);
+    public static RpcError InvalidGrant(string problem) => Invalid(problem);
 
-    public static EtcdError UsersNotCopied(IReadOnlyCollection<string> keyspaces) => Of(
+    public static RpcError UsersNotCopied(IReadOnlyCollection<string> keyspaces) => Of(
         GrpcStatus.DeadlineExceeded,
         "the change is saved, but these keyspaces do not have the cluster's current users and lock yet: "
         + string.Join(", ", keyspaces.Take(10)) + (keyspaces.Count > 10 ? $" and {keyspaces.Count - 10} more" : "")
         + ". They get them as soon as they have a quorum; see 'quorate status'");
 
-    public static EtcdError AdministratorNeeded(string keyspace) => Of(
+    public static RpcError AdministratorNeeded(string keyspace) => Of(
         GrpcStatus.PermissionDenied,
         $"permission denied: keyspace {keyspace} requires a login, and its change topic would publish all its data. "
         + "Name its root user, or a Redis user with all rights, with --keyspace-user NAME:PASSWORD");
 
     // Go's, hence etcd's, without a code of its own.
-    public static readonly EtcdError PasswordTooLong =
+    public static readonly RpcError PasswordTooLong =
         new(GrpcStatus.Unknown, $"bcrypt: password length exceeds {PasswordHash.MaxPasswordBytes} bytes");
-    public static readonly EtcdError VerifyOnly = new(GrpcStatus.Unknown, "auth: token signing attempted with verify-only key");
+    public static readonly RpcError VerifyOnly = new(GrpcStatus.Unknown, "auth: token signing attempted with verify-only key");
 
-    public static readonly EtcdError NoPasswordUser =
+    public static readonly RpcError NoPasswordUser =
         new(GrpcStatus.Unknown, "auth: authentication failed, password was given for no password user");
 
     // Not now.
-    public static readonly EtcdError NoLeader = Of(GrpcStatus.Unavailable, "no leader");
-    public static readonly EtcdError TimedOut = Of(GrpcStatus.Unavailable, "request timed out");
-    public static readonly EtcdError TimedOutLeaderFailed =
+    public static readonly RpcError NoLeader = Of(GrpcStatus.Unavailable, "no leader");
+    public static readonly RpcError TimedOut = Of(GrpcStatus.Unavailable, "request timed out");
+    public static readonly RpcError TimedOutLeaderFailed =
         Of(GrpcStatus.Unavailable, "request timed out, possibly due to previous leader failure");
-    public static readonly EtcdError ConnectionLost = Of(GrpcStatus.Unavailable, "request timed out, possibly due to connection lost");
-    public static readonly EtcdError Stopped = Of(GrpcStatus.Unavailable, "server stopped");
-    public static readonly EtcdError TooManyRequests = Of(GrpcStatus.ResourceExhausted, "too many requests");
-    public static readonly EtcdError Corrupt = Of(GrpcStatus.DataLoss, "corrupt cluster");
+    public static readonly RpcError ConnectionLost = Of(GrpcStatus.Unavailable, "request timed out, possibly due to connection lost");
+    public static readonly RpcError Stopped = Of(GrpcStatus.Unavailable, "server stopped");
+    public static readonly RpcError TooManyRequests = Of(GrpcStatus.ResourceExhausted, "too many requests");
+    public static readonly RpcError Corrupt = Of(GrpcStatus.DataLoss, "corrupt cluster");
 
     // Of a watch, not of its stream; etcd does not prefix them.
     public const string EmptyWatchRange = "mvcc: watcher range is empty";
@@ -164,105 +164,105 @@ internal static class EtcdErrors
         $"memberID:{alarm.Member} alarm:{HealthProblems.NameOf(alarm.Type)} ";
 
     // Of locks and elections; plain texts in etcd, too.
-    public static readonly EtcdError LockSessionExpired = new(GrpcStatus.Unknown, "mutex: session is expired");
-    public static readonly EtcdError ElectionNoLeader = new(GrpcStatus.Unknown, "election: no leader");
-    public static readonly EtcdError ElectionNotLeader = new(GrpcStatus.Unknown, "election: not leader");
-    public static readonly EtcdError MissingLeaderKey = new(GrpcStatus.Unknown, "\"leader\" field must be provided");
+    public static readonly RpcError LockSessionExpired = new(GrpcStatus.Unknown, "mutex: session is expired");
+    public static readonly RpcError ElectionNoLeader = new(GrpcStatus.Unknown, "election: no leader");
+    public static readonly RpcError ElectionNotLeader = new(GrpcStatus.Unknown, "election: not leader");
+    public static readonly RpcError MissingLeaderKey = new(GrpcStatus.Unknown, "\"leader\" field must be provided");
 
     // Of keyspaces, which etcd does not have.
-    public static readonly EtcdError KeyspaceName =
+    public static readonly RpcError KeyspaceName =
         Invalid(
             "a keyspace name must have 1 to 63 characters from a-z, 0-9, '.', '-' and '_', and start with a letter or "
             + "digit");
-    public static readonly EtcdError KeyspaceQuota = Invalid("a keyspace quota must be 0 (no quota) or more bytes");
-    public static readonly EtcdError KeyspaceExists = Of(GrpcStatus.AlreadyExists, "keyspace already exists");
-    public static readonly EtcdError KeyspaceNotFound = Of(GrpcStatus.NotFound, "keyspace not found");
-    public static readonly EtcdError KeyspaceGroupsChange =
+    public static readonly RpcError KeyspaceQuota = Invalid("a keyspace quota must be 0 (no quota) or more bytes");
+    public static readonly RpcError KeyspaceExists = Of(GrpcStatus.AlreadyExists, "keyspace already exists");
+    public static readonly RpcError KeyspaceNotFound = Of(GrpcStatus.NotFound, "keyspace not found");
+    public static readonly RpcError KeyspaceGroupsChange =
         Of(GrpcStatus.Unavailable, "the shards of this keyspace are changing; no data is lost, try again");
-    public static readonly EtcdError TooManyKeyspaces =
+    public static readonly RpcError TooManyKeyspaces =
         Of(
             GrpcStatus.ResourceExhausted,
             $"the cluster would exceed its limit of {KeyspaceRules.MaxKeyspaces} keyspaces "
             + $"({KeyspaceRules.MaxKeyspacesBefore} until all members run this version); each shard of a sharded "
             + "keyspace counts as one");
-    public static readonly EtcdError KeyspaceGroups = Invalid("a keyspace must have at least 1 shard");
-    public static readonly EtcdError KeyspaceIsDefault =
+    public static readonly RpcError KeyspaceGroups = Invalid("a keyspace must have at least 1 shard");
+    public static readonly RpcError KeyspaceIsDefault =
         Of(GrpcStatus.FailedPrecondition, "the default keyspace cannot be changed or deleted");
-    public static readonly EtcdError KeyspacesContradict =
+    public static readonly RpcError KeyspacesContradict =
         Invalid(
             "the port, path and metadata select different keyspaces; select only one, or none if the port belongs to a "
             + "keyspace");
-    public static EtcdError NoReadLevel(string text) =>
+    public static RpcError NoReadLevel(string text) =>
         Invalid($"{ReadWish.Header} is '{text}'; it must be session=REVISION, {ReadLevelText.Forms}");
 
-    public static readonly EtcdError OnlyInDefaultKeyspace =
+    public static readonly RpcError OnlyInDefaultKeyspace =
         Of(
             GrpcStatus.FailedPrecondition,
             "members and keyspaces are managed through the default keyspace; send the request to the cluster's main "
             + "client port");
-    public static readonly EtcdError Restoring = Of(
+    public static readonly RpcError Restoring = Of(
         GrpcStatus.FailedPrecondition,
         "the keyspace is being restored; if the restore was interrupted, repeat it, or cancel it with "
         + "'quorate keyspace delete'");
 
-    public static readonly EtcdError KeyspaceNotHere =
+    public static readonly RpcError KeyspaceNotHere =
         Of(GrpcStatus.Unavailable, "this member does not hold the keyspace, or not yet; ask again, or another member");
 
-    public static readonly EtcdError KeyspacePlaces =
+    public static readonly RpcError KeyspacePlaces =
         Of(
             GrpcStatus.Unavailable,
             "members that were chosen for the keyspace are leaving or have just left; nothing was changed, try again");
-    public static readonly EtcdError ShardNotFound =
+    public static readonly RpcError ShardNotFound =
         Of(
             GrpcStatus.NotFound,
             "this shard does not exist or cannot be split; only the shards of a keyspace created with --shards can be "
             + "split (see quorate shard list)");
-    public static readonly EtcdError ShardSlot =
+    public static readonly RpcError ShardSlot =
         Invalid(
             "the split slot must belong to the shard, and must not be its first slot or slot 1; quorate shard list "
             + "shows the slots");
-    public static readonly EtcdError ShardBusy =
+    public static readonly RpcError ShardBusy =
         Of(
             GrpcStatus.FailedPrecondition,
             "a shard of this keyspace is being split, or its replicas are changing; nothing was changed, try again "
             + "later");
-    public static readonly EtcdError HoldsVolumes =
+    public static readonly RpcError HoldsVolumes =
         Of(
             GrpcStatus.FailedPrecondition,
             "the member is running and holds volumes, so it may have the last replica of data; nothing was changed. "
             + "Drain it first: quorate member drain NAME. To replace it without a spare member, stop it first");
-    public static readonly EtcdError HoldsLastFragments =
+    public static readonly RpcError HoldsLastFragments =
         Of(
             GrpcStatus.FailedPrecondition,
             "without this member, an erasure-coded volume would have too few fragments to be read; nothing was "
             + "changed. Start the member and add others first. If its data is lost, delete the keyspace");
-    public static readonly EtcdError ShardOfCache =
+    public static readonly RpcError ShardOfCache =
         Of(
             GrpcStatus.FailedPrecondition,
             "this keyspace is a cache, and a cache cannot be split; create a new keyspace with more --shards, or "
             + "disable eviction with CONFIG SET maxmemory 0 maxmemory-policy noeviction");
-    public static readonly EtcdError KeyspaceCopies =
+    public static readonly RpcError KeyspaceCopies =
         Invalid("the replication factor must be 1, 3, 5 or 7, or 0 for a replica on every member");
-    public static readonly EtcdError LabelNeedsReplicas =
+    public static readonly RpcError LabelNeedsReplicas =
         Of(
             GrpcStatus.FailedPrecondition,
             "a keyspace that is tied to a label cannot be on all members; give --replicas 1, 3, 5 or 7, or "
             + "--no-label");
-    public static readonly EtcdError MemberMode =
+    public static readonly RpcError MemberMode =
         Invalid("a member's mode must be full, leaving or maintenance; maintenance lasts from 1 second to 365 days");
-    public static readonly EtcdError KeyspaceKind =
+    public static readonly RpcError KeyspaceKind =
         Of(
             GrpcStatus.Unavailable,
             "not all members have confirmed yet that they support this kind of keyspace; try again");
 
-    public static readonly EtcdError ClusterRecordsMove =
+    public static readonly RpcError ClusterRecordsMove =
         Of(
             GrpcStatus.Unavailable,
             "the cluster's metadata is moving to its own shard, which takes a moment; nothing was changed, try "
             + "again");
 
     /// <summary>No build that this one knows of has such a kind.</summary>
-    public static EtcdError UnknownKind(string name, Catalog catalog) =>
+    public static RpcError UnknownKind(string name, Catalog catalog) =>
         Invalid(
             $"unknown keyspace kind \"{name}\"; the kinds are: "
             + string.Join(", ", catalog.All.Select(static kind => kind.Name)));
@@ -271,7 +271,7 @@ internal static class EtcdErrors
     /// <param name="what">Such as redis keyspaces.</param>
     /// <param name="level">From which on members know it.</param>
     /// <param name="members">What each of them knows.</param>
-    public static EtcdError NotEverywhere(string what, int level, ImmutableArray<MemberLevel> members)
+    public static RpcError NotEverywhere(string what, int level, ImmutableArray<MemberLevel> members)
     {
         string[] lacking =
         [
@@ -285,143 +285,143 @@ internal static class EtcdErrors
     }
 
     /// <summary>More copies were asked for than there are members for them.</summary>
-    public static EtcdError TooManyCopies(int copies, int members) =>
+    public static RpcError TooManyCopies(int copies, int members) =>
         Of(
             GrpcStatus.FailedPrecondition,
             $"{copies} replicas need {copies} members, but only {members} can take a replica now; add members, lower "
             + "--replicas, or check the other members with quorate cluster status");
 
     /// <summary>A member cannot be emptied.</summary>
-    public static EtcdError CannotLeave(string reason) => Of(GrpcStatus.FailedPrecondition, reason);
+    public static RpcError CannotLeave(string reason) => Of(GrpcStatus.FailedPrecondition, reason);
 
     /// <summary>A copy is not moved; see <c>MoveRules</c>.</summary>
-    public static EtcdError CannotMove(string reason) => Of(GrpcStatus.FailedPrecondition, reason);
+    public static RpcError CannotMove(string reason) => Of(GrpcStatus.FailedPrecondition, reason);
 
     /// <summary>Keys, watches and leases were asked of a keyspace of another kind.</summary>
-    public static EtcdError OtherKind(string keyspace, string kind) => Of(
+    public static RpcError OtherKind(string keyspace, string kind) => Of(
         GrpcStatus.FailedPrecondition,
         $"{keyspace} is a {kind} keyspace: use its {char.ToUpperInvariant(kind[0])}{kind[1..]} port (--{kind}-listen, --keyspace-listen {keyspace}={kind}://...)");
 
-    public static EtcdError NoCache(MachineKind kind, string policy) => Invalid(
+    public static RpcError NoCache(MachineKind kind, string policy) => Invalid(
         kind.LimitMemory is null
             ? $"{kind.Name} keyspaces have no memory limit; use --quota-bytes to limit their size"
             : "a cache needs a memory limit (--maxmemory) and one of these eviction policies: "
                 + $"{string.Join(", ", kind.EvictionPolicies)}; not \"{policy}\"");
 
     /// <summary>An erasure code that a keyspace cannot have.</summary>
-    public static EtcdError InvalidErasure(string reason) => Invalid(reason);
+    public static RpcError InvalidErasure(string reason) => Invalid(reason);
 
     /// <summary>See <see cref="KvRefusal.HoldsSite"/>.</summary>
-    public static readonly EtcdError HoldsSite = Of(
+    public static readonly RpcError HoldsSite = Of(
         GrpcStatus.FailedPrecondition,
         "this member holds a site that may have writes which no other site has; 'quorate site list' shows it; drain "
         + "the member while it runs, or give those writes up with 'quorate site replace' or 'quorate site remove'");
 
     /// <summary>See <see cref="KvRefusal.SitesChanged"/>.</summary>
-    public static readonly EtcdError SitesChanged = Of(
+    public static readonly RpcError SitesChanged = Of(
         GrpcStatus.FailedPrecondition,
         "the keyspace's sites changed during the request, which did nothing; check 'quorate site list', and try again");
 
     /// <summary>See <see cref="KvRefusal.LastFilledSite"/>.</summary>
-    public static readonly EtcdError LastFilledSite = Of(
+    public static readonly RpcError LastFilledSite = Of(
         GrpcStatus.FailedPrecondition,
         "no other site has all the keyspace's data; wait until 'quorate site list' shows another site as ready");
 
     /// <summary>An erasure code for which the cluster has too few members or zones.</summary>
-    public static EtcdError NoPlacesForErasure(string reason) => Of(GrpcStatus.FailedPrecondition, reason);
+    public static RpcError NoPlacesForErasure(string reason) => Of(GrpcStatus.FailedPrecondition, reason);
 
     /// <summary>A keyspace that cannot be spread over several groups.</summary>
-    public static EtcdError OneGroup(MachineKind kind, Catalog catalog) => Invalid(
+    public static RpcError OneGroup(MachineKind kind, Catalog catalog) => Invalid(
         $"{kind.Name} keyspaces cannot be sharded: {kind.WhyOneGroup}; sharding is supported for these kinds: "
         + string.Join(", ", catalog.All.Where(static one => one.Slots is not null).Select(static one => one.Name)));
 
     /// <summary>The changes of a keyspace with several groups were asked for.</summary>
-    public static readonly EtcdError NoOrderedChanges =
+    public static readonly RpcError NoOrderedChanges =
         Of(
             GrpcStatus.Unimplemented,
             "a sharded keyspace cannot have a change topic, because changes are not ordered across its shards; for "
             + "change data capture, create a keyspace without --shards");
 
-    public static EtcdError NoLimitYet(string keyspace) => new(
+    public static RpcError NoLimitYet(string keyspace) => new(
         GrpcStatus.Unavailable,
         $"the keyspace {keyspace} was created, but its memory limit was not set; set it with CONFIG SET maxmemory "
         + "before writing keys");
 
     /// <summary>The changes of such a keyspace cannot be told.</summary>
-    public static EtcdError NoChanges(string keyspace, string kind, Catalog catalog)
+    public static RpcError NoChanges(string keyspace, string kind, Catalog catalog)
     {
         IEnumerable<string> names = catalog.All.Where(static one => one.HasChanges).Select(static one => one.Name);
         string others = string.Join(" and ", names);
         return Invalid($"{keyspace} is a {kind} keyspace: only {others} keyspaces can have a change topic");
     }
 
-    public static EtcdError ChangesNotKeptYet(string keyspace) =>
+    public static RpcError ChangesNotKeptYet(string keyspace) =>
         new(
             GrpcStatus.Unavailable,
             $"the topic changes.{keyspace} was created, but the keyspace does not publish to it yet; try again");
 
     // The caller's own doing; grpc-go's words, without etcd's prefix.
-    public static readonly EtcdError DeadlineExceeded = new(GrpcStatus.DeadlineExceeded, "context deadline exceeded");
-    public static readonly EtcdError Canceled = new(GrpcStatus.Canceled, "context canceled");
+    public static readonly RpcError DeadlineExceeded = new(GrpcStatus.DeadlineExceeded, "context deadline exceeded");
+    public static readonly RpcError Canceled = new(GrpcStatus.Canceled, "context canceled");
 
     // A bug of ours. What happened is in the log, not in the answer.
-    public static readonly EtcdError Internal = new(GrpcStatus.Internal, "internal error; the server's log has details");
+    public static readonly RpcError Internal = new(GrpcStatus.Internal, "internal error; the server's log has details");
 
     // The transport's refusals.
-    public static readonly EtcdError CompressedWithoutEncoding =
+    public static readonly RpcError CompressedWithoutEncoding =
         new(GrpcStatus.Internal, "grpc: compressed flag set with identity or empty encoding");
-    public static readonly EtcdError CutShort = new(GrpcStatus.Internal, "unexpected EOF");
+    public static readonly RpcError CutShort = new(GrpcStatus.Internal, "unexpected EOF");
 
     // Lengths in protobuf are of 31 bits; a client must read in pieces (limit).
-    public static readonly EtcdError AnswerTooLarge =
+    public static readonly RpcError AnswerTooLarge =
         new(GrpcStatus.ResourceExhausted, "grpc: trying to send message larger than max (2147483647)");
 
     /// <summary>An answer found no room. etcd's clients do not ask again by themselves: they repeat what was Unavailable.</summary>
     /// <param name="bytes">What there is for all, if the caller knows.</param>
-    public static EtcdError NoMemory(long? bytes = null) => Of(
+    public static RpcError NoMemory(long? bytes = null) => Of(
         GrpcStatus.ResourceExhausted,
         $"the response does not fit into the memory{(bytes is null ? "" : $" of {bytes} bytes")} that all requests of "
         + "this member share (--request-memory-bytes); request less data at once, or try again later");
 
     /// <summary>The connection would exceed the limit of a keyspace. The call has not run.</summary>
-    public static EtcdError TooManyConnections(string keyspace) => new(
+    public static RpcError TooManyConnections(string keyspace) => new(
         GrpcStatus.ResourceExhausted,
         $"the keyspace '{keyspace}' has reached its limit of connections on this member; close other connections, "
         + $"or raise the limit with: quorate keyspace update {keyspace} --max-connections N");
 
     /// <summary>A large request found no room while it arrived. It has not run.</summary>
     /// <param name="bytes">The limit for the requests of one connection.</param>
-    public static EtcdError NoRequestMemory(long bytes) => Of(
+    public static RpcError NoRequestMemory(long bytes) => Of(
         GrpcStatus.ResourceExhausted,
         $"the other requests of this connection exceed {bytes} bytes, its part of --request-memory-bytes; "
         + "send fewer large requests at once");
 
     /// <summary>Each member would have to do it, whatever memory it has.</summary>
-    public static readonly EtcdError TooMuch = Of(
+    public static readonly RpcError TooMuch = Of(
         GrpcStatus.ResourceExhausted,
         $"a write may examine at most {CommandCost.MostKeys} keys, and return or delete at most "
         + $"{CommandCost.MostBytes} bytes; nothing was changed: read in a separate request, or delete without prev_kv");
 
-    public static EtcdError CompressionNotSupported(string encoding) =>
+    public static RpcError CompressionNotSupported(string encoding) =>
         new(GrpcStatus.Unimplemented, $"grpc: Decompressor is not installed for grpc-encoding \"{encoding}\"");
 
-    public static EtcdError MessageTooLarge(uint length, int limit) =>
+    public static RpcError MessageTooLarge(uint length, int limit) =>
         new(GrpcStatus.ResourceExhausted, $"grpc: received message larger than max ({length} vs. {limit})");
 
-    public static EtcdError Unreadable(string detail) =>
+    public static RpcError Unreadable(string detail) =>
         new(GrpcStatus.InvalidArgument, $"grpc: error unmarshalling request: {detail}");
 
-    public static EtcdError UnknownMethod(string method, string service) =>
+    public static RpcError UnknownMethod(string method, string service) =>
         new(GrpcStatus.Unimplemented, $"unknown method {method} for service {service}");
 
-    public static EtcdError UnknownService(string service) =>
+    public static RpcError UnknownService(string service) =>
         new(GrpcStatus.Unimplemented, $"unknown service {service}");
 
-    public static EtcdError MalformedPath(string path) =>
+    public static RpcError MalformedPath(string path) =>
         new(GrpcStatus.Unimplemented, $"malformed method name: \"{path}\"");
 
     /// <summary>What the key-value machine refused.</summary>
-    public static EtcdError Of(KvRefusal refusal) => refusal switch
+    public static RpcError Of(KvRefusal refusal) => refusal switch
     {
         KvRefusal.EmptyKey => EmptyKey,
         KvRefusal.Locked => TooManyRequests, // Clients know that nothing happened, and that they may try again.
@@ -494,7 +494,7 @@ internal static class EtcdErrors
     };
 
     /// <summary>What became of a request that was not done.</summary>
-    public static EtcdError Of(RequestOutcome outcome) => outcome switch
+    public static RpcError Of(RequestOutcome outcome) => outcome switch
     {
         RequestOutcome.NoLeader => NoLeader,
         RequestOutcome.TooBusy => TooManyRequests,
@@ -508,7 +508,7 @@ internal static class EtcdErrors
         _ => throw Invariant.Unreachable(outcome),
     };
 
-    private static EtcdError Of(GrpcStatus status, string words) => new(status, "etcdserver: " + words);
+    private static RpcError Of(GrpcStatus status, string words) => new(status, "etcdserver: " + words);
 
-    private static EtcdError Invalid(string words) => Of(GrpcStatus.InvalidArgument, words);
+    private static RpcError Invalid(string words) => Of(GrpcStatus.InvalidArgument, words);
 }
