@@ -1,6 +1,5 @@
 using Quorate.Backup;
 using Quorate.Client.Calls;
-using Quorate.Core;
 using Quorate.Doors;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Node;
