@@ -82,6 +82,15 @@ internal sealed class ShardClient(INodeClient node, string door)
         return read.IsCompletedSuccessfully ? read.Result.View : null;
     }
 
+    /// <summary>Opens a linearizable view. Returns null if the shard is on other members, or has just left.</summary>
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    public async ValueTask<ReadResult?> OpenUnlessAwayAsync(ShardId shard, CancellationToken stop = default)
+    {
+        if (IsAway(shard)) { return null; }
+        ReadResult read = await node.ReadAsync(shard, ReadLevel.Linearizable, stop).ConfigureAwait(false);
+        return read.Outcome == RequestOutcome.NoShard && IsAway(shard) ? null : read;
+    }
+
     /// <summary>Runs a query on any shard. It follows a shard that arrives or leaves meanwhile.</summary>
     public ValueTask<QueryResult<T>> QueryAsync<T>(
         ShardId shard, ShardQuery<T> query, IInlineCaller? caller = null, CancellationToken stop = default) =>
@@ -117,7 +126,8 @@ internal sealed class ShardClient(INodeClient node, string door)
         NodeId member, ShardId shard, ShardQuery<T> query, CancellationToken stop)
     {
         if (member == node.Node) { return await QueryHereAsync(shard, query, stop: stop).ConfigureAwait(false); }
-        if (node.Level < query.MinLevel || !node.IsConnectedTo(member) || node.ShardCalls is not { } calls)
+        bool isSkipped = query.SkipsDisconnected && !node.IsConnectedTo(member);
+        if (node.Level < query.MinLevel || isSkipped || node.ShardCalls is not { } calls)
         {
             return new(RequestOutcome.NoShard, default);
         }

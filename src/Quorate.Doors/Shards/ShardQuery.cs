@@ -43,6 +43,9 @@ internal abstract class ShardQuery(byte code, ReadLevel? consistency)
     /// <summary>The feature level from which other members know the query. It is not sent below that level.</summary>
     public virtual int MinLevel => 0;
 
+    /// <summary>False if a query to one member is sent even while the Raft connection to that member is down.</summary>
+    public virtual bool SkipsDisconnected => true;
+
     /// <inheritdoc cref="ShardRequest.AdmitsReply"/>
     public Func<int, bool>? AdmitsReply { get; init; }
 
