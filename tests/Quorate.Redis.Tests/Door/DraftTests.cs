@@ -105,7 +105,7 @@ public sealed class DraftTests
         ConcurrentQueue<ReadOnlyMemory<byte>> sent = RecordProposals();
         Assert.Equal($"$1000 {job} :2", await client.DoTogether("LMOVE a c RIGHT LEFT", "LLEN c"));
         Assert.InRange(sent.Sum(static command => command.Length), 1000, 2000);
-        Assert.InRange(node?.Asked.Count(static asked => asked.Body.Span[0] == (byte)GroupQuestion.Rows) ?? 2, 2, 2);
+        Assert.InRange(node?.Asked.Count(static asked => asked.Body.Span[0] == (byte)QueryCode.Rows) ?? 2, 2, 2);
     }
 
     [Theory]

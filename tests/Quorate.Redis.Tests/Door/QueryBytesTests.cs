@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Quorate.Node;
 using Quorate.Redis.Door;
 using Quorate.Redis.Machine;
+using Quorate.Replication;
 using Xunit;
 
 namespace Quorate.Tests.Redis;
@@ -101,6 +102,20 @@ public sealed class QueryBytesTests
                 "once 44030E020161", "Done 0E",
             ],
             sent);
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("0A")] // No query has this code.
+    [InlineData("02FF")]
+    [InlineData("0300020557")]
+    [InlineData("0901")]
+    [InlineData("4001")]
+    public async Task An_unknown_or_truncated_query_is_declined(string request)
+    {
+        ProposeResult answer = await KeyspaceOn(new SpreadNode(2))
+            .AnswerAsync(new(3), Convert.FromHexString(request), TestContext.Current.CancellationToken);
+        Assert.Equal(RequestOutcome.NoShard, answer.Outcome);
     }
 
     private static string[] Describe((ShardRequest Request, ProposeResult Answer) call) =>

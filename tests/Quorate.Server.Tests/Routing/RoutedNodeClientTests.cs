@@ -5,7 +5,6 @@ using Quorate.DynamoDb.Machine.Shards;
 using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Transactions;
 using Quorate.Kafka.Door.Shards;
-using Quorate.Redis.Door;
 using Quorate.Replication;
 using Quorate.S3.Door.Upkeep;
 using Quorate.StateMachines.Transactions;
@@ -46,10 +45,6 @@ public sealed class RoutedNodeClientTests
         await topics.ProposeAsync(Second, Command);
         await topics.AskAsync(RemotePartition.Question, Second, Command, default);
 
-        var redis = new RedisNodeClient(node);
-        await redis.ProposeAsync(Second, Command);
-        await redis.AskAsync(GroupQuestion.Wait, Second, Command, default);
-
         Assert.Equal(
             [
                 "transactions 2 01017E07 once", "transactions 1 01017E07 once", "transactions 2 1000016B repeatable",
@@ -57,7 +52,6 @@ public sealed class RoutedNodeClientTests
                 "s3 3 220000 repeatable", "s3 2 30010300 repeatable",
                 "dynamodb 3 0125 once", "dynamodb 3 020120 repeatable",
                 "kafka 3 01AB once", "kafka 3 02AB repeatable",
-                "redis 3 01AB once", "redis 3 02AB once",
             ],
             node.Forwarded.Select(static one => string.Join(
                 ' ', one.Door, one.Shard.Value, Convert.ToHexString([.. one.Body.ToArray().Take(4)]),

@@ -78,7 +78,7 @@ public sealed class ShardRoutingTests
         var batch = new CommandBatch();
         batch.Add(DoorClient.Words(line));
         var question = new ByteWriter();
-        question.U8((byte)GroupQuestion.Run);
+        question.U8((byte)QueryCode.Run);
         batch.Write(question, database: 0, protocol: 2, isTransaction: false);
         ProposeResult? answer = await node.ShardCalls!.AskAsync(new(RedisServer.DoorName, FakeNode.Shard, question.WrittenMemory, changesNothing), TestContext.Current.CancellationToken);
         return answer is not { } told ? "here" : told.Outcome != RequestOutcome.Done ? told.Outcome.ToString()

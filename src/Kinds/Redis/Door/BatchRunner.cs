@@ -212,13 +212,21 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
             bool usesView = !IsWriting || (_isPolling && FindsNothing(shard));
             while (usesView)
             {
+                // Reads reach a remote shard as a log command, which the other member answers from a view.
+                if (sharded is not null && _keyspace.IsRemote(shard))
+                {
+                    _room.ReturnScratch();
+                    break;
+                }
+
                 ReadResult read = _firstRead ?? await ReadAsync(shard).ConfigureAwait(false);
                 _firstRead = null;
                 Times = read.Times;
                 if (read.View is not { } view)
                 {
                     _room.ReturnScratch();
-                    if (IsWriting && read.Outcome == RequestOutcome.NoShard) { break; } // Writes are forwarded.
+                    bool isForwarded = IsWriting || _keyspace.IsRemote(shard);
+                    if (isForwarded && read.Outcome == RequestOutcome.NoShard) { break; }
                     return LeaveOrFail(read.Outcome);
                 }
 
@@ -425,13 +433,15 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
         ReadLevel level = isSession
             ? ReadLevel.Session(SessionToken.Empty.With(_seen.Shard, _seen.Entry.Value))
             : ReadLevel.Linearizable;
-        return _keyspace.ReadAsync(shard, level, _isBrief ? this : null);
+        return _keyspace.ShardClient.OpenAsync(shard, level, _isBrief ? this : null);
     }
 
     private ValueTask<ProposeResult> ProposeAsync(ShardId shard)
     {
         session.Output.Client.IsWriting = true; // Until the command is released.
-        return _keyspace.ProposeAsync(shard, _buffers, this);
+        return _keyspace.Sharded is null
+            ? _keyspace.ShardClient.ProposeHereAsync(shard, _buffers, this) // This saves a lookup of the shard.
+            : _keyspace.ShardClient.ProposeAsync(shard, _buffers, this);
     }
 
     private void EndLockWait()
@@ -483,7 +493,7 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
         try
         {
             SessionAccess access = session.Access;
-            long now = _keyspace.Scheduler.GetUtcNow().ToUnixTimeMilliseconds();
+            long now = _keyspace.UnixMilliseconds;
             ulong seed = (ulong)_keyspace.Scheduler.GetTimestamp();
             if (_reader is null)
             {

@@ -77,7 +77,7 @@ internal sealed class CacheEvictor(RedisKeyspace keyspace)
             if (gone.Count == 0) { break; }
             var command = new ByteWriter();
             Eviction.Write(command, gone);
-            if ((await keyspace.Node.ProposeAsync(shard, command.ToArray()).ConfigureAwait(false)).Outcome != RequestOutcome.Done) { break; }
+            if ((await keyspace.ShardClient.ProposeAsync(shard, command.ToArray()).ConfigureAwait(false)).Outcome != RequestOutcome.Done) { break; }
         }
 
         return isTight;

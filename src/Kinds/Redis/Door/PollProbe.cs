@@ -21,7 +21,7 @@ internal sealed class PollProbe(RedisKeyspace keyspace)
         if (!local.IsCompletedSuccessfully || local.Result is not { View: { } view } read) { return false; }
         try
         {
-            long now = keyspace.Scheduler.GetUtcNow().ToUnixTimeMilliseconds();
+            long now = keyspace.UnixMilliseconds;
             if (_reader is null) { _reader = new(view, read.Clock, now, seed: 0); }
             else { _reader.Reopen(view, read.Clock, now, seed: 0); }
             return !_reader.FindsWork(batch, specs, database);

@@ -18,8 +18,6 @@ internal sealed class RedisKeyspace : KeyspaceHandle
     private static readonly TimeSpan BetweenRefreshes = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan BetweenLooks = TimeSpan.FromMilliseconds(20);
 
-    private readonly INodeClient _node;
-    private readonly RedisNodeClient _groups;
     private readonly ShardListeners _listeners;
     private readonly Lock _attaching = new();
     private readonly Lock _settingsGate = new();
@@ -44,10 +42,8 @@ internal sealed class RedisKeyspace : KeyspaceHandle
     /// <param name="kind">The id of the machine that it must have.</param>
     /// <param name="scheduler">Where its clients go on; null: on the thread pool.</param>
     public RedisKeyspace(INodeClient node, ShardListeners listeners, string name, int kind, DoorScheduler? scheduler = null)
-        : base(new(node, RedisServer.DoorName), name, kind, scheduler)
+        : base(new(node, RedisServer.DoorName) { IsRepeatable = CommandQuery.OnlyReads }, name, kind, scheduler)
     {
-        _node = node;
-        _groups = new RedisNodeClient(node);
         _listeners = listeners;
         Time = node.Time;
         (Counters, Pause) = (new(Time), new(Time));
@@ -67,9 +63,6 @@ internal sealed class RedisKeyspace : KeyspaceHandle
         Subscriptions = new SubscriptionRegistry(this);
         Channels = new Channels(Subscriptions.NoteChange);
     }
-
-    /// <summary>The node. If there are several groups, other members do what is asked of those that it does not hold.</summary>
-    public override INodeClient Node => _sharded is null ? _node : _groups;
 
     /// <summary>Clients that are connected, by their ids.</summary>
     public ConcurrentDictionary<long, RedisSession> Sessions { get; } = new();
@@ -140,6 +133,9 @@ internal sealed class RedisKeyspace : KeyspaceHandle
     /// <summary>The member's clock. Every command reads it, so it is kept here.</summary>
     public MemberClock Time { get; }
 
+    /// <summary>The date that commands over a view see.</summary>
+    public long UnixMilliseconds => Scheduler.GetUtcNow().ToUnixTimeMilliseconds();
+
     /// <summary>Commands that took long.</summary>
     public SlowLog SlowLog { get; } = new();
 
@@ -178,46 +174,31 @@ internal sealed class RedisKeyspace : KeyspaceHandle
 
     private bool HasSubscribers => Channels.HasAny || Feeds.HasSubscribers;
 
-    /// <summary>True of a group that others hold, and this node does not, or not yet.</summary>
-    public bool IsAway(ShardId group) => _sharded is not null && _groups.IsAway(group);
+    /// <summary>True if the requests for a shard go to other members.</summary>
+    public bool IsRemote(ShardId shard) => _sharded is not null && ShardClient.IsAway(shard);
 
     /// <summary>Says where this member's replica of a shard may have deleted keys.</summary>
     public DeletionTest DeletionsOf(ShardId shard) => _listeners.DeletionsOf(shard);
-
-    /// <summary>Asks a group, wherever it is.</summary>
-    public async ValueTask<ProposeResult> AskAsync(GroupQuestion question, ShardId group, ReadOnlyMemory<byte> body, CancellationToken stop = default)
-    {
-        while (true)
-        {
-            if (!IsAway(group))
-            {
-                ProposeResult here = await RedisShardHandler.AnswerAsync(_node, this, question, group, body, stop).ConfigureAwait(false);
-                if (here.Outcome != RequestOutcome.NoShard || !IsAway(group)) { return here; }
-            }
-
-            if (await _groups.AskAsync(question, group, body, stop).ConfigureAwait(false) is { } there) { return there; }
-        }
-    }
 
     /// <summary>Where copies are, as of the last second: every client who asks a wrong node wants to know.</summary>
     public Task<PlacementReport?> PlacementsAsync()
     {
         long asked = Volatile.Read(ref _placementsAsked);
-        if (Time.Milliseconds - asked >= 1000 && Interlocked.CompareExchange(ref _placementsAsked, Time.Milliseconds, asked) == asked) { _placements = _node.PlacementsAsync().AsTask(); }
+        if (Time.Milliseconds - asked >= 1000 && Interlocked.CompareExchange(ref _placementsAsked, Time.Milliseconds, asked) == asked) { _placements = Node.PlacementsAsync().AsTask(); }
         return _placements;
     }
 
-    /// <summary>Answers the door of another member about a group that this node has.</summary>
-    public ValueTask<ProposeResult> AnswerAsync(ShardId group, ReadOnlyMemory<byte> question, CancellationToken stop) =>
-        question.IsEmpty || !TryFind(out _, out _) ? new(new ProposeResult(RequestOutcome.NoShard, default))
-        : Enum.IsDefined((MemberQuestion)question.Span[0]) ? MemberDesk.AnswerAsync(this, question)
-        : RedisShardHandler.AnswerAsync(_node, this, (GroupQuestion)question.Span[0], group, question[1..], stop);
+    /// <summary>Answers the request of another member.</summary>
+    public ValueTask<ProposeResult> AnswerAsync(ShardId shard, ReadOnlyMemory<byte> request, CancellationToken stop) =>
+        TryFind(out _, out _)
+            ? ShardClient.AnswerAsync(RedisQueries.Table, this, shard, request, stop)
+            : new(new ProposeResult(RequestOutcome.NoShard, default));
 
     /// <summary>Opens an account for the memory of one answer to another member.</summary>
     public MemoryClient NewMemberClient() => new(this, "a client of another member", static () => { });
 
     /// <summary>Begins the wait of a command that has met the lock of a transaction.</summary>
-    public LockWait NewLockWait() => new(_node, Scheduler);
+    public LockWait NewLockWait() => new(Node, Scheduler);
 
     /// <summary>An id for a new client.</summary>
     public long NextSession() => ClientIdBase + Interlocked.Increment(ref _lastSession);
@@ -290,10 +271,10 @@ internal sealed class RedisKeyspace : KeyspaceHandle
         }
 
         if (_sharded is not { } sharded) { return; }
-        HashSet<ShardId> away = [.. sharded.Shards.Where(_groups.IsAway)];
+        HashSet<ShardId> away = [.. sharded.Shards.Where(ShardClient.IsAway)];
         if (away.Count > 0 && Blocked.HasAny) { Blocked.WakeAll(key => away.Contains(sharded.ShardOf(KeySlot.Of(Encoding.Latin1.GetBytes(key))))); }
         bool hasLost = !away.IsSubsetOf(_away);
-        if (sharded.Splitting is { } split && _node.HoldersOf(split.Child.Shard).Contains(_node.Node)) { away.Remove(split.Child.Shard); } // It may come and go between two looks.
+        if (sharded.Splitting is { } split && Node.HoldersOf(split.Child.Shard).Contains(Node.Node)) { away.Remove(split.Child.Shard); } // It may come and go between two looks.
         _away = away;
         if (hasLost) { ForgetAll(); }
     }
@@ -326,7 +307,7 @@ internal sealed class RedisKeyspace : KeyspaceHandle
     /// <summary>Has all members read them again, so that a confirmed change is in effect everywhere.</summary>
     public async ValueTask RefreshEverywhereAsync()
     {
-        Task others = Members.AskAllAsync(static _ => new[] { (byte)MemberQuestion.Refresh });
+        Task others = Members.AskAllAsync(_ => new(this, QueryCode.Refresh, body: default));
         await RefreshAsync().ConfigureAwait(false);
         await others.ConfigureAwait(false);
     }
@@ -347,7 +328,7 @@ internal sealed class RedisKeyspace : KeyspaceHandle
     private async Task<bool> TryRefreshAsync(ReadLevel level)
     {
         if (!TryFind(out ShardId shard, out _)) { return true; }
-        ReadResult read = await _node.ReadAsync(shard, level).ConfigureAwait(false);
+        ReadResult read = await Node.ReadAsync(shard, level).ConfigureAwait(false);
         if (read.View is not { } view) { return false; }
         using (view)
         {

@@ -83,7 +83,7 @@ internal sealed class RedisServer(RedisServerOptions options) : ConnectionDoor<R
     }
 
     /// <inheritdoc/>
-    bool IShardDoor.NeedsReplica(ReadOnlySpan<byte> question) => question is not [(byte)MemberQuestion.Addresses, ..];
+    bool IShardDoor.NeedsReplica(ReadOnlySpan<byte> question) => question is not [(byte)QueryCode.Addresses, ..];
 
     /// <inheritdoc/>
     protected override RedisKeyspace Open(string name) => new(

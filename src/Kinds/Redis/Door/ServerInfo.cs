@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Text;
 using Quorate.Core;
-using Quorate.Node;
 using Quorate.Redis.Machine;
 using Quorate.Replication;
 
@@ -197,8 +196,9 @@ internal static class ServerInfo
         var figures = new KeyspaceFigures();
         foreach (ShardId shard in shards ?? session.Keyspace.Shards)
         {
-            ProposeResult group = await session.Keyspace.AskAsync(GroupQuestion.Count, shard, default, session.Gone).ConfigureAwait(false);
-            if (group.Outcome == RequestOutcome.Done) { figures.Add(group.Reply.Span); }
+            var counted = await session.Keyspace.ShardClient.QueryAsync(shard, RedisQueries.Count(session.Keyspace))
+                .ConfigureAwait(false);
+            if (counted.IsDone) { figures.Add(counted.Value.Span); }
         }
 
         return figures;

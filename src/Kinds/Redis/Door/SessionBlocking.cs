@@ -1,8 +1,6 @@
 using System.Diagnostics;
 using Quorate.Core;
-using Quorate.Node;
 using Quorate.Redis.Machine;
-using Quorate.Replication;
 
 namespace Quorate.Redis.Door;
 
@@ -55,7 +53,7 @@ internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
 
             runner.Forget();
             if (KeyRouting.TryFindShard(_keyspace, words, out KeyspaceGroup group, out _, out _) &&
-                _keyspace.IsAway(group.Shard))
+                _keyspace.IsRemote(group.Shard))
             {
                 waiter.Dispose(); // No client here may wait for this one to take its turn.
                 if (!await WaitElsewhereAsync(words, () => time is null ? 0 : Left()).ConfigureAwait(false)) { return; }
@@ -89,7 +87,7 @@ internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
             using (session.Output.Input?.ReadAhead())
             {
                 TimeSpan timeout = TimeSpan.FromMilliseconds(
-                    Math.Min(left, HasAwayKey(spec, words) ? AwayPollMilliseconds : int.MaxValue));
+                    Math.Min(left, HasRemoteKey(spec, words) ? AwayPollMilliseconds : int.MaxValue));
                 isCalled = await waiter.WaitAsync(timeout, session.Gone).ConfigureAwait(false);
             }
 
@@ -146,8 +144,9 @@ internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
         return resolved;
     }
 
-    private bool HasAwayKey(CommandSpec spec, Arguments words) => _keyspace.Sharded is { } sharded
-        && CommandKeys.Of(spec, words).Exists(key => _keyspace.IsAway(sharded.ShardOf(KeySlot.Of(words[key.Place]))));
+    private bool HasRemoteKey(CommandSpec spec, Arguments words) => _keyspace.Sharded is { } sharded
+        && CommandKeys.Of(spec, words)
+            .Exists(key => _keyspace.IsRemote(sharded.ShardOf(KeySlot.Of(words[key.Place]))));
 
     private async ValueTask<Arguments?> ResolveInShardAsync(Arguments words, Arguments command)
     {
@@ -158,10 +157,10 @@ internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
                 return words;
             }
 
-            ProposeResult answer = await KeyRouting.AskAboutAsync(session, GroupQuestion.Resolve, group, words)
-                .ConfigureAwait(false);
-            bool isDone = answer.Outcome == RequestOutcome.Done;
-            if (isDone && !answer.Reply.IsEmpty) { return WordsOf(answer.Reply); }
+            var query = new KeysQuery(_keyspace, QueryCode.Resolve, session.Database, words, group.Slots.Last);
+            var answer = await _keyspace.ShardClient.QueryAsync(group.Shard, query).ConfigureAwait(false);
+            bool isDone = answer.IsDone;
+            if (isDone && !answer.Value.IsEmpty) { return WordsOf(answer.Value); }
             if (isDone && await _keyspace.WaitForSplitAsync(believed, attempt).ConfigureAwait(false)) { continue; }
             if (session.TryLeave()) { session.Handover.Keep(command); }
             else if (isDone ? Refuse(CommandSlot.Elsewhere) : session.Runner.Fail(answer.Outcome, replies: 1))
@@ -194,13 +193,6 @@ internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
                 return Refuse(objection);
             }
 
-            var body = new ByteWriter();
-            GroupQuestion wait = _keyspace.Members.AreOneRedis ? GroupQuestion.WaitAsClient : GroupQuestion.Wait;
-            if (wait == GroupQuestion.WaitAsClient) { body.U64((ulong)session.Id); }
-            body.VarUInt((ulong)Math.Max(0, left()));
-            body.U8((byte)session.Database);
-            body.U8((byte)session.Protocol);
-            words.Write(body);
             var batch = new CommandBatch
             {
                 TellsUser = true,
@@ -208,11 +200,15 @@ internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
                 Origin = session.Tracking.Origin,
             };
             batch.Add(words);
-            batch.Write(body, session.Database, session.Protocol, isTransaction: false, session.Access.Caller);
-            ProposeResult result = await _keyspace.AskAsync(wait, group.Shard, body.WrittenMemory, session.Gone)
+            var command = new ByteWriter();
+            batch.Write(command, session.Database, session.Protocol, isTransaction: false, session.Access.Caller);
+            var query = new WaitQuery(
+                _keyspace, _keyspace.Members.AreOneRedis ? session.Id : null, Math.Max(0, left()), session.Database,
+                session.Protocol, words, command.WrittenMemory);
+            var result = await _keyspace.ShardClient.QueryAsync(group.Shard, query, stop: session.Gone)
                 .ConfigureAwait(false);
-            if (result.Outcome != RequestOutcome.Done) { return session.Runner.Fail(result.Outcome, replies: 1); }
-            if (!session.Runner.TakeReply(result.Reply.Span, out _)) { return false; }
+            if (!result.IsDone) { return session.Runner.Fail(result.Outcome, replies: 1); }
+            if (!session.Runner.TakeReply(result.Value.Span, out _)) { return false; }
             if (session.Runner.IsLocked)
             {
                 if (await session.Runner.WaitForLockAsync(group.Shard).ConfigureAwait(false)) { continue; }

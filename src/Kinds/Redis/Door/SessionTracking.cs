@@ -175,7 +175,7 @@ internal sealed class SessionTracking(RedisSession session)
         var away = new List<string>();
         keys.RemoveAll(key =>
         {
-            bool isAway = _keyspace.IsAway(sharded.ShardOf(KeySlot.Of(Encoding.Latin1.GetBytes(key))));
+            bool isAway = _keyspace.IsRemote(sharded.ShardOf(KeySlot.Of(Encoding.Latin1.GetBytes(key))));
             if (isAway) { away.Add(key); }
             return isAway;
         });

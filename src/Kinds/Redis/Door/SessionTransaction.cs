@@ -283,9 +283,9 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
                 return false;
             }
 
-            ProposeResult found = await KeyRouting.AskAboutAsync(session, GroupQuestion.Watch, group, keys)
-                .ConfigureAwait(false);
-            if (found.Outcome != RequestOutcome.Done)
+            var query = new KeysQuery(_keyspace, QueryCode.Watch, session.Database, keys, group.Slots.Last);
+            var found = await _keyspace.ShardClient.QueryAsync(group.Shard, query).ConfigureAwait(false);
+            if (!found.IsDone)
             {
                 _bytes.Clear();
                 if (found.Outcome != RequestOutcome.NoShard || !session.TryLeave())
@@ -298,7 +298,7 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
                 return false;
             }
 
-            if (found.Reply.IsEmpty)
+            if (found.Value.IsEmpty)
             {
                 if (await _keyspace.WaitForSplitAsync(believed, attempt).ConfigureAwait(false)) { continue; }
                 FailWatch(words);
@@ -306,10 +306,10 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
                 return false;
             }
 
-            bool needsLog = found.Reply.Span[0] != 0;
+            bool needsLog = found.Value.Span[0] != 0;
             if (!needsLog || attempt >= MaxAttempts)
             {
-                AddWatched(keys, found.Reply.Span[1..]);
+                AddWatched(keys, found.Value.Span[1..]);
                 return true;
             }
 

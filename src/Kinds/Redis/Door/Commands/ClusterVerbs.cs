@@ -2,9 +2,7 @@ using System.Globalization;
 using System.Text;
 using Quorate.Core;
 using Quorate.FrontDoors.Common;
-using Quorate.Node;
 using Quorate.Redis.Machine;
-using Quorate.Replication;
 
 namespace Quorate.Redis.Door;
 
@@ -89,17 +87,18 @@ internal static class ClusterVerbs
             {
                 KeyspaceGroup group = sharded.GroupOf((int)slot);
                 shard = group.Shard;
-                batch.LastSlot = session.Keyspace.Node.Level >= FeatureLevel.Splits ? group.Slots.Last : null;
+                batch.LastSlot = KeyRouting.LastSlotOf(session.Keyspace, group);
             }
 
             batch.Add(words);
             var command = new ByteWriter();
             batch.Write(command, database: 0, session.Protocol, isTransaction: false);
-            ProposeResult answer = await session.Keyspace.AskAsync(GroupQuestion.Run, shard, command.WrittenMemory).ConfigureAwait(false);
-            bool isElsewhere = answer.Outcome == RequestOutcome.Done && (answer.Reply.Span[0] & CommandBatch.Part) != 0;
+            var query = new CommandQuery(session.Keyspace, command.WrittenMemory);
+            var answer = await session.Keyspace.ShardClient.QueryAsync(shard, query).ConfigureAwait(false);
+            bool isElsewhere = answer.IsDone && (answer.Value.Span[0] & CommandBatch.Part) != 0;
             if (isElsewhere && await session.Keyspace.WaitForSplitAsync(sharded, attempt).ConfigureAwait(false)) { continue; }
             if (isElsewhere) { reply.Error(CommandSlot.Elsewhere); }
-            else if (answer.Outcome == RequestOutcome.Done) { reply.Bytes.Raw(answer.Reply.Span[1..]); }
+            else if (answer.IsDone) { reply.Bytes.Raw(answer.Value.Span[1..]); }
             else { reply.Error("CLUSTERDOWN The cluster is down"); }
             return;
         }

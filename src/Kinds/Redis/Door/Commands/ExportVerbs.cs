@@ -5,7 +5,6 @@ using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Transactions;
 using Quorate.Node;
 using Quorate.Redis.Machine;
-using Quorate.Replication;
 using Quorate.StateMachines.Transactions;
 
 namespace Quorate.Redis.Door;
@@ -95,9 +94,9 @@ internal static class ExportVerbs
         {
             while (true)
             {
-                ReadResult read = await keyspace.Node.ReadAsync(shard, ReadLevel.Linearizable).ConfigureAwait(false);
+                ReadResult? local = await keyspace.ShardClient.OpenUnlessAwayAsync(shard).ConfigureAwait(false);
+                if (local is not { } read) { return NotAllHere; }
                 if (read.View is not { } view) { return Busy; }
-                if (view is AwayView) { return NotAllHere; }
                 StructureReader reader =
                     ReaderOf(session, read, isFirst: shards.Count == 0, sharded?.SlotsOf(shard).Last);
 
@@ -136,20 +135,17 @@ internal static class ExportVerbs
         {
             views.ForEach(static view => view.Dispose());
             views.Clear();
-            reads = await Task.WhenAll(all.Select(
-                shard => keyspace.Node.ReadAsync(shard, ReadLevel.Linearizable, stop).AsTask())).ConfigureAwait(false);
+            reads = await Task.WhenAll(all.Select(async shard =>
+                await keyspace.ShardClient.OpenUnlessAwayAsync(shard, stop).ConfigureAwait(false) ?? default))
+                .ConfigureAwait(false);
             views.AddRange(reads.Select(static read => read.View).OfType<IReadView>());
-            return
-            [
-                .. reads.Select(
-                    read => read.View is null or AwayView ? (GateView?)null : MomentSearch.ViewOf(read.View, owner)),
-            ];
+            return [.. reads.Select(one => one.View is { } view ? MomentSearch.ViewOf(view, owner) : (GateView?)null)];
         }
     }
 
     private static StructureReader ReaderOf(RedisSession session, ReadResult read, bool isFirst, int? lastSlot)
     {
-        long now = session.Keyspace.Scheduler.GetUtcNow().ToUnixTimeMilliseconds();
+        long now = session.Keyspace.UnixMilliseconds;
         AccessUser? user = isFirst ? session.Access.Caller : null;
         return new(read.View!, read.Clock, now, seed: 0, user, session.Access.IsNew, lastSlot: lastSlot);
     }

@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using Quorate.Core;
 using Quorate.Node;
 using Quorate.Redis.Machine;
-using Quorate.Replication;
 
 namespace Quorate.Redis.Door;
 
@@ -27,7 +26,7 @@ internal sealed class MemberCalls(RedisKeyspace keyspace, INodeClient node)
     /// <returns>What <see cref="MemberParts"/> wrote at each member, starting with this one.</returns>
     public async ValueTask<List<ReadOnlyMemory<byte>>> GatherAsync(RedisSession session, Arguments words)
     {
-        var others = AskAllAsync(session, MemberQuestion.Command, words, clientId: session.Id);
+        var others = AskAllAsync(session, QueryCode.Command, words, clientId: session.Id);
         ReadOnlyMemory<byte> own = await MemberParts.RunAsync(keyspace, words, node.Node, session.Id)
             .ConfigureAwait(false);
         return [own, .. (await others.ConfigureAwait(false)).Select(static answer => answer.Reply)];
@@ -41,18 +40,17 @@ internal sealed class MemberCalls(RedisKeyspace keyspace, INodeClient node)
     /// <summary>Finds the other member that serves a client, for a command that names the client.</summary>
     public async ValueTask<NodeId?> FindClientAsync(RedisSession session, Arguments words, long clientId)
     {
-        var answers = await AskAllAsync(session, MemberQuestion.FindClient, words, clientId).ConfigureAwait(false);
+        var answers = await AskAllAsync(session, QueryCode.FindClient, words, clientId).ConfigureAwait(false);
         return answers.Where(static answer => answer.Reply.Span is [1])
             .Select(static answer => (NodeId?)answer.Member).FirstOrDefault();
     }
 
     /// <summary>Asks all other members at once.</summary>
-    /// <param name="question">Makes the question for each member.</param>
-    public async Task<List<(NodeId Member, ReadOnlyMemory<byte> Reply)>> AskAllAsync(
-        Func<NodeId, ReadOnlyMemory<byte>> question)
+    /// <param name="query">Makes the query for each member.</param>
+    public async Task<List<(NodeId Member, ReadOnlyMemory<byte> Reply)>> AskAllAsync(Func<NodeId, MemberQuery> query)
     {
         var answers = new List<(NodeId, ReadOnlyMemory<byte>)>();
-        var calls = Others().Select(member => (member, AskBrieflyAsync(member, question(member)))).ToArray();
+        var calls = Others().Select(member => (member, AskBrieflyAsync(member, query(member)))).ToArray();
         foreach ((NodeId member, Task<ReadOnlyMemory<byte>?> call) in calls)
         {
             if (await call.ConfigureAwait(false) is { } reply) { answers.Add((member, reply)); }
@@ -62,17 +60,17 @@ internal sealed class MemberCalls(RedisKeyspace keyspace, INodeClient node)
     }
 
     /// <summary>Asks one member. Returns null if it does not answer in time.</summary>
-    public async Task<ReadOnlyMemory<byte>?> AskAsync(NodeId member, ReadOnlyMemory<byte> question)
+    public async Task<ReadOnlyMemory<byte>?> AskAsync(NodeId member, MemberQuery query)
     {
-        if (node.ShardCalls is not { } calls || !keyspace.TryFind(out ShardId shard, out _)) { return null; }
+        if (!keyspace.TryFind(out ShardId shard, out _)) { return null; }
         using var timeout = new CancellationTokenSource(Timeout, keyspace.Scheduler);
         long begun = keyspace.Scheduler.GetTimestamp();
-        var call = new ShardRequest(RedisServer.DoorName, shard, question, ChangesNothing: false);
-        ProposeResult result = await calls.AskMemberAsync(member, call, timeout.Token).ConfigureAwait(false);
-        if (result.Outcome == RequestOutcome.Done)
+        var result =
+            await keyspace.ShardClient.QueryMemberAsync(member, shard, query, timeout.Token).ConfigureAwait(false);
+        if (result.IsDone)
         {
             _silent.TryRemove(member, out _);
-            return result.Reply;
+            return result.Value;
         }
 
         if (keyspace.Scheduler.GetElapsedTime(begun) > SilentTimeout) { _silent[member] = true; }
@@ -93,25 +91,24 @@ internal sealed class MemberCalls(RedisKeyspace keyspace, INodeClient node)
         Others().Union(node.ConnectedPeers().OrderBy(static member => member.Value));
 
     private async Task<List<(NodeId Member, ReadOnlyMemory<byte> Reply)>> AskAllAsync(
-        RedisSession session, MemberQuestion kind, Arguments words, long clientId)
+        RedisSession session, QueryCode code, Arguments words, long clientId)
     {
         if (!session.AnswersForCluster || session.User is not { } user) { return []; }
-        var question = new ByteWriter();
-        question.U8((byte)kind);
-        question.U64(node.Node.Value);
-        question.VarInt(clientId);
-        question.Text(user.Name);
-        question.VarUInt(user.Made);
-        question.Bool(session.Access.IsNew);
-        words.Write(question);
-        return await AskAllAsync(_ => question.WrittenMemory).ConfigureAwait(false);
+        var body = new ByteWriter();
+        body.U64(node.Node.Value);
+        body.VarInt(clientId);
+        body.Text(user.Name);
+        body.VarUInt(user.Made);
+        body.Bool(session.Access.IsNew);
+        words.Write(body);
+        return await AskAllAsync(_ => new(keyspace, code, body.WrittenMemory)).ConfigureAwait(false);
     }
 
     /// <summary>Asks one member, and waits only briefly if its last call timed out.</summary>
     /// <remarks>The call goes on after the wait has ended, so that a late answer clears the mark.</remarks>
-    public async Task<ReadOnlyMemory<byte>?> AskBrieflyAsync(NodeId member, ReadOnlyMemory<byte> question)
+    public async Task<ReadOnlyMemory<byte>?> AskBrieflyAsync(NodeId member, MemberQuery query)
     {
-        Task<ReadOnlyMemory<byte>?> call = AskAsync(member, question);
+        Task<ReadOnlyMemory<byte>?> call = AskAsync(member, query);
         Task wait = call.WaitAsync(_silent.ContainsKey(member) ? SilentTimeout : Timeout, keyspace.Scheduler);
         await wait.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (call.IsCompleted) { return await call.ConfigureAwait(false); }

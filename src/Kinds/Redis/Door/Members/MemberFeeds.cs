@@ -45,7 +45,7 @@ internal sealed class MemberFeeds(RedisKeyspace keyspace)
     public void AddMonitor(NodeId member) =>
         ImmutableInterlocked.Update(ref _monitors, all => all.SetItem(member, _seconds + LeaseSeconds));
 
-    /// <summary>Takes a <see cref="MemberQuestion.Subscribe"/>, which replaces the member's previous one.</summary>
+    /// <summary>Takes a <see cref="QueryCode.Subscribe"/>, which replaces the member's previous one.</summary>
     public void AddSubscriber(ReadOnlySpan<byte> request)
     {
         var reader = new ByteReader(request);
@@ -114,7 +114,7 @@ internal sealed class MemberFeeds(RedisKeyspace keyspace)
             {
                 (var shard, bool isSharded) = (new ShardId(reader.VarUInt()), reader.Bool());
                 (byte[] channel, byte[] text) = (reader.Bytes().ToArray(), reader.Bytes().ToArray());
-                if (keyspace.IsAway(shard)) { keyspace.Enqueue(channel, text, isSharded); }
+                if (keyspace.IsRemote(shard)) { keyspace.Enqueue(channel, text, isSharded); }
             }
             else if (kind == Item.Invalidation)
             {
@@ -175,7 +175,7 @@ internal sealed class MemberFeeds(RedisKeyspace keyspace)
     // Each shard has one source, so that no message arrives twice. The first round finds the candidates.
     private async Task RequestMessagesAsync()
     {
-        ShardId[] away = keyspace.Members.AreOneRedis ? [.. keyspace.Shards.Where(keyspace.IsAway)] : [];
+        ShardId[] away = keyspace.Members.AreOneRedis ? [.. keyspace.Shards.Where(keyspace.IsRemote)] : [];
         for (int round = 0; round < 2 && away.Length > 0; round++)
         {
             HashSet<NodeId> reachable = _reachable;
@@ -184,10 +184,9 @@ internal sealed class MemberFeeds(RedisKeyspace keyspace)
             var answers = await keyspace.Members.AskAllAsync(member =>
             {
                 var request = new ByteWriter();
-                request.U8((byte)MemberQuestion.Subscribe);
                 request.U64(keyspace.Node.Node.Value);
                 foreach (ShardId shard in shards[member]) { request.VarUInt(shard.Value); }
-                return request.WrittenMemory;
+                return new(keyspace, QueryCode.Subscribe, request.WrittenMemory);
             }).ConfigureAwait(false);
             _reachable = [.. answers.Select(static answer => answer.Member)];
             if (_reachable.SetEquals(reachable)) { return; }

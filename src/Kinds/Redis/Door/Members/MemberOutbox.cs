@@ -44,13 +44,12 @@ internal sealed class MemberOutbox(RedisKeyspace keyspace, NodeId member, Action
     {
         while (TakeCall(out bool hasOverflowed) is { } call)
         {
-            ReadOnlyMemory<byte>? reply = await keyspace.Members.AskAsync(member, call.WrittenMemory)
-                .ConfigureAwait(false);
+            ReadOnlyMemory<byte>? reply = await keyspace.Members.AskAsync(member, call).ConfigureAwait(false);
             answered(hasOverflowed ? null : reply);
         }
     }
 
-    private ByteWriter? TakeCall(out bool hasOverflowed)
+    private MemberQuery? TakeCall(out bool hasOverflowed)
     {
         lock (_gate)
         {
@@ -58,14 +57,13 @@ internal sealed class MemberOutbox(RedisKeyspace keyspace, NodeId member, Action
             _isSending = _items.Count > 0;
             if (!_isSending) { return null; }
             var call = new ByteWriter();
-            call.U8((byte)MemberQuestion.Feed);
             do
             {
                 Count(-_items.Peek().Length);
                 call.Raw(_items.Dequeue().Span);
             }
-            while (_items.Count > 0 && call.Length + _items.Peek().Length <= FullCallBytes);
-            return call;
+            while (_items.Count > 0 && call.Length + _items.Peek().Length < FullCallBytes);
+            return new(keyspace, QueryCode.Feed, call.WrittenMemory);
         }
     }
 }

@@ -82,7 +82,7 @@ internal sealed class SubscriptionLease(RedisKeyspace keyspace, ShardId shard, i
         for (bool isLast = false; !isLast;)
         {
             if (_unconfirmed.IsEmpty && !TryPrepare(out isLast)) { break; }
-            ProposeResult result = await keyspace.Node.ProposeAsync(shard, _unconfirmed).ConfigureAwait(false);
+            ProposeResult result = await keyspace.ShardClient.ProposeAsync(shard, _unconfirmed).ConfigureAwait(false);
             if (result.Outcome != RequestOutcome.Done) { return false; }
             _unconfirmed = default;
             if (result.Reply.Span is [1]) { continue; }

@@ -83,14 +83,14 @@ internal sealed class Sentinel(RedisKeyspace keyspace, string scheme)
 
     private Task FetchAsync(Func<NodeId, bool> isWanted)
     {
-        byte[] question = [(byte)MemberQuestion.Addresses, .. Encoding.ASCII.GetBytes(scheme)];
+        var query = new MemberQuery(keyspace, QueryCode.Addresses, Encoding.ASCII.GetBytes(scheme));
         return keyspace.Node.Level < FeatureLevel.Redis8Commands
             ? Task.CompletedTask
             : Task.WhenAll(keyspace.Members.OthersWithForwarders().Where(IsUp).Where(isWanted).Select(FetchOneAsync));
 
         async Task FetchOneAsync(NodeId node)
         {
-            if (await keyspace.Members.AskBrieflyAsync(node, question).ConfigureAwait(false) is { } reply)
+            if (await keyspace.Members.AskBrieflyAsync(node, query).ConfigureAwait(false) is { } reply)
             {
                 _members[node] = SentinelMember.Decode(node, reply.Span);
             }

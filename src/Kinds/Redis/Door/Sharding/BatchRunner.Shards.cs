@@ -136,11 +136,14 @@ internal sealed partial class BatchRunner
             {
                 outcome = await WriteAsync(part).ConfigureAwait(false);
             }
+            else if (await _keyspace.ShardClient.OpenUnlessAwayAsync(part.Shard).ConfigureAwait(false) is { } read)
+            {
+                outcome = read.View is { } view ? Read(part, view, read.Clock) : read.Outcome;
+            }
             else
             {
-                ReadResult read = await _keyspace.Node.ReadAsync(part.Shard, ReadLevel.Linearizable)
-                    .ConfigureAwait(false);
-                outcome = read.View is { } view ? Read(part, view, read.Clock) : read.Outcome;
+                part.IsWriting = true; // Reads reach a remote shard as a log command.
+                continue;
             }
 
             if (outcome == RequestOutcome.Done) { continue; }
@@ -166,12 +169,12 @@ internal sealed partial class BatchRunner
         using LockWait wait = _keyspace.NewLockWait();
         do
         {
-            ProposeResult result = await RedisNodeClient
-                .ProposeOrWaitAsync(_keyspace.Node, part.Shard, command.WrittenMemory).ConfigureAwait(false);
+            ProposeResult result = await _keyspace.ShardClient
+                .ProposeOrWaitAsync(part.Shard, command.WrittenMemory).ConfigureAwait(false);
             if (TryForbidGrowth(result.Outcome, command))
             {
-                result = await RedisNodeClient
-                    .ProposeOrWaitAsync(_keyspace.Node, part.Shard, command.WrittenMemory).ConfigureAwait(false);
+                result = await _keyspace.ShardClient
+                    .ProposeOrWaitAsync(part.Shard, command.WrittenMemory).ConfigureAwait(false);
             }
 
             if (result.Outcome != RequestOutcome.Done) { return result.Outcome; }
@@ -234,7 +237,7 @@ internal sealed partial class BatchRunner
             try
             {
                 CommandBatch batch = part.Batch;
-                long now = _keyspace.Scheduler.GetUtcNow().ToUnixTimeMilliseconds();
+                long now = _keyspace.UnixMilliseconds;
                 ulong seed = (ulong)_keyspace.Scheduler.GetTimestamp();
                 var reader = new StructureReader(
                     view, clock, now, seed, session.Access.Caller, isNew: false, KindOf(batch), batch.LastSlot);

@@ -1,10 +1,9 @@
 using Quorate.Core;
-using Quorate.Node;
 using Quorate.Redis.Machine;
 
 namespace Quorate.Redis.Door;
 
-/// <summary>Finds the shard that has a command's keys, as far as this member knows, and asks it about them.</summary>
+/// <summary>Finds the shard that has a command's keys, as far as this member knows.</summary>
 internal static class KeyRouting
 {
     /// <summary>True if requests may name a shard's slots. Older members do not understand that.</summary>
@@ -34,16 +33,5 @@ internal static class KeyRouting
         KeyspaceGroup[] shards =
             [.. sharded.Groups.Where(shard => shard.Slots.First >= slots.First && shard.Slots.Last <= slots.Last)];
         return shards.Length > 1 ? sharded with { Groups = [.. shards] } : null;
-    }
-
-    /// <summary>Asks a shard, on any member, about a command's keys. An empty reply: it has other slots now.</summary>
-    public static ValueTask<ProposeResult> AskAboutAsync(
-        RedisSession session, GroupQuestion question, in KeyspaceGroup shard, Arguments words)
-    {
-        var body = new ByteWriter();
-        body.U8((byte)session.Database);
-        words.Write(body);
-        body.VarUInt((ulong)shard.Slots.Last); // Behind all that members of the release before read.
-        return session.Keyspace.AskAsync(question, shard.Shard, body.WrittenMemory);
     }
 }

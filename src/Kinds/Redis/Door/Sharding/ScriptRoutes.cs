@@ -1,8 +1,6 @@
 using System.Text;
 using Quorate.Core;
-using Quorate.Node;
 using Quorate.Redis.Machine;
-using Quorate.Replication;
 
 namespace Quorate.Redis.Door;
 
@@ -74,8 +72,7 @@ internal sealed class ScriptRoutes(RedisKeyspace keyspace)
     {
         if (keyspace.RecentScripts.Expand(call, AccessUser.Open) is { } eval) { return eval[1].ToArray(); }
         if (!keyspace.TryFind(out ShardId first, out _)) { return null; }
-        ValueTask<ReadResult> local = keyspace.Node.ReadAsync(first, ReadLevel.Local); // A local read does not wait.
-        using IReadView? view = local.IsCompletedSuccessfully ? local.Result.View : null;
+        using IReadView? view = keyspace.ShardClient.OpenNow(first);
         try
         {
             return view is null ? null : new StructureReader(view, clock: 0, unixTime: 0, seed: 0).FindScript(call[1]);

@@ -142,7 +142,7 @@ internal sealed class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[] jobs)
         }
 
         DraftStatus status;
-        using (var sources = new ShardSources(sharded, keyspace.IsAway, _reservation))
+        using (var sources = new ShardSources(sharded, keyspace.IsRemote, _reservation))
         {
             foreach (DraftJob job in _drafted) { sources.Want(job); }
             do
@@ -225,28 +225,27 @@ internal sealed class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[] jobs)
             SourceStatus status;
             if (source.Remote is { } remote)
             {
-                ProposeResult answer = await keyspace.AskAsync(GroupQuestion.Rows, shard, remote.Question(Allowance))
+                var answer = await keyspace.ShardClient.QueryAsync(shard, RedisQueries.Rows(remote.Question(Allowance)))
                     .ConfigureAwait(false);
-                if (answer.Outcome != RequestOutcome.Done) { return Unread(answer.Outcome); }
-                status = remote.Take(answer.Reply.Span);
+                if (!answer.IsDone) { return Unread(answer.Outcome); }
+                status = remote.Take(answer.Value.Span);
             }
             else
             {
-                ReadResult read = await keyspace.Node.ReadAsync(shard, ReadLevel.Linearizable).ConfigureAwait(false);
+                ReadResult? local = await keyspace.ShardClient.OpenUnlessAwayAsync(shard).ConfigureAwait(false);
+                if (local is not { } read) { return new(TransactionStatus.Unavailable); }
                 if (read.View is not { } view) { return Unread(read.Outcome); }
-                if (view is AwayView) { return new(TransactionStatus.Unavailable); }
-                if (Read(shard, () => source.Open(view)) is not { } opened)
+                try { status = source.Open(view); }
+                catch (CorruptFileException damage)
                 {
+                    keyspace.ReportDamage(damage, shard);
                     return Unread(RequestOutcome.NoShard);
                 }
-
-                status = opened;
             }
 
             if (status != SourceStatus.Blank) { return ResultOf(status); }
             if (!mayBeBlank) { return new(TransactionStatus.Unavailable); }
-            ProposeResult written =
-                await RedisNodeClient.ProposeOrWaitAsync(keyspace.Node, shard, Ping()).ConfigureAwait(false);
+            ProposeResult written = await keyspace.ShardClient.ProposeOrWaitAsync(shard, Ping()).ConfigureAwait(false);
             if (written.Outcome != RequestOutcome.Done) { return Unread(written.Outcome); }
         }
 
@@ -271,39 +270,8 @@ internal sealed class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[] jobs)
 
     private async Task<CommitResult?> ConfirmAsync(ReadCheck check)
     {
-        if (!check.IsAway)
-        {
-            ReadResult read = await keyspace.Node.ReadAsync(check.Shard, ReadLevel.Linearizable).ConfigureAwait(false);
-            if (read.View is not { } view) { return Unread(read.Outcome); }
-            if (view is not AwayView)
-            {
-                using (view)
-                {
-                    return Read(check.Shard, () => check.Check(view, keyspace.DeletionsOf(check.Shard))) is { } status
-                        ? ResultOf(status)
-                        : Unread(RequestOutcome.NoShard);
-                }
-            }
-        }
-
-        ProposeResult answer =
-            await keyspace.AskAsync(GroupQuestion.Confirm, check.Shard, check.Question()).ConfigureAwait(false);
-        return answer.Outcome == RequestOutcome.Done
-            ? ResultOf((SourceStatus)answer.Reply.Span[0])
-            : Unread(answer.Outcome);
-    }
-
-    // Returns null if the replica is damaged. The member heals it.
-    private SourceStatus? Read(ShardId shard, Func<SourceStatus> read)
-    {
-        try
-        {
-            return read();
-        }
-        catch (CorruptFileException damage)
-        {
-            keyspace.ReportDamage(damage, shard);
-            return null;
-        }
+        var answer = await keyspace.ShardClient.QueryAsync(check.Shard, RedisQueries.Confirm(keyspace, check))
+            .ConfigureAwait(false);
+        return answer.IsDone ? ResultOf((SourceStatus)answer.Value.Span[0]) : Unread(answer.Outcome);
     }
 }

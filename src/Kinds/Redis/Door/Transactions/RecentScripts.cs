@@ -70,7 +70,7 @@ internal sealed class RecentScripts
         Task[] loading =
         [
             .. keyspace.Shards.Select(
-                shard => RedisNodeClient.ProposeOrWaitAsync(keyspace.Node, shard, command.WrittenMemory).AsTask()),
+                shard => keyspace.ShardClient.ProposeOrWaitAsync(shard, command.WrittenMemory).AsTask()),
         ];
         foreach (Task one in loading) { await one.ConfigureAwait(false); }
         lock (_gate) { _unloaded.Remove(HashIn(call)!); }

@@ -1,6 +1,7 @@
 using System.Text;
 using Quorate.Core;
 using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Shards;
 using Quorate.FrontDoors.Transactions;
 using Quorate.Node;
 using Quorate.Redis.Machine;
@@ -124,9 +125,9 @@ internal sealed class OptimisticRun(RedisSession session, PartCommitter committe
         batch.Add(exists);
         var command = new ByteWriter();
         batch.Write(command, move.Database, protocol: 2, isTransaction: false);
-        ProposeResult answer = await _keyspace.AskAsync(GroupQuestion.Run, group.Shard, command.WrittenMemory)
-            .ConfigureAwait(false);
-        return answer.Outcome == RequestOutcome.Done && answer.Reply.Span[1..].SequenceEqual(":0\r\n"u8);
+        var query = new CommandQuery(_keyspace, command.WrittenMemory);
+        var answer = await _keyspace.ShardClient.QueryAsync(group.Shard, query).ConfigureAwait(false);
+        return answer.IsDone && answer.Value.Span[1..].SequenceEqual(":0\r\n"u8);
     }
 
     private List<(int Database, byte[] Key)> DeclaredKeys() =>
@@ -147,18 +148,18 @@ internal sealed class OptimisticRun(RedisSession session, PartCommitter committe
 
         IGrouping<KeyspaceGroup, (int Database, byte[] Key)>[] shards =
             [.. wanted.GroupBy(one => keyspace.GroupOf(KeySlot.Of(one.Key)))];
-        Task<ProposeResult>[] asked =
+        Task<QueryResult<ReadOnlyMemory<byte>>>[] asked =
         [
-            .. shards.Select(keys => _keyspace
-                .AskAsync(GroupQuestion.Export, keys.Key.Shard, KeyExport.Ask(keys.Key.Slots.Last, _budget, keys))
-                    .AsTask()),
+            .. from keys in shards
+               let query = RedisQueries.Export(_keyspace, KeyExport.Ask(keys.Key.Slots.Last, _budget, keys))
+               select _keyspace.ShardClient.QueryAsync(keys.Key.Shard, query).AsTask(),
         ];
-        var answers = new ProposeResult[asked.Length];
+        var answers = new QueryResult<ReadOnlyMemory<byte>>[asked.Length];
         for (int i = 0; i < asked.Length; i++) { answers[i] = await asked[i].ConfigureAwait(false); }
         for (int i = 0; i < answers.Length; i++)
         {
-            if (answers[i].Outcome != RequestOutcome.Done) { return CommitResult.Unread(answers[i].Outcome); }
-            switch (KeyExport.Read(answers[i].Reply.Span, shards[i], _keys, ref _budget))
+            if (!answers[i].IsDone) { return CommitResult.Unread(answers[i].Outcome); }
+            switch (KeyExport.Read(answers[i].Value.Span, shards[i], _keys, ref _budget))
             {
                 case ExportStatus.Done:
                     break;
@@ -187,7 +188,7 @@ internal sealed class OptimisticRun(RedisSession session, PartCommitter committe
         ShardId first = default;
         if (commands.Exists(static one => ScratchMachine.NeedsFirstShard(CommandTable.Resolve(one.Words)!)))
         {
-            if (!_keyspace.TryFind(out first, out _) || _keyspace.IsAway(first))
+            if (!_keyspace.TryFind(out first, out _) || _keyspace.IsRemote(first))
             {
                 return (null, CommitResult.Unread(RequestOutcome.NoShard));
             }
@@ -201,7 +202,7 @@ internal sealed class OptimisticRun(RedisSession session, PartCommitter committe
         try
         {
             var machine = new ScratchMachine(
-                shared, _keyspace.Scheduler.GetUtcNow().ToUnixTimeMilliseconds(), _keyspace.Scheduler.NextRandom(),
+                shared, _keyspace.UnixMilliseconds, _keyspace.Scheduler.NextRandom(),
                 session.Keyspace.Node.Level);
             string? error = machine.Run(_keys, commands, session.Access.Caller, replies);
             return (machine, error is null ? null : new(TransactionStatus.Invalid, error));

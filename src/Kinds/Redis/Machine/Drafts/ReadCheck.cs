@@ -40,16 +40,12 @@ public sealed class ReadCheck
     /// <summary>True if the shard was read in one view without locks, which alone needs no confirmation.</summary>
     internal bool IsOneView => !IsAway && !_hadLocks;
 
-    /// <summary>Answers the <see cref="Question"/> of another member with a <see cref="SourceStatus"/>.</summary>
-    public static ReadOnlyMemory<byte> Answer(
-        ReadOnlyMemory<byte> question, IReadView view, DeletionTest mayHaveDeleted)
+    /// <summary>Decodes the <see cref="Question"/> of another member. Returns null if it is malformed.</summary>
+    public static ReadCheck? Decode(ReadOnlyMemory<byte> question)
     {
         var reader = new ByteReader(question.Span);
         (var readAt, bool needsSameEntry) = (new LogIndex(reader.VarUInt()), reader.Bool());
-        SourceStatus status = EffectPart.Decode(question[reader.Offset..]) is { } part
-            ? new ReadCheck(part, readAt, needsSameEntry).Check(view, mayHaveDeleted)
-            : SourceStatus.Changed;
-        return new[] { (byte)status };
+        return EffectPart.Decode(question[reader.Offset..]) is { } part ? new(part, readAt, needsSameEntry) : null;
     }
 
     /// <summary>Encodes it for a member that holds the shard.</summary>

@@ -1,0 +1,51 @@
+using Quorate.Core;
+using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Shards;
+using Quorate.Node;
+using Quorate.Redis.Machine;
+using Quorate.Replication;
+
+namespace Quorate.Redis.Door;
+
+/// <summary>
+/// Runs a log command, and returns the machine's reply. A view answers reads, and polls that find nothing.
+/// </summary>
+/// <param name="keyspace">The keyspace.</param>
+/// <param name="command">The command; see <see cref="CommandBatch"/>.</param>
+/// <param name="expectsWork">True if polls go straight to the log.</param>
+internal sealed class CommandQuery(RedisKeyspace keyspace, ReadOnlyMemory<byte> command, bool expectsWork = false)
+    : BytesQuery((byte)QueryCode.Run, consistency: null)
+{
+    private const int MaxReplyBytes = 4 * 1024 * 1024; // The session sends the remaining commands again.
+
+    /// <inheritdoc/>
+    public override bool ChangesNothing => OnlyReads(command);
+
+    /// <summary>True if a log command may be sent again after an unknown outcome.</summary>
+    public static bool OnlyReads(ReadOnlyMemory<byte> command) => ViewBatch.Of(command) is { HasPolls: false };
+
+    /// <inheritdoc/>
+    public override async ValueTask<QueryResult<ReadOnlyMemory<byte>>> RunAsync(QuerySource source)
+    {
+        ShardId shard = source.Shard;
+        if (ViewBatch.Of(command) is { } reads && (!reads.HasPolls || (!expectsWork && FindsNothing(shard, reads))))
+        {
+            ReadResult read = await keyspace.ShardClient.OpenAsync(shard, ReadLevel.Linearizable).ConfigureAwait(false);
+            using IReadView? view = read.View;
+            if (view is null) { return new(read.Outcome, default); }
+            var reply = new ByteWriter();
+            using MemoryClient member = keyspace.NewMemberClient();
+            (reads.Room, reads.ConsumerPolls) = (new ShardReplyRoom(member.Replies, reply), keyspace.ConsumerPolls);
+            (long now, ulong seed) = (keyspace.UnixMilliseconds, (ulong)keyspace.Scheduler.GetTimestamp());
+            if (reads.TryRun(view, read.Clock, now, seed, MaxReplyBytes, reply)) { return Done(reply.WrittenMemory); }
+            if (reads.LacksRoom) { return new(RequestOutcome.TooBusy, default); }
+        }
+
+        return ResultOf(await keyspace.ShardClient.ProposeHereOrWaitAsync(shard, command).ConfigureAwait(false));
+    }
+
+    protected override void Write(ByteWriter to) => to.Raw(command.Span);
+
+    private bool FindsNothing(ShardId shard, ViewBatch polls) =>
+        new PollProbe(keyspace).FindsNothing(shard, polls.Batch, [.. polls.Specs], polls.Database);
+}

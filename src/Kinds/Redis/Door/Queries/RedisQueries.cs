@@ -1,0 +1,61 @@
+using Quorate.Core;
+using Quorate.FrontDoors.Shards;
+using Quorate.Redis.Machine;
+using Quorate.Replication;
+
+namespace Quorate.Redis.Door;
+
+/// <summary>The table of all queries between members, and the queries that are plain functions of a view.</summary>
+internal static class RedisQueries
+{
+    /// <summary>Decodes the requests of other members.</summary>
+    public static QueryTable<RedisKeyspace> Table { get; } = Enum.GetValues<QueryCode>().Aggregate(
+        new QueryTable<RedisKeyspace>(),
+        static (table, code) => table.AddRaw((byte)code, (keyspace, body) => Decode(keyspace, code, body)));
+
+    /// <inheritdoc cref="QueryCode.Count"/>
+    public static BytesQuery Count(RedisKeyspace keyspace) => new ViewQuery(QueryCode.Count, encode: null, source =>
+    {
+        (var figures, var answer) = (new KeyspaceFigures(), new ByteWriter());
+        figures.Add(new StructureReader(source.View, source.Read.Clock, keyspace.UnixMilliseconds, seed: 0));
+        figures.Write(answer);
+        return answer.WrittenMemory;
+    });
+
+    /// <inheritdoc cref="QueryCode.Export"/>
+    public static BytesQuery Export(RedisKeyspace keyspace, ReadOnlyMemory<byte> body) => new ViewQuery(
+        QueryCode.Export, () => body,
+        source => KeyExport.Answer(body.Span, source.View, source.Read.Clock, keyspace.UnixMilliseconds));
+
+    /// <inheritdoc cref="QueryCode.Rows"/>
+    public static BytesQuery Rows(ReadOnlyMemory<byte> body) =>
+        new ViewQuery(QueryCode.Rows, () => body, source => RowFetch.Answer(body.Span, source.View));
+
+    /// <inheritdoc cref="QueryCode.Confirm"/>
+    public static BytesQuery Confirm(RedisKeyspace keyspace, ReadCheck check) => new ViewQuery(
+        QueryCode.Confirm, check.Question,
+        source => new[] { (byte)check.Check(source.View, keyspace.DeletionsOf(source.Shard)) });
+
+    private static BytesQuery? Decode(RedisKeyspace keyspace, QueryCode code, ReadOnlyMemory<byte> body) => code switch
+    {
+        QueryCode.Run => new CommandQuery(keyspace, body),
+        QueryCode.Wait or QueryCode.WaitAsClient => WaitQuery.Decode(keyspace, code, body),
+        QueryCode.Watch or QueryCode.Resolve => KeysQuery.Decode(keyspace, code, body),
+        QueryCode.Count => Count(keyspace),
+        QueryCode.Export => Export(keyspace, body),
+        QueryCode.Rows => Rows(body),
+        QueryCode.Confirm => ReadCheck.Decode(body) is { } check ? Confirm(keyspace, check) : null,
+        >= QueryCode.Command => new MemberQuery(keyspace, code, body),
+        _ => null,
+    };
+
+    private sealed class ViewQuery(
+        QueryCode code, Func<ReadOnlyMemory<byte>>? encode, Func<QuerySource, ReadOnlyMemory<byte>> answer)
+        : BytesQuery((byte)code, ReadLevel.Linearizable)
+    {
+        public override ValueTask<QueryResult<ReadOnlyMemory<byte>>> RunAsync(QuerySource source) =>
+            new(Done(answer(source)));
+
+        protected override void Write(ByteWriter to) => to.Raw(encode is null ? default : encode().Span);
+    }
+}
