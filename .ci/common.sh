@@ -10,9 +10,9 @@ export DOTNET_TieredPGO=0 DOTNET_gcServer=0
 declare -A soak=(
   [planted]='Every_planted_bug_is_caught'
   [faults]='Promises_hold_under_faults_of A_planted_bug_is_found Random_faults'
-  [routines]='Quorate.Tests.Routines.'
+  [routines]='Tests.Routines.'
   [ageing]='Full_keyspaces_serve_reads_for_a_month'
-  [upgrades]='Older_releases_are_upgraded_directly'
+  [upgrades]='Older_releases_are_upgraded_directly Members_are_upgraded_one_after_the_other'
   [heap]='HeapReserveTests'
   [dev]='DevSoakTests'
   [seven-nodes]='SevenNodesTests'
@@ -143,7 +143,7 @@ run_tests() { timed "$1" tests "${@:2}" || touch "$results/failed-run"; }
 # assembly NAME prints the path of the tests' assembly. "dotnet test" starts faster with it than with its project.
 assembly() { echo "tests/$1/bin/Debug/net10.0/$1.dll"; }
 
-all_results() { grep -ho '<UnitTestResult [^>]*' "$results"/tests-*/*.trx 2>/dev/null; }
+all_results() { grep -ho '<UnitTestResult [^>]*' "$results/${trx:-tests}"-*/*.trx 2>/dev/null; }
 
 # outcomes OUTCOME prints the names of the tests that ended so, without the arguments of theories.
 outcomes() { all_results | grep " outcome=\"$1\"" | sed 's/.* testName="\([^"(]*\).*/\1/'; }
@@ -166,7 +166,7 @@ label_failures() {
   for name in $(outcomes Failed | sort -u | head -n 10); do
     binary=managed
     [[ $name == *MemoryLimit* || ! -e $results/quorate ]] || binary=native
-    if trx=again tests $binary "$(assembly "$(grep -oP '^Quorate(\.\w+)??\.Tests' <<<"$name")")" \
+    if trx=again tests $binary "$(assembly "$(grep -oP '^Quorate\.\w+\.Tests' <<<"$name")")" \
       --filter "FullyQualifiedName=$name" >/dev/null 2>&1; then
       echo "FAILED, but passes alone: $name"
     else
@@ -198,7 +198,7 @@ finish() {
     cat "$results/failed-steps"
     failed=$((failed + $(wc -l <"$results/failed-steps")))
   fi
-  [ "$passed" -eq 0 ] && [ "$failed" -eq 0 ] && failed=1
+  [ "$passed" -eq 0 ] && [ "$failed" -eq 0 ] && [ -z "${may_run_nothing:-}" ] && failed=1
   cat "$results/times"
   printf '== %5d s wall              in all\n' $SECONDS
   echo "$passed passed, $failed failed$([ $skipped -eq 0 ] || echo ", $skipped skipped")"

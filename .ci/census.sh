@@ -1,0 +1,37 @@
+# The checks that no test falls between the gate's filters, its lanes and the soak.
+
+# Writes the full name of every test method to $results/all-tests.
+list_tests() {
+  local project
+  [ ! -e "$results/all-tests" ] || return 0
+  for project in $(ls -d tests/*.Tests/*.csproj | cut -d/ -f2); do
+    dotnet "$(assembly "$project")" -noLogo -noColor -list methods | grep '^Quorate\.' ||
+      { echo "$project lists no tests." >&2; return 1; }
+  done >"$results/listed"
+  sort -u "$results/listed" >"$results/all-tests"
+}
+
+# Prints the tests that no part of the soak selects. Like the runner's filters, the comparison ignores case.
+gate_tests() { grep -viFf <(printf '%s\n' ${soak[*]}) "$results/all-tests"; }
+
+# expect_none MESSAGE fails if its input has a line, and prints each line with the message.
+expect_none() { awk -v message="$1" '{ print message ": " $0 } END { exit NR > 0 }'; }
+
+check_class_times() {
+  list_tests || return
+  comm -3 <(gate_tests | grep -E "^$in_lanes" | sed 's/\.[^.]*$//' | sort -u) <(cut -d' ' -f2 .ci/class-times | sort) |
+    expect_none ".ci/class-times lacks this class, or has it although the gate does not run it"
+}
+
+check_soak_parts() {
+  local fragment
+  list_tests || return
+  for fragment in ${soak[*]}; do grep -qiF "$fragment" "$results/all-tests" || echo "$fragment"; done |
+    expect_none "This fragment of the soak matches no test"
+}
+
+check_all_tests_ran() {
+  list_tests || return
+  sed -n 's/.*<TestMethod .* className="\([^"]*\)" name="\([^"]*\)".*/\1.\2/p' "$results"/tests-*/*.trx | sort -u |
+    comm -13 - <(gate_tests) | expect_none "Neither the gate nor the soak runs this test"
+}
