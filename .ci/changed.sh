@@ -21,9 +21,9 @@ quick_build() {
 }
 
 # inputs PROJECT prints a hash of the project's filter, its assemblies, and the files that its tests may read.
-# Only the house rules read sources and design notes.
+# Only the house rules read sources.
 inputs() {
-  local unread=(':!src/*.cs' ':!tests/*.cs' ':!*/DESIGN.md')
+  local unread=(':!src/*.cs' ':!tests/*.cs')
   [[ "$1 ${filters[$1]}" != *.House.* ]] || unread=()
   {
     echo "$1 ${filters[$1]}"
@@ -48,6 +48,7 @@ run_selected() {
 
 echo "== selected: ${!filters[*]}"
 mkdir -p "$passes"
+[[ ${filters[*]} != *.Clients.* ]] || step "install the clients' tools" tests/clients/install.sh
 if [ ${#filters[@]} -eq 0 ] || quick_build "${!filters[@]}"; then
   for project in "${!filters[@]}"; do
     uses_real_time "$project" || idly run_selected "$project" &
