@@ -61,6 +61,16 @@ public sealed partial class FolderTests
             ("Top/Deep/Top.cs", "namespace P.Top;\nstatic class Top { Mid M; static int Twice(this int n) => n; }"),
         ]).Select(static use => use.Replace("Twice", "Top", StringComparison.Ordinal)));
 
+    // A new file belongs in a folder, and new state of a replica belongs in one of its parts.
+    [Fact]
+    public void The_root_of_Replication_and_the_class_Replica_stay_small()
+    {
+        string root = Folders["Quorate.Replication"];
+        Assert.InRange(Directory.GetFiles(root).Length, 1, 15);
+        string[] parts = Directory.GetFiles(root, "Replica.*", SearchOption.AllDirectories);
+        Assert.InRange(parts.Sum(static path => File.ReadAllLines(path).Length), 1, 1400);
+    }
+
     // Returns the uses that lie on a cycle.
     private static string[] Cycles(IEnumerable<(string Path, string Text)> sources)
     {
