@@ -31,8 +31,8 @@ public sealed partial class KindNameTests
         "src/Quorate.Testing/TestCluster.cs",
         "src/Quorate.Testing/TestClusterOptions.cs",
         "src/Quorate/Bench/TransactionBench.cs", // It has an option for each kind that it measures.
-        "src/Quorate/CommandLine.cs", // These three add or suggest the commands and the lessons of kinds.
-        "src/Quorate/Cli/Suggestions.cs",
+        "src/Quorate/Cli/Suggestions.cs", // These three add or suggest the commands and the lessons of kinds.
+        "src/Quorate/CommandLine.cs",
         "src/Quorate/Lab/Lessons/Trials/Trial.cs",
         "src/Quorate/Lab/Transfers/TransferBank.cs", // Its transactions span four kinds.
         "src/Quorate/Migrate/MigrateCommand.cs", // It adds the commands of kinds.
