@@ -160,7 +160,7 @@ public sealed class QuorateClient : IDisposable
         return value;
 
         async Task RunAsync(QuorateTransaction transaction) =>
-            value = TransactionRunner.Awaited(await body(transaction).ConfigureAwait(false));
+            value = transaction.Runner.Finished(await body(transaction).ConfigureAwait(false));
     }
 
     /// <summary>Runs a transaction across keyspaces whose callback has no result.</summary>

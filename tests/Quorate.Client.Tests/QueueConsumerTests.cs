@@ -36,6 +36,8 @@ public sealed class QueueConsumerTests : IDisposable
     [InlineData("poison", 2, 2, 1)]
     [InlineData("poison", 9, 1, 1)]
     [InlineData("good", 9, 0, 0)]
+    [InlineData("good", 10, 0, 0)]
+    [InlineData("good", 11, 1, 1)]
     public async Task Earlier_deliveries_count_as_failures(string value, int deliveries, int failures, int rejections)
     {
         await ConsumeAsync([value], deliveries);

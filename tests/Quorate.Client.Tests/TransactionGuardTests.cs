@@ -130,6 +130,63 @@ public sealed class TransactionGuardTests : IDisposable
     }
 
     [Fact]
+    public async Task Work_that_a_callback_cannot_have_finished_is_refused()
+    {
+        using QuorateClient client = Client(static _ => Null);
+        var later = new TaskCompletionSource();
+        List<string> keys = ["a", "b"];
+        Func<Task>[] mistakes =
+        [
+            () => client.TransactAsync(async one => keys.ForEach(async key => await PutAsync(one, key))),
+            () => client.TransactAsync(async one =>
+            {
+                await Task.Yield();
+                keys.ForEach(async key => await PutAsync(one, key));
+            }),
+            () => client.TransactAsync(async one => keys.Select(key => one.Redis("r").Increment(key))),
+            () => client.TransactAsync(async one => keys.ConvertAll(key => PutAsync(one, key))),
+            () => client.RunTransactionAsync(one => Task.FromResult(PutAsync(one, "a"))),
+        ];
+
+        foreach (Func<Task> mistake in mistakes) { await Assert.ThrowsAsync<InvalidOperationException>(mistake); }
+        later.SetResult();
+        Assert.Empty(_servers.All);
+
+        async Task<bool> PutAsync(QuorateTransaction transaction, string key)
+        {
+            transaction.Etcd("a").Put(key, "first");
+            await later.Task;
+            transaction.Etcd("a").Put(key, "second");
+            return true;
+        }
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_late_write_ends_the_consumer_unless_its_handler_had_failed(bool fails)
+    {
+        using var stop = new CancellationTokenSource();
+        using QuorateClient client = Client(static path => path == "/v1/messages/receive" ? Received : Null);
+        List<EtcdPart> runs = [];
+
+        Exception? end = await Record.ExceptionAsync(() => client.ConsumeAsync(
+            MessageSource.Topic("k", "t", "g"),
+            async (_, transaction) =>
+            {
+                runs.Add(transaction.Etcd("a"));
+                if (runs.Count == 1 && fails) { throw new FormatException(); }
+                if (runs.Count == 2) { Assert.Throws<InvalidOperationException>(() => runs[0].Put("k", "v")); }
+                if (runs.Count == 3) { await stop.CancelAsync(); }
+            },
+            new() { RetryDelay = TimeSpan.FromMilliseconds(1) }, stop.Token));
+
+        Assert.Equal(fails ? 3 : 2, runs.Count);
+        if (fails) { Assert.Null(end); }
+        else { Assert.Contains("Partition = 0, Offset = 0", end?.Message, StringComparison.Ordinal); }
+    }
+
+    [Fact]
     public async Task A_false_condition_names_its_key_but_not_its_value()
     {
         using QuorateClient client = Client(static _ => "409 {'failed':[{'part':0,'condition':0}]}");

@@ -25,6 +25,7 @@ M = TypeVar("M", bound=Message)
 
 HEARTBEAT = 5.0  # A consumer keeps its partitions only while it receives.
 LEAVE_TIMEOUT = 5.0
+MIN_DELIVERY_LIMIT = 10  # Restarts and outages also deliver a message again.
 MAX_REASON = 1000
 MAX_VISIBILITY = 12 * 60 * 60
 
@@ -47,7 +48,9 @@ class Consumer(Generic[M]):
         self._max_dead_letters, self._consecutive_dead_letters = max_consecutive_dead_letters, 0
         self._transport, self._parse, self._handler, self._max_attempts = transport, parse, handler, max_attempts
         self._source = source | {"consumer": str(uuid.uuid4()), "waitMs": 1000}
-        self._is_stopped = (stop or threading.Event()).is_set
+        self._stop = stop or threading.Event()
+        self._unfinished: str | None = None
+        self._begun_partitions: set[int] = set()
         self._since_receive = Stopwatch()
         # A record can arrive again between its attempts, so each partition keeps an offset and its failures.
         self._failures: dict[int | None, tuple[Json, int]] = {}
@@ -72,11 +75,29 @@ class Consumer(Generic[M]):
                         raise
                     outages += 1
                     self._wait_for_cluster(error, outages)
+            self._check_finished()
         finally:
             with contextlib.suppress(QuorateError):  # The partitions then move after a timeout.
                 self._transport.post(
                     "/v1/messages/leave", self._source, expects=None, timeout=LEAVE_TIMEOUT, gives_up=lambda: True
                 )
+
+    def _is_stopped(self) -> bool:
+        return self._unfinished is not None or self._stop.is_set()
+
+    def _note_late_use(self, received: Json) -> None:
+        self._unfinished = self._unfinished or (
+            f"offset {received['offset']} of partition {received['partition']}"
+            if "topic" in received
+            else f"the id {received.get('messageId')}"
+        )
+
+    def _check_finished(self) -> None:
+        if self._unfinished is not None:
+            raise CallbackTypeError(
+                "The handler used its transaction after it had returned. It must wait for all of its work. Check the "
+                f"writes of the messages since {self._unfinished}."
+            )
 
     def _must_receive(self) -> bool:
         return "topic" in self._source and self._since_receive.elapsed() >= HEARTBEAT
@@ -86,6 +107,11 @@ class Consumer(Generic[M]):
 
     def _settle(self, received: Json) -> bool:
         """Applies or rejects a message. Returns False if the consumer must receive again."""
+        if (earlier := received.get("deliveries", 1) - 1) >= max(MIN_DELIVERY_LIMIT, self._max_attempts):
+            reason = f"No consumer finished the message in {earlier} deliveries. It may make them crash."
+            return self._reject(received, QuorateError(reason))
+        if not self._count_attempt(received):
+            return False
         message = self._parse(received)
         partition, identity = received.get("partition"), received.get("offset", received["receipt"])
         outages = 0
@@ -93,10 +119,11 @@ class Consumer(Generic[M]):
             try:
                 run_transaction(
                     self._transport,
-                    lambda transaction: self._handler(message, transaction),
+                    lambda transaction: self._handle(message, transaction),
                     message.traceparent,
                     (self._source["keyspace"], received["acknowledge"]),
                     self._gives_up,
+                    lambda: self._note_late_use(received),
                 )
                 self._consecutive_dead_letters = 0
                 return True
@@ -119,6 +146,21 @@ class Consumer(Generic[M]):
                     back_off(failures, first=0.2)
             if self._gives_up():
                 return False
+
+    def _handle(self, message: M, transaction: Transaction) -> object:
+        result = self._handler(message, transaction)
+        self._check_finished()
+        return result
+
+    def _count_attempt(self, received: Json) -> bool:
+        """Counts only the first record of a partition, because one that has killed a consumer comes first."""
+        if "attempt" in received and received["partition"] not in self._begun_partitions:
+            try:
+                run_transaction(self._transport, lambda _: None, None, (self._source["keyspace"], received["attempt"]))
+            except StaleMessageError:
+                return False
+            self._begun_partitions.add(received["partition"])
+        return True
 
     def _extend_visibility(self, stale: Json) -> None:
         """Keeps slow consumers from taking a message from each other forever."""

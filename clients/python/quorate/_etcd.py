@@ -15,6 +15,7 @@ class EtcdPart(Part):
 
     def get_bytes(self, key: Value) -> bytes | None:
         """Returns the value, or None if the key does not exist."""
+        self._draft.run.check_open()
         if written := self._writes.get(to_bytes(key)):
             return decode(written.json[2]) if written.json[0] == "put" else None
         found = self._draft.read(

@@ -46,6 +46,7 @@ class KafkaPart(Part):
 
     def get_offset(self, group: str, topic: str, partition: int) -> int | None:
         """Returns the committed offset of a consumer group, or None if it has none."""
+        self._draft.run.check_open()
         if (group, topic, partition) in self._commits:
             return self._commits[group, topic, partition]
         offset: int | None = self._draft.read(

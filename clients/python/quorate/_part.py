@@ -50,9 +50,13 @@ class Run:
     transport: Transport
     traceparent: str | None
     is_closed: bool = False
+    open_reads: list[str] = field(default_factory=list)
+    on_late_use: Callable[[], None] | None = None
 
     def check_open(self) -> None:
         if self.is_closed:
+            if self.on_late_use is not None:
+                self.on_late_use()
             raise QuorateError("A transaction cannot be used after its callback has returned.")
 
     def post(self, request: Json) -> tuple[int, Json]:
@@ -79,21 +83,27 @@ class Draft:
         self.run.check_open()
         if (condition, origin) not in self.conditions:
             self.conditions.append((condition, origin))
+        self.run.check_open()  # The callback may have returned in another thread.
 
     def write(self, operation: Json, replaces: Operation | None = None) -> Operation:
         self.run.check_open()
-        if replaces is not None:
-            replaces.json = operation
-            return replaces
-        self.operations.append(Operation(operation))
-        return self.operations[-1]
+        written = replaces or Operation(operation)
+        written.json = operation
+        if replaces is None:
+            self.operations.append(written)
+        self.run.check_open()  # The callback may have returned in another thread.
+        return written
 
     def read(self, operation: Json, condition_of: Callable[[Json], Json]) -> Json:
         """Runs an operation now, and makes the commit depend on its result."""
         self.run.check_open()
         name = json.dumps(operation, sort_keys=True)
         if name not in self._reads:
-            _, answer = self.run.post({"parts": [self.to_json([], [operation])]})
+            self.run.open_reads.append(name)
+            try:
+                _, answer = self.run.post({"parts": [self.to_json([], [operation])]})
+            finally:
+                self.run.open_reads.remove(name)
             if "parts" not in answer:
                 raise UnavailableError("The server omitted the result of a read, because it was too large.")
             self._reads[name] = answer["parts"][0]["results"][0]
@@ -109,4 +119,5 @@ class Part:
 
     def log_in(self, user: str, password: str) -> None:
         """Uses a user of this keyspace in place of the client's user. Call it before the first read."""
+        self._draft.run.check_open()
         self._draft.login = {"user": user, "password": password}

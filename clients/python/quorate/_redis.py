@@ -119,6 +119,7 @@ class RedisPart(Part):
         return self._write(int, "ZREM", key, *members)
 
     def _read(self, command: str, *arguments: Value) -> Json:
+        self._draft.run.check_open()
         name, words = command.upper(), [to_bytes(argument) for argument in arguments]
         if name not in READS:
             raise ValueError(f"A transaction cannot read with {command}. Use execute, or {', '.join(sorted(READS))}.")

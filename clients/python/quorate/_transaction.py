@@ -1,6 +1,8 @@
+import asyncio
 import inspect
 import uuid
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from concurrent.futures import Future
 from typing import NoReturn, TypeVar
 
 from ._dynamodb import DynamoDbPart
@@ -54,6 +56,7 @@ class Transaction:
 
     def abort(self, reason: str) -> NoReturn:
         """Ends the transaction without a change. The caller gets an `AbortedError` with the reason."""
+        self._run.check_open()
         self._abort = AbortedError(reason)
         raise self._abort
 
@@ -61,18 +64,24 @@ class Transaction:
         return self._drafts.setdefault(keyspace, Draft(self._run, keyspace))
 
     def _part(self, keyspace: str, kind: type[P]) -> P:
+        self._run.check_open()
         part = self._parts.setdefault(keyspace, kind(self._draft(keyspace)))
         if not isinstance(part, kind):
             raise ValueError(f"The transaction uses the keyspace {keyspace} with another protocol.")
         return part
 
-    def _call(self, callback: Callable[["Transaction"], T]) -> T:
+    def _call(self, callback: Callable[["Transaction"], T], on_late_use: Callable[[], None] | None) -> T:
+        tasks = _tasks()
         try:
             result = callback(self)
+            self._run.on_late_use = on_late_use  # A callback that has failed may leave work behind.
         finally:
             self._run.is_closed = True
-        if inspect.isawaitable(result) or inspect.isgenerator(result) or inspect.isasyncgen(result):
-            raise CallbackTypeError("The callback must be a plain function, without async or yield.")
+        if _is_unfinished(result) or self._run.open_reads or _tasks() - tasks:
+            raise CallbackTypeError(
+                "The callback returned before it had done its work. It must be a plain function without async or "
+                "yield, start no task, wait for its threads, and return no iterator."
+            )
         if self._abort is not None:  # The callback has caught it.
             raise self._abort
         return result
@@ -124,12 +133,31 @@ class Transaction:
         raise ConditionFailedError(f"A required condition is false in the keyspace {keyspace}, so nothing changed.")
 
 
+def _tasks() -> set[object]:
+    """Returns the tasks of this thread's event loop, which cannot run while a callback blocks it."""
+    try:
+        return set(asyncio.all_tasks())
+    except RuntimeError:
+        return set()
+
+
+def _is_unfinished(result: object) -> bool:
+    values = result.values() if isinstance(result, dict) else result if isinstance(result, list | tuple | set) else []
+    return any(
+        not one.done()
+        if isinstance(one, Future)
+        else inspect.isawaitable(one) or inspect.isasyncgen(one) or isinstance(one, Iterator)
+        for one in (result, *values)
+    )
+
+
 def run_transaction(
     transport: Transport,
     callback: Callable[[Transaction], T],
     traceparent: str | None,
     acknowledge: tuple[str, Json] | None = None,
     gives_up: Callable[[], bool] = lambda: False,
+    on_late_use: Callable[[], None] | None = None,
 ) -> T:
     """Runs the callback until its reads are current at the commit."""
     conflicts = 0
@@ -137,7 +165,7 @@ def run_transaction(
     while True:
         transaction = Transaction(Run(transport, traceparent))
         try:
-            result = transaction._call(callback)
+            result = transaction._call(callback, on_late_use)
         except (UnavailableError, CallbackTypeError):
             raise
         except Exception:

@@ -1,3 +1,5 @@
+import asyncio
+import sys
 import threading
 import time
 from collections.abc import Callable
@@ -70,6 +72,43 @@ class AgainstMock(TestCase):
         self.assertEqual(["receive", "commit 0 True", "leave"], self.calls)
 
 
+class UnfinishedWork(TestCase):
+    def test_a_late_write_ends_the_consumer(self) -> None:
+        member, stop = Mock(self, [(200, {"committed": True, "messages": [record(7)]})]), threading.Event()
+        runs: list[quorate.Transaction] = []
+
+        def handle(_: quorate.Message, tx: quorate.Transaction) -> None:
+            if runs:
+                stop.set()
+                self.assertRaises(quorate.QuorateError, lambda: runs[0].redis().set("k", "v"))
+            runs.append(tx)
+
+        with self.assertRaisesRegex(TypeError, "since offset 7 of partition 0"):
+            connect(self, member.url).consume_topic("t", handle, group="g", stop=stop)
+        self.assertEqual(1, sum(request.path == "/v1/transactions" for request in member.requests))
+
+    def test_an_open_read_an_iterator_and_a_task_are_refused(self) -> None:
+        asked, ended = threading.Event(), threading.Event()
+        self.addCleanup(ended.set)
+
+        def answer(_: Request) -> Answer:
+            asked.set()
+            ended.wait()
+            return COMMITTED
+
+        def read(tx: quorate.Transaction) -> None:
+            threading.Thread(target=self.assertRaises, args=(quorate.QuorateError, tx.etcd().get, "k")).start()
+            asked.wait()
+
+        async def start_task() -> None:
+            client.transaction(lambda _: asyncio.create_task(asyncio.sleep(0)).get_name())
+
+        client = connect(self, Mock(self, answer).url)
+        self.assertRaises(TypeError, client.transaction, read)
+        self.assertRaises(TypeError, client.transaction, lambda tx: [map(tx.etcd().delete, "ab")])
+        self.assertRaises(TypeError, asyncio.run, start_task())
+
+
 class AgainstMockQueue(TestCase):
     def consume(self, values: list[str], deliveries: int, seconds: int = 0, is_stale: bool = False) -> None:
         """Each run of the handler takes `seconds`, and the queue hides a message for 30 s."""
@@ -118,6 +157,11 @@ class AgainstMockQueue(TestCase):
             self.consume([value], deliveries)
             self.assertEqual((runs, int(value == "poison")), (self.runs, self.rejections))
 
+    def test_a_message_that_ten_consumers_did_not_finish_is_not_handled_again(self) -> None:
+        for deliveries, expected in [(10, (1, 0)), (11, (0, 1))]:
+            self.consume(["good"], deliveries)
+            self.assertEqual(expected, (self.runs, self.rejections))
+
     def test_ten_dead_letters_in_a_row_end_the_consumer(self) -> None:
         with self.assertRaisesRegex(quorate.TooManyDeadLettersError, "It is poison"):
             self.consume(["poison", "good", *["poison"] * 11], 3)
@@ -153,6 +197,15 @@ class AgainstServer(TestCase):
             self.client.consume_topic("python", self.handle, group=self.key, stop=self.stop, max_attempts=2)
         self.check()
         self.assertEqual(3, self.client.transaction(lambda tx: tx.kafka().get_offset(self.key, "python", 0)))
+
+        group, handled = unique(), len(self.messages)
+        for _ in range(10):
+            self.assertRaises(SystemExit, self.client.consume_topic, "python", lambda *_: sys.exit(), group=group)
+        self.stop.clear()
+        with self.assertLogs("quorate", "ERROR") as logs:
+            self.client.consume_topic("python", self.handle, group=group, stop=self.stop, max_attempts=1)
+        self.assertIn("in 10 deliveries", logs.output[0])
+        self.assertEqual(b"poison", self.messages[handled].value)
 
     def test_a_queue(self) -> None:
         def publish(tx: quorate.Transaction) -> None:

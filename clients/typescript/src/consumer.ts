@@ -13,6 +13,7 @@ import { backOff, stopwatch, type Transport } from "./transport.js";
 
 const HEARTBEAT_MS = 5_000; // A consumer keeps its partitions only while it receives.
 const LEAVE_TIMEOUT_MS = 5_000;
+const MIN_DELIVERY_LIMIT = 10; // Restarts and outages also deliver a message again.
 const MAX_REASON = 1000;
 const MAX_VISIBILITY_SECONDS = 12 * 60 * 60;
 
@@ -22,7 +23,7 @@ export type Handler<M> = (message: M, transaction: Transaction) => unknown;
 export interface ConsumerOptions {
   /** Stops the consumer after its current message. The call then resolves. */
   signal?: AbortSignal;
-  /** A message that fails this often moves to the dead letters. A queue's earlier deliveries count. Default: 5. */
+  /** A message that fails this often moves to the dead letters. Earlier deliveries count. Default: 5. */
   maxAttempts?: number;
   /** The call fails with a `TooManyDeadLettersError` after this many dead letters in a row. Default: 10. */
   maxConsecutiveDeadLetters?: number;
@@ -42,9 +43,10 @@ export class Consumer<M extends Message> {
   readonly #maxDeadLetters: number;
   // A record can arrive again between its attempts, so each partition keeps an offset and its failures.
   readonly #failures = new Map<number | undefined, { identity: unknown; count: number }>();
+  readonly #begunPartitions = new Set<number>();
   #sinceReceive = stopwatch();
   #consecutiveDeadLetters = 0;
-  #wasUsedLate = false;
+  #unfinished?: Received;
 
   constructor(
     private readonly transport: Transport,
@@ -74,12 +76,7 @@ export class Consumer<M extends Message> {
           await this.#waitForCluster(error, ++outages);
         }
       }
-      if (this.#wasUsedLate) {
-        throw new UnfinishedCallbackError(
-          "The handler used its transaction after it had returned, so a message may have been acknowledged without " +
-            "its writes. Await all of the handler's work.",
-        );
-      }
+      this.#checkFinished();
     } finally {
       await this.transport
         .post("/v1/messages/leave", this.#request, { timeoutMs: LEAVE_TIMEOUT_MS, givesUp: () => true })
@@ -87,7 +84,18 @@ export class Consumer<M extends Message> {
     }
   }
 
-  #isStopped = (): boolean => this.#wasUsedLate || (this.options.signal?.aborted ?? false);
+  #checkFinished = (): void => {
+    if (this.#unfinished) {
+      const { offset, partition, messageId } = this.#unfinished;
+      const name = "topic" in this.#request ? `offset ${offset} of partition ${partition}` : `the id ${messageId}`;
+      throw new UnfinishedCallbackError(
+        "The handler used its transaction after it had returned. Await all of its work. Check the writes of the " +
+          `messages since ${name}.`,
+      );
+    }
+  };
+
+  #isStopped = (): boolean => this.#unfinished !== undefined || (this.options.signal?.aborted ?? false);
 
   #mustReceive = (): boolean => "topic" in this.#request && this.#sinceReceive() >= HEARTBEAT_MS;
 
@@ -110,11 +118,19 @@ export class Consumer<M extends Message> {
 
   /** Applies or rejects a message. Returns false if the consumer must receive again. */
   async #settle(received: Received): Promise<boolean> {
+    if (received.deliveries > Math.max(MIN_DELIVERY_LIMIT, this.#maxAttempts)) {
+      const text = `No consumer finished the message in ${received.deliveries - 1} deliveries. It may make them crash.`;
+      return this.#reject(received, new Error(text));
+    }
+    if (!(await this.#countAttempt(received))) {
+      return false;
+    }
     const options = {
       traceparent: this.parse(received).traceparent,
       acknowledge: { ...received.acknowledge, keyspace: this.#request.keyspace },
       givesUp: this.#givesUp,
-      onLateUse: () => (this.#wasUsedLate = true),
+      onLateUse: () => (this.#unfinished ??= received),
+      beforeCommit: this.#checkFinished,
     };
     let outages = 0;
     do {
@@ -135,10 +151,9 @@ export class Consumer<M extends Message> {
           await this.#waitForCluster(error, ++outages);
           continue;
         }
-        const [identity, first] =
-          "topic" in this.#request ? [received.offset, 1] : [received.receipt, received.deliveries];
+        const identity = "topic" in this.#request ? received.offset : received.receipt;
         const last = this.#failures.get(received.partition);
-        const count = last?.identity === identity ? last.count + 1 : first;
+        const count = last?.identity === identity ? last.count + 1 : received.deliveries;
         this.#failures.set(received.partition, { identity, count });
         this.#warn(`A message failed in attempt ${count} of ${this.#maxAttempts}.`, error);
         if (count >= this.#maxAttempts) {
@@ -148,6 +163,23 @@ export class Consumer<M extends Message> {
       }
     } while (!this.#givesUp());
     return false;
+  }
+
+  /** Counts only the first record of a partition, because one that has killed a consumer comes first. */
+  async #countAttempt({ attempt, partition }: Received): Promise<boolean> {
+    if (attempt && !this.#begunPartitions.has(partition)) {
+      try {
+        const acknowledge = { ...attempt, keyspace: this.#request.keyspace };
+        await Transaction.run(this.transport, () => undefined, { acknowledge });
+      } catch (error) {
+        if (error instanceof StaleMessageError) {
+          return false;
+        }
+        throw error;
+      }
+      this.#begunPartitions.add(partition);
+    }
+    return true;
   }
 
   /** Keeps slow consumers from taking a message from each other forever. */

@@ -53,6 +53,7 @@ export class EtcdPart extends Part {
   }
 
   async #read(key: Encoded): Promise<Encoded | null> {
+    this.draft.run.checkOpen();
     const written = this.#writes.get(stringify(key));
     if (written) {
       return (written.json[2] as Encoded | undefined) ?? null;

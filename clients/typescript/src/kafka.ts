@@ -33,6 +33,7 @@ export class KafkaPart extends Part {
 
   /** Returns the committed offset of a consumer group, or null if it has none. */
   async getOffset(group: string, topic: string, partition: number): Promise<bigint | null> {
+    this.draft.run.checkOpen();
     const conditionOf = (offset: Integer | null) => ({ group, topic, partition, offset });
     const offset =
       this.#commits.get(stringify([group, topic, partition])) ??

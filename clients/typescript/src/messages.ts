@@ -35,6 +35,7 @@ export interface QueueMessage extends Message {
 export interface Received {
   receipt: string;
   acknowledge: Omit<Acknowledgement, "keyspace">;
+  attempt?: Omit<Acknowledgement, "keyspace">;
   key?: Encoded | null;
   value: Encoded | null;
   headers: Record<string, Encoded>;

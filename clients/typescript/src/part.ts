@@ -145,6 +145,7 @@ export abstract class Part {
 
   /** Uses a user of this keyspace in place of the client's user. Call it before the first read. */
   logIn(user: string, password: string): void {
+    this.draft.run.checkOpen();
     this.draft.login = { user, password };
   }
 }

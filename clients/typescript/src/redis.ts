@@ -140,6 +140,7 @@ export class RedisPart extends Part {
   }
 
   async #read<T extends RawReply = RawReply>(command: string, ...args: Value[]): Promise<T> {
+    this.draft.run.checkOpen();
     const [name, words] = [command.toUpperCase(), args.map(encode)];
     if (!READS.has(name)) {
       throw new TypeError(`A transaction cannot read with ${command}. Use execute, or ${[...READS].join(", ")}.`);

@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { setImmediate } from "node:timers/promises";
-import { isGeneratorObject } from "node:util/types";
+import { isGeneratorObject, isPromise } from "node:util/types";
 import { DynamoDbPart } from "./dynamodb.js";
 import { AbortedError, ConditionFailedError, ConflictError, QuorateError, UnavailableError } from "./errors.js";
 import { EtcdPart } from "./etcd.js";
@@ -28,6 +28,15 @@ interface RunOptions {
   givesUp?: () => boolean;
   /** Is called if the callback leaves work behind that uses the transaction during or after the commit. */
   onLateUse?: () => void;
+  beforeCommit?: () => void;
+}
+
+function membersOf(value: unknown): unknown[] {
+  const isPlain = value instanceof Object && Object.getPrototypeOf(value) === Object.prototype;
+  // The getter of a write's result throws before the commit.
+  return Array.isArray(value) || isPlain
+    ? Object.values(Object.getOwnPropertyDescriptors(value)).map((one): unknown => one.value)
+    : [];
 }
 
 /**
@@ -55,6 +64,7 @@ export class Transaction {
       const transaction = new Transaction(new Run(transport, options.traceparent));
       const called = await transaction.#call(callback);
       transaction.#run.onLateUse = called && options.onLateUse;
+      options.beforeCommit?.();
       if (called && (await transaction.#commit(options.acknowledge))) {
         return called.result;
       }
@@ -89,6 +99,7 @@ export class Transaction {
 
   /** Ends the transaction without a change. The caller gets an `AbortedError` with the reason. */
   abort(reason: string): never {
+    this.#run.checkOpen();
     throw (this.#abort = new AbortedError(reason));
   }
 
@@ -99,6 +110,7 @@ export class Transaction {
   }
 
   #part<P extends Part>(keyspace: string, kind: new (draft: Draft) => P): P {
+    this.#run.checkOpen();
     const part = this.#parts.get(keyspace) ?? new kind(this.#draft(keyspace));
     if (!(part instanceof kind)) {
       throw new TypeError(`The transaction uses the keyspace ${keyspace} with another protocol.`);
@@ -124,15 +136,20 @@ export class Transaction {
       return undefined;
     }
     this.#run.isClosed = true;
-    if (isGeneratorObject(result)) {
-      throw new UnfinishedCallbackError("The callback must not be a generator.");
+    const values: unknown[] = [result, ...membersOf(result)];
+    if (values.some(isGeneratorObject)) {
+      throw new UnfinishedCallbackError("The callback must not be a generator, or return one.");
     }
+
+    // Such promises come from `items.map(async ...)` without `Promise.all`.
+    const unfulfilled = new Set(values.filter(isPromise));
+    unfulfilled.forEach((one) => void one.then(() => unfulfilled.delete(one)).catch(() => undefined));
 
     // Work that was not awaited shows itself within this turn of the event loop, unless it waits for something else.
     let isUnfinished = this.#run.openReads > 0;
     this.#run.onLateUse = () => (isUnfinished = true);
     await setImmediate();
-    if (isUnfinished || this.#abort) {
+    if (isUnfinished || unfulfilled.size > 0) {
       throw new UnfinishedCallbackError("The callback returned before it had done its work. Await all of it.");
     }
     return { result };

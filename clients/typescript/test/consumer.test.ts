@@ -5,6 +5,7 @@ import { type Answer, COMMITTED, CONFLICT, connect, error, mock, TRACE, unique }
 
 const record = (offset: number) => ({
   receipt: `r${offset}`,
+  deliveries: 1,
   acknowledge: { if: [{ offset }], then: [["commit", offset + 1]] },
   ...{ key: null, value: "v", headers: { traceparent: TRACE }, topic: "t", partition: 0, offset, timestamp: 0 },
 });
@@ -101,6 +102,25 @@ for (const [value, deliveries, runs] of [["poison", 2, 2], ["poison", 9, 1], ["g
     assert.deepEqual([seen.runs, seen.rejections], [runs, Number(value === "poison")]);
   });
 }
+
+test("a message that ten consumers did not finish is not handled again", async (t) => {
+  const { seen, run } = await mockQueue(t, ["good"], 11);
+  await run();
+  assert.deepEqual([seen.runs, seen.rejections], [0, 1]);
+});
+
+test("a consumer counts its attempt at the first record of a partition before it handles it", async (t) => {
+  const stop = new AbortController();
+  const messages = [0, 1].map((offset) => ({ ...record(offset), attempt: { then: [["attempt"]] } }));
+  const { url, requests } = await mock(t, [[200, JSON.stringify({ committed: true, messages })]]);
+  const attempts: number[] = [];
+  await connect(url).consumeTopic({ topic: "t", group: "g", signal: stop.signal }, () => {
+    if (attempts.push(requests.filter(({ text }) => text.includes("attempt")).length) === 2) {
+      stop.abort();
+    }
+  });
+  assert.deepEqual(attempts, [1, 1]);
+});
 
 test("ten dead letters in a row end the consumer", async (t) => {
   const { seen, run } = await mockQueue(t, ["poison", "good", ...Array<string>(11).fill("poison")], 3);

@@ -36,7 +36,7 @@ public sealed class ConsumedMessage
     /// <summary>The group of a message in a FIFO queue, or null if there is none.</summary>
     public string? Group { get; private init; }
 
-    /// <summary>How often a queue has delivered the message, starting at 1. It is null for a record.</summary>
+    /// <summary>How often the message was delivered, from 1. A record counts the consumers that began at it.</summary>
     public long? Deliveries { get; private init; }
 
     internal static ConsumedMessage Of(JsonElement json)

@@ -5,8 +5,8 @@ public sealed record ConsumerOptions
 {
     /// <summary>
     /// How often a message may fail before it moves to the dead letters. Default: 5. An exception of the handler, an
-    /// abort, a false condition and an invalid transaction count, and so do a queue's earlier deliveries. Conflicts and
-    /// failures of the cluster do not.
+    /// abort, a false condition and an invalid transaction count, and so do earlier deliveries. Conflicts and
+    /// failures of the cluster do not. After 10 deliveries, or this many if that is more, it moves without an attempt.
     /// </summary>
     public int MaxAttempts
     {

@@ -17,6 +17,7 @@ internal sealed class MessageConsumer(
     ConsumerOptions options, CancellationToken stop)
 {
     private const int MaxReasonLength = 250;
+    private const int MinDeliveryLimit = 10; // Restarts and outages also deliver a message again.
     private const int MaxVisibilitySeconds = 12 * 60 * 60;
 
     private static readonly TimeSpan Wait = TimeSpan.FromSeconds(1);
@@ -28,6 +29,8 @@ internal sealed class MessageConsumer(
 
     // The failures of each partition's next record. They must survive the heartbeats between its attempts.
     private readonly Dictionary<int, (long Offset, long Count)> _failures = [];
+    private readonly HashSet<int> _begunPartitions = [];
+    private InvalidOperationException? _unfinished;
     private string? _cursor;
     private TimeSpan _received;
     private long? _visibilitySeconds =
@@ -43,6 +46,7 @@ internal sealed class MessageConsumer(
         {
             for (int outages = 0; ;)
             {
+                ThrowIfUnfinished();
                 stop.ThrowIfCancellationRequested();
                 try
                 {
@@ -63,6 +67,7 @@ internal sealed class MessageConsumer(
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
             // The caller has stopped the consumer.
+            ThrowIfUnfinished();
         }
         finally
         {
@@ -100,13 +105,31 @@ internal sealed class MessageConsumer(
         long failures = position is not null
             && _failures.TryGetValue(position.Partition, out (long Offset, long Count) last)
             && last.Offset == position.Offset ? last.Count : (message.Deliveries ?? 1) - 1;
+        if (message.Deliveries > Math.Max(MinDeliveryLimit, options.MaxAttempts))
+        {
+            var crashes = new InvalidOperationException(
+                $"No consumer finished the message in {message.Deliveries - 1} deliveries. It may make them crash.");
+            options.OnError?.Invoke(crashes, message);
+            return await RejectAsync(json, message, crashes).ConfigureAwait(false);
+        }
+
+        if (!await CountAttemptAsync(json, position).ConfigureAwait(false)) { return false; }
         using Activity? activity = StartActivity(message);
+        var runner = new TransactionRunner(calls)
+        {
+            OnUnfinished = error => NoteUnfinished(message, error),
+            BeforeCommit = transaction =>
+            {
+                ThrowIfUnfinished();
+                source.PartIn(transaction).AddAcknowledgement(json.GetProperty("acknowledge"));
+            },
+        };
         for (int outages = 0; ;)
         {
             try
             {
                 TransactionResult result =
-                    await new TransactionRunner(calls).RunAsync(HandleAsync, stop).ConfigureAwait(false);
+                    await runner.RunAsync(transaction => handler(message, transaction), stop).ConfigureAwait(false);
                 if (result.Failure is { } failure) { throw failure; }
                 if (!result.Committed) { break; }
                 _consecutiveDeadLetters = 0;
@@ -120,6 +143,8 @@ internal sealed class MessageConsumer(
             }
             catch (Exception e) when (!IsOutage(e) && !IsFatal(e))
             {
+                ThrowIfUnfinished();
+
                 // A handler that was stopped has not failed, whatever it throws.
                 stop.ThrowIfCancellationRequested();
                 options.OnError?.Invoke(e, message);
@@ -139,12 +164,34 @@ internal sealed class MessageConsumer(
 
         if (!source.IsTopic) { ExtendVisibility(json, message); }
         return false;
+    }
 
-        async Task HandleAsync(QuorateTransaction transaction)
+    // A record that has killed a consumer is the first of its partition for the next one, so only that needs a count.
+    private async Task<bool> CountAttemptAsync(JsonElement json, RecordPosition? position)
+    {
+        if (position is null || _begunPartitions.Contains(position.Partition)
+            || !json.TryGetProperty("attempt", out JsonElement attempt))
         {
-            await TransactionRunner.RunCallbackAsync(one => handler(message, one), transaction).ConfigureAwait(false);
-            source.PartIn(transaction).AddAcknowledgement(json.GetProperty("acknowledge"));
+            return true;
         }
+
+        TransactionResult result = await new TransactionRunner(calls)
+            .RunAsync(async one => source.PartIn(one).AddAcknowledgement(attempt), stop).ConfigureAwait(false);
+        if (result.Committed) { _begunPartitions.Add(position.Partition); }
+        return result.Committed;
+    }
+
+    // The work that a handler has left behind calls this from any thread, and nobody sees its own exception.
+    private void NoteUnfinished(ConsumedMessage message, InvalidOperationException error) =>
+        Interlocked.CompareExchange(
+            ref _unfinished,
+            new("The consumer has stopped, because its handler returned before it had done its work. Check the writes "
+                + $"of the messages since {message.Position?.ToString() ?? message.MessageId}. {error.Message}", error),
+            null);
+
+    private void ThrowIfUnfinished()
+    {
+        if (Volatile.Read(ref _unfinished) is { } error) { throw error; }
     }
 
     // Otherwise, slow consumers would take a message from each other forever. A purge also makes a message stale, and

@@ -15,6 +15,7 @@ public sealed class QuorateTransaction
     private TransactionAbortedException? _abort;
     private bool _isClosed;
     private bool _isAbandoned;
+    private bool _hasReturned;
 
     internal QuorateTransaction(TransactionRunner runner, CancellationToken stop) => (Runner, Stop) = (runner, stop);
 
@@ -67,11 +68,12 @@ public sealed class QuorateTransaction
             if (_abort is not null) { throw _abort; }
             if (!_parts.Exists(static part => part.IsReading))
             {
+                _hasReturned = true;
                 return [.. _parts.Where(static part => !part.IsEmpty)];
             }
 
             _isAbandoned = true;
-            throw new InvalidOperationException(
+            throw Runner.Unfinished(
                 "The callback returned before all of its reads had completed. Await every task that it starts.");
         }
     }
@@ -93,12 +95,11 @@ public sealed class QuorateTransaction
 
     internal void ThrowIfClosed()
     {
-        if (_isClosed)
-        {
-            throw new InvalidOperationException(
-                "A transaction cannot be used after its callback has returned. Await every task that the callback "
-                + "starts, and use no async void method in it.");
-        }
+        const string Message = "A transaction cannot be used after its callback has returned. Await every task that "
+            + "the callback starts, and use no async void method in it.";
+
+        // A callback that has failed may leave work behind, because nothing commits.
+        if (_isClosed) { throw _hasReturned ? Runner.Unfinished(Message) : new InvalidOperationException(Message); }
     }
 
     private T PartOf<T>(string keyspace, Func<T> create)
@@ -107,6 +108,7 @@ public sealed class QuorateTransaction
         ArgumentException.ThrowIfNullOrEmpty(keyspace);
         lock (Gate)
         {
+            ThrowIfClosed();
             TransactionPart? part = _parts.Find(part => part.Keyspace == keyspace);
             if (part is null) { _parts.Add(part = create()); }
             return part as T

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Collections;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -12,13 +13,30 @@ namespace Quorate.Client.Calls;
 /// </summary>
 internal sealed class TransactionRunner(CallPipeline calls)
 {
+    private const string UnfinishedResult =
+        "The result of the callback is a task or a lazy sequence. Await it, or call ToList, in the callback.";
+
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    /// <summary>Returns the value of a callback, unless it is work that the callback has not awaited.</summary>
-    public static T Awaited<T>(T value) => value is Task or ValueTask
-        || (typeof(T).IsGenericType && typeof(T).GetGenericTypeDefinition() == typeof(ValueTask<>))
-            ? throw new InvalidOperationException("The result of the callback is a task. Await it in the callback.")
+    /// <summary>Gets the error if a callback returns before it has done its work, which may show only later.</summary>
+    public Action<InvalidOperationException>? OnUnfinished { get; init; }
+
+    /// <summary>Runs between the callback and the commit.</summary>
+    public Action<QuorateTransaction>? BeforeCommit { get; init; }
+
+    /// <summary>Returns the value of a callback, unless it is work that the callback has not finished.</summary>
+    public T Finished<T>(T value) => value is Task or (IEnumerable and IEnumerator) || IsWork(typeof(T))
+        || (value is IEnumerable<Task> tasks && tasks.Any(static task => !task.IsCompletedSuccessfully))
+            ? throw Unfinished(UnfinishedResult)
             : value;
+
+    /// <summary>Reports a callback that has returned before it had done its work, and returns the error.</summary>
+    public InvalidOperationException Unfinished(string message)
+    {
+        var error = new InvalidOperationException(message);
+        OnUnfinished?.Invoke(error);
+        return error;
+    }
 
     /// <inheritdoc cref="QuorateClient.RunTransactionAsync"/>
     public async Task<TransactionResult> RunAsync(
@@ -33,6 +51,7 @@ internal sealed class TransactionRunner(CallPipeline calls)
             try
             {
                 await RunCallbackAsync(body, transaction).ConfigureAwait(false);
+                BeforeCommit?.Invoke(transaction);
                 result = await CommitAsync(transaction, runs).ConfigureAwait(false);
             }
             catch (Exception e) when (MayFollowFromReads(e) && !cancellationToken.IsCancellationRequested)
@@ -76,14 +95,6 @@ internal sealed class TransactionRunner(CallPipeline calls)
                 StatusCode.ResourceExhausted, "The server omitted the result of a read, because it was too large.");
     }
 
-    /// <summary>Runs a callback, and refuses one whose task ends with another task.</summary>
-    internal static async Task RunCallbackAsync(Func<QuorateTransaction, Task> body, QuorateTransaction transaction)
-    {
-        Task running = body(transaction);
-        await running.ConfigureAwait(false);
-        if (running is Task<Task> nested) { _ = Awaited(await nested.ConfigureAwait(false)); }
-    }
-
     /// <summary>Encodes the body of a request.</summary>
     internal static ReadOnlyMemory<byte> Encode(JsonObject request)
     {
@@ -91,6 +102,10 @@ internal sealed class TransactionRunner(CallPipeline calls)
         using (var writer = new Utf8JsonWriter(body, Options)) { request.WriteTo(writer); }
         return body.WrittenMemory;
     }
+
+    private static bool IsWork(System.Type type) => type.IsAssignableTo(typeof(Task)) || type == typeof(ValueTask)
+        || (type.IsGenericType && type.GetGenericTypeDefinition() is var open
+            && (open == typeof(ValueTask<>) || open == typeof(IAsyncEnumerable<>)));
 
     // Reads come from different moments, so a callback may fail on a state that never existed.
     private static bool MayFollowFromReads(Exception failure) => failure is not QuorateException
@@ -114,6 +129,37 @@ internal sealed class TransactionRunner(CallPipeline calls)
 
         if (!isComplete) { tokens.Add("*"); }
         return new(committed: true, runs, tokens.Count == 0 ? "0" : string.Join(',', tokens));
+    }
+
+    private async Task RunCallbackAsync(Func<QuorateTransaction, Task> body, QuorateTransaction transaction)
+    {
+        var context = new CallbackContext();
+        Task running;
+        try
+        {
+            running = context.Start(body, transaction);
+            await running.ConfigureAwait(false);
+        }
+        finally
+        {
+            context.End();
+        }
+
+        if (context.HasAsyncVoid)
+        {
+            throw Unfinished(
+                "The callback started an async void method, such as an async lambda for ForEach, which it cannot "
+                + "await. Use a loop, or a method that returns a Task.");
+        }
+
+        for (System.Type? type = running.GetType(); type is not null; type = type.BaseType)
+        {
+            if (type.IsGenericType && type.GetGenericTypeDefinition() == typeof(Task<>)
+                && IsWork(type.GenericTypeArguments[0]))
+            {
+                throw Unfinished(UnfinishedResult);
+            }
+        }
     }
 
     // Returns null if a read is outdated.
