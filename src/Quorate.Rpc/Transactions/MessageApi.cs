@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json.Nodes;
 using Quorate.Core;
@@ -223,15 +222,8 @@ internal sealed class MessageApi(
             if (view is null) { return new([], new(TransactionStatus.Unavailable, [])); }
             try
             {
-                ImmutableArray<PlannedPart> parts = [.. plan(view).Select(static one => one.Part)];
-                if (parts.Sum(static one => (long)one.Payload.Length) <= TransactionLimits.MaxBytes)
-                {
-                    return new(parts);
-                }
-
-                error = TransactionError.TooLarge(
-                    $"A transaction cannot move a message of more than {TransactionLimits.MaxBytes >> 20} MiB. Store "
-                    + "it elsewhere, and acknowledge it.");
+                // The limit of a client's transaction does not apply, because a dead letter is as large as its message.
+                return new([.. plan(view).Select(static one => one.Part)]);
             }
             catch (PartRefusedException refusal)
             {

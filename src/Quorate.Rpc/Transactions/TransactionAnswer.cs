@@ -4,6 +4,7 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Quorate.Core;
+using Quorate.FrontDoors.Common;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Transactions;
 
@@ -11,11 +12,17 @@ namespace Quorate.FrontDoors.Transactions;
 
 /// <summary>The answer to <c>POST /v1/transactions</c>.</summary>
 /// <param name="Status">The HTTP status.</param>
-/// <param name="Body">The JSON.</param>
+/// <param name="Body">The JSON. It is empty if the results are large; <see cref="Pieces"/> always has it.</param>
 internal sealed record TransactionAnswer(int Status, ReadOnlyMemory<byte> Body)
 {
     // The body is never HTML.
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+
+    /// <summary>The size of the JSON in bytes.</summary>
+    public int Length { get; private init; } = Body.Length;
+
+    /// <summary>The JSON. Each piece is valid until the caller takes the next.</summary>
+    public IEnumerable<ReadOnlyMemory<byte>> Pieces { get; private init; } = Slices(Body);
 
     /// <summary>The answer for an error.</summary>
     public static TransactionAnswer Of(TransactionError error) => Of(error.Status, BodyOf(error));
@@ -38,7 +45,24 @@ internal sealed record TransactionAnswer(int Status, ReadOnlyMemory<byte> Body)
         if (outcome.Status == TransactionStatus.ConditionFailed) { body["failed"] = FailuresOf(request, results); }
         if (error is null && results.IsEmpty) { body["resultsOmitted"] = true; }
         else if (error is null) { body["parts"] = PartsOf(request, results, plannerOf); }
-        return Of(error?.Status ?? 200, body);
+        if (error is not null || results.Sum(static one => one.Result.Bytes.Length) <= RequestMemory.SmallBytes)
+        {
+            return Of(error?.Status ?? 200, body);
+        }
+
+        return new(200, Body: default)
+        {
+            Length = JsonPieces.Of(body, Options).Sum(static piece => piece.Length),
+            Pieces = JsonPieces.Of(body, Options),
+        };
+    }
+
+    private static IEnumerable<ReadOnlyMemory<byte>> Slices(ReadOnlyMemory<byte> body)
+    {
+        for (int start = 0; start < body.Length; start += RequestMemory.PieceBytes)
+        {
+            yield return body.Slice(start, Math.Min(RequestMemory.PieceBytes, body.Length - start));
+        }
     }
 
     private static JsonObject BodyOf(TransactionError error) =>

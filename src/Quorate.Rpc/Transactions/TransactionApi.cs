@@ -82,7 +82,7 @@ internal sealed class TransactionApi(
         TransactionAnswer answer = await RunAsync(request, call).ConfigureAwait(false);
         foreach (KeyspaceThrottle throttle in throttles)
         {
-            throttle.Count(received: body.Length / throttles.Length, sent: answer.Body.Length / throttles.Length);
+            throttle.Count(received: body.Length / throttles.Length, sent: answer.Length / throttles.Length);
         }
 
         return answer;

@@ -22,7 +22,7 @@ internal sealed class TransactionRoute(ServedKeyspace served)
     public const string DocumentPath = "/v1/openapi.json";
 
     private const int BodyCopies = 5; // As received, parsed, decoded, planned, and as a command.
-    private const int ResultCopies = 5; // As received, as UTF-16 text, and as JSON in a buffer that doubles.
+    private const int ResultCopies = 5; // As received, decoded, and as UTF-16 text or base64.
 
     private static readonly ImmutableDictionary<string, MessageAction> Actions = new Dictionary<string, MessageAction>
     {
@@ -49,11 +49,9 @@ internal sealed class TransactionRoute(ServedKeyspace served)
             HttpResponse response = context.Response;
             response.StatusCode = answer.Status;
             response.ContentType = "application/json";
-            response.ContentLength = answer.Body.Length;
-            for (int sent = 0; sent < answer.Body.Length; sent += RequestMemory.PieceBytes)
+            response.ContentLength = answer.Length;
+            foreach (ReadOnlyMemory<byte> piece in answer.Pieces)
             {
-                ReadOnlyMemory<byte> piece =
-                    answer.Body.Slice(sent, Math.Min(RequestMemory.PieceBytes, answer.Body.Length - sent));
                 await memory.WatchAsync(response.BodyWriter.WriteAsync(piece, context.RequestAborted));
             }
         }

@@ -119,7 +119,8 @@ public sealed class StreamConsoleTests : IAsyncDisposable
             .WriteAsync(new Dictionary<int, List<StreamRecord>> { [0] = records }, default);
         (string Flag, int Offset)[] resets =
         [
-            ("--to-latest", 3), ("--to-earliest", 0), ("--to-datetime 1970-01-02T01:00:00+01:00", 1),
+            ("--to-latest", 3), ("--to-current", 3),
+            ("--to-earliest", 0), ("--to-datetime 1970-01-02T01:00:00+01:00", 1),
             ("--by-duration 2h", 2), ("--to-offset 9", 3),
         ];
         foreach ((string flag, int offset) in resets)

@@ -104,6 +104,35 @@ public sealed class ClientConsumerTests(ClientServer server) : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_record_that_ends_ten_consumers_moves_to_the_dead_letters()
+    {
+        MessageSource source = await CreateAsync(isTopic: true);
+        await SendAsync(isTopic: true, "killer", "next");
+        for (int delivery = 1; delivery <= 10; delivery++)
+        {
+            using var life = new CancellationTokenSource(Eventually.Deadline);
+            long? seen = null;
+            await _client.ConsumeAsync(
+                source,
+                async (message, _) =>
+                {
+                    seen = message.Deliveries;
+                    await life.CancelAsync();
+                    life.Token.ThrowIfCancellationRequested();
+                },
+                cancellationToken: life.Token);
+            Assert.Equal(delivery, seen);
+        }
+
+        Start(source, async (one, transaction) => transaction.Redis("redis").ListRightPush(_name, one.Text));
+        Assert.Equal(["next"], await AppliedAsync(1));
+        Start(
+            MessageSource.Topic("kafka", $"{_name}.dead-letters", $"{_name}-repair"),
+            async (one, transaction) => transaction.Redis("redis").ListRightPush(_name, one.Text));
+        Assert.Equal(["next", "killer"], await AppliedAsync(2));
+    }
+
+    [Fact]
     public async Task A_missing_keyspace_ends_the_consumer_and_keeps_the_message()
     {
         MessageSource source = await CreateAsync(isTopic: true);

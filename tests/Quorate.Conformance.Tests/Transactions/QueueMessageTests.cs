@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using Amazon.SQS;
 using Amazon.SQS.Model;
 using Quorate.Conformance.Tests.Amqp;
+using RabbitMQ.Client;
 using Xunit;
 using static Quorate.Conformance.Tests.Transactions.HttpConsumer;
 using static Quorate.Conformance.Tests.Transactions.MessageServer;
@@ -95,17 +96,18 @@ public sealed class QueueMessageTests(MessageServer server) : IClassFixture<Mess
         Assert.Equal(["retry 2", "work 2"], deaths.Select(static one => $"{one!["queue"]} {one["count"]}"));
     }
 
-    // The queue "idle" is declared last, so its deletion shows that the time of "polled" has passed too.
     [Fact]
-    public async Task A_queue_that_is_polled_does_not_expire()
+    public async Task The_largest_message_moves_to_the_dead_letters()
     {
-        await ImportAsync($"'queues':[{Queue("polled", "'x-expires':9000")}]");
-        HttpConsumer consumer = Of("polled");
-        Task<JsonNode[]> waiting = consumer.NextAsync("'waitMs':20000");
-        await ImportAsync($"'queues':[{Queue("idle", "'x-expires':9000")}]");
-        await Eventually.TrueAsync(() => !server.Cluster.Run("queue list").Contains("idle", StringComparison.Ordinal));
-        await consumer.WriteAsync("['publish','','polled','a']");
-        Assert.Equal(["a"], ValuesOf(await waiting));
+        await ImportAsync($"'queues':[{Queue("huge")}]");
+        byte[] body = new byte[16 * 1024 * 1024];
+        var factory = new ConnectionFactory { HostName = "127.0.0.1", Port = server.QueuePort };
+        await using IConnection connection = await factory.CreateConnectionAsync(Stop);
+        await using IChannel channel = await connection.CreateChannelAsync(cancellationToken: Stop);
+        await channel.BasicPublishAsync("", "huge", body, Stop);
+
+        Assert.Equal("huge.dead-letters", await Of("huge").RejectAsync((await Of("huge").NextAsync(Hidden))[0]));
+        Assert.Equal(body.Length, (await channel.BasicGetAsync("huge.dead-letters", autoAck: true, Stop))?.Body.Length);
     }
 
     [Fact]

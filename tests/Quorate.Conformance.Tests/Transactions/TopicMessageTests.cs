@@ -237,6 +237,24 @@ public sealed class TopicMessageTests(MessageServer server) : IClassFixture<Mess
             letter["headers"]!.ToJsonString().Replace('"', '\''));
     }
 
+    [Fact]
+    public async Task A_large_record_moves_to_the_dead_letters_and_one_beyond_any_batch_leaves_a_reference()
+    {
+        HttpConsumer consumer = await CreateAsync("huge", partitions: 1);
+        foreach (int length in new[] { 16_000_000, 17_000_000 })
+        {
+            await ProduceAsync("huge", [new string('v', length)], CompressionCodec.Zstd);
+            Assert.Equal("huge.dead-letters", await consumer.RejectAsync(Assert.Single(await consumer.NextAsync())));
+        }
+
+        HttpConsumer letters = OfTopic(server.Endpoint, "kafka", "huge.dead-letters");
+        JsonNode whole = Assert.Single(await letters.NextAsync());
+        Assert.Equal(16_000_000, Convert.FromBase64String((string)whole["value"]!["base64"]!).Length);
+        Assert.Equal("200", await letters.AcknowledgeAsync(whole));
+        JsonNode headers = Assert.Single(await letters.NextAsync())["headers"]!;
+        Assert.Equal("17000000 1", $"{headers["dead-letter-omitted-bytes"]} {headers["dead-letter-offset"]}");
+    }
+
     [Theory]
     [InlineData("400 invalid", "receive", "[]")]
     [InlineData("400 invalid", "receive", "{'topic':'t','group':'g','consumer':'c'}")]

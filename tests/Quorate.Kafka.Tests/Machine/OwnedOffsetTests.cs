@@ -78,6 +78,44 @@ public sealed class OwnedOffsetTests
         Assert.Equal(TransactionStatus.Done, Apply(expected: 7, offset: 8).Status);
     }
 
+    [Theory]
+    [InlineData(false, TransactionStatus.Invalid)]
+    [InlineData(true, TransactionStatus.Done)]
+    public void A_rebalance_makes_a_commit_trusted_only_if_the_partition_moves(bool moves, TransactionStatus expected)
+    {
+        MemberClaim first = Join();
+        AutoCommit(first, 7);
+        string second = _group.Join().Member;
+        _group.Join(first.Id);
+        string partition = Encoding.ASCII.GetString(ClassicPayloads.WriteAssignment([new("t", 1, 0)]));
+        _group.Sync(first.Id, first.Generation + 1, $"{(moves ? second : first.Id)}={partition}");
+        Assert.Equal((GroupPhase.Stable, first.Generation + 1), (_group.State.Phase, _group.State.Generation));
+        Assert.Equal(expected, Apply(expected: 7, offset: 8).Status);
+    }
+
+    [Theory]
+    [InlineData(9)]
+    [InlineData(12)]
+    public void A_successor_that_also_commits_by_itself_stops_the_transactions_until_a_reset(long position)
+    {
+        MemberClaim first = Join();
+        AutoCommit(first, 7);
+        _group.Leave((first.Id, null));
+        MemberClaim restarted = Join();
+        Apply(expected: 7, offset: 8);
+        Apply(expected: 8, offset: 9);
+        AutoCommit(restarted, position);
+        _group.Leave((restarted.Id, null));
+        Shard.Restart();
+
+        TransactionReply reply = Apply(expected: 9, offset: 10);
+        Assert.Equal(TransactionStatus.Invalid, reply.Status);
+        Assert.Contains(
+            "before the offset 7", Encoding.UTF8.GetString(reply.Results[0].Bytes.Span), StringComparison.Ordinal);
+        Assert.Equal((StreamError.None, StreamError.PolicyViolation), (_group.Commit(9), AutoCommit(Assigned, 12)));
+        Assert.Equal(TransactionStatus.Done, Apply(expected: 9, offset: 10).Status);
+    }
+
     [Fact]
     public void A_transaction_that_only_reads_an_offset_leaves_it_to_its_consumer()
     {

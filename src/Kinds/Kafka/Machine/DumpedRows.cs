@@ -53,7 +53,7 @@ internal static class DumpedRows
         bool isOfFifthRelease = row switch
         {
             [0x02, _, _, (byte)'o', ..] =>
-                GroupOffset.Read(value) is not { Use: OffsetUse.Unknown, Writer: OffsetWriter.Other },
+                GroupOffset.Read(value) is not { Use: OffsetUse.Unknown, Writer: OffsetWriter.Other, Attempts: 0 },
             [0x02, _, _, (byte)'i', ..] => ProducerState.Read(value).Gap is not null,
             [0x02, _, _, (byte)'t', ..] => Segment.Read(value).ReleasedBytes > 0,
             [0x02, _, _, (byte)'p', ..] => Partition.Read(number: 0, value).QuotaLimit is not null,

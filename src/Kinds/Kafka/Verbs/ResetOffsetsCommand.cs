@@ -18,6 +18,11 @@ internal sealed class ResetOffsetsCommand
     private readonly Option<bool> _earliest = new("--to-earliest") { Description = "Reset to the start offset." };
     private readonly Option<bool> _latest = new("--to-latest") { Description = "Reset to the end offset." };
 
+    private readonly Option<bool> _current = new("--to-current")
+    {
+        Description = "Confirm the committed offsets, so that transactions continue from them.",
+    };
+
     private readonly Option<string?> _topic = new("--topic")
     {
         Description = "Reset only this topic. Default: all partitions in which the group has a committed offset.",
@@ -66,7 +71,7 @@ internal sealed class ResetOffsetsCommand
             "quorate stream reset-offsets billing --to-earliest",
             "quorate stream reset-offsets billing --topic orders --by-duration 2h --yes")
         {
-            _group, _topic, _partition, _earliest, _latest, _offset, _time, _ago, _execute,
+            _group, _topic, _partition, _earliest, _latest, _current, _offset, _time, _ago, _execute,
         };
         return verb.Runs(RunAsync);
     }
@@ -113,9 +118,10 @@ internal sealed class ResetOffsetsCommand
         if (!executes) { run.Output.WriteLine("Nothing was changed. Add --yes to commit these offsets."); }
     }
 
-    private StreamPosition PositionOf(ParseResult parsed)
+    private StreamPosition? PositionOf(ParseResult parsed)
     {
-        var positions = new List<StreamPosition>();
+        var positions = new List<StreamPosition?>();
+        if (parsed.GetValue(_current)) { positions.Add(null); }
         if (parsed.GetValue(_earliest)) { positions.Add(StreamPosition.Earliest); }
         if (parsed.GetValue(_latest)) { positions.Add(StreamPosition.Latest); }
         if (parsed.GetValue(_offset) is { } offset)
@@ -144,7 +150,8 @@ internal sealed class ResetOffsetsCommand
         return positions is [var only]
             ? only
             : throw Usage(
-                "Give exactly one of --to-earliest, --to-latest, --to-offset, --to-datetime and --by-duration.");
+                "Give exactly one of --to-earliest, --to-latest, --to-current, --to-offset, --to-datetime and "
+                + "--by-duration.");
     }
 
     private static CliException Usage(string message) => new(ExitCode.Usage, message);

@@ -15,11 +15,11 @@ internal sealed record OffsetReset(string Group, List<(StreamPartition Partition
     /// <param name="group">The consumer group. It need not exist if a topic is named.</param>
     /// <param name="topic">Null means all partitions in which the group has a committed offset.</param>
     /// <param name="partition">Null means all partitions of the topic.</param>
-    /// <param name="position">Where the group is to continue.</param>
+    /// <param name="position">Where the group is to continue. Null means at its committed offsets.</param>
     /// <param name="stop">Cancels the requests.</param>
     /// <exception cref="StreamException">The group has members, or there is nothing to reset.</exception>
     public static async Task<OffsetReset> PlanAsync(
-        KafkaClient client, string group, string? topic, int? partition, StreamPosition position,
+        KafkaClient client, string group, string? topic, int? partition, StreamPosition? position,
         CancellationToken stop)
     {
         StreamGroup described = (await client.GroupsAsync([group], stop).ConfigureAwait(false))[0];
@@ -30,6 +30,7 @@ internal sealed record OffsetReset(string Group, List<(StreamPartition Partition
         StreamPartition[] partitions = topic is null
             ? [.. committed.Keys.Order(StreamPartition.Order)]
             : (await client.TopicAsync(topic, makes: false, stop).ConfigureAwait(false)).Partitions(partition);
+        if (position is null) { partitions = [.. partitions.Where(one => committed.GetValueOrDefault(one, -1) >= 0)]; }
         if (partitions.Length == 0)
         {
             throw new StreamException(
@@ -37,8 +38,13 @@ internal sealed record OffsetReset(string Group, List<(StreamPartition Partition
                 $"group {group}: the group has no committed offsets. Check its name, or name a topic.");
         }
 
+        if (position is not { } target)
+        {
+            return new(group, [.. partitions.Select(one => (one, committed[one], committed[one]))]);
+        }
+
         Dictionary<StreamPartition, (long Start, long Offset, long End)> resolved =
-            await position.ResolveAsync(client, partitions, stop).ConfigureAwait(false);
+            await target.ResolveAsync(client, partitions, stop).ConfigureAwait(false);
         List<(StreamPartition Partition, long Previous, long Offset)> changes =
             [.. partitions.Select(one => (one, committed.GetValueOrDefault(one, -1), resolved[one].Offset))];
         return new(group, changes) { CreatesGroup = described.State == "Dead" && committed.Count == 0 };

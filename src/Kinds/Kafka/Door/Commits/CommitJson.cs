@@ -61,8 +61,10 @@ internal static class CommitJson
             }
             : name.ValueEquals("offset") && length == 4
             ? OfOffset(CommitAction.Read, operation[1], operation[2], operation[3])
+            : name.ValueEquals("attempt") && length == 4
+            ? OfOffset(CommitAction.Attempt, operation[1], operation[2], operation[3])
             : throw new PartRefusedException(
-                """A Kafka operation must be ["produce", topic, key, value], """
+                """A Kafka operation must be ["produce", topic, key, value], ["attempt", group, topic, partition], """
                 + """["commit", group, topic, partition, offset] or ["offset", group, topic, partition].""");
     }
 

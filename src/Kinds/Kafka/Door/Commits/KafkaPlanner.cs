@@ -25,6 +25,15 @@ internal sealed class KafkaPlanner : IShardPlanner
     // A condition on an earlier topic of the same name expects this offset, so it is false.
     private const long ImpossibleOffset = 1L << 62;
 
+    /// <summary>Plans a part whose "produce" stands for a record, which thus needs no copy as JSON.</summary>
+    public static ImmutableArray<ShardPlan> PlanWith(StreamRecord record, IReadView view, PartRequest request)
+    {
+        (StreamCaller caller, AskedStep[] asked) = Read(view, request);
+        return Divide(request, caller, [.. asked.Select(one => one.Step.Record is null
+            ? one
+            : Place(one with { Step = one.Step with { Record = record } }, Partitioner.Murmur2, request))]);
+    }
+
     /// <inheritdoc/>
     public ImmutableArray<ShardPlan> Plan(IReadView view, PartRequest request)
     {
@@ -75,6 +84,12 @@ internal sealed class KafkaPlanner : IShardPlanner
             .. request.Conditions.Select(CommitJson.ReadCondition),
             .. request.Operations.Select(CommitJson.ReadOperation),
         ];
+        if (request.Level < FeatureLevel.FifthRelease && steps.Any(static step => step.Action == CommitAction.Attempt))
+        {
+            throw new PartRefusedException(
+                "Not all members have confirmed that they support \"attempt\".", TransactionStatus.Unavailable);
+        }
+
         StreamCaller caller = Authorize(view, request, steps);
         var topics = new Dictionary<string, Topic?>(StringComparer.Ordinal);
         return (caller, [.. steps.Select((step, position) =>

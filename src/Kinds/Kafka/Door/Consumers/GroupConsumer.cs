@@ -76,8 +76,8 @@ internal sealed class GroupConsumer(SessionClient client, IPartPlanner planner, 
         if (response.Error != StreamError.UnknownMemberId) { Demand(response); }
     }
 
-    /// <summary>Returns a topic's id and committed offsets, or -1, once no transaction locks these.</summary>
-    public static async Task<(uint TopicId, Dictionary<StreamPartition, long> Offsets)> CommittedAsync(
+    /// <summary>Returns a topic's id and committed offsets, once no transaction locks these.</summary>
+    public static async Task<(uint TopicId, Dictionary<StreamPartition, GroupOffset?> Offsets)> CommittedAsync(
         SessionClient client, string group, StreamPartition[] partitions)
     {
         // OffsetFetch would wait for the locks of the whole group, which other members keep taking.
@@ -92,8 +92,8 @@ internal sealed class GroupConsumer(SessionClient client, IPartPlanner planner, 
             uint id = StreamQueries.TopicIdOf(view, partitions[0].Topic);
             if (id == 0) { throw MessageException.Unavailable("The topic has just been deleted."); }
             return (id, partitions.ToDictionary(static one => one, one => state is null
-                ? -1
-                : GroupQueries.FindOffset(view, state.Number, one.Topic, one.Number)?.Offset ?? -1));
+                ? null
+                : GroupQueries.FindOffset(view, state.Number, one.Topic, one.Number)));
         }
         while (await wait.PauseAsync(keyspace.Find(), stop).ConfigureAwait(false));
         throw MessageException.Unavailable("A transaction has kept a committed offset locked for too long.");
@@ -107,7 +107,7 @@ internal sealed class GroupConsumer(SessionClient client, IPartPlanner planner, 
             ? (epoch, turn)
             : throw MessageException.Invalid("The \"cursor\" is malformed. Send that of the last answer, or none.");
 
-    private static ReceivedMessage MessageOf(RecordReceipt receipt, StreamRecord record)
+    private static ReceivedMessage MessageOf(RecordReceipt receipt, StreamRecord record, long attempts)
     {
         var headers = new JsonObject();
         foreach ((string name, ReadOnlyMemory<byte>? value) in record.Headers)
@@ -121,6 +121,8 @@ internal sealed class GroupConsumer(SessionClient client, IPartPlanner planner, 
             ["partition"] = receipt.Partition.Number,
             ["offset"] = record.Offset,
             ["timestamp"] = record.Time,
+            ["deliveries"] = attempts + 1,
+            ["attempt"] = receipt.Attempt(),
             ["key"] = record.Key is { } key ? ReceivedMessage.JsonOf(key.Span) : null,
             ["value"] = record.Value is { } body ? ReceivedMessage.JsonOf(body.Span) : null,
             ["headers"] = headers,
@@ -165,8 +167,9 @@ internal sealed class GroupConsumer(SessionClient client, IPartPlanner planner, 
     private async Task<bool> FetchAsync(
         StreamPartition[] partitions, int max, TimeSpan wait, List<ReceivedMessage> messages)
     {
-        (uint id, Dictionary<StreamPartition, long> offsets) =
+        (uint id, Dictionary<StreamPartition, GroupOffset?> stored) =
             await CommittedAsync(client, group, partitions).ConfigureAwait(false);
+        var offsets = stored.ToDictionary(static one => one.Key, static one => one.Value?.Offset ?? -1);
 
         // Only a stored offset can show later that retention has deleted records that the group never applied.
         if (partitions.Where(one => offsets[one] < 0).ToArray() is [_, ..] fresh)
@@ -193,7 +196,9 @@ internal sealed class GroupConsumer(SessionClient client, IPartPlanner planner, 
             {
                 long following = index + 1 < records.Count ? records[index + 1].Offset : next;
                 var receipt = new RecordReceipt(group, id, partition, committed, following) { Offset = record.Offset };
-                messages.Add(MessageOf(receipt, record));
+
+                // If compaction has removed the record at the committed offset, its attempts count for the next one.
+                messages.Add(MessageOf(receipt, record, index == 0 ? stored[partition]!.Attempts : 0));
                 committed = following;
             }
         }

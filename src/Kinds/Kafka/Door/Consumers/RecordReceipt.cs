@@ -60,4 +60,11 @@ internal sealed record RecordReceipt(string Group, uint TopicId, StreamPartition
 
     /// <summary>Returns the operation that takes the step.</summary>
     public JsonArray Operation() => new("commit", Group, Partition.Topic, Partition.Number, Next);
+
+    /// <summary>Returns the part that counts an attempt to apply the record.</summary>
+    public JsonObject Attempt() => new()
+    {
+        ["if"] = new JsonArray(Condition()),
+        ["then"] = new JsonArray((JsonNode)new JsonArray("attempt", Group, Partition.Topic, Partition.Number)),
+    };
 }

@@ -1,15 +1,17 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using System.Text.Json;
+using System.Text;
+using System.Text.Json.Nodes;
 using Quorate.Core;
 using Quorate.FrontDoors.Transactions;
 using Quorate.Kafka.Door.Client;
+using Quorate.Kafka.Door.Commits;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
+using Quorate.Kafka.Machine.Groups;
 using Quorate.Kafka.Machine.Records;
 using Quorate.Kafka.Machine.Topics;
-using Quorate.StateMachines.Transactions;
 
 namespace Quorate.Kafka.Door.Consumers;
 
@@ -20,6 +22,8 @@ internal sealed class TopicSource(Func<string, KafkaKeyspace> keyspaceOf, IPartP
 {
     private const string Suffix = ".dead-letters";
     private const int MaxGroupBytes = 1000;
+    private const int MaxContentBytes = TopicSettings.MaxBatchBytes - (8 * 1024); // The rest is for the origin.
+    private const int HeaderOverhead = 8;
 
     /// <inheritdoc/>
     public ImmutableArray<string> Fields => ["topic", "group"];
@@ -43,14 +47,15 @@ internal sealed class TopicSource(Func<string, KafkaKeyspace> keyspaceOf, IPartP
         string target = topic[..Math.Min(topic.Length, TopicNames.MostCharacters - Suffix.Length)] + Suffix;
         return ServeAsync(call, receipt.Group, topic, async client =>
         {
-            StreamRecord record = await FindAsync(client, receipt).ConfigureAwait(false);
+            StreamRecord letter = LetterOf(await FindAsync(client, receipt).ConfigureAwait(false), receipt, reason);
             await CreateAsync(client, target).ConfigureAwait(false);
+            var produce = new JsonArray("produce", target, null, null);
             PartRequest part = call.Sender with
             {
                 Conditions = [RecordReceipt.ElementOf(receipt.Condition())],
-                Operations = [Produce(target, record, receipt, reason), RecordReceipt.ElementOf(receipt.Operation())],
+                Operations = [RecordReceipt.ElementOf(produce), RecordReceipt.ElementOf(receipt.Operation())],
             };
-            return await call.CommitAsync(view => planner.Plan(view, part)).ConfigureAwait(false)
+            return await call.CommitAsync(view => KafkaPlanner.PlanWith(letter, view, part)).ConfigureAwait(false)
                 ? target
                 : throw MessageException.Stale();
         });
@@ -60,10 +65,10 @@ internal sealed class TopicSource(Func<string, KafkaKeyspace> keyspaceOf, IPartP
     private static async Task<StreamRecord> FindAsync(SessionClient client, RecordReceipt receipt)
     {
         StreamPartition partition = receipt.Partition;
-        (uint id, Dictionary<StreamPartition, long> offsets) =
+        (uint id, Dictionary<StreamPartition, GroupOffset?> stored) =
             await GroupConsumer.CommittedAsync(client, receipt.Group, [partition]).ConfigureAwait(false);
-        if (id != receipt.TopicId || offsets[partition] != receipt.Committed) { throw MessageException.Stale(); }
-        offsets[partition] = receipt.Offset;
+        if (id != receipt.TopicId || stored[partition]?.Offset != receipt.Committed) { throw MessageException.Stale(); }
+        var offsets = new Dictionary<StreamPartition, long> { [partition] = receipt.Offset };
         Dictionary<StreamPartition, Fetched> all;
         try
         {
@@ -84,7 +89,7 @@ internal sealed class TopicSource(Func<string, KafkaKeyspace> keyspaceOf, IPartP
         return records is [var record] && record.Offset == receipt.Offset ? record : throw MessageException.Stale();
     }
 
-    // Dead letters stay until an operator has seen them, and must take any record that a transaction can move.
+    // Dead letters stay until an operator has seen them, and must take the largest records.
     private static async Task CreateAsync(SessionClient client, string topic)
     {
         using (IReadView? view = client.Keyspace.ReadNow())
@@ -92,7 +97,7 @@ internal sealed class TopicSource(Func<string, KafkaKeyspace> keyspaceOf, IPartP
             if (view is not null && StreamQueries.TopicIdOf(view, topic) != 0) { return; }
         }
 
-        string maxBytes = (2 * TransactionLimits.MaxBytes).ToString(CultureInfo.InvariantCulture);
+        string maxBytes = TopicSettings.MaxBatchBytes.ToString(CultureInfo.InvariantCulture);
         (string, string)[] settings =
         [
             ("cleanup.policy", "delete"), ("retention.ms", "-1"), ("retention.bytes", "-1"),
@@ -114,49 +119,29 @@ internal sealed class TopicSource(Func<string, KafkaKeyspace> keyspaceOf, IPartP
         }
     }
 
-    // A writer keeps the headers that have the same name, which a JsonObject would not.
-    private static JsonElement Produce(string target, StreamRecord record, RecordReceipt receipt, string reason)
+    // A record that was compressed can exceed the largest batch. Its dead letter then only says where it is.
+    private static StreamRecord LetterOf(StreamRecord record, RecordReceipt receipt, string reason)
     {
-        var bytes = new ByteWriter();
-        using (var json = new Utf8JsonWriter(bytes))
+        long bytes = (record.Key?.Length ?? 0) + (record.Value?.Length ?? 0) + record.Headers.Sum(static header =>
+            (long)HeaderOverhead + Encoding.UTF8.GetByteCount(header.Name) + (header.Value?.Length ?? 0));
+        if (bytes > MaxContentBytes)
         {
-            json.WriteStartArray();
-            json.WriteStringValue("produce");
-            json.WriteStringValue(target);
-            Write(json, record.Key);
-            Write(json, record.Value);
-            json.WriteStartObject();
-            json.WriteStartObject("headers");
-            foreach ((string name, ReadOnlyMemory<byte>? value) in record.Headers)
-            {
-                json.WritePropertyName(name);
-                Write(json, value);
-            }
-
-            json.WriteString("dead-letter-reason", reason);
-            json.WriteString("dead-letter-group", receipt.Group);
-            json.WriteString("dead-letter-topic", receipt.Partition.Topic);
-            json.WriteNumber("dead-letter-partition", receipt.Partition.Number);
-            json.WriteNumber("dead-letter-offset", receipt.Offset);
-            json.WriteEndObject();
-            json.WriteEndObject();
-            json.WriteEndArray();
+            string note = $"The record at offset {receipt.Offset} of {receipt.Partition} is too large to be copied.";
+            record = new(Key: null, Encoding.UTF8.GetBytes(note)) { Headers = [Header("omitted-bytes", $"{bytes}")] };
         }
 
-        return JsonElement.Parse(bytes.Written);
-    }
-
-    private static void Write(Utf8JsonWriter json, ReadOnlyMemory<byte>? value)
-    {
-        if (value is not { } bytes)
+        return new(record.Key, record.Value)
         {
-            json.WriteNullValue();
-            return;
-        }
+            Headers =
+            [
+                .. record.Headers, Header("reason", reason), Header("group", receipt.Group),
+                Header("topic", receipt.Partition.Topic), Header("partition", $"{receipt.Partition.Number}"),
+                Header("offset", $"{receipt.Offset}"),
+            ],
+        };
 
-        json.WriteStartObject();
-        json.WriteBase64String("base64", bytes.Span);
-        json.WriteEndObject();
+        static (string, ReadOnlyMemory<byte>?) Header(string name, string value) =>
+            ($"dead-letter-{name}", Encoding.UTF8.GetBytes(value));
     }
 
     private static MessageException ErrorOf(StreamException e) => e.Error switch

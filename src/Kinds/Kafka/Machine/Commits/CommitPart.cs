@@ -19,6 +19,9 @@ public enum CommitAction : byte
 
     /// <summary>Reads a group's committed offset.</summary>
     Read = 4,
+
+    /// <summary>Counts an attempt at the group's next record. Needs <see cref="FeatureLevel.FifthRelease"/>.</summary>
+    Attempt = 5,
 }
 
 /// <summary>A condition or an operation on one partition.</summary>
@@ -36,6 +39,8 @@ public sealed record CommitStep(CommitAction Action, string Topic, uint TopicId,
 
     /// <summary>The record to append. It gets its timestamp at the commit.</summary>
     public StreamRecord? Record { get; init; }
+
+    internal bool WritesOffset => Action is CommitAction.Commit or CommitAction.Attempt;
 }
 
 /// <summary>The result of an operation.</summary>
@@ -88,7 +93,7 @@ public sealed record CommitPart(StreamCaller Caller, ImmutableArray<CommitStep> 
         {
             var step = new CommitStep(
                 (CommitAction)reader.U8(), reader.Text(), (uint)reader.Count(int.MaxValue), reader.VarInt32());
-            if (step.Action is < CommitAction.Expect or > CommitAction.Read) { return null; }
+            if (step.Action is < CommitAction.Expect or > CommitAction.Attempt) { return null; }
             steps.Add(step.Action == CommitAction.Produce
                 ? step with { Record = ReadRecord(ref reader) }
                 : step with { Group = reader.Text(), Offset = reader.VarInt() });

@@ -54,7 +54,7 @@ internal sealed class CommitRunner(StreamState state, Func<bool> isFull) : ITran
         {
             // An open transaction of Kafka's own will change the offset when it ends, and its end cannot wait.
             if (Committed(step) is { Pending: > 0 }) { return TransactionStatus.Conflict; }
-            locks.Add(OffsetLocks.NameOf(step.Group, step.Topic, step.Partition), step.Action == CommitAction.Commit);
+            locks.Add(OffsetLocks.NameOf(step.Group, step.Topic, step.Partition), step.WritesOffset);
         }
 
         foreach ((uint number, int count) in decoded.Steps.Where(static step => step.Record is not null)
@@ -74,9 +74,10 @@ internal sealed class CommitRunner(StreamState state, Func<bool> isFull) : ITran
         state.Access.BeNode();
         ILookup<bool, CommitStep> steps =
             CommitPart.Decode(part.Span)!.Steps.ToLookup(static step => step.Action == CommitAction.Expect);
-        if (run.Mode != PartMode.Settle && steps[true].FirstOrDefault(one => MaySkip(one, steps[false])) is { } moved)
+        if (run.Mode != PartMode.Settle
+            && steps[true].Select(one => SkipWarning(one, steps[false])).OfType<string>().FirstOrDefault() is { } skip)
         {
-            return Refuse(results, TransactionStatus.Invalid, SkipWarning(moved));
+            return Refuse(results, TransactionStatus.Invalid, skip);
         }
 
         foreach ((int position, CommitStep condition) in steps[true].Index())
@@ -116,6 +117,10 @@ internal sealed class CommitRunner(StreamState state, Func<bool> isFull) : ITran
             {
                 written[(step.Group, step.Topic, step.Partition)] = step.Offset;
                 if (run.Mode != PartMode.Trial) { Commit(step); }
+            }
+            else if (step.Action == CommitAction.Attempt)
+            {
+                if (run.Mode != PartMode.Trial) { CountAttempt(step); }
             }
             else if (!written.TryGetValue((step.Group, step.Topic, step.Partition), out offset))
             {
@@ -173,21 +178,18 @@ internal sealed class CommitRunner(StreamState state, Func<bool> isFull) : ITran
         OffsetBook.Commit(state, step.Group, told, writer: OffsetWriter.Transaction);
     }
 
-    // An automatic commit can come before the first transaction. An offset from an earlier generation belongs to a
-    // consumer that has handed the partition over. For a consumer outside the group, that cannot be known.
-    private bool MaySkip(CommitStep condition, IEnumerable<CommitStep> operations) =>
-        Committed(condition) is { Writer: OffsetWriter.Consumer, Offset: > 0 } known
-        && operations.Any(step => step.Action == CommitAction.Commit
-            && (step.Group, step.Topic, step.Partition) == (condition.Group, condition.Topic, condition.Partition))
-        && (known.Generation < 0
-            || (state.Groups.Find(state.Store, condition.Group)!.State is { Phase: GroupPhase.Stable } group
-                && group.Generation == known.Generation));
+    private void CountAttempt(CommitStep step)
+    {
+        if (Committed(step) is not { } known) { return; }
+        OffsetBook.Replace(state, step.Group, step.Topic, step.Partition, known with { Attempts = known.Attempts + 1 });
+    }
 
-    private string SkipWarning(CommitStep step) =>
-        $"A consumer's own commit has moved the offset of the group '{step.Group}' in partition {step.Partition} of "
-        + $"the topic '{step.Topic}' to {Committed(step)!.Offset}, so it may have passed records that no transaction "
-        + "has applied. Set enable.auto.commit=false, and commit only in transactions. Then stop the consumers, and "
-        + "set the offset to the first record that was not applied with 'quorate stream reset-offsets'.";
+    // Only a transaction that requires an offset and also moves it continues from there.
+    private string? SkipWarning(CommitStep condition, IEnumerable<CommitStep> operations) =>
+        operations.Any(step => step.WritesOffset
+            && (step.Group, step.Topic, step.Partition) == (condition.Group, condition.Topic, condition.Partition))
+            ? SkipGuard.ProblemOf(state, condition, Committed(condition))
+            : null;
 
     private string? ProblemOf(CommitStep step, int batchBytes)
     {
@@ -243,7 +245,7 @@ public static class CommitRights
         AclOperation needed = step.Action switch
         {
             CommitAction.Produce => AclOperation.Write,
-            CommitAction.Commit => AclOperation.Read,
+            CommitAction.Commit or CommitAction.Attempt => AclOperation.Read,
             _ => AclOperation.Describe,
         };
         return !allows(needed, AclResource.Topic, step.Topic)

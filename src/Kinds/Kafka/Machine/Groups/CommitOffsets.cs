@@ -68,8 +68,13 @@ public static class CommitOffsets
                     is { Writer: OffsetWriter.Transaction } owned)
             {
                 error = owned.Offset == told.Offset ? StreamError.None : Owned;
+                if (owned is { Inherited: > 0, IsDisputed: false })
+                {
+                    OffsetBook.Replace(state, name, told.Topic, told.Partition, owned with { IsDisputed = true });
+                }
             }
-            else if (error == StreamError.None && OffsetBook.Commit(state, name, told, keptFor, who.Generation, writer))
+            else if (error == StreamError.None
+                && OffsetBook.Commit(state, name, told, keptFor, who.Generation, writer, who.Id))
             {
                 (staged ??= []).Add((told.Topic, told.Partition));
             }

@@ -44,8 +44,17 @@ public sealed record GroupOffset(uint Topic, long Offset, int Epoch, string Meta
     /// <summary>Who has moved it. The row may end before it.</summary>
     public OffsetWriter Writer { get; init; }
 
-    /// <summary>The generation of the consumer that has moved it; negative if that is no member of the group.</summary>
-    public int Generation { get; init; }
+    /// <summary>The number of the member that has moved it; -1 for a consumer outside the group.</summary>
+    public long Member { get; init; }
+
+    /// <summary>The consumer's commit from which the first transaction has continued; 0 if there was none.</summary>
+    public long Inherited { get; init; }
+
+    /// <summary>True if a consumer has committed since then, so <see cref="Inherited"/> cannot be trusted.</summary>
+    public bool IsDisputed { get; init; }
+
+    /// <summary>How many consumers have announced an attempt to apply the record at this offset.</summary>
+    public long Attempts { get; init; }
 
     /// <summary>Reads the row.</summary>
     public static GroupOffset Read(ReadOnlySpan<byte> value)
@@ -57,7 +66,10 @@ public sealed record GroupOffset(uint Topic, long Offset, int Epoch, string Meta
         {
             Use = reader.Remaining > 0 ? (OffsetUse)reader.U8() : OffsetUse.Unknown,
             Writer = reader.Remaining > 0 ? (OffsetWriter)reader.U8() : OffsetWriter.Other,
-            Generation = reader.Remaining > 0 ? (int)reader.VarInt() : 0,
+            Member = reader.Remaining > 0 ? reader.VarInt() : 0,
+            Inherited = reader.Remaining > 0 ? reader.VarInt() : 0,
+            IsDisputed = reader.Remaining > 0 && reader.Bool(),
+            Attempts = reader.Remaining > 0 ? reader.VarInt() : 0,
         };
     }
 
@@ -71,9 +83,14 @@ public sealed record GroupOffset(uint Topic, long Offset, int Epoch, string Meta
         to.VarUInt((ulong)ToldAt);
         to.VarUInt((ulong)KeptFor);
         to.VarUInt((ulong)Pending);
-        if (Use != OffsetUse.Unknown || Writer != OffsetWriter.Other) { to.U8((byte)Use); }
-        if (Writer != OffsetWriter.Other) { to.U8((byte)Writer); }
-        if (Writer == OffsetWriter.Consumer) { to.VarInt(Generation); }
+        bool hasDetails = Writer != OffsetWriter.Other || Attempts > 0;
+        if (Use != OffsetUse.Unknown || hasDetails) { to.U8((byte)Use); }
+        if (!hasDetails) { return; }
+        to.U8((byte)Writer);
+        to.VarInt(Member);
+        to.VarInt(Inherited);
+        to.Bool(IsDisputed);
+        to.VarInt(Attempts);
     }
 }
 

@@ -46,7 +46,7 @@ public static class IdleRequests
         return mayCommit && offsets.All(told =>
             GroupQueries.FindOffset(store, group.Number, told.Topic, told.Partition) is { KeptFor: 0, Pending: 0 } known
             && (known.Offset, known.Epoch, known.Metadata) == (told.Offset, told.Epoch, told.Metadata)
-            && (isConsumer || known.Writer != OffsetWriter.Consumer)
+            && (isConsumer || known.Writer != OffsetWriter.Consumer) && known is { Inherited: 0, Attempts: 0 }
             && clock - known.ToldAt < MaxOffsetAge && !OffsetLocks.Block(store, name, told.Topic, told.Partition));
     }
 

@@ -66,10 +66,11 @@ internal static class OffsetBook
     /// <param name="keptFor">As <see cref="GroupOffset.KeptFor"/>.</param>
     /// <param name="generation">The sender's generation; negative if it is no member of the group.</param>
     /// <param name="writer">The kind of sender.</param>
+    /// <param name="member">The member id of a consumer.</param>
     /// <returns>True if open transactions have staged an offset for the same partition.</returns>
     public static bool Commit(
         StreamState state, string name, in ToldOffset told, long keptFor = 0, int generation = 0,
-        OffsetWriter writer = OffsetWriter.Other)
+        OffsetWriter writer = OffsetWriter.Other, string member = "")
     {
         if (TopicOf(state, told.Topic, told.Partition) is not { } topic) { return false; }
         Group group = state.Groups.Find(state.Store, name) ?? state.Groups.Create(state, name);
@@ -85,16 +86,26 @@ internal static class OffsetBook
         if (known is { Writer: OffsetWriter.Transaction }
             || (writer == OffsetWriter.Consumer && known?.Offset == told.Offset))
         {
-            offset = offset with { Writer = known!.Writer, Generation = known.Generation };
+            offset = offset with { Writer = known!.Writer, Member = known.Member };
         }
         else if (state.Level >= FeatureLevel.FifthRelease)
         {
-            offset = offset with { Writer = writer, Generation = generation };
+            offset = offset with { Writer = writer, Member = group.Find(member)?.Number ?? -1L };
+        }
+
+        if (writer == OffsetWriter.Transaction && known is not null)
+        {
+            long inherited = known.Writer == OffsetWriter.Consumer ? Math.Max(0, known.Offset) : known.Inherited;
+            offset = offset with { Inherited = inherited, IsDisputed = known.IsDisputed };
         }
 
         Put(state, group, told.Topic, told.Partition, offset with { Pending = known?.Pending ?? 0, Use = use });
         return known?.Pending > 0;
     }
+
+    /// <summary>Replaces an offset that exists.</summary>
+    public static void Replace(StreamState state, string name, string topic, int partition, GroupOffset offset) =>
+        Put(state, state.Groups.Find(state.Store, name)!, topic, partition, offset);
 
     /// <summary>Keeps an offset from expiring, because a transaction relies on it to apply each record once.</summary>
     public static void Retain(StreamState state, string name, string topic, int partition)
