@@ -143,6 +143,26 @@ internal sealed class ShardClient(INodeClient node, string door)
         }
     }
 
+    /// <summary>
+    /// Asks the other holders of a shard in turn, each once. A search takes a second to give up, so this suits a caller
+    /// that can turn to another shard.
+    /// </summary>
+    /// <returns>The last result, and the member that gave it.</returns>
+    public async ValueTask<(QueryResult<T> Result, NodeId Member)> QueryHoldersAsync<T>(
+        ShardId shard, ShardQuery<T> query, NodeId preferred, CancellationToken stop)
+    {
+        (QueryResult<T> Result, NodeId Member) last = (new(RequestOutcome.NoShard, default), default);
+        foreach (NodeId member in node.HoldersOf(shard).OrderBy(member => member != preferred))
+        {
+            if (member == node.Node || !node.IsConnectedTo(member)) { continue; }
+            last = (await QueryMemberAsync(member, shard, query, stop).ConfigureAwait(false), member);
+            bool mayHaveEffect = last.Result.Outcome == RequestOutcome.Unknown && !query.ChangesNothing;
+            if (last.Result.IsDone || mayHaveEffect || stop.IsCancellationRequested) { break; }
+        }
+
+        return last;
+    }
+
     /// <summary>Answers the request of another member. It declines one that is unknown or malformed.</summary>
     public ValueTask<ProposeResult> AnswerAsync<TContext>(
         QueryTable<TContext> table, TContext context, ShardId shard, ReadOnlyMemory<byte> request,

@@ -98,7 +98,7 @@ public sealed class TableMemberTests : IAsyncDisposable
         async Task<ReplyStatus> AskAsync(SiteQuestion kind)
         {
             ReadOnlyMemory<byte> question = SiteClient.Question(kind, new WriteBatch([]).Write);
-            return TableReply.Decode((await doors[0].Sites.AskAsync(site.Shard, question, Stop)).Reply.Span).Status;
+            return TableReply.Decode((await doors[0].Sites.AskAsync(site.Shard, question, Stop)).Value.Span).Status;
         }
     }
 
@@ -113,11 +113,8 @@ public sealed class TableMemberTests : IAsyncDisposable
         byte[] scan = new ScanPage(site.Look(static view => TableQueries.Find(view, "list"))!.Id).ToBytes();
         foreach (bool isOfSite in (bool[])[true, false])
         {
-            byte[] question = isOfSite ? [(byte)SiteQuestion.Read, .. scan] : [ShardClient.Read, 0, .. scan];
-            using var read = new ForwardedRead(door, Stop);
-            ShardAnswer answer = read.Answer(isOfSite
-                ? await site.AnswerAsync(question, read, Stop)
-                : await door.Shards.AnswerAsync(site.Shard, question, read, Stop));
+            byte[] question = isOfSite ? [(byte)SiteQuestion.Read, .. scan] : [ReadQuery.Code, 0, .. scan];
+            ShardAnswer answer = await DynamoDbQueries.AnswerAsync(door, site.Shard, question, Stop);
             Assert.InRange(door.Memory.Taken, 300_000, 310_000);
             await answer.Rest!(PipeWriter.Create(Stream.Null));
             Assert.Equal(0, door.Memory.Taken);

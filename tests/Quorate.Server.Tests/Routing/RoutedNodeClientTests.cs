@@ -37,7 +37,7 @@ public sealed class RoutedNodeClientTests
         await volumes.ListAsync(Second, after: null, isFresh: false, default);
         await new IndexClient(node).JudgeAsync(First, Second, [], isFresh: true, default);
 
-        var tables = new ShardClient(new TableKeyspace(node, "k"));
+        var tables = new TableShards(new TableKeyspace(node, "k"));
         await tables.TryProposeAsync(Second, new ReleaseOutbox(), default);
         await tables.TryReadAsync(Second, new ReadProgress(), ReadLevel.Linearizable, default);
 

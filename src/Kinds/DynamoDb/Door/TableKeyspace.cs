@@ -35,8 +35,8 @@ internal sealed class TableKeyspace(INodeClient node, string name, DoorScheduler
     /// <summary>The definitions of the tables.</summary>
     public TableCatalogue Tables => field ??= new(this);
 
-    /// <summary>Reaches the shards and sites.</summary>
-    public ShardClient Shards => field ??= new(this);
+    /// <summary>Sends the commands and reads of tables to shards and sites.</summary>
+    public TableShards Shards => field ??= new(this);
 
     /// <summary>Delivers the changes of global indexes between shards.</summary>
     public IndexDelivery Indexes => field ?? Interlocked.CompareExchange(ref field, new(this), null) ?? field;

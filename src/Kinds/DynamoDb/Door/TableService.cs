@@ -3,13 +3,11 @@ using Quorate.Core;
 using Quorate.DynamoDb.Door.Expiry;
 using Quorate.DynamoDb.Door.Shards;
 using Quorate.DynamoDb.Door.Sites;
-using Quorate.DynamoDb.Door.Storage;
 using Quorate.DynamoDb.Door.Streams;
 using Quorate.DynamoDb.Machine;
 using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Metrics;
-using Quorate.Node;
 using Quorate.Replication;
 
 namespace Quorate.DynamoDb.Door;
@@ -23,32 +21,10 @@ internal sealed class TableService(TableOptions options)
     public TableKeyspace KeyspaceOf(string name) => _keyspaces.GetOrAdd(name, Open, options);
 
     /// <inheritdoc cref="IShardDoor.AnswerAsync"/>
-    public async ValueTask<ShardAnswer> AnswerAsync(
-        ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop)
-    {
-        if (options.Node.Keyspaces.Find(shard) is not { } map || map.Machine != DynamoDbKind.Machine.Id)
-        {
-            return new(RequestOutcome.NoShard, default);
-        }
-
-        if (question.Span is [VoterClocks.Question])
-        {
-            return new VoterClocks(options.Node, options.Scheduler).Answer();
-        }
-
-        TableKeyspace keyspace = KeyspaceOf(map.Name);
-        if (question.Span is [IndexDelivery.Question, var hops])
-        {
-            await keyspace.Indexes.FlushAsync(shard, hops, stop).ConfigureAwait(false);
-            return new(RequestOutcome.Done, default);
-        }
-
-        using var read = new ForwardedRead(keyspace, stop);
-        ProposeResult result = SiteClient.IsQuestion(question.Span) && map.SiteOf(shard) is not null
-            ? await keyspace.Sites.Local(shard).AnswerAsync(question, read, stop).ConfigureAwait(false)
-            : await keyspace.Shards.AnswerAsync(shard, question, read, stop).ConfigureAwait(false);
-        return read.Answer(result);
-    }
+    public ValueTask<ShardAnswer> AnswerAsync(ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop) =>
+        options.Node.Keyspaces.Find(shard) is { } map && map.Machine == DynamoDbKind.Machine.Id
+            ? DynamoDbQueries.AnswerAsync(KeyspaceOf(map.Name), shard, question, stop)
+            : new(new ShardAnswer(RequestOutcome.NoShard, default));
 
     /// <summary>How far the sites that this member leads are behind their peers.</summary>
     public IEnumerable<(ShardId Shard, double Seconds)> SiteLags() => options.Node.Keyspaces.All

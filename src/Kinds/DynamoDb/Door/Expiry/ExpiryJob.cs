@@ -17,7 +17,7 @@ internal sealed class ExpiryJob(TableKeyspace keyspace) : IShardJob
     private static readonly TimeSpan MinPause = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(30);
 
-    private readonly VoterClocks _clocks = new(keyspace.Node, keyspace.Scheduler);
+    private readonly VoterClocks _clocks = new(keyspace.ShardClient, keyspace.Scheduler);
     private long _searchedAt;
     private TimeSpan? _pause;
     private (long Revision, List<Sweep> All) _tables = (-1, []);
@@ -56,7 +56,7 @@ internal sealed class ExpiryJob(TableKeyspace keyspace) : IShardJob
     private Queue<Sweep> Search(ShardId shard, out bool isIdle)
     {
         isIdle = false;
-        using IReadView? view = keyspace.Shards.ReadNow(shard);
+        using IReadView? view = keyspace.ShardClient.OpenNow(shard);
         if (view is null) { return []; }
         long now = _clocks.Own;
         if (_forecast is { } known && known.Applied == view.AppliedIndex && known.From <= now && now <= known.Until)
@@ -90,7 +90,7 @@ internal sealed class ExpiryJob(TableKeyspace keyspace) : IShardJob
 
     private ImmutableArray<ExpiryEntry> Due(ShardId shard, Sweep sweep, long now)
     {
-        using IReadView? view = keyspace.Shards.ReadNow(shard);
+        using IReadView? view = keyspace.ShardClient.OpenNow(shard);
         return view is null ? [] : ExpiryIndex.Due(view, sweep.ExpiryId, now, sweep.After);
     }
 

@@ -1,8 +1,7 @@
 using Quorate.Core;
 using Quorate.DynamoDb.Machine;
-using Quorate.FrontDoors.Host;
+using Quorate.FrontDoors.Shards;
 using Quorate.Node;
-using Quorate.Replication;
 
 namespace Quorate.DynamoDb.Door.Expiry;
 
@@ -10,25 +9,20 @@ namespace Quorate.DynamoDb.Door.Expiry;
 /// Finds a time that a majority of clocks has reached, so that a minority of wrong ones cannot delete items. The node
 /// knows it from <see cref="FeatureLevel.AgreedTime"/> on. During an upgrade, the shard's voters are asked here.
 /// </summary>
-internal sealed class VoterClocks(INodeClient node, TimeProvider clock)
+internal sealed class VoterClocks(ShardClient client, TimeProvider clock)
 {
-    /// <summary>The only byte of the question. The answer is Unix seconds as a varint.</summary>
-    public const byte Question = 0x30;
-
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
 
     /// <summary>This member's time in Unix seconds.</summary>
-    public long Own => Math.Max(0, clock.GetUtcNow().ToUnixTimeSeconds());
+    public long Own => ClockQuery.SecondsOf(clock);
 
     /// <summary>Returns the latest time that a majority has reached. A voter that did not answer counts as 0.</summary>
     public static long Majority(long[] times) => times.OrderDescending().ElementAtOrDefault(times.Length / 2);
 
-    /// <summary>Answers another member's question.</summary>
-    public ShardAnswer Answer() => new(RequestOutcome.Done, Fields.Encode(to => to.Natural(Own)));
-
     /// <summary>Returns a time that a majority of the voters has reached, or 0 if too few answer.</summary>
     public async Task<long> AgreeAsync(ShardId shard)
     {
+        INodeClient node = client.Node;
         if (node.Level >= FeatureLevel.AgreedTime) { return node.ReachedTime.ToUnixTimeSeconds(); }
         if (node.StatusOf(shard) is not { } status) { return 0; }
         using var timeout = new CancellationTokenSource(Timeout, clock);
@@ -37,20 +31,20 @@ internal sealed class VoterClocks(INodeClient node, TimeProvider clock)
         return Majority(await times.ConfigureAwait(false));
     }
 
-    private async Task<long> AskAsync(NodeId voter, ShardId shard, CancellationToken timeout)
-    {
-        if (voter == node.Node) { return Own; }
-        if (node.ShardCalls is not { } calls || !node.IsConnectedTo(voter)) { return 0; }
-        var question = new ShardRequest(DynamoDbKind.Machine.Name, shard, new[] { Question }, ChangesNothing: true);
-        try
-        {
-            ProposeResult answer = await calls.AskMemberAsync(voter, question, timeout).ConfigureAwait(false);
-            var from = new ByteReader(answer.Reply.Span);
-            return answer.Outcome == RequestOutcome.Done ? from.Natural() : 0;
-        }
-        catch (OperationCanceledException)
-        {
-            return 0;
-        }
-    }
+    private async Task<long> AskAsync(NodeId voter, ShardId shard, CancellationToken timeout) =>
+        (await client.QueryMemberAsync(voter, shard, new ClockQuery(clock), timeout).ConfigureAwait(false)).Value;
+}
+
+/// <summary>Asks for a member's time in Unix seconds.</summary>
+internal sealed class ClockQuery(TimeProvider clock) : ShardQuery<long>(Code, consistency: null)
+{
+    public const byte Code = 0x30;
+
+    public static long SecondsOf(TimeProvider clock) => Math.Max(0, clock.GetUtcNow().ToUnixTimeSeconds());
+
+    public override ValueTask<QueryResult<long>> RunAsync(QuerySource source) => new(Done(SecondsOf(clock)));
+
+    protected override void WriteAnswer(long answer, ByteWriter to) => to.Natural(answer);
+
+    protected override long ReadAnswer(ref ByteReader from) => from.Natural();
 }

@@ -31,7 +31,8 @@ internal sealed class TableAuthenticator(TableKeyspace keyspace, IPAddress clien
         ReadLevel level = current.HasSites ? ReadLevel.Local
             : !operation.Writes && call.LevelOf(isConsistent: false) is { Kind: not ReadKind.Linearizable } weak ? weak
             : Recent;
-        ReadResult read = await call.Keyspace.ReadAsync(current.Shard, level, call.Inline).ConfigureAwait(false);
+        ReadResult read =
+            await call.Keyspace.ShardClient.OpenAsync(current.Shard, level, call.Inline).ConfigureAwait(false);
         IReadView view = read.View ?? throw DynamoDbException.OfRead(read.Outcome);
         if (await CheckAsync(call, view, hasBody).ConfigureAwait(false) is { } refusal
             && !await TryRenewAsync(call, hasBody).ConfigureAwait(false))
@@ -47,8 +48,8 @@ internal sealed class TableAuthenticator(TableKeyspace keyspace, IPAddress clien
         call.Shard = current.Shard;
         using var timeout = new CancellationTokenSource(
             current.HasSites ? SiteTimeout : Timeout.InfiniteTimeSpan, call.Keyspace.Scheduler);
-        ReadResult read =
-            await call.Keyspace.Node.ReadAsync(call.Shard, ReadLevel.Linearizable, timeout.Token).ConfigureAwait(false);
+        ReadResult read = await call.Keyspace.ShardClient
+            .OpenAsync(call.Shard, ReadLevel.Linearizable, stop: timeout.Token).ConfigureAwait(false);
         if (read.View is not { } view) { return false; }
         if (await CheckAsync(call, view, hasBody).ConfigureAwait(false) is { } refusal) { throw Refuse(refusal); }
         return true;

@@ -9,10 +9,12 @@ using Quorate.Replication;
 namespace Quorate.DynamoDb.Door.Shards;
 
 /// <summary>Copies the catalogue between the shards or sites of a keyspace. Any members may do so at once.</summary>
-/// <param name="shards">Reaches the shards.</param>
+/// <param name="keyspace">Reaches the shards.</param>
 /// <param name="map">The keyspace, which may lack the latest split.</param>
-internal sealed class CatalogueCopier(ShardClient shards, Keyspace map)
+internal sealed class CatalogueCopier(TableKeyspace keyspace, Keyspace map)
 {
+    private readonly TableShards _shards = keyspace.Shards;
+
     private IEnumerable<ShardId> Holders => map.HasSites ? map.Sites.Select(static site => site.Shard) : map.Shards;
 
     /// <summary>True if a table waits for a report of all shards.</summary>
@@ -25,7 +27,7 @@ internal sealed class CatalogueCopier(ShardClient shards, Keyspace map)
     {
         long revision;
         List<TableDefinition> pending;
-        using (IReadView? view = shards.ReadNow(map.Shard))
+        using (IReadView? view = keyspace.ShardClient.OpenNow(map.Shard))
         {
             if (view is null) { return false; }
             (revision, pending) = (TableHead.Read(view).Revision, TableQueries.All(view).FindAll(IsPending));
@@ -42,7 +44,7 @@ internal sealed class CatalogueCopier(ShardClient shards, Keyspace map)
             bool isFilled = answers.All(answer => answer?.HasFilled(table) == true);
             if (!isFilled && table.Status == TableStatus.Active) { continue; }
             var activate = new ActivateTable(table.Id, table.Version, isFilled);
-            if (await shards.TryProposeAsync(map.Shard, activate, stop).ConfigureAwait(false) is null) { break; }
+            if (await _shards.TryProposeAsync(map.Shard, activate, stop).ConfigureAwait(false) is null) { break; }
         }
 
         return isEverywhere;
@@ -62,7 +64,7 @@ internal sealed class CatalogueCopier(ShardClient shards, Keyspace map)
     public async Task<bool> ResyncAsync(int givenUp, CancellationToken stop)
     {
         var resync = new ResyncShards(givenUp);
-        using (IReadView? view = shards.ReadNow(map.Shard))
+        using (IReadView? view = keyspace.ShardClient.OpenNow(map.Shard))
         {
             if (view is not null && !resync.IsDue(view)) { return true; }
         }
@@ -82,7 +84,7 @@ internal sealed class CatalogueCopier(ShardClient shards, Keyspace map)
             if (adopted is null) { return false; }
         }
 
-        TableReply? reply = await shards.TryProposeAsync(map.Shard, resync, stop).ConfigureAwait(false);
+        TableReply? reply = await _shards.TryProposeAsync(map.Shard, resync, stop).ConfigureAwait(false);
         return reply?.Status == ReplyStatus.Ok;
     }
 
@@ -91,7 +93,7 @@ internal sealed class CatalogueCopier(ShardClient shards, Keyspace map)
         one.Second is { Head: var head } && (!head.IsSharded || head.Slots == map.SlotsOf(one.First)));
 
     private async Task<ShardProgress?> ProgressAsync(ShardId shard, CancellationToken stop) => ShardProgress.In(
-        await shards.TryReadAsync(shard, new ReadProgress(), ReadLevel.Linearizable, stop).ConfigureAwait(false));
+        await _shards.TryReadAsync(shard, new ReadProgress(), ReadLevel.Linearizable, stop).ConfigureAwait(false));
 
     private async Task<ShardProgress?> CopyAsync(
         ShardId from, ReadLevel level, ShardId to, Func<ShardProgress, bool> isDone, CancellationToken stop)
@@ -103,9 +105,9 @@ internal sealed class CatalogueCopier(ShardClient shards, Keyspace map)
             if (before == (progress.Head.Revision, progress.Installed)) { break; }
             before = (progress.Head.Revision, progress.Installed);
             var next = new ReadCatalogue(progress.Installed);
-            ReadResult? read = await shards.TryReadAsync(from, next, level, stop).ConfigureAwait(false);
+            ReadResult? read = await _shards.TryReadAsync(from, next, level, stop).ConfigureAwait(false);
             if (read is null || TableCommand.Decode(read.Payload.Span) is not CopyCatalogue copy) { break; }
-            if (await shards.TryProposeAsync(to, copy, stop).ConfigureAwait(false) is null) { break; }
+            if (await _shards.TryProposeAsync(to, copy, stop).ConfigureAwait(false) is null) { break; }
         }
 
         return null;

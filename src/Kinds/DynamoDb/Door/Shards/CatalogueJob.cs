@@ -17,7 +17,7 @@ internal sealed class CatalogueJob(TableKeyspace keyspace) : IShardJob
     /// <inheritdoc/>
     public async Task<bool> RunAsync(Keyspace map, ShardId shard, CancellationToken stop)
     {
-        var copier = new CatalogueCopier(keyspace.Shards, map);
+        var copier = new CatalogueCopier(keyspace, map);
         if (shard != map.Shard)
         {
             return RevisionOf(map.Shard) is { } revision && (RevisionOf(shard) >= revision
@@ -32,13 +32,13 @@ internal sealed class CatalogueJob(TableKeyspace keyspace) : IShardJob
 
     private long? RevisionOf(ShardId shard)
     {
-        using IReadView? view = keyspace.Shards.ReadNow(shard);
+        using IReadView? view = keyspace.ShardClient.OpenNow(shard);
         return view is null ? null : TableHead.Read(view).Revision;
     }
 
     private bool IsSettled(ShardId first)
     {
-        using IReadView? view = keyspace.Shards.ReadNow(first);
+        using IReadView? view = keyspace.ShardClient.OpenNow(first);
         if (view is null) { return false; }
         long revision = TableHead.Read(view).Revision;
         if (revision != _settledRevision && TableQueries.All(view).Exists(CatalogueCopier.IsPending)) { return false; }

@@ -1,6 +1,7 @@
 using Quorate.Core;
 using Quorate.DynamoDb.Door.Storage;
 using Quorate.DynamoDb.Machine;
+using Quorate.FrontDoors.Shards;
 using Quorate.Node;
 using Quorate.Raft;
 using Quorate.Replication;
@@ -12,9 +13,6 @@ namespace Quorate.DynamoDb.Door.Shards;
 /// <param name="keyspace">The keyspace.</param>
 internal sealed class IndexDelivery(TableKeyspace keyspace)
 {
-    /// <summary>The first byte of the request to flush an outbox. The number of its hops follows.</summary>
-    public const byte Question = 0x20;
-
     /// <summary>How long a write waits. It has succeeded in any case.</summary>
     public static readonly TimeSpan MaxWait = TimeSpan.FromMilliseconds(500);
 
@@ -23,6 +21,7 @@ internal sealed class IndexDelivery(TableKeyspace keyspace)
     private readonly Dictionary<ShardId, (Term Term, OutboxSender Sender)> _senders = [];
     private readonly Lock _gate = new();
     private readonly INodeClient _node = keyspace.Node;
+    private readonly ShardClient _client = ShardClient.ForAnyMember(keyspace.Node, DynamoDbKind.Machine.Name);
 
     /// <summary>Returns the sender of a shard, or null if this member does not lead it.</summary>
     public OutboxSender? SenderOf(ShardId shard)
@@ -62,24 +61,39 @@ internal sealed class IndexDelivery(TableKeyspace keyspace)
             // The member that asks may have applied the write before this one.
             if (hops > 0)
             {
-                (await _node.ReadAsync(shard, ReadLevel.Linearizable, stop).ConfigureAwait(false)).View?.Dispose();
+                (await _client.OpenAsync(shard, ReadLevel.Linearizable, stop: stop).ConfigureAwait(false))
+                    .View?.Dispose();
             }
 
             if (_node.Keyspaces.Find(shard) is { } map) { await sender.FlushAsync(map, stop).ConfigureAwait(false); }
             return;
         }
 
-        if (hops >= MaxHops || _node.Level < FeatureLevel.TableSettings) { return; }
-        if (_node.ShardCalls is not { } calls) { return; }
-        byte[] question = [Question, (byte)(hops + 1)];
-        var request = new ShardRequest(DynamoDbKind.Machine.Name, shard, question, ChangesNothing: true);
-        if (!_node.Shows(shard))
+        if (hops >= MaxHops) { return; }
+        var query = new FlushQuery(this, hops + 1);
+        if (_client.IsAway(shard))
         {
-            await calls.AskAsync(request, stop).ConfigureAwait(false);
+            await _client.QueryAsync(shard, query, stop: stop).ConfigureAwait(false);
         }
-        else if (_node.StatusOf(shard)?.LeaderNode is { } leader && leader != default && _node.IsConnectedTo(leader))
+        else if (_node.StatusOf(shard)?.LeaderNode is { } leader && leader != default)
         {
-            await calls.AskMemberAsync(leader, request, stop).ConfigureAwait(false);
+            await _client.QueryMemberAsync(leader, shard, query, stop).ConfigureAwait(false);
         }
     }
+}
+
+/// <summary>Asks a member to flush an outbox. The request has the number of hops, and the answer is empty.</summary>
+internal sealed class FlushQuery(IndexDelivery delivery, int hops) : BytesQuery(Code, consistency: null)
+{
+    public const byte Code = 0x20;
+
+    public override int MinLevel => FeatureLevel.TableSettings;
+
+    public override async ValueTask<QueryResult<ReadOnlyMemory<byte>>> RunAsync(QuerySource source)
+    {
+        await delivery.FlushAsync(source.Shard, hops, source.Stop).ConfigureAwait(false);
+        return Done(default);
+    }
+
+    protected override void Write(ByteWriter to) => to.U8((byte)hops);
 }

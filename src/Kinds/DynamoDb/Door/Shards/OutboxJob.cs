@@ -12,13 +12,13 @@ namespace Quorate.DynamoDb.Door.Shards;
 /// <param name="keyspace">The keyspace.</param>
 internal sealed class OutboxJob(TableKeyspace keyspace) : IShardJob
 {
-    private readonly ShardClient _shards = keyspace.Shards;
+    private readonly TableShards _shards = keyspace.Shards;
 
     /// <inheritdoc/>
     public async Task<bool> RunAsync(Keyspace map, ShardId shard, CancellationToken stop)
     {
         OutboxHead outbox;
-        using (IReadView? view = _shards.ReadNow(shard))
+        using (IReadView? view = keyspace.ShardClient.OpenNow(shard))
         {
             if (view is null) { return false; }
             outbox = OutboxHead.Read(view);

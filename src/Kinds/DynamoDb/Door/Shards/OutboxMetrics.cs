@@ -29,7 +29,7 @@ internal static class OutboxMetrics
     {
         try
         {
-            using IReadView? view = keyspace.Shards.ReadNow(shard);
+            using IReadView? view = keyspace.ShardClient.OpenNow(shard);
             return view is null ? null : OutboxHead.Read(view).Bytes;
         }
         catch (CorruptFileException damage)

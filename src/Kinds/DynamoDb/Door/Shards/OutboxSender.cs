@@ -50,7 +50,7 @@ internal sealed class OutboxSender(TableKeyspace keyspace, ShardId shard)
     /// <summary>Sends the changes so far, and waits for the receivers that have been keeping up.</summary>
     public Task FlushAsync(Keyspace map, CancellationToken stop)
     {
-        using IReadView? view = keyspace.Shards.ReadNow(shard);
+        using IReadView? view = keyspace.ShardClient.OpenNow(shard);
         if (view is null) { return Task.CompletedTask; }
         var outbox = OutboxHead.Read(view);
         if (outbox is not { Bytes: > 0, ParentEnd: null } || TableHead.Read(view).Slots != map.SlotsOf(shard))
@@ -120,7 +120,7 @@ internal sealed class OutboxSender(TableKeyspace keyspace, ShardId shard)
     {
         DeliverChanges command;
         long end;
-        using (IReadView? view = keyspace.Shards.ReadNow(shard))
+        using (IReadView? view = keyspace.ShardClient.OpenNow(shard))
         {
             if (view is null) { return position; }
             command = DeliverChanges.Collect(view, receiver.Slots, position, out end);

@@ -76,64 +76,39 @@ internal sealed class LocalSite(TableKeyspace keyspace, ShardId shard) : IDispos
 
     public void Dispose() => _waiters?.Dispose();
 
+    /// <summary>Runs a <see cref="SiteQuery"/>.</summary>
     public async ValueTask<ProposeResult> AnswerAsync(
-        ReadOnlyMemory<byte> question, ForwardedRead? forwarded, CancellationToken stop)
-    {
-        ReadOnlyMemory<byte> body = question[1..];
-        try
+        SiteQuestion kind, ReadOnlyMemory<byte> body, ForwardedRead? forwarded, CancellationToken stop) =>
+        kind switch
         {
-            return (SiteQuestion)question.Span[0] switch
-            {
-                var kind when NeedsLeader(kind) && LeaderTerm == 0 => Declined,
-                SiteQuestion.ProposeIfCaughtUp when !IsCaughtUp => Done(new TableReply(ReplyStatus.NotServing).Write),
-                SiteQuestion.Propose or SiteQuestion.ProposeIfCaughtUp =>
-                    await ProposeAsync(body, Wall).ConfigureAwait(false),
-                SiteQuestion.ProposeAfter when SiteDemand.Split(body) is var (demand, command) =>
-                    await ProposeAfterAsync(demand, command).ConfigureAwait(false),
-                SiteQuestion.Read => await AnswerReadAsync(body, forwarded, stop).ConfigureAwait(false),
-                SiteQuestion.ReadAfter when SiteDemand.Split(body) is var (demand, read) =>
-                    await new SiteBarrier(keyspace, this).PassReadAsync(demand).ConfigureAwait(false)
-                        ? await AnswerReadAsync(read, forwarded, stop).ConfigureAwait(false)
-                        : Declined,
-                SiteQuestion.Compare when Fields.TryWhole(body.Span, CompareRequest.Read, out var asked) =>
-                    await CompareAsync(asked, stop).ConfigureAwait(false),
-                SiteQuestion.Pull when Fields.TryWhole(body.Span, FeedRequest.Read, out var pull) =>
-                    await PullAsync(pull, stop).ConfigureAwait(false),
-                SiteQuestion.Confirm or SiteQuestion.ConfirmItems
-                    when Fields.TryWhole(body.Span, AppliedWrite.Read, out var write) =>
-                    await new SiteBarrier(keyspace, this).ConfirmAsync(write, stop).ConfigureAwait(false)
-                        ? new(RequestOutcome.Done, default)
-                        : Declined,
-                _ => Declined,
-            };
-        }
-        catch (Exception failure) when (failure is CorruptFileException or DiskException)
-        {
-            Report(failure);
-            return Declined;
-        }
-    }
+            _ when NeedsLeader(kind) && LeaderTerm == 0 => Declined,
+            SiteQuestion.ProposeIfCaughtUp when !IsCaughtUp => Done(new TableReply(ReplyStatus.NotServing).Write),
+            SiteQuestion.Propose or SiteQuestion.ProposeIfCaughtUp =>
+                await ProposeAsync(body, Wall).ConfigureAwait(false),
+            SiteQuestion.ProposeAfter when SiteDemand.Split(body) is var (demand, command) =>
+                await ProposeAfterAsync(demand, command).ConfigureAwait(false),
+            SiteQuestion.Read => await AnswerReadAsync(body, forwarded, stop).ConfigureAwait(false),
+            SiteQuestion.ReadAfter when SiteDemand.Split(body) is var (demand, read) =>
+                await new SiteBarrier(keyspace, this).PassReadAsync(demand).ConfigureAwait(false)
+                    ? await AnswerReadAsync(read, forwarded, stop).ConfigureAwait(false)
+                    : Declined,
+            SiteQuestion.Compare when Fields.TryWhole(body.Span, CompareRequest.Read, out var asked) =>
+                await CompareAsync(asked, stop).ConfigureAwait(false),
+            SiteQuestion.Pull when Fields.TryWhole(body.Span, FeedRequest.Read, out var pull) =>
+                await PullAsync(pull, stop).ConfigureAwait(false),
+            SiteQuestion.Confirm or SiteQuestion.ConfirmItems
+                when Fields.TryWhole(body.Span, AppliedWrite.Read, out var write) =>
+                await new SiteBarrier(keyspace, this).ConfirmAsync(write, stop).ConfigureAwait(false)
+                    ? new(RequestOutcome.Done, default)
+                    : Declined,
+            _ => Declined,
+        };
 
     /// <summary>Runs a read. Returns null if this replica cannot.</summary>
     public async ValueTask<ReadResult?> ReadAsync(TableRead read, ForwardedRead? forwarded, CancellationToken stop)
     {
-        using IReadView? view = await OpenAsync(stop).ConfigureAwait(false);
-        if (view is null) { return null; }
-        if (forwarded is not null) { await forwarded.ReserveAsync(read).ConfigureAwait(false); }
-        try
-        {
-            return !SiteHead.Of(view).IsServing ? new(ReplyStatus.NotServing)
-                : read is ScanPage or MeasureTable or ListVersions
-                    ? await keyspace.Scans.RunOnceAsync(Run, CancellationToken.None).ConfigureAwait(false)
-                : Run();
-        }
-        catch (Exception failure) when (failure is CorruptFileException or DiskException)
-        {
-            Report(failure);
-            return null;
-        }
-
-        ReadResult Run() => read.Run(view, respectsLocks: false);
+        var query = new ReadQuery(keyspace, read, ReadLevel.Linearizable, forwarded) { IsOfSite = true };
+        return (await keyspace.ShardClient.QueryHereAsync(shard, query, stop: stop).ConfigureAwait(false)).Value;
     }
 
     /// <summary>Proposes a command once. Returns null if no reply arrives.</summary>
@@ -198,12 +173,12 @@ internal sealed class LocalSite(TableKeyspace keyspace, ShardId shard) : IDispos
     {
         try
         {
-            using IReadView? view = keyspace.Shards.ReadNow(shard);
+            using IReadView? view = keyspace.ShardClient.OpenNow(shard);
             return view is null ? default : read(view);
         }
         catch (Exception failure) when (failure is CorruptFileException or DiskException)
         {
-            Report(failure);
+            if (failure is CorruptFileException damage) { keyspace.ReportDamage(damage, shard); }
             return default;
         }
     }
@@ -224,16 +199,11 @@ internal sealed class LocalSite(TableKeyspace keyspace, ShardId shard) : IDispos
         return Math.Max(Math.Max(head.LastWrite, wanted), head.End - MaxWaitingRelays);
     }
 
-    private void Report(Exception failure)
-    {
-        if (failure is CorruptFileException damage) { keyspace.ReportDamage(damage, shard); }
-    }
-
     private ValueTask<ProposeResult> ProposeAsync(ReadOnlyMemory<byte> command, long wall, long term = 0)
     {
         var wrapped = new ByteWriter(AtSite.MaxHeaderBytes + command.Length);
         new AtSite(Epoch, wall, command) { Term = term }.Write(wrapped);
-        return keyspace.Node.ProposeAsync(shard, wrapped.WrittenMemory);
+        return keyspace.ShardClient.ProposeHereAsync(shard, wrapped.WrittenMemory);
     }
 
     private async ValueTask<ProposeResult> ProposeAfterAsync(SiteDemand demand, ReadOnlyMemory<byte> command)
@@ -316,7 +286,7 @@ internal sealed class LocalSite(TableKeyspace keyspace, ShardId shard) : IDispos
     }
 
     private async ValueTask<IReadView?> OpenAsync(CancellationToken stop) =>
-        (await keyspace.Node.ReadAsync(shard, ReadLevel.Linearizable, stop).ConfigureAwait(false)).View;
+        (await keyspace.ShardClient.OpenAsync(shard, ReadLevel.Linearizable, stop: stop).ConfigureAwait(false)).View;
 
     private async Task WaitAsync(ShardId site, long mark, TimeSpan limit, CancellationToken stop)
     {

@@ -3,6 +3,7 @@ using Quorate.Core;
 using Quorate.DynamoDb.Machine;
 using Quorate.DynamoDb.Machine.Items;
 using Quorate.DynamoDb.Machine.Sites;
+using Quorate.FrontDoors.Shards;
 using Quorate.Node;
 using Quorate.Replication;
 
@@ -116,8 +117,8 @@ internal sealed class SiteBarrier(TableKeyspace keyspace, LocalSite site)
     {
         if (token is null) { return null; }
         if (keyspace.Current is not { } map) { return Refusal(ReplyStatus.NotServing); }
-        ProposeResult result = await keyspace.Node.ProposeAsync(map.Shard, new ClaimToken(token, site.Shard).ToBytes())
-            .ConfigureAwait(false);
+        ProposeResult result = await keyspace.ShardClient
+            .ProposeHereAsync(map.Shard, new ClaimToken(token, site.Shard).ToBytes()).ConfigureAwait(false);
         return result.Outcome switch
         {
             RequestOutcome.Done when TableReply.Decode(result.Reply.Span).Status == ReplyStatus.Ok => null,
@@ -162,9 +163,10 @@ internal sealed class SiteBarrier(TableKeyspace keyspace, LocalSite site)
         long start = keyspace.Scheduler.GetTimestamp();
         while (true)
         {
-            ProposeResult result = await keyspace.Sites.AskAsync(peer, question, default).ConfigureAwait(false);
+            QueryResult<ReadOnlyMemory<byte>> result =
+                await keyspace.Sites.AskAsync(peer, question, default).ConfigureAwait(false);
             if (result.Outcome != RequestOutcome.Done) { return null; }
-            SiteComparison answer = Fields.Whole(result.Reply.Span, SiteComparison.Read);
+            SiteComparison answer = Fields.Whole(result.Value.Span, SiteComparison.Read);
             if (!answer.IsWriting)
             {
                 bool isKnown = peer == site.Shard || await site

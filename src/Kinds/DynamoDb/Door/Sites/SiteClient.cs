@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using Quorate.Core;
-using Quorate.DynamoDb.Machine;
 using Quorate.DynamoDb.Machine.Reads;
+using Quorate.FrontDoors.Shards;
 using Quorate.Node;
 using Quorate.Replication;
 using ReadResult = Quorate.DynamoDb.Machine.Reads.ReadResult;
@@ -18,8 +18,6 @@ internal sealed class SiteClient(TableKeyspace keyspace)
     private readonly ConcurrentDictionary<ShardId, LocalSite> _local = new();
     private readonly ConcurrentDictionary<ShardId, NodeId> _leaders = new();
     private readonly INodeClient _node = keyspace.Node;
-
-    public static bool IsQuestion(ReadOnlySpan<byte> bytes) => !bytes.IsEmpty && Enum.IsDefined((SiteQuestion)bytes[0]);
 
     public static ReadOnlyMemory<byte> Question(SiteQuestion kind, Action<ByteWriter> write)
     {
@@ -54,31 +52,21 @@ internal sealed class SiteClient(TableKeyspace keyspace)
     ];
 
     /// <summary>Asks the members of a site in turn. It never repeats a command that may have been proposed.</summary>
-    public async Task<ProposeResult> AskAsync(ShardId site, ReadOnlyMemory<byte> question, CancellationToken stop)
+    public async Task<QueryResult<ReadOnlyMemory<byte>>> AskAsync(
+        ShardId site, ReadOnlyMemory<byte> question, CancellationToken stop)
     {
         var kind = (SiteQuestion)question.Span[0];
-        var result = new ProposeResult(RequestOutcome.NoShard, default);
+        var query = new SiteQuery(this, kind, question[1..]);
+        QueryResult<ReadOnlyMemory<byte>> result;
         if (_node.Shows(site))
         {
-            result = await Local(site).AnswerAsync(question, forwarded: null, stop).ConfigureAwait(false);
+            result = await keyspace.ShardClient.QueryHereAsync(site, query, stop: stop).ConfigureAwait(false);
             if (result.Outcome != RequestOutcome.NoShard || !LocalSite.NeedsLeader(kind)) { return result; }
         }
 
-        bool changesNothing =
-            kind is not (SiteQuestion.Propose or SiteQuestion.ProposeIfCaughtUp or SiteQuestion.ProposeAfter);
-        var request = new ShardRequest(DynamoDbKind.Machine.Name, site, question, changesNothing);
-        NodeId leader = _leaders.GetValueOrDefault(site);
-
-        // A search among all members takes a second to give up, and another site can answer sooner.
-        foreach (NodeId member in _node.HoldersOf(site).OrderBy(member => member != leader))
-        {
-            if (member == _node.Node || !_node.IsConnectedTo(member) || _node.ShardCalls is not { } calls) { continue; }
-            result = await calls.AskMemberAsync(member, request, stop).ConfigureAwait(false);
-            if (result.Outcome == RequestOutcome.Done && LocalSite.NeedsLeader(kind)) { _leaders[site] = member; }
-            bool isOpen = result.Outcome == RequestOutcome.Unknown && !changesNothing;
-            if (result.Outcome == RequestOutcome.Done || isOpen || stop.IsCancellationRequested) { break; }
-        }
-
+        (result, NodeId member) = await keyspace.ShardClient
+            .QueryHoldersAsync(site, query, _leaders.GetValueOrDefault(site), stop).ConfigureAwait(false);
+        if (result.IsDone && LocalSite.NeedsLeader(kind)) { _leaders[site] = member; }
         return result;
     }
 
@@ -92,8 +80,8 @@ internal sealed class SiteClient(TableKeyspace keyspace)
 
         ReadOnlyMemory<byte> question =
             demand?.Question(SiteQuestion.ReadAfter, read.Write) ?? Question(SiteQuestion.Read, read.Write);
-        ProposeResult answer = await AskAsync(site, question, default).ConfigureAwait(false);
-        return answer.Outcome == RequestOutcome.Done ? ReadResult.Decode(answer.Reply.Span) : null;
+        QueryResult<ReadOnlyMemory<byte>> answer = await AskAsync(site, question, default).ConfigureAwait(false);
+        return answer.IsDone ? ReadResult.Decode(answer.Value.Span) : null;
     }
 
     /// <summary>Waits for enough answers that are not null, for all answers, or for the timeout.</summary>

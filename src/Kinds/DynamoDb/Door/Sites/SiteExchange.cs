@@ -3,6 +3,7 @@ using Quorate.DynamoDb.Door.Shards;
 using Quorate.DynamoDb.Machine;
 using Quorate.DynamoDb.Machine.Sites;
 using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Shards;
 using Quorate.Node;
 using Quorate.Replication;
 
@@ -86,20 +87,21 @@ internal sealed class SiteExchange(TableKeyspace keyspace) : IShardJob
     {
         if (site.Look(view => FeedRequest.Of(view, peer, FeedBatch.MaxChanges)) is not { } request) { return null; }
         ReadOnlyMemory<byte> question = SiteClient.Question(SiteQuestion.Pull, request.Write);
-        ProposeResult answer = await keyspace.Sites.AskAsync(peer, question, stop).ConfigureAwait(false);
+        QueryResult<ReadOnlyMemory<byte>> answer =
+            await keyspace.Sites.AskAsync(peer, question, stop).ConfigureAwait(false);
         if (answer.Outcome != RequestOutcome.Done)
         {
             site.Followed.TryRemove(peer, out _);
             return null;
         }
 
-        FeedBatch batch = Fields.Whole(answer.Reply.Span, FeedBatch.Read);
+        FeedBatch batch = Fields.Whole(answer.Value.Span, FeedBatch.Read);
         if (site.Look(view => request.ToCommand(batch, view)) is not { } merge) { return batch; }
         TableReply? reply = await site.TryProposeAsync(merge).ConfigureAwait(false);
         if (reply?.Status == ReplyStatus.CatalogueBehind && keyspace.Current is { } map)
         {
             // The catalogue's own shard may have no quorum on this side of a partition.
-            await new CatalogueCopier(keyspace.Shards, map).CopyBetweenAsync(peer, site.Shard, stop)
+            await new CatalogueCopier(keyspace, map).CopyBetweenAsync(peer, site.Shard, stop)
                 .ConfigureAwait(false);
         }
 

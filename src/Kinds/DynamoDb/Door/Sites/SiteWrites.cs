@@ -5,7 +5,7 @@ using Quorate.DynamoDb.Machine;
 using Quorate.DynamoDb.Machine.Items;
 using Quorate.DynamoDb.Machine.Sites;
 using Quorate.DynamoDb.Machine.Transactions;
-using Quorate.Node;
+using Quorate.FrontDoors.Shards;
 using Quorate.Replication;
 
 namespace Quorate.DynamoDb.Door.Sites;
@@ -49,7 +49,8 @@ internal static class SiteWrites
                 if (retry.IsOverdue) { break; }
                 if (holder is not null && holder != site) { continue; }
                 ReadOnlyMemory<byte> question = QuestionOf(command, demand, skipsIfBehind);
-                ProposeResult result = await sites.AskAsync(site, question, default).ConfigureAwait(false);
+                QueryResult<ReadOnlyMemory<byte>> result =
+                    await sites.AskAsync(site, question, default).ConfigureAwait(false);
                 (call.Shard, call.Times) = (site, result.Times);
 
                 // A busy site keeps its writes, because load alone must not cause conflicts.
@@ -60,7 +61,7 @@ internal static class SiteWrites
 
                 if (result.Outcome == RequestOutcome.NoSpace) { refusal = result.Outcome; }
                 if (result.Outcome != RequestOutcome.Done) { continue; }
-                var reply = TableReply.Decode(result.Reply.Span);
+                var reply = TableReply.Decode(result.Value.Span);
                 if (reply.Status == ReplyStatus.Claimed) { holder = ClaimToken.HolderIn(reply); }
                 if (reply.Status == ReplyStatus.Claimed || SiteRetry.IsUnready(reply.Status)) { continue; }
                 if (reply.Status == ReplyStatus.Throttled)

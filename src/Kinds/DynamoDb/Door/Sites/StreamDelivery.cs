@@ -43,7 +43,7 @@ internal sealed class StreamDelivery(TableKeyspace keyspace) : IShardJob
     {
         if (keyspace.Scheduler.GetElapsedTime(_checkedAt) < CheckInterval) { return null; }
         _checkedAt = keyspace.Scheduler.GetTimestamp();
-        using IReadView? first = keyspace.Shards.ReadNow(map.Shard);
+        using IReadView? first = keyspace.ShardClient.OpenNow(map.Shard);
         (LogIndex?, LogIndex?) now = (first?.AppliedIndex, keyspace.Node.StatusOf(site.Shard)?.Applied);
         if (first is null || now == _unawaitedAt || !site.IsCaughtUp
             || site.Look(DeliverRecords.Confirmation) is not { } confirmation)
@@ -59,7 +59,7 @@ internal sealed class StreamDelivery(TableKeyspace keyspace) : IShardJob
     // Every site delivers every change, and only the first copy needs to go through the log.
     private DeliverRecords NewsOf(DeliverRecords command, Keyspace map)
     {
-        using IReadView? first = keyspace.Shards.ReadNow(map.Shard);
+        using IReadView? first = keyspace.ShardClient.OpenNow(map.Shard);
         return first is null ? command : command.Without(first);
     }
 }

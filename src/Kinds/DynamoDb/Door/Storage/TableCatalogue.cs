@@ -76,7 +76,7 @@ internal sealed class TableCatalogue(TableKeyspace keyspace)
         }
 
         bool isCopied = map.IsSpread || map.HasSites;
-        var copier = new CatalogueCopier(keyspace.Shards, map);
+        var copier = new CatalogueCopier(keyspace, map);
         if (isCopied && !await copier.ResyncAsync(keyspace.Node.GivenUpMembers.Count, call.Gone).ConfigureAwait(false))
         {
             throw DynamoDbException.Of(
@@ -121,7 +121,7 @@ internal sealed class TableCatalogue(TableKeyspace keyspace)
     }
 
     private IReadView Open(Keyspace map) =>
-        keyspace.Shards.ReadNow(map.Shard) ?? throw DynamoDbException.OfRead(RequestOutcome.NoShard);
+        keyspace.ShardClient.OpenNow(map.Shard) ?? throw DynamoDbException.OfRead(RequestOutcome.NoShard);
 
     private KnownTables KnownIn(Keyspace map, IReadView view)
     {
@@ -172,7 +172,8 @@ internal sealed class TableCatalogue(TableKeyspace keyspace)
 
     private async Task<RequestOutcome> CatchUpAsync(ShardId shard)
     {
-        Node.ReadResult read = await keyspace.Node.ReadAsync(shard, ReadLevel.Linearizable).ConfigureAwait(false);
+        Node.ReadResult read =
+            await keyspace.ShardClient.OpenAsync(shard, ReadLevel.Linearizable).ConfigureAwait(false);
         read.View?.Dispose();
         return read.Outcome;
     }
@@ -182,7 +183,7 @@ internal sealed class TableCatalogue(TableKeyspace keyspace)
         try
         {
             return await CatchUpAsync(map.Shard).ConfigureAwait(false) == RequestOutcome.Done
-                && await new CatalogueCopier(keyspace.Shards, map).CopyToAllAsync(default).ConfigureAwait(false);
+                && await new CatalogueCopier(keyspace, map).CopyToAllAsync(default).ConfigureAwait(false);
         }
         catch (CorruptFileException damage)
         {

@@ -108,7 +108,7 @@ internal sealed class TableSizes(TableKeyspace keyspace)
             }
         }
 
-        public async Task AdvanceAsync(ShardClient shards, int maxPages)
+        public async Task AdvanceAsync(TableShards shards, int maxPages)
         {
             for (; _next is { } read && Pages < maxPages; Pages++)
             {

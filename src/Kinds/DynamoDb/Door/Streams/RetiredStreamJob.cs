@@ -30,7 +30,7 @@ internal sealed class RetiredStreamJob(TableKeyspace keyspace) : IShardJob
     /// <inheritdoc/>
     public async Task<bool> RunAsync(Keyspace map, ShardId shard, CancellationToken stop)
     {
-        using (IReadView? view = keyspace.Shards.ReadNow(shard))
+        using (IReadView? view = keyspace.ShardClient.OpenNow(shard))
         {
             if (view is null) { return false; }
             long revision = TableHead.Read(view).Revision;
@@ -43,7 +43,7 @@ internal sealed class RetiredStreamJob(TableKeyspace keyspace) : IShardJob
         }
 
         if (!IsOldestDue) { return _oldest is null; }
-        var copier = new CatalogueCopier(keyspace.Shards, map);
+        var copier = new CatalogueCopier(keyspace, map);
         if (map.HasOneShard || await copier.ResyncAsync(keyspace.Node.GivenUpMembers.Count, stop).ConfigureAwait(false))
         {
             await keyspace.Shards.TryProposeAsync(shard, new DeleteTable(_oldest!.Id), stop).ConfigureAwait(false);
