@@ -7,7 +7,6 @@ using Quorate.S3.Machine;
 using Quorate.S3.Machine.Bodies;
 using Quorate.S3.Machine.Chunks;
 using Quorate.S3.Machine.Index;
-using Quorate.S3.Machine.Volumes;
 using Quorate.Tests.S3.Chunks;
 using Quorate.Tests.S3.Index;
 using Quorate.Tests.StateMachines;
@@ -218,15 +217,14 @@ public class StorageUpkeepTests
     {
         using var cluster = new UpkeepCluster();
         StoredBody body = cluster.Put("key");
-        ByteWriter question = ShardAnswers.Begin(ShardQuestion.FindRows, isFresh: false);
-        ListCodec.WriteIds(question, [UpkeepCluster.IdOf(body)]);
+        ReadOnlyMemory<byte> question = new FindRowsQuery(isFresh: false, [UpkeepCluster.IdOf(body)]).Encode();
         Assert.False(IsAnswered(ChunkCluster.Index, question.Length));
         Assert.Equal(
             [question.Length],
             Enumerable.Range(0, question.Length + 1).Where(length => IsAnswered(body.Chunks[0].Volume, length)));
 
         bool IsAnswered(ShardId shard, int length) => !cluster.Chunks.Run(
-            ShardAnswers.AnswerAsync(cluster.Node, shard, question.WrittenMemory[..length], default)).Reply.IsEmpty;
+            cluster.Upkeeps[0].AnswerAsync(shard, question[..length], default)).Reply.IsEmpty;
     }
 
     private static void Delete(UpkeepCluster cluster, StoredBody body, params int[] members) =>

@@ -124,7 +124,8 @@ internal sealed class S3Exchange(S3Session session) : IDisposable
     public async ValueTask RefreshViewAsync()
     {
         ReleaseView();
-        ReadResult read = await Keyspace.ReadAsync(Shard, ReadLevel.Linearizable, Inline).ConfigureAwait(false);
+        ReadResult read =
+            await Keyspace.ShardClient.OpenAsync(Shard, ReadLevel.Linearizable, Inline).ConfigureAwait(false);
         (Times, Clock) = (read.Times ?? Times, read.Clock);
         session.View = read.View ?? throw S3Exception.Of(
             read.Outcome == RequestOutcome.Unknown ? RequestOutcome.NoLeader : read.Outcome, Keyspace.HoldReason);
@@ -143,12 +144,8 @@ internal sealed class S3Exchange(S3Session session) : IDisposable
     public async ValueTask<ReadOnlyMemory<byte>> ProposeAsync(ReadOnlyMemory<byte> command)
     {
         ReleaseView();
-        ValueTask<ProposeResult> proposed;
-        DoorThread.Caller = Inline;
-        try { proposed = Keyspace.Node.ProposeAsync(Shard, command, Gone); }
-        finally { DoorThread.Caller = null; }
-
-        ProposeResult result = await proposed.ConfigureAwait(false);
+        ProposeResult result =
+            await Keyspace.ShardClient.ProposeHereAsync(Shard, command, Inline, Gone).ConfigureAwait(false);
         Times = result.Times ?? Times;
         return result.Outcome == RequestOutcome.Done ? result.Reply : throw S3Exception.Of(result.Outcome);
     }

@@ -21,7 +21,7 @@ internal sealed class BackupDoor(INodeClient node, ChunkService chunks, StorageU
     public async Task<bool> HoldAsync(ShardId keyspace, ulong id, TimeSpan time, CancellationToken stop)
     {
         Task<ProposeResult> proposal =
-            ShardAnswers.RouterOf(node).ProposeAsync(keyspace, new HoldForBackup(id, time).ToBytes(), stop).AsTask();
+            S3Queries.ClientOf(node).ProposeAsync(keyspace, new HoldForBackup(id, time).ToBytes(), stop: stop).AsTask();
         await EndOnPoolAsync(proposal).ConfigureAwait(false);
         return await proposal.ConfigureAwait(false) is { Outcome: RequestOutcome.Done } result
             && IndexReply.Read(result.Reply.Span).Status == IndexStatus.Ok;

@@ -1,5 +1,5 @@
-using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.FrontDoors.Shards;
 using Quorate.Node;
 using Quorate.Replication;
 using Quorate.S3.Machine.Bodies;
@@ -11,23 +11,6 @@ namespace Quorate.S3.Door.Upkeep;
 /// <summary>Reaches the index of a keyspace from any member. Thread-safe.</summary>
 internal sealed class IndexClient(INodeClient node)
 {
-    /// <summary>Answers the question of <see cref="JudgeAsync"/>.</summary>
-    public static void Judge(IStoreReader index, ref ByteReader question, ByteWriter reply)
-    {
-        var volume = new ShardId(question.VarUInt());
-        ImmutableArray<ChunkId> ids = ListCodec.ReadIds(ref question);
-        uint epoch = BodyQueries.Epoch(index);
-        StoredBody? body = null;
-        ListCodec.Write(reply, ids, (id, to) =>
-        {
-            if (body?.Id != id.Body) { body = BodyQueries.Find(index, id.Body); }
-            (ChunkFate fate, int length, uint crc) = DeletionRules.Judge(volume, id, epoch, body);
-            to.U8((byte)fate);
-            to.VarUInt((ulong)length);
-            to.U32(crc);
-        });
-    }
-
     /// <summary>Asks for the verdict on one batch of a volume's chunks. Returns null if there is no answer.</summary>
     /// <remarks>
     /// An index that a restore fills has its epoch before it has its bodies. So there is no answer during a restore,
@@ -37,11 +20,9 @@ internal sealed class IndexClient(INodeClient node)
         ShardId index, ShardId volume, ChunkId[] ids, bool isFresh, CancellationToken stop)
     {
         if (node.Keyspaces.Find(index) is not { IsRestoring: false }) { return null; }
-        ByteWriter question = ShardAnswers.Begin(ShardQuestion.Verdicts, isFresh);
-        question.VarUInt(volume.Value);
-        ListCodec.WriteIds(question, ids);
+        var query = new VerdictsQuery(isFresh, volume, ids);
         IndexVerdict[]? verdicts =
-            await ShardAnswers.AskAsync(node, index, question, ReadVerdicts, stop).ConfigureAwait(false);
+            (await S3Queries.ClientOf(node).QueryAsync(index, query, stop: stop).ConfigureAwait(false)).Value;
         return verdicts?.Length == ids.Length ? verdicts : null;
     }
 
@@ -49,7 +30,7 @@ internal sealed class IndexClient(INodeClient node)
     public async ValueTask<IndexReply?> ProposeAsync(ShardId index, IndexCommand command, CancellationToken stop)
     {
         ProposeResult result =
-            await ShardAnswers.RouterOf(node).ProposeAsync(index, command.ToBytes(), stop).ConfigureAwait(false);
+            await S3Queries.ClientOf(node).ProposeAsync(index, command.ToBytes(), stop: stop).ConfigureAwait(false);
         return result is { Outcome: RequestOutcome.Done, Reply.IsEmpty: false }
             ? IndexReply.Read(result.Reply.Span)
             : null;
@@ -58,10 +39,45 @@ internal sealed class IndexClient(INodeClient node)
     /// <summary>Begins the next epoch, if the current one has lasted long enough.</summary>
     public ValueTask<IndexReply?> RaiseEpochAsync(ShardId index, TimeSpan minLength, CancellationToken stop) =>
         ProposeAsync(index, new RaiseEpoch(minLength), stop);
+}
 
-    private static IndexVerdict[] ReadVerdicts(ref ByteReader reader) =>
+/// <summary>Asks an index whether it needs some chunks of a volume.</summary>
+internal sealed class VerdictsQuery(bool isFresh, ShardId volume, IReadOnlyList<ChunkId> ids)
+    : S3Query<IndexVerdict[]>(ShardQuestion.Verdicts, isFresh)
+{
+    public override ValueTask<QueryResult<IndexVerdict[]>> RunAsync(QuerySource source)
+    {
+        if (KeyspaceOfIndex(source) is not { IsRestoring: false }) { return new(Declined); }
+        uint epoch = BodyQueries.Epoch(source.View);
+        var verdicts = new IndexVerdict[ids.Count];
+        StoredBody? body = null;
+        for (int i = 0; i < verdicts.Length; i++)
+        {
+            if (body?.Id != ids[i].Body) { body = BodyQueries.Find(source.View, ids[i].Body); }
+            verdicts[i] = DeletionRules.Judge(volume, ids[i], epoch, body);
+        }
+
+        return new(Done(verdicts));
+    }
+
+    protected override void WriteFields(ByteWriter to)
+    {
+        to.VarUInt(volume.Value);
+        ListCodec.WriteIds(to, ids);
+    }
+
+    protected override void WriteAnswer(IndexVerdict[] answer, ByteWriter to) =>
+        ListCodec.Write(to, answer, static (verdict, writer) =>
+        {
+            (ChunkFate fate, int length, uint crc) = verdict;
+            writer.U8((byte)fate);
+            writer.VarUInt((ulong)length);
+            writer.U32(crc);
+        });
+
+    protected override IndexVerdict[] ReadAnswer(ref ByteReader from) =>
     [
-        .. ListCodec.Read(ref reader, LedgerCommands.MaxBatch, static (ref from) =>
-            new IndexVerdict((ChunkFate)from.U8(), from.Count(int.MaxValue), from.U32())),
+        .. ListCodec.Read(ref from, LedgerCommands.MaxBatch, static (ref one) =>
+            new IndexVerdict((ChunkFate)one.U8(), one.Count(int.MaxValue), one.U32())),
     ];
 }

@@ -1,10 +1,6 @@
 using Quorate.Core;
-using Quorate.FrontDoors.Host;
 using Quorate.Node;
-using Quorate.Replication;
-using Quorate.S3.Machine;
 using Quorate.S3.Machine.Bodies;
-using Quorate.S3.Machine.Volumes;
 
 namespace Quorate.S3.Door.Upkeep;
 
@@ -35,7 +31,7 @@ internal sealed record ChunkShortfall(long Missing, long Unchecked);
 /// <remarks>A query needs no quorum. It returns null if the member did not answer.</remarks>
 /// <param name="node">This member.</param>
 /// <param name="own">Answers for this member. Without it, only other members answer.</param>
-internal sealed class ReplicaClient(INodeClient node, ReplicaAnswers? own = null)
+internal sealed class ReplicaClient(INodeClient node, LocalReplicas? own = null)
 {
     /// <summary>The fragment in the member's file of each chunk. Only headers are read.</summary>
     public ValueTask<int?[]?> FragmentsAsync(NodeId member, ShardId volume, ChunkId[] ids, CancellationToken stop) =>
@@ -43,30 +39,17 @@ internal sealed class ReplicaClient(INodeClient node, ReplicaAnswers? own = null
 
     /// <summary>The same. For a durable answer, the member also syncs the names of the files.</summary>
     public ValueTask<int?[]?> FragmentsAsync(
-        NodeId member, ShardId volume, ChunkId[] ids, bool isDurable, CancellationToken stop)
-    {
-        ByteWriter question = ShardAnswers.Begin(ShardQuestion.Fragments, isFresh: isDurable);
-        ListCodec.WriteIds(question, ids);
-        return AskAsync(member, volume, question, Read, stop);
-
-        int?[] Read(ref ByteReader reader)
-        {
-            int?[] fragments = new int?[ids.Length];
-            for (int i = 0; i < fragments.Length; i++) { fragments[i] = reader.Bool() ? reader.U8() : null; }
-            return fragments;
-        }
-    }
+        NodeId member, ShardId volume, ChunkId[] ids, bool isDurable, CancellationToken stop) =>
+        AskAsync(member, volume, new FragmentsQuery(own, isDurable, ids), stop);
 
     /// <summary>How far the member has come.</summary>
-    public ValueTask<ReplicaProgress?> ProgressAsync(NodeId member, ShardId volume, CancellationToken stop) => AskAsync(
-        member, volume, ShardAnswers.Begin(ShardQuestion.Progress, isFresh: false),
-        static (ref ByteReader from) => new ReplicaProgress(from.VarInt(), from.VarInt(), from.Bool()), stop);
+    public ValueTask<ReplicaProgress?> ProgressAsync(NodeId member, ShardId volume, CancellationToken stop) =>
+        AskAsync(member, volume, new ProgressQuery(own, isFresh: false), stop);
 
     /// <summary>How far the member has come with an index.</summary>
     public ValueTask<IndexProgress?> IndexProgressAsync(
-        NodeId member, ShardId index, bool isFresh, CancellationToken stop) => AskAsync(
-        member, index, ShardAnswers.Begin(ShardQuestion.IndexProgress, isFresh),
-        static (ref ByteReader from) => new IndexProgress(new(from.U64()), from.Count(int.MaxValue)), stop);
+        NodeId member, ShardId index, bool isFresh, CancellationToken stop) =>
+        AskAsync(member, index, new IndexProgressQuery(own, isFresh), stop);
 
     /// <summary>Asks the leader of an index for a position that includes all that is committed now.</summary>
     public async ValueTask<LogIndex?> CommittedAsync(ShardId index, CancellationToken stop) =>
@@ -89,38 +72,9 @@ internal sealed class ReplicaClient(INodeClient node, ReplicaAnswers? own = null
         NodeId member, ShardId shard, IReadOnlyCollection<NodeId> survivors, CancellationToken stop)
     {
         bool isIndex = node.Keyspaces.Find(shard)?.Shard == shard;
-        ByteWriter question =
-            ShardAnswers.Begin(isIndex ? ShardQuestion.IndexShortfall : ShardQuestion.Shortfall, isFresh: false);
-        ListCodec.Write(question, survivors, static (one, to) => to.U64(one.Value));
-        return AskAsync(
-            member, shard, question, static (ref ByteReader from) => new ChunkShortfall(from.VarInt(), from.VarInt()),
-            stop);
+        return AskAsync(member, shard, new ShortfallQuery(own, isIndex, isFresh: false, [.. survivors]), stop);
     }
 
-    private async ValueTask<T?> AskAsync<T>(
-        NodeId member, ShardId volume, ByteWriter question, ValueDecoder<T> read, CancellationToken stop)
-        where T : class
-    {
-        ReadOnlyMemory<byte> reply = default;
-        int level = question.Written[0] > (byte)ShardQuestion.Shortfall
-            ? FeatureLevel.FifthRelease
-            : FeatureLevel.StandbyMembers;
-        if (member == node.Node && own is not null)
-        {
-            ShardAnswer answer = await own.AnswerAsync(volume, question.WrittenMemory, stop).ConfigureAwait(false);
-            reply = answer.Reply;
-        }
-        else if (member != node.Node && node.Level >= level && node.IsConnectedTo(member)
-            && node.ShardCalls is { } calls)
-        {
-            var request = new ShardRequest(S3Kind.Machine.Name, volume, question.WrittenMemory, ChangesNothing: true);
-            ProposeResult result = await calls.AskMemberAsync(member, request, stop).ConfigureAwait(false);
-            if (result.Outcome == RequestOutcome.Done) { reply = result.Reply; }
-        }
-
-        if (reply.IsEmpty) { return null; }
-        var reader = new ByteReader(reply.Span);
-        T value = read(ref reader);
-        return reader.AtEnd ? value : null;
-    }
+    private async ValueTask<T?> AskAsync<T>(NodeId member, ShardId shard, S3Query<T> query, CancellationToken stop) =>
+        (await S3Queries.ClientOf(node).QueryMemberAsync(member, shard, query, stop).ConfigureAwait(false)).Value;
 }

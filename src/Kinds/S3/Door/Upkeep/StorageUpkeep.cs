@@ -25,7 +25,7 @@ internal sealed class StorageUpkeep
 
     private readonly UpkeepContext _context;
     private readonly KeeperSet _keepers;
-    private readonly ReplicaAnswers _answers;
+    private readonly LocalReplicas _own;
     private readonly ReplicaClient _replicas;
     private readonly Dictionary<ShardId, Task> _standbys = [];
     private volatile Selection _selection = new(KeyspaceList.Empty, []);
@@ -35,8 +35,8 @@ internal sealed class StorageUpkeep
     {
         _context = new(node, chunks, scheduler, limits, log ?? NoLog.Instance);
         _keepers = new(_context);
-        _answers = new(_context, _keepers);
-        _replicas = new(node, _answers);
+        _own = new(_context, _keepers);
+        _replicas = new(node, _own);
         chunks.Files.Damaged = (volume, id) => _keepers.Find(volume)?.Suspects.Add(id);
         node.AddHealthCheck(Problems);
     }
@@ -95,10 +95,13 @@ internal sealed class StorageUpkeep
     }
 
     /// <inheritdoc cref="IShardDoor.AnswerAsync"/>
-    public ValueTask<ShardAnswer> AnswerAsync(ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop) =>
-        ReplicaAnswers.Takes(question.Span)
-            ? _answers.AnswerAsync(shard, question, stop)
-            : ShardAnswers.AnswerAsync(_context.Node, shard, question, stop);
+    public async ValueTask<ShardAnswer> AnswerAsync(
+        ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop)
+    {
+        ProposeResult result =
+            await _context.Shards.AnswerAsync(S3Queries.Table, _own, shard, question, stop).ConfigureAwait(false);
+        return new(result.Outcome, result.Reply);
+    }
 
     /// <inheritdoc cref="IChunkDoor.CountMissingAsync"/>
     public Task<List<MissingChunks>> CountMissingAsync(RecoveryPlan plan, CancellationToken stop) =>

@@ -1,9 +1,9 @@
 using System.Collections.Concurrent;
 using Quorate.Core;
 using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Shards;
 using Quorate.Node;
 using Quorate.Node.Logging;
-using Quorate.Replication;
 using Quorate.S3.Door.Chunks;
 using Quorate.S3.Machine;
 
@@ -27,6 +27,8 @@ internal sealed class UpkeepContext(
     public S3Limits Limits => limits;
 
     public INodeLog Log => log;
+
+    public ShardClient Shards { get; } = S3Queries.ClientOf(node);
 
     public VolumeClient Volumes { get; } = new(node);
 
@@ -62,11 +64,7 @@ internal sealed class UpkeepContext(
     public TimeSpan WithinEpoch(TimeSpan period) => period < limits.Epoch / 4 ? period : limits.Epoch / 4;
 
     /// <summary>Opens a view of this member's replica, which the caller disposes of; null without a state.</summary>
-    public IReadView? ReadLocal(ShardId shard)
-    {
-        ValueTask<ReadResult> read = node.ReadAsync(shard, ReadLevel.Local); // A local read does not wait.
-        return read.IsCompletedSuccessfully ? read.Result.View : null;
-    }
+    public IReadView? ReadLocal(ShardId shard) => Shards.OpenNow(shard);
 
     /// <summary>Waits, and continues on a thread that may do long work.</summary>
     public async Task PauseAsync(TimeSpan time, CancellationToken stop)

@@ -49,7 +49,7 @@ internal sealed class VolumeClient(INodeClient node, StorageUpkeep? upkeep = nul
         ShardId volume, ReadOnlyMemory<byte> command, CancellationToken stop)
     {
         ProposeResult result =
-            await ShardAnswers.RouterOf(node).ProposeAsync(volume, command, stop).ConfigureAwait(false);
+            await S3Queries.ClientOf(node).ProposeAsync(volume, command, stop: stop).ConfigureAwait(false);
         return new(result.Outcome, result.Reply.Span is [var status] ? (LedgerStatus)status : LedgerStatus.Malformed);
     }
 
@@ -60,9 +60,7 @@ internal sealed class VolumeClient(INodeClient node, StorageUpkeep? upkeep = nul
     /// <summary>The same, and from a linearizable view if it must be fresh.</summary>
     public async ValueTask<VolumeStatus?> StatusAsync(ShardId volume, bool isFresh, CancellationToken stop)
     {
-        ByteWriter question = ShardAnswers.Begin(ShardQuestion.VolumeStatus, isFresh);
-        VolumeStatus? status =
-            await ShardAnswers.AskAsync(node, volume, question, VolumeStatus.Read, stop).ConfigureAwait(false);
+        VolumeStatus? status = await AskAsync(volume, new StatusQuery(isFresh), stop).ConfigureAwait(false);
         if (status is not { HasOrphans: true }) { return status; }
         if (status.Replicas.Any(one => one.IsVoter && one.Node == node.Node)
             && upkeep?.ProgressOf(volume)?.IsVerifyingAt(status.Head.Sequence) == true)
@@ -79,17 +77,12 @@ internal sealed class VolumeClient(INodeClient node, StorageUpkeep? upkeep = nul
     }
 
     /// <summary>The totals and the replicas from a linearizable view, and by the ledger alone.</summary>
-    public ValueTask<VolumeStatus?> FreshStatusAsync(ShardId volume, CancellationToken stop) => ShardAnswers.AskAsync(
-        node, volume, ShardAnswers.Begin(ShardQuestion.VolumeStatus, isFresh: true), VolumeStatus.Read, stop);
+    public ValueTask<VolumeStatus?> FreshStatusAsync(ShardId volume, CancellationToken stop) =>
+        AskAsync(volume, new StatusQuery(isFresh: true), stop);
 
     /// <summary>The next page of a ledger's rows. It is empty at the end.</summary>
-    public ValueTask<LedgerRow[]?> ListAsync(ShardId volume, ChunkId? after, bool isFresh, CancellationToken stop)
-    {
-        ByteWriter question = ShardAnswers.Begin(ShardQuestion.ListRows, isFresh);
-        question.Bool(after is not null);
-        after?.Write(question);
-        return ShardAnswers.AskAsync(node, volume, question, ReadRows, stop);
-    }
+    public ValueTask<LedgerRow[]?> ListAsync(ShardId volume, ChunkId? after, bool isFresh, CancellationToken stop) =>
+        AskAsync(volume, new ListRowsQuery(isFresh, after), stop);
 
     /// <summary>The rows of those chunks that the ledger has, in the order of the ids.</summary>
     public async ValueTask<List<LedgerRow>?> FindAsync(
@@ -98,10 +91,7 @@ internal sealed class VolumeClient(INodeClient node, StorageUpkeep? upkeep = nul
         List<LedgerRow> found = [];
         foreach (ChunkId[] batch in ids.Chunk(LedgerCommands.MaxBatch))
         {
-            ByteWriter question = ShardAnswers.Begin(ShardQuestion.FindRows, isFresh);
-            ListCodec.WriteIds(question, batch);
-            LedgerRow[]? rows =
-                await ShardAnswers.AskAsync(node, volume, question, ReadRows, stop).ConfigureAwait(false);
+            LedgerRow[]? rows = await AskAsync(volume, new FindRowsQuery(isFresh, batch), stop).ConfigureAwait(false);
             if (rows is null) { return null; }
             found.AddRange(rows);
         }
@@ -129,6 +119,6 @@ internal sealed class VolumeClient(INodeClient node, StorageUpkeep? upkeep = nul
         return new(id, status.HealthOf(set), [.. holders]);
     }
 
-    private static LedgerRow[] ReadRows(ref ByteReader reader) =>
-        [.. ListCodec.Read(ref reader, LedgerCommands.MaxBatch, LedgerRow.Read)];
+    private async ValueTask<T?> AskAsync<T>(ShardId volume, S3Query<T> query, CancellationToken stop) =>
+        (await S3Queries.ClientOf(node).QueryAsync(volume, query, stop: stop).ConfigureAwait(false)).Value;
 }

@@ -165,7 +165,7 @@ internal sealed class ObjectReader(S3Keyspace keyspace, ShardId index, Cancellat
     private async ValueTask HoldAndPassAsync(ReadOnlyMemory<byte> bytes, BodySink sink)
     {
         byte[] hold = new HoldContent(_content, keyspace.Limits.Grace).ToBytes();
-        await keyspace.Node.ProposeAsync(index, hold, stop).ConfigureAwait(false);
+        await keyspace.ShardClient.ProposeHereAsync(index, hold, stop: stop).ConfigureAwait(false);
         _heldAt = keyspace.Scheduler.GetTimestamp();
         await sink(bytes).ConfigureAwait(false);
     }
@@ -173,7 +173,7 @@ internal sealed class ObjectReader(S3Keyspace keyspace, ShardId index, Cancellat
     // The parts of an object never change, so any view that has them will do.
     private async ValueTask NextPartAsync()
     {
-        var read = await keyspace.ReadAsync(index, ReadLevel.Local, caller: null).ConfigureAwait(false);
+        var read = await keyspace.ShardClient.OpenAsync(index, ReadLevel.Local).ConfigureAwait(false);
         using IReadView view = read.View ?? throw new S3Exception(S3Error.ServiceUnavailable);
         LoadPart(view);
     }

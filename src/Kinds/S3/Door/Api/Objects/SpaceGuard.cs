@@ -54,7 +54,7 @@ internal sealed class SpaceGuard(S3Keyspace keyspace)
         return keyspace.Scheduler.CreateTimer(Renew, null, RenewalPeriod, RenewalPeriod);
 
         ValueTask<ProposeResult> HoldAsync(CancellationToken cancel) =>
-            keyspace.Node.ProposeAsync(index, new HoldContent(content, HoldPeriod).ToBytes(), cancel);
+            keyspace.ShardClient.ProposeHereAsync(index, new HoldContent(content, HoldPeriod).ToBytes(), stop: cancel);
 
         void Renew(object? state)
         {
@@ -77,7 +77,7 @@ internal sealed class SpaceGuard(S3Keyspace keyspace)
 
     private async ValueTask<bool> HasGarbageAsync(ShardId index)
     {
-        var read = await keyspace.ReadAsync(index, ReadLevel.Local, caller: null).ConfigureAwait(false);
+        var read = await keyspace.ShardClient.OpenAsync(index, ReadLevel.Local).ConfigureAwait(false);
         using IReadView? view = read.View;
         return view is not null && (BodyQueries.HasGrace(view) || BodyQueries.Trash(view, max: 1).Count > 0);
     }
