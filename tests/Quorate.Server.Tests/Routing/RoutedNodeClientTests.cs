@@ -41,9 +41,9 @@ public sealed class RoutedNodeClientTests
         await tables.TryProposeAsync(Second, new ReleaseOutbox(), default);
         await tables.TryReadAsync(Second, new ReadProgress(), ReadLevel.Linearizable, default);
 
-        using var topics = new KeyspaceShards(node, DoorScheduler.Pool);
+        var topics = KafkaQueries.ClientOf(node);
         await topics.ProposeAsync(Second, Command);
-        await topics.AskAsync(RemotePartition.Question, Second, Command, default);
+        await topics.QueryAsync(Second, new PartitionQuery(true, false, false, room: 9, []));
 
         Assert.Equal(
             [
@@ -51,7 +51,7 @@ public sealed class RoutedNodeClientTests
                 "s3 3 01AB once", "s3 3 2000 repeatable", "s3 3 2001 repeatable", "s3 3 21010100 repeatable",
                 "s3 3 220000 repeatable", "s3 2 30010300 repeatable",
                 "dynamodb 3 0125 once", "dynamodb 3 020120 repeatable",
-                "kafka 3 01AB once", "kafka 3 02AB repeatable",
+                "kafka 3 01AB once", "kafka 3 02010009 repeatable",
             ],
             node.Forwarded.Select(static one => string.Join(
                 ' ', one.Door, one.Shard.Value, Convert.ToHexString([.. one.Body.ToArray().Take(4)]),

@@ -94,7 +94,7 @@ internal sealed class Compactor
 
     private List<(uint Partition, Topic Topic)> FindDue(KafkaKeyspace keyspace, ShardId shard)
     {
-        using IReadView? view = keyspace.ReadNow(shard);
+        using IReadView? view = keyspace.ShardClient.OpenNow(shard);
         if (view is null || keyspace.Node.StatusOf(shard) is not { } status || !IsOurs(keyspace, status, view))
         {
             return [];
@@ -123,7 +123,7 @@ internal sealed class Compactor
         try
         {
             CompactionPass? pass;
-            using (IReadView? view = keyspace.ReadNow(shard))
+            using (IReadView? view = keyspace.ShardClient.OpenNow(shard))
             {
                 if (view is null) { return; }
                 bool isHere = IsIn(keyspace, shard, partition);
@@ -175,7 +175,7 @@ internal sealed class Compactor
         {
             var command = new ByteWriter();
             long begun = Stopwatch.GetTimestamp();
-            using (IReadView? view = keyspace.ReadNow(shard))
+            using (IReadView? view = keyspace.ShardClient.OpenNow(shard))
             {
                 if (view is null) { return; }
                 hasMore = pass.Step(view, command);

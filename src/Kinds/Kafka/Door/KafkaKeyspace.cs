@@ -30,7 +30,7 @@ namespace Quorate.Kafka.Door;
 internal sealed class KafkaKeyspace(
     INodeClient node, string name, INodeLog log, DoorScheduler? scheduler = null, Catalog? catalog = null,
     ShardChanges? changes = null)
-    : KeyspaceHandle(new(node, KafkaKind.Machine.Name), name, KafkaKind.Machine.Id, scheduler), IDisposable
+    : KeyspaceHandle(KafkaQueries.ClientOf(node), name, KafkaKind.Machine.Id, scheduler), IDisposable
 {
     private readonly LineLimiter _limiter = new(TimeSpan.FromMinutes(1));
     private readonly ImmutableDictionary<short, CallMeter> _meters =
@@ -42,8 +42,9 @@ internal sealed class KafkaKeyspace(
     /// <summary>What clients call the cluster: some refuse to go from one to another.</summary>
     public string ClusterId { get; } = $"{node.Cluster.Value:x16}-{name}";
 
-    /// <summary>Reaches its shards, and wakes their consumers.</summary>
-    public KeyspaceShards Shards { get; } = new(node, scheduler ?? DoorScheduler.Of(node), changes);
+    /// <summary>Caches facts about its shards, and wakes their consumers.</summary>
+    public KeyspaceShards Shards { get; } =
+        new(KafkaQueries.ClientOf(node), scheduler ?? DoorScheduler.Of(node), changes);
 
     /// <summary>Keeps the sessions of group members out of the log. Default: null, every heartbeat is logged.</summary>
     public QuietGroups? Quiet { get; init; }
@@ -117,7 +118,7 @@ internal sealed class KafkaKeyspace(
         if (Find() is not { } shard) { return (StreamError.NotLeaderOrFollower, default); }
         if (Access.WasOff)
         {
-            ProposeResult result = await Node.ProposeAsync(shard, command, stop).ConfigureAwait(false);
+            ProposeResult result = await ShardClient.ProposeHereAsync(shard, command, stop: stop).ConfigureAwait(false);
             _session?.Note(result.Times);
             if (result.Outcome != RequestOutcome.Done || result.Reply.Length > 0) { return (ErrorOf(result.Outcome), result.Reply); }
 
@@ -136,17 +137,10 @@ internal sealed class KafkaKeyspace(
     {
         var signed = new ProposalBuffers { Order = order };
         SentCommand.Write(signed.Command, Caller, command.Span);
-        ProposeResult sent = await Node.ProposeAsync(shard, signed, stop).ConfigureAwait(false);
+        ProposeResult sent = await ShardClient.ProposeHereAsync(shard, signed, stop: stop).ConfigureAwait(false);
         if (sent.Outcome != RequestOutcome.Done) { return (ErrorOf(sent.Outcome), default, sent.Times); }
         (StreamError refusal, ReadOnlyMemory<byte> reply) = SentCommand.ReadReply(sent.Reply);
         return refusal != StreamError.IllegalSaslState ? (refusal, reply, sent.Times) : throw NotLoggedIn();
-    }
-
-    /// <summary>Opens a view of any shard's applied state, which the caller disposes of; null without one.</summary>
-    public IReadView? ReadNow(ShardId shard)
-    {
-        ValueTask<ReadResult> read = Node.ReadAsync(shard, ReadLevel.Local); // A local read does not wait.
-        return read.IsCompletedSuccessfully ? read.Result.View : null;
     }
 
     /// <summary>Opens a view, to be disposed of; null if there is none in time.</summary>
@@ -156,7 +150,7 @@ internal sealed class KafkaKeyspace(
         while (true)
         {
             if (Find() is not { } shard) { return null; }
-            ReadResult read = await Node.ReadAsync(shard, level, stop).ConfigureAwait(false);
+            ReadResult read = await ShardClient.OpenAsync(shard, level, stop: stop).ConfigureAwait(false);
             _session?.Note(read.Times);
             if (read.View is not { } view) { return null; }
             if (Access.Knows(shard, view, Caller)) { return view; }

@@ -72,7 +72,7 @@ internal sealed class KafkaServer(KafkaServerOptions options) : ConnectionDoor<K
         ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop)
     {
         ProposeResult answer =
-            await KeyspaceShards.AnswerAsync(_options.Node, shard, question, stop).ConfigureAwait(false);
+            await KafkaQueries.AnswerAsync(_options.Node, shard, question, stop).ConfigureAwait(false);
         return new(answer.Outcome, answer.Reply);
     }
 

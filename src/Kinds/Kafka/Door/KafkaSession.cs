@@ -223,14 +223,15 @@ internal sealed class KafkaSession(KafkaKeyspace keyspace, string listener, EndP
         if (keyspace.Node.Shows(shard))
         {
             buffers.Order = order;
-            ProposeResult result = await keyspace.ProposeAsync(shard, buffers, this, Gone).ConfigureAwait(false);
+            ProposeResult result =
+                await keyspace.ShardClient.ProposeHereAsync(shard, buffers, this, Gone).ConfigureAwait(false);
             return Ended(order, KafkaKeyspace.ErrorOf(result.Outcome), result.Times);
         }
 
         // Commands that other members propose have no order, so clients that pipeline must go there themselves.
         if (!UsesOneMember) { return Ended(order, StreamError.NotLeaderOrFollower, null); }
         ProposeResult sent =
-            await keyspace.Shards.ProposeAsync(shard, buffers.Command.ToArray(), Gone).ConfigureAwait(false);
+            await keyspace.ShardClient.ProposeAsync(shard, buffers.Command.ToArray(), stop: Gone).ConfigureAwait(false);
         buffers.Reply.Clear();
         buffers.Reply.Raw(sent.Reply.Span);
         return Ended(order, KafkaKeyspace.ErrorOf(sent.Outcome), sent.Times);
@@ -246,7 +247,8 @@ internal sealed class KafkaSession(KafkaKeyspace keyspace, string listener, EndP
         if (keyspace.Access.WasOff && Caller.User.Length == 0)
         {
             buffers.Order = order;
-            ProposeResult result = await keyspace.ProposeAsync(shard, buffers, this, Gone).ConfigureAwait(false);
+            ProposeResult result =
+                await keyspace.ShardClient.ProposeHereAsync(shard, buffers, this, Gone).ConfigureAwait(false);
             bool needsLogin = result.Outcome == RequestOutcome.Done && buffers.Reply.Length == 0;
             if (needsLogin) { throw KafkaKeyspace.NotLoggedIn(); }
             return Ended(order, KafkaKeyspace.ErrorOf(result.Outcome), result.Times);

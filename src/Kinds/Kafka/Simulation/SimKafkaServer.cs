@@ -85,7 +85,7 @@ internal sealed class SimKafkaServer(SimCluster cluster, SimNode node, ShardId s
     }
 
     protected override ValueTask<ProposeResult> AnswerAsync(ShardRequest question, CancellationToken stop) =>
-        KeyspaceShards.AnswerAsync(_keyspace!.Node, question.Shard, question.Body, stop);
+        KafkaQueries.AnswerAsync(_keyspace!.Node, question.Shard, question.Body, stop);
 
     protected override Task ServeAsync(ConnectionContext connection) => KafkaConnection.ServeAsync(
         connection, _keyspace!, "simulated", MostRequestBytes, known: default, CancellationToken.None);

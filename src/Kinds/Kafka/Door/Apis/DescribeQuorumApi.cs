@@ -55,7 +55,7 @@ internal static class DescribeQuorumApi
     private static async ValueTask<DescribeQuorumResponse.Partition> DescribeAsync(
         KafkaKeyspace keyspace, ShardStatus status, Broker[] brokers)
     {
-        long[] ends = await Task.WhenAll(brokers.Select(broker => LogEnds.AskAsync(keyspace, status, broker.Node)))
+        long[] ends = await Task.WhenAll(brokers.Select(broker => LogEndQuery.AskAsync(keyspace, status, broker.Node)))
             .ConfigureAwait(false);
         ILookup<bool, DescribeQuorumResponse.Replica> byVote = brokers.Zip(ends).ToLookup(
             one => !status.Learners.Contains(one.First.Node),

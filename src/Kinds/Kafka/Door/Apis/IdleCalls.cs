@@ -46,7 +46,7 @@ internal static class IdleCalls
     {
         KafkaKeyspace keyspace = call.Session.Keyspace;
         if (keyspace.Find() is not { } shard) { return false; }
-        using (IReadView? local = keyspace.ReadNow(shard))
+        using (IReadView? local = keyspace.ShardClient.OpenNow(shard))
         {
             if (local is null || !Holds(local, 0)) { return false; }
         }

@@ -86,8 +86,9 @@ internal static class ImportRecordsApi
             return await keyspace.ProposeAsync(command, call.Session.Gone).ConfigureAwait(false);
         }
 
-        ProposeResult result = await keyspace.Shards
-            .ProposeAsync(PartitionSlots.ShardOf(sharded, partition), command, call.Session.Gone).ConfigureAwait(false);
+        ProposeResult result = await keyspace.ShardClient
+            .ProposeAsync(PartitionSlots.ShardOf(sharded, partition), command, stop: call.Session.Gone)
+            .ConfigureAwait(false);
         return (KafkaKeyspace.ErrorOf(result.Outcome), result.Reply);
     }
 }

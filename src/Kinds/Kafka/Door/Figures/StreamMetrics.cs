@@ -66,8 +66,8 @@ internal static class StreamMetrics
         foreach (ShardId shard in sharded?.Shards ?? [first])
         {
             if (keyspace.Node.StatusOf(shard)?.Role != Role.Leader) { continue; }
-            using IReadView? topics = keyspace.ReadNow(first);
-            using IReadView? partitions = keyspace.ReadNow(shard);
+            using IReadView? topics = keyspace.ShardClient.OpenNow(first);
+            using IReadView? partitions = keyspace.ShardClient.OpenNow(shard);
             if (topics is null || partitions is null) { continue; }
             StreamFigures figures = shard == first
                 ? StreamFigures.Read(keyspace.Node, keyspace.Catalog, topics)

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.FrontDoors.Shards;
 using Quorate.Kafka.Machine.Shards;
 using Quorate.Kafka.Machine.Transactions;
-using Quorate.Node;
 using Quorate.Replication;
 
 namespace Quorate.Kafka.Door.Shards;
@@ -13,9 +13,6 @@ namespace Quorate.Kafka.Door.Shards;
 /// </summary>
 internal static class CommitOrder
 {
-    /// <summary>The first byte of the question. A slot follows as a u16, and the answer is an index as a u64.</summary>
-    public const byte Question = 18;
-
     /// <summary>Writes what precedes the commit, if anything does. Returns false if the client must retry.</summary>
     public static async ValueTask<bool> BeginAsync(
         KafkaKeyspace keyspace, string id, ByteWriter command, CancellationToken stop)
@@ -32,49 +29,30 @@ internal static class CommitOrder
 
         (ShardId Shard, LogIndex Index)[] ends = await Task.WhenAll(
             partitions.Select(static each => PartitionSlots.SlotOf(each.Number)).GroupBy(slot => sharded.ShardOf(slot))
-                .Select(slots => AskAsync(keyspace.Shards, slots.Key, slots.Max(), stop)))
+                .Select(slots => AskAsync(keyspace.ShardClient, slots.Key, slots.Max(), stop)))
             .ConfigureAwait(false);
         if (ends.Any(static end => end.Index == LogIndex.Zero)) { return false; }
         OrderedCommand.Begin(command, ends);
         return true;
     }
 
-    /// <summary>Answers with the shard's applied index, or with 0 if a split has taken the slot away.</summary>
-    public static async ValueTask<ProposeResult> AnswerAsync(
-        INodeClient node, ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop)
-    {
-        int slot = new ByteReader(question.Span).U16();
-        ReadResult read = await node.ReadAsync(shard, ReadLevel.Linearizable, stop).ConfigureAwait(false);
-        using IReadView? view = read.View;
-        if (view is null) { return new(read.Outcome, default); }
-        try
-        {
-            var answer = new ByteWriter(8);
-            answer.U64(ShardSlots.Read(view)?.Last < slot ? 0UL : view.AppliedIndex.Value);
-            return new(RequestOutcome.Done, answer.WrittenMemory);
-        }
-        catch (CorruptFileException damage)
-        {
-            node.Damaged(shard, damage);
-            return new(RequestOutcome.NoShard, default);
-        }
-    }
-
     // A split takes the last slots, so a shard that has the last one has all. The index is 0 without an answer.
     private static async Task<(ShardId Shard, LogIndex Index)> AskAsync(
-        KeyspaceShards shards, ShardId shard, int lastSlot, CancellationToken stop)
-    {
-        var question = new ByteWriter(2);
-        question.U16((ushort)lastSlot);
-        ProposeResult? remote = null;
-        if (shards.IsAway(shard))
-        {
-            remote = await shards.AskAsync(Question, shard, question.WrittenMemory, stop).ConfigureAwait(false);
-        }
+        ShardClient shards, ShardId shard, int lastSlot, CancellationToken stop) =>
+        (shard, (await shards.QueryAsync(shard, new AppliedQuery(lastSlot), stop: stop).ConfigureAwait(false)).Value);
+}
 
-        ProposeResult answer =
-            remote ?? await AnswerAsync(shards, shard, question.WrittenMemory, stop).ConfigureAwait(false);
-        ulong index = answer.Outcome == RequestOutcome.Done ? new ByteReader(answer.Reply.Span).U64() : 0UL;
-        return (shard, new LogIndex(index));
-    }
+/// <summary>Asks for a shard's applied index. The answer is 0 if a split has taken the slot away.</summary>
+internal sealed class AppliedQuery(int slot) : ShardQuery<LogIndex>(Code, ReadLevel.Linearizable)
+{
+    public const byte Code = 18;
+
+    public override ValueTask<QueryResult<LogIndex>> RunAsync(QuerySource source) =>
+        new(Done(ShardSlots.Read(source.View)?.Last < slot ? LogIndex.Zero : source.View.AppliedIndex));
+
+    protected override void Write(ByteWriter to) => to.U16((ushort)slot);
+
+    protected override void WriteAnswer(LogIndex answer, ByteWriter to) => to.U64(answer.Value);
+
+    protected override LogIndex ReadAnswer(ref ByteReader from) => new(from.U64());
 }

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Text;
 using Quorate.Core;
 using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Shards;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Kafka.Machine.Partitions;
@@ -12,12 +13,12 @@ using Quorate.Replication;
 
 namespace Quorate.Kafka.Door.Shards;
 
-/// <summary>Reaches the shards of a keyspace, on this member or on others. Thread-safe.</summary>
-/// <param name="node">This member.</param>
+/// <summary>Caches facts about the shards of a keyspace, and sends this member's own commands. Thread-safe.</summary>
+/// <param name="client">Reaches the shards.</param>
 /// <param name="scheduler">The threads and the clock of requests.</param>
 /// <param name="changes">What the machines report; null if they report nothing.</param>
-internal sealed class KeyspaceShards(INodeClient node, DoorScheduler scheduler, ShardChanges? changes = null)
-    : RoutedNodeClient(node, KafkaKind.Machine.Name), IDisposable
+internal sealed class KeyspaceShards(ShardClient client, DoorScheduler scheduler, ShardChanges? changes = null)
+    : IDisposable
 {
     private static readonly TimeSpan ReportLife = TimeSpan.FromSeconds(1);
 
@@ -26,37 +27,15 @@ internal sealed class KeyspaceShards(INodeClient node, DoorScheduler scheduler, 
     private volatile Report? _report;
 
     /// <summary>The leader epochs of the shards that this member does not hold.</summary>
-    public AwayEpochs AwayEpochs => field ??= new(this, scheduler);
-
-    /// <summary>Answers the door of another member about a shard with partitions that this member holds.</summary>
-    public static async ValueTask<ProposeResult> AnswerAsync(
-        INodeClient node, ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop)
-    {
-        if (question.Span is [LogEnds.Question]) { return LogEnds.Answer(node, shard); }
-        if (question.IsEmpty || node.Keyspaces.Find(shard) is not { } keyspace
-            || keyspace.Machine != KafkaKind.Machine.Id || keyspace.Shard == shard)
-        {
-            return new(RequestOutcome.NoShard, default);
-        }
-
-        return question.Span[0] switch
-        {
-            Propose => await node.ProposeAsync(shard, question[1..], CancellationToken.None).ConfigureAwait(false),
-            RemotePartition.Question =>
-                await RemotePartition.AnswerAsync(node, shard, question[1..], stop).ConfigureAwait(false),
-            AwayEpochs.Question => await AwayEpochs.AnswerAsync(node, shard, stop).ConfigureAwait(false),
-            CommitOrder.Question =>
-                await CommitOrder.AnswerAsync(node, shard, question[1..], stop).ConfigureAwait(false),
-            _ => new(RequestOutcome.NoShard, default),
-        };
-    }
+    public AwayEpochs AwayEpochs => field ??= new(client, scheduler);
 
     /// <summary>Proposes a command of this member itself. Returns the reply, or null if there is none.</summary>
     public async Task<ReadOnlyMemory<byte>?> SendAsync(ShardId shard, Action<ByteWriter> write, CancellationToken stop)
     {
         var command = new ByteWriter();
         write(command);
-        ProposeResult result = await ProposeAsync(shard, command.WrittenMemory, stop).ConfigureAwait(false);
+        ProposeResult result =
+            await client.ProposeAsync(shard, command.WrittenMemory, stop: stop).ConfigureAwait(false);
         if (result.Outcome != RequestOutcome.Done) { return null; }
         return result.Reply;
     }
@@ -71,7 +50,7 @@ internal sealed class KeyspaceShards(INodeClient node, DoorScheduler scheduler, 
 
     /// <summary>Returns what wakes the consumers of a shard.</summary>
     public Arrivals ArrivalsOf(ShardId shard, bool isCommitted) =>
-        _arrivals.GetOrAdd((shard, isCommitted), static (key, shards) => shards.NewArrivals(key), this);
+        _arrivals.GetOrAdd((shard, isCommitted), static (key, shards) => shards.NewArrivals(key.IsCommitted), this);
 
     /// <summary>Begins to collect the changed partitions of a shard; null if its machine does not report.</summary>
     public ShardChanges.Reader? Follow(ShardId shard) => changes?.Follow(shard);
@@ -95,7 +74,7 @@ internal sealed class KeyspaceShards(INodeClient node, DoorScheduler scheduler, 
     public async ValueTask<IReadOnlyDictionary<ShardId, (NodeId Leader, long Bytes)>> ReportedLeadersAsync()
     {
         if (_report is { } known && scheduler.GetElapsedTime(known.Time) < ReportLife) { return known.Leaders; }
-        PlacementReport? report = await PlacementsAsync().ConfigureAwait(false);
+        PlacementReport? report = await client.Node.PlacementsAsync().ConfigureAwait(false);
         return (_report = new(scheduler.GetTimestamp(), report?.Held() ?? [])).Leaders;
     }
 
@@ -105,10 +84,10 @@ internal sealed class KeyspaceShards(INodeClient node, DoorScheduler scheduler, 
         foreach (Arrivals arrivals in _arrivals.Values) { arrivals.Dispose(); }
     }
 
-    private Arrivals NewArrivals((ShardId Shard, bool IsCommitted) key) => new(this, scheduler, (view, partition) =>
+    private Arrivals NewArrivals(bool isCommitted) => new(client.Node, scheduler, (view, partition) =>
     {
         PartitionExtent extent = StreamQueries.Extent(view, partition);
-        return key.IsCommitted ? extent.Stable : extent.Next;
+        return isCommitted ? extent.Stable : extent.Next;
     })
     {
         HasBatches = true,

@@ -1,5 +1,6 @@
 using System.Text;
 using Quorate.Core;
+using Quorate.FrontDoors.Shards;
 using Quorate.Kafka.Door.Topics;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Partitions;
@@ -95,6 +96,7 @@ internal sealed class PartitionViews : IDisposable
     private async Task ReadAsync(IReadView firstShard, IEnumerable<PartitionRead> reads, ReadLevel level)
     {
         KeyspaceShards shards = _session.Keyspace.Shards;
+        ShardClient client = _session.Keyspace.ShardClient;
         IGrouping<ShardId, (uint Number, PartitionRead Read)>[] byShard =
         [
             .. from read in reads
@@ -106,9 +108,9 @@ internal sealed class PartitionViews : IDisposable
                group (number, read) by PartitionSlots.ShardOf(_keyspace, number),
         ];
 
-        ShardId[] here = [.. byShard.Select(static shard => shard.Key).Where(shards.Shows)];
+        ShardId[] here = [.. byShard.Select(static shard => shard.Key).Where(client.Node.Shows)];
         ReadResult[] results = await Task.WhenAll(
-            here.Select(shard => shards.ReadAsync(shard, level, _session.Gone).AsTask())).ConfigureAwait(false);
+            here.Select(shard => client.OpenAsync(shard, level, stop: _session.Gone).AsTask())).ConfigureAwait(false);
         foreach ((ShardId shard, ReadResult result) in here.Zip(results))
         {
             if (result.View is { } view) { _local[shard] = (view, SlotRange.Count); }
@@ -123,9 +125,15 @@ internal sealed class PartitionViews : IDisposable
         int room = MaxRemoteBytes;
         foreach (IGrouping<ShardId, (uint Number, PartitionRead Read)> shard in byShard)
         {
-            if (!_session.UsesOneMember || !shards.IsAway(shard.Key)) { continue; }
-            foreach (RemotePartition partition in await RemotePartition.AskAsync(
-                _session, shard.Key, shard, level, _isCommitted, Math.Max(0, room)).ConfigureAwait(false))
+            if (!_session.UsesOneMember || !client.IsAway(shard.Key)) { continue; }
+            bool hasHolds = client.Node.Level >= FeatureLevel.FifthRelease;
+            var query = new PartitionQuery(
+                level == ReadLevel.Linearizable, _isCommitted, hasHolds, Math.Max(0, room),
+                shard.DistinctBy(static each => each.Number)
+                    .Select(static each => (each.Number, each.Read.Offset, each.Read.MaxBytes, each.Read.Time ?? -1)));
+            QueryResult<ReadOnlyMemory<byte>> answer =
+                await client.QueryAsync(shard.Key, query, stop: _session.Gone).ConfigureAwait(false);
+            foreach (RemotePartition partition in RemotePartition.ReadAll(answer.Value.Span, hasHolds))
             {
                 _remote[partition.Number] = partition;
                 room -= partition.Batches.Length;

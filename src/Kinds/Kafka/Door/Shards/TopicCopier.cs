@@ -21,7 +21,7 @@ internal static class TopicCopier
         int givenUp = keyspace.Node.GivenUpMembers.Count;
         bool isStale;
         LogIndex read;
-        using (IReadView? view = keyspace.ReadNow(sharded.Shard))
+        using (IReadView? view = keyspace.ShardClient.OpenNow(sharded.Shard))
         {
             if (view is null) { return false; }
             (sync, changes, read) = (TopicSync.Read(view), TopicLog.Read(view), view.AppliedIndex);

@@ -54,7 +54,7 @@ internal static class TurnSender
     private static (Transaction? Transaction, ulong Sequence, LogIndex Applied) Read(
         KafkaKeyspace keyspace, Keyspace sharded, string id)
     {
-        using IReadView? view = keyspace.ReadNow(sharded.Shard);
+        using IReadView? view = keyspace.ShardClient.OpenNow(sharded.Shard);
         if (view is null) { return default; }
         return (TransactionQueries.Find(view, id), TopicSync.Read(view).Sequence, view.AppliedIndex);
     }

@@ -53,7 +53,7 @@ internal sealed class PartitionEpochs(KafkaKeyspace keyspace, IReadView first)
     private int? LocalOf(ShardId shard)
     {
         if (_local.TryGetValue(shard, out int? known)) { return known; }
-        using IReadView? view = keyspace.Node.Shows(shard) ? keyspace.ReadNow(shard) : null;
+        using IReadView? view = keyspace.Node.Shows(shard) ? keyspace.ShardClient.OpenNow(shard) : null;
         return _local[shard] = view is null ? null : LeaderEpoch.Of(view);
     }
 }
