@@ -64,12 +64,14 @@ internal sealed class QueueKeyspace : KeyspaceHandle, IDisposable
     /// <summary>Runs a command of the machine. The outcome is <c>NoShard</c> if the keyspace does not exist.</summary>
     public ValueTask<ProposeResult> RunAsync(ReadOnlyMemory<byte> command, CancellationToken stop) =>
         Find() is { } shard
-            ? Node.ProposeAsync(shard, command, stop)
+            ? ShardClient.ProposeHereAsync(shard, command, stop: stop)
             : new(new ProposeResult(RequestOutcome.NoShard, default));
 
     /// <summary>Opens a view, which the caller disposes of. Without one, the outcome gives the reason.</summary>
     public ValueTask<ReadResult> ViewAsync(ReadLevel level, CancellationToken stop) =>
-        Find() is { } shard ? Node.ReadAsync(shard, level, stop) : new(new ReadResult(RequestOutcome.NoShard, null));
+        Find() is { } shard
+            ? ShardClient.OpenAsync(shard, level, stop: stop)
+            : new(new ReadResult(RequestOutcome.NoShard, null));
 
     /// <summary>Waits until a condition holds in the applied state. Returns false after the timeout.</summary>
     /// <param name="holds">Runs after each change, so it must be cheap. Equal delegates run once for all.</param>

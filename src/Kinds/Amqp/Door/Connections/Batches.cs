@@ -148,9 +148,8 @@ internal sealed class Batches(Session session)
         DoorThread.HasMore = hasMore;
         try
         {
-            _proposal.Start(readsDisk
-                ? _client.Keyspace.Node.ProposeAsync(session.Lease.Shard, _flying.Buffers)
-                : _client.Keyspace.ProposeAsync(session.Lease.Shard, _flying.Buffers, _client));
+            _proposal.Start(_client.Keyspace.ShardClient.ProposeHereAsync(
+                session.Lease.Shard, _flying.Buffers, readsDisk ? null : _client));
         }
         finally
         {

@@ -26,7 +26,7 @@ internal sealed class Leases(QueueKeyspace keyspace) : IDisposable
         (ulong token, long begun) = (Volatile.Read(ref _token), keyspace.Scheduler.ForConnections.CoarseMilliseconds);
         var batch = new BatchWriter(client.VirtualHost, client.Caller);
         batch.OpenConnection(keyspace.Node.Node.Value, token, description);
-        ProposeResult result = await keyspace.Node.ProposeAsync(shard, batch.Finish()).ConfigureAwait(false);
+        ProposeResult result = await keyspace.ShardClient.ProposeHereAsync(shard, batch.Finish()).ConfigureAwait(false);
         if (result.Outcome != RequestOutcome.Done) { return null; }
         (long id, long leaseId) = IdsOf(result.Reply.Span, client);
         lock (_gate)

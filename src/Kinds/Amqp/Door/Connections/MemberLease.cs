@@ -72,11 +72,7 @@ internal sealed class MemberLease : ShardObserver
     public void Watch() => Watch(Shard);
 
     /// <summary>Opens a view of the applied state, which the caller disposes of. Returns null without one.</summary>
-    public IReadView? Read()
-    {
-        ValueTask<ReadResult> read = _keyspace.Node.ReadAsync(Shard, ReadLevel.Local);
-        return read.IsCompletedSuccessfully ? read.Result.View : null;
-    }
+    public IReadView? Read() => _keyspace.ShardClient.OpenNow(Shard);
 
     /// <summary>Closes all connections, which then remove themselves.</summary>
     public void End(string reason)
@@ -174,7 +170,8 @@ internal sealed class MemberLease : ShardObserver
         _isRenewing = true;
         var batch = new BatchWriter(QueueQueries.DefaultHost, KvCaller.Member);
         batch.RenewLease(Id);
-        ProposeResult result = await _keyspace.Node.ProposeAsync(Shard, batch.Finish()).ConfigureAwait(false);
+        ProposeResult result =
+            await _keyspace.ShardClient.ProposeHereAsync(Shard, batch.Finish()).ConfigureAwait(false);
         if (result.Outcome == RequestOutcome.Done
             && new BatchReply(result.Reply.Span).Rest() is [{ Outcome: Outcome.Done }])
         {
