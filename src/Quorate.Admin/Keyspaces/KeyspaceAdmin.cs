@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.FrontDoors.Shards;
 using Quorate.Node;
 using Quorate.Replication;
 using Quorate.StateMachines;
@@ -158,14 +158,14 @@ internal sealed class KeyspaceAdmin(
     // Until each of its groups has done a command; false if the caller has no more time.
     private async ValueTask<bool> TellKeyspace(string name, MachineKind kind, byte[] command, RpcCall call)
     {
-        var node = RoutedNodeClient.ForAnyMember(_node, kind.Name);
+        var shards = ShardClient.ForAnyMember(_node, kind.Name);
         HashSet<ShardId> told = [];
         while (!call.Stop.IsCancellationRequested)
         {
             ShardId[] groups = [.. _node.Keyspaces.Find(name)?.Shards ?? []];
             foreach (ShardId group in groups.Where(group => !told.Contains(group)))
             {
-                ProposeResult result = await node.ProposeAsync(group, command, call.Stop).ConfigureAwait(false);
+                ProposeResult result = await shards.ProposeAsync(group, command, stop: call.Stop).ConfigureAwait(false);
                 if (result.Outcome == RequestOutcome.Done) { told.Add(group); }
             }
 

@@ -163,6 +163,12 @@ internal sealed class ShardClient(INodeClient node, string door)
         return last;
     }
 
+    /// <summary>Forwards an encoded request that may be repeated, for services that have no table.</summary>
+    /// <returns>Null if this member holds the shard. Nothing has happened then.</returns>
+    public ValueTask<ProposeResult?> ForwardAsync(
+        ShardId shard, ReadOnlyMemory<byte> request, Func<int, bool>? admitsReply, CancellationToken stop) =>
+        SearchAsync(new(door, shard, request, ChangesNothing: true) { AdmitsReply = admitsReply }, stop);
+
     /// <summary>Answers the request of another member. It declines one that is unknown or malformed.</summary>
     public ValueTask<ProposeResult> AnswerAsync<TContext>(
         QueryTable<TContext> table, TContext context, ShardId shard, ReadOnlyMemory<byte> request,

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Shards;
 using Quorate.Node;
 using Quorate.Replication;
 using Quorate.StateMachines.Transactions;
@@ -30,41 +31,26 @@ internal sealed class PlannerShards(INodeClient node, IShardPlanner planner, Can
     /// <summary>The first byte of a question to another member. Is linearizable bool | question follow.</summary>
     public const byte Mark = 40;
 
+    private readonly ShardClient _shards = ShardClient.ForAnyMember(node, DoorNames.Transactions);
+
     /// <summary>Has the planner on a member that holds a shard answer a question from a view of it.</summary>
     public async ValueTask<ReadOnlyMemory<byte>> AskAsync(
         ShardId shard, ReadOnlyMemory<byte> question, bool isLinearizable)
     {
-        byte[] bytes = [Mark, isLinearizable ? (byte)1 : (byte)0, .. question.Span];
-        var router = RoutedNodeClient.ForAnyMember(node, DoorNames.Transactions);
-        ProposeResult? away =
-            router.IsAway(shard) ? await router.AskAsync(shard, bytes, stop).ConfigureAwait(false) : null;
-        return ReplyOf(away ?? await AnswerAsync(shard, bytes).ConfigureAwait(false));
+        QueryResult<ReadOnlyMemory<byte>> answer =
+            await _shards.QueryAsync(shard, new Query(planner, isLinearizable, question), stop: stop)
+                .ConfigureAwait(false);
+        return ReplyOf(new(answer.Outcome, answer.Value));
     }
 
     /// <summary>Proposes a command to a shard that this member holds. It must tolerate duplicates.</summary>
     public async ValueTask<ReadOnlyMemory<byte>> ProposeAsync(ShardId shard, ReadOnlyMemory<byte> command) =>
-        ReplyOf(await node.ProposeAsync(shard, command, stop).ConfigureAwait(false));
+        ReplyOf(await _shards.ProposeHereAsync(shard, command, stop: stop).ConfigureAwait(false));
 
     /// <summary>Answers a question that begins with <see cref="Mark"/>.</summary>
-    public async ValueTask<ProposeResult> AnswerAsync(ShardId shard, ReadOnlyMemory<byte> question)
-    {
-        if (question.Length < 2) { return new(RequestOutcome.NoShard, default); }
-        ReadLevel level = question.Span[1] == 0 ? ReadLevel.Local : ReadLevel.Linearizable;
-        ReadResult read = await node.ReadAsync(shard, level, stop).ConfigureAwait(false);
-        using IReadView? view = read.View;
-        if (view is null) { return new(read.Outcome, default); }
-        try
-        {
-            return planner.Answer(view, question.Span[2..]) is { } answer
-                ? new(RequestOutcome.Done, answer)
-                : new(RequestOutcome.NoShard, default);
-        }
-        catch (CorruptFileException damage)
-        {
-            node.Damaged(shard, damage);
-            return new(RequestOutcome.NoShard, default);
-        }
-    }
+    public ValueTask<ProposeResult> AnswerAsync(ShardId shard, ReadOnlyMemory<byte> question) => question.Length < 2
+        ? new(new ProposeResult(RequestOutcome.NoShard, default))
+        : new Query(planner, question.Span[1] != 0, question[2..]).ServeAsync(_shards, shard, stop);
 
     private static ReadOnlyMemory<byte> ReplyOf(ProposeResult result) => result.Outcome switch
     {
@@ -74,4 +60,17 @@ internal sealed class PlannerShards(INodeClient node, IShardPlanner planner, Can
         _ => throw new PartRefusedException(
             "A shard has no leader, or no member that holds it answers.", TransactionStatus.Unavailable),
     };
+
+    private sealed class Query(IShardPlanner planner, bool isLinearizable, ReadOnlyMemory<byte> question)
+        : BytesQuery(Mark, isLinearizable ? ReadLevel.Linearizable : ReadLevel.Local)
+    {
+        public override ValueTask<QueryResult<ReadOnlyMemory<byte>>> RunAsync(QuerySource source) =>
+            new(planner.Answer(source.View, question.Span) is { } answer ? Done(answer) : Declined);
+
+        protected override void Write(ByteWriter to)
+        {
+            to.Bool(Consistency == ReadLevel.Linearizable);
+            to.Raw(question.Span);
+        }
+    }
 }

@@ -1,13 +1,14 @@
 using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Shards;
 using Quorate.Node;
 using Quorate.Replication;
 using Quorate.StateMachines.Transactions;
 
 namespace Quorate.FrontDoors.Transactions;
 
-/// <summary>Encodes transaction commands for <see cref="RoutedNodeClient"/>, and decodes their replies.</summary>
+/// <summary>Encodes transaction commands for <see cref="ShardClient"/>, and decodes their replies.</summary>
 internal static class ShardSender
 {
     /// <summary>Sends a command once.</summary>
@@ -20,13 +21,13 @@ internal static class ShardSender
     public static async Task<TransactionReply> SendAsync(
         this INodeClient node, ShardCommand sent, CancellationToken stop = default)
     {
-        var router = RoutedNodeClient.ForAnyMember(node, DoorNames.Transactions);
+        var router = ShardClient.ForAnyMember(node, DoorNames.Transactions);
         ReadOnlyMemory<byte> command = sent.Command.Encode();
         ProposalBuffers? buffers = sent.AdmitsReply is null ? null : new() { AdmitsReply = sent.AdmitsReply };
         buffers?.Command.Raw(command.Span);
         ProposeResult result = buffers is null
-            ? await router.ProposeAsync(sent.Shard, command, stop).ConfigureAwait(false)
-            : await router.ProposeAsync(sent.Shard, buffers, stop).ConfigureAwait(false);
+            ? await router.ProposeAsync(sent.Shard, command, stop: stop).ConfigureAwait(false)
+            : await router.ProposeAsync(sent.Shard, buffers, stop: stop).ConfigureAwait(false);
         return result.Outcome switch
         {
             RequestOutcome.Done => TransactionReply.Decode(result.Reply.Span),

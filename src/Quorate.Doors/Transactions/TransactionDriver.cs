@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Diagnostics;
 using Quorate.Core;
 using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Shards;
 using Quorate.Node;
 using Quorate.StateMachines.Transactions;
 
@@ -223,9 +224,10 @@ internal sealed class TransactionDriver(INodeClient node, DoorScheduler schedule
         if (request.BeforeRound is { } before) { await before(commands).ConfigureAwait(false); }
         long began = scheduler.GetTimestamp();
         Task<TransactionReply[]> sent;
-        DoorThread.Caller = isBrief ? this : null;
-        try { sent = trace?.SendAsync(commands) ?? node.SendAsync(commands); }
-        finally { DoorThread.Caller = null; }
+        using (new CallerScope(isBrief ? this : null))
+        {
+            sent = trace?.SendAsync(commands) ?? node.SendAsync(commands);
+        }
 
         TransactionReply[] replies = await sent.ConfigureAwait(false);
         request.AfterRound?.Invoke(commands, replies, began);

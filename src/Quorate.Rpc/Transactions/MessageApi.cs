@@ -4,6 +4,7 @@ using Quorate.Core;
 using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Limits;
+using Quorate.FrontDoors.Shards;
 using Quorate.Node;
 using Quorate.Replication;
 using Quorate.StateMachines.Common;
@@ -146,9 +147,9 @@ internal sealed class MessageApi(
         (Keyspace? keyspace, PlanAnswer? missing) =
             await Planning.FindAsync(question.Login, stop).ConfigureAwait(false);
         if (keyspace is null) { return TransactionAnswer.Of(missing!.Error!); }
-        var router = RoutedNodeClient.ForAnyMember(node, TransactionDoor.DoorName);
+        var router = ShardClient.ForAnyMember(node, TransactionDoor.DoorName);
         if (!router.IsAway(keyspace.Shard)
-            || await router.AskAsync(keyspace.Shard, question.Encode(), stop, bytes => memory.TryOverdraw(bytes))
+            || await router.ForwardAsync(keyspace.Shard, question.Encode(), bytes => memory.TryOverdraw(bytes), stop)
                 .ConfigureAwait(false) is not { } answer)
         {
             return await ServeAsync(keyspace, question, memory, stop).ConfigureAwait(false);

@@ -4,6 +4,7 @@ using Quorate.FrontDoors.Audit;
 using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Host;
+using Quorate.FrontDoors.Shards;
 using Quorate.Node;
 using Quorate.Replication;
 using Quorate.StateMachines;
@@ -74,10 +75,10 @@ internal sealed class PartPlanning(INodeClient node, Func<string, RpcService?> s
     {
         (Keyspace? keyspace, PlanAnswer? missing) = await FindAsync(question, stop).ConfigureAwait(false);
         if (keyspace is null) { return missing!; }
-        var router = RoutedNodeClient.ForAnyMember(node, TransactionDoor.DoorName);
+        var router = ShardClient.ForAnyMember(node, TransactionDoor.DoorName);
         if (router.IsAway(keyspace.Shard)
-            && await router.AskAsync(keyspace.Shard, question.Encode(node.Level), stop).ConfigureAwait(false)
-                is { } answer)
+            && await router.ForwardAsync(keyspace.Shard, question.Encode(node.Level), admitsReply: null, stop)
+                .ConfigureAwait(false) is { } answer)
         {
             return (answer.Outcome == RequestOutcome.Done ? PlanAnswer.Decode(answer.Reply.Span) : null)
                 ?? Unavailable(keyspace.Name);

@@ -6,6 +6,7 @@ using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Metrics;
+using Quorate.FrontDoors.Shards;
 using Quorate.Node;
 using Quorate.Node.Logging;
 using Quorate.Replication;
@@ -118,7 +119,7 @@ internal sealed class TransactionDoor(
             return new(problems.Outcome, problems.Reply);
         }
 
-        if (question.Span is not [RoutedNodeClient.Propose, .. var command] || !TransactionCommand.Is(command))
+        if (question.Span is not [ShardClient.Propose, .. var command] || !TransactionCommand.Is(command))
         {
             return new(RequestOutcome.NoShard, default);
         }

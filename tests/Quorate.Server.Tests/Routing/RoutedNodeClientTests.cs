@@ -2,7 +2,7 @@ using Quorate.Core;
 using Quorate.DynamoDb.Door;
 using Quorate.DynamoDb.Door.Storage;
 using Quorate.DynamoDb.Machine.Shards;
-using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Shards;
 using Quorate.FrontDoors.Transactions;
 using Quorate.Kafka.Door.Shards;
 using Quorate.Replication;
@@ -68,7 +68,7 @@ public sealed class RoutedNodeClientTests
         RequestOutcome outcome, TransactionStatus status)
     {
         var node = new ScriptedNode { OutcomeElsewhere = () => outcome };
-        Assert.Equal(outcome, (await new RoutedNodeClient(node, "door").ProposeAsync(Second, Command)).Outcome);
+        Assert.Equal(outcome, (await new ShardClient(node, "door").ProposeAsync(Second, Command)).Outcome);
         Assert.Equal(outcome, (await new VolumeClient(node).ProposeAsync(Second, Command, default)).Outcome);
         Assert.Equal(status, (await node.SendAsync(Second, Open)).Status);
         Assert.Equal((3, 0), (node.Forwarded.Count, node.Proposals));
@@ -78,7 +78,7 @@ public sealed class RoutedNodeClientTests
     public async Task A_command_is_proposed_here_if_the_shard_arrives_during_the_search()
     {
         var node = new ScriptedNode { OutcomeElsewhere = static () => null };
-        await RoutedNodeClient.ForAnyMember(node, "door").ProposeAsync(First, Command);
+        await ShardClient.ForAnyMember(node, "door").ProposeAsync(First, Command);
         Assert.Equal((1, 1), (node.Forwarded.Count, node.Proposals));
     }
 
@@ -92,7 +92,7 @@ public sealed class RoutedNodeClientTests
         var node = new ScriptedNode();
         node.Hold(Second);
         node.OutcomeHere = () => node.Held.Remove(Second) ? here : throw new InvalidOperationException();
-        RoutedNodeClient client = isForAnyMember ? RoutedNodeClient.ForAnyMember(node, "door") : new(node, "door");
+        ShardClient client = isForAnyMember ? ShardClient.ForAnyMember(node, "door") : new(node, "door");
         await client.ProposeAsync(Second, Command);
         Assert.Equal(forwarded, node.Forwarded.Count);
     }
