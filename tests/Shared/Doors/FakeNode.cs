@@ -151,7 +151,10 @@ internal sealed class FakeNode : INodeClient
     /// <summary>Who holds shards, and who is to.</summary>
     public ShardMap Map { get; set; } = ShardMap.Empty;
 
-    public IReadOnlyList<NodeId> HoldersOf(ShardId shard) => Map.HoldersOf(shard);
+    /// <summary>Replaces the holders that <see cref="Map"/> has.</summary>
+    public IReadOnlyList<NodeId>? Holders { get; set; }
+
+    public IReadOnlyList<NodeId> HoldersOf(ShardId shard) => Holders ?? Map.HoldersOf(shard);
 
     public PlacementTable? PlacementMap { get; set; }
 
