@@ -4,7 +4,6 @@ using Quorate.FrontDoors.Dashboard.Reports;
 using Quorate.FrontDoors.Limits;
 using Quorate.FrontDoors.Shards;
 using Quorate.Node;
-using Quorate.Replication;
 
 namespace Quorate.FrontDoors.Common;
 
@@ -18,13 +17,11 @@ namespace Quorate.FrontDoors.Common;
 /// <param name="scheduler">The threads and the clock of requests. Null means those of a real node.</param>
 internal abstract class KeyspaceHandle(ShardClient client, string name, int kind, DoorScheduler? scheduler)
 {
-    private readonly INodeClient _node = client.Node;
-
     /// <summary>The keyspace's name.</summary>
     public string Name { get; } = name;
 
-    /// <summary>The node that takes proposals and reads.</summary>
-    public virtual INodeClient Node => _node;
+    /// <summary>This member.</summary>
+    public INodeClient Node { get; } = client.Node;
 
     /// <summary>Reaches the keyspace's shards, on this member or on others.</summary>
     public ShardClient ShardClient => client;
@@ -42,16 +39,16 @@ internal abstract class KeyspaceHandle(ShardClient client, string name, int kind
     public AuditLog Audit { get; init; } = AuditLog.None;
 
     /// <summary>Counts what its clients use, and enforces the operator's limits.</summary>
-    public KeyspaceThrottle Throttle => field ??= KeyspaceThrottles.Of(_node, Scheduler).Keep(Name);
+    public KeyspaceThrottle Throttle => field ??= KeyspaceThrottles.Of(Node, Scheduler).Keep(Name);
 
     /// <summary>True if a keyspace has this name, of whatever kind.</summary>
-    public bool Exists => _node.Keyspaces.Find(Name) is not null;
+    public bool Exists => Node.Keyspaces.Find(Name) is not null;
 
     /// <summary>True if other members serve the keyspace and this member does not.</summary>
-    public bool IsElsewhere => IsHeldByOthers(_node, Name);
+    public bool IsElsewhere => IsHeldByOthers(Node, Name);
 
     /// <inheritdoc cref="INodeClient.HoldReason"/>
-    public string? HoldReason => _node.HoldReason;
+    public string? HoldReason => Node.HoldReason;
 
     /// <summary>Stores this member's address in a shard. It is null if the door has no address to publish.</summary>
     public Func<ShardId, Task<bool>>? AddressPublisher { get; set; }
@@ -75,24 +72,6 @@ internal abstract class KeyspaceHandle(ShardClient client, string name, int kind
     /// <summary>Returns the first shard, or null if the keyspace does not exist or is of another kind.</summary>
     public abstract ShardId? Find();
 
-    /// <summary>Proposes a command. Any thread of the node may resume the caller, so it must not block.</summary>
-    public ValueTask<ProposeResult> ProposeAsync(
-        ShardId shard, ProposalBuffers buffers, IInlineCaller caller, CancellationToken stop = default)
-    {
-        using var scope = new CallerScope(caller);
-        return Node.ProposeAsync(shard, buffers, stop);
-    }
-
-    /// <summary>Opens a view, which the caller disposes of.</summary>
-    /// <param name="shard">The shard.</param>
-    /// <param name="level">The consistency level.</param>
-    /// <param name="caller">Lets any thread of the node resume the caller. Null leaves that to the thread pool.</param>
-    public ValueTask<ReadResult> ReadAsync(ShardId shard, ReadLevel level, IInlineCaller? caller)
-    {
-        using var scope = new CallerScope(caller);
-        return Node.ReadAsync(shard, level);
-    }
-
     /// <summary>Opens a view of the applied state, which the caller disposes of. Returns null without one.</summary>
     public IReadView? ReadNow() => Find() is { } shard ? client.OpenNow(shard) : null;
 
@@ -101,18 +80,18 @@ internal abstract class KeyspaceHandle(ShardClient client, string name, int kind
     /// <param name="shard">The shard that was read. If it is null, each shard checks whether it owns the file.</param>
     public void ReportDamage(CorruptFileException damage, ShardId? shard = null)
     {
-        IEnumerable<ShardId> shards = shard is { } known ? [known] : [ShardId.First, .. _node.Keyspaces.Shards];
-        foreach (ShardId each in shards) { _node.Damaged(each, damage); }
+        IEnumerable<ShardId> shards = shard is { } known ? [known] : [ShardId.First, .. Node.Keyspaces.Shards];
+        foreach (ShardId each in shards) { Node.Damaged(each, damage); }
     }
 
     /// <summary>True while a restore fills the keyspace, which clients cannot find meanwhile.</summary>
-    protected bool IsRestoring => _node.Keyspaces.FindAny(Name) is { IsRestoring: true };
+    protected bool IsRestoring => Node.Keyspaces.FindAny(Name) is { IsRestoring: true };
 
     /// <summary>Returns the keyspace, or null if it does not exist or is of another kind.</summary>
     /// <param name="exists">True if a keyspace has this name, so that the door can explain a null.</param>
     protected Keyspace? Lookup(out bool exists)
     {
-        Keyspace? keyspace = _node.Keyspaces.Find(Name);
+        Keyspace? keyspace = Node.Keyspaces.Find(Name);
         exists = keyspace is not null;
         return keyspace?.Machine == kind ? keyspace : null;
     }

@@ -1,7 +1,7 @@
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Http2;
 using Quorate.FrontDoors.Routing;
+using Quorate.FrontDoors.Shards;
 using Quorate.FrontDoors.Transactions;
 using Quorate.Node;
 using Quorate.Replication;
@@ -29,7 +29,7 @@ internal sealed class SimShardCalls(
     /// <inheritdoc/>
     public async ValueTask<ProposeResult?> AskAsync(ShardRequest question, CancellationToken cancellationToken = default)
     {
-        if (question is not { Door: TransactionDoor.DoorName, Body.Span: [RoutedNodeClient.Propose, ..] })
+        if (question is not { Door: TransactionDoor.DoorName, Body.Span: [ShardClient.Propose, ..] })
         {
             return await SearchAsync(question, cancellationToken).ConfigureAwait(false);
         }

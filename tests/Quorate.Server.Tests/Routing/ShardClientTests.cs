@@ -12,7 +12,7 @@ using Xunit;
 
 namespace Quorate.Tests.Routing;
 
-public sealed class RoutedNodeClientTests
+public sealed class ShardClientTests
 {
     private static readonly ShardId First = ScriptedNode.First;
     private static readonly ShardId Second = ScriptedNode.Second;
