@@ -27,17 +27,17 @@ public class MemberClock : TimeProvider
     public MemberClock Connections { get; internal init; }
 
     /// <summary>A monotonic time that is cheap to read, and exact only to a few milliseconds.</summary>
-    public long Milliseconds => Environment.TickCount64 + SkippedMilliseconds;
+    public virtual long Milliseconds => Environment.TickCount64 + SkippedMilliseconds;
 
     /// <summary>How far a test has moved this clock ahead of real time.</summary>
     public long SkippedMilliseconds => Volatile.Read(ref _skipped);
 
     /// <inheritdoc/>
-    public sealed override long GetTimestamp() =>
+    public override long GetTimestamp() =>
         Stopwatch.GetTimestamp() + (SkippedMilliseconds * StampsPerMillisecond);
 
     /// <inheritdoc/>
-    public sealed override DateTimeOffset GetUtcNow() =>
+    public override DateTimeOffset GetUtcNow() =>
         DateTimeOffset.UtcNow.AddTicks(SkippedMilliseconds * TimeSpan.TicksPerMillisecond);
 
     /// <summary>Returns a source that is cancelled after a time on this clock, or together with a token.</summary>

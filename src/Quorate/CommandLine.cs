@@ -136,8 +136,10 @@ internal static class CommandLine
     /// <param name="output">For answers.</param>
     /// <param name="error">For everything else.</param>
     /// <param name="catalog">The kinds that can be restored. Null: those of the server.</param>
+    /// <param name="clock">The clock on which a restore into a data directory waits. Null: the system's.</param>
     /// <returns>An <see cref="ExitCode"/>.</returns>
-    public static async Task<int> RunAsync(string[] args, TextWriter output, TextWriter error, Catalog? catalog = null)
+    public static async Task<int> RunAsync(
+        string[] args, TextWriter output, TextWriter error, Catalog? catalog = null, TimeProvider? clock = null)
     {
         output.NewLine = error.NewLine = "\n"; // Also on Windows, as etcdctl does.
         if (ProgramName.IsEtcd) { args = ["etcd", .. args]; }
@@ -166,7 +168,7 @@ internal static class CommandLine
         }
 
         return await Guard(
-            () => parsed.InvokeAsync(new InvocationConfiguration
+            () => parsed.InvokeAsync(new Invocation(clock)
             {
                 Output = output,
                 Error = error,

@@ -8,6 +8,7 @@ using Quorate.Replication;
 using Quorate.StateMachines;
 using Quorate.StateMachines.KeyValue;
 using Quorate.Storage.Wal;
+using Quorate.Tests.FrontDoors;
 using Xunit;
 
 namespace Quorate.Tests.Cli;
@@ -221,6 +222,8 @@ public sealed class ClusterBackupTests : IDisposable
         Assert.Contains("Keyspace team is missing", restored);
     }
 
+    private static FakeMemberClock NewClock() => FakeMemberClock.WithoutPauses(maxMilliseconds: 5000);
+
     private static LogEntry Put(ulong index)
     {
         var command = new ByteWriter();
@@ -245,7 +248,7 @@ public sealed class ClusterBackupTests : IDisposable
     {
         var output = new StringWriter();
         var error = new StringWriter();
-        var code = (ExitCode)await CommandLine.RunAsync(args, output, error);
+        var code = (ExitCode)await CommandLine.RunAsync(args, output, error, clock: NewClock());
         Assert.True(code == expected, $"exit code {code}: {output}{error}");
         return $"{error}{output}";
     }
@@ -275,6 +278,8 @@ public sealed class ClusterBackupTests : IDisposable
     private sealed class Source : IRunningCluster
     {
         private int _pins;
+
+        public TimeProvider Clock { get; } = NewClock();
 
         public bool IsTooOld { get; init; }
 

@@ -19,6 +19,7 @@ public sealed class ClusterGuardTests : IDisposable
         {
             Endpoints = { new("http://a:1"), new("http://b:1") },
             Rules = RetryRules.Impatient,
+            Time = new FakeTime(),
         };
         _client = new QuorateClient(options, _servers, checksCluster: true);
     }

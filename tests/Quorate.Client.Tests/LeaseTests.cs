@@ -98,10 +98,10 @@ public sealed class LeaseTests
         await using Lease lease = await client.Leases.GrantAsync(TimeSpan.FromSeconds(10));
         while (_time.Now < TimeSpan.FromSeconds(60))
         {
-            // In small steps, so that the renewing task has its turn in between; where it has not had one for long, time waits for it.
-            _time.Advance(TimeSpan.FromMilliseconds(100));
-            await RealTime.PassAsync(3);
-            for (int i = 0; i < 100 && lease.IsAlive && lease.Remaining < TimeSpan.FromSeconds(3); i++) { await RealTime.PassAsync(10); }
+            await Eventually.TrueAsync(() => _time.Timers >= 2 || !lease.IsAlive);
+
+            // The renewing task runs within Advance, because a pool thread has no synchronization context.
+            await Task.Run(() => _time.Advance(TimeSpan.FromMilliseconds(100)));
         }
 
         Assert.True(lease.IsAlive);

@@ -10,7 +10,6 @@ namespace Quorate.Client.Tests;
 public sealed class QueueConsumerTests : IDisposable
 {
     private readonly ScriptedTransport _servers = new();
-    private readonly SkippedTime _time = new();
     private readonly List<Exception> _errors = [];
     private readonly List<long?> _visibilities = [];
     private int _rejections;
@@ -76,12 +75,12 @@ public sealed class QueueConsumerTests : IDisposable
             byte[] answer = Encoding.UTF8.GetBytes(body.Replace('\'', '"'));
             return TransactionRpc.AnswerOf(status, answer, isTransaction: false);
         };
-        using QuorateClient client = _servers.Client(options => options.Time = _time);
+        using QuorateClient client = _servers.Client();
         await client.ConsumeAsync(
             MessageSource.Queue("amqp", "q"),
             async (message, _) =>
             {
-                _time.Elapsed += work;
+                _servers.Time.Advance(work);
                 if (message.Text == "poison") { throw new FormatException("It is poison."); }
             },
             new()
@@ -92,15 +91,5 @@ public sealed class QueueConsumerTests : IDisposable
                 OnDeadLetter = (_, _) => _rejections++,
             },
             stop.Token);
-    }
-
-    // Its timers run in real time, but only the handler moves its timestamps.
-    private sealed class SkippedTime : TimeProvider
-    {
-        public TimeSpan Elapsed { get; set; }
-
-        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
-
-        public override long GetTimestamp() => Elapsed.Ticks;
     }
 }

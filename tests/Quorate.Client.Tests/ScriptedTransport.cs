@@ -24,10 +24,13 @@ internal sealed class ScriptedTransport : ITransport
         get { lock (_gate) { return [.. _asked]; } }
     }
 
+    /// <summary>The clock of its clients. It skips their back-off, and lets none of their timeouts expire.</summary>
+    public FakeTime Time { get; } = new() { SkipsPausesUpTo = TimeSpan.FromSeconds(1) };
+
     /// <summary>A client of two endpoints.</summary>
     public QuorateClient Client(Action<QuorateClientOptions>? configure = null)
     {
-        var options = new QuorateClientOptions { CallTimeout = TimeSpan.FromSeconds(20) };
+        var options = new QuorateClientOptions { CallTimeout = TimeSpan.FromSeconds(20), Time = Time };
         options.Endpoints.Add(new Uri("http://a:1"));
         options.Endpoints.Add(new Uri("http://b:1"));
         configure?.Invoke(options);

@@ -119,7 +119,8 @@ internal static class Snippets
         await foreach (ServiceSnapshot shops in registry.DiscoverAsync("shop", stop)) { Console.WriteLine(string.Join(' ', shops.Instances)); }
     }
 
-    private static Task WriteReportAsync(long fencingToken, CancellationToken stop) => RealTime.PassAsync((int)fencingToken, stop);
+    private static Task WriteReportAsync(long fencingToken, CancellationToken stop) =>
+        File.WriteAllTextAsync("report", $"{fencingToken}", stop);
 
     private static Task RunSchedulerAsync(CancellationToken stop) => RealTime.ForeverAsync(stop);
 }

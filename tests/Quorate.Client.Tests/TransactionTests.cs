@@ -74,15 +74,14 @@ public sealed class TransactionTests : IDisposable
     public async Task An_unknown_outcome_is_sent_again_only_while_the_cluster_knows_its_id(
         int status, int minutes, bool isSentAgain)
     {
-        var time = new SkippingTime();
+        FakeTime time = _servers.Time;
         _servers.OnCall = (_, number) =>
         {
-            time.Skipped = TimeSpan.FromMinutes(minutes);
+            if (number == 0) { time.Advance(TimeSpan.FromMinutes(minutes)); }
             byte[] body = """{"committed":true}"""u8.ToArray();
             return Task.FromResult<object>(TransactionRpc.AnswerOf(number == 0 ? status : 200, body));
         };
-        using QuorateClient client =
-            _servers.Client(options => (options.Time, options.CallTimeout) = (time, TimeSpan.FromHours(1)));
+        using QuorateClient client = _servers.Client(static options => options.CallTimeout = TimeSpan.FromHours(1));
 
         Exception? failure = await Record.ExceptionAsync(() => client.RunTransactionAsync(Put));
 
@@ -224,11 +223,4 @@ public sealed class TransactionTests : IDisposable
     private JsonNode Request(int number) => JsonNode.Parse(((BytesValue)_servers.All[number].Request).Value.Span)!;
 
     private string Parts(int number) => Request(number)["parts"]!.ToJsonString().Replace('"', '\'');
-
-    private sealed class SkippingTime : TimeProvider
-    {
-        public TimeSpan Skipped { get; set; }
-
-        public override long GetTimestamp() => base.GetTimestamp() + (long)(Skipped.TotalSeconds * TimestampFrequency);
-    }
 }

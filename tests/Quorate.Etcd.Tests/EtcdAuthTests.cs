@@ -14,7 +14,13 @@ public class EtcdAuthTests
 {
     private static readonly PortServices Services = EtcdApi.With(AdminService.Describe());
 
-    private readonly FakeNode _node = new();
+    private readonly FakeNode _node = new()
+    {
+        // Some RPCs wait for a placement until they give up.
+        Time = new FakeMemberClock(
+            new() { SkipsPausesUpTo = TimeSpan.FromMilliseconds(20), MaxSkippedTime = TimeSpan.MaxValue }),
+    };
+
     private readonly RpcService _service;
 
     public EtcdAuthTests() => _service = NewService();

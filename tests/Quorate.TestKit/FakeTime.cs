@@ -7,6 +7,19 @@ public sealed class FakeTime : TimeProvider
     private readonly List<Timer> _timers = [];
     private TimeSpan _now;
     private TimeSpan _wallAhead;
+    private TimeSpan _skipped;
+
+    /// <summary>
+    /// A timer that fires once, after at most this time, fires at once on the thread pool, and moves the clock. Choose
+    /// a time above the product's pauses and below its timeouts. Default: null, no timer is skipped.
+    /// </summary>
+    public TimeSpan? SkipsPausesUpTo { get; init; }
+
+    /// <summary>
+    /// How far skipped pauses move the clock in all. The default is short, so that a retry loop reaches no deadline
+    /// while it waits for another thread.
+    /// </summary>
+    public TimeSpan MaxSkippedTime { get; init; } = TimeSpan.FromMilliseconds(200);
 
     public override long TimestampFrequency => TimeSpan.TicksPerSecond;
 
@@ -51,7 +64,7 @@ public sealed class FakeTime : TimeProvider
                 next = _timers.Where(timer => timer.Due <= end).MinBy(static timer => timer.Due);
                 if (next is null)
                 {
-                    _now = end;
+                    _now = end > _now ? end : _now;
                     return;
                 }
 
@@ -71,6 +84,18 @@ public sealed class FakeTime : TimeProvider
         return timer;
     }
 
+    private void Skip(Timer timer, TimeSpan due)
+    {
+        lock (_gate)
+        {
+            if (timer.Due != due || !_timers.Remove(timer)) { return; }
+            var step = new TimeSpan(Math.Clamp((due - _now).Ticks, 0, (MaxSkippedTime - _skipped).Ticks));
+            (_now, _skipped) = (_now + step, _skipped + step);
+        }
+
+        timer.Fire();
+    }
+
     private sealed class Timer(FakeTime time, TimerCallback callback, object? state) : ITimer
     {
         public TimeSpan Due { get; set; }
@@ -87,6 +112,11 @@ public sealed class FakeTime : TimeProvider
                 if (dueTime == Timeout.InfiniteTimeSpan) { return true; }
                 (Due, Period) = (time._now + dueTime, period);
                 time._timers.Add(this);
+                if (dueTime <= time.SkipsPausesUpTo && period <= TimeSpan.Zero)
+                {
+                    ThreadPool.QueueUserWorkItem(due => time.Skip(this, due), Due, preferLocal: false);
+                }
+
                 return true;
             }
         }

@@ -5,6 +5,7 @@ using Quorate.Cli;
 using Quorate.Client.Calls;
 using Quorate.Core;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Node;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Cluster;
 using StatusCode = Quorate.Client.StatusCode;
@@ -46,7 +47,7 @@ internal sealed record RestoreTarget(string Name)
     public ulong Source { get; init; }
 
     /// <summary>Counts from the creation of the target, so the keyspaces of a cluster backup wait only once.</summary>
-    public EpochSpacing Spacing { get; } = new();
+    public EpochSpacing Spacing { get; } = new(MemberClock.Real);
 }
 
 /// <summary>How far a restore has come.</summary>

@@ -21,12 +21,15 @@ internal sealed class RestoreRun(string directory, NodeConfig config, long skipp
     /// <summary>The master keys with which the directory is encrypted. Default: null, it is not.</summary>
     public MasterKeys? EncryptionKeys { get; init; }
 
+    /// <summary>The clock of the <see cref="EpochSpacing"/>.</summary>
+    public required TimeProvider Clock { get; init; }
+
     /// <summary>Creates the directory, and returns a line about each keyspace.</summary>
     /// <param name="main">Fills the keyspace default.</param>
     /// <param name="others">Fill others, in the same order on all members.</param>
     public List<string> Make(RestorePlan main, ImmutableArray<(string Name, RestorePlan Plan)> others)
     {
-        var spacing = new EpochSpacing();
+        var spacing = new EpochSpacing(Clock);
         ShardDescriptor first = config.Bootstrap[0];
         ImmutableArray<Keyspace> keyspaces = Number(others, first.Voters);
         var lines = new List<string>();

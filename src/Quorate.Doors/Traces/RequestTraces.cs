@@ -74,7 +74,7 @@ public sealed class RequestTraces(INodeClient node, Func<IReadOnlyList<ReportedN
     {
         while (await _waiting.Reader.WaitToReadAsync().ConfigureAwait(false))
         {
-            await Task.WhenAny(_ends.Task, Task.Delay(Settling)).ConfigureAwait(false);
+            await Task.WhenAny(_ends.Task, Task.Delay(Settling, node.Time)).ConfigureAwait(false);
             var requests = new List<TracedRequest>();
             while (_waiting.Reader.TryRead(out TracedRequest? request)) { requests.Add(request); }
             ImmutableArray<RequestTrace> traces = await MakeAsync(requests).ConfigureAwait(false);

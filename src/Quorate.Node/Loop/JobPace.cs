@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace Quorate.Node.Loop;
 
 /*
@@ -22,7 +20,7 @@ internal sealed class JobPace : IDisposable
     private long _lookedAt;
     private long _bytes; // Since the last look.
     private long _rate = PaceTuner.Unlimited;
-    private double _due; // When the next write may begin, in seconds of the stopwatch.
+    private double _due; // When the next write may begin, in seconds of the clock.
     private long _waitedTicks;
     private bool _isStopping;
 
@@ -39,13 +37,20 @@ internal sealed class JobPace : IDisposable
 
     public bool IsLimiting { get; }
 
+    public TimeProvider Clock { get; init; } = TimeProvider.System;
+
+    // Releases the lock until it is pulsed, or until that many milliseconds have passed on the clock.
+    public Func<object, int, bool> Wait { get; init; } = Monitor.Wait;
+
     // Bytes a second that merges may write now. There is no limit while none is writing.
-    public long Rate => Environment.TickCount64 - Volatile.Read(ref _lookedAt) < IdleMilliseconds
+    public long Rate => Milliseconds - Volatile.Read(ref _lookedAt) < IdleMilliseconds
         ? Volatile.Read(ref _rate)
         : PaceTuner.Unlimited;
 
     // How long merges have waited here, in all.
     public TimeSpan Waited => new(Volatile.Read(ref _waitedTicks));
+
+    private long Milliseconds => (long)Clock.GetElapsedTime(0).TotalMilliseconds;
 
     // Runs something at this pace.
     public void Run(Action job)
@@ -66,9 +71,9 @@ internal sealed class JobPace : IDisposable
             _due = CurrentRate() == PaceTuner.Unlimited ? now : begin + ((double)bytes / _rate);
             while (!_isStopping && CurrentRate() != PaceTuner.Unlimited && (now = Now()) < begin)
             {
-                long before = Stopwatch.GetTimestamp();
-                Monitor.Wait(_gate, Math.Clamp((int)((begin - now) * 1000), 1, PeriodMilliseconds));
-                _waitedTicks += Stopwatch.GetElapsedTime(before).Ticks;
+                long before = Clock.GetTimestamp();
+                Wait(_gate, Math.Clamp((int)((begin - now) * 1000), 1, PeriodMilliseconds));
+                _waitedTicks += Clock.GetElapsedTime(before).Ticks;
             }
         }
     }
@@ -86,9 +91,9 @@ internal sealed class JobPace : IDisposable
     // The caller holds the lock. No timer does this, so an idle member does not wake up for it.
     private long CurrentRate()
     {
-        if (!IsLimiting || Environment.TickCount64 - _lookedAt < PeriodMilliseconds) { return _rate; }
-        TimeSpan period = TimeSpan.FromMilliseconds(Environment.TickCount64 - _lookedAt);
-        _lookedAt = Environment.TickCount64;
+        if (!IsLimiting || Milliseconds - _lookedAt < PeriodMilliseconds) { return _rate; }
+        TimeSpan period = TimeSpan.FromMilliseconds(Milliseconds - _lookedAt);
+        _lookedAt = Milliseconds;
         LatencySummary syncs = _syncs.Read();
         long count = syncs.Count - _lastSyncs[0];
         long ticks = syncs.Total.Ticks - _lastSyncs[1];
@@ -99,5 +104,5 @@ internal sealed class JobPace : IDisposable
         return _rate;
     }
 
-    private static double Now() => (double)Stopwatch.GetTimestamp() / Stopwatch.Frequency;
+    private double Now() => Clock.GetElapsedTime(0).TotalSeconds;
 }

@@ -143,6 +143,7 @@ internal sealed class OfflineRestore
         var run = new RestoreRun(settings.DataDir, config, request.BumpRevision, stop)
         {
             EncryptionKeys = target.EncryptionKeys,
+            Clock = Invocation.ClockOf(parsed),
         };
         IEnumerable<string> lines =
         [

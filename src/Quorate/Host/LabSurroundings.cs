@@ -24,9 +24,10 @@ internal sealed class LabSurroundings
     private volatile int _fatalRound;
 
     /// <summary>Creates them; as long as no line comes, disk and clock are as ever.</summary>
-    public LabSurroundings() => Node = new NodeSurroundings
+    /// <param name="sleep">Delays an fsync by that many milliseconds. Default: the thread sleeps.</param>
+    public LabSurroundings(Action<int>? sleep = null) => Node = new NodeSurroundings
     {
-        Files = root => new SlowFileSystem(new RealFileSystem(root), () => _syncDelay),
+        Files = root => new SlowFileSystem(new RealFileSystem(root), () => _syncDelay, sleep),
         Clock = _clock,
     };
 

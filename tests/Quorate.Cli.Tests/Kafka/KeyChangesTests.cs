@@ -22,7 +22,7 @@ namespace Quorate.Tests.Kafka;
 /// <summary>The changes of an etcd keyspace, as a consumer gets them.</summary>
 public sealed class KeyChangesTests : IDisposable
 {
-    private readonly SkippingClock _clock = new();
+    private readonly FakeMemberClock _clock = new(new());
     private readonly FakeNode _node;
     private readonly KafkaKeyspace _keyspace;
     private readonly ChangesFeed _feed;
@@ -130,14 +130,14 @@ public sealed class KeyChangesTests : IDisposable
         Assert.Same(first, await ReadForAsync(minutes: 55));
         Assert.NotSame(first, await ReadForAsync(minutes: 5));
         Assert.Equal(1, _node.OpenViews);
-        _clock.Skip(TimeSpan.FromMinutes(1));
+        _clock.Pass(TimeSpan.FromMinutes(1));
         await Eventually.TrueAsync(() => _node.OpenViews == 0);
 
         async Task<StateReading> ReadForAsync(int minutes)
         {
             for (int i = 0; i < 6 * minutes; i++)
             {
-                _clock.Skip(TimeSpan.FromSeconds(10));
+                _clock.Pass(TimeSpan.FromSeconds(10));
                 Assert.NotEmpty(await Read(0, mostBytes: 1));
             }
 

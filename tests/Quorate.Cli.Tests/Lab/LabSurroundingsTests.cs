@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Diagnostics;
 using System.Text;
 using Quorate.Cli;
 using Quorate.Core;
@@ -28,14 +27,14 @@ public sealed class LabSurroundingsTests
     public void Syncs_take_as_much_longer_as_the_line_says()
     {
         using var directory = new TempDirectory();
-        var lab = new LabSurroundings();
+        var sleeps = new List<int>();
+        var lab = new LabSurroundings(sleeps.Add);
         IFileSystem files = lab.Node.Files!(directory.Path);
         using IFile file = files.Open("a", OpenMode.Create);
         lab.Take("sync-delay 200");
-        var watch = Stopwatch.StartNew();
         file.Write(0, "bytes"u8);
         file.Sync();
-        Assert.True(watch.ElapsedMilliseconds >= 190, $"only {watch.ElapsedMilliseconds} ms");
+        Assert.Equal([200], sleeps);
         Assert.Equal("bytes", File.ReadAllText(Path.Combine(directory.Path, "a"), Encoding.ASCII));
     }
 

@@ -2,6 +2,7 @@ using Quorate.Kafka.Door;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
+using Quorate.Tests.FrontDoors;
 using Xunit;
 
 namespace Quorate.Tests.Kafka;
@@ -11,7 +12,9 @@ public sealed class AdminAnswerTests : IDisposable
 {
     private const int Read = 1 << 3, Describe = 1 << 8;
 
-    private readonly KafkaDoor _door = new();
+    private readonly KafkaDoor _door = new(clock: new FakeMemberClock(
+        new() { SkipsPausesUpTo = TimeSpan.FromSeconds(2), MaxSkippedTime = TimeSpan.MaxValue }));
+
     private readonly KafkaWire _client;
 
     public AdminAnswerTests() => _client = _door.Connect();

@@ -21,7 +21,7 @@ public sealed class CompactorTests
     [Fact]
     public async Task A_pass_does_not_read_the_old_batches_that_have_none_of_its_keys()
     {
-        using var door = new KafkaDoor();
+        using var door = new KafkaDoor(clock: FakeMemberClock.WithoutPauses(maxMilliseconds: int.MaxValue));
         KafkaWire client = door.Connect();
         await door.Node.AddBrokerAsync(door.Node.Node, 9001);
         await client.CreateTopicAsync("t", ("cleanup.policy", "compact"), ("min.cleanable.dirty.ratio", "0"));
@@ -50,7 +50,8 @@ public sealed class CompactorTests
     {
         CancellationToken stop = TestContext.Current.CancellationToken;
         using var supervisor = new Supervisor(NoLog.Instance, new FakeTime());
-        var node = new FakeNode(KafkaKind.Machine) { Supervisor = supervisor };
+        FakeMemberClock clock = FakeMemberClock.WithoutPauses(maxMilliseconds: int.MaxValue);
+        var node = new FakeNode(KafkaKind.Machine) { Supervisor = supervisor, Time = clock };
         using var keyspace = new KafkaKeyspace(node, node.Keyspaces.Find(FakeNode.Shard)!.Name, NoLog.Instance);
         var places = ImmutableSortedDictionary<string, BrokerPlace>.Empty.Add("kafka", new("127.0.0.1", 1));
         await DoAsync(to => TellPlace.Write(to, node.Node, places));
@@ -81,6 +82,7 @@ public sealed class CompactorTests
         node.BeforeProposal = null;
         await Eventually.TrueAsync(async () =>
         {
+            clock.Pass(TimeSpan.FromSeconds(1));
             await compactor.CompactAsync(keyspace, stop);
             return BatchesIn("bad") == 2;
         });

@@ -1,5 +1,6 @@
 using Quorate.Core;
 using Quorate.Kafka.Door.Wire;
+using Quorate.Tests.FrontDoors;
 using Quorate.Tests.Kafka.Machine;
 using Xunit;
 
@@ -10,8 +11,11 @@ public sealed class FetchTests : IDisposable
 {
     private const int Patience = 600_000;
 
-    private readonly KafkaDoor _door = new();
+    private readonly FakeMemberClock _clock = FakeMemberClock.WithoutPauses();
+    private readonly KafkaDoor _door;
     private readonly byte[] _batch = StreamsHarness.Batch("a");
+
+    public FetchTests() => _door = new(clock: _clock);
 
     public void Dispose() => _door.Dispose();
 
@@ -68,7 +72,12 @@ public sealed class FetchTests : IDisposable
             });
         });
         await Eventually.TrueAsync(() => Volatile.Read(ref reads) >= 2); // One before it waits, one when it does.
-        await RealTime.PassAsync(100, TestContext.Current.CancellationToken);
+        for (int i = 0; i < 100; i++)
+        {
+            _clock.Pass(TimeSpan.FromMilliseconds(1));
+            await producer.CallAsync(18, 0); // ApiVersions reads nothing. A fetch that polls can run meanwhile.
+        }
+
         Assert.Equal((2, false), (Volatile.Read(ref reads), fetching.IsCompleted));
         consumer.Close();
         Assert.Null(await fetching);

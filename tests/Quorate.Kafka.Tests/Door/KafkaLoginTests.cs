@@ -4,6 +4,7 @@ using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
 using Quorate.StateMachines.KeyValue;
+using Quorate.Tests.FrontDoors;
 using Xunit;
 
 namespace Quorate.Tests.Kafka;
@@ -11,7 +12,7 @@ namespace Quorate.Tests.Kafka;
 /// <summary>Strangers become users, or are hung up on.</summary>
 public sealed class KafkaLoginTests : IDisposable
 {
-    private readonly KafkaDoor _door = new();
+    private readonly KafkaDoor _door = new(clock: FakeMemberClock.WithoutPauses(maxMilliseconds: 500));
 
     public void Dispose() => _door.Dispose();
 

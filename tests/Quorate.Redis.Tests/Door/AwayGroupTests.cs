@@ -131,7 +131,7 @@ public sealed class AwayGroupTests
     [Fact]
     public async Task A_time_that_is_over_is_not_for_ever()
     {
-        _all[3].BeforeRead = static () => RealTime.Pass(20);
+        _all[3].BeforeRead = () => _all.Clock.Pass(TimeSpan.FromMilliseconds(20));
         Assert.Equal("*-1", await new DoorClient(_keyspace).Do("XREAD BLOCK 1 STREAMS {a}s $").WaitAsync(TimeSpan.FromMinutes(1), TestContext.Current.CancellationToken));
     }
 
@@ -161,7 +161,7 @@ public sealed class AwayGroupTests
         var client = new DoorClient(_keyspace);
         Task waiting = client.Session.TakeAsync(DoorClient.Words(command)).AsTask();
         await Eventually.TrueAsync(() => _keyspace.Blocked.HasAny);
-        await RealTime.PassAsync(20, TestContext.Current.CancellationToken);
+        _all.Clock.Pass(TimeSpan.FromMilliseconds(20));
         _node.SendsClientsOn = true;
         _node.Away.Add(new(2));
         _keyspace.LookForLeft();

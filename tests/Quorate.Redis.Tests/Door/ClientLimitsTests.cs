@@ -44,7 +44,7 @@ public sealed class ClientLimitsTests
     public async Task Only_an_idle_client_times_out(string requests, bool isClosed)
     {
         Assert.Equal("+OK", await _cluster.Connect(0).Do("CONFIG SET timeout 1000"));
-        long before = Environment.TickCount64;
+        long before = Door.Time.Milliseconds;
         Client client = await ConnectAsync(requests);
         await client.ReadAsync();
         RedisSession session = Assert.Single(Door.Sessions.Values);
@@ -53,7 +53,7 @@ public sealed class ClientLimitsTests
             : session.IdleSince != long.MaxValue);
         Door.Clients.CloseIdle(before + 1_000_000);
         Assert.False(session.IsClosing);
-        Door.Clients.CloseIdle(Environment.TickCount64 + 1_000_001);
+        Door.Clients.CloseIdle(Door.Time.Milliseconds + 1_000_001);
         Assert.Equal(isClosed, session.IsClosing);
         session.Kill();
         await client.Served;
@@ -68,8 +68,12 @@ public sealed class ClientLimitsTests
         Client client = await ConnectAsync("GET large");
         await Eventually.TrueAsync(() => Door.Sessions.Values.Any(static one => one.Output.Client.IsBlocked));
         RedisSession session = Assert.Single(Door.Sessions.Values);
-        await Eventually.TrueAsync(() => session.Output.StalledTime > TimeSpan.FromSeconds(1));
-        Door.Clients.CloseIdle(Environment.TickCount64);
+        await Eventually.TrueAsync(() =>
+        {
+            _cluster.Shards.Clock.Pass(TimeSpan.FromMilliseconds(600));
+            return session.Output.StalledTime > TimeSpan.FromSeconds(1);
+        });
+        Door.Clients.CloseIdle(Door.Time.Milliseconds);
         Assert.True(session.IsClosing);
         await client.StopReadingAsync(); // A pipe has no socket to reset.
         await client.Served;

@@ -157,7 +157,9 @@ public sealed class ClusterWideClientTests
             (_cluster.Connect(0), _cluster.Connect(1), _cluster.Connect(2));
         await admin.Do("CONFIG SET slowlog-log-slower-than 0 slowlog-max-len 2");
         await third.Do("ECHO one");
+        _cluster.Shards.Clock.Pass(TimeSpan.FromMilliseconds(1));
         await second.Do("ECHO two");
+        _cluster.Shards.Clock.Pass(TimeSpan.FromMilliseconds(1));
         await third.Do("ECHO three");
         Assert.Matches(@"^\*2 .* three .* two ", await admin.Do("SLOWLOG GET"));
         await admin.Do("CONFIG SET slowlog-log-slower-than -1");

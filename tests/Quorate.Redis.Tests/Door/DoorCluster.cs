@@ -71,6 +71,8 @@ internal sealed class DoorCluster
 
         public ClusterId Cluster => All.Cluster;
 
+        public MemberClock Time => All.Time;
+
         public KeyspaceList Keyspaces => All.Keyspaces;
 
         public int Level => _cluster.Level;

@@ -41,6 +41,8 @@ internal sealed class PartNode(SpreadNode all, RedisKeyspace other) : INodeClien
 
     public NodeId Node => new(0xB2);
 
+    public MemberClock Time => all.Time;
+
     public DateTimeOffset AgreedTime => all.AgreedTime;
 
     public KeyspaceList Keyspaces => all.Keyspaces;

@@ -16,7 +16,7 @@ public sealed class RedisMemoryTests
     private static readonly string Value = new('v', MiB);
 
     private readonly RequestMemory _memory = new(16 * MiB);
-    private readonly FakeNode _node = new(RedisKind.Machine);
+    private readonly FakeNode _node = new(RedisKind.Machine) { Time = FakeMemberClock.WithoutPauses() };
     private readonly RedisKeyspace _keyspace;
     private readonly DoorClient _client;
 

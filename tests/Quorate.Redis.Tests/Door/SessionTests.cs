@@ -9,7 +9,7 @@ namespace Quorate.Tests.Redis;
 /// <summary>Connections as their commands see them.</summary>
 public sealed class SessionTests
 {
-    private readonly RedisKeyspace _keyspace = new(new FakeNode(RedisKind.Machine), new ShardListeners(), "cache", RedisKind.Machine.Id);
+    private readonly RedisKeyspace _keyspace = new(NewNode(), new ShardListeners(), "cache", RedisKind.Machine.Id);
 
     // Goal: the words and the consequences of Redis 7.0.15, seen there.
     [Fact]
@@ -42,7 +42,7 @@ public sealed class SessionTests
     [Fact]
     public async Task A_write_that_the_connection_has_sent_is_answered_although_its_keyspace_is_gone()
     {
-        var node = new FakeNode(RedisKind.Machine);
+        FakeNode node = NewNode();
         var client = new DoorClient(new RedisKeyspace(node, new ShardListeners(), "cache", RedisKind.Machine.Id));
         await client.Session.TakeAsync(DoorClient.Words("INCR count"));
         Assert.True(client.Session.TryBeginBatch());
@@ -79,7 +79,7 @@ public sealed class SessionTests
     [Fact]
     public async Task Readonly_makes_a_session_of_the_connection()
     {
-        var node = new FakeNode(RedisKind.Machine);
+        FakeNode node = NewNode();
         var client = new DoorClient(new RedisKeyspace(node, new ShardListeners(), "cache", RedisKind.Machine.Id));
         (string Line, ReadKind Level)[] steps =
         [
@@ -129,4 +129,6 @@ public sealed class SessionTests
         Assert.Matches("cmdstat_get:calls=1,[^ ]*,rejected_calls=0,failed_calls=0 ", info);
         Assert.Contains("errorstat_WRONGTYPE:count=1", await client.Do("INFO errorstats"), StringComparison.Ordinal);
     }
+
+    private static FakeNode NewNode() => new(RedisKind.Machine) { Time = FakeMemberClock.WithoutPauses() };
 }

@@ -17,7 +17,7 @@ public sealed class UnreadPipelineTests
     private static readonly string Value = new('v', 10_000);
 
     private readonly RedisKeyspace _keyspace =
-        new(new FakeNode(RedisKind.Machine), new ShardListeners(), "cache", RedisKind.Machine.Id) { Memory = new(MiB) };
+        new(NewNode(), new ShardListeners(), "cache", RedisKind.Machine.Id) { Memory = new(MiB) };
 
     private readonly Pipe _requests = new();
     private readonly Pipe _replies = new();
@@ -124,6 +124,8 @@ public sealed class UnreadPipelineTests
         await served;
         Assert.Equal(isReset, connection.IsReset);
     }
+
+    private static FakeNode NewNode() => new(RedisKind.Machine) { Time = FakeMemberClock.WithoutPauses() };
 
     private static string RepliesTo(int rounds) =>
         string.Concat(Enumerable.Range(1, rounds).Select(static i => $":{i}\r\n${Value.Length}\r\n{Value}\r\n"));

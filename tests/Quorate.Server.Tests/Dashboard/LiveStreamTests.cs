@@ -10,13 +10,16 @@ namespace Quorate.Tests.FrontDoors.Dashboard;
 /// <summary>What pages read of a state that changes under them.</summary>
 public sealed class LiveStreamTests
 {
+    // The stream looks at the state without pauses, but the time after which it sends measurements never comes.
+    private readonly FakeTime _time = new() { SkipsPausesUpTo = TimeSpan.FromMilliseconds(250) };
+
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
     [Fact]
     public async Task A_page_gets_everything_once_and_then_what_has_changed()
     {
         var source = new Source();
-        await using var live = new LiveStream(source);
+        await using var live = new LiveStream(source, _time);
         await using var page = new Page(live);
         Assert.Equal(("state", """{"a":0,"same":true}"""), await page.NextAsync());
         source.Now = 1;
@@ -28,7 +31,7 @@ public sealed class LiveStreamTests
     public async Task Measurements_alone_are_not_sent_at_once()
     {
         var source = new Source { RoundTrip = 1 };
-        await using var live = new LiveStream(source, new StandingClock()); // Alone they are sent after a while.
+        await using var live = new LiveStream(source, _time);
         await using var page = new Page(live);
         await page.NextAsync();
         source.Now = 1;
@@ -45,7 +48,7 @@ public sealed class LiveStreamTests
     public async Task A_page_that_comes_back_gets_what_it_missed()
     {
         var source = new Source();
-        await using var live = new LiveStream(source);
+        await using var live = new LiveStream(source, _time);
         await using var other = new Page(live);
         await other.NextAsync();
         long last = other.LastId;
@@ -63,18 +66,21 @@ public sealed class LiveStreamTests
 
     // Goal: a page that reads nothing holds up nobody, takes no memory for what it missed, and gets everything when it reads again.
     [Fact]
-    [Trait("Category", "Long")]
     public async Task A_slow_page_skips_changes_and_then_gets_everything()
     {
         var source = new Source { Padding = new string('x', 100_000) };
-        await using var live = new LiveStream(source);
+        await using var live = new LiveStream(source, _time);
         await using var slow = new Page(live);
         await using var other = new Page(live);
         await other.NextAsync();
         for (int i = 1; i <= 12; i++)
         {
-            source.Now = i;
-            source.Padding = new string((char)('a' + i), 100_000); // More than the way to the page holds.
+            lock (source.Gate)
+            {
+                source.Now = i;
+                source.Padding = new string((char)('a' + i), 100_000); // More than the way to the page holds.
+            }
+
             await other.NextAsync();
         }
 
@@ -96,7 +102,7 @@ public sealed class LiveStreamTests
     public async Task Nobody_is_watched_for_when_no_page_is_open()
     {
         var source = new Source();
-        await using var live = new LiveStream(source);
+        await using var live = new LiveStream(source, _time);
         await using (var page = new Page(live)) { await page.NextAsync(); }
         await Eventually.TrueAsync(() => source.Watches == 0);
 
@@ -104,11 +110,6 @@ public sealed class LiveStreamTests
         Assert.Equal("state", (await next.NextAsync()).Name);
         source.IsBroken = true;
         await Assert.ThrowsAnyAsync<InvalidOperationException>(() => next.Serving.WaitAsync(Stop));
-    }
-
-    private sealed class StandingClock : TimeProvider
-    {
-        public override long GetTimestamp() => 1;
     }
 
     private sealed class Source : IDashboardSource
@@ -125,11 +126,14 @@ public sealed class LiveStreamTests
 
         public volatile int Looks;
 
+        public Lock Gate { get; } = new();
+
         public int Watches => Volatile.Read(ref _watches);
 
         public JsonObject State()
         {
             if (IsBroken) { throw new InvalidOperationException("broken"); }
+            using Lock.Scope held = Gate.EnterScope();
             Looks++;
             var state = new JsonObject { ["a"] = Now, ["same"] = true };
             if (RoundTrip > 0) { state["links"] = new JsonObject { ["n1>n2"] = new JsonObject { ["roundTrip"] = RoundTrip } }; }

@@ -1,29 +1,47 @@
 using System.Text.Json.Nodes;
 using Quorate.FrontDoors.Dashboard.Reports;
+using Quorate.Tests.FrontDoors;
 using Xunit;
 
 namespace Quorate.Tests.Dashboard;
 
 public sealed class ReportCollectorTests
 {
-    private static readonly TimeSpan Often = TimeSpan.FromMilliseconds(5);
-    private static readonly TimeSpan Seldom = TimeSpan.FromHours(1); // By itself it never asks while a test looks, however long that takes.
+    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(5);
+
+    private readonly FakeTime _time = new();
 
     // Answers as a node does, with two events that it gives only to who does not have them.
-    private static byte[] Answer(string node, ReadOnlyMemory<byte> question, ulong run = 1)
+    private byte[] Answer(string node, ReadOnlyMemory<byte> question, ulong run = 1)
     {
         ReportQuestion asked = ReportQuestion.Read(question.Span)!.Value;
         long known = asked.Run == run ? asked.Events : 0;
         JsonObject report = Told.Cluster(3).First(seen => seen.Name == node).Report!;
         report["run"] = run;
-        report["now"] = (DateTimeOffset.UtcNow - DateTimeOffset.UnixEpoch).TotalMilliseconds + 5000;
+        report["now"] = _time.Now.TotalMilliseconds + 5000;
         report["events"] = new JsonArray([.. new long[] { 1, 2 }.Where(number => number > known).Select(number => (JsonNode)new JsonArray(number, 1000 - number, "became-leader", "info", $"{node} {run} {number}"))]);
         return ReportQuestion.WriteAnswer(report);
     }
 
-    private static ReportCollector Collector(ReportAsk ask, params string[] names) => Collector(ask, Seldom, names);
+    private ReportCollector Collector(ReportAsk ask, params string[] names) => Collector(ask, () => names);
 
-    private static ReportCollector Collector(ReportAsk ask, TimeSpan interval, params string[] names) => new(() => [.. names.Select(static name => new ReportedNode(name, null))], ask, interval);
+    private ReportCollector Collector(ReportAsk ask, Func<string[]> names) =>
+        new(() => [.. names().Select(static name => new ReportedNode(name, null))], ask, Interval)
+        {
+            Time = new FakeMemberClock(_time),
+            WallClock = _time,
+        };
+
+    // The collector's task runs within Advance, because a pool thread has no synchronization context.
+    private Task PassAsync(int intervals) => Task.Run(() => _time.Advance(intervals * Interval));
+
+    private Task PassUntilAsync(Func<bool> condition, string what) => Eventually.TrueAsync(
+        async () =>
+        {
+            await PassAsync(1);
+            return condition() && _time.Timers == 1;
+        },
+        what);
 
     private static string[] Events(JsonObject scene) => [.. scene["events"]!.AsObject().Select(static one => (string)one.Value!["text"]!).Order(StringComparer.Ordinal)];
 
@@ -79,8 +97,8 @@ public sealed class ReportCollectorTests
                 else { Interlocked.Increment(ref asked); }
                 return Answer(node.Name, question);
             },
-            Often, "n1", "n2");
-        using (collector.Watch()) { Eventually.True(() => Volatile.Read(ref asked) > 5, "the other one to be asked again and again"); }
+            "n1", "n2");
+        using (collector.Watch()) { await PassUntilAsync(() => Volatile.Read(ref asked) > 5, "the other one to be asked again and again"); }
         JsonNode nodes = collector.Scene("above")["nodes"]!;
         Assert.Equal((null, true), ((bool?)nodes["n1"]!["up"], (bool?)nodes["n2"]!["up"]));
         hanging.Set();
@@ -90,23 +108,19 @@ public sealed class ReportCollectorTests
     public async Task Nobody_is_asked_while_nobody_looks()
     {
         int asked = 0;
-        ReportCollector collector = Collector((node, question) => Answer(node.Name, question, (ulong)Interlocked.Increment(ref asked)), Often, "n1");
+        ReportCollector collector = Collector((node, question) => Answer(node.Name, question, (ulong)Interlocked.Increment(ref asked)), "n1");
         await using (collector)
         {
             Assert.Equal(0, asked);
             IDisposable watch = collector.Watch();
-            Eventually.True(() => Volatile.Read(ref asked) > 1, "questions");
+            await PassUntilAsync(() => Volatile.Read(ref asked) > 1, "questions");
             watch.Dispose();
             watch.Dispose(); // Twice is once.
             using (collector.Watch()) { }
-            Eventually.True(
-                () =>
-                {
-                    int before = Volatile.Read(ref asked);
-                    RealTime.Pass(20 * Often);
-                    return Volatile.Read(ref asked) == before;
-                },
-                "the questions to end");
+            await collector.AskAsync(); // No question is in progress after this.
+            int before = asked;
+            await PassAsync(20);
+            Assert.Equal((before, 0), (Volatile.Read(ref asked), _time.Timers));
         }
     }
 
@@ -115,13 +129,8 @@ public sealed class ReportCollectorTests
     {
         bool fails = false;
         await using ReportCollector collector = Collector((node, question) => fails ? throw new IOException("gone") : Answer(node.Name, question), "n1");
-        Eventually.True(
-            () =>
-            {
-                collector.AskAsync().Wait(Eventually.Deadline); // Again if the answer took long: then it says little about the clock.
-                return (double?)collector.Scene("above")["nodes"]!["n1"]!["clock"] is > 4000 and < 6000;
-            },
-            "a clock that is five seconds ahead");
+        await collector.AskAsync();
+        Assert.Equal(5000, (double?)collector.Scene("above")["nodes"]!["n1"]!["clock"]);
 
         fails = true;
         await collector.AskAsync();
@@ -130,6 +139,7 @@ public sealed class ReportCollectorTests
         JsonNode gone = collector.Scene("above")["nodes"]!["n1"]!;
         long since = (long)gone["since"]!;
         Assert.Equal((false, 100), ((bool)gone["up"]!, (int)gone["groups"]!["1"]!["last"]!));
+        await PassAsync(1);
         await collector.AskAsync();
         Assert.Equal(since, (long)collector.Scene("above")["nodes"]!["n1"]!["since"]!);
 
@@ -142,7 +152,7 @@ public sealed class ReportCollectorTests
     public async Task Nodes_come_and_go()
     {
         string[] names = ["n1", "n2"];
-        await using var collector = new ReportCollector(() => [.. names.Select(static name => new ReportedNode(name, null))], (node, question) => Answer(node.Name, question), Seldom);
+        await using ReportCollector collector = Collector((node, question) => Answer(node.Name, question), () => names);
         await collector.AskAsync();
         names = ["n3", "n2"];
         await collector.AskAsync();

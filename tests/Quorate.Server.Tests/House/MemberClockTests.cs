@@ -40,7 +40,7 @@ public sealed class MemberClockTests
         "KeyCommand", "ClusterStart", "ClusterJoin", "StatefulSetStart",
 
         // Only the command line uses the system's clock here.
-        "BackupRun", "BackupShelf", "MomentCall", "RpcChunkSource", "ChunkUpload", "EpochSpacing", "LiveRestore",
+        "BackupRun", "BackupShelf", "MomentCall", "RpcChunkSource", "ChunkUpload", "LiveRestore",
     ];
 
     private static IEnumerable<Type> MemberTypes =>

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Quorate.Node.Loop;
 using Quorate.Replication;
 using Xunit;
@@ -103,39 +102,49 @@ public sealed class JobPaceTests
         Assert.True(jobs.Stop(TimeSpan.FromSeconds(60)));
     }
 
-    // The rate is at most 48 MiB a second while every period has a slow fsync. A slow machine only takes longer.
+    // The rate is at most 48 MiB a second while every period has a slow fsync.
     [Fact]
     public void Parallel_compactions_share_one_rate()
     {
+        int waits = 0;
         var syncs = new LatencyCounter();
         syncs.Add(Target * 2, 4096);
-        using var pace = new JobPace(Target, syncs, () =>
-        {
-            syncs.Add(Target * 2, 4096);
-            return 0;
-        });
-        long begun = Stopwatch.GetTimestamp();
+        FakeTime time = RunningClock();
+        using var pace = new JobPace(Target, syncs, Pressure) { Clock = time, Wait = Wait };
+        TimeSpan begun = time.Now;
         Thread[] merges = [.. Enumerable.Range(0, 7).Select(_ => new Thread(() => pace.Take(1024 * 1024)))];
         Array.ForEach(merges, static merge => merge.Start());
         Assert.All(merges, static merge => Assert.True(merge.Join(Eventually.Deadline)));
-        Assert.True(Stopwatch.GetElapsedTime(begun) >= TimeSpan.FromSeconds(6.0 / 49));
+        Assert.True(time.Now - begun >= TimeSpan.FromSeconds(6.0 / 49));
+
+        int Pressure()
+        {
+            syncs.Add(Target * 2, 4096);
+            return 0;
+        }
+
+        // The clock stands still until all compactions but the first wait at the same time.
+        bool Wait(object gate, int milliseconds)
+        {
+            if (++waits < 6) { return Monitor.Wait(gate); }
+            Monitor.PulseAll(gate);
+            time.Advance(TimeSpan.FromMilliseconds(milliseconds));
+            return false;
+        }
     }
 
     // Merges have no limit until a request waits for an fsync.
     [Fact]
-    public async Task The_ceiling_follows_the_bytes_that_merges_have_written()
+    public void The_ceiling_follows_the_bytes_that_merges_have_written()
     {
         var syncs = new LatencyCounter();
-        using var pace = new JobPace(Target, syncs, static () => 0);
+        FakeTime time = RunningClock();
+        using var pace = new JobPace(Target, syncs, static () => 0) { Clock = time };
         for (int i = 0; i < 1000; i++) { pace.Take(int.MaxValue); }
-        await Eventually.TrueAsync(
-            () =>
-            {
-                syncs.Add(Target / 10, 4096);
-                pace.Take(1);
-                return pace.Rate is > 64L << 20 and < PaceTuner.Unlimited;
-            },
-            "a rate above the minimum ceiling");
+        time.Advance(Period);
+        syncs.Add(Target / 10, 4096);
+        pace.Take(1);
+        Assert.InRange(pace.Rate, (64L << 20) + 1, PaceTuner.Unlimited - 1);
     }
 
     // Goal: the last merge of a node that stops is not held up.
@@ -159,6 +168,13 @@ public sealed class JobPaceTests
         using var pace = new JobPace(Target, syncs, static () => 0);
         syncs.Add(Target * 2, 4096);
         Assert.Equal(PaceTuner.Unlimited, pace.Rate);
+    }
+
+    private static FakeTime RunningClock()
+    {
+        var time = new FakeTime();
+        time.Advance(TimeSpan.FromHours(1));
+        return time;
     }
 
     private sealed class Job(bool isMerge, Action run) : NodeJob

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Quorate.Certs;
@@ -210,7 +209,7 @@ public sealed class CertificateReloaderTests : IDisposable
 
     private sealed class ManualClock : TimeProvider
     {
-        private long _now = Stopwatch.GetTimestamp();
+        private long _now = 1L << 40;
 
         public override long GetTimestamp() => _now;
 

@@ -92,7 +92,8 @@ public sealed class RequestTracesTests
     {
         var made = new TaskCompletionSource<RequestTrace>();
         ReportedNode[] members = [new("n1", null) { IsSelf = true }, new("n2", null)];
-        await using var traces = new RequestTraces(new FakeNode(), () => members, static (_, _) => throw new IOException("gone"), 0, all =>
+        var node = new FakeNode { Time = FakeMemberClock.WithoutPauses(maxMilliseconds: 250) };
+        await using var traces = new RequestTraces(node, () => members, static (_, _) => throw new IOException("gone"), 0, all =>
         {
             made.TrySetResult(all[0]);
             return Task.CompletedTask;

@@ -26,7 +26,8 @@ public sealed class TracedDoorsTests : IAsyncDisposable
 
     private RequestTraces Traces(int rate)
     {
-        _traces = new RequestTraces(new FakeNode(), static () => [new ReportedNode("n1", null) { IsSelf = true }], static (_, _) => default, rate, traces =>
+        var node = new FakeNode { Time = FakeMemberClock.WithoutPauses(maxMilliseconds: 250) };
+        _traces = new RequestTraces(node, static () => [new ReportedNode("n1", null) { IsSelf = true }], static (_, _) => default, rate, traces =>
         {
             foreach (RequestTrace one in traces) { _traced.Enqueue(one.Request); }
             return Task.CompletedTask;

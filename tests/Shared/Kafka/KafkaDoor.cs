@@ -26,11 +26,15 @@ internal sealed class KafkaDoor : IDisposable
     /// <param name="traces">Gets the requests that are traced.</param>
     /// <param name="memory">The memory budget.</param>
     /// <param name="scheduler">The door's clock.</param>
-    public KafkaDoor(RequestTraces? traces = null, RequestMemory? memory = null, DoorScheduler? scheduler = null)
+    /// <param name="clock">The member's clock, which is also the door's by default.</param>
+    public KafkaDoor(
+        RequestTraces? traces = null, RequestMemory? memory = null, DoorScheduler? scheduler = null,
+        MemberClock? clock = null)
     {
         var changes = new ShardChanges();
         Node = new FakeNode(KafkaKind.WithListeners(_ => changes.ListenerOf(FakeNode.Shard)))
         {
+            Time = clock ?? MemberClock.Real,
             Times = traces is null ? null : new RequestTimes(default, 0, 0, 0, 0, 0, 0),
         };
         _keyspace = new KafkaKeyspace(Node, Node.Keyspaces.Find(FakeNode.Shard)!.Name, Log, scheduler, changes: changes)

@@ -54,6 +54,10 @@ internal sealed class SpreadNode : INodeClient
         }
     }
 
+    public FakeMemberClock Clock { get; } = FakeMemberClock.WithoutPauses();
+
+    public MemberClock Time => Clock;
+
     public ClusterId Cluster => _groups[0].Cluster;
 
     public int Level { get; set; } = FeatureLevel.Newest;

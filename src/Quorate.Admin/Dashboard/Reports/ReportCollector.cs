@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using Quorate.Node;
@@ -47,6 +46,9 @@ public sealed class ReportCollector : IAsyncDisposable
 
     /// <summary>The clock of that task.</summary>
     public MemberClock Time { get; init; } = MemberClock.Real;
+
+    /// <summary>Dates the events, and is compared with the clocks that the members report.</summary>
+    public TimeProvider WallClock { get; init; } = MemberClock.Real;
 
     /// <summary>Asks by the port that a node has for its peers.</summary>
     /// <param name="timeout">For each of its addresses.</param>
@@ -172,7 +174,7 @@ public sealed class ReportCollector : IAsyncDisposable
     {
         (ReportedNode target, byte[] question) = (node.Node, node.Question.Write());
         double asked = Now();
-        long begun = Stopwatch.GetTimestamp();
+        long begun = WallClock.GetTimestamp();
         JsonObject? report;
         bool isGone = false;
         try
@@ -184,7 +186,7 @@ public sealed class ReportCollector : IAsyncDisposable
             (report, isGone) = (null, e is SocketException);
         }
 
-        double roundTrip = Stopwatch.GetElapsedTime(begun).TotalMilliseconds;
+        double roundTrip = WallClock.GetElapsedTime(begun).TotalMilliseconds;
         bool isAnother = target.Address is { Node.Value: > 0 } address && report is { Count: > 0 } && report.Text("id") != MemberNames.IdOf(address.Node);
         lock (_gate)
         {
@@ -222,7 +224,7 @@ public sealed class ReportCollector : IAsyncDisposable
 
     private static string LevelOf(LogSeverity severity) => severity.ToString().ToLowerInvariant();
 
-    private static double Now() => (DateTimeOffset.UtcNow - DateTimeOffset.UnixEpoch).TotalMilliseconds;
+    private double Now() => (WallClock.GetUtcNow() - DateTimeOffset.UnixEpoch).TotalMilliseconds;
 
     private sealed class Watcher(ReportCollector collector) : IDisposable
     {
