@@ -31,11 +31,10 @@ public sealed class StoredDataTests
     // has made of them.
     [Theory]
     [MemberData(nameof(Releases))]
-    public async Task Data_directories_open_whole_take_writes_and_open_again(string release)
-    {
-        using var stored = new StoredData(release);
-        foreach (string directory in new[] { "one", "one-killed", "three" })
+    public Task Data_directories_open_whole_take_writes_and_open_again(string release) =>
+        SideBySide.RunAsync(["one", "one-killed", "three"], async directory =>
         {
+            using var stored = new StoredData(release);
             ServerProcess[] servers = MembersOf(stored, directory);
             SetLoops(servers, 3, 3, 1);
             foreach (ServerProcess server in servers) { server.Start(); }
@@ -54,8 +53,7 @@ public sealed class StoredDataTests
             await client.PutAsync("new", "value");
             Assert.Equal("value", await client.GetAsync("new"));
             foreach (ServerProcess server in servers) { server.Stop(); }
-        }
-    }
+        });
 
     // Goal: whichever step of the move to the cluster's own group a kill follows, the next start brings it to its end, and the answers are the same.
     // Method: all members are killed as soon as one tells of the step. Each step has a copy of the directories, and they run side by side, since they mostly wait for elections.
@@ -63,25 +61,23 @@ public sealed class StoredDataTests
     public async Task A_kill_at_each_step_of_the_move_to_the_clusters_own_group_loses_nothing()
     {
         string[] directories = ["one-killed", "three"];
-        await Task.WhenAll(directories.SelectMany(static directory => StepsOfMove.Select(step => Task.Factory.StartNew(
-            () => KillAtAsync(directory, step), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default).Unwrap())));
+        await SideBySide.RunAsync(
+            directories, static directory => SideBySide.RunAsync(StepsOfMove, step => KillAtAsync(directory, step)));
     }
 
     // Goal: a snapshot and a backup are restored with keys, history and leases. Other keyspaces have files of their own.
     [Theory]
     [MemberData(nameof(Releases))]
-    public async Task A_snapshot_and_a_backup_are_restored_whole(string release)
-    {
-        using var stored = new StoredData(release);
-        foreach (string source in new[] { "snapshot.quorate", "backup" })
+    public Task A_snapshot_and_a_backup_are_restored_whole(string release) =>
+        SideBySide.RunAsync(["snapshot.quorate", "backup"], async source =>
         {
+            using var stored = new StoredData(release);
             ServerProcess server = stored.Members("restored-" + source, "m0")[0];
             Tool.Quorate("restore", stored[source], "--name", "m0", "--data-dir", Path.Combine(stored["restored-" + source], "m0")).Succeeded();
             server.Start();
             server.WaitUntilReady();
             await stored.DemandAnswersAsync(Store, server, without: "/keyspaces/");
-        }
-    }
+        });
 
     // Goal: the Redis, sharded Redis and Kafka keyspaces of three killed members open whole. They stay whole after this
     // build has written to them at its own feature level and was killed too. Every member changes its number of loops.
@@ -180,11 +176,10 @@ public sealed class StoredDataTests
 
     [Theory]
     [MemberData(nameof(ReleasesWithEncryption))]
-    public async Task Queues_and_objects_open_whole_from_an_encrypted_disk_and_an_encrypted_backup(string release)
-    {
-        using var stored = new StoredData(release);
-        foreach (string directory in (string[])["encrypted", "restored"])
+    public Task Queues_and_objects_open_whole_from_an_encrypted_disk_and_an_encrypted_backup(string release) =>
+        SideBySide.RunAsync(["encrypted", "restored"], async directory =>
         {
+            using var stored = new StoredData(release);
             KindPorts ports = KindPorts.OfEncrypted();
             ServerProcess server =
                 stored.Members(directory, _ => ["--encryption-key-file", stored["master.key"], .. ports.Flags], "m0")[0];
@@ -202,8 +197,7 @@ public sealed class StoredDataTests
             server.Kill();
             ServerProcess.StartAll([server]);
             await stored.DemandClientOutputAsync(ports);
-        }
-    }
+        });
 
     // Goal: who may do what, and their passwords.
     [Theory]

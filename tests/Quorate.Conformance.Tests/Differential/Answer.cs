@@ -10,6 +10,9 @@ internal sealed class Answer(string rpc, long baseRevision)
 {
     private const int LongestText = 60;
 
+    private static readonly JsonSerializerOptions Plain =
+        new() { Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+
     private readonly SortedDictionary<string, string> _fields = new(StringComparer.Ordinal);
 
     public IReadOnlyDictionary<string, string> Fields => _fields;
@@ -59,7 +62,7 @@ internal sealed class Answer(string rpc, long baseRevision)
     private string Masked(string path, JsonNode? node)
     {
         string name = path[(path.LastIndexOf('.') + 1)..].Split('[')[0];
-        string value = node?.ToJsonString(new JsonSerializerOptions { Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping }) ?? "null";
+        string value = node?.ToJsonString(Plain) ?? "null";
         if (RpcTable.BytesFields.Contains(name) || (name == "keys" && value[0] == '"')) { value = Text(value); }
         if (name is "revision" or "create_revision" or "mod_revision" or "compact_revision" or "hash_revision" or "rev") { value = Relative(value); }
         foreach (Mask mask in Masks.All)

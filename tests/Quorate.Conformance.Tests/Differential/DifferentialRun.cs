@@ -17,7 +17,18 @@ internal sealed record DifferentialFindings(int Cases, int Answers, ImmutableArr
 internal static class DifferentialRun
 {
     /// <summary>Runs all; skips the test if etcd is not here.</summary>
-    public static async Task<DifferentialFindings> RunAsync(IEnumerable<CaseGroup> groups)
+    public static async Task<DifferentialFindings> RunAsync(ImmutableArray<CaseGroup> groups)
+    {
+        // No state passes a group that has its own servers, so the groups from there on need not wait for the others.
+        int cut = groups.TakeWhile(static group => !group.OwnServers).Count();
+        DifferentialFindings[] parts =
+            await Task.WhenAll(RunInOrderAsync(groups[..cut]), RunInOrderAsync(groups[cut..]));
+        return new(
+            parts.Sum(static part => part.Cases), parts.Sum(static part => part.Answers),
+            [.. parts.SelectMany(static part => part.Differences)]);
+    }
+
+    private static async Task<DifferentialFindings> RunInOrderAsync(ImmutableArray<CaseGroup> groups)
     {
         string etcd = Tool.Find("etcd");
         string etcdctl = Tool.Find("etcdctl");
@@ -59,8 +70,8 @@ internal static class DifferentialRun
     private static async Task<IEnumerable<Difference>> RunCaseAsync(
         ServerPair servers, CaseGroup group, DifferentialCase one, Door door, ImmutableArray<Step> steps)
     {
-        Task<ImmutableArray<Answer>> etcd = RunStepsAsync(door, servers.Etcd, steps);
-        Task<ImmutableArray<Answer>> ours = RunStepsAsync(door, servers.Ours, steps);
+        Task<ImmutableArray<Answer>> etcd = RunStepsAsync(door, servers.Etcd, servers.EtcdClient, steps);
+        Task<ImmutableArray<Answer>> ours = RunStepsAsync(door, servers.Ours, servers.OurClient, steps);
         await Task.WhenAll(etcd, ours);
         await servers.SettleAsync();
         await Task.WhenAll(RunTeardownAsync(servers.Etcd, group), RunTeardownAsync(servers.Ours, group));
@@ -71,10 +82,11 @@ internal static class DifferentialRun
         static string Life(bool goesOn) => goesOn ? "goes on" : "ends";
     }
 
-    private static async Task<ImmutableArray<Answer>> RunStepsAsync(Door door, string endpoint, ImmutableArray<Step> steps)
+    private static async Task<ImmutableArray<Answer>> RunStepsAsync(
+        Door door, string endpoint, RpcClient client, ImmutableArray<Step> steps)
     {
         await using Target target = Target.Of(door, endpoint);
-        long revision = await ResetAsync(endpoint);
+        long revision = await ResetAsync(client);
         var text = new RequestText(revision);
         var answers = ImmutableArray.CreateBuilder<Answer>();
         foreach (Step step in steps)
@@ -95,10 +107,9 @@ internal static class DifferentialRun
 
     /// <summary>Deletes all keys and leases.</summary>
     /// <returns>The revision then.</returns>
-    private static async Task<long> ResetAsync(string endpoint)
+    private static async Task<long> ResetAsync(RpcClient client)
     {
         var patience = TimeSpan.FromSeconds(20);
-        using var client = new RpcClient([new Uri("http://" + endpoint)]);
         ByteString all = ByteString.CopyFrom(0);
         LeaseLeasesResponse leases = await client.CallAsync(Rpcs.LeaseLeases, new LeaseLeasesRequest(), patience);
         foreach (LeaseStatus lease in leases.Leases)
@@ -130,7 +141,14 @@ internal static class DifferentialRun
             _etcd = new RealEtcd(etcd, flags);
             _ours = ClusterProcesses.StartReady(1, flags);
             _etcd.WaitUntilReady(etcdctl);
+            EtcdClient = new([new Uri($"http://{Etcd}")]);
+            OurClient = new([new Uri($"http://{Ours}")]);
         }
+
+        // These two reset the servers between cases. Each case has its own connection.
+        public RpcClient EtcdClient { get; }
+
+        public RpcClient OurClient { get; }
 
         public string Etcd => _etcd.Endpoint;
 
@@ -143,18 +161,19 @@ internal static class DifferentialRun
         public bool AreRunning => IsEtcdRunning && AreWeRunning;
 
         /// <summary>A server that is about to end has ended when this returns.</summary>
-        public Task SettleAsync() => Task.WhenAll(SettleAsync(Etcd, () => IsEtcdRunning), SettleAsync(Ours, () => AreWeRunning));
+        public Task SettleAsync() =>
+            Task.WhenAll(SettleAsync(EtcdClient, () => IsEtcdRunning), SettleAsync(OurClient, () => AreWeRunning));
 
-        private static async Task SettleAsync(string endpoint, Func<bool> isRunning)
+        private static async Task SettleAsync(RpcClient client, Func<bool> isRunning)
         {
-            await Eventually.TrueAsync(async () => !isRunning() || await AnswersAsync(endpoint));
+            await Eventually.TrueAsync(async () => !isRunning() || await AnswersAsync(client));
         }
 
-        private static async Task<bool> AnswersAsync(string endpoint)
+        private static async Task<bool> AnswersAsync(RpcClient client)
         {
             try
             {
-                await ResetAsync(endpoint);
+                await ResetAsync(client);
                 return true;
             }
             catch (RpcFailure e)
@@ -165,6 +184,8 @@ internal static class DifferentialRun
 
         public void Dispose()
         {
+            EtcdClient.Dispose();
+            OurClient.Dispose();
             _etcd.Dispose();
             _ours.Dispose();
         }

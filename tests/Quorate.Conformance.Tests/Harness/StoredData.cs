@@ -20,13 +20,11 @@ internal sealed class StoredData : IDisposable
 
     private readonly string _directory = Directory.CreateTempSubdirectory("quorate-stored-").FullName;
     private readonly List<ServerProcess> _servers = [];
+    private readonly HashSet<string> _unpacked = [];
+    private readonly string _archive;
 
     /// <param name="release">The commit.</param>
-    public StoredData(string release)
-    {
-        using var brotli = new BrotliStream(File.OpenRead(Path.Combine(Archives, release + Extension)), CompressionMode.Decompress);
-        TarFile.ExtractToDirectory(brotli, _directory, overwriteFiles: false);
-    }
+    public StoredData(string release) => _archive = Path.Combine(Archives, release + Extension);
 
     private const string Extension = ".tar.br";
 
@@ -35,8 +33,16 @@ internal sealed class StoredData : IDisposable
 
     private static string Archives => Path.Combine(AppContext.BaseDirectory, "Data");
 
-    /// <summary>A file or directory of it.</summary>
-    public string this[string name] => Path.Combine(_directory, name);
+    /// <summary>A file or directory of it. Only the parts that a test names are unpacked.</summary>
+    public string this[string name]
+    {
+        get
+        {
+            string part = name.Split('/')[0];
+            if (_unpacked.Add(part)) { Unpack(part); }
+            return Path.Combine(_directory, name);
+        }
+    }
 
     /// <summary>Members on directories that are called as they are, at new addresses; not started.</summary>
     public ImmutableArray<ServerProcess> Members(string directory, params ReadOnlySpan<string> names) =>
@@ -56,7 +62,7 @@ internal sealed class StoredData : IDisposable
             servers.Add(new ServerProcess(
                 names[i], client, peer,
                 [
-                    "start", "--name", names[i], "--data-dir", Path.Combine(_directory, directory, names[i]),
+                    "start", "--name", names[i], "--data-dir", Path.Combine(this[directory], names[i]),
                     "--listen-client-urls", $"http://127.0.0.1:{client}",
                     "--listen-peer-urls", $"http://127.0.0.1:{peer}",
                     "--initial-cluster", cluster.ToString(), .. flags(i),
@@ -90,6 +96,15 @@ internal sealed class StoredData : IDisposable
         string[] lines = await File.ReadAllLinesAsync(this[$"{member.Part}.jsonl"]);
         JsonNode[] questions = [.. lines.Select(static line => JsonNode.Parse(line)!)];
         Assert.Equal(member.Keyspaces, questions.Select(static question => $"{question["keyspace"]}").Distinct());
+
+        // Each keyspace may wait for an election of its own.
+        await SideBySide.RunAsync(
+            questions.GroupBy(static question => $"{question["keyspace"]}"),
+            ofKeyspace => DemandClientOutputAsync(member, ofKeyspace));
+    }
+
+    private static async Task DemandClientOutputAsync(KindPorts member, IEnumerable<JsonNode> questions)
+    {
         foreach (JsonNode question in questions)
         {
             string port = member[$"{question["keyspace"]}"].ToString(CultureInfo.InvariantCulture);
@@ -129,6 +144,23 @@ internal sealed class StoredData : IDisposable
     {
         foreach (ServerProcess server in _servers) { server.Dispose(); }
         Directory.Delete(_directory, recursive: true);
+    }
+
+    private void Unpack(string part)
+    {
+        using var brotli = new BrotliStream(File.OpenRead(_archive), CompressionMode.Decompress);
+        using var archive = new TarReader(brotli);
+        using var chosen = new MemoryStream();
+        using (var writer = new TarWriter(chosen, leaveOpen: true))
+        {
+            while (archive.GetNextEntry() is { } entry)
+            {
+                if ($"{entry.Name}/".StartsWith($"./{part}/", StringComparison.Ordinal)) { writer.WriteEntry(entry); }
+            }
+        }
+
+        chosen.Position = 0;
+        TarFile.ExtractToDirectory(chosen, _directory, overwriteFiles: false);
     }
 
     private static string? Difference(string place, JsonNode? stored, JsonNode? now)

@@ -26,10 +26,21 @@ internal sealed class RedisClient : IDisposable
         return Read();
     }
 
-    public void Send(params string[] words)
+    public void Send(params string[] words) => SendAll([words]);
+
+    /// <summary>Sends several commands in one write.</summary>
+    public void SendAll(IEnumerable<string[]> commands)
     {
-        var request = new StringBuilder().Append(CultureInfo.InvariantCulture, $"*{words.Length}\r\n");
-        foreach (string word in words) { request.Append(CultureInfo.InvariantCulture, $"${Encoding.UTF8.GetByteCount(word)}\r\n{word}\r\n"); }
+        var request = new StringBuilder();
+        foreach (string[] words in commands)
+        {
+            request.Append(CultureInfo.InvariantCulture, $"*{words.Length}\r\n");
+            foreach (string word in words)
+            {
+                request.Append(CultureInfo.InvariantCulture, $"${Encoding.UTF8.GetByteCount(word)}\r\n{word}\r\n");
+            }
+        }
+
         _connection.GetStream().Write(Encoding.UTF8.GetBytes(request.ToString()));
     }
 

@@ -41,8 +41,12 @@ public sealed class RedisKillTests(ITestOutputHelper output)
             using RedisClient client = redis.Connect(server);
             foreach (KeyValuePair<string, string>[] page in acknowledged.Chunk(1000))
             {
-                foreach ((string key, _) in page) { client.Send("GET", key); }
-                foreach ((string key, string value) in page) { Assert.Equal((key, value), (key, client.Read())); }
+                client.SendAll(page.Select(static write => new[] { "GET", write.Key }));
+                foreach ((string key, string value) in page)
+                {
+                    string found = client.Read();
+                    if (found != value) { Assert.Fail($"Member {server} has '{found}' for {key}, not '{value}'."); }
+                }
             }
         }
     }
