@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
 using Quorate.Node;
 using Quorate.Redis.Door;
 using Quorate.Redis.Machine;
@@ -117,6 +118,15 @@ public sealed class QueryBytesTests
             .AnswerAsync(new(3), Convert.FromHexString(request), TestContext.Current.CancellationToken);
         Assert.Equal(RequestOutcome.NoShard, answer.Outcome);
     }
+
+    [Fact]
+    public void Every_query_has_its_bytes_in_this_file()
+    {
+        string source = Source();
+        Assert.All(RedisQueries.Table.Codes, code => Assert.Matches($"\"(once|repeatable) {code:X2}", source));
+    }
+
+    private static string Source([CallerFilePath] string path = "") => File.ReadAllText(path);
 
     private static string[] Describe((ShardRequest Request, ProposeResult Answer) call) =>
     [
