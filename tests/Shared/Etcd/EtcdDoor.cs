@@ -62,9 +62,14 @@ internal sealed class EtcdDoor : IAsyncDisposable
         host ??= new DoorHostOptions { DrainTimeout = TimeSpan.FromSeconds(5) };
         options = change?.Invoke(options) ?? options;
         services ??= EtcdApi.With(AdminService.Describe());
-        return new EtcdDoor(node, beside is null
-            ? await RpcServer.StartAsync(options, services, log, host)
-            : await DoorHost.StartAsync(host, host => [new RpcServer(options, services, host, log), beside], log), log);
+        return new EtcdDoor(node, await DoorHost.StartAsync(host, OpenDoors, log), log);
+
+        IEnumerable<IFrontDoor> OpenDoors(DoorHost started)
+        {
+            var door = new RpcServer(options, services, started, log);
+            door.Forwarding?.Install();
+            return beside is null ? [door] : [door, beside];
+        }
     }
 
     public Task<TResponse> Call<TRequest, TResponse>(
