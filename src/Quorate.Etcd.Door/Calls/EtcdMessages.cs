@@ -3,7 +3,6 @@ using Google.Protobuf;
 using Google.Protobuf.Collections;
 using Quorate.Core;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 
 namespace Quorate.FrontDoors.Etcd;
