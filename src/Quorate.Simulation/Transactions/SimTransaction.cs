@@ -10,6 +10,9 @@ internal sealed record SimPart(string Keyspace)
     /// <summary>The conditions: etcd keys with the revisions at which the client has read them.</summary>
     public List<(string Key, long ModRevision)> Unchanged { get; } = [];
 
+    /// <summary>Further conditions, as in the JSON of a request.</summary>
+    public List<JsonObject> Conditions { get; } = [];
+
     /// <summary>The operations, as in the JSON of a request.</summary>
     public List<JsonArray> Operations { get; } = [];
 }
@@ -19,6 +22,9 @@ internal sealed class SimTransaction
 {
     /// <summary>The id by which the client can repeat it; null if it has none.</summary>
     public string? Id { get; init; }
+
+    /// <summary>Words of the error with which a rule may refuse it; null if it breaks no rule.</summary>
+    public string? Refusal { get; set; }
 
     /// <summary>One for each keyspace.</summary>
     public List<SimPart> Parts { get; init; } = [];
@@ -48,7 +54,8 @@ internal sealed class SimTransaction
         {
             ["keyspace"] = part.Keyspace,
             ["if"] = new JsonArray([.. part.Unchanged.Select(
-                static read => new JsonObject { ["key"] = read.Key, ["modRevision"] = read.ModRevision })]),
+                static read => new JsonObject { ["key"] = read.Key, ["modRevision"] = read.ModRevision }),
+                .. part.Conditions.Select(static condition => condition.DeepClone())]),
             ["then"] = new JsonArray([.. part.Operations.Select(static operation => operation.DeepClone())]),
         })]),
     }.ToJsonString();
@@ -81,7 +88,7 @@ internal sealed record SimCommit(CommitFate Fate)
     public string? this[(int Part, int Operation) position] => Results[position.Part][position.Operation];
 
     /// <summary>Reads a response. Returns null for one that no request of a workload deserves.</summary>
-    public static SimCommit? Read(int status, string body) => status switch
+    public static SimCommit? Read(int status, string body, string? refusal = null) => status switch
     {
         200 => new(CommitFate.Committed)
         {
@@ -95,6 +102,7 @@ internal sealed record SimCommit(CommitFate Fate)
         503 => new(CommitFate.Unknown),
         404 or 429 or 507 => new(CommitFate.Refused),
         400 when body.Contains("The lease ", StringComparison.Ordinal) => new(CommitFate.Refused),
+        400 when refusal is not null && body.Contains(refusal, StringComparison.Ordinal) => new(CommitFate.Refused),
         _ => null,
     };
 

@@ -64,7 +64,7 @@ internal sealed class SimTransactionServer : SimDoorServer
                 .RunAsync(Encoding.UTF8.GetBytes(request.ToJson()), new()).ConfigureAwait(false);
             string body = Encoding.UTF8.GetString([.. response.Pieces.SelectMany(static piece => piece.ToArray())]);
             _cluster.Note(Node.Index, $"answers {request.ToJson()} with {body.TrimEnd()}");
-            result = SimCommit.Read(response.Status, body)
+            result = SimCommit.Read(response.Status, body, request.Refusal)
                 ?? throw new InvalidOperationException($"{request.ToJson()} is answered with {body}");
         }
     }

@@ -5,6 +5,9 @@ namespace Quorate.Simulation.Tests.Sweeps;
 /// <summary>Seeds of the scenarios of Kafka.</summary>
 public sealed class KafkaSeedTests
 {
+    [Fact]
+    public void Transactions_across_keyspaces_guard_offsets_and_follow_hashes() => Sweep.Run("kafka-shards", [31]);
+
     [Theory]
     [InlineData("kafka", 4)]
     [InlineData("kafka-shards", 4)]

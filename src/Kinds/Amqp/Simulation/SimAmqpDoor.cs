@@ -149,7 +149,8 @@ internal sealed class SimAmqpDoor
             : Rows.Find(view, Rows.Key(RowKind.Head), Head.Read)?.LastId >= id;
     }
 
-    private T Read<T>(Func<IReadView, T> read, T otherwise)
+    /// <summary>Reads the state of the leader, if there is one.</summary>
+    public T Read<T>(Func<IReadView, T> read, T otherwise)
     {
         if (Cluster.LeaderOf(Shard) is not { } leader) { return otherwise; }
         using (leader.Disk.Aside())

@@ -39,7 +39,7 @@ internal static class KafkaSimKind
             new(
                 "kafka-shards",
                 "Kafka producers, transactions and consumer groups on shards that move and split under faults.",
-                ShardedKafkaScenario.Plan),
+                static seed => seed % 8 == 7 ? CommitScenario.Plan(seed) : ShardedKafkaScenario.Plan(seed)),
         ],
     };
 

@@ -15,8 +15,8 @@ namespace Quorate.Kafka.Simulation;
 /// <summary>The topic to which transactions across keyspaces produce.</summary>
 internal sealed class SimKafkaParts : ISimEvents
 {
-    private const string Topic = "events";
-    private const int Partitions = 4;
+    public const string Topic = "events";
+    public const int Partitions = 4;
 
     /// <inheritdoc/>
     public DoorKind Door { get; } = new KafkaDoorKind();

@@ -1,6 +1,7 @@
 using Quorate.Amqp.Machine;
 using Quorate.Core;
 using Quorate.Simulation;
+using Quorate.StateMachines.Common;
 
 namespace Quorate.Amqp.Simulation;
 
@@ -12,15 +13,20 @@ internal sealed class RowAudit(SimCluster cluster, IReadView view)
     private readonly long _due = Rows.Find(view, Rows.Key(RowKind.Head), Head.Read)?.Due ?? 0;
 
     /// <summary>Names a message that a client holds or a timer awaits; null if there is none.</summary>
+    /// <remarks>The messages of a FIFO queue expire only after days.</remarks>
     public static string? FindUnsettled(IReadView view) => QueueQueries.AllEntries(view)
-        .Where(static row => row.Place is EntryPlace.Taken or EntryPlace.Delayed || row.Entry.Expiry != 0)
+        .Where(static row => row.Place is EntryPlace.Taken or EntryPlace.Delayed
+            || row.Entry is { Expiry: not 0, Group: null })
         .Select(static row => $"a message is still {row.Place}: {row.Entry}").FirstOrDefault();
 
     /// <summary>Names a sort of row that must go by itself once all clients have gone; null if there is none.</summary>
     public static string? FindTemporary(IReadView view) =>
         new[] { RowKind.Lease, RowKind.Connection, RowKind.Channel, RowKind.News, RowKind.Sweep, RowKind.Agenda }
-            .Where(kind => Count(view, kind) > 0).Select(static kind => $"a row of type {kind} remains")
-            .FirstOrDefault();
+            .Where(kind => Count(view, kind) > 0 && !(kind == RowKind.Agenda && HasOnlyFifoTimers(view)))
+            .Select(static kind => $"a row of type {kind} remains").FirstOrDefault();
+
+    /// <summary>True if a FIFO queue remembers a deduplication id.</summary>
+    public static bool HasMemos(IReadView view) => Count(view, RowKind.Memo) > 0;
 
     public void Check()
     {
@@ -50,6 +56,14 @@ internal sealed class RowAudit(SimCluster cluster, IReadView view)
             CheckCounts(queue, counts);
             CheckConsumers(queue, counts);
         }
+    }
+
+    // A FIFO queue remembers a deduplication id for five minutes. Its workload waits for that by itself.
+    private static bool HasOnlyFifoTimers(IReadView view)
+    {
+        var agenda = new Agenda(Rows.Key(RowKind.Agenda));
+        agenda.Open(view);
+        return HasMemos(view) && agenda.Next >= TimeSpan.FromMinutes(5).TotalMilliseconds;
     }
 
     private static int Count(IReadView view, RowKind kind)

@@ -18,11 +18,16 @@ internal sealed record ReceiptWorkload(string Queues, string Effects) : AmqpWork
 {
     private const string Jobs = "jobs";
     private const string Results = "results";
+    private const string Steps = "steps.fifo";
     private const int TimeoutMicros = 4_000_000;
+    private const long DeduplicationMicros = 300_000_000;
+
+    private static readonly TimeSpan SettleTime = TimeSpan.FromMinutes(2);
 
     private readonly SortedDictionary<string, Job> _jobs = new(StringComparer.Ordinal);
     private int _commits;
     private int _busy;
+    private bool _hasSteps;
 
     public override string Name => "queue-commits";
 
@@ -30,7 +35,35 @@ internal sealed record ReceiptWorkload(string Queues, string Effects) : AmqpWork
 
     public override bool IsIdle => base.IsIdle && _busy == 0;
 
-    public override void Finish(SimCluster cluster) => CheckState(cluster, cluster, "in the end", long.MaxValue);
+    /// <summary>Also ends the FIFO queue's timers, because a restart changes the state while a timer waits.</summary>
+    public override void Settle(SimCluster cluster)
+    {
+        base.Settle(cluster);
+        if (!_hasSteps) { return; }
+        cluster.RunUntil(static all => all.ReplicasAgree(), SettleTime);
+        CheckSteps(cluster, cluster, "in the end");
+        Door.Await("the deletion of the FIFO queue", static (link, done) => link.Delete(Steps, _ =>
+        {
+            done();
+            link.Close();
+        }));
+
+        // Deduplication ids also expire during an outage, which is cheap to simulate.
+        foreach (SimNode node in cluster.Nodes) { node.Crash(Quorate.Simulation.Disk.SimCrash.LoseUnsynced); }
+        cluster.RunTo(cluster.Now + DeduplicationMicros);
+        foreach (SimNode node in cluster.Nodes) { node.Start(); }
+        long end = cluster.Now + (2 * DeduplicationMicros);
+        do
+        {
+            cluster.Demand(cluster.Now < end, SimCheck.Liveness, $"the deduplication ids of {Steps} do not expire");
+            cluster.RunTo(cluster.Now + 1_000_000);
+            cluster.RunUntil(static all => all.ReplicasAgree(), SettleTime);
+        }
+        while (((ISimState)cluster).Read(Queues, slot: 0, RowAudit.HasMemos));
+        base.Settle(cluster);
+    }
+
+    public override void Finish(SimCluster cluster) => CheckJobs(cluster, cluster, "in the end", long.MaxValue);
 
     /// <summary>Does nothing, because <see cref="Finish"/> has checked the state.</summary>
     public override void Check()
@@ -38,6 +71,12 @@ internal sealed record ReceiptWorkload(string Queues, string Effects) : AmqpWork
     }
 
     public void CheckState(SimCluster cluster, ISimState state, string where, long since)
+    {
+        CheckJobs(cluster, state, where, since);
+        CheckSteps(cluster, state, where);
+    }
+
+    private void CheckJobs(SimCluster cluster, ISimState state, string where, long since)
     {
         ILookup<string, long> copies = state.Read(Queues, slot: 0, static view => QueueQueries.AllEntries(view)
             .ToLookup(one => BodyOf(view, one.Entry), static one => one.Entry.Queue));
@@ -62,6 +101,7 @@ internal sealed record ReceiptWorkload(string Queues, string Effects) : AmqpWork
 
     protected override void Start(Prng random, long end)
     {
+        if (Cluster.Options.Level >= FeatureLevel.FifthRelease) { Cluster.After(0, () => CreateSteps(end)); }
         for (int i = 0; i < Clients; i++)
         {
             (Prng publisher, Prng consumer) = (random.Split(0), random.Split(1));
@@ -70,10 +110,57 @@ internal sealed record ReceiptWorkload(string Queues, string Effects) : AmqpWork
         }
     }
 
+    private static string StepOf(string body) => $"step of {body}";
+
     private static string BodyOf(IReadView view, Entry entry) =>
         QueueQueries.TryReadMessage(view, entry.Message, out Message message)
             ? Encoding.ASCII.GetString(message.Body)
             : "";
+
+    // The etcd key of a job names the group of its step, if the transaction that committed had one.
+    private void CheckSteps(SimCluster cluster, ISimState state, string where)
+    {
+        ILookup<string, Entry> steps = state.Read(Queues, slot: 0, static view =>
+            QueueQueries.AllEntries(view).ToLookup(one => BodyOf(view, one.Entry), static one => one.Entry));
+        foreach ((string body, Job job) in _jobs)
+        {
+            string effect = state.Read(Effects, slot: 0, view =>
+                KvQueries.Range(view, new() { Key = Encoding.UTF8.GetBytes(body) }).Records is [var record]
+                    ? Encoding.UTF8.GetString(record.Value.Span)
+                    : "");
+            string groups = string.Join(',', steps[StepOf(body)].Select(static step => step.Group ?? "none"));
+            cluster.Demand(
+                groups == effect, SimCheck.Histories, $"{body}has the effect '{effect}' and steps '{groups}' {where}");
+            bool overtakes = steps[StepOf(body)].Any(step => _jobs.Any(other => other.Value.CommittedAt < job.BegunAt
+                && steps[StepOf(other.Key)].Any(earlier => earlier.Group == step.Group && earlier.Order > step.Order)));
+            cluster.Demand(!overtakes, SimCheck.Histories, $"the step of {body}overtakes one of its group {where}");
+        }
+    }
+
+    private void CreateSteps(long end)
+    {
+        _hasSteps |= Door.Read(
+            static view => QueueQueries.Queue(view, QueueQueries.DefaultHost, Steps) is not null, otherwise: false);
+        if (_hasSteps || Cluster.Now >= end) { return; }
+        var batch = new BatchWriter(QueueQueries.DefaultHost, default);
+        batch.CreateQueue(Steps, SqsAttributes.Table((SqsAttributes.FifoQueue, "true")));
+        Cluster.ProposeAtLeader(Shard, batch.Finish());
+        Cluster.After(300_000, () => CreateSteps(end));
+    }
+
+    // Publishes a step and its duplicate, and sometimes a message that must refuse the transaction. Returns the effect.
+    private string AddStep(SimTransaction request, string body, Prng random)
+    {
+        string group = $"group-{random.Below(2)}";
+        var options = new JsonObject { ["group"] = group, ["deduplicationId"] = body.TrimEnd() };
+        request.Add(Queues, new("publish", "", Steps, StepOf(body), options.DeepClone()));
+        request.Add(Queues, new("publish", "", Steps, StepOf(body), options));
+        request.Add(Queues, new("publish", "", "missing", body, new JsonObject { ["mandatory"] = false }));
+        if (!random.Chance(1, 6)) { return group; }
+        (string queue, request.Refusal) = random.Chance(1, 2) ? ("missing", "is mandatory") : (Steps, "keeps order");
+        request.Add(Queues, new("publish", "", queue, "forbidden"));
+        return "a commit that breaks a rule";
+    }
 
     private void StartPublisher(SimAmqpLink link, Prng random, long end)
     {
@@ -124,7 +211,8 @@ internal sealed record ReceiptWorkload(string Queues, string Effects) : AmqpWork
     private void Commit(SimTransactionClient client, SimAmqpLink link, SimDelivery delivery, Prng random)
     {
         var request = new SimTransaction { Id = random.Chance(1, 2) ? $"{Name}-{++_commits}" : null };
-        request.Add(Effects, new("put", delivery.Body, "done"));
+        _jobs[delivery.Body].BegunAt ??= Cluster.Now;
+        request.Add(Effects, new("put", delivery.Body, _hasSteps ? AddStep(request, delivery.Body, random) : ""));
         request.Add(Queues, new("ack", delivery.Receipt));
         request.Add(Queues, new("publish", "", Results, delivery.Body, new JsonObject { ["mandatory"] = true }));
         client.Commit(request, answer =>
@@ -145,6 +233,8 @@ internal sealed record ReceiptWorkload(string Queues, string Effects) : AmqpWork
     private sealed class Job
     {
         public long? ConfirmedAt { get; set; }
+
+        public long? BegunAt { get; set; }
 
         public long? CommittedAt { get; set; }
 
