@@ -1,3 +1,5 @@
+using System.Collections.Immutable;
+
 namespace Quorate.Core;
 
 /// <summary>
@@ -79,9 +81,6 @@ public static class FeatureLevel
 
     /// <summary>What a Redis command may cost the members that apply it is bounded; long commands take steps.</summary>
     public const int BoundedRedis = 12;
-
-    /// <summary>Shards that have lost their quorum can be recovered from a surviving replica.</summary>
-    public const int Recovery = 13;
 
     /// <summary>A keyspace can be restored into a running cluster.</summary>
     public const int LiveRestore = 13;
@@ -181,4 +180,16 @@ public static class FeatureLevel
 
     /// <summary>This build's.</summary>
     public const int Newest = FifthRelease;
+
+    /// <summary>
+    /// The level of each release, oldest first. No cluster runs at a level between them. All rules of the next release
+    /// share the level after the last one.
+    /// </summary>
+    public static ImmutableArray<int> Released { get; } = [First, 10, 17, 25];
+
+    /// <summary>
+    /// The lowest level that an entry may have if its predecessor or one of its proposers has this level. Releases
+    /// before the fifth keep no such order, so their levels impose none.
+    /// </summary>
+    public static int FloorOf(int level) => level >= FifthRelease ? level : First;
 }

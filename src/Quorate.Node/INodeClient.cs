@@ -148,6 +148,9 @@ public interface INodeClient
     /// <summary>What all members can do, as far as this node knows; see <see cref="FeatureLevel"/>.</summary>
     int Level => FeatureLevel.Newest;
 
+    /// <summary>Raises <see cref="Level"/> to that of another member. A node that has stopped cancels this.</summary>
+    Task RaiseLevelAsync(int level) => Task.CompletedTask;
+
     /// <summary>What each of the others can do. Asked until all can do what this build can; empty before any was.</summary>
     ImmutableArray<MemberLevel> MemberLevels => [];
 

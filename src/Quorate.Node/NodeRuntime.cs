@@ -513,6 +513,9 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     /// <summary>All members can do what this level says: see <see cref="NodeCore.Level"/>.</summary>
     public void SetLevel(int level) => Post(core => core.Level = Math.Max(core.Level, level));
 
+    /// <inheritdoc/>
+    public Task RaiseLevelAsync(int level) => CallSystemLoopAsync(core => core.Level = Math.Max(core.Level, level));
+
     /// <summary>Ends the link to a peer and refuses it from now on.</summary>
     public void RemovePeer(NodeId peer) => _network.RemovePeer(peer);
 

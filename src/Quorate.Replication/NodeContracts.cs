@@ -237,7 +237,9 @@ public enum RequestOutcome
 /// <param name="Session">The run of the node that took it from its client.</param>
 /// <param name="Sequence">Its number there.</param>
 /// <param name="First">What that node knew to be committed when it took it: no earlier entry can hold it.</param>
-public readonly record struct CommandIdentity(ulong Session, ulong Sequence, LogIndex First);
+/// <param name="Level">That node's feature level. See <see cref="FeatureLevel.FloorOf"/>.</param>
+public readonly record struct CommandIdentity(
+    ulong Session, ulong Sequence, LogIndex First, int Level = FeatureLevel.First);
 
 /// <summary>A command on its way. The node calls <see cref="Complete"/> exactly once, on its loop, unless it goes on elsewhere (<see cref="TryGoOn"/>).</summary>
 public abstract class ProposeRequest

@@ -51,6 +51,7 @@ public sealed partial class SimCluster : IDisposable
             [.. Enumerable.Range(0, options.Nodes).Select(i => new ReplicaPlace(new((ulong)i + 1), SimNode.IdOf(i)))];
         _shards = [.. Enumerable.Range(1, options.Shards).Select(i => new ShardDescriptor(new((ulong)i), Catalog.KeyValue.Id, places))];
         Wire = new(this);
+        Levels = new(this);
         Changes = new(this);
         Invariants = [.. SimKinds.All.Select(kind => kind.Invariant?.Invoke(this)).OfType<IKindInvariant>()];
         _applied = new(this);
@@ -78,6 +79,9 @@ public sealed partial class SimCluster : IDisposable
 
     /// <summary>Listens to all that is sent.</summary>
     internal WireInvariant Wire { get; }
+
+    /// <summary>Checks the order of feature levels.</summary>
+    internal FeatureLevelInvariant Levels { get; }
 
     /// <summary>Follows replicas from node to node.</summary>
     internal PlacementInvariant Placements { get; }
@@ -354,6 +358,7 @@ public sealed partial class SimCluster : IDisposable
     internal void ForgetEntries(Func<ShardId, LogIndex, bool> isLost)
     {
         _applied.Forget(isLost);
+        Levels.Forget(isLost);
         foreach ((ShardId, LogIndex) lost in _states.Keys.Where(key => isLost(key.Shard, key.Applied)).ToArray())
         {
             _states.Remove(lost);

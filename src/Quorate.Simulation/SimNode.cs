@@ -80,6 +80,9 @@ public sealed partial class SimNode
     /// <summary>True after <see cref="Stop"/>, until it is down.</summary>
     public bool IsStopping { get; private set; }
 
+    /// <summary>The feature level that its doors see.</summary>
+    internal int Level => _core?.Level ?? _cluster.Options.Level;
+
     /// <summary>Its keys; null unless <see cref="SimOptions.EncryptsAtRest"/>.</summary>
     internal SimEncryption? Encryption { get; }
 
@@ -162,7 +165,7 @@ public sealed partial class SimNode
             NodeCore core = NodeCore.Open(
                 Encryption?.Open() ?? Disk, config, index => Loops[index], _random.Next(), _random.Split((ulong)_life),
                 out WriteAheadLog log);
-            core.Level = Math.Max(core.Level, _cluster.Options.Level); // Told at once; entries of the first level come by chance (Buggify).
+            core.Level = Math.Max(core.Level, _cluster.Options.Level);
             _core = core;
             _log = log;
             _cluster.Wire.Started(this, core);

@@ -168,6 +168,9 @@ public sealed record SimOptions
     /// <summary>What nodes are told that all of them can do, when they start. Default: this build's.</summary>
     public int Level { get; init; } = FeatureLevel.Newest;
 
+    /// <summary>The shard requests that a door may have in flight until the cluster heals. Default: no limit.</summary>
+    public int MaxShardCalls { get; init; } = int.MaxValue;
+
     /// <summary>The fewest loops of a node. The seed chooses the number at each start. Default: 1.</summary>
     public int MinLoops { get; init; } = 1;
 

@@ -47,20 +47,24 @@ internal sealed class RestoreRun(string directory, NodeConfig config, long skipp
             pair => pair.Second.Plan.Groups.IsEmpty
                 ? [Seed(pair.First, pair.Second.Plan, lines)]
                 : SeedGroups(pair.First, pair.Second.Plan, lines),
-            static (pair, seed) => WithEpoch(seed, pair.Second.Plan));
+            static (pair, seed) => WithHistory(seed, pair.Second.Plan));
         var random = new Prng(BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8)));
         IFileSystem files = new RealFileSystem(Path.GetFullPath(directory));
         files = KeysFile.Open(files, EncryptionKeys)?.Unlock(files) ?? files;
         seeds = seeds.Concat(
             keyspaces.Zip(others).SelectMany(one => VolumeSeeds.Of(one.First, one.Second.Plan, files)));
-        seeds = seeds.Prepend(WithEpoch(initial, main)).Select(Stoppable);
+        seeds = seeds.Prepend(WithHistory(initial, main)).Select(Stoppable);
         DataDirectorySeed.Create(files, config, seeds, random);
         spacing.WaitAsync(CancellationToken.None).GetAwaiter().GetResult(); // The directory is complete.
         return lines;
     }
 
-    private static ShardSeed WithEpoch(ShardSeed seed, RestorePlan plan) =>
-        seed with { BeginsEpoch = !plan.ContinuesHistory, EpochReached = plan.EpochReached };
+    private static ShardSeed WithHistory(ShardSeed seed, RestorePlan plan) => seed with
+    {
+        BeginsEpoch = !plan.ContinuesHistory,
+        EpochReached = plan.EpochReached,
+        LevelOf = plan.Kind.Dumps.LevelOf,
+    };
 
     private ShardSeed Stoppable(ShardSeed seed) => seed with
     {

@@ -16,6 +16,9 @@ public sealed record ShardSeed(ShardDescriptor Shard, long Clock, Action<IStoreW
 
     /// <summary>The Unix time that this epoch must follow. It is the same for all members.</summary>
     public long EpochReached { get; init; }
+
+    /// <summary>Returns the feature level that a record needs, given its key and value. Default: none.</summary>
+    public Func<ReadOnlySpan<byte>, ReadOnlySpan<byte>, int>? LevelOf { get; init; }
 }
 
 /// <summary>
@@ -61,24 +64,16 @@ public static class DataDirectorySeed
             PutMembership(engine, shard.Voters);
             if (shard.Shard != ShardId.First) { new RestoreState(RestoreStage.Done, Id: 0, Source: 0).Write(engine); }
             if (seed.Clock > 0) { engine.Put(HostRecords.AppliedKey(Start.Index, stackalloc byte[16]), AppliedRecord.OfClock(seed.Clock)); }
-            if (seed.BeginsEpoch) { PutEpochDue(engine, seed.EpochReached); }
-            seed.Fill(engine, () =>
+            if (seed.BeginsEpoch) { HistoryEpoch.WriteDue(engine, seed.EpochReached); }
+            var content = new SeedWriter(engine, seed);
+            seed.Fill(content, () =>
             {
                 if (engine.UnflushedBytes >= FileBytes) { Flush(engine, Start); }
             });
+            content.PutLevel();
             Flush(engine, Start);
             Invariant.Holds(engine.Flushed == Start, $"flushed {engine.Flushed}");
         }
-    }
-
-    // Members are restored at different times, so the time must come from the log. The level keeps out the releases
-    // that would apply that entry without beginning the epoch.
-    private static void PutEpochDue(StorageEngine engine, long after)
-    {
-        HistoryEpoch.WriteDue(engine, after);
-        var level = new ByteWriter(8);
-        level.VarUInt(FeatureLevel.HistoryEpochs);
-        engine.Put(HostRecords.LevelKey, level.Written);
     }
 
     /// <summary>What an engine must know of the keys of a machine, and of the host's.</summary>

@@ -71,14 +71,20 @@ public sealed partial class ShardLoop
 
             case PeerItem.Forward:
                 _received.Clear();
-                if (!PeerFrame.TryReadForward(body, out _, _received)) { return false; }
+                if (!PeerFrame.TryReadForward(body, out _, _received, out int level)) { return false; }
+                RaiseLevel(level);
                 replica?.Forwarded(from, _received);
                 _received.Clear(); // It refers to the frame.
                 return true;
 
             case PeerItem.OrderedForward:
                 _received.Clear();
-                if (!PeerFrame.TryReadOrderedForward(body, out ForwardHeader header, _received)) { return false; }
+                if (!PeerFrame.TryReadOrderedForward(body, out ForwardHeader header, _received, out level))
+                {
+                    return false;
+                }
+
+                RaiseLevel(level);
                 replica?.Forwarded(from, header, _received);
                 _received.Clear();
                 return true;

@@ -9,7 +9,7 @@ namespace Quorate.Replication;
 /// </summary>
 public sealed partial class ShardLoop
 {
-    private int _appliedLevel; // It counts until the view shows it.
+    private int _learnedLevel; // It counts until the view shows it.
 
     internal MemberView View { get; private set; }
 
@@ -21,7 +21,7 @@ public sealed partial class ShardLoop
     internal KeyspaceList LatestKeyspaces => _member.Keyspaces;
 
     /// <inheritdoc cref="NodeCore.Level"/>
-    internal int Level => Math.Max(View.Level, _appliedLevel);
+    internal int Level => Math.Max(View.Level, _learnedLevel);
 
     internal IFileSystem Files => _member.Files;
 
@@ -74,11 +74,11 @@ public sealed partial class ShardLoop
         else { _member.SystemLoop.Host.Post(note); }
     }
 
-    /// <summary>A replica has applied an entry of this feature level.</summary>
+    /// <summary>An entry or a proposer has shown that all members support this feature level.</summary>
     internal void RaiseLevel(int level)
     {
         if (level <= Level) { return; }
-        if (!IsSystem) { _appliedLevel = level; }
+        if (!IsSystem) { _learnedLevel = level; }
         Note(() => _member.Level = Math.Max(_member.Level, level));
     }
 

@@ -154,6 +154,7 @@ public sealed partial class ShardLoop
         Invariant.Holds(
             !HostCommand.Is(request.Command.Span) || RestoreStep.Is(request.Command.Span),
             $"a command for {request.Shard} is one of the host's");
+        if (request.Identity is { } guest) { RaiseLevel(FeatureLevel.FloorOf(guest.Level)); }
         Replica? replica = _replicas.GetValueOrDefault(request.Shard);
         if (View.IsStopping) { request.Complete(RequestOutcome.Stopping, default); }
         else if (replica?.AwaitsLock(Keyspaces) == true && !replica.ChangesAccess(request.Command.Span))
@@ -352,6 +353,6 @@ public sealed partial class ShardLoop
         if (used.Requests is not { } numbers || !GoesOnElsewhere(request.Shard)) { return false; }
         ulong sequence = numbers.Skip();
         request.Order?.Last = sequence; // If the replica returns meanwhile, it must not let a later command overtake.
-        return request.TryGoOn(new(Session, sequence, used.Applied), wasSent: false);
+        return request.TryGoOn(new(Session, sequence, used.Applied, Level), wasSent: false);
     }
 }

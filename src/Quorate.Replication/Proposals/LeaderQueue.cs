@@ -258,7 +258,7 @@ internal sealed class LeaderQueue(
     {
         _entry.Clear(MaxKeptBytes);
         (long elapsed, long due) = clock.TimeForEntry(withTimer);
-        int level = replica.Buggify("first-level") ? FeatureLevel.First : loop.Level;
+        int level = replica.Buggify("first-level") ? FeatureLevel.FloorOf(loop.Level) : loop.Level;
         EntryPayload.Begin(_entry, stamp, elapsed, due, level, count, clock.Outage);
         foreach ((QueuedCommand command, _) in queue)
         {

@@ -105,11 +105,11 @@ internal sealed class ProposalQueue
         if (hasOrder && leaderKeepsOrder)
         {
             var header = new ForwardHeader(_replica.Shard, _raft.Term, _loop.Session, _pending.GivenUp);
-            PeerFrame.AddOrderedForward(_replica.FrameTo(leader), header, chunk);
+            PeerFrame.AddOrderedForward(_replica.FrameTo(leader), header, chunk, _loop.Level);
         }
         else if (_chunk.Count > 0)
         {
-            PeerFrame.AddForward(_replica.FrameTo(leader), _replica.Shard, chunk);
+            PeerFrame.AddForward(_replica.FrameTo(leader), _replica.Shard, chunk, _loop.Level);
         }
 
         _chunk.Clear();
@@ -213,7 +213,8 @@ internal sealed class ProposalQueue
         {
             QueuedCommand command = NamedCommand(request);
             Remove(request);
-            if (goesOn && request.TryGoOn(new(command.Session, command.Sequence, command.FirstIndex), request.WasSent))
+            var identity = new CommandIdentity(command.Session, command.Sequence, command.FirstIndex, _loop.Level);
+            if (goesOn && request.TryGoOn(identity, request.WasSent))
             {
                 Probes.WentOn.Hit();
                 continue;

@@ -435,7 +435,7 @@ internal sealed partial class Replica
             foreach (LogEntry entry in ready.Entries)
             {
                 batch.AddEntry(Shard, entry);
-                _clock.NoteStamp(entry);
+                NoteAppended(entry);
                 if (_engine.ReadsDisk && entry.Kind == EntryKind.Command) { _foreseen.Add(entry); }
             }
 
@@ -624,8 +624,17 @@ internal sealed partial class Replica
     {
         if (IsBlank) { return RaftRecovery.Blank(recovered); }
         RaftState state = RaftRecovery.Resume(recovered, _engine.Flushed, membership, out _resetLogAt);
-        foreach (LogEntry entry in state.Entries) { _clock.NoteStamp(entry); }
+        foreach (LogEntry entry in state.Entries) { NoteAppended(entry); }
         return state;
+    }
+
+    // A new leader appends before it has applied its log, so it must know the stamps and levels of all entries in it.
+    private void NoteAppended(in LogEntry entry)
+    {
+        if (entry.Kind != EntryKind.Command) { return; }
+        var header = new EntryPayload.Reader(entry.Payload.Span);
+        _clock.NoteStamp(header.Stamp);
+        _loop.RaiseLevel(FeatureLevel.FloorOf(header.Level));
     }
 
     /// <summary>Publishes what opening has read, and restarts the log if a snapshot is ahead of it.</summary>

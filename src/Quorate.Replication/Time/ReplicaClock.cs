@@ -79,12 +79,6 @@ internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
     public HybridTime NextStamp(long now, bool isConfirmed) =>
         (isConfirmed && LastStamp.UnixMilliseconds - now > MaxStampLead ? default : LastStamp).Advance(now);
 
-    /// <summary>Takes the stamp of this entry.</summary>
-    public void NoteStamp(in LogEntry entry)
-    {
-        if (entry.Kind == EntryKind.Command) { NoteStamp(EntryPayload.StampOf(entry.Payload.Span)); }
-    }
-
     /// <summary>Puts the clock forward; see <see cref="NodeCore.PassTime"/>.</summary>
     public bool PassTime(long until, long date)
     {

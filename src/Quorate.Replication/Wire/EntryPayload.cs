@@ -57,16 +57,6 @@ internal static class EntryPayload
         writer.Bytes(command.Command.Span);
     }
 
-    /// <summary>The stamp alone.</summary>
-    public static HybridTime StampOf(ReadOnlySpan<byte> payload)
-    {
-        var reader = new ByteReader(payload);
-        byte version = reader.U8();
-        ulong stamp = reader.U64();
-        Invariant.Holds(!reader.Failed && IsKnown(version), $"entry of {payload.Length} bytes, version {version}");
-        return new(stamp);
-    }
-
     private static bool IsKnown(byte version) => version is VersionWithoutLevel or Version or VersionWithOutage;
 
     /// <summary>Reads a payload that this or another node of the cluster has built; anything else is a bug, or a newer format.</summary>

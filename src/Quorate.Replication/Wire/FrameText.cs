@@ -36,10 +36,12 @@ public static class FrameText
                 return RaftMessageCodec.TryDecode(ref reader, out RaftMessage? message) ? Raft(message) : null;
             case PeerItem.Forward:
                 var commands = new List<QueuedCommand>();
-                return PeerFrame.TryReadForward(body, out ShardId to, commands) ? $"{to} Forward of {Count(commands.Count, "command")}" : null;
+                return PeerFrame.TryReadForward(body, out ShardId to, commands, out _)
+                    ? $"{to} Forward of {Count(commands.Count, "command")}"
+                    : null;
             case PeerItem.OrderedForward:
                 var ordered = new List<QueuedCommand>();
-                return PeerFrame.TryReadOrderedForward(body, out ForwardHeader header, ordered)
+                return PeerFrame.TryReadOrderedForward(body, out ForwardHeader header, ordered, out _)
                     ? $"{header.Shard} OrderedForward of {Count(ordered.Count, "command")} term {header.Term}"
                     : null;
             case PeerItem.ForwardRefused:

@@ -11,7 +11,7 @@ internal enum PeerItem : byte
     /// <summary>A message of a shard's Raft group.</summary>
     Raft = 1,
 
-    /// <summary>Commands for the leader of a shard.</summary>
+    /// <summary>Commands for the leader of a shard, and a <see cref="LevelSuffix"/>.</summary>
     Forward = 2,
 
     /// <summary>Commands came to a replica that cannot propose them now: send them again.</summary>
@@ -41,7 +41,7 @@ internal enum PeerItem : byte
     /// <summary>
     /// Commands for the leader, some of them ordered; from <see cref="FeatureLevel.OrderedForwarding"/> on. Body: the
     /// fields of <see cref="ForwardHeader"/> | count | commands, each followed by its predecessor's sequence number
-    /// plus 1, or by 0 if it has no order.
+    /// plus 1, or by 0 if it has no order | <see cref="LevelSuffix"/>.
     /// </summary>
     OrderedForward = 11,
 
@@ -223,23 +223,26 @@ internal static class PeerFrame
         End(frame, start);
     }
 
-    public static void AddForward(ByteWriter frame, ShardId shard, ReadOnlySpan<QueuedCommand> commands)
+    public static void AddForward(ByteWriter frame, ShardId shard, ReadOnlySpan<QueuedCommand> commands, int level)
     {
         int start = Begin(frame, PeerItem.Forward);
         frame.VarUInt(shard.Value);
         frame.VarUInt((ulong)commands.Length);
         foreach (ref readonly QueuedCommand command in commands) { EntryPayload.Add(frame, command); }
+        LevelSuffix.Write(frame, level);
         End(frame, start);
     }
 
-    public static bool TryReadForward(ReadOnlyMemory<byte> body, out ShardId shard, List<QueuedCommand> commands)
+    public static bool TryReadForward(
+        ReadOnlyMemory<byte> body, out ShardId shard, List<QueuedCommand> commands, out int level)
     {
         var reader = new ByteReader(body.Span);
         shard = new(reader.VarUInt());
-        return TryReadCommands(body, ref reader, withOrder: false, commands);
+        return TryReadCommands(body, ref reader, withOrder: false, commands, out level);
     }
 
-    public static void AddOrderedForward(ByteWriter frame, ForwardHeader header, ReadOnlySpan<QueuedCommand> commands)
+    public static void AddOrderedForward(
+        ByteWriter frame, ForwardHeader header, ReadOnlySpan<QueuedCommand> commands, int level)
     {
         int start = Begin(frame, PeerItem.OrderedForward);
         frame.VarUInt(header.Shard.Value);
@@ -253,20 +256,22 @@ internal static class PeerFrame
             frame.VarUInt(command.After + 1 ?? 0);
         }
 
+        LevelSuffix.Write(frame, level);
         End(frame, start);
     }
 
     public static bool TryReadOrderedForward(
-        ReadOnlyMemory<byte> body, out ForwardHeader header, List<QueuedCommand> commands)
+        ReadOnlyMemory<byte> body, out ForwardHeader header, List<QueuedCommand> commands, out int level)
     {
         var reader = new ByteReader(body.Span);
         header = new(new(reader.VarUInt()), new(reader.VarUInt()), reader.U64(), reader.VarUInt());
-        return TryReadCommands(body, ref reader, withOrder: true, commands);
+        return TryReadCommands(body, ref reader, withOrder: true, commands, out level);
     }
 
     private static bool TryReadCommands(
-        ReadOnlyMemory<byte> body, ref ByteReader reader, bool withOrder, List<QueuedCommand> commands)
+        ReadOnlyMemory<byte> body, ref ByteReader reader, bool withOrder, List<QueuedCommand> commands, out int level)
     {
+        level = FeatureLevel.First;
         int count = reader.Count(reader.Remaining);
         for (int i = 0; i < count && !reader.Failed; i++)
         {
@@ -280,7 +285,7 @@ internal static class PeerFrame
             commands.Add(after == 0 ? command : command with { After = after - 1 });
         }
 
-        return reader.AtEnd;
+        return LevelSuffix.TryRead(ref reader, out level);
     }
 
     public static void AddForwardRefused(ByteWriter frame, ShardId shard, ReadOnlySpan<ulong> sequences)

@@ -80,6 +80,7 @@ internal sealed class CommandRouting(CallRouter router, INodeClient node)
         bytes.VarUInt(command.Identity.Sequence);
         bytes.VarUInt(command.Identity.First.Value);
         bytes.Bytes(command.Command.Span);
+        LevelSuffix.Write(bytes, command.Identity.Level);
         return bytes.ToArray();
     }
 
@@ -89,7 +90,9 @@ internal sealed class CommandRouting(CallRouter router, INodeClient node)
         var shard = new ShardId(reader.VarUInt());
         var identity = new CommandIdentity(reader.U64(), reader.VarUInt(), new(reader.VarUInt()));
         byte[] command = reader.Bytes().ToArray();
-        return reader.AtEnd ? new OrphanedProposal(shard, identity, WasSent: true, command) : null;
+        return LevelSuffix.TryRead(ref reader, out int level)
+            ? new OrphanedProposal(shard, identity with { Level = level }, WasSent: true, command)
+            : null;
     }
 
     private sealed class Call(MemberCallers callers, string keyspace, TravellingCommand travelling, CancellationToken stop)

@@ -78,7 +78,22 @@ internal sealed class SimDoorNode(SimCluster cluster, SimNode node, Prng random)
     public ICallConnections? Calls => ShardCalls is null ? null : NoConnections.Instance;
 
     /// <inheritdoc/>
-    public int Level => cluster.Options.Level;
+    public int Level => node.Level;
+
+    /// <inheritdoc/>
+    public Task RaiseLevelAsync(int level)
+    {
+        var raised = new TaskCompletionSource();
+        Ask(core =>
+        {
+            core.Level = Math.Max(core.Level, level);
+            Soon(raised.SetResult);
+        });
+        return raised.Task;
+    }
+
+    /// <inheritdoc/>
+    public AccessMark? AccessOf(ShardId shard) => node.Core?.AccessOf(shard);
 
     /// <inheritdoc/>
     public bool IsConnectedTo(NodeId member)
@@ -253,13 +268,15 @@ internal sealed class SimDoorNode(SimCluster cluster, SimNode node, Prng random)
 
     private ValueTask<ProposeResult> Propose(ShardId shard, ReadOnlyMemory<byte> command, CommandOrder? order)
     {
-        var request = new Proposal(this) { Shard = shard, Command = command.ToArray(), Order = order };
+        var request = new Proposal(this, Level) { Shard = shard, Command = command.ToArray(), Order = order };
         long delay = cluster.IsHealed ? 0 : DelayOf?.Invoke(command) ?? 0;
         if (delay > 0) { node.Later(delay, () => Ask(core => core.Propose(request))); }
         else { Ask(core => core.Propose(request)); }
         bool isUnknown = UnknownPercent > 0 && !cluster.IsHealed && random.Chance(UnknownPercent, 100);
         return isUnknown ? new(new ProposeResult(RequestOutcome.Unknown, default)) : new(request.Answer.Task);
     }
+
+    private void CheckLevel(ProposeRequest request, int level) => cluster.Levels.Completed(node, request, level);
 
     private void Soon(Action code, long micros = 0)
     {
@@ -275,12 +292,13 @@ internal sealed class SimDoorNode(SimCluster cluster, SimNode node, Prng random)
     }
 
     // What follows an answer runs inside SetResult.
-    private sealed class Proposal(SimDoorNode door) : ProposeRequest
+    private sealed class Proposal(SimDoorNode door, int level) : ProposeRequest
     {
         public TaskCompletionSource<ProposeResult> Answer { get; } = new();
 
         public override void Complete(RequestOutcome outcome, ReadOnlySpan<byte> reply)
         {
+            door.CheckLevel(this, level);
             SpentCommand.Spoil(this);
             var result = new ProposeResult(outcome, outcome == RequestOutcome.Done ? reply.ToArray() : default);
             door.Soon(() => Answer.SetResult(result));

@@ -32,6 +32,9 @@ internal sealed class SimNodeClient : INodeClient
     /// <inheritdoc/>
     public NodeId Node => _node.Id;
 
+    /// <inheritdoc/>
+    public int Level => _node.Level;
+
     /// <summary>The call whose code runs now; what is asked of the node meanwhile is asked for it.</summary>
     public SimEtcdCall? Running { get; private set; }
 
@@ -49,7 +52,12 @@ internal sealed class SimNodeClient : INodeClient
     private ValueTask<ProposeResult> Propose(ShardId shard, ReadOnlyMemory<byte> command, CommandIdentity? identity, CancellationToken cancellationToken)
     {
         SimEtcdCall call = Enter();
-        var request = new SimProposal(this, call) { Shard = shard, Command = command.ToArray(), Identity = identity };
+        var request = new SimProposal(this, call, Math.Max(_node.Level, identity?.Level ?? FeatureLevel.First))
+        {
+            Shard = shard,
+            Command = command.ToArray(),
+            Identity = identity,
+        };
         request.Answer.CancelWith(cancellationToken);
         Hop(call, core => core.Propose(request));
         return request.Answer.Task;
@@ -169,6 +177,9 @@ internal sealed class SimNodeClient : INodeClient
         // What an earlier life completes when it is torn down, nobody hears.
         if (call.Life == _node.Lives) { Hop(call, _ => Step(call, code)); }
     }
+
+    /// <inheritdoc cref="FeatureLevelInvariant.Completed"/>
+    public void CheckLevel(ProposeRequest request, int level) => _cluster.Levels.Completed(_node, request, level);
 
     private void Hop(SimEtcdCall call, Action<NodeCore> action)
     {

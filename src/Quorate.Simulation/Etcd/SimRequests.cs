@@ -53,12 +53,13 @@ internal sealed class SimAnswer<T> : IValueTaskSource<T>
     private void Cancel() => End(_canceled);
 }
 
-internal sealed class SimProposal(SimNodeClient client, SimEtcdCall call) : ProposeRequest
+internal sealed class SimProposal(SimNodeClient client, SimEtcdCall call, int level) : ProposeRequest
 {
     public SimAnswer<ProposeResult> Answer { get; } = new(call, new(RequestOutcome.Unknown, default));
 
     public override void Complete(RequestOutcome outcome, ReadOnlySpan<byte> reply)
     {
+        client.CheckLevel(this, level);
         SpentCommand.Spoil(this);
         var result = new ProposeResult(outcome, outcome == RequestOutcome.Done ? reply.ToArray() : default);
         client.Resume(call, () => Answer.End(result));

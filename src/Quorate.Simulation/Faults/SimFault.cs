@@ -19,7 +19,7 @@ public abstract record SimFault
         nameof(LostDisks), nameof(LostFiles), nameof(MemberRequests), nameof(MembershipChanges), nameof(Partitions), nameof(PlacementChanges), nameof(PlacementWishes),
         nameof(Pauses), nameof(Resets), nameof(RestoredDisks), nameof(SilentChanges), nameof(SlowDisks), nameof(SlowLinks),
         nameof(QuorumLoss), nameof(SlowNodes), nameof(Transfers), nameof(VolumeMoves), nameof(ZoneOutages),
-        nameof(AutomaticSplits), nameof(ForgedBatches), nameof(LoopStalls), nameof(RegionSwitches),
+        nameof(AutomaticSplits), nameof(ForgedBatches), nameof(LoopStalls), nameof(RegionSwitches), nameof(Upgrade),
         nameof(CrashInTransactions), nameof(KeyspaceDeleted), nameof(QuotaReached), nameof(TransactionMessages),
         .. SimKinds.All.SelectMany(static kind => kind.Faults),
     ];

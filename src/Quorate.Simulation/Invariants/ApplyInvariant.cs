@@ -12,6 +12,8 @@ internal sealed class ApplyInvariant(SimCluster cluster)
 
     private PlacementInvariant Placements => cluster.Placements;
 
+    private FeatureLevelInvariant Levels => cluster.Levels;
+
     private ImmutableArray<IKindInvariant> Kinds => cluster.Invariants;
 
     private ImmutableArray<SimNode> Nodes => cluster.Nodes;
@@ -96,6 +98,9 @@ internal sealed class ApplyInvariant(SimCluster cluster)
         {
             if (!machine.IsUnfinished) { Add(command.Index, Crc32C.Compute(command.Payload) ^ (command.StampedAt.Value << 8) ^ ((ulong)command.Clock << 32)); }
             watch.Nodes[node].Applies(shard);
+
+            // A membership entry has no stamp and no level.
+            if (command.StampedAt != default) { watch.Levels.Applied(shard, command.Index, command.Level); }
             int start = reply.Length;
             machine.Apply(command, store, reply);
             watch.Transactions?.Applied(shard, machine, (command.Index, _position), command.Payload, reply, start);
@@ -182,6 +187,7 @@ internal sealed class ApplyInvariant(SimCluster cluster)
             int slot, in CommittedCommand command, IStoreWriter store)
         {
             watch.Transactions?.Splits(shard, machine);
+            watch.Levels.Split(shard, command);
             return ((ISplitMachine)machine).Split(slot, command, store);
         }
 
@@ -200,6 +206,7 @@ internal sealed class ApplyInvariant(SimCluster cluster)
         public void ApplyTimer(LogIndex index, long due, int level, IStoreWriter store)
         {
             Add(index, (ulong)due);
+            watch.Levels.Applied(shard, index, level);
             machine.ApplyTimer(index, due, level, store);
         }
 

@@ -7,6 +7,24 @@ namespace Quorate.Tests.Replication;
 
 public sealed class FrameTests
 {
+    [Theory]
+    [InlineData(25, "", FeatureLevel.First)]
+    [InlineData(26, "1A", 26)]
+    [InlineData(127, "7F", null)]
+    public void Forwarded_commands_end_with_a_level_from_the_fifth_release_on(int level, string suffix, int? read)
+    {
+        var writer = new ByteWriter();
+        PeerFrame.AddForward(writer, new(9), [new(1, 2, new(3), new byte[] { 4 })], level);
+        PeerFrame.AddOrderedForward(writer, new(new(9), new(4), 1, 5), [], level);
+        ReadOnlyMemory<byte> frame = writer.WrittenMemory;
+        Assert.True(PeerFrame.TryNext(ref frame, out _, out ReadOnlyMemory<byte> plain));
+        Assert.True(PeerFrame.TryNext(ref frame, out _, out ReadOnlyMemory<byte> ordered));
+        Assert.Equal("0901010000000000000002030104" + suffix, Convert.ToHexString(plain.Span));
+        Assert.Equal("090401000000000000000500" + suffix, Convert.ToHexString(ordered.Span));
+        Assert.Equal(read, PeerFrame.TryReadForward(plain, out _, [], out int found) ? found : null);
+        Assert.Equal(read, PeerFrame.TryReadOrderedForward(ordered, out _, [], out found) ? found : null);
+    }
+
     [Fact]
     public void An_entry_has_the_bytes_that_DESIGN_shows()
     {
@@ -49,7 +67,7 @@ public sealed class FrameTests
         var offer = new SnapshotOffer(
             new(9), 1, new(1), new(2), new(3), 77, new(new(50), new(3)), [("000001.sst", 4096), ("000002.sst", 0)], new byte[] { 1, 2 });
         PeerFrame.AddRaft(writer, new Heartbeat(header, new(4), 5));
-        PeerFrame.AddForward(writer, new(9), [new(1, 2, new(3), new byte[] { 4 }), new(1, 3, new(3), default)]);
+        PeerFrame.AddForward(writer, new(9), [new(1, 2, new(3), new byte[] { 4 }), new(1, 3, new(3), default)], 0);
         PeerFrame.AddForwardRefused(writer, new(9), [2, 3]);
         PeerFrame.AddOffer(writer, offer);
         PeerFrame.AddChunk(writer, new(new(9), 77, 4096, new byte[] { 9, 9 }));
@@ -65,7 +83,7 @@ public sealed class FrameTests
 
         Assert.True(frame.IsEmpty);
         var commands = new List<QueuedCommand>();
-        Assert.True(PeerFrame.TryReadForward(body[1], out ShardId shard, commands));
+        Assert.True(PeerFrame.TryReadForward(body[1], out ShardId shard, commands, out _));
         Assert.Equal((9UL, 2, 4), (shard.Value, commands.Count, commands[0].Command.Span[0]));
         var sequences = new List<ulong>();
         Assert.True(PeerFrame.TryReadForwardRefused(body[2].Span, out _, sequences));
@@ -86,10 +104,10 @@ public sealed class FrameTests
     public void A_command_from_beyond_any_log_is_refused(ulong firstIndex, bool isRead)
     {
         var writer = new ByteWriter();
-        PeerFrame.AddForward(writer, new(9), [new(1, 2, new(firstIndex), new byte[] { 4 })]);
+        PeerFrame.AddForward(writer, new(9), [new(1, 2, new(firstIndex), new byte[] { 4 })], FeatureLevel.First);
         ReadOnlyMemory<byte> frame = writer.WrittenMemory;
         Assert.True(PeerFrame.TryNext(ref frame, out _, out ReadOnlyMemory<byte> body));
-        Assert.Equal(isRead, PeerFrame.TryReadForward(body, out _, []));
+        Assert.Equal(isRead, PeerFrame.TryReadForward(body, out _, [], out _));
     }
 
     // A file name from a peer becomes a path here.
@@ -114,8 +132,9 @@ public sealed class FrameTests
     {
         var random = new Prng(5);
         var writer = new ByteWriter();
-        PeerFrame.AddForward(writer, new(9), [new(1, 2, new(3), new byte[40])]);
-        PeerFrame.AddOrderedForward(writer, new(new(9), new(4), 1, 1), [new(1, 3, new(3), new byte[9]) { After = 2 }]);
+        PeerFrame.AddForward(writer, new(9), [new(1, 2, new(3), new byte[40])], FeatureLevel.Newest);
+        PeerFrame.AddOrderedForward(
+            writer, new(new(9), new(4), 1, 1), [new(1, 3, new(3), new byte[9]) { After = 2 }], FeatureLevel.Newest);
         PeerFrame.AddOffer(writer, new(new(9), 1, new(1), new(2), new(3), 7, default, [("a", 1)], new byte[20]));
         byte[] good = writer.ToArray();
         for (int run = 0; run < 20_000; run++)
@@ -127,8 +146,8 @@ public sealed class FrameTests
             {
                 switch (item)
                 {
-                    case PeerItem.Forward: PeerFrame.TryReadForward(body, out _, []); break;
-                    case PeerItem.OrderedForward: PeerFrame.TryReadOrderedForward(body, out _, []); break;
+                    case PeerItem.Forward: PeerFrame.TryReadForward(body, out _, [], out _); break;
+                    case PeerItem.OrderedForward: PeerFrame.TryReadOrderedForward(body, out _, [], out _); break;
                     case PeerItem.ForwardRefused: PeerFrame.TryReadForwardRefused(body.Span, out _, []); break;
                     case PeerItem.SnapshotOffer: PeerFrame.TryReadOffer(body.Span, out _); break;
                     case PeerItem.SnapshotChunk: PeerFrame.TryReadChunk(body, out _); break;

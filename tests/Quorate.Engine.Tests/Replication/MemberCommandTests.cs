@@ -69,7 +69,7 @@ public sealed class MemberCommandTests
         command.Encode(bytes);
         var frame = new ByteWriter();
         frame.U64(77);
-        PeerFrame.AddForward(frame, Shard, [new QueuedCommand(8, sequence, LogIndex.Zero, bytes.ToArray())]);
+        PeerFrame.AddForward(frame, Shard, [new QueuedCommand(8, sequence, LogIndex.Zero, bytes.ToArray())], level: 0);
         Assert.True(core.SystemLoop.Receive(new NodeId(2), frame.ToArray()));
         core.SystemLoop.Flush();
     }

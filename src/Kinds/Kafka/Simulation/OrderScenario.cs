@@ -29,7 +29,9 @@ internal static class OrderScenario
                 Nodes = random.Chance(1, 6) ? 1 : 3,
                 Keyspaces = 1,
                 KeyspaceKind = KafkaKind.Machine,
-                Level = random.Chance(1, 5) ? FeatureLevel.OrderedForwarding - 1 : FeatureLevel.Newest,
+                Level = random.Chance(1, 5)
+                    ? FeatureLevel.Released.Last(static level => level < FeatureLevel.OrderedForwarding)
+                    : FeatureLevel.Newest,
                 Streams = random.Chance(1, 2),
                 Buggify = random.Chance(1, 3),
                 RequestTicks = random.Chance(1, 2) ? 80 : 700,

@@ -75,15 +75,17 @@ internal static class RedisScenario
             Options = plan.Options with
             {
                 Transactions = true,
-                Level = isUpgrading ? FeatureLevel.CrossSlotEffects - 1 : plan.Options.Level,
+                Level = isUpgrading ? FeatureLevel.Released.Last(IsBeforeEffects) : plan.Options.Level,
             },
             Workloads =
             [
                 .. plan.Workloads.Where(workload => !Array.Exists(added, one => one.Name == workload.Name)),
                 .. added.Select(workload => workload with { Shard = others.Shard }),
             ],
-            Faults = [.. plan.Faults, .. faults],
+            Faults = [.. plan.Faults, .. faults, .. isUpgrading ? [new Upgrade()] : Array.Empty<SimFault>()],
         };
+
+        static bool IsBeforeEffects(int level) => level < FeatureLevel.CrossSlotEffects;
     }
 
     private static RedisMixedWorkload Mixed(Prng random) =>
