@@ -32,8 +32,19 @@ internal enum SentCallEnd
 /// <param name="End">Whether something is to follow.</param>
 internal readonly record struct AnswerPart(ReadOnlyMemory<byte> Head, ReadOnlyMemory<byte> Body, ReadOnlyMemory<byte> Trailers, SentCallEnd End);
 
+/// <summary>An answer that arrives in parts.</summary>
+internal interface IAnswerParts
+{
+    /// <inheritdoc cref="SentCall.NextAsync"/>
+    ValueTask<AnswerPart> NextAsync();
+
+    /// <inheritdoc cref="SentCall.Consumed"/>
+    void Consumed(int bytes);
+}
+
 /// <summary>A call that was begun on an <see cref="Http2Caller"/>. One reads the answer; he may be another than who sends the request.</summary>
-internal sealed class SentCall(Http2Caller caller, int id, int sendWindow) : IValueTaskSource<AnswerPart>, IDisposable
+internal sealed class SentCall(Http2Caller caller, int id, int sendWindow)
+    : IAnswerParts, IValueTaskSource<AnswerPart>, IDisposable
 {
     // Whoever waits goes on on the thread that reads the connection: he passes on what has come, and waits again.
     private ManualResetValueTaskSourceCore<AnswerPart> _source = new() { RunContinuationsAsynchronously = false };

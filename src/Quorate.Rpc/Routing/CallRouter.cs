@@ -141,7 +141,7 @@ internal sealed class CallRouter : IAsyncDisposable
     /// <summary>Finds who serves a call, and counts what becomes of it.</summary>
     /// <param name="call">The call.</param>
     /// <param name="isConnection">It is all that a client sends on his connection.</param>
-    public async ValueTask<SentCallEnd> RouteAsync(RoutedCall call, bool isConnection = false)
+    public async ValueTask<SentCallEnd> RouteAsync(IRoutedCall call, bool isConnection = false)
     {
         SentCallEnd end = await _search.RunAsync(call).ConfigureAwait(false);
         Interlocked.Increment(ref _counts[(int)end + (isConnection ? Words.Count : 0)]);

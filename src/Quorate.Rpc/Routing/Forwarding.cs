@@ -10,13 +10,13 @@ internal sealed class Forwarding(CallRouter router, INodeClient node, DoorHost h
 {
     private readonly ConnectionRouting _connections = new(router, node, host);
     private readonly CommandRouting _commands = new(router, node);
-    private readonly ShardRouting _shards = new(router, node, host);
+    private readonly HttpShardTransport _shards = new(router, node, host);
 
     /// <summary>Makes the node and the host use it. The server calls this before it opens the other doors.</summary>
     public void Install()
     {
         node.Elsewhere = _commands.SendOnAsync;
-        node.ShardCalls = _shards;
+        node.ShardCalls = new ShardRouting(_shards, node);
         host.Elsewhere = _connections.ServeAsync;
     }
 
@@ -25,7 +25,7 @@ internal sealed class Forwarding(CallRouter router, INodeClient node, DoorHost h
     {
         serving = ConnectionRouting.Brings(context) ? _connections.TakeAsync(context)
             : CommandRouting.Brings(context) ? _commands.TakeAsync(context)
-            : ShardRouting.Brings(context) ? _shards.TakeAsync(context)
+            : HttpShardTransport.Brings(context) ? _shards.TakeAsync(context)
             : null;
         return serving is not null;
     }

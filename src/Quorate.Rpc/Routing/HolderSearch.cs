@@ -8,7 +8,7 @@ using Quorate.StateMachines.Cluster;
 namespace Quorate.FrontDoors.Routing;
 
 /// <summary>A client's call for a keyspace that this node does not show.</summary>
-internal interface IRoutedCall
+internal interface IRoutedCall : ICallSender
 {
     /// <summary>The keyspace's name.</summary>
     string Keyspace { get; }
@@ -21,7 +21,11 @@ internal interface IRoutedCall
 
     /// <summary>Whether it may be sent again though nobody knows whether it was carried out. False at the latest when the client has a part of an answer.</summary>
     bool MayRepeat { get; }
+}
 
+/// <summary>The part of a call that needs connections and a clock.</summary>
+internal interface ICallSender
+{
     /// <summary>Has a member serve it, and passes the answer on.</summary>
     /// <returns>What became of it; <see cref="SentCallEnd.Declined"/> too if the member cannot be reached.</returns>
     ValueTask<SentCallEnd> TryAsync(NodeId member);

@@ -33,9 +33,6 @@ internal abstract class RoutedCall(MemberCallers callers, string keyspace, bool 
     public virtual ShardId? Group => null;
 
     /// <inheritdoc/>
-    public virtual NodeId Better => NodeId.None;
-
-    /// <inheritdoc/>
     public virtual bool MayRepeat => isRepeatable && !HasBegun;
 
     /// <summary>The client has a part of the answer.</summary>

@@ -1,14 +1,16 @@
+using System.IO.Pipelines;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
-using Quorate.Node;
-using Quorate.Replication;
+using Quorate.FrontDoors.Host;
+using Quorate.FrontDoors.Http2;
+using Quorate.FrontDoors.Routing;
 
 namespace Quorate.Simulation;
 
 /// <summary>A production door on one simulated node. Each life of the node gets a new instance of the door.</summary>
 /// <param name="node">The node.</param>
 /// <param name="shard">The first shard of the keyspace that the door serves.</param>
-internal abstract class SimDoorServer(SimNode node, ShardId shard)
+internal abstract class SimDoorServer(SimNode node, ShardId shard) : IShardDoors
 {
     private SimDoorNode? _door;
     private int _life;
@@ -28,32 +30,46 @@ internal abstract class SimDoorServer(SimNode node, ShardId shard)
     }
 
     /// <summary>Answers the door of another node. Call it only within <see cref="SimNode.Do"/>.</summary>
-    /// <param name="question">The request for a shard.</param>
-    /// <param name="answer">Takes the answer, unless the node dies first.</param>
+    /// <param name="path">The path of a <see cref="ShardCall"/>.</param>
+    /// <param name="body">Its body.</param>
+    /// <param name="send">Takes the end of the call and the bytes of the response, unless the node dies first.</param>
     /// <param name="stop">Cancelled by <see cref="Stop"/>.</param>
-    public void Answer(ShardRequest question, Action<ProposeResult> answer, CancellationToken stop)
+    public void Respond(
+        string path, ReadOnlyMemory<byte> body, Action<SentCallEnd, byte[]> send, CancellationToken stop)
     {
-        if (TryOpen() is not { } door || (question.Shard != ShardRequest.NoShard && !door.Shows(question.Shard)))
+        if (TryOpen() is not { } door)
         {
-            answer(new(RequestOutcome.NoShard, default));
+            send(SentCallEnd.Declined, []);
             return;
         }
 
-        var result = new ProposeResult(RequestOutcome.Unknown, default);
-        door.Step(() => _ = RunAsync(door, AskAsync, () => answer(result)));
+        SentCallEnd end = SentCallEnd.Broken;
+        byte[] bytes = [];
+        door.Step(() => _ = RunAsync(door, RespondAsync, () => send(end, bytes)));
 
-        async Task AskAsync()
+        async Task RespondAsync()
         {
             try
             {
-                result = await AnswerAsync(question, stop).ConfigureAwait(false);
+                ShardResponse? response =
+                    await new ShardResponder(door, this).RespondAsync(path, body, stop).ConfigureAwait(false);
+                if (response is not null) { bytes = await BytesOfAsync(response.Value).ConfigureAwait(false); }
+                end = response is null ? SentCallEnd.Declined : SentCallEnd.Answered;
             }
             catch (OperationCanceledException)
             {
-                // The outcome stays unknown.
+                // The call breaks off.
             }
         }
     }
+
+    /// <inheritdoc/>
+    bool IShardDoors.NeedsReplica(string door, ReadOnlySpan<byte> question) => true;
+
+    /// <inheritdoc/>
+    ValueTask<ShardAnswer> IShardDoors.AnswerAsync(
+        string door, ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop) =>
+        AnswerAsync(shard, question, stop);
 
     /// <summary>Cancels a call that the other node no longer waits for.</summary>
     public void Stop(CancellationTokenSource call)
@@ -98,6 +114,16 @@ internal abstract class SimDoorServer(SimNode node, ShardId shard)
     protected abstract Task ServeAsync(ConnectionContext connection);
 
     /// <summary>Passes the request of another node to the production door.</summary>
-    protected virtual ValueTask<ProposeResult> AnswerAsync(ShardRequest question, CancellationToken stop) =>
+    protected virtual ValueTask<ShardAnswer> AnswerAsync(
+        ShardId target, ReadOnlyMemory<byte> question, CancellationToken stop) =>
         throw new NotSupportedException("The doors of this kind do not call each other.");
+
+    private static async Task<byte[]> BytesOfAsync(ShardResponse response)
+    {
+        using var bytes = new MemoryStream();
+        var writer = PipeWriter.Create(bytes);
+        await response.WriteAsync(writer).ConfigureAwait(false);
+        await writer.CompleteAsync().ConfigureAwait(false);
+        return bytes.ToArray();
+    }
 }

@@ -119,12 +119,9 @@ internal sealed class SimTransactionServer : SimDoorServer
     protected override Task ServeAsync(ConnectionContext connection) =>
         throw new NotSupportedException("The door of transactions has no port.");
 
-    protected override async ValueTask<ProposeResult> AnswerAsync(ShardRequest question, CancellationToken stop)
-    {
-        ShardAnswer answer =
-            await _open!.Value.Door.AnswerAsync(question.Shard, question.Body, stop).ConfigureAwait(false);
-        return new(answer.Outcome, answer.Reply);
-    }
+    protected override ValueTask<ShardAnswer> AnswerAsync(
+        ShardId target, ReadOnlyMemory<byte> question, CancellationToken stop) =>
+        _open!.Value.Door.AnswerAsync(target, question, stop);
 
     // Recovery runs even if no request reaches the node.
     private void KeepOpen()

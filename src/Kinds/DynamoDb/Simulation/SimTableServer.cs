@@ -1,4 +1,3 @@
-using System.IO.Pipelines;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
 using Quorate.DynamoDb.Door;
@@ -79,15 +78,9 @@ internal sealed class SimTableServer : SimDoorServer
         }
     }
 
-    protected override async ValueTask<ProposeResult> AnswerAsync(ShardRequest question, CancellationToken stop)
-    {
-        ShardAnswer answer =
-            await _open!.Value.Service.AnswerAsync(question.Shard, question.Body, stop).ConfigureAwait(false);
-        if (answer.Rest is not { } rest) { return new(answer.Outcome, answer.Reply); }
-        using var reply = new MemoryStream();
-        await rest(PipeWriter.Create(reply)).ConfigureAwait(false);
-        return new(answer.Outcome, reply.ToArray());
-    }
+    protected override ValueTask<ShardAnswer> AnswerAsync(
+        ShardId target, ReadOnlyMemory<byte> question, CancellationToken stop) =>
+        _open!.Value.Service.AnswerAsync(target, question, stop);
 
     // A background task may stall between its read and its command, so that writes and splits come in between.
     private long DelayOf(ReadOnlySpan<byte> command, Prng random) => TableCommand.Decode(command) switch

@@ -3,6 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
 using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Host;
 using Quorate.Kafka.Door;
 using Quorate.Kafka.Door.Groups;
 using Quorate.Kafka.Door.Shards;
@@ -84,8 +85,13 @@ internal sealed class SimKafkaServer(SimCluster cluster, SimNode node, ShardId s
         return door;
     }
 
-    protected override ValueTask<ProposeResult> AnswerAsync(ShardRequest question, CancellationToken stop) =>
-        KafkaQueries.AnswerAsync(_keyspace!.Node, question.Shard, question.Body, stop);
+    protected override async ValueTask<ShardAnswer> AnswerAsync(
+        ShardId target, ReadOnlyMemory<byte> question, CancellationToken stop)
+    {
+        ProposeResult result =
+            await KafkaQueries.AnswerAsync(_keyspace!.Node, target, question, stop).ConfigureAwait(false);
+        return new(result.Outcome, result.Reply);
+    }
 
     protected override Task ServeAsync(ConnectionContext connection) => KafkaConnection.ServeAsync(
         connection, _keyspace!, "simulated", MostRequestBytes, known: default, CancellationToken.None);

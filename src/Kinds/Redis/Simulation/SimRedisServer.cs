@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
+using Quorate.FrontDoors.Host;
 using Quorate.Node;
 using Quorate.Redis.Door;
 using Quorate.Redis.Machine;
@@ -57,8 +58,13 @@ internal sealed class SimRedisServer(SimRedisDoor doors, SimNode node, ShardId s
         connection, _keyspace!, isCluster: false, Limits, new BacklogBudget(_keyspace!.Memory), known: default,
         CancellationToken.None);
 
-    protected override ValueTask<ProposeResult> AnswerAsync(ShardRequest question, CancellationToken stop) =>
-        _keyspace!.AnswerAsync(question.Shard, question.Body, stop);
+    protected override async ValueTask<ShardAnswer> AnswerAsync(
+        ShardId target, ReadOnlyMemory<byte> question, CancellationToken stop)
+    {
+        ProposeResult result =
+            await _keyspace!.AnswerAsync(target, question, stop).ConfigureAwait(false);
+        return new(result.Outcome, result.Reply);
+    }
 
     // The longest delays outlast a reservation.
     private static long ReadDelay(Prng random) => random.Below(300) switch

@@ -99,11 +99,9 @@ internal sealed class SimS3Server : SimDoorServer
         }
     }
 
-    protected override async ValueTask<ProposeResult> AnswerAsync(ShardRequest question, CancellationToken stop)
-    {
-        ShardAnswer answer = await _upkeep!.AnswerAsync(question.Shard, question.Body, stop).ConfigureAwait(false);
-        return new(answer.Outcome, answer.Reply);
-    }
+    protected override ValueTask<ShardAnswer> AnswerAsync(
+        ShardId target, ReadOnlyMemory<byte> question, CancellationToken stop) =>
+        _upkeep!.AnswerAsync(target, question, stop);
 
     // A node stores and repairs chunks even if no client connects to it.
     private void KeepOpen()
