@@ -13,6 +13,7 @@ internal sealed partial class Replica
     private bool _isRemoved;
     private bool _isFlushWanted;
     private int _level; // The highest of all entries applied.
+    private int _logLevel; // No entry after those in the log may have a lower level.
     private LogPosition _unpublished; // The last entry before an unfinished one, unless it is published.
 
     /// <summary>Holds committed entries back on a standby member.</summary>
@@ -250,7 +251,7 @@ internal sealed partial class Replica
         RaiseLevel();
     }
 
-    private void RaiseLevel() => _loop.RaiseLevel(_level);
+    private void RaiseLevel() => _loop.RaiseLevel(Math.Max(_level, _logLevel));
 
     // The engine will not be published again, so the commands since the last publish have no known outcome.
     private void AbandonCommand()

@@ -432,6 +432,7 @@ internal sealed partial class Replica
             Ready ready = _raft.TakeReady();
             if (ready.Snapshot is { } snapshot) { UseSnapshot(snapshot, batch); }
             if (ready.HardState is { } state) { batch.AddHardState(Shard, Gate.ToSave(state)); }
+            int levelBefore = _logLevel;
             foreach (LogEntry entry in ready.Entries)
             {
                 batch.AddEntry(Shard, entry);
@@ -439,6 +440,7 @@ internal sealed partial class Replica
                 if (_engine.ReadsDisk && entry.Kind == EntryKind.Command) { _foreseen.Add(entry); }
             }
 
+            if (_logLevel > levelBefore) { RaiseLevel(); }
             bool hasSentHeartbeat = false;
             foreach (RaftMessage message in ready.Messages)
             {
@@ -634,7 +636,7 @@ internal sealed partial class Replica
         if (entry.Kind != EntryKind.Command) { return; }
         var header = new EntryPayload.Reader(entry.Payload.Span);
         _clock.NoteStamp(header.Stamp);
-        _loop.RaiseLevel(FeatureLevel.FloorOf(header.Level));
+        _logLevel = Math.Max(_logLevel, FeatureLevel.FloorOf(header.Level));
     }
 
     /// <summary>Publishes what opening has read, and restarts the log if a snapshot is ahead of it.</summary>

@@ -36,15 +36,16 @@ internal sealed class FeatureLevelInvariant(SimCluster cluster)
     public void Completed(SimNode node, ProposeRequest request, int proposerLevel)
     {
         if (node.IsGivenUp || !_older.TryGetValue((request.Shard, request.Entry), out int level)) { return; }
-        cluster.Demand(
-            MayFollow(level, proposerLevel), SimCheck.Logs,
-            $"{request.Shard}: entry {request.Entry} has feature level {level}, but its proposer had {proposerLevel}");
+        if (MayFollow(level, proposerLevel)) { return; }
+        Fail($"{request.Shard}: entry {request.Entry} has feature level {level}, but its proposer had {proposerLevel}");
     }
 
     /// <summary>A door has answered a member of this level, and may have proposed a command for it.</summary>
-    public void Served(SimNode node, int callerLevel) => cluster.Demand(
-        MayFollow(node.Level, callerLevel), SimCheck.Protocol,
-        $"member {node.Index + 1} has feature level {node.Level}, but has served a caller that had {callerLevel}");
+    public void Served(SimNode node, int callerLevel)
+    {
+        if (MayFollow(node.Level, callerLevel)) { return; }
+        Fail($"member {node.Index + 1} has feature level {node.Level}, but has served a caller that had {callerLevel}");
+    }
 
     /// <summary>Forgets the entries that a quorum loss may replace.</summary>
     public void Forget(Func<ShardId, LogIndex, bool> isLost)
@@ -59,6 +60,9 @@ internal sealed class FeatureLevelInvariant(SimCluster cluster)
             if (isLost(shard, index)) { _older.Remove((shard, index)); }
         }
     }
+
+    // The run fails in an event of its own, because a completion must not throw, and a door's task would hide that.
+    private void Fail(string problem) => cluster.After(0, () => cluster.Demand(false, SimCheck.Logs, problem));
 
     private static bool MayFollow(int level, int earlier) => level >= earlier || earlier < FeatureLevel.FifthRelease;
 }

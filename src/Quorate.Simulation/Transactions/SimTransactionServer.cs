@@ -5,7 +5,6 @@ using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Kinds;
 using Quorate.FrontDoors.Transactions;
-using Quorate.Node;
 using Quorate.Simulation.Etcd;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Cluster;

@@ -18,7 +18,7 @@ internal static partial class PlantedBugs
             "if (known.IsDeleted(shard) || IsAheadOf(known)) { return false; }", "if (known.IsDeleted(shard)) { return false; }") { Scenario = "levels" },
         new("what-a-session-has-seen-is-ignored", 0, "SessionToken.Tells", "least = position;", "least = Math.Min(position, 1);") { Scenario = "levels" },
         new("upgrades-a-new-leader-ignores-the-level-of-its-log", 0, "Replica.NoteAppended",
-            "_loop.RaiseLevel(FeatureLevel.FloorOf(header.Level));", "") { Scenario = "upgrades" },
+            "FeatureLevel.FloorOf(header.Level)", "FeatureLevel.First") { Scenario = "upgrades" },
         new("upgrades-a-forwarded-command-has-no-level", 0, "ProposalQueue.ForwardUnsent",
             "_replica.Shard, chunk, _loop.Level)", "_replica.Shard, chunk, 0)") { Scenario = "upgrades" },
     ];

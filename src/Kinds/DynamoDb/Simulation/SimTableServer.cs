@@ -5,7 +5,6 @@ using Quorate.DynamoDb.Machine;
 using Quorate.DynamoDb.Machine.Expiry;
 using Quorate.DynamoDb.Machine.Shards;
 using Quorate.FrontDoors.Host;
-using Quorate.Node;
 using Quorate.Simulation;
 
 namespace Quorate.DynamoDb.Simulation;

@@ -61,8 +61,7 @@ internal sealed class SimRedisServer(SimRedisDoor doors, SimNode node, ShardId s
     protected override async ValueTask<ShardAnswer> AnswerAsync(
         ShardId target, ReadOnlyMemory<byte> question, CancellationToken stop)
     {
-        ProposeResult result =
-            await _keyspace!.AnswerAsync(target, question, stop).ConfigureAwait(false);
+        ProposeResult result = await _keyspace!.AnswerAsync(target, question, stop).ConfigureAwait(false);
         return new(result.Outcome, result.Reply);
     }
 

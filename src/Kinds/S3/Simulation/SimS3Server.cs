@@ -2,7 +2,6 @@ using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Transactions;
-using Quorate.Node;
 using Quorate.S3.Door;
 using Quorate.S3.Door.Chunks;
 using Quorate.S3.Door.Notifications;
