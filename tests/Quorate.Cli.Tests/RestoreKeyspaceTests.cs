@@ -64,7 +64,7 @@ public sealed class RestoreKeyspaceTests : IDisposable
     public async Task A_keyspace_with_several_groups_comes_back_with_all_of_them()
     {
         var spread = new SpreadNode(4);
-        var client = new DoorClient(new RedisKeyspace(spread, new ShardListeners(), "cache", RedisKind.Machine.Id));
+        var client = new RespClient(new RedisKeyspace(spread, new ShardListeners(), "cache", RedisKind.Machine.Id));
         Assert.Equal("+OK", await client.Do("MSET a 1 b 2 d 4")); // Each in a group of its own: c's stays empty.
         string dump = await SaveAsync(spread, new(2), "cache.db");
         DumpSummary found = DumpFile.Verify(dump);
@@ -90,7 +90,7 @@ public sealed class RestoreKeyspaceTests : IDisposable
             {
                 using IReadView view = node.OpenLocalView(keyspace.ShardOf(KeySlot.Of(Encoding.Latin1.GetBytes(key))))!;
                 var reply = new ByteWriter();
-                new StructureReader(view, clock: 0, unixTime: 0, seed: 0).Run(0, DoorClient.Words($"GET {key}"), new ReplyWriter(reply));
+                new StructureReader(view, clock: 0, unixTime: 0, seed: 0).Run(0, RespClient.Words($"GET {key}"), new ReplyWriter(reply));
                 Assert.Equal((key, value), (key, Encoding.Latin1.GetString(reply.Written).Replace("\r\n", " ", StringComparison.Ordinal).Trim()));
             }
         }

@@ -70,12 +70,13 @@ public sealed class ReadLevelTests
         await door.Put("a", "1");
         await door.Call(Rpcs.Range, EtcdDoor.NewRange("a")); // Until the first read nobody knows whether users are asked for.
         door.Node.Served = new(ReadKind.Bounded, 120);
+        door.Node.Levels = [];
         var wish = new Freshness("bounded=500ms");
         RangeRequest range = EtcdDoor.NewRange("a");
         if (isGeneral) { range.RangeEnd = ByteString.CopyFromUtf8("b"); }
         RangeResponse answer = await door.Call(Rpcs.Range, range, wish);
         Assert.Equal("1", answer.Kvs.Single().Value.ToStringUtf8());
-        Assert.Equal(ReadLevel.Bounded(TimeSpan.FromMilliseconds(500)), door.Node.LastLevel);
+        Assert.Contains(ReadLevel.Bounded(TimeSpan.FromMilliseconds(500)), door.Node.Levels);
         Assert.Equal("level=bounded; age-ms=120; member=a1; token=1:2", wish.Served);
 
         door.Node.Served = null;
@@ -114,6 +115,7 @@ public sealed class ReadLevelTests
             };
             request.Content.Headers.ContentType = new("application/grpc");
             if (wish is not null) { request.Headers.Add("quorate-read", wish); }
+            door.Node.Levels = [];
             using HttpResponseMessage response = await http.SendAsync(request, TestContext.Current.CancellationToken);
             await response.Content.ReadAsByteArrayAsync(TestContext.Current.CancellationToken);
             Assert.Equal(wish is null ? ["grpc-status"] : ["grpc-status", "quorate-served"], response.TrailingHeaders.Select(static header => header.Key));
@@ -146,7 +148,7 @@ public sealed class ReadLevelTests
             if (wish is not null) { request.Headers.Add("quorate-read", wish); }
             using HttpResponseMessage response = await http.SendAsync(request, TestContext.Current.CancellationToken);
             Assert.Equal(HttpStatusCode.OK, response.StatusCode);
-            Assert.Equal(expected, door.Node.LastLevel.Kind);
+            Assert.Contains(door.Node.Levels, level => level.Kind == expected);
             Assert.Equal(served, response.Headers.TryGetValues("quorate-served", out IEnumerable<string>? values) ? values.Single() : null);
         }
     }

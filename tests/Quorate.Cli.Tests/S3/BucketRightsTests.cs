@@ -48,7 +48,7 @@ public sealed class BucketRightsTests
         {
             using KindConnection client = await LoginAsync(rights, $"{right} s3 --exact list");
             List<string> names = [];
-            foreach (Verb verb in Kind.Verbs)
+            foreach (KindVerb verb in Kind.Verbs)
             {
                 if (!await Kind.IsDeniedAsync(client, verb)) { names.Add(verb.Name); }
             }

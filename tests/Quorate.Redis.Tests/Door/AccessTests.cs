@@ -24,10 +24,10 @@ public sealed class AccessTests
     [Fact]
     public async Task A_password_is_asked_for_at_every_node_once_it_was_set()
     {
-        var before = new DoorClient(_second);
+        var before = new RespClient(_second);
         Assert.Equal("+OK", await before.Do("SET a 1"));
-        var newcomer = new DoorClient(_second);
-        Assert.Equal("+OK", await new DoorClient(_first).Do("CONFIG SET requirepass secret"));
+        var newcomer = new RespClient(_second);
+        Assert.Equal("+OK", await new RespClient(_first).Do("CONFIG SET requirepass secret"));
         Assert.Equal("-NOAUTH Authentication required.", await newcomer.Do("GET a"));
         Assert.Equal("-NOAUTH Authentication required.", await newcomer.Do("SET a 2"));
         Assert.Equal("-WRONGPASS invalid username-password pair or user is disabled.", await newcomer.Do("AUTH other"));
@@ -36,7 +36,7 @@ public sealed class AccessTests
         Assert.Equal("$1 1", await before.Do("GET a")); // As in Redis.
 
         await _second.RefreshAsync();
-        var stranger = new DoorClient(_second);
+        var stranger = new RespClient(_second);
         Assert.Equal("-NOAUTH Authentication required.", await stranger.Do("PING"));
         Assert.StartsWith("-NOAUTH HELLO must be called with the client already authenticated", await stranger.Do("HELLO 3"), StringComparison.Ordinal);
         Assert.Equal(RespLimits.Unauthenticated, stranger.Session.LimitsOf(Limits));
@@ -49,10 +49,10 @@ public sealed class AccessTests
     [Fact]
     public async Task Who_loses_what_he_listens_to_or_is_deleted_is_cut_off()
     {
-        var admin = new DoorClient(_first);
+        var admin = new RespClient(_first);
         Assert.Equal("+OK", await admin.Do("ACL SETUSER bob on >p +@all ~* &news"));
-        DoorClient[] bobs = [new(_first), new(_first), new(_first)];
-        foreach (DoorClient bob in bobs) { Assert.Equal("+OK", await bob.Do("AUTH bob p")); }
+        RespClient[] bobs = [new(_first), new(_first), new(_first)];
+        foreach (RespClient bob in bobs) { Assert.Equal("+OK", await bob.Do("AUTH bob p")); }
         Assert.Equal("*3 $9 subscribe $4 news :1", await bobs[0].Do("SUBSCRIBE news"));
         Assert.Equal("-NOPERM this user has no permissions to access one of the channels used as arguments", await bobs[1].Do("SUBSCRIBE other"));
         Assert.Equal("+OK", await admin.Do("ACL SETUSER bob &more"));
@@ -70,9 +70,9 @@ public sealed class AccessTests
     [Fact]
     public async Task What_is_refused_stands_in_the_log()
     {
-        var admin = new DoorClient(_first);
+        var admin = new RespClient(_first);
         await admin.Do("ACL SETUSER bob on >p +get +multi ~a");
-        var bob = new DoorClient(_first);
+        var bob = new RespClient(_first);
         await bob.Do("AUTH bob wrong");
         await bob.Do("AUTH bob p");
         await bob.Do("GET b");
@@ -100,7 +100,7 @@ public sealed class AccessTests
     [InlineData("SET requirepass p", "SET requirepass p", "SET requirepass p")]
     public void Passwords_are_neither_logged_nor_shown(string line, string logged, string shown)
     {
-        Arguments words = DoorClient.Words(line);
+        Arguments words = RespClient.Words(line);
         CommandSpec spec = CommandTable.Resolve(words)!;
         Assert.Equal(logged, Text(PasswordArguments.Hash(spec, words)));
         Assert.Equal(shown, Text(PasswordArguments.Hide(spec, words)));

@@ -34,8 +34,8 @@ public sealed class AwayGroupTests
             ["MULTI", "SET a 5", "INCR a", "EXEC"], ["EVAL return(redis.call('get',KEYS[1])) 1 a"], ["SELECT 1", "SET a 7", "GET a", "SELECT 0", "GET a"],
             ["XADD {a}s 1-1 f v", "XREAD STREAMS {a}s 0", "XREAD BLOCK 10 STREAMS {a}s $"], ["HSET {c}h f v", "HGETALL {c}h", "GET {c}h"], ["WATCH a", "UNWATCH"], ["INFO keyspace"],
         ];
-        var there = new DoorClient(new RedisKeyspace(new SpreadNode(4), new ShardListeners(), "cache", RedisKind.Machine.Id));
-        var here = new DoorClient(_keyspace);
+        var there = new RespClient(new RedisKeyspace(new SpreadNode(4), new ShardListeners(), "cache", RedisKind.Machine.Id));
+        var here = new RespClient(_keyspace);
         foreach (string[] line in lines) { Assert.Equal((line[0], await there.DoTogether(line)), (line[0], await here.DoTogether(line))); }
         Assert.Equal<ulong>([3, 5], _node.Asked.Select(static question => question.Shard.Value).Distinct().Order());
     }
@@ -44,7 +44,7 @@ public sealed class AwayGroupTests
     [Fact]
     public async Task Reads_are_answered_from_views()
     {
-        var client = new DoorClient(_keyspace);
+        var client = new RespClient(_keyspace);
         await client.Do("SET a 1");
         int proposals = _all[3].Proposals;
         _node.Asked.Clear();
@@ -64,7 +64,7 @@ public sealed class AwayGroupTests
     [Fact]
     public async Task A_watched_key_that_others_change_ends_the_transaction()
     {
-        (DoorClient here, DoorClient there) = (new(_keyspace), new(_other));
+        (RespClient here, RespClient there) = (new(_keyspace), new(_other));
         await here.Do("SET a 1");
         Assert.Equal("+OK", await here.Do("WATCH a"));
         Assert.Equal(":2", await there.Do("INCR a"));
@@ -76,7 +76,7 @@ public sealed class AwayGroupTests
     [Fact]
     public async Task Members_of_the_release_before_are_understood()
     {
-        await new DoorClient(_keyspace).DoTogether("SET a 1", "WATCH a");
+        await new RespClient(_keyspace).DoTogether("SET a 1", "WATCH a");
         ReadOnlyMemory<byte> asked = _node.Asked[^1].Body;
         int length = LengthOfWords(asked, out Arguments words);
         Assert.Equal((2, "a"), (words.Count, System.Text.Encoding.ASCII.GetString(words[1])));
@@ -100,7 +100,7 @@ public sealed class AwayGroupTests
     [Fact]
     public async Task Whoever_waits_for_a_key_is_served()
     {
-        (DoorClient here, DoorClient there) = (new(_keyspace), new(_other));
+        (RespClient here, RespClient there) = (new(_keyspace), new(_other));
         Task<string> popped = here.Do("BLPOP a 0");
         await Eventually.TrueAsync(() => _other.Blocked.HasAny);
         Assert.False(_keyspace.Blocked.HasAny);
@@ -120,7 +120,7 @@ public sealed class AwayGroupTests
     [Fact]
     public async Task Nobody_waits_for_entries_behind_one_that_is_not_known()
     {
-        var client = new DoorClient(_keyspace);
+        var client = new RespClient(_keyspace);
         await client.Do("XADD {a}s 1-1 f v");
         _all[3].LinearizableOutcome = RequestOutcome.NoLeader;
         _all[3].BeforeRead = () => _all[3].LinearizableOutcome = RequestOutcome.Done; // From the second read on.
@@ -132,14 +132,14 @@ public sealed class AwayGroupTests
     public async Task A_time_that_is_over_is_not_for_ever()
     {
         _all[3].BeforeRead = () => _all.Clock.Pass(TimeSpan.FromMilliseconds(20));
-        Assert.Equal("*-1", await new DoorClient(_keyspace).Do("XREAD BLOCK 1 STREAMS {a}s $").WaitAsync(TimeSpan.FromMinutes(1), TestContext.Current.CancellationToken));
+        Assert.Equal("*-1", await new RespClient(_keyspace).Do("XREAD BLOCK 1 STREAMS {a}s $").WaitAsync(TimeSpan.FromMinutes(1), TestContext.Current.CancellationToken));
     }
 
     // Goal: who waits for a key, or keeps it, when its group leaves this node, is not left waiting.
     [Fact]
     public async Task A_group_leaves_while_a_client_waits()
     {
-        (DoorClient here, DoorClient there) = (new(_keyspace), new(_other));
+        (RespClient here, RespClient there) = (new(_keyspace), new(_other));
         Task<string> popped = here.Do("BLPOP d 0"); // Its group is here.
         await Eventually.TrueAsync(() => _keyspace.Blocked.HasAny);
         _keyspace.LookForLeft();
@@ -158,8 +158,8 @@ public sealed class AwayGroupTests
     [InlineData("BLPOP d 0", "^\\*3 \\$5 BLPOP \\$1 d \\$1 0 $")]
     public async Task Who_waits_takes_the_rest_of_his_time_along(string command, string sentOn)
     {
-        var client = new DoorClient(_keyspace);
-        Task waiting = client.Session.TakeAsync(DoorClient.Words(command)).AsTask();
+        var client = new RespClient(_keyspace);
+        Task waiting = client.Session.TakeAsync(RespClient.Words(command)).AsTask();
         await Eventually.TrueAsync(() => _keyspace.Blocked.HasAny);
         _all.Clock.Pass(TimeSpan.FromMilliseconds(20));
         _node.SendsClientsOn = true;
@@ -177,7 +177,7 @@ public sealed class AwayGroupTests
         var holder = new PartNode(_all, _other) { HasOthersDo = true };
         var held = new RedisKeyspace(holder, new ShardListeners(), "cache", RedisKind.Machine.Id);
         var asking = new PartNode(_all, held) { Away = { new(5) } };
-        Task<string> popped = new DoorClient(new RedisKeyspace(asking, new ShardListeners(), "cache", RedisKind.Machine.Id)).Do("BLPOP a 0");
+        Task<string> popped = new RespClient(new RedisKeyspace(asking, new ShardListeners(), "cache", RedisKind.Machine.Id)).Do("BLPOP a 0");
         await Eventually.TrueAsync(() => held.Blocked.HasAny);
         held.LookForLeft();
         holder.Away.Add(new(5));
@@ -189,7 +189,7 @@ public sealed class AwayGroupTests
     [Fact]
     public async Task Keys_of_other_members_are_not_kept_in_a_clients_cache()
     {
-        var client = new DoorClient(_keyspace);
+        var client = new RespClient(_keyspace);
         await client.Do("MSET a 1 b 2");
         client.Session.Protocol = 3;
         Assert.Equal("+OK", await client.Do("CLIENT TRACKING ON"));
@@ -202,7 +202,7 @@ public sealed class AwayGroupTests
     [Fact]
     public async Task Whoever_waits_for_a_key_hears_that_the_keyspace_is_deleted()
     {
-        Task<string> popped = new DoorClient(_keyspace).Do("BLPOP d 0");
+        Task<string> popped = new RespClient(_keyspace).Do("BLPOP d 0");
         await Eventually.TrueAsync(() => _keyspace.Blocked.HasAny);
         _all.Delete();
         _keyspace.LookForLeft();
@@ -216,7 +216,7 @@ public sealed class AwayGroupTests
     [Fact]
     public async Task Rights_count_wherever_a_group_is()
     {
-        (DoorClient owner, DoorClient late) = (new(_keyspace), new(_keyspace));
+        (RespClient owner, RespClient late) = (new(_keyspace), new(_keyspace));
         await owner.Do("MSET a 1 {a}2 2");
         await owner.Do("ACL SETUSER app on >secret ~a +@all");
         Assert.Equal("+OK", await late.Do("AUTH app secret"));
@@ -235,7 +235,7 @@ public sealed class AwayGroupTests
     public async Task A_revocation_applies_at_a_member_that_has_not_heard_of_it(
         string change, string error, string line)
     {
-        (DoorClient owner, DoorClient app) = (new(_other), new(_keyspace));
+        (RespClient owner, RespClient app) = (new(_other), new(_keyspace));
         await owner.DoTogether("MSET a 1 c 1", "ACL SETUSER app on >secret ~* +@all");
         Assert.Equal("+OK $1 1", await app.DoTogether("AUTH app secret", "GET a"));
         await owner.Do(change);
@@ -246,7 +246,7 @@ public sealed class AwayGroupTests
     [Fact]
     public async Task A_client_that_waits_at_another_member_pops_nothing_after_a_revocation()
     {
-        (DoorClient owner, DoorClient app) = (new(_other), new(_keyspace));
+        (RespClient owner, RespClient app) = (new(_other), new(_keyspace));
         await owner.DoTogether("DEL a", "ACL SETUSER app on >secret ~* +@all");
         Assert.Equal("+OK", await app.Do("AUTH app secret"));
         Task<string> popped = app.Do("BLPOP a 0");
@@ -261,7 +261,7 @@ public sealed class AwayGroupTests
     [Fact]
     public async Task Clients_of_a_cluster_are_told_how_many_keys_a_slot_has()
     {
-        var client = new DoorClient(_keyspace, isCluster: true);
+        var client = new RespClient(_keyspace, isCluster: true);
         await client.Do("SET a 1");
         Assert.Equal(":1 *1 $1 a", await client.DoTogether("CLUSTER COUNTKEYSINSLOT 15495", "CLUSTER GETKEYSINSLOT 15495 10"));
     }

@@ -20,7 +20,7 @@ public sealed class ClientLimitsTests
     [Fact(Timeout = 120_000)]
     public async Task A_client_above_maxclients_is_refused_until_another_leaves()
     {
-        DoorClient admin = _cluster.Connect(0);
+        RespClient admin = _cluster.Connect(0);
         Assert.Contains("between 1 and 10000", await admin.Do("CONFIG SET maxclients 0"));
         Assert.Equal("+OK", await admin.Do("CONFIG SET maxclients 1"));
         Client first = await ConnectAsync("PING");
@@ -62,7 +62,7 @@ public sealed class ClientLimitsTests
     [Fact(Timeout = 120_000)]
     public async Task A_client_that_takes_no_replies_times_out()
     {
-        DoorClient admin = _cluster.Connect(0);
+        RespClient admin = _cluster.Connect(0);
         await admin.Do("SETRANGE large 500000 x");
         Assert.Equal("+OK", await admin.Do("CONFIG SET timeout 1"));
         Client client = await ConnectAsync("GET large");
@@ -85,7 +85,7 @@ public sealed class ClientLimitsTests
     public async Task Values_that_an_earlier_level_has_stored_stay_without_effect(int level, string enforced)
     {
         var node = new FakeNode(RedisKind.Machine) { Commands = [] };
-        await new DoorClient(new(node, new(), "cache", RedisKind.Machine.Id)).Do("CONFIG SET maxclients 3 timeout 1");
+        await new RespClient(new(node, new(), "cache", RedisKind.Machine.Id)).Do("CONFIG SET maxclients 3 timeout 1");
         IStateMachine machine = RedisKind.Machine.Create();
         var store = new CheckedStore(machine);
         machine.Open(store);

@@ -37,7 +37,7 @@ public sealed class ClusterWideClientTests
     [InlineData("nowhere:1", "-ERR No such client", false, false)]
     public async Task Client_kill_filters_the_clients_of_all_members(string filter, string reply, bool one, bool other)
     {
-        (DoorClient admin, DoorClient second, DoorClient third) =
+        (RespClient admin, RespClient second, RespClient third) =
             (_cluster.Connect(0), _cluster.Connect(1), _cluster.Connect(2));
         await admin.Do("ACL SETUSER app on >p +@all");
         await third.Do("AUTH app p");
@@ -52,7 +52,7 @@ public sealed class ClusterWideClientTests
     public async Task Client_unblock_finds_a_client_wherever_it_waits(bool lacksShard, string reason, string reply)
     {
         _cluster.Members[2].LacksSecondShard = lacksShard;
-        (DoorClient admin, DoorClient worker) = (_cluster.Connect(1), _cluster.Connect(2));
+        (RespClient admin, RespClient worker) = (_cluster.Connect(1), _cluster.Connect(2));
         await admin.Do("DEL a");
         Task<string> waiting = worker.Do("BLPOP a 0");
         Assert.Contains("blocked_clients:1 ", await admin.Do("INFO clients"));
@@ -90,7 +90,7 @@ public sealed class ClusterWideClientTests
     [Fact]
     public async Task Invalidations_are_redirected_to_a_client_of_another_member_until_it_is_gone()
     {
-        (DoorClient listener, DoorClient reader) = (_cluster.Connect(0), _cluster.Connect(1));
+        (RespClient listener, RespClient reader) = (_cluster.Connect(0), _cluster.Connect(1));
         await listener.Do("SUBSCRIBE __redis__:invalidate");
         await reader.Do("HELLO 3");
         Assert.StartsWith("-ERR The client ID", await reader.Do("CLIENT TRACKING ON REDIRECT 1002"));
@@ -114,7 +114,7 @@ public sealed class ClusterWideClientTests
         };
         reader.Keyspace.Sessions[reader.Id] = reader;
         reader.Keyspace.Access.Admit(reader);
-        await reader.TakeAsync(DoorClient.Words("CLIENT TRACKING ON REDIRECT 1001"));
+        await reader.TakeAsync(RespClient.Words("CLIENT TRACKING ON REDIRECT 1001"));
         _cluster.Members[0].IsDead = true;
         reader.Tracking.Invalidate(["a"]);
         await killed.Task.WaitAsync(TimeSpan.FromMinutes(1), TestContext.Current.CancellationToken);
@@ -123,7 +123,7 @@ public sealed class ClusterWideClientTests
     [Fact]
     public async Task Monitor_shows_the_commands_of_other_members_for_as_long_as_it_runs()
     {
-        DoorClient monitor = _cluster.Connect(0);
+        RespClient monitor = _cluster.Connect(0);
         await monitor.Do("MONITOR");
         _cluster.Pass(seconds: 30);
         await _cluster.Connect(1).Do("SET a 1");
@@ -136,7 +136,7 @@ public sealed class ClusterWideClientTests
     [Fact]
     public async Task Statistics_are_added_up_and_reset_on_all_members()
     {
-        DoorClient admin = _cluster.Connect(0);
+        RespClient admin = _cluster.Connect(0);
         await _cluster.Connect(1).DoTogether("INCR a", "LLEN a");
         await _cluster.Connect(2).DoTogether("INCR a", "LLEN a");
         string info = await admin.Do("INFO everything");
@@ -153,7 +153,7 @@ public sealed class ClusterWideClientTests
     [Fact]
     public async Task The_slow_log_is_merged_and_its_settings_apply_at_once_on_all_members()
     {
-        (DoorClient admin, DoorClient second, DoorClient third) =
+        (RespClient admin, RespClient second, RespClient third) =
             (_cluster.Connect(0), _cluster.Connect(1), _cluster.Connect(2));
         await admin.Do("CONFIG SET slowlog-log-slower-than 0 slowlog-max-len 2");
         await third.Do("ECHO one");
@@ -169,7 +169,7 @@ public sealed class ClusterWideClientTests
     [Fact]
     public async Task The_acl_log_and_the_latency_events_are_merged()
     {
-        DoorClient admin = _cluster.Connect(0);
+        RespClient admin = _cluster.Connect(0);
         await admin.Do("CONFIG SET latency-monitor-threshold 100000");
         foreach (int member in new[] { 1, 2 })
         {
@@ -189,7 +189,7 @@ public sealed class ClusterWideClientTests
     [InlineData("ACL SETUSER default -client")]
     public async Task A_member_that_is_behind_cannot_reach_other_clients_for_a_user_without_the_right(string change)
     {
-        (DoorClient victim, DoorClient stale) = (_cluster.Connect(1), _cluster.Connect(2));
+        (RespClient victim, RespClient stale) = (_cluster.Connect(1), _cluster.Connect(2));
         await _cluster.Members[2].Door.RefreshAsync();
         _cluster.Members[2].IsDead = true; // It does not hear of the change, and its own calls still arrive.
         await _cluster.Connect(0).Do(change);
@@ -203,10 +203,10 @@ public sealed class ClusterWideClientTests
         var all = new SpreadNode(2);
         var other = new RedisKeyspace(all, new(), "cache", Kind) { ClientIdBase = 500 };
         var node = new PartNode(all, other) { SendsClientsOn = true };
-        var before = new DoorClient(new(node, new(), "cache", Kind));
+        var before = new RespClient(new(node, new(), "cache", Kind));
         node.Away.Add(all.Keyspaces.Find("cache")!.Shard);
         Assert.True(before.Session.TryLeave());
-        var after = new DoorClient(other);
+        var after = new RespClient(other);
         await after.Session.GoOnAsync(before.Session.TellNext([])!.WrittenMemory);
         Assert.Equal(":1", await after.Do("CLIENT ID"));
         Assert.Equal([1], other.Sessions.Keys);
@@ -218,16 +218,16 @@ public sealed class ClusterWideClientTests
         var all = new SpreadNode(2);
         var other = new RedisKeyspace(all, new(), "cache", Kind);
         var node = new PartNode(all, other) { SendsClientsOn = true };
-        var before = new DoorClient(new(node, new(), "cache", Kind));
+        var before = new RespClient(new(node, new(), "cache", Kind));
         await before.Do("ACL SETUSER app on >secret +@all");
         Assert.Equal("OK", (await before.Do("AUTH app secret")).TrimStart('+'));
         node.Away.Add(all.Keyspaces.Find("cache")!.Shard);
         Assert.True(before.Session.TryLeave());
         ReadOnlyMemory<byte> known = before.Session.TellNext([])!.WrittenMemory;
-        Assert.NotNull(await new DoorClient(other).Session.GoOnAsync(known));
+        Assert.NotNull(await new RespClient(other).Session.GoOnAsync(known));
 
-        await new DoorClient(other).Do("ACL DELUSER app");
-        Assert.Null(await new DoorClient(other).Session.GoOnAsync(known));
+        await new RespClient(other).Do("ACL DELUSER app");
+        Assert.Null(await new RespClient(other).Session.GoOnAsync(known));
     }
 
     private static int Kind => RedisKind.Machine.Id;

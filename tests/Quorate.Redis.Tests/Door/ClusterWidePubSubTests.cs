@@ -26,7 +26,7 @@ public sealed class ClusterWidePubSubTests
     {
         await _cluster.Connect(0).DoTogether("SUBSCRIBE news", "PSUBSCRIBE n*", "SSUBSCRIBE a");
         await _cluster.Connect(1).DoTogether("SUBSCRIBE news sport", "PSUBSCRIBE n*", "SSUBSCRIBE a");
-        DoorClient client = _cluster.Connect(2);
+        RespClient client = _cluster.Connect(2);
         Assert.Equal(reply, await client.DoTogether(commands.Split(';')));
         Assert.Contains("pubsub_channels:2 pubsub_patterns:1 pubsubshard_channels:1", await client.Do("INFO stats"));
     }
@@ -36,7 +36,7 @@ public sealed class ClusterWidePubSubTests
     {
         var commit = new TaskCompletionSource();
         _cluster.Shards[0].Gate = commit.Task;
-        DoorClient subscriber = _cluster.Connect(0);
+        RespClient subscriber = _cluster.Connect(0);
         Task<string> confirmation = subscriber.Do("SUBSCRIBE news");
         subscriber.Session.Output.Begin();
         Assert.NotEqual(0, subscriber.Session.Output.Waiting);
@@ -48,7 +48,7 @@ public sealed class ClusterWidePubSubTests
     [Fact]
     public async Task Subscriptions_of_one_pipeline_share_a_write_and_the_next_command_sees_them()
     {
-        DoorClient client = _cluster.Connect(0);
+        RespClient client = _cluster.Connect(0);
         await client.Do("HELLO 3");
         string replies = await client.DoTogether("SUBSCRIBE x", "SUBSCRIBE y", "SUBSCRIBE z", "PUBSUB NUMSUB z");
         Assert.EndsWith("*2 $1 z :1", replies);
@@ -70,7 +70,7 @@ public sealed class ClusterWidePubSubTests
     [InlineData("disconnected")]
     public async Task A_subscription_that_has_ended_is_not_counted(string end)
     {
-        (DoorClient subscriber, DoorClient other) = (_cluster.Connect(0), _cluster.Connect(1));
+        (RespClient subscriber, RespClient other) = (_cluster.Connect(0), _cluster.Connect(1));
         await subscriber.Do("SUBSCRIBE news");
         if (end == "killed") { Assert.Equal(":1", await other.Do("CLIENT KILL TYPE pubsub")); }
         else if (end == "disconnected") { subscriber.Session.End(); }
@@ -83,7 +83,7 @@ public sealed class ClusterWidePubSubTests
     {
         await _cluster.Connect(0).Do("SUBSCRIBE news");
         await _cluster.Connect(1).Do("SUBSCRIBE news");
-        DoorClient client = _cluster.Connect(2);
+        RespClient client = _cluster.Connect(2);
         string[] counts = ["PUBLISH news x", "EVAL return(redis.call('publish','news','x')) 1 a"];
         _cluster.Members[0].IsDead = true;
         _cluster.Pass(seconds: 20);
@@ -96,7 +96,7 @@ public sealed class ClusterWidePubSubTests
     [Fact]
     public async Task A_change_that_could_not_be_written_is_written_later()
     {
-        DoorClient subscriber = _cluster.Connect(0);
+        RespClient subscriber = _cluster.Connect(0);
         await subscriber.Do("SUBSCRIBE news");
         _cluster.Shards[0].Outcome = RequestOutcome.Unknown;
         await subscriber.Do("UNSUBSCRIBE");
@@ -109,7 +109,7 @@ public sealed class ClusterWidePubSubTests
     public async Task A_member_without_the_shard_gets_its_messages_from_one_holder()
     {
         _cluster.Members[2].LacksSecondShard = true;
-        DoorClient subscriber = _cluster.Connect(2);
+        RespClient subscriber = _cluster.Connect(2);
         await subscriber.Do("SSUBSCRIBE a");
         ShardId second = _cluster.Shards.Keyspaces.Find("cache")!.Groups[1].Shard;
         _cluster.Members[1].Listeners.Of(second).Published("a"u8, "1"u8, isSharded: true);
@@ -139,7 +139,7 @@ public sealed class ClusterWidePubSubTests
         await _cluster.Connect(0).Do("SUBSCRIBE news");
         await _cluster.Connect(1).Do("SUBSCRIBE news");
         _cluster.Pass(seconds: 1);
-        DoorClient client = _cluster.Connect(0);
+        RespClient client = _cluster.Connect(0);
         await client.Do("CLIENT LIST");
         Assert.Equal((0, 0), (_cluster.Shards[0].Proposals, _cluster.Calls));
         Assert.Equal(":1", await client.Do("PUBLISH news x"));

@@ -25,7 +25,7 @@ public sealed class CommandDocumentTests
     [Fact]
     public async Task Scripts_are_refused_only_what_the_flags_or_the_manual_say()
     {
-        DoorClient client = new DoorCluster().Connect(0);
+        RespClient client = new DoorCluster().Connect(0);
         var withReason = new List<string>();
         foreach (CommandSpec spec in Commands)
         {

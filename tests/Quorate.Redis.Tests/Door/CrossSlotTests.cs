@@ -21,7 +21,7 @@ public sealed class CrossSlotTests
 
     private readonly SpreadNode _node = new(4);
     private readonly RedisKeyspace _keyspace;
-    private readonly DoorClient _client;
+    private readonly RespClient _client;
 
     public CrossSlotTests()
     {
@@ -53,7 +53,7 @@ public sealed class CrossSlotTests
     [InlineData("SET c 1", "RENAME c d")]
     public async Task A_change_of_any_watched_key_aborts_all_of_it(string first, string second)
     {
-        var other = new DoorClient(_keyspace);
+        var other = new RespClient(_keyspace);
         await other.Do("SET a 1");
         foreach (string[] change in (string[][])[["SET a 1"], ["MULTI", "SET b 1", "RENAME b {a}2", "EXEC"]])
         {
@@ -90,7 +90,7 @@ public sealed class CrossSlotTests
         _node.Level = level;
         await _client.Do("DEL b");
         await _client.Do("RPUSH a 1");
-        var other = new DoorClient(_keyspace);
+        var other = new RespClient(_keyspace);
         Task<string>? pushed = null;
         _node[0].BeforeProposal = _ =>
         {
@@ -231,9 +231,9 @@ public sealed class CrossSlotTests
         _node.Level = FeatureLevel.CrossSlotEffects - 1;
         await _client.Do($"SET {{a}}big {new string('x', 100_000)}");
         await _client.DoTogether("MULTI", "GET {a}big", "INCR b");
-        await _client.Session.TakeAsync(DoorClient.Words("EXEC"));
+        await _client.Session.TakeAsync(RespClient.Words("EXEC"));
         Assert.True(_client.Session.IsClosing);
-        Assert.Equal("$1 2", await new DoorClient(_keyspace).Do("GET b"));
+        Assert.Equal("$1 2", await new RespClient(_keyspace).Do("GET b"));
     }
 
     [Theory]
@@ -250,10 +250,10 @@ public sealed class CrossSlotTests
         {
             await _client.Do("FLUSHALL");
             var node = new PartNode(_node, _keyspace) { Away = { new(isAway ? 5UL : 3UL) } };
-            var client = new DoorClient(new RedisKeyspace(node, new ShardListeners(), "cache", RedisKind.Machine.Id));
+            var client = new RespClient(new RedisKeyspace(node, new ShardListeners(), "cache", RedisKind.Machine.Id));
             var part = new RedisPart(SlotRange.Count - 1);
-            part.Steps.Add(new PartStep.Command(0, DoorClient.Words("SET a 5")));
-            part.Steps.Add(new PartStep.Command(0, DoorClient.Words("RPUSH {a}list x")));
+            part.Steps.Add(new PartStep.Command(0, RespClient.Words("SET a 5")));
+            part.Steps.Add(new PartStep.Command(0, RespClient.Words("RPUSH {a}list x")));
             (AttemptId attempt, ShardId shard) = (new(1, 1), new(5));
             CancellationToken stop = TestContext.Current.CancellationToken;
             TransactionReply vote = await _node.SendAsync(

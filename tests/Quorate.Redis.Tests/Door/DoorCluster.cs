@@ -23,7 +23,7 @@ internal sealed class DoorCluster
     /// <summary>Sees each call that a member has answered.</summary>
     public Action<ShardRequest, ProposeResult>? Answered { get; set; }
 
-    public DoorClient Connect(int member, bool isCluster = false) => new(Members[member].Door, isCluster);
+    public RespClient Connect(int member, bool isCluster = false) => new(Members[member].Door, isCluster);
 
     /// <summary>Lets time pass. The members that are alive renew their leases every second.</summary>
     public void Pass(int seconds)

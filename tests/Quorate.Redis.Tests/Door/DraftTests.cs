@@ -34,8 +34,8 @@ public sealed class DraftTests
 
     private readonly SpreadNode _node;
     private readonly RedisKeyspace _keyspace;
-    private readonly DoorClient _client;
-    private readonly DoorClient _other;
+    private readonly RespClient _client;
+    private readonly RespClient _other;
 
     public DraftTests()
     {
@@ -56,10 +56,10 @@ public sealed class DraftTests
     {
         var random = new Prng(seed);
         var whole = new FakeNode(RedisKind.Machine) { Started = _node[0].Started };
-        var expected = new DoorClient(
+        var expected = new RespClient(
             new(whole, new ShardListeners(), whole.Keyspaces.All.Single().Name, RedisKind.Machine.Id));
-        DoorClient sharded = isAway ? ClientWithoutShards(out _) : _client;
-        foreach (DoorClient client in (DoorClient[])[expected, sharded])
+        RespClient sharded = isAway ? ClientWithoutShards(out _) : _client;
+        foreach (RespClient client in (RespClient[])[expected, sharded])
         {
             await client.Do("CONFIG SET maxmemory 1gb"); // The shards then count their bytes.
         }
@@ -101,7 +101,7 @@ public sealed class DraftTests
         string job = new('j', 1000);
         await _client.DoTogether($"RPUSH a {string.Join(' ', Enumerable.Repeat(job, 2000))}", "RPUSH c x");
         PartNode? node = null;
-        DoorClient client = isAway ? ClientWithoutShards(out node) : _client;
+        RespClient client = isAway ? ClientWithoutShards(out node) : _client;
         ConcurrentQueue<ReadOnlyMemory<byte>> sent = RecordProposals();
         Assert.Equal($"$1000 {job} :2", await client.DoTogether("LMOVE a c RIGHT LEFT", "LLEN c"));
         Assert.InRange(sent.Sum(static command => command.Length), 1000, 2000);
@@ -168,8 +168,8 @@ public sealed class DraftTests
         long before = _keyspace.Driver.Attempts;
         Task<string>[] replies =
         [
-            .. Enumerable.Range(0, 64).Select(i => new DoorClient(_keyspace).Do($"LMPOP 2 {{a}}none user{i} LEFT")),
-            .. Enumerable.Range(0, 64).Select(i => new DoorClient(_keyspace).Do(
+            .. Enumerable.Range(0, 64).Select(i => new RespClient(_keyspace).Do($"LMPOP 2 {{a}}none user{i} LEFT")),
+            .. Enumerable.Range(0, 64).Select(i => new RespClient(_keyspace).Do(
                 $"EVAL redis.call('incr',KEYS[1]);return(redis.call('incr',KEYS[2])) 2 user{i}:n a")),
         ];
         gate.SetResult();
@@ -187,7 +187,7 @@ public sealed class DraftTests
         long before = _keyspace.Driver.Attempts;
         Task<string>[] replies =
         [
-            .. Enumerable.Range(0, 64).Select(i => new DoorClient(_keyspace).DoTogether(
+            .. Enumerable.Range(0, 64).Select(i => new RespClient(_keyspace).DoTogether(
                 "MULTI", $"MSET {{a}}{i} 1 {{b}}{i} 1", i % 4 == 0 ? "DBSIZE" : "PING", "EXEC")),
         ];
         gate.SetResult();
@@ -305,7 +305,7 @@ public sealed class DraftTests
     public async Task A_client_waits_for_keys_of_several_slots(bool isAway, string line, string push, string reply)
     {
         await _other.DoTogether("XADD d 1-0 f v", "SET {a}2 1", "SET {b}2 1", "SET {c}2 1");
-        DoorClient client = isAway ? ClientWithoutShards(out _) : _client;
+        RespClient client = isAway ? ClientWithoutShards(out _) : _client;
         Task<string> waiting = client.Do(line);
         while (!client.Session.Describe().Contains("flags=b", StringComparison.Ordinal))
         {
@@ -400,7 +400,7 @@ public sealed class DraftTests
     }
 
     // Shards differ in the order of unordered collections.
-    private static async Task<string> ContentOf(DoorClient client, string key)
+    private static async Task<string> ContentOf(RespClient client, string key)
     {
         string type = await client.Do($"TYPE {key}");
         string content = await client.Do(type switch
@@ -416,7 +416,7 @@ public sealed class DraftTests
         return $"{key} {type} {content}";
     }
 
-    private DoorClient ClientWithoutShards(out PartNode node)
+    private RespClient ClientWithoutShards(out PartNode node)
     {
         node = new(_node, _keyspace) { Away = { new(3), new(4), new(5) } };
         return new(new(node, new ShardListeners(), "cache", RedisKind.Machine.Id));
@@ -466,7 +466,7 @@ public sealed class DraftTests
         var gate = new TaskCompletionSource();
         _node[3].Gate = gate.Task;
         string[] lines = ["MSET a 1 b 1", "DEL" + string.Concat(Enumerable.Repeat(" a b", 10_000)), "MSETNX a 2 b 2"];
-        Task<string>[] replies = [.. lines.Select(line => new DoorClient(_keyspace).Do(line))];
+        Task<string>[] replies = [.. lines.Select(line => new RespClient(_keyspace).Do(line))];
         gate.SetResult();
         string[] got = await Task.WhenAll(replies);
         Assert.Equal(("+OK", ":2"), (got[0], got[1]));
@@ -512,7 +512,7 @@ public sealed class DraftTests
     {
         foreach (string line in lines)
         {
-            (Arguments words, var batch, var command) = (DoorClient.Words(line), new CommandBatch(), new ByteWriter());
+            (Arguments words, var batch, var command) = (RespClient.Words(line), new CommandBatch(), new ByteWriter());
             batch.Add(words);
             batch.Write(command, database: 0, protocol: 2, isTransaction: false);
             ShardId shard = _node.Keyspaces.Find("cache")!.ShardOf(KeySlot.Of(words[1]));

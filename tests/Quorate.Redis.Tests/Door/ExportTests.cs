@@ -15,7 +15,7 @@ public sealed class ExportTests
     {
         var time = new FakeTime();
         var keyspace = new RedisKeyspace(new SpreadNode(2), new(), "cache", RedisKind.Machine.Id, new Scheduler(time));
-        var client = new DoorClient(keyspace);
+        var client = new RespClient(keyspace);
         Assert.Equal("+OK +OK", await client.DoTogether($"SET k {new string('x', 500_000)}", Configure));
         Task stalled = Task.WhenAll(StallAsync(keyspace), StallAsync(keyspace));
         Assert.Matches("^-TRYAGAIN", await client.Do("SYNC"));
@@ -30,8 +30,8 @@ public sealed class ExportTests
         var output = new RespOutput(pipe.Writer, new(keyspace.Memory, keyspace.Scheduler, "client", Cut));
         var session = new RedisSession(keyspace, output, "client", "door", CancellationToken.None) { Kill = Cut };
         keyspace.Access.Admit(session);
-        await session.TakeAsync(DoorClient.Words(Configure));
-        await session.TakeAsync(DoorClient.Words("SYNC"));
+        await session.TakeAsync(RespClient.Words(Configure));
+        await session.TakeAsync(RespClient.Words("SYNC"));
 
         void Cut() => pipe.Reader.Complete();
     }

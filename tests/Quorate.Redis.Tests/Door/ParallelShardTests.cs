@@ -27,7 +27,7 @@ public sealed class ParallelShardTests
     [Fact]
     public async Task NOLOOP_hides_no_change_that_another_shard_applies_during_the_clients_write()
     {
-        DoorClient client = await TrackAsync();
+        RespClient client = await TrackAsync();
         IChangeListener own = _listeners.Of(_map.Groups[0].Shard);
         IChangeListener other = _listeners.Of(_map.Groups[1].Shard);
 
@@ -44,11 +44,11 @@ public sealed class ParallelShardTests
     [Fact]
     public async Task Clients_get_the_events_and_invalidations_of_shards_that_are_written_in_parallel()
     {
-        var subscriber = new DoorClient(_keyspace);
+        var subscriber = new RespClient(_keyspace);
         Assert.Equal("+OK", await subscriber.Do("CONFIG SET notify-keyspace-events EA"));
         await subscriber.Do("PSUBSCRIBE __keyevent@0__:*");
-        DoorClient[] writers =
-            [await TrackAsync(), .. Enumerable.Range(1, Shards - 1).Select(_ => new DoorClient(_keyspace))];
+        RespClient[] writers =
+            [await TrackAsync(), .. Enumerable.Range(1, Shards - 1).Select(_ => new RespClient(_keyspace))];
         string[][] keys = [.. _map.Groups.Select(KeysOf)];
         List<string>[] invalidated = [.. writers.Select(static _ => new List<string>())];
 
@@ -72,7 +72,7 @@ public sealed class ParallelShardTests
     private static IEnumerable<string> KeysIn(string output) =>
         output.Split(' ').Where(static word => word.StartsWith('{'));
 
-    private static async Task<List<string>> ReadKeysAsync(DoorClient client, int count)
+    private static async Task<List<string>> ReadKeysAsync(RespClient client, int count)
     {
         var keys = new List<string>();
         await Eventually.TrueAsync(
@@ -92,9 +92,9 @@ public sealed class ParallelShardTests
         return [.. Enumerable.Range(0, Rounds).Select(i => $"{tag}{i}")];
     }
 
-    private async Task<DoorClient> TrackAsync()
+    private async Task<RespClient> TrackAsync()
     {
-        var client = new DoorClient(_keyspace);
+        var client = new RespClient(_keyspace);
         await client.Do("HELLO 3");
         await client.Do("GET none"); // The door finds its keyspace.
         Assert.Equal("+OK", await client.Do("CLIENT TRACKING ON BCAST NOLOOP"));

@@ -20,7 +20,7 @@ public sealed class PipelineCostTests
         var reader = new StructureReader(view, clock: 0, unixTime: 0, seed: 0);
         var reply = new ReplyWriter(new ByteWriter());
         var batch = new CommandBatch();
-        Arguments words = DoorClient.Words("GET key");
+        Arguments words = RespClient.Words("GET key");
         for (int i = 0; i < Count; i++) { batch.Add(words); }
         CommandSpec[] specs = [.. Enumerable.Repeat(CommandTable.Resolve(words)!, Count)];
 

@@ -16,7 +16,7 @@ public sealed class PollTests
     private readonly FakeNode _node;
     private readonly OneThread _scheduler;
     private readonly RedisKeyspace[] _members;
-    private readonly DoorClient _client;
+    private readonly RespClient _client;
     private int _reads;
 
     public PollTests()
@@ -55,7 +55,7 @@ public sealed class PollTests
         RedisKeyspace away = Open(new PartNode(all, holder) { Away = { new(3), new(4), new(5) } });
         foreach (RedisKeyspace member in (RedisKeyspace[])[holder, away])
         {
-            var client = new DoorClient(member);
+            var client = new RespClient(member);
             await client.DoTogether("FLUSHALL", "MSET a 1 b 2 c 3 d 4", "RPUSH full x");
             _scheduler.Run(); // It ends the turn of those writes.
             await AssertWritesNothingAsync(client, Proposals, poll, reply);
@@ -85,7 +85,7 @@ public sealed class PollTests
     public async Task A_poll_gets_an_element_that_its_member_had_not_applied_yet()
     {
         await DoAsync("SET other 1");
-        var pusher = new DoorClient(_members[1]);
+        var pusher = new RespClient(_members[1]);
         await pusher.Do("GET other");
         _node.BeforeRead = () =>
         {
@@ -168,7 +168,7 @@ public sealed class PollTests
     {
         await DoAsync("XGROUP CREATE q g 0 MKSTREAM");
         using var gone = new CancellationTokenSource();
-        Task<string> first = new DoorClient(_members[0], gone: gone.Token).Do(ReadGroup);
+        Task<string> first = new RespClient(_members[0], gone: gone.Token).Do(ReadGroup);
         Task<string> second = Wait(0, ReadGroup, 2);
         await _client.Do("XADD q * job 1"); // The first is called, and has not tried yet.
         if (leaves)
@@ -200,9 +200,9 @@ public sealed class PollTests
     [Fact]
     public async Task A_client_that_was_killed_takes_no_element_while_its_connection_closes()
     {
-        var killed = new DoorClient(_members[0]);
+        var killed = new RespClient(_members[0]);
         await killed.Do("PING");
-        ValueTask first = killed.Session.TakeAsync(DoorClient.Words("BLPOP q 0"));
+        ValueTask first = killed.Session.TakeAsync(RespClient.Words("BLPOP q 0"));
         Task<string> second = Wait(0, "BLPOP q 0", 1);
         killed.Session.Cut();
         await DoAsync("RPUSH q job");
@@ -233,7 +233,7 @@ public sealed class PollTests
         await DoAsync("XGROUP CREATE q g 0");
         string poll = $"XREADGROUP GROUP g c {option}STREAMS q >";
         await DoAsync(poll);
-        var elsewhere = new DoorClient(_members[1]);
+        var elsewhere = new RespClient(_members[1]);
         int before = _node.Proposals;
         for (int i = 1; i <= 8; i++)
         {
@@ -269,7 +269,7 @@ public sealed class PollTests
     private RedisKeyspace Open(INodeClient node) =>
         new(node, new ShardListeners(), "cache", RedisKind.Machine.Id, _scheduler);
 
-    private async Task AssertWritesNothingAsync(DoorClient client, Func<int> proposals, string poll, string reply)
+    private async Task AssertWritesNothingAsync(RespClient client, Func<int> proposals, string poll, string reply)
     {
         await client.DoTogether("XGROUP CREATE s g $ MKSTREAM", "XGROUP CREATECONSUMER s g c");
         int before = proposals();
@@ -278,7 +278,7 @@ public sealed class PollTests
         Assert.Equal((reply, before), (await answer, proposals()));
     }
 
-    private Task<string> Wait(int member, string line, int number) => new DoorClient(_members[member]).Do(
+    private Task<string> Wait(int member, string line, int number) => new RespClient(_members[member]).Do(
         line.Replace("#", $"{number}", StringComparison.Ordinal));
 
     private Task<string> DoAsync(string line)

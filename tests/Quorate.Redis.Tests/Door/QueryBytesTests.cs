@@ -60,12 +60,12 @@ public sealed class QueryBytesTests
         var all = new SpreadNode(2);
         all[0].Started = all[1].Started = DateTimeOffset.FromUnixTimeSeconds(1_800_000_000);
         RedisKeyspace holder = KeyspaceOn(all);
-        await new DoorClient(holder)
+        await new RespClient(holder)
             .DoTogether("SET a 1", "SET b 1", "RPUSH {a}list x", "XADD {a}s 1-1 f v", "SADD {a}set m");
         all.Level = level;
         var node = new PartNode(all, holder) { Away = { new(3) }, Level = level };
 
-        await new DoorClient(KeyspaceOn(node)).DoTogether(pipeline.Split('|'));
+        await new RespClient(KeyspaceOn(node)).DoTogether(pipeline.Split('|'));
 
         string[] sent = [.. node.Answered.Where(static call => call.Request.Door == "redis").SelectMany(Describe)];
         Assert.Equal(expected, sent);
@@ -82,7 +82,7 @@ public sealed class QueryBytesTests
 
         await cluster.Connect(0).DoTogether(
             "CLIENT TRACKING on REDIRECT 2001", "CLIENT TRACKING off", "CLIENT KILL ID 2001", "CONFIG SET timeout 9");
-        await new DoorClient(door, scheme: "redis+sentinel").Do("SENTINEL SENTINELS cache");
+        await new RespClient(door, scheme: "redis+sentinel").Do("SENTINEL SENTINELS cache");
         await cluster.Connect(0).Do("SUBSCRIBE news");
         var feed = new TaskCompletionSource<(ShardRequest, ProposeResult)>();
         cluster.Answered = (request, answer) => feed.TrySetResult((request, answer));

@@ -18,7 +18,7 @@ public sealed class RedisMemoryTests
     private readonly RequestMemory _memory = new(16 * MiB);
     private readonly FakeNode _node = new(RedisKind.Machine) { Time = FakeMemberClock.WithoutPauses() };
     private readonly RedisKeyspace _keyspace;
-    private readonly DoorClient _client;
+    private readonly RespClient _client;
 
     public RedisMemoryTests()
     {
@@ -34,7 +34,7 @@ public sealed class RedisMemoryTests
         Assert.True(_memory.TryTake(16 * MiB));
         await other.Replies.GrowAsync(MiB, TestContext.Current.CancellationToken); // It has the overdraft.
 
-        Task<string> read = new DoorClient(_keyspace).DoTogether("GET small", "GET large", "GET small");
+        Task<string> read = new RespClient(_keyspace).DoTogether("GET small", "GET large", "GET small");
         await Eventually.TrueAsync(() => _memory.Replies.HasQueue);
         Assert.Equal("$1 v", await _client.Do("GET small"));
         Assert.False(read.IsCompleted);
@@ -80,7 +80,7 @@ public sealed class RedisMemoryTests
         Assert.EndsWith(Value, await _client.DoTogether(transaction), StringComparison.Ordinal);
 
         Assert.True(other.Replies.TryOverdraw(8 * MiB));
-        foreach (string line in transaction) { await _client.Session.TakeAsync(DoorClient.Words(line)); }
+        foreach (string line in transaction) { await _client.Session.TakeAsync(RespClient.Words(line)); }
         Assert.True(_client.IsCut);
     }
 
@@ -128,7 +128,7 @@ public sealed class RedisMemoryTests
     [Fact]
     public async Task A_monitor_sees_the_beginning_of_a_large_command()
     {
-        var monitor = new DoorClient(_keyspace);
+        var monitor = new RespClient(_keyspace);
         await monitor.Do("MONITOR");
         await _client.Do($"SET large {Value} EX 100");
         Assert.EndsWith(

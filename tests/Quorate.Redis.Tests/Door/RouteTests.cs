@@ -55,7 +55,7 @@ public sealed class RouteTests
     [InlineData("CLUSTER SLOTS|READONLY", "SET a 1", "Redirect")]
     public async Task A_cluster_client_is_redirected_once_it_has_the_map(string before, string pipeline, string routes)
     {
-        var client = new DoorClient(_keyspace, isCluster: true);
+        var client = new RespClient(_keyspace, isCluster: true);
         if (before.Length > 0) { await client.DoTogether(before.Split('|')); }
         _node[3].HasLeader = false; // This member leads every shard but that of a.
         Assert.Equal(routes, RoutesOf(client, pipeline));
@@ -68,7 +68,7 @@ public sealed class RouteTests
     [InlineData("RENAME a b", "CrossSlot")]
     public async Task A_cache_scatters_the_writes_that_can_be_divided(string pipeline, string routes)
     {
-        var client = new DoorClient(_keyspace);
+        var client = new RespClient(_keyspace);
         Assert.Equal("+OK", await client.Do("CONFIG SET maxmemory 1gb maxmemory-policy allkeys-lru"));
         Assert.Equal(routes, RoutesOf(client, pipeline));
     }
@@ -90,13 +90,13 @@ public sealed class RouteTests
         Assert.Equal(routes, RoutesOf(new(_keyspace), pipeline));
     }
 
-    private string RoutesOf(DoorClient client, string pipeline)
+    private string RoutesOf(RespClient client, string pipeline)
     {
         Assert.True(_keyspace.TryFind(out _, out string objection), objection);
         Keyspace sharded = _keyspace.Sharded!;
         BatchRunner runner = client.Session.Runner;
         var routes = new List<Route>();
-        foreach (Arguments words in pipeline.Split('|').Select(DoorClient.Words))
+        foreach (Arguments words in pipeline.Split('|').Select(RespClient.Words))
         {
             CommandSpec spec = CommandTable.Resolve(words)!;
             while (!runner.TryAdd(spec, words, spec.IsReadOnly)) { EndBatch(); }

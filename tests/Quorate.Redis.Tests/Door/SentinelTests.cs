@@ -19,7 +19,7 @@ public sealed class SentinelTests
             Assert.Equal("*2 $5 host2 $4 6379", await Connect(member).Do(GetAddress));
         }
 
-        DoorClient client = Connect(0);
+        RespClient client = Connect(0);
         Assert.Matches(@"^\*2 .* cache .* host2 .* mymaster .* host2 ", await client.Do("SENTINEL MASTERS"));
         Assert.Matches(@"^\*2 .* host2 .* 26379 .* host3 .* 26379 ", await client.Do("SENTINEL SENTINELS cache"));
         Assert.Matches("redis_mode:sentinel .*status=ok,address=host2:6379", await client.Do("INFO"));
@@ -31,7 +31,7 @@ public sealed class SentinelTests
     [Fact]
     public async Task The_followers_are_listed_as_replicas_and_confirm_it()
     {
-        DoorClient client = Connect(0);
+        RespClient client = Connect(0);
         Assert.Matches(
             @"^\*2 .* host3:6379 .* flags \$5 slave .* master-host \$5 host2 .* host1:6379 .* flags \$5 slave ",
             await client.Do("SENTINEL REPLICAS mymaster"));
@@ -52,7 +52,7 @@ public sealed class SentinelTests
     [Fact]
     public async Task Subscribers_hear_once_that_a_replica_has_failed_or_returned()
     {
-        DoorClient client = Connect(0);
+        RespClient client = Connect(0);
         await client.DoTogether(GetAddress, "SUBSCRIBE +sdown +slave");
         foreach (string expected in (string[])["+sdown", "+slave"])
         {
@@ -69,7 +69,7 @@ public sealed class SentinelTests
     [Fact]
     public async Task Subscribers_hear_of_a_new_leader_once_and_never_from_a_client()
     {
-        DoorClient client = Connect(0);
+        RespClient client = Connect(0);
         await client.DoTogether(GetAddress, "SUBSCRIBE +switch-master");
         Assert.Equal(":0", await _cluster.Connect(0).Do("PUBLISH +switch-master forged"));
         _cluster.Members[1].IsDead = true;
@@ -86,7 +86,7 @@ public sealed class SentinelTests
     [Fact]
     public async Task Node_redis_hears_of_a_new_leader_while_the_old_one_is_still_connected()
     {
-        DoorClient client = Connect(0);
+        RespClient client = Connect(0);
         await client.DoTogether(GetAddress, "PSUBSCRIBE switch-master [-+]sdown +slave");
         _cluster.Shards[0].OtherLeader = new(3);
         client.Session.Sentinel.Tick();
@@ -96,7 +96,7 @@ public sealed class SentinelTests
     [Fact]
     public async Task A_Sentinel_without_a_quorum_names_no_master()
     {
-        DoorClient client = Connect(0);
+        RespClient client = Connect(0);
         _cluster.Shards[0].LinearizableOutcome = RequestOutcome.NoLeader;
         Assert.Equal("*-1", await client.Do(GetAddress));
         Assert.Matches("s_down", await client.Do("SENTINEL MASTERS"));
@@ -115,7 +115,7 @@ public sealed class SentinelTests
     public async Task A_Sentinel_requires_the_password_of_its_keyspace()
     {
         await _cluster.Connect(0).Do("CONFIG SET requirepass secret");
-        DoorClient client = Connect(0);
+        RespClient client = Connect(0);
         Assert.Matches("^-NOAUTH", await client.Do(GetAddress));
         Assert.Equal("+OK *2 $5 host2 $4 6379", await client.DoTogether("AUTH secret", GetAddress));
     }
@@ -123,11 +123,11 @@ public sealed class SentinelTests
     [Fact]
     public async Task A_data_port_names_the_leader_but_does_not_pass_for_a_Sentinel()
     {
-        DoorClient client = _cluster.Connect(0);
+        RespClient client = _cluster.Connect(0);
         Assert.Equal("*2 $5 host2 $4 6379", await client.Do(GetAddress));
         Assert.Matches("^-ERR unknown command", await client.Do("SENTINEL MASTERS"));
     }
 
-    private DoorClient Connect(int member, string scheme = "redis+sentinel") =>
+    private RespClient Connect(int member, string scheme = "redis+sentinel") =>
         new(_cluster.Members[member].Door, scheme: scheme);
 }

@@ -15,7 +15,7 @@ public sealed class SessionTests
     [Fact]
     public async Task What_is_wrong_with_a_transaction_is_said_in_words_that_clients_know()
     {
-        var client = new DoorClient(_keyspace);
+        var client = new RespClient(_keyspace);
         (string Line, string Reply)[] steps =
         [
             ("EXEC", "-ERR EXEC without MULTI"),
@@ -43,8 +43,8 @@ public sealed class SessionTests
     public async Task A_write_that_the_connection_has_sent_is_answered_although_its_keyspace_is_gone()
     {
         FakeNode node = NewNode();
-        var client = new DoorClient(new RedisKeyspace(node, new ShardListeners(), "cache", RedisKind.Machine.Id));
-        await client.Session.TakeAsync(DoorClient.Words("INCR count"));
+        var client = new RespClient(new RedisKeyspace(node, new ShardListeners(), "cache", RedisKind.Machine.Id));
+        await client.Session.TakeAsync(RespClient.Words("INCR count"));
         Assert.True(client.Session.TryBeginBatch());
         client.Session.Runner.Accept(await client.Session.Runner.ProposeFirstAsync());
         node.IsDeleted = true;
@@ -55,7 +55,7 @@ public sealed class SessionTests
     [Fact]
     public async Task Streams_are_read_from_views()
     {
-        var client = new DoorClient(_keyspace);
+        var client = new RespClient(_keyspace);
         Assert.Equal("$3 1-1", await client.Do("XADD s 1-1 a b"));
         Assert.Equal("*1 *2 $1 s *1 *2 $3 1-1 *2 $1 a $1 b", await client.Do("XREAD STREAMS s 0"));
         Assert.Equal("*-1", await client.Do("XREAD BLOCK 1 STREAMS s $"));
@@ -68,7 +68,7 @@ public sealed class SessionTests
     [MemberData(nameof(Commands))]
     public async Task Each_command_is_answered(string name)
     {
-        var client = new DoorClient(_keyspace);
+        var client = new RespClient(_keyspace);
         CommandSpec spec = CommandTable.WithSubcommands.Single(one => one.Name == name);
         string[] words = [.. name.Split('|'), .. Enumerable.Repeat("0.01", Math.Abs(spec.Arity))];
         Assert.NotEqual("", await client.Do(string.Join(' ', words[..Math.Abs(spec.Arity)])).WaitAsync(TimeSpan.FromMinutes(1)));
@@ -80,7 +80,7 @@ public sealed class SessionTests
     public async Task Readonly_makes_a_session_of_the_connection()
     {
         FakeNode node = NewNode();
-        var client = new DoorClient(new RedisKeyspace(node, new ShardListeners(), "cache", RedisKind.Machine.Id));
+        var client = new RespClient(new RedisKeyspace(node, new ShardListeners(), "cache", RedisKind.Machine.Id));
         (string Line, ReadKind Level)[] steps =
         [
             ("GET a", ReadKind.Linearizable), ("READONLY", ReadKind.Linearizable), ("GET a", ReadKind.Session),
@@ -104,13 +104,13 @@ public sealed class SessionTests
     public async Task What_a_client_that_has_left_was_waiting_for_is_the_next_ones()
     {
         using var end = new CancellationTokenSource();
-        var gone = new DoorClient(_keyspace, gone: end.Token);
-        var next = new DoorClient(_keyspace);
+        var gone = new RespClient(_keyspace, gone: end.Token);
+        var next = new RespClient(_keyspace);
         Task<string> first = gone.Do("BLPOP queue 0");
         Task<string> second = next.Do("BLPOP queue 0");
         await end.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => first);
-        Assert.Equal(":1", await new DoorClient(_keyspace).Do("RPUSH queue job"));
+        Assert.Equal(":1", await new RespClient(_keyspace).Do("RPUSH queue job"));
         _keyspace.Changed(0, "queue"u8, EventKind.List, "rpush"u8);
         Assert.Equal("*2 $5 queue $3 job", await second);
         Assert.False(_keyspace.Blocked.HasAny);
@@ -119,7 +119,7 @@ public sealed class SessionTests
     [Fact]
     public async Task Commands_that_fail_are_counted_apart_from_those_that_are_refused()
     {
-        var client = new DoorClient(_keyspace);
+        var client = new RespClient(_keyspace);
         Assert.Equal("+OK :1 -ERR value is not an integer or out of range :2", await client.DoTogether("SET a x", "INCR b", "INCR a", "INCR b"));
         Assert.Equal("-WRONGTYPE Operation against a key holding the wrong kind of value $1 x", await client.DoTogether("LLEN a", "GET a"));
         Assert.StartsWith("-ERR wrong number", await client.Do("INCR"), StringComparison.Ordinal);

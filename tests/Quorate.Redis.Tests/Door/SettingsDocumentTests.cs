@@ -15,7 +15,7 @@ public sealed class SettingsDocumentTests
     private const string Meaningless = "Settings that have no meaning here";
 
     // For each setting: a value, and a check that is true only with that value.
-    private static readonly Dictionary<string, (string Value, Func<DoorClient, Task<bool>> IsInEffect)> Probes = new()
+    private static readonly Dictionary<string, (string Value, Func<RespClient, Task<bool>> IsInEffect)> Probes = new()
     {
         ["requirepass"] = ("secret", Shows("AUTH secret", "+OK")),
         ["acl-pubsub-default"] = ("allchannels", Shows("ACL SETUSER u;ACL GETUSER u", "&*")),
@@ -48,9 +48,9 @@ public sealed class SettingsDocumentTests
     [MemberData(nameof(EffectiveSettings))]
     public async Task A_setting_that_the_guide_calls_effective_changes_the_behavior(string name)
     {
-        (string value, Func<DoorClient, Task<bool>> isInEffect) = Probes[name];
+        (string value, Func<RespClient, Task<bool>> isInEffect) = Probes[name];
         Assert.False(await isInEffect(await ConnectWithoutSlowLogAsync()));
-        DoorClient client = await ConnectWithoutSlowLogAsync();
+        RespClient client = await ConnectWithoutSlowLogAsync();
         Assert.Equal("+OK", await client.Do($"CONFIG SET {name} {value}"));
         Assert.True(await isInEffect(client));
     }
@@ -58,7 +58,7 @@ public sealed class SettingsDocumentTests
     [Fact]
     public async Task Fixed_and_unknown_settings_are_refused_and_meaningless_ones_are_accepted()
     {
-        DoorClient client = Connect();
+        RespClient client = Connect();
         foreach (string name in Listed(Fixed)) { Assert.EndsWith("immutable config", await SetAsync(name, "7")); }
         foreach (string name in Listed(Meaningless))
         {
@@ -82,7 +82,7 @@ public sealed class SettingsDocumentTests
     [InlineData("EVAL return(redis.call('get',KEYS[1])) 1 a")]
     public async Task Reads_protect_a_key_from_eviction_unless_the_client_is_no_touch(params string[] read)
     {
-        DoorClient client = Connect();
+        RespClient client = Connect();
         await client.Do("CONFIG SET maxmemory 1gb");
         KeyUses uses = client.Session.Keyspace.Uses!;
         long untouched = Worth();
@@ -97,9 +97,9 @@ public sealed class SettingsDocumentTests
     [Fact]
     public async Task A_full_slow_log_shortens_commands_without_allocating()
     {
-        DoorClient client = await ConnectWithoutSlowLogAsync();
+        RespClient client = await ConnectWithoutSlowLogAsync();
         SlowLog log = client.Session.Keyspace.SlowLog;
-        Arguments words = DoorClient.Words("MSET" + string.Concat(Enumerable.Repeat($" k {new string('v', 130)}", 20)));
+        Arguments words = RespClient.Words("MSET" + string.Concat(Enumerable.Repeat($" k {new string('v', 130)}", 20)));
         for (int i = 0; i < 200; i++) { log.Add(words, i, client.Session); }
         long before = GC.GetAllocatedBytesForCurrentThread();
         for (int i = 0; i < 1000; i++) { log.Add(words, i, client.Session); }
@@ -111,35 +111,35 @@ public sealed class SettingsDocumentTests
             await client.Do("SLOWLOG GET 1"));
     }
 
-    private static DoorClient Connect() => new(new(new FakeNode(RedisKind.Machine), new(), "cache", RedisKind.Machine.Id));
+    private static RespClient Connect() => new(new(new FakeNode(RedisKind.Machine), new(), "cache", RedisKind.Machine.Id));
 
     // Otherwise a command that happens to be slow would pass for the effect of a setting.
-    private static async Task<DoorClient> ConnectWithoutSlowLogAsync()
+    private static async Task<RespClient> ConnectWithoutSlowLogAsync()
     {
-        DoorClient client = Connect();
+        RespClient client = Connect();
         await client.Do("CONFIG SET slowlog-log-slower-than -1");
         return client;
     }
 
-    private static Func<DoorClient, Task<bool>> Shows(string commands, string text) => async client =>
+    private static Func<RespClient, Task<bool>> Shows(string commands, string text) => async client =>
         (await client.DoTogether(commands.Split(';'))).Contains(text, StringComparison.Ordinal);
 
-    private static bool Enters(DoorClient client) => client.Session.Keyspace.Clients.Enter(client.Session);
+    private static bool Enters(RespClient client) => client.Session.Keyspace.Clients.Enter(client.Session);
 
-    private static Task<bool> TimesOutAsync(DoorClient client)
+    private static Task<bool> TimesOutAsync(RespClient client)
     {
         client.Session.IdleSince = 0;
         client.Session.Keyspace.Clients.CloseIdle(now: 1001);
         return Task.FromResult(client.IsCut);
     }
 
-    private static Task<bool> NotesLatencyAsync(DoorClient client)
+    private static Task<bool> NotesLatencyAsync(RespClient client)
     {
         client.Session.Keyspace.Latency.Note(CommandTable.Find("get"u8)!, microseconds: 5000);
         return Shows("LATENCY LATEST", "fast-command")(client);
     }
 
-    private static async Task<bool> PublishesEventsAsync(DoorClient client)
+    private static async Task<bool> PublishesEventsAsync(RespClient client)
     {
         await client.Do("SUBSCRIBE __keyevent@0__:del");
         client.Session.Keyspace.Changed(0, "a"u8, EventKind.Generic, "del"u8);

@@ -23,10 +23,10 @@ public sealed class SplitGroupTests
         var all = new SpreadNode(4) { IsSplitting = true };
         var node = new PartNode(all, new RedisKeyspace(all, new ShardListeners(), "cache", RedisKind.Machine.Id));
         if (isAway) { node.Away.Add(new(3)); }
-        var whole = new DoorClient(new RedisKeyspace(new SpreadNode(4), new ShardListeners(), "cache", RedisKind.Machine.Id));
+        var whole = new RespClient(new RedisKeyspace(new SpreadNode(4), new ShardListeners(), "cache", RedisKind.Machine.Id));
         foreach (string[] line in lines)
         {
-            var client = new DoorClient(new RedisKeyspace(node, new ShardListeners(), "cache", RedisKind.Machine.Id));
+            var client = new RespClient(new RedisKeyspace(node, new ShardListeners(), "cache", RedisKind.Machine.Id));
             Assert.Equal((line[0], await whole.DoTogether(line)), (line[0], await client.DoTogether(line)));
         }
 
@@ -41,7 +41,7 @@ public sealed class SplitGroupTests
         var node = new PartNode(all, new RedisKeyspace(all, new ShardListeners(), "cache", RedisKind.Machine.Id));
         node.Away.Add(new(3)); // The new group is nowhere yet.
         var keyspace = new RedisKeyspace(node, new ShardListeners(), "cache", RedisKind.Machine.Id);
-        var client = new DoorClient(keyspace);
+        var client = new RespClient(keyspace);
         await client.Do("SET a 1");
         client.Session.Protocol = 3;
         Assert.Equal("+OK", await client.Do("CLIENT TRACKING ON"));

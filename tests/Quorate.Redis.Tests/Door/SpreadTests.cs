@@ -21,7 +21,7 @@ public sealed class SpreadTests
     [Fact]
     public async Task Commands_for_several_groups_work_or_are_refused_as_a_whole()
     {
-        var client = new DoorClient(_keyspace);
+        var client = new RespClient(_keyspace);
         (string Line, string Reply)[] steps =
         [
             ("MSET a 1 b 2 c 3 d 4", "+OK"),
@@ -56,7 +56,7 @@ public sealed class SpreadTests
     [Fact]
     public async Task Documents_of_several_shards_are_read_whatever_their_size()
     {
-        var client = new DoorClient(_keyspace);
+        var client = new RespClient(_keyspace);
         string large = new('x', 500_000);
         foreach (char key in "abc") { await client.Do($"JSON.SET {key} $ [{(int)key},\"{large}\"]"); }
         Assert.Equal("*4 $2 97 $-1 $2 98 $2 99", await client.Do("JSON.MGET a none b c [0]"));
@@ -65,14 +65,14 @@ public sealed class SpreadTests
         string keys = string.Join(' ', Enumerable.Range(0, 100));
         Assert.Matches(
             "^-ERR the path is too long",
-            await new DoorClient(_keyspace, isCluster: true).Do($"JSON.MGET {keys} {large[..60_000]}"));
+            await new RespClient(_keyspace, isCluster: true).Do($"JSON.MGET {keys} {large[..60_000]}"));
     }
 
     // Goal: replies come in the order of the commands, whatever groups they are for, and each command sees all before it that is about its keys.
     [Fact]
     public async Task A_pipeline_is_answered_in_order()
     {
-        var client = new DoorClient(_keyspace);
+        var client = new RespClient(_keyspace);
         Assert.Equal(
             "+OK :1 :2 *2 $1 x $1 2 -ERR value is not an integer or out of range :3 $1 x :2 +PONG",
             await client.DoTogether("SET a x", "INCR b", "INCR b", "MGET a b", "INCR a", "INCR b", "GET a", "DBSIZE", "PING"));
@@ -83,7 +83,7 @@ public sealed class SpreadTests
     [Fact]
     public async Task Groups_of_a_cache_share_its_limit()
     {
-        var client = new DoorClient(_keyspace);
+        var client = new RespClient(_keyspace);
         Assert.Equal("+OK", await client.Do("CONFIG SET maxmemory 80000 maxmemory-policy allkeys-random slowlog-max-len 7"));
         Assert.Equal("*2 $9 maxmemory $5 80000", await client.Do("CONFIG GET maxmemory"));
         Assert.Equal("*2 $15 slowlog-max-len $1 7", await client.Do("CONFIG GET slowlog-max-len"));
@@ -99,7 +99,7 @@ public sealed class SpreadTests
     [Trait("Category", "Long")]
     public async Task A_limit_that_one_group_refuses_is_none()
     {
-        var client = new DoorClient(_keyspace);
+        var client = new RespClient(_keyspace);
         for (int i = 0; i < 11; i++) { await client.Do($"SADD {{a}}s {string.Join(' ', Enumerable.Range(10_000 * i, 10_000))}"); }
         await client.Do("MSET b 1 c 2 d 3");
         Assert.StartsWith("-ERR CONFIG SET failed", await client.Do("CONFIG SET maxmemory 1000 maxmemory-policy allkeys-random"), StringComparison.Ordinal);
@@ -112,7 +112,7 @@ public sealed class SpreadTests
     [Trait("Category", "Long")]
     public async Task Large_answers_of_several_groups_are_whole()
     {
-        var client = new DoorClient(_keyspace);
+        var client = new RespClient(_keyspace);
         string value = new('v', 900_000);
         string[] keys = [.. Enumerable.Range(0, 30).Select(static i => $"key{i}")];
         foreach (string key in keys) { await client.Do($"SET {key} {value}"); }
@@ -124,7 +124,7 @@ public sealed class SpreadTests
     [Fact]
     public async Task A_scan_goes_through_all_groups()
     {
-        var client = new DoorClient(_keyspace);
+        var client = new RespClient(_keyspace);
         string[] keys = [.. Enumerable.Range(0, 300).Select(static i => $"key{i}").Order(StringComparer.Ordinal)];
         await client.DoTogether([.. keys.Select(static key => $"SET {key} 1")]);
         var found = new List<string>();
@@ -142,7 +142,7 @@ public sealed class SpreadTests
     [Fact]
     public async Task Transactions_and_scripts_keep_to_one_slot()
     {
-        var client = new DoorClient(_keyspace, isCluster: true);
+        var client = new RespClient(_keyspace, isCluster: true);
         (string Line, string Reply)[] steps =
         [
             ("MULTI", "+OK"),
@@ -191,8 +191,8 @@ public sealed class SpreadTests
     [Fact]
     public async Task Users_have_their_rights_in_all_groups()
     {
-        var owner = new DoorClient(_keyspace);
-        var late = new DoorClient(_keyspace);
+        var owner = new RespClient(_keyspace);
+        var late = new RespClient(_keyspace);
         Assert.Equal("+OK", await owner.Do("MSET a 1 b 2"));
         Assert.Equal("+OK", await owner.Do("ACL SETUSER app on >secret ~a* +@all"));
         Assert.Equal("+OK", await owner.Do("CONFIG SET requirepass strong"));
@@ -208,7 +208,7 @@ public sealed class SpreadTests
     [Fact]
     public async Task A_group_that_fails_fails_alone()
     {
-        var client = new DoorClient(_keyspace);
+        var client = new RespClient(_keyspace);
         await client.Do("MSET a 1 b 2");
         _node[3].Outcome = RequestOutcome.NoLeader; // a's.
         Assert.Equal("+OK", await client.Do("CONFIG SET slowlog-max-len 7")); // The first group's alone.
@@ -217,8 +217,8 @@ public sealed class SpreadTests
         Assert.Equal("+OK -NOREPLICAS Not enough good replicas to write. -NOREPLICAS Not enough good replicas to write. $1 5", await client.DoTogether("SET a 5", "SET b 5", "INCR b", "GET a"));
         Assert.Equal("-NOREPLICAS Not enough good replicas to write.", await client.Do("MGET a b"));
         _node[0].Outcome = RequestOutcome.Unknown;
-        await client.Session.TakeAsync(DoorClient.Words("SET a 6"));
-        await client.Session.TakeAsync(DoorClient.Words("SET b 6"));
+        await client.Session.TakeAsync(RespClient.Words("SET a 6"));
+        await client.Session.TakeAsync(RespClient.Words("SET b 6"));
         await client.Session.FinishAsync();
         Assert.True(client.Session.IsClosing);
         Assert.Equal(0, client.Session.Output.Waiting);
@@ -228,9 +228,9 @@ public sealed class SpreadTests
     [Fact]
     public async Task A_wrong_idea_of_the_map_shows_nothing_that_is_not_so()
     {
-        Assert.Equal("+OK", await new DoorClient(_keyspace).Do("SET a 1"));
+        Assert.Equal("+OK", await new RespClient(_keyspace).Do("SET a 1"));
         _node.TakesGroupsForEachOther = true;
-        Assert.Equal("-TRYAGAIN another group has the slot of these keys; nothing was done", await new DoorClient(_keyspace).Do("GET a"));
+        Assert.Equal("-TRYAGAIN another group has the slot of these keys; nothing was done", await new RespClient(_keyspace).Do("GET a"));
     }
 
     private async Task<long> UsedBy(int group)
@@ -243,7 +243,7 @@ public sealed class SpreadTests
     [Fact]
     public async Task Who_knows_the_map_is_told_where_the_leader_is()
     {
-        var client = new DoorClient(_keyspace, isCluster: true);
+        var client = new RespClient(_keyspace, isCluster: true);
         var place = new ByteWriter();
         foreach ((ulong node, int port) in new[] { (_node.Node.Value, 7000), (0xB2UL, 7001) })
         {
@@ -265,7 +265,7 @@ public sealed class SpreadTests
         // A cluster client asks each master for its keys. The key b is in the first shard, and a in the last.
         Assert.Equal(":1 *1 $1 b", await client.DoTogether("DBSIZE", "KEYS *"));
         Assert.Matches("db0:keys=1,", await client.Do("INFO keyspace"));
-        Assert.Equal(":2", await new DoorClient(_keyspace).Do("DBSIZE"));
+        Assert.Equal(":2", await new RespClient(_keyspace).Do("DBSIZE"));
         for (int shard = 0; shard < 4; shard++) { _node[shard].OtherLeader = shard < 3 ? new(0xB2) : null; }
         Assert.Equal("*2 $1 0 *1 $1 a", await client.Do("SCAN 0"));
         for (int shard = 0; shard < 4; shard++) { _node[shard].OtherLeader = shard > 0 ? new(0xB2) : null; }

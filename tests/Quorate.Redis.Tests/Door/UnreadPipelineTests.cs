@@ -63,7 +63,7 @@ public sealed class UnreadPipelineTests
         int error = replies.IndexOf("-ERR the pipeline is too large", StringComparison.Ordinal);
         Assert.StartsWith(replies[..error], RepliesTo(rounds), StringComparison.Ordinal);
         int increments = replies[..error].Count(static c => c == ':');
-        Assert.Equal($":{increments}", await new DoorClient(_keyspace).Do("INCRBY count 0"));
+        Assert.Equal($":{increments}", await new RespClient(_keyspace).Do("INCRBY count 0"));
         Assert.Equal(0, budget.Used);
     }
 
@@ -120,7 +120,7 @@ public sealed class UnreadPipelineTests
         await _replies.Reader.ReadAsync(Stop);
         RedisSession session = Assert.Single(_keyspace.Sessions.Values);
         await Eventually.TrueAsync(() => session.Output.Client.IsBlocked == isReset);
-        Assert.Equal(":1", await new DoorClient(_keyspace).Do($"CLIENT KILL ID {session.Id}"));
+        Assert.Equal(":1", await new RespClient(_keyspace).Do($"CLIENT KILL ID {session.Id}"));
         await served;
         Assert.Equal(isReset, connection.IsReset);
     }

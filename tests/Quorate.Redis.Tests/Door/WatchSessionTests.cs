@@ -10,8 +10,8 @@ namespace Quorate.Tests.Redis;
 public sealed class WatchSessionTests
 {
     private readonly FakeNode _node = new(RedisKind.Machine);
-    private readonly DoorClient _client;
-    private readonly DoorClient _other;
+    private readonly RespClient _client;
+    private readonly RespClient _other;
 
     public WatchSessionTests()
     {

@@ -15,14 +15,14 @@ public sealed class RedisEditTests : IAsyncLifetime
     private const string EndOfKey = "PEXPIRETIME k";
 
     private DashboardDoor _door = null!;
-    private DoorClient _redis = null!;
+    private RespClient _redis = null!;
     private string _cookie = "";
 
     public async ValueTask InitializeAsync()
     {
         _door = await DashboardDoor.Open(RedisKind.Machine);
         _cookie = await _door.OpenLink();
-        _redis = new DoorClient(new RedisKeyspace(_door.Node, new ShardListeners(), "cache", RedisKind.Machine.Id));
+        _redis = new RespClient(new RedisKeyspace(_door.Node, new ShardListeners(), "cache", RedisKind.Machine.Id));
     }
 
     public ValueTask DisposeAsync() => _door.DisposeAsync();
@@ -204,7 +204,7 @@ public sealed class RedisEditTests : IAsyncLifetime
         {
             _door.Node.BeforeProposal = null;
             var batch = new CommandBatch();
-            batch.Add(DoorClient.Words(race));
+            batch.Add(RespClient.Words(race));
             var command = new ByteWriter();
             batch.Write(command, database: 0, protocol: 2, isTransaction: false);
             Assert.True(_door.Node.ProposeAsync(FakeNode.Shard, command.ToArray()).AsTask().IsCompletedSuccessfully);

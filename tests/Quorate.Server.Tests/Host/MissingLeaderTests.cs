@@ -24,7 +24,7 @@ public sealed class MissingLeaderTests
     [InlineData(0xC2, 7, "", "http://127.0.0.1:1", "--initial-cluster-state existing")]
     [InlineData(0xC2, 7, "x", "http://127.0.0.1:1", "values of --initial-cluster or --initial-cluster-token")]
     public void What_is_missing_is_said(ulong cluster, ulong id, string name, string url, string words) =>
-        Assert.Contains(words, Waiting.Reason([new PeerAnswer(Other, Roster(cluster, id, name, url), "")]), StringComparison.Ordinal);
+        Assert.Contains(words, Waiting.Reason([new PeerAnswer(Other, RosterOf(cluster, id, name, url), "")]), StringComparison.Ordinal);
 
     [Fact]
     public void Who_does_not_answer_is_named()
@@ -37,22 +37,22 @@ public sealed class MissingLeaderTests
     [Fact]
     public void A_question_may_say_where_the_asker_is()
     {
-        Assert.Equal("010200000000000000", Convert.ToHexString(Host.Roster.Question(new NodeId(2), [])));
-        byte[] question = Host.Roster.Question(new NodeId(2), ["http://a:1"]);
+        Assert.Equal("010200000000000000", Convert.ToHexString(Roster.Question(new NodeId(2), [])));
+        byte[] question = Roster.Question(new NodeId(2), ["http://a:1"]);
         Assert.Equal("020200000000000000010A687474703A2F2F613A31", Convert.ToHexString(question));
-        (NodeId node, ImmutableArray<string> urls) = Host.Roster.ReadQuestion(question)!.Value;
+        (NodeId node, ImmutableArray<string> urls) = Roster.ReadQuestion(question)!.Value;
         Assert.Equal((new NodeId(2), "http://a:1"), (node, Assert.Single(urls)));
-        for (int length = 0; length < question.Length; length++) { Assert.Null(Host.Roster.ReadQuestion(question.AsSpan(0, length))); }
+        for (int length = 0; length < question.Length; length++) { Assert.Null(Roster.ReadQuestion(question.AsSpan(0, length))); }
     }
 
     // Goal: who answers knows best where it is, also while the records do not.
     [Fact]
     public void An_answer_has_the_address_of_who_answers()
     {
-        Roster roster = Roster(0xC1, 1, "a", "http://127.0.0.1:1").WithUrls(new NodeId(1), ["http://127.0.0.1:5"]);
-        Assert.Equal(["http://127.0.0.1:1", "http://127.0.0.1:5"], Host.Roster.TryRead(roster.Write())!.Find(new NodeId(1))!.PeerUrls);
+        Roster roster = RosterOf(0xC1, 1, "a", "http://127.0.0.1:1").WithUrls(new NodeId(1), ["http://127.0.0.1:5"]);
+        Assert.Equal(["http://127.0.0.1:1", "http://127.0.0.1:5"], Roster.TryRead(roster.Write())!.Find(new NodeId(1))!.PeerUrls);
     }
 
-    private static Roster Roster(ulong cluster, ulong id, string name, string url) =>
+    private static Roster RosterOf(ulong cluster, ulong id, string name, string url) =>
         new(new ClusterId(cluster), AskerWasRemoved: false, [new RosterMember(new MemberRecord(id, name, [url], []), IsLearner: false)]);
 }

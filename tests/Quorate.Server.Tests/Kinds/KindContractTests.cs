@@ -435,7 +435,7 @@ public sealed class KindContractTests
         OnOneServerAsync(KindSample.All, static async (cluster, kind) =>
         {
             string name = kind.Name;
-            Verb[] verbs = [.. kind.Verbs];
+            KindVerb[] verbs = [.. kind.Verbs];
             Assert.Contains(verbs, static verb => verb is { IsBeforeLogin: false, Row: not null });
             string page = Repository.Path($"docs/protocols/{kind.Reference}");
             string[] rows = [.. File.ReadLines(page).Where(static line => line is ['|', ..])];

@@ -108,11 +108,12 @@ public sealed class RoutedCallTests
         var port = new DoorPort("http", new IPEndPoint(IPAddress.Loopback, 0)) { ReadLevel = Quorate.Replication.ReadLevel.BoundedEntries(7) };
         await using MemberDoors members = await MemberDoors.Open(2, options => options with { Ports = [port] });
         members[0].Node.IsAbsent = true;
+        members[1].Node.Levels = [];
         await members[0].Call(Rpcs.Range, new RangeRequest { Key = ByteString.CopyFromUtf8("a"), Serializable = true });
-        Assert.Equal(Quorate.Replication.ReadLevel.BoundedEntries(7), members[1].Node.LastLevel);
-        await members[1].Call(Rpcs.Range, EtcdDoor.NewRange("a"));
+        Assert.Contains(Quorate.Replication.ReadLevel.BoundedEntries(7), members[1].Node.Levels!);
+        members[1].Node.Levels = [];
         Assert.StartsWith("200 ", await members[0].Post("/v3/kv/range", """{"key":"YQ==","serializable":true}"""), StringComparison.Ordinal);
-        Assert.Equal(Quorate.Replication.ReadLevel.BoundedEntries(7), members[1].Node.LastLevel);
+        Assert.Contains(Quorate.Replication.ReadLevel.BoundedEntries(7), members[1].Node.Levels!);
     }
 
     // Goal: a member that catches up does not say that there is no such keyspace: it asks the others, over gRPC and for the gateway.

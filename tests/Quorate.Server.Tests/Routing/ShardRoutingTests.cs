@@ -76,7 +76,7 @@ public sealed class ShardRoutingTests
     private static async Task<string> Ask(FakeNode node, string line, bool changesNothing)
     {
         var batch = new CommandBatch();
-        batch.Add(DoorClient.Words(line));
+        batch.Add(RespClient.Words(line));
         var question = new ByteWriter();
         question.U8((byte)QueryCode.Run);
         batch.Write(question, database: 0, protocol: 2, isTransaction: false);

@@ -80,7 +80,7 @@ public sealed class TracedDoorsTests : IAsyncDisposable
     {
         var node = new FakeNode(RedisKind.Machine) { Times = new RequestTimes(default, 0, 0, 0, 0, 0, 0) };
         var keyspace = new RedisKeyspace(node, new ShardListeners(), "cache", RedisKind.Machine.Id) { SlowRequests = new SlowRequests { Traces = Traces(rate: 1_000_000) } };
-        var client = new DoorClient(keyspace);
+        var client = new RespClient(keyspace);
         await client.Do("set a 1");
         await client.DoTogether("set a 2", "set b 3");
         Eventually.True(() => _traced.Count == 2, "two traces");

@@ -133,6 +133,9 @@ internal sealed class FakeNode : INodeClient
     /// <summary>What the last read asked for.</summary>
     public ReadLevel LastLevel { get; private set; }
 
+    /// <summary>If set, collects the levels of all reads. A whole server also reads in the background.</summary>
+    public System.Collections.Concurrent.ConcurrentQueue<ReadLevel>? Levels { get; set; }
+
     /// <summary>What reads are given. Default: null, what they ask for.</summary>
     public ServedLevel? Served { get; set; }
 
@@ -216,6 +219,7 @@ internal sealed class FakeNode : INodeClient
     {
         if (LedgerOf(shard) is { } ledger) { return ledger.ReadAsync(Shard, level, cancellationToken); }
         LastLevel = level;
+        Levels?.Enqueue(level);
         RequestOutcome outcome = level == ReadLevel.Linearizable && Outcome == RequestOutcome.Done
             ? LinearizableOutcome
             : level == ReadLevel.Local ? LocalOutcome : Outcome;

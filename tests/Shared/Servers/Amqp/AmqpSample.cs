@@ -45,10 +45,11 @@ internal sealed class AmqpSample : KindSample
 
     public override bool RetriesUnknownOutcomes => true;
 
-    public override IEnumerable<Verb> Verbs =>
+    public override IEnumerable<KindVerb> Verbs =>
     [
-        .. AmqpMethods.Select(static method => Methods.Names[method]).Select(static one => new Verb(one, $"`{one}`")),
-        .. SqsActions.All.Select(static action => new Verb(action.Name, action.Name)),
+        .. AmqpMethods.Select(static method => Methods.Names[method])
+            .Select(static one => new KindVerb(one, $"`{one}`")),
+        .. SqsActions.All.Select(static action => new KindVerb(action.Name, action.Name)),
         new(Management, "overview"),
     ];
 
@@ -147,7 +148,7 @@ internal sealed class AmqpSample : KindSample
         };
     }
 
-    public override async Task<bool> IsDeniedAsync(KindConnection connection, Verb verb)
+    public override async Task<bool> IsDeniedAsync(KindConnection connection, KindVerb verb)
     {
         if (verb.Name == Management) { return (await connection.InsistAsync("GET /api/overview")).Status == 401; }
         if (!Methods.Names.Values.Contains(verb.Name))

@@ -36,8 +36,8 @@ internal sealed class DynamoDbSample : KindSample
 
     public override string RestoreMark => Convert.ToHexString(TableRows.InShard(RowKind.Resync));
 
-    public override IEnumerable<Verb> Verbs =>
-        TableOperations.All.Select(static one => new Verb(one.Name, $"| {one.Name} |"));
+    public override IEnumerable<KindVerb> Verbs =>
+        TableOperations.All.Select(static one => new KindVerb(one.Name, $"| {one.Name} |"));
 
     public override IReadOnlyList<SimDoorServer> Simulate(SimCluster cluster, ShardId shard) =>
         cluster.TablesOf(shard).Servers;
@@ -111,7 +111,7 @@ internal sealed class DynamoDbSample : KindSample
     }
 
     // Authentication precedes validation.
-    public override async Task<bool> IsDeniedAsync(KindConnection connection, Verb verb) =>
+    public override async Task<bool> IsDeniedAsync(KindConnection connection, KindVerb verb) =>
         (await connection.AskUntilServedAsync(verb.Name, "{}")).Code == "MissingAuthenticationTokenException";
 
     public override Task<bool> LoginAsync(KindConnection connection, UserLogin user) =>

@@ -36,8 +36,8 @@ internal sealed class EtcdSample : KindSample
 
     public override bool KeepsOrder => false; // The streams of one HTTP/2 connection are independent.
 
-    public override IEnumerable<Verb> Verbs =>
-        Methods.Select(static rpc => new Verb(rpc.Path.Split('.')[^1], $"| `{rpc.Path}` |"));
+    public override IEnumerable<KindVerb> Verbs =>
+        Methods.Select(static rpc => new KindVerb(rpc.Path.Split('.')[^1], $"| `{rpc.Path}` |"));
 
     private static RangeRequest Range =>
         new() { Key = ByteString.CopyFromUtf8("list/"), RangeEnd = ByteString.CopyFromUtf8("list0") };
@@ -86,7 +86,7 @@ internal sealed class EtcdSample : KindSample
     ];
 
     // Every request type takes the fields that it knows from one text. Observe finds the leader that Campaign made.
-    public override async Task<bool> IsDeniedAsync(KindConnection connection, Verb verb)
+    public override async Task<bool> IsDeniedAsync(KindConnection connection, KindVerb verb)
     {
         (string path, MessageDescriptor type) =
             Methods.Single(rpc => rpc.Path.EndsWith($".{verb.Name}", StringComparison.Ordinal));

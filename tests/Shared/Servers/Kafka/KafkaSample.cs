@@ -26,7 +26,7 @@ internal sealed class KafkaSample : KindSample
 
     public override bool KeepsOrder => true;
 
-    public override IEnumerable<Verb> Verbs => KafkaApi.All.Select(static api => new Verb(
+    public override IEnumerable<KindVerb> Verbs => KafkaApi.All.Select(static api => new KindVerb(
         api.Name,
         $"| {api.Name} |",
         IsBeforeLogin: api.Name is "ApiVersions" or "SaslHandshake" or "SaslAuthenticate"));
@@ -167,7 +167,7 @@ internal sealed class KafkaSample : KindSample
         Request(KafkaApi.All[random.Below(KafkaApi.All.Length)].Name, to => to.Bytes.Raw(noise));
 
     // Zeros are empty names and lists, but Produce needs acks=1 to be answered. The door denies by disconnecting.
-    public override Task<bool> IsDeniedAsync(KindConnection connection, Verb verb) => connection.TryAsync(
+    public override Task<bool> IsDeniedAsync(KindConnection connection, KindVerb verb) => connection.TryAsync(
         async open =>
         {
             byte[] body = new byte[64];

@@ -27,7 +27,7 @@ internal static class KindChecks
     public static async Task<List<string>> ServedVerbsAsync(KindCluster cluster, KindSample kind)
     {
         var served = new List<string>();
-        foreach (Verb verb in kind.Verbs)
+        foreach (KindVerb verb in kind.Verbs)
         {
             using KindConnection connection = cluster.Connect(kind, "a");
             if (!await kind.IsDeniedAsync(connection, verb)) { served.Add(verb.Name); }

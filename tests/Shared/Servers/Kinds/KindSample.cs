@@ -22,7 +22,7 @@ internal enum Answer
 /// <param name="Name">Its label <c>call</c> in metrics.</param>
 /// <param name="Row">Text of its row in docs/protocols/; null if the door knows it only to refuse it.</param>
 /// <param name="IsBeforeLogin">True if the protocol serves it to anonymous clients, so that they can log in.</param>
-internal sealed record Verb(string Name, string? Row, bool IsBeforeLogin = false);
+internal sealed record KindVerb(string Name, string? Row, bool IsBeforeLogin = false);
 
 /// <summary>
 /// The requests with which <c>KindContractTests</c> drives one kind. They use the keyspace as one list of
@@ -71,7 +71,7 @@ internal abstract class KindSample
     public virtual IEnumerable<KindShape> Shapes => KindShape.Of(this, DoorTable.Kinds.Catalog.Find(Name)!);
 
     /// <summary>All verbs, taken from the door's own table.</summary>
-    public abstract IEnumerable<Verb> Verbs { get; }
+    public abstract IEnumerable<KindVerb> Verbs { get; }
 
     /// <summary>The first bytes of commands that have no fields: a machine may apply them whatever follows.</summary>
     public virtual IEnumerable<byte> CommandsWithoutFields => [];
@@ -124,7 +124,7 @@ internal abstract class KindSample
     public abstract byte[] Frame(byte[] noise, Prng random);
 
     /// <summary>Sends a well-formed request of a verb. True if the server demands a login.</summary>
-    public abstract Task<bool> IsDeniedAsync(KindConnection connection, Verb verb);
+    public abstract Task<bool> IsDeniedAsync(KindConnection connection, KindVerb verb);
 
     /// <summary>Logs in on a new connection with the protocol's own means. False if the server refuses.</summary>
     public abstract Task<bool> LoginAsync(KindConnection connection, UserLogin user);

@@ -19,7 +19,7 @@ internal sealed class RedisSample : KindSample
 
     public override bool KeepsOrder => true;
 
-    public override IEnumerable<Verb> Verbs => ClientCommands.Commands.Select(static spec => new Verb(
+    public override IEnumerable<KindVerb> Verbs => ClientCommands.Commands.Select(static spec => new KindVerb(
         spec.Name,
         ClientCommands.IsRefused(spec) ? null : $"`{spec.Name.Replace('|', ' ').ToUpperInvariant()}`",
         IsBeforeLogin: spec.Name is "auth" or "hello" or "quit" or "reset"));
@@ -87,7 +87,7 @@ internal sealed class RedisSample : KindSample
     }
 
     // As a timeout the argument is short, and as anything else it is harmless. A complaint about it is no denial.
-    public override async Task<bool> IsDeniedAsync(KindConnection connection, Verb verb)
+    public override async Task<bool> IsDeniedAsync(KindConnection connection, KindVerb verb)
     {
         int arity = Math.Abs(CommandTable.WithSubcommands.Single(spec => spec.Name == verb.Name).Arity);
         string[] name = verb.Name.Split('|');

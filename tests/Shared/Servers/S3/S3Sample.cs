@@ -30,8 +30,8 @@ internal sealed class S3Sample : KindSample
     public override bool KeepsOrder => false;
 
     // Browsers never sign a CORS preflight request.
-    public override IEnumerable<Verb> Verbs => S3Operations.All.Select(
-        static one => new Verb(one.Name, $"| {one.Name} |", IsBeforeLogin: one.Method == "OPTIONS"));
+    public override IEnumerable<KindVerb> Verbs => S3Operations.All.Select(
+        static one => new KindVerb(one.Name, $"| {one.Name} |", IsBeforeLogin: one.Method == "OPTIONS"));
 
     public override IReadOnlyList<SimDoorServer> Simulate(SimCluster cluster, ShardId shard)
     {
@@ -92,7 +92,7 @@ internal sealed class S3Sample : KindSample
     }
 
     // DeleteObjects may report the denial for each key, with the status 200.
-    public override async Task<bool> IsDeniedAsync(KindConnection connection, Verb verb)
+    public override async Task<bool> IsDeniedAsync(KindConnection connection, KindVerb verb)
     {
         S3Operation operation = S3Operations.All.Single(one => one.Name == verb.Name);
         byte[] body = Encoding.UTF8.GetBytes(operation.Route switch

@@ -8,11 +8,11 @@ using Xunit;
 namespace Quorate.Tests.Redis;
 
 /// <summary>A connection. Replies are shown with blanks for line ends.</summary>
-internal sealed class DoorClient
+internal sealed class RespClient
 {
     private readonly Pipe _pipe = new(new PipeOptions(pauseWriterThreshold: 0)); // It reads when all is written.
 
-    public DoorClient(
+    public RespClient(
         RedisKeyspace keyspace, bool isCluster = false, string scheme = "redis", CancellationToken gone = default)
     {
         var output = new RespOutput(_pipe.Writer, new(keyspace.Memory, keyspace.Scheduler, "client", Cut));
