@@ -148,7 +148,7 @@ public sealed class ReadLevelTests
             if (wish is not null) { request.Headers.Add("quorate-read", wish); }
             using HttpResponseMessage response = await http.SendAsync(request, TestContext.Current.CancellationToken);
             Assert.Equal(HttpStatusCode.OK, response.StatusCode);
-            Assert.Contains(door.Node.Levels, level => level.Kind == expected);
+            Assert.Contains(door.Node.Levels!, level => level.Kind == expected);
             Assert.Equal(served, response.Headers.TryGetValues("quorate-served", out IEnumerable<string>? values) ? values.Single() : null);
         }
     }
