@@ -48,8 +48,8 @@ write() { for i in $(seq "$2" "$3"); do call "$1" kv/put "{\"key\":\"$(text "key
 has() { call "$1" kv/range "{\"key\":\"$(text key)\",\"range_end\":\"$(text kez)\",\"count_only\":true}" | tee "$scratch/answer"; echo; grep -q "\"count\":\"$2\"" "$scratch/answer"; }
 
 echo "== the tests of files, but for two: Wine keeps the name of an open file until it is closed, and NTFS does not"
-files=Quorate.Tests.Node.RealFileSystemTests
-tests Quorate.Server.Tests -class $files -class Quorate.Tests.Node.DataDirectoryLockTests \
+files=Quorate.Server.Tests.Node.RealFileSystemTests
+tests Quorate.Server.Tests -class $files -class Quorate.Server.Tests.Node.DataDirectoryLockTests \
   -method- $files.A_hard_link_and_an_open_handle_outlive_the_first_name -method- $files.A_file_takes_the_name_of_one_that_is_open
 
 echo "== 100 writes, and a kill"

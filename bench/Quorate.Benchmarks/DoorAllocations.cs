@@ -1,13 +1,14 @@
 using System.Globalization;
 using System.Net;
+using Quorate.Admin;
 using Quorate.Core;
-using Quorate.FrontDoors.Admin;
-using Quorate.FrontDoors.Etcd;
-using Quorate.FrontDoors.Host;
+using Quorate.Doors.Host;
+using Quorate.Etcd.Door;
 using Quorate.Node;
 using Quorate.Node.Logging;
 using Quorate.Node.Peers;
 using Quorate.Replication;
+using Quorate.Rpc;
 using Quorate.StateMachines;
 
 namespace Quorate.Benchmarks;

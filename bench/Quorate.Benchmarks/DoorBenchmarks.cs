@@ -3,7 +3,7 @@ using BenchmarkDotNet.Attributes;
 using Google.Protobuf;
 using Quorate.Bench;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Http2;
+using Quorate.Rpc.Http2;
 
 namespace Quorate.Benchmarks;
 

@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using BenchmarkDotNet.Attributes;
 using Quorate.Core;
-using Quorate.FrontDoors.Dashboard.Reports;
-using Quorate.FrontDoors.Metrics;
+using Quorate.Doors.Metrics;
+using Quorate.Doors.Traces;
 using Quorate.Node;
 using Quorate.Node.Loop;
 using Quorate.Replication;

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Quorate.Core;
-using Quorate.FrontDoors.AccessKeys;
+using Quorate.Doors.AccessKeys;
 
 namespace Quorate.StreamLoad;
 

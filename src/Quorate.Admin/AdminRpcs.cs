@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using Google.Protobuf;
-using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Rpc;
 using Quorate.StateMachines.Cluster;
 
-namespace Quorate.FrontDoors.Admin;
+namespace Quorate.Admin;
 
 /// <summary>The RPCs of the administration. To add one, add a line here and a method to a part of it.</summary>
 internal static class AdminRpcs

@@ -1,14 +1,14 @@
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Dashboard;
-using Quorate.FrontDoors.Etcd;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Safety;
-using Quorate.FrontDoors.Transactions;
+using Quorate.Doors.Common;
+using Quorate.Doors.Dashboard;
+using Quorate.Doors.Host;
+using Quorate.Doors.Safety;
 using Quorate.Node;
+using Quorate.Rpc;
+using Quorate.Rpc.Transactions;
 using Quorate.StateMachines.Cluster;
 
-namespace Quorate.FrontDoors.Admin;
+namespace Quorate.Admin;
 
 /// <summary>
 /// The cluster's administration, as the clients of one keyspace reach it. <see cref="AdminRpcs"/> names the handler of

@@ -1,7 +1,8 @@
-using Quorate.FrontDoors.Metrics;
+using Quorate.Doors.Metrics;
 using Quorate.Node.Logging;
+using Quorate.Rpc;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Etcd.Door;
 
 /// <summary>Connects etcd's door to the client port.</summary>
 /// <param name="newSignal">Creates the signal on which a lock or a campaign waits.</param>

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using Google.Protobuf;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Routing;
+using Quorate.Rpc;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Etcd.Door;
 
 /// <summary>The RPCs that <see cref="EtcdService"/> serves. To add one, add a line and a method.</summary>
 internal static class EtcdRpcs

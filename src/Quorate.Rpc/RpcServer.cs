@@ -2,16 +2,16 @@ using System.Collections.Immutable;
 using System.Net.Security;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Http;
-using Quorate.FrontDoors.Http2;
-using Quorate.FrontDoors.Metrics;
-using Quorate.FrontDoors.Routing;
+using Quorate.Doors.Common;
+using Quorate.Doors.Host;
+using Quorate.Doors.Metrics;
 using Quorate.Node.Logging;
 using Quorate.Node.Peers;
+using Quorate.Rpc.Http;
+using Quorate.Rpc.Http2;
+using Quorate.Rpc.Routing;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Rpc;
 
 /// <summary>
 /// The door of the client port: gRPC, its JSON gateway, the transaction API and the status pages. Members, metrics and

@@ -1,7 +1,7 @@
 using System.Text;
+using Quorate.Checking.Disk;
 using Quorate.Core;
 using Quorate.Node.Encryption;
-using Quorate.Simulation.Disk;
 
 namespace Quorate.Simulation;
 

@@ -1,6 +1,6 @@
 using System.Net;
 using System.Security.Cryptography;
-using Quorate.FrontDoors.Host;
+using Quorate.Doors.Host;
 using Quorate.Settings;
 
 namespace Quorate.Testing;

@@ -3,7 +3,7 @@ using System.Diagnostics;
 using Quorate.Client;
 using Quorate.Core;
 using Quorate.Doors;
-using Quorate.FrontDoors.Host;
+using Quorate.Doors.Host;
 using Quorate.Raft;
 using Quorate.Settings;
 

@@ -6,7 +6,7 @@ using Quorate.Replication;
 using Quorate.Settings;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Cli.Tests;
 
 public sealed class AddressTests
 {

@@ -1,14 +1,13 @@
 using System.Security.Cryptography;
 using System.Text;
 using Quorate.Backup;
-using Quorate.Cli;
 using Quorate.Core;
 using Quorate.Doors;
+using Quorate.Fixtures;
 using Quorate.StateMachines;
-using Quorate.Tests.StateMachines;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Cli.Tests;
 
 /// <summary>Backups whose content was damaged before their checksums were computed.</summary>
 public sealed class BackupFuzzTests

@@ -1,11 +1,10 @@
 // Goal: a directory of backups says itself what is in it, and notices what was changed; a restore takes the right files.
 using Quorate.Backup;
-using Quorate.Cli;
 using Quorate.Core;
 using Quorate.StateMachines;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Cli.Tests;
 
 public sealed class BackupTests : IDisposable
 {

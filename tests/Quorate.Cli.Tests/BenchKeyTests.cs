@@ -1,9 +1,9 @@
 using Quorate.Bench;
 using Quorate.Core;
-using Quorate.Tests.House;
+using Quorate.Fixtures;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Cli.Tests;
 
 public class BenchKeyTests
 {

@@ -6,7 +6,7 @@ using Quorate.Core;
 using Quorate.FrontDoors.Etcd.Protos;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Cli.Tests;
 
 public class BenchRequestTests
 {

@@ -3,7 +3,7 @@ using Quorate.Bench;
 using Quorate.FrontDoors.Etcd.Protos;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Cli.Tests;
 
 public class BenchWatchTests
 {

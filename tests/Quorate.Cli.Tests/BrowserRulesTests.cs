@@ -2,7 +2,7 @@ using Quorate.Doctor;
 using Quorate.Settings;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Cli.Tests;
 
 /// <summary>etcd's defaults let pages of any site write. Operators are told so where it is true, and nowhere else.</summary>
 public class BrowserRulesTests

@@ -1,10 +1,8 @@
-using Quorate.Cli;
+using Quorate.Fixtures;
 using Quorate.Node.Tls;
-using Quorate.Tests.Node;
-using Quorate.Tests.Tls;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Cli.Tests;
 
 public sealed class CertCommandTests
 {

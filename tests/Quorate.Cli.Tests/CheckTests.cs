@@ -1,8 +1,7 @@
 using System.Text.Json;
-using Quorate.Cli;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Cli.Tests;
 
 public sealed class CheckTests : IDisposable
 {

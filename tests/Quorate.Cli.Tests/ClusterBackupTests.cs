@@ -1,17 +1,16 @@
 using System.Security.Cryptography;
 using Quorate.Backup;
-using Quorate.Cli;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Node.Files;
 using Quorate.Redis.Machine;
 using Quorate.Replication;
 using Quorate.StateMachines;
 using Quorate.StateMachines.KeyValue;
 using Quorate.Storage.Wal;
-using Quorate.Tests.FrontDoors;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Cli.Tests;
 
 /// <summary>Cluster backups and exports, without a running server.</summary>
 public sealed class ClusterBackupTests : IDisposable

@@ -1,9 +1,8 @@
 using System.CommandLine;
 using System.Text.RegularExpressions;
-using Quorate.Cli;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Cli.Tests;
 
 /// <summary>The names, flags and words that all commands share, including future ones.</summary>
 public sealed partial class CommandConventionTests

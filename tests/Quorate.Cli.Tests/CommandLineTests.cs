@@ -1,12 +1,11 @@
 using System.CommandLine;
-using Quorate.Cli;
 using Quorate.Client.Calls;
-using Quorate.FrontDoors.Etcd;
 using Quorate.Kv;
+using Quorate.Rpc;
 using Xunit;
 using StatusCode = Quorate.Client.StatusCode;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Cli.Tests;
 
 public class CommandLineTests
 {

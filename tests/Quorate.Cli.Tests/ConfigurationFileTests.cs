@@ -1,11 +1,10 @@
 using System.Text;
-using Quorate.Cli;
+using Quorate.Fixtures;
 using Quorate.Host;
 using Quorate.Settings;
-using Quorate.Tests.Node;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Cli.Tests;
 
 /// <summary>Files and paths as people and their editors write them.</summary>
 public sealed class ConfigurationFileTests

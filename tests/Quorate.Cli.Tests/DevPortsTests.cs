@@ -1,7 +1,7 @@
 using Quorate.Lab.Processes;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Cli.Tests;
 
 public sealed class DevPortsTests
 {

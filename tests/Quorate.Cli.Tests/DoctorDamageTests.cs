@@ -1,14 +1,13 @@
 using System.Security.Cryptography;
 using Quorate.Doctor;
+using Quorate.Fixtures;
 using Quorate.Node.Files;
 using Quorate.Settings;
 using Quorate.Storage.Engine;
 using Quorate.Storage.Wal;
-using Quorate.Tests.Kinds;
-using Quorate.Tests.S3;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Cli.Tests;
 
 /// <summary>What <c>quorate doctor</c> says about the files of a real server.</summary>
 public sealed class DoctorDamageTests
@@ -114,7 +113,7 @@ public sealed class DoctorDamageTests
     private static void AssertNamed(string root, string path)
     {
         List<Finding> findings = DamageChecks.All(root, Eventually.Deadline);
-        string name = House.Repository.Relative(root, path);
+        string name = Repository.Relative(root, path);
         Assert.True(
             findings.Exists(f => f.Severity == Severity.Problem && f.What.Contains(name, StringComparison.Ordinal)),
             $"{name}: {string.Join('\n', findings)}");

@@ -7,7 +7,7 @@ using Quorate.Node.Files;
 using Quorate.Settings;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Cli.Tests;
 
 public sealed class DoctorTests : IDisposable
 {

@@ -1,14 +1,12 @@
-using Quorate.Cli;
 using Quorate.Client.Calls;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Members;
 using Quorate.Replication;
-using Quorate.Tests.FrontDoors;
-using Quorate.Tests.Replication;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Cli.Tests;
 
 /// <summary><c>member drain</c> waits at whichever member answers.</summary>
 public class DrainTests

@@ -1,11 +1,10 @@
 using System.Text.Json.Nodes;
 using Quorate.Bench.Engine;
-using Quorate.Cli;
 using Quorate.Core;
 using Quorate.Node.Files;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Cli.Tests;
 
 /// <summary>What `bench engine` measures is real: the writes are there afterwards, and are not lost with the process.</summary>
 public sealed class EngineBenchTests : IDisposable

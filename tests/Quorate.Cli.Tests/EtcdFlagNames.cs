@@ -1,4 +1,4 @@
-namespace Quorate.Tests.Cli;
+namespace Quorate.Cli.Tests;
 
 /// <summary>The names of all flags that etcd takes for a member, from the help texts and flag sets of three versions.</summary>
 internal static class EtcdFlagNames

@@ -2,7 +2,7 @@ using Quorate.Host;
 using Quorate.Settings;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Cli.Tests;
 
 public class EtcdFlagsTests
 {

@@ -1,8 +1,7 @@
-using Quorate.Cli;
 using Quorate.Keyspaces;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Cli.Tests;
 
 /// <summary>How many groups a new keyspace gets.</summary>
 public sealed class GroupCountTests

@@ -3,7 +3,7 @@ using Quorate.Health;
 using Quorate.Kv;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Cli.Tests;
 
 public sealed class HealthTests
 {

@@ -1,11 +1,10 @@
-using Quorate.Cli;
 using Quorate.Core;
 using Quorate.Node.Files;
 using Quorate.Storage.Engine;
 using Quorate.Storage.Wal;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Cli.Tests;
 
 public sealed class InspectTests : IDisposable
 {

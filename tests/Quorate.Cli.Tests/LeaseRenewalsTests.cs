@@ -1,14 +1,13 @@
 using System.Net;
 using System.Net.Sockets;
-using Quorate.Cli;
 using Quorate.Client.Calls;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Leases;
 using Quorate.Replication;
-using Quorate.Tests.FrontDoors;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Cli.Tests;
 
 public sealed class LeaseRenewalsTests
 {

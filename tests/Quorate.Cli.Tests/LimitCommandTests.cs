@@ -1,11 +1,11 @@
 using System.Text.Json.Nodes;
-using Quorate.Cli;
 using Quorate.Client.Calls;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Cli.Tests;
 
 /// <summary>Sets, shows, backs up and restores the limits of keyspaces.</summary>
 [Trait("Category", "Long")]

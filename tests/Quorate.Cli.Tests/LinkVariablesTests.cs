@@ -2,7 +2,7 @@ using Quorate.Host;
 using Quorate.Settings;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Cli.Tests;
 
 /// <summary>Variables that share the prefix of the settings do not stop a server, while typos still do.</summary>
 public sealed class LinkVariablesTests

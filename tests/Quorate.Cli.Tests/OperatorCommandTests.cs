@@ -1,9 +1,9 @@
-using Quorate.Cli;
 using Quorate.Client.Calls;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Cli.Tests;
 
 /// <summary>Commands against one server, which is addressed by its port alone.</summary>
 [Trait("Category", "Long")]

@@ -1,11 +1,11 @@
-using Quorate.FrontDoors.Admin;
+using Quorate.Admin;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Placements;
 using Quorate.Replication;
-using Quorate.Tests.Replication;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Cli.Tests;
 
 /// <summary>What operators read of copies.</summary>
 public sealed class PlacementTablesTests

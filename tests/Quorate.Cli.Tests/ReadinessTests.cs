@@ -1,11 +1,11 @@
 using System.Net.Sockets;
-using Quorate.Cli;
 using Quorate.Client.Calls;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Settings;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Cli.Tests;
 
 /// <summary>A server that says it is ready serves everything that is configured, at the first try.</summary>
 public sealed class ReadinessTests : IAsyncDisposable

@@ -1,12 +1,12 @@
 using System.Text.Json.Nodes;
-using Quorate.Cli;
 using Quorate.Client.Calls;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Recovery;
 using Quorate.Settings;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Cli.Tests;
 
 /// <summary><c>quorate recover</c> and <c>--force-new-cluster</c> against whole servers.</summary>
 [Trait("Category", "Long")]

@@ -1,9 +1,9 @@
 using System.Security.Cryptography;
 using System.Text;
 using Quorate.Backup;
-using Quorate.Cli;
 using Quorate.Client.Calls;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Node;
 using Quorate.Node.Files;
@@ -14,12 +14,9 @@ using Quorate.StateMachines;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 using Quorate.Storage.Wal;
-using Quorate.Tests.FrontDoors;
-using Quorate.Tests.Redis;
-using Quorate.Tests.StateMachines;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Cli.Tests;
 
 // Goal: a keyspace of whatever kind comes back from its snapshot, under any name, beside others.
 public sealed class RestoreKeyspaceTests : IDisposable

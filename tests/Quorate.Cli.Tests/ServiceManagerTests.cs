@@ -1,10 +1,9 @@
 using System.Net.Sockets;
 using System.Text;
-using Quorate.Cli;
 using Quorate.Host;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Cli.Tests;
 
 public sealed class ServiceManagerTests
 {

@@ -1,10 +1,11 @@
 using System.Collections;
 using System.Reflection;
+using Quorate.Fixtures;
 using Quorate.Host;
 using Quorate.Settings;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Cli.Tests;
 
 /// <summary>A setting that is accepted takes effect, or the operator is told that it has none.</summary>
 public sealed class SettingEffectTests
@@ -53,7 +54,7 @@ public sealed class SettingEffectTests
         string flag = "--" + idle.Split('=')[0];
         Assert.Contains(Build(idle.Split(' ')).Warnings(), IsAboutFlag);
         Assert.DoesNotContain(Build(effective.Split(' ')).Warnings(), IsAboutFlag);
-        string guide = File.ReadAllText(House.Repository.Path("docs", "operations", "configuration.md"));
+        string guide = File.ReadAllText(Repository.Path("docs", "operations", "configuration.md"));
         Assert.Contains($"`{flag}`", guide.Split("## Settings that have no effect")[1], StringComparison.Ordinal);
 
         bool IsAboutFlag(string warning) => warning.StartsWith($"{flag} has no effect", StringComparison.Ordinal);

@@ -2,13 +2,12 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
 using System.Text.RegularExpressions;
-using Quorate.Cli;
+using Quorate.Checking.Checkers;
 using Quorate.Sim;
 using Quorate.Simulation;
-using Quorate.Simulation.Checkers;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Cli.Tests;
 
 public sealed class SimTests
 {

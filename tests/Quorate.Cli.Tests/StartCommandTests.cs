@@ -1,15 +1,13 @@
 using System.Net;
 using System.Net.Sockets;
-using Quorate.Cli;
+using Quorate.Fixtures;
 using Quorate.Node.Encryption;
 using Quorate.Node.Files;
 using Quorate.Replication;
 using Quorate.Settings;
-using Quorate.Tests.Node;
-using Quorate.Tests.Storage;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Cli.Tests;
 
 /// <summary>The help of <c>quorate start</c>, and its option <c>--check</c>.</summary>
 public sealed class StartCommandTests : IDisposable

@@ -1,10 +1,9 @@
 using System.Text;
-using Quorate.Cli;
 using Quorate.Kafka.Verbs;
 using Quorate.Node.Files;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Cli.Tests;
 
 /// <summary>Commands read text as Windows saves it, and binary values exactly.</summary>
 public sealed class TextInputTests

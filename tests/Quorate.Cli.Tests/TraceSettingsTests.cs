@@ -1,9 +1,9 @@
-using Quorate.FrontDoors.Traces;
+using Quorate.Doors.Traces;
 using Quorate.Host;
 using Quorate.Settings;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Cli.Tests;
 
 public sealed class TraceSettingsTests
 {

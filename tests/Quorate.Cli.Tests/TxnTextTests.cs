@@ -2,7 +2,7 @@ using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Kv;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Cli.Tests;
 
 public class TxnTextTests
 {

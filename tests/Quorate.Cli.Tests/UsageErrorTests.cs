@@ -1,9 +1,8 @@
 using System.CommandLine;
-using Quorate.Cli;
 using Quorate.Redis.Verbs;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Cli.Tests;
 
 /// <summary>How command lines are parsed and their errors explained.</summary>
 public sealed class UsageErrorTests

@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using Quorate.Core;
-using Quorate.FrontDoors.Host;
+using Quorate.Doors.Host;
 using Quorate.Settings;
 using Quorate.StateMachines.Common;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Cli.Tests;
 
 /// <summary>The parsers of sizes, durations and addresses that all flags and settings share.</summary>
 public sealed class ValueTextTests

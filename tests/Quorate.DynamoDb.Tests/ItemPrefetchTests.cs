@@ -3,10 +3,11 @@ using Quorate.DynamoDb.Machine.Items;
 using Quorate.DynamoDb.Machine.Sites;
 using Quorate.DynamoDb.Machine.Tables;
 using Quorate.DynamoDb.Machine.Transactions;
+using Quorate.Fixtures;
 using Xunit;
-using static Quorate.Tests.DynamoDb.TableHarness;
+using static Quorate.Fixtures.TableHarness;
 
-namespace Quorate.Tests.DynamoDb;
+namespace Quorate.DynamoDb.Tests;
 
 public sealed class ItemPrefetchTests
 {

@@ -1,13 +1,13 @@
 using Quorate.Core;
+using Quorate.Doors.Common;
 using Quorate.DynamoDb.Door;
 using Quorate.DynamoDb.Door.Storage;
 using Quorate.DynamoDb.Machine;
 using Quorate.DynamoDb.Machine.Reads;
-using Quorate.FrontDoors.Common;
-using Quorate.Tests.FrontDoors;
+using Quorate.Fixtures;
 using Xunit;
 
-namespace Quorate.Tests.DynamoDb;
+namespace Quorate.DynamoDb.Tests;
 
 public sealed class QueryBytesTests
 {

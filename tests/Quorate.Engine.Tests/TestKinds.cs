@@ -1,8 +1,7 @@
 using Quorate.Core;
 using Quorate.StateMachines;
-using Quorate.Tests.StateMachines;
 
-namespace Quorate.Tests;
+namespace Quorate.Fixtures;
 
 /// <summary>The kinds that the shared fixtures know in this project.</summary>
 internal static class TestKinds

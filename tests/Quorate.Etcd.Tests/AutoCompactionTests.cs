@@ -1,8 +1,8 @@
-using Quorate.FrontDoors.Etcd;
+using Quorate.Etcd.Door;
 using Quorate.StateMachines.KeyValue;
 using Xunit;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Etcd.Tests;
 
 /// <summary>etcd's two rules of automatic compaction, by looks at an invented clock.</summary>
 public sealed class AutoCompactionTests

@@ -1,13 +1,13 @@
 using Google.Protobuf;
 using Quorate.Client.Calls;
 using Quorate.Core;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Etcd.Door;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.StateMachines.KeyValue;
-using Quorate.Tests.StateMachines;
 using Xunit;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Etcd.Tests;
 
 /// <summary>The hot calls have a way of their own, without messages. It must be the same door.</summary>
 public class DirectCallTests

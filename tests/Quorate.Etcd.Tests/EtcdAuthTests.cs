@@ -1,13 +1,15 @@
 using System.Net.Http.Headers;
 using Google.Protobuf;
-using Quorate.FrontDoors.Admin;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Admin;
+using Quorate.Doors.Common;
+using Quorate.Etcd.Door;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Replication;
+using Quorate.Rpc;
 using Xunit;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Etcd.Tests;
 
 // Goal: the door finds out who asks, by token or certificate, and lets through what etcd 3.7 lets through, RPC by RPC.
 public class EtcdAuthTests

@@ -1,10 +1,10 @@
-using Quorate.FrontDoors.Etcd;
-using Quorate.FrontDoors.Http2;
 using Quorate.Replication;
+using Quorate.Rpc;
+using Quorate.Rpc.Http2;
 using Quorate.StateMachines.KeyValue;
 using Xunit;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Etcd.Tests;
 
 /// <summary>Every refusal and every outcome has its words; and the small codecs of the gRPC door.</summary>
 public class EtcdErrorsTests

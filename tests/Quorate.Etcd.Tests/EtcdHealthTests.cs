@@ -1,9 +1,10 @@
 using Quorate.Client.Calls;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
 using Xunit;
 using Status = Quorate.FrontDoors.Etcd.Protos.HealthCheckResponse.Types.ServingStatus;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Etcd.Tests;
 
 /// <summary>grpc.health.v1.Health, as Kubernetes' probes and gRPC's clients call it.</summary>
 public class EtcdHealthTests

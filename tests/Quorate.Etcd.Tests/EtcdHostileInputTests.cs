@@ -4,11 +4,12 @@ using System.Text;
 using Google.Protobuf;
 using Quorate.Client.Calls;
 using Quorate.Core;
+using Quorate.Doors.Host;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Host;
 using Xunit;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Etcd.Tests;
 
 /// <summary>Whatever comes in: an error, a closed connection, a log line at most; and the next client is served.</summary>
 public class EtcdHostileInputTests

@@ -1,8 +1,9 @@
 using System.Text;
+using Quorate.Fixtures;
 using Quorate.Replication;
 using Xunit;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Etcd.Tests;
 
 /// <summary>The gateway and the pages, as curl and Patroni see them: whole answers, as etcd 3.4's were (names of fields, quotes, order).</summary>
 public class EtcdJsonTests

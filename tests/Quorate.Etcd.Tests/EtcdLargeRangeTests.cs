@@ -2,13 +2,14 @@ using System.Text.Json;
 using Google.Protobuf;
 using Quorate.Client.Calls;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Node;
 using Quorate.Replication;
 using Quorate.StateMachines.KeyValue;
 using Xunit;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Etcd.Tests;
 
 public sealed class EtcdLargeRangeTests
 {

@@ -1,11 +1,12 @@
 // Goal: leases over the wire, in etcd's words; renewals of one stream in order; what JSON clients such as Patroni ask.
 using Quorate.Client.Calls;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Replication;
 using Xunit;
 using StatusCode = Quorate.Client.StatusCode;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Etcd.Tests;
 
 public class EtcdLeaseTests
 {

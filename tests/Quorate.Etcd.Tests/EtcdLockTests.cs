@@ -1,12 +1,13 @@
 // Goal: locks and elections: one has it, the next in order of entry gets it, and nobody whose key is gone; etcd's words.
 using Google.Protobuf;
 using Quorate.Client.Calls;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Replication;
 using Xunit;
 using StatusCode = Quorate.Client.StatusCode;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Etcd.Tests;
 
 public class EtcdLockTests
 {

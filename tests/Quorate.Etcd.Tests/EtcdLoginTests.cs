@@ -1,10 +1,11 @@
 using Google.Protobuf;
 using Quorate.Client.Calls;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Rpc;
 using Xunit;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Etcd.Tests;
 
 // Goal: a client with a user logs in by itself, once as long as its token is good, and never does a write twice or leaves it in doubt.
 public class EtcdLoginTests

@@ -1,10 +1,11 @@
 // Goal: the Maintenance service over the wire, in etcd's words.
 using Quorate.Client.Calls;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
 using Xunit;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Etcd.Tests;
 
 public class EtcdMaintenanceTests
 {

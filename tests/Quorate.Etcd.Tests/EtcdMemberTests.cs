@@ -1,14 +1,14 @@
 // Goal: the Cluster service and MoveLeader, in etcd 3.4's words and codes (compared with the real one), over gRPC and JSON.
 using Quorate.Client.Calls;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Replication;
 using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.KeyValue;
-using Quorate.Tests.Replication;
 using Xunit;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Etcd.Tests;
 
 public class EtcdMemberTests
 {

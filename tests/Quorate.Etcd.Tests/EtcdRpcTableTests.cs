@@ -1,11 +1,12 @@
 using System.Text.RegularExpressions;
 using Google.Protobuf.Reflection;
-using Quorate.FrontDoors.Admin;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Admin;
+using Quorate.Etcd.Door;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Rpc;
 using Xunit;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Etcd.Tests;
 
 /// <summary>The table of RPCs against the protocol, and the documentation against the table.</summary>
 public partial class EtcdRpcTableTests

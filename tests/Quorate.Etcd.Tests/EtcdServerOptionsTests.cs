@@ -1,12 +1,14 @@
 using System.Net;
+using Quorate.Admin;
 using Quorate.Core;
-using Quorate.FrontDoors.Admin;
-using Quorate.FrontDoors.Etcd;
-using Quorate.FrontDoors.Host;
+using Quorate.Doors.Host;
+using Quorate.Etcd.Door;
+using Quorate.Fixtures;
 using Quorate.Node.Logging;
+using Quorate.Rpc;
 using Xunit;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Etcd.Tests;
 
 /// <summary>A wrong setting is a sentence for the operator, all of them at once, before anything listens.</summary>
 public class EtcdServerOptionsTests

@@ -1,11 +1,12 @@
 using Google.Protobuf;
 using Quorate.Client.Calls;
+using Quorate.Doors.Host;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Host;
 using Xunit;
 using StatusCode = Quorate.Client.StatusCode;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Etcd.Tests;
 
 /// <summary>Streaming RPCs over gRPC: ranges in parts, and what ends a stream.</summary>
 public class EtcdStreamTests

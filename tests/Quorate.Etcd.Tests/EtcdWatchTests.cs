@@ -1,12 +1,13 @@
 using System.Text;
 using Google.Protobuf;
 using Quorate.Client.Calls;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
 using Xunit;
 using WatchStream = Quorate.Client.Calls.RpcStream<
     Quorate.FrontDoors.Etcd.Protos.WatchRequest, Quorate.FrontDoors.Etcd.Protos.WatchResponse>;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Etcd.Tests;
 
 /// <summary>Watch over gRPC and over JSON: etcd's answers and words.</summary>
 public class EtcdWatchTests

@@ -1,9 +1,9 @@
 using Quorate.Client.Calls;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Rpc;
 using Xunit;
 using StatusCode = Quorate.Client.StatusCode;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Etcd.Tests;
 
 /// <summary>Clients go by a server's words: what the door says and what Quorate.Client reads are the same table, written on both sides.</summary>
 public sealed class EtcdWordsTests

@@ -3,12 +3,13 @@ using System.Text;
 using System.Text.Json;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
-using Quorate.FrontDoors.Admin;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Admin;
+using Quorate.Etcd.Door;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Rpc;
 using Xunit;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Etcd.Tests;
 
 /// <summary>What the JSON gateway takes, in the words of its requests. What etcd 3.4 takes beside it: the differential suite.</summary>
 public sealed class JsonRequestsTests

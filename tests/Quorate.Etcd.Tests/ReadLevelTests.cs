@@ -3,13 +3,14 @@ using System.Text;
 using Google.Protobuf;
 using Quorate.Client;
 using Quorate.Client.Calls;
+using Quorate.Doors.Host;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Host;
 using Quorate.Replication;
 using Xunit;
 using ReadLevel = Quorate.Replication.ReadLevel;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Etcd.Tests;
 
 /// <summary>How fresh reads are, by metadata, header and port.</summary>
 public sealed class ReadLevelTests

@@ -1,7 +1,7 @@
-using Quorate.FrontDoors.Kinds;
+using Quorate.Doors.Kinds;
 using Quorate.StateMachines;
 
-namespace Quorate.Tests;
+namespace Quorate.Fixtures;
 
 /// <summary>The kinds that the shared fixtures know in this project.</summary>
 internal static class TestKinds

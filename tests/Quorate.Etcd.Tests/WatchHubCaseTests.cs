@@ -1,13 +1,14 @@
 using System.Text;
 using Google.Protobuf;
 using Quorate.Core;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Etcd.Door;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Replication;
 using Quorate.StateMachines.KeyValue;
 using Xunit;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Etcd.Tests;
 
 /// <summary>Single cases of the hub and its sessions that went wrong, or would be missed by a run at random.</summary>
 public class WatchHubCaseTests

@@ -1,13 +1,14 @@
 using System.Text;
 using Google.Protobuf;
 using Quorate.Core;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Etcd.Door;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Replication;
 using Quorate.StateMachines.KeyValue;
 using Xunit;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Etcd.Tests;
 
 /// <summary>The hub and its sessions, driven by hand: no threads, no transport.</summary>
 public class WatchHubTests

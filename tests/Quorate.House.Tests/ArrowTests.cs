@@ -1,7 +1,8 @@
 using System.Xml.Linq;
+using Quorate.Fixtures;
 using Xunit;
 
-namespace Quorate.Tests.House;
+namespace Quorate.House.Tests;
 
 /// <summary>Which project may know which. An arrow that is not here needs a reason in ARCHITECTURE.md.</summary>
 public sealed class ArrowTests

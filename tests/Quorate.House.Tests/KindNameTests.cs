@@ -1,7 +1,8 @@
 using System.Text.RegularExpressions;
+using Quorate.Fixtures;
 using Xunit;
 
-namespace Quorate.Tests.House;
+namespace Quorate.House.Tests;
 
 /// <summary>
 /// Shared code asks a kind's descriptors and does not name the kind. Comments, help and messages may mention protocols.

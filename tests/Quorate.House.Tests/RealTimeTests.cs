@@ -1,7 +1,8 @@
 using System.Text.RegularExpressions;
+using Quorate.Fixtures;
 using Xunit;
 
-namespace Quorate.Tests.House;
+namespace Quorate.House.Tests;
 
 /// <summary>A test of a plain <c>dotnet test</c> may sleep or measure time only beside a socket or a process.</summary>
 public sealed partial class RealTimeTests

@@ -1,7 +1,8 @@
 using System.Diagnostics;
+using Quorate.Fixtures;
 using Xunit;
 
-namespace Quorate.Tests.House;
+namespace Quorate.House.Tests;
 
 /// <summary>Checks the tests that <c>.ci/run --changed</c> selects for a changed file.</summary>
 public sealed class SelectionTests

@@ -1,7 +1,8 @@
 using System.Text.RegularExpressions;
+using Quorate.Fixtures;
 using Xunit;
 
-namespace Quorate.Tests.House;
+namespace Quorate.House.Tests;
 
 /// <summary>A kind's door leaves forwarding and the inline caller to the shard client.</summary>
 public sealed partial class ShardAccessTests

@@ -1,7 +1,8 @@
 using System.Text.RegularExpressions;
+using Quorate.Fixtures;
 using Xunit;
 
-namespace Quorate.Tests.House;
+namespace Quorate.House.Tests;
 
 /// <summary>
 /// Shared code asks the role of a shard, and not whether a keyspace is sharded or has volumes or sites. The kinds, the

@@ -1,7 +1,8 @@
 using System.Text.RegularExpressions;
+using Quorate.Fixtures;
 using Xunit;
 
-namespace Quorate.Tests.House;
+namespace Quorate.House.Tests;
 
 /// <summary>What holds for every page of the repository: lines of prose that fit a terminal, and links that lead somewhere.</summary>
 public sealed partial class TidyTests

@@ -1,7 +1,8 @@
 using System.Text.RegularExpressions;
+using Quorate.Fixtures;
 using Xunit;
 
-namespace Quorate.Tests.House;
+namespace Quorate.House.Tests;
 
 /// <summary>The usings of every file are in the order that <c>dotnet format</c> gives them. No analyzer checks it.</summary>
 public sealed partial class UsingOrderTests

@@ -1,12 +1,11 @@
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Kafka.Door.Shards;
 using Quorate.Kafka.Machine;
 using Quorate.Node;
-using Quorate.Tests.FrontDoors;
-using Quorate.Tests.StateMachines;
 using Xunit;
 
-namespace Quorate.Tests.Kafka;
+namespace Quorate.Kafka.Tests;
 
 public sealed class QueryBytesTests
 {

@@ -1,8 +1,8 @@
 using System.Buffers.Binary;
 using System.Globalization;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Redis.Machine;
-using Quorate.Tests.StateMachines;
 using Xunit;
 
 namespace Quorate.Redis.Tests;

@@ -1,6 +1,6 @@
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Redis.Machine;
-using Quorate.Tests.StateMachines;
 using Xunit;
 
 namespace Quorate.Redis.Tests;

@@ -1,9 +1,9 @@
 using System.Globalization;
 using System.Text;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Redis.Machine;
 using Quorate.StateMachines.Common;
-using Quorate.Tests.StateMachines;
 using Xunit;
 
 namespace Quorate.Redis.Tests;

@@ -1,8 +1,8 @@
 using System.Text;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Redis.Machine;
 using Quorate.StateMachines.Common;
-using Quorate.Tests.StateMachines;
 
 namespace Quorate.Redis.Tests;
 

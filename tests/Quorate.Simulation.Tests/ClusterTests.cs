@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
+using Quorate.Checking.Checkers;
+using Quorate.Checking.Disk;
 using Quorate.Core;
 using Quorate.Raft;
-using Quorate.Simulation.Checkers;
-using Quorate.Simulation.Disk;
 using Xunit;
 
 namespace Quorate.Simulation.Tests;

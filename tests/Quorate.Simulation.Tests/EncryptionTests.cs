@@ -1,7 +1,7 @@
 using System.Text;
+using Quorate.Checking.Disk;
 using Quorate.Core;
 using Quorate.S3.Machine;
-using Quorate.Simulation.Disk;
 using Quorate.Simulation.Tests.Sweeps;
 using Xunit;
 

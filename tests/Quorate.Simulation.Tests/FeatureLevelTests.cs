@@ -1,7 +1,7 @@
 using System.Reflection;
+using Quorate.Checking.Disk;
 using Quorate.Core;
 using Quorate.Replication;
-using Quorate.Simulation.Disk;
 using Xunit;
 
 namespace Quorate.Simulation.Tests;

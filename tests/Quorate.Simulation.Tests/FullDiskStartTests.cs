@@ -1,9 +1,9 @@
+using Quorate.Checking.Disk;
 using Quorate.Core;
 using Quorate.Kafka.Machine;
 using Quorate.Raft;
 using Quorate.Redis.Machine;
 using Quorate.Replication;
-using Quorate.Simulation.Disk;
 using Quorate.StateMachines.KeyValue;
 using Quorate.Storage.Wal;
 using Xunit;

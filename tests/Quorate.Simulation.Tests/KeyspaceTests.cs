@@ -1,7 +1,7 @@
+using Quorate.Checking.Disk;
 using Quorate.Core;
 using Quorate.Raft;
 using Quorate.Replication;
-using Quorate.Simulation.Disk;
 using Quorate.StateMachines.KeyValue;
 using Xunit;
 

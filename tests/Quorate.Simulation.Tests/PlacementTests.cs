@@ -1,6 +1,6 @@
+using Quorate.Checking.Disk;
 using Quorate.Core;
 using Quorate.Replication;
-using Quorate.Simulation.Disk;
 using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.KeyValue;
 using Xunit;

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
+using Quorate.Checking.Disk;
 using Quorate.Core;
 using Quorate.Raft;
 using Quorate.Redis.Machine;
 using Quorate.Replication;
-using Quorate.Simulation.Disk;
 using Quorate.StateMachines.KeyValue;
 using Quorate.StateMachines.Transactions;
 using Xunit;

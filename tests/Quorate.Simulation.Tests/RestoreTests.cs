@@ -1,9 +1,9 @@
 using System.Text;
+using Quorate.Checking.Disk;
 using Quorate.Core;
 using Quorate.Redis.Machine;
 using Quorate.Redis.Simulation;
 using Quorate.Replication;
-using Quorate.Simulation.Disk;
 using Quorate.StateMachines;
 using Quorate.StateMachines.KeyValue;
 using Xunit;

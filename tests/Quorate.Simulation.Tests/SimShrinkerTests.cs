@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
+using Quorate.Checking.Checkers;
 using Quorate.Core;
-using Quorate.Simulation.Checkers;
 using Xunit;
 
 namespace Quorate.Simulation.Tests;

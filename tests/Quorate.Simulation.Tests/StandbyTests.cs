@@ -1,6 +1,6 @@
+using Quorate.Checking.Disk;
 using Quorate.Core;
 using Quorate.Raft;
-using Quorate.Simulation.Disk;
 using Xunit;
 
 namespace Quorate.Simulation.Tests;

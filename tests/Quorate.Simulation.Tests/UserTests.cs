@@ -1,4 +1,4 @@
-using Quorate.Simulation.Checkers;
+using Quorate.Checking.Checkers;
 using Xunit;
 
 namespace Quorate.Simulation.Tests;

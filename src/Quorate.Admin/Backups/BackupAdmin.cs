@@ -2,17 +2,17 @@ using System.Collections.Immutable;
 using System.Security.Cryptography;
 using Google.Protobuf;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Doors.Common;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Transactions;
 using Quorate.Node;
 using Quorate.Replication;
+using Quorate.Rpc;
+using Quorate.Rpc.Transactions;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.Transactions;
 
-namespace Quorate.FrontDoors.Admin;
+namespace Quorate.Admin;
 
 /// <summary>
 /// Serves etcdserverpb.Maintenance/Snapshot: a dump of the keyspace as of one revision, in Quorate's own format. Its

@@ -1,13 +1,14 @@
 using System.Buffers;
 using Google.Protobuf;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Doors.Common;
+using Quorate.Doors.Host;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Replication;
+using Quorate.Rpc;
 using Quorate.StateMachines;
 
-namespace Quorate.FrontDoors.Admin;
+namespace Quorate.Admin;
 
 /// <summary>Serves the calls that move the chunks of a keyspace with volumes to and from a backup.</summary>
 /// <param name="served">The keyspace that is called.</param>
@@ -95,7 +96,7 @@ internal sealed class ChunkAdmin(ServedKeyspace served, RestoreAdmin restores)
             StreamRead read = await stream.ReadAsync(call.Stop).ConfigureAwait(false);
             return read.Error == RpcErrors.Canceled ? default : read;
         }
-        catch (Exception e) when (e is OperationCanceledException || Host.BrokenConnection.IsCauseOf(e))
+        catch (Exception e) when (e is OperationCanceledException || BrokenConnection.IsCauseOf(e))
         {
             return default;
         }

@@ -1,9 +1,9 @@
 using System.Security.Cryptography;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Common;
 using Quorate.StateMachines;
 
-namespace Quorate.FrontDoors.Admin;
+namespace Quorate.Admin;
 
 /// <summary>Keeps the chunks of a keyspace from being deleted while a backup reads them, one at a time.</summary>
 /// <remarks>

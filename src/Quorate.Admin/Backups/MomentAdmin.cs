@@ -1,10 +1,10 @@
 using Quorate.Core;
-using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Rpc;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Cluster;
 
-namespace Quorate.FrontDoors.Admin;
+namespace Quorate.Admin;
 
 /// <summary>
 /// Serves transactionpb.Transactions/PinMoment. It keeps a <see cref="PinnedMoment"/> until the call ends. The client

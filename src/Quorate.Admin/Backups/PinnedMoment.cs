@@ -1,15 +1,16 @@
 using System.Collections.Immutable;
 using Google.Protobuf;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Doors.Common;
+using Quorate.Doors.Transactions;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Transactions;
 using Quorate.Node;
+using Quorate.Rpc;
+using Quorate.Rpc.Transactions;
 using Quorate.StateMachines.Transactions;
 using PinAction = Quorate.FrontDoors.Etcd.Protos.ShardQuestion.Types.Action;
 
-namespace Quorate.FrontDoors.Admin;
+namespace Quorate.Admin;
 
 /// <summary>Views of keyspaces as of one moment. The members keep them until this object is disposed of.</summary>
 /// <param name="node">This member.</param>

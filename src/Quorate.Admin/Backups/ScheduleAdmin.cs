@@ -1,11 +1,11 @@
 using Quorate.Core;
-using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Node;
 using Quorate.Replication;
+using Quorate.Rpc;
 using Quorate.StateMachines.Cluster;
 
-namespace Quorate.FrontDoors.Admin;
+namespace Quorate.Admin;
 
 /// <summary>Serves schedulepb.BackupSchedule. It only changes the schedule; the members watch it and act.</summary>
 /// <param name="served">The keyspace that is called.</param>

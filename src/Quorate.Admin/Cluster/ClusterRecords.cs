@@ -1,11 +1,11 @@
 using Quorate.Core;
-using Quorate.FrontDoors.Etcd;
 using Quorate.Node;
 using Quorate.Replication;
+using Quorate.Rpc;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.FrontDoors.Admin;
+namespace Quorate.Admin;
 
 /// <summary>Changes the records of members and keyspaces, which belong to the whole cluster.</summary>
 /// <param name="served">The keyspace that is called.</param>

@@ -2,7 +2,7 @@ using Quorate.Core;
 using Quorate.Node;
 using Quorate.Replication;
 
-namespace Quorate.FrontDoors.Admin;
+namespace Quorate.Admin;
 
 /// <summary>
 /// Lets the creation of a keyspace wait for what members learn of each other in the first moments after a start, so

@@ -3,7 +3,7 @@ using System.Globalization;
 using System.Net;
 using Microsoft.AspNetCore.Http;
 
-namespace Quorate.FrontDoors.Dashboard;
+namespace Quorate.Admin.Dashboard;
 
 /// <summary>
 /// Which requests are our own pages': a browser also sends those that a page of somebody else has made up. Names that the server is called by are known ones (no DNS rebinding), the

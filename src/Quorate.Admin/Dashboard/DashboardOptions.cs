@@ -1,8 +1,9 @@
 using System.Collections.Immutable;
 using System.Security.Cryptography;
-using Quorate.FrontDoors.Host;
+using Quorate.Doors.Dashboard;
+using Quorate.Doors.Host;
 
-namespace Quorate.FrontDoors.Dashboard;
+namespace Quorate.Admin.Dashboard;
 
 /// <summary>What a dashboard shows, and to whom. On a node that asks for users they log in with their names and passwords; else a token does.</summary>
 public sealed record DashboardOptions

@@ -6,16 +6,16 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http;
-using Quorate.FrontDoors.Admin;
-using Quorate.FrontDoors.Audit;
-using Quorate.FrontDoors.Etcd;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Metrics;
+using Quorate.Doors.Audit;
+using Quorate.Doors.Dashboard;
+using Quorate.Doors.Host;
+using Quorate.Doors.Metrics;
 using Quorate.Node;
 using Quorate.Node.Logging;
+using Quorate.Rpc;
 using Quorate.StateMachines.Cluster;
 
-namespace Quorate.FrontDoors.Dashboard;
+namespace Quorate.Admin.Dashboard;
 
 /// <summary>The dashboard: a port with pages for browsers, the live state behind them, and what they can ask for.</summary>
 public sealed class DashboardServer : IFrontDoor

@@ -1,11 +1,11 @@
 using System.Collections.Concurrent;
 using System.Security.Cryptography;
 using System.Text;
-using Quorate.FrontDoors.Admin;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Doors.Dashboard;
 using Quorate.Node;
+using Quorate.Rpc;
 
-namespace Quorate.FrontDoors.Dashboard;
+namespace Quorate.Admin.Dashboard;
 
 /// <summary>
 /// Who has logged in. A session is a random word that the browser keeps; what it stands for is looked at with each request, so it ends with the token that opened it, with the user,

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 
-namespace Quorate.FrontDoors.Dashboard;
+namespace Quorate.Admin.Dashboard;
 
 /// <summary>Knows what the pages show. `Dashboard.md` has the members of the state.</summary>
 public interface IDashboardSource

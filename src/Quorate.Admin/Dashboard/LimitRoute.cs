@@ -1,12 +1,13 @@
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
-using Quorate.FrontDoors.Dashboard.Users;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Admin.Dashboard.Users;
+using Quorate.Doors.Dashboard;
+using Quorate.Doors.Host;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Host;
+using Quorate.Rpc;
 using Quorate.StateMachines.Cluster;
 
-namespace Quorate.FrontDoors.Dashboard;
+namespace Quorate.Admin.Dashboard;
 
 /// <summary>
 /// Changes the limits of the keyspace <c>name</c>. The call goes to the default keyspace as that of the command line

@@ -3,9 +3,10 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json.Nodes;
 using System.Threading.Channels;
+using Quorate.Doors.Dashboard;
 using Quorate.Node;
 
-namespace Quorate.FrontDoors.Dashboard;
+namespace Quorate.Admin.Dashboard;
 
 /// <summary>
 /// The state for all open pages: looked at four times a second while there is one, and sent as it has changed. A page that cannot keep up, or comes back after more than

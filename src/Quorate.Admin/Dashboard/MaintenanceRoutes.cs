@@ -1,12 +1,13 @@
 using System.Collections.Immutable;
 using Google.Protobuf;
 using Microsoft.AspNetCore.Http;
-using Quorate.FrontDoors.Dashboard.Keys;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Admin.Dashboard.Keys;
+using Quorate.Doors.Dashboard;
+using Quorate.Doors.Host;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Host;
+using Quorate.Rpc;
 
-namespace Quorate.FrontDoors.Dashboard;
+namespace Quorate.Admin.Dashboard;
 
 /// <summary>What operators do to a keyspace from its page: <c>{"keyspace":"default"}</c>, each by the RPC that their tools use, with the rights that it demands. Never a fault.</summary>
 public static class MaintenanceRoutes

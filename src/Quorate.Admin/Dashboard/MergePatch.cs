@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 
-namespace Quorate.FrontDoors.Dashboard;
+namespace Quorate.Admin.Dashboard;
 
 /// <summary>What turns one JSON object into another, as RFC 7396 writes it: members that are the same are left out, those that are gone are null. Arrays are replaced whole.</summary>
 internal static class MergePatch

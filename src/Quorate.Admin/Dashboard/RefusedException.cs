@@ -1,6 +1,6 @@
-using Quorate.FrontDoors.Etcd;
+using Quorate.Rpc;
 
-namespace Quorate.FrontDoors.Dashboard;
+namespace Quorate.Admin.Dashboard;
 
 /// <summary>An RPC that a route has called has failed.</summary>
 /// <param name="error">Its error.</param>

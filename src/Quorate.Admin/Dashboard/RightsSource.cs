@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
+using Quorate.Doors.Dashboard;
 
-namespace Quorate.FrontDoors.Dashboard;
+namespace Quorate.Admin.Dashboard;
 
 /// <summary>
 /// The state as some sessions may see it, and what they can do. Root sees everything, the holder of the admin token

@@ -4,8 +4,9 @@ using System.Reflection;
 using System.Security.Cryptography;
 using System.Text;
 using Microsoft.AspNetCore.Http;
+using Quorate.Doors.Dashboard;
 
-namespace Quorate.FrontDoors.Dashboard;
+namespace Quorate.Admin.Dashboard;
 
 /// <summary>The files of the pages, out of this assembly.</summary>
 internal static class WebFiles

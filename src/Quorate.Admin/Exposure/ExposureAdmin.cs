@@ -1,7 +1,7 @@
-using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Rpc;
 
-namespace Quorate.FrontDoors.Admin;
+namespace Quorate.Admin;
 
 /// <summary>
 /// Lists what anonymous clients can use (exposurepb.Exposure/List). It reads only local state, so it needs no quorum.

@@ -6,7 +6,7 @@ using Quorate.Replication;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Common;
 
-namespace Quorate.FrontDoors.Admin;
+namespace Quorate.Admin;
 
 /// <summary>
 /// Asks a member over its peer port for its ports and for the access rules of its replicas. Question: u8 (0x45) |

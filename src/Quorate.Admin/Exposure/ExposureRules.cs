@@ -1,12 +1,12 @@
 using Quorate.Core;
+using Quorate.Doors.Kinds;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Kinds;
 using Quorate.Node;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Cluster;
 using static Quorate.FrontDoors.Etcd.Protos.MemberPort.Types;
 
-namespace Quorate.FrontDoors.Admin;
+namespace Quorate.Admin;
 
 /// <summary>
 /// Decides which keyspaces and ports anonymous clients can use, and words the reason and the fix for each.

@@ -1,9 +1,9 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Net.Sockets;
-using Quorate.FrontDoors.Dashboard.Reports;
+using Quorate.Doors.Traces;
 using Quorate.FrontDoors.Etcd.Protos;
 
-namespace Quorate.FrontDoors.Admin;
+namespace Quorate.Admin;
 
 /// <summary>One member's answer to the <see cref="ExposureQuestion"/>.</summary>
 /// <param name="Name">The member's name.</param>

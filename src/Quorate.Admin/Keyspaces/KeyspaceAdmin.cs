@@ -1,15 +1,15 @@
 using System.Collections.Immutable;
 using Quorate.Core;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Doors.Shards;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Shards;
 using Quorate.Node;
 using Quorate.Replication;
+using Quorate.Rpc;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.FrontDoors.Admin;
+namespace Quorate.Admin;
 
 /// <summary>
 /// Creates, changes and deletes keyspaces (keyspacepb.Keyspaces). The list of keyspaces belongs to the cluster, whose

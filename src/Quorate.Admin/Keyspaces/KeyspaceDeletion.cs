@@ -1,14 +1,14 @@
 using System.Collections.Immutable;
 using Quorate.Core;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Doors.Transactions;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Transactions;
 using Quorate.Node;
+using Quorate.Rpc;
 using Quorate.StateMachines.KeyValue;
 using Quorate.StateMachines.Transactions;
 using static Quorate.StateMachines.Transactions.TransactionCommand;
 
-namespace Quorate.FrontDoors.Admin;
+namespace Quorate.Admin;
 
 /// <summary>
 /// Deletes a keyspace without tearing a transaction. A participant aborts when its coordinator is deleted, so the

@@ -1,14 +1,14 @@
 using Google.Protobuf;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Doors.Common;
+using Quorate.Doors.Kinds;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Kinds;
 using Quorate.Replication;
+using Quorate.Rpc;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.FrontDoors.Admin;
+namespace Quorate.Admin;
 
 /// <summary>Runs the commands that the kind of a keyspace defines (keyspacepb.Keyspaces/Command).</summary>
 /// <param name="served">The keyspace that is called.</param>

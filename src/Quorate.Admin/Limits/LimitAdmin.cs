@@ -1,10 +1,10 @@
 using Quorate.Core;
-using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Node;
+using Quorate.Rpc;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.FrontDoors.Admin;
+namespace Quorate.Admin;
 
 /// <summary>Sets the limits and the weight of a keyspace (keyspacepb.Keyspaces/SetLimits).</summary>
 /// <param name="served">The keyspace that is called.</param>

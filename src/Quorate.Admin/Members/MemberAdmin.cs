@@ -1,16 +1,16 @@
 using System.Collections.Immutable;
 using Google.Protobuf.Collections;
 using Quorate.Core;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Doors.Safety;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Safety;
 using Quorate.Node;
 using Quorate.Replication;
+using Quorate.Rpc;
 using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.FrontDoors.Admin;
+namespace Quorate.Admin;
 
 /// <summary>Serves etcdserverpb.Cluster, and Maintenance/MoveLeader, which is also about members.</summary>
 /// <param name="served">The keyspace that is called.</param>

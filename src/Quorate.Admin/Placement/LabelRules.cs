@@ -3,7 +3,7 @@ using Quorate.Core;
 using Quorate.Replication;
 using Quorate.StateMachines;
 
-namespace Quorate.FrontDoors.Admin;
+namespace Quorate.Admin;
 
 /// <summary>What a keyspace needs of the members with its label.</summary>
 /// <param name="Name">The keyspace.</param>

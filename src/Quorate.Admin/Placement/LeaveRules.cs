@@ -1,7 +1,7 @@
 using Quorate.Core;
 using Quorate.Replication;
 
-namespace Quorate.FrontDoors.Admin;
+namespace Quorate.Admin;
 
 /// <summary>Whether a member can be emptied: begun without hope, it would stand half-way for ever.</summary>
 internal static class LeaveRules

@@ -2,7 +2,7 @@ using Quorate.Core;
 using Quorate.Replication;
 using Quorate.StateMachines.Cluster;
 
-namespace Quorate.FrontDoors.Admin;
+namespace Quorate.Admin;
 
 /// <summary>Whether a copy goes where an operator wants it: not if nothing would come of it, nor if the planner would take it back at once.</summary>
 internal static class MoveRules

@@ -1,16 +1,16 @@
 using System.Collections.Frozen;
 using System.Collections.Immutable;
 using Quorate.Core;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Doors.Safety;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Safety;
 using Quorate.Node;
 using Quorate.Replication;
+using Quorate.Rpc;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.FrontDoors.Admin;
+namespace Quorate.Admin;
 
 /// <summary>
 /// Serves placementpb.Placements, and sets the replication factor of a keyspace. A request changes only the placement

@@ -1,9 +1,9 @@
 using Quorate.Core;
+using Quorate.Doors.Safety;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Safety;
 using Quorate.Replication;
 
-namespace Quorate.FrontDoors.Admin;
+namespace Quorate.Admin;
 
 /// <summary>What a node knows of copies, as a message.</summary>
 internal static class PlacementAnswer

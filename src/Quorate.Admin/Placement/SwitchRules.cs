@@ -1,8 +1,8 @@
 using Quorate.Core;
-using Quorate.FrontDoors.Safety;
+using Quorate.Doors.Safety;
 using Quorate.Replication;
 
-namespace Quorate.FrontDoors.Admin;
+namespace Quorate.Admin;
 
 /// <summary>Checks an operator's request for a planned switch to the standby members.</summary>
 internal static class SwitchRules

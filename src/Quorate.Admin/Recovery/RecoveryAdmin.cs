@@ -1,10 +1,10 @@
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Doors.Common;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Replication;
+using Quorate.Rpc;
 
-namespace Quorate.FrontDoors.Admin;
+namespace Quorate.Admin;
 
 /// <summary>
 /// Serves recoverypb.Recovery. A member without a replica of the default keyspace forwards these calls like any other,

@@ -1,11 +1,11 @@
 using System.Text;
 using Quorate.Core;
-using Quorate.FrontDoors.Etcd;
-using Quorate.FrontDoors.Host;
+using Quorate.Doors.Host;
 using Quorate.Node;
 using Quorate.Replication;
+using Quorate.Rpc;
 
-namespace Quorate.FrontDoors.Admin;
+namespace Quorate.Admin;
 
 /// <summary>How a step of a recovery ended. With neither text, the recovery is done.</summary>
 /// <param name="Objection">Why it must not continue.</param>

@@ -4,7 +4,7 @@ using Quorate.Node;
 using Quorate.Replication;
 using Quorate.StateMachines.Cluster;
 
-namespace Quorate.FrontDoors.Admin;
+namespace Quorate.Admin;
 
 /// <summary>The names and URLs of the members, as this member knows them without a quorum.</summary>
 internal sealed class RecoveryMembers(IReadOnlyList<MemberRecord> records)

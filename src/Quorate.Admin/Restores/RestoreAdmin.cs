@@ -1,15 +1,15 @@
 using System.Collections.Immutable;
 using Quorate.Core;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Doors.Host;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Host;
 using Quorate.Node;
 using Quorate.Replication;
+using Quorate.Rpc;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.FrontDoors.Admin;
+namespace Quorate.Admin;
 
 /// <summary>
 /// Restores a keyspace into the running cluster (restorepb.Restores). It keeps no state, so a client may send each call

@@ -1,8 +1,8 @@
-using Quorate.FrontDoors.Etcd;
 using Quorate.Replication;
+using Quorate.Rpc;
 using Quorate.StateMachines.Cluster;
 
-namespace Quorate.FrontDoors.Admin;
+namespace Quorate.Admin;
 
 /// <summary>The errors of restores into a running cluster.</summary>
 internal static class RestoreErrors

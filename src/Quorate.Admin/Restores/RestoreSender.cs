@@ -1,10 +1,10 @@
 using Quorate.Core;
-using Quorate.FrontDoors.Etcd;
-using Quorate.FrontDoors.Host;
+using Quorate.Doors.Host;
 using Quorate.Node;
 using Quorate.Replication;
+using Quorate.Rpc;
 
-namespace Quorate.FrontDoors.Admin;
+namespace Quorate.Admin;
 
 /// <summary>
 /// Proposes the commands of a restore to a shard. A member without a replica has one with a replica propose them.

@@ -1,6 +1,6 @@
-using Quorate.FrontDoors.Safety;
+using Quorate.Doors.Safety;
 
-namespace Quorate.FrontDoors.Admin;
+namespace Quorate.Admin;
 
 /// <summary>
 /// The verdict for the metrics and the console. Their readers share one survey, which runs only on demand and wakes no

@@ -1,14 +1,14 @@
 using Google.Protobuf;
 using Quorate.Core;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Doors.Host;
+using Quorate.Doors.Safety;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Safety;
 using Quorate.Node;
 using Quorate.Node.Health;
 using Quorate.Replication;
+using Quorate.Rpc;
 
-namespace Quorate.FrontDoors.Admin;
+namespace Quorate.Admin;
 
 /// <summary>Asks a member for its own facts. Question: u8 (0x56). Answer: a <see cref="MemberSafety"/>.</summary>
 internal static class SafetyQuestion

@@ -1,13 +1,13 @@
 using System.Collections.Concurrent;
 using Quorate.Core;
-using Quorate.FrontDoors.Dashboard.Reports;
-using Quorate.FrontDoors.Etcd;
-using Quorate.FrontDoors.Safety;
+using Quorate.Doors.Dashboard.Reports;
+using Quorate.Doors.Safety;
 using Quorate.Node;
 using Quorate.Replication;
+using Quorate.Rpc;
 using Quorate.StateMachines.Cluster;
 
-namespace Quorate.FrontDoors.Admin;
+namespace Quorate.Admin;
 
 /// <summary>Gathers the facts for <see cref="SafetyModel"/>, and judges nothing. Any thread.</summary>
 /// <remarks>Each method returns null while this member has no placement map.</remarks>

@@ -1,11 +1,11 @@
 using Quorate.Core;
-using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Node;
 using Quorate.Replication;
+using Quorate.Rpc;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.FrontDoors.Admin;
+namespace Quorate.Admin;
 
 /// <summary>Splits shards, and configures automatic splits (keyspacepb.Keyspaces/Split and AutoSplit).</summary>
 /// <param name="served">The keyspace that is called.</param>

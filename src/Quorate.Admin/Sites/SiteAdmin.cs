@@ -1,14 +1,14 @@
 using System.Collections.Immutable;
 using Quorate.Core;
-using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Node;
 using Quorate.Replication;
+using Quorate.Rpc;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.FrontDoors.Admin;
+namespace Quorate.Admin;
 
 /// <summary>Places the sites of a new available keyspace, and changes them (keyspacepb.Keyspaces/Sites).</summary>
 /// <param name="served">The keyspace that is called.</param>

@@ -1,15 +1,16 @@
 using System.Collections.Immutable;
 using Quorate.Core;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Doors.Transactions;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Transactions;
 using Quorate.Node;
 using Quorate.Replication;
+using Quorate.Rpc;
+using Quorate.Rpc.Transactions;
 using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.Transactions;
 using static Quorate.StateMachines.Transactions.TransactionCommand;
 
-namespace Quorate.FrontDoors.Admin;
+namespace Quorate.Admin;
 
 /// <summary>
 /// Lists unfinished transactions and ends them by hand (transactionpb.Transactions). Neither needs a quorum of the

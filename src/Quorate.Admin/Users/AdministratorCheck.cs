@@ -1,13 +1,13 @@
 using Quorate.Core;
-using Quorate.FrontDoors.Etcd;
-using Quorate.FrontDoors.Host;
+using Quorate.Doors.Host;
 using Quorate.Node;
 using Quorate.Replication;
+using Quorate.Rpc;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.FrontDoors.Admin;
+namespace Quorate.Admin;
 
 /// <summary>
 /// Finds out whether a client administers a keyspace other than the one that it calls. A member without a replica asks

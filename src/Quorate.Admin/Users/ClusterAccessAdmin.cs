@@ -1,14 +1,14 @@
 using System.Collections.Immutable;
 using Quorate.Core;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Doors.Kinds;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Kinds;
 using Quorate.Node;
 using Quorate.Replication;
+using Quorate.Rpc;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.FrontDoors.Admin;
+namespace Quorate.Admin;
 
 /// <summary>Locks the cluster, and manages the rights of its roles in keyspaces (accesspb.Access).</summary>
 /// <param name="served">The keyspace that is called. It must be the default one, except to set its trust.</param>

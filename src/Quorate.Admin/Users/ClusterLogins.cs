@@ -1,12 +1,12 @@
 using Quorate.Core;
-using Quorate.FrontDoors.Dashboard;
-using Quorate.FrontDoors.Etcd;
-using Quorate.FrontDoors.Host;
+using Quorate.Doors.Dashboard;
+using Quorate.Doors.Host;
 using Quorate.Node;
 using Quorate.Replication;
+using Quorate.Rpc;
 using Quorate.StateMachines.Common;
 
-namespace Quorate.FrontDoors.Admin;
+namespace Quorate.Admin;
 
 /// <summary>
 /// Checks the users of the cluster for the dashboard and the metrics, which issue no token. In a locked cluster, a

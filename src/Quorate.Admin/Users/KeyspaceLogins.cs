@@ -5,7 +5,7 @@ using Quorate.Replication;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Common;
 
-namespace Quorate.FrontDoors.Admin;
+namespace Quorate.Admin;
 
 /// <summary>How a keyspace is protected, according to one of its replicas.</summary>
 /// <param name="IsUntrusting">True if it requires a login, and only its own users count.</param>

@@ -1,7 +1,7 @@
-using Quorate.FrontDoors.Audit;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Doors.Audit;
+using Quorate.Rpc;
 
-namespace Quorate.FrontDoors.Admin;
+namespace Quorate.Admin;
 
 /// <summary>
 /// Identifies the callers of the RPCs that need no quorum. A login needs one, so such a caller may send its name and

@@ -1,14 +1,14 @@
 using System.Security.Cryptography;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Doors.Common;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Node;
 using Quorate.Replication;
+using Quorate.Rpc;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.FrontDoors.Admin;
+namespace Quorate.Admin;
 
 /// <summary>
 /// Logs users in: clients get a token (etcdserverpb.Auth/Authenticate), of which the log holds only a hash. The

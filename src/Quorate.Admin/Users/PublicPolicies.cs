@@ -1,10 +1,10 @@
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Doors.Common;
 using Quorate.Node;
 using Quorate.Replication;
+using Quorate.Rpc;
 
-namespace Quorate.FrontDoors.Admin;
+namespace Quorate.Admin;
 
 /// <summary>Finds the buckets whose policies admit anonymous clients. Answer: n varuint | n x name text.</summary>
 internal static class PublicPolicies

@@ -1,4 +1,4 @@
-namespace Quorate.FrontDoors.Admin;
+namespace Quorate.Admin;
 
 /// <summary>Runs one pass at a time, for all requests that arrived before it began. Any thread.</summary>
 /// <param name="run">Runs a pass, given how long to wait for a keyspace's mark. It must end by itself.</param>

@@ -1,6 +1,6 @@
 using Quorate.Core;
 
-namespace Quorate.FrontDoors.Admin;
+namespace Quorate.Admin;
 
 /// <summary>What a pass found out about one keyspace.</summary>
 /// <param name="Name">The keyspace.</param>

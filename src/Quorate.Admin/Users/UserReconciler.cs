@@ -1,7 +1,7 @@
 using Quorate.Core;
 using Quorate.Node;
 
-namespace Quorate.FrontDoors.Admin;
+namespace Quorate.Admin;
 
 /// <summary>
 /// Keeps the copies of the cluster's users up to date while this member leads the default keyspace. It completes what a

@@ -5,7 +5,7 @@ using Quorate.Core;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.FrontDoors.Admin;
+namespace Quorate.Admin;
 
 /// <summary>The copy of the cluster's users that a keyspace should have, divided into parts. Immutable.</summary>
 internal sealed class WantedCopy

@@ -1,4 +1,4 @@
-namespace Quorate.Simulation.Checkers;
+namespace Quorate.Checking.Checkers;
 
 /// <summary>What is wrong, the first finding of each rule, with a picture: later ones mostly follow from it.</summary>
 /// <param name="history">For the faults meanwhile.</param>

@@ -1,4 +1,4 @@
-namespace Quorate.Simulation.Checkers;
+namespace Quorate.Checking.Checkers;
 
 /// <summary>How transactions must fit together; each level allows everything that the next stronger one allows.</summary>
 public enum ConsistencyLevel

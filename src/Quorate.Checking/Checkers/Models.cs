@@ -1,4 +1,4 @@
-namespace Quorate.Simulation.Checkers;
+namespace Quorate.Checking.Checkers;
 
 /// <summary>The table of models. To add one: its class, and a line here.</summary>
 public static class Models

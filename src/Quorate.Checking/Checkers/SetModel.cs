@@ -1,6 +1,6 @@
 using System.Text.Json;
 
-namespace Quorate.Simulation.Checkers;
+namespace Quorate.Checking.Checkers;
 
 /// <summary>
 /// A set that only grows: <c>add</c> one value, each value once in a history; <c>read</c> all of them. Each key is a set of its own.
@@ -301,7 +301,7 @@ internal sealed class SetHistory
 
         public Violation ToViolation(string rule, string says)
         {
-            string values = Values.Count == 0 ? "" : $" {Checkers.Values.Count(Values.Count, "value")}: {Checkers.Values.List(Values)}.";
+            string values = Values.Count == 0 ? "" : $" {Values.Count(Values.Count, "value")}: {Values.List(Values)}.";
             return new(rule, says + values, _first);
         }
     }

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Quorate.Simulation.Checkers;
+namespace Quorate.Checking.Checkers;
 
 /// <summary>What a check can say.</summary>
 public enum VerdictKind

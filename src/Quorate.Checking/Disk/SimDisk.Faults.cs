@@ -1,6 +1,6 @@
 using Quorate.Core;
 
-namespace Quorate.Simulation.Disk;
+namespace Quorate.Checking.Disk;
 
 /// <summary>A kind of I/O event.</summary>
 public enum SimIoKind

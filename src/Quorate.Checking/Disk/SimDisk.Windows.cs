@@ -1,6 +1,6 @@
 using Quorate.Core;
 
-namespace Quorate.Simulation.Disk;
+namespace Quorate.Checking.Disk;
 
 // The file rules of Windows. Their refusals are no faults, so they do not excuse a node that stops.
 public sealed partial class SimDisk

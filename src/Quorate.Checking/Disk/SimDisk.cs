@@ -1,6 +1,6 @@
 using Quorate.Core;
 
-namespace Quorate.Simulation.Disk;
+namespace Quorate.Checking.Disk;
 
 /// <summary>
 /// A disk in memory that forgets at a crash what was not synced, as a real one may. <c>new SimDisk()</c> is also the plain

@@ -1,6 +1,6 @@
 using Quorate.Core;
 
-namespace Quorate.Simulation.Disk;
+namespace Quorate.Checking.Disk;
 
 /// <summary>A file's bytes as readers see them and as a crash leaves them, with the sectors in which a crash has a choice.</summary>
 /// <remarks>

@@ -1,6 +1,6 @@
 using Quorate.Core;
 
-namespace Quorate.Simulation.Disk;
+namespace Quorate.Checking.Disk;
 
 /// <summary>A file or directory, apart from its names.</summary>
 internal abstract class SimNode

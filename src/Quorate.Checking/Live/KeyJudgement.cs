@@ -1,7 +1,7 @@
 using System.Text.Json;
-using Quorate.Simulation.Checkers;
+using Quorate.Checking.Checkers;
 
-namespace Quorate.Simulation.Live;
+namespace Quorate.Checking.Live;
 
 /// <summary>What is known of some keys.</summary>
 /// <param name="Answered">Operations that were answered and judged.</param>

@@ -1,4 +1,4 @@
-namespace Quorate.Simulation.Live;
+namespace Quorate.Checking.Live;
 
 /// <summary>Ten keys that were in use together, and all that was asked of them. Guarded by the lock of its <see cref="LiveVerdict"/>.</summary>
 internal sealed class KeySet

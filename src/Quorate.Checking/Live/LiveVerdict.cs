@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.Json.Nodes;
-using Quorate.Simulation.Checkers;
+using Quorate.Checking.Checkers;
 
-namespace Quorate.Simulation.Live;
+namespace Quorate.Checking.Live;
 
 /// <summary>
 /// Judges a load while it runs: does all that its clients were told fit linearizable registers? It hears of each question before it is sent and of each answer after it has

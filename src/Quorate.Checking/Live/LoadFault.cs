@@ -1,6 +1,6 @@
-using Quorate.Simulation.Checkers;
+using Quorate.Checking.Checkers;
 
-namespace Quorate.Simulation.Live;
+namespace Quorate.Checking.Live;
 
 /// <summary>Something that was done to the nodes. Times are microseconds since the run began.</summary>
 /// <param name="Text">What, in words: <c>n2 is cut off from the others</c>.</param>

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
 
-namespace Quorate.Simulation.Live;
+namespace Quorate.Checking.Live;
 
 /// <summary>What came of the load, as the page shows it: counts, times, the last minute by node, and gaps. Guarded by the lock of its <see cref="LiveVerdict"/>.</summary>
 internal sealed class LoadFigures

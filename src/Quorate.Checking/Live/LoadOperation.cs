@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
-using Quorate.Simulation.Checkers;
+using Quorate.Checking.Checkers;
 
-namespace Quorate.Simulation.Live;
+namespace Quorate.Checking.Live;
 
 /// <summary>How a question of the load ended.</summary>
 public enum LoadOutcome

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Quorate.Core;
 
-namespace Quorate.Simulation.Live;
+namespace Quorate.Checking.Live;
 
 /// <summary>What a client of the load does.</summary>
 public enum LoadKind

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 
-namespace Quorate.Simulation.Live;
+namespace Quorate.Checking.Live;
 
 /// <summary>How many clients ask the nodes of a lab, how often, and what. The page and files write it alike.</summary>
 public sealed record LoadSettings

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
-using Quorate.Simulation.Checkers;
+using Quorate.Checking.Checkers;
 
-namespace Quorate.Simulation.Live;
+namespace Quorate.Checking.Live;
 
 /// <summary>A counter-example as the page draws it: bars of clients, faults below them, and why there is no order.</summary>
 internal static class ViolationPicture

@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
 using System.Text;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Common;
 using Quorate.Node;
 using Quorate.Replication;
 using Quorate.StateMachines.Common;
 
-namespace Quorate.FrontDoors.AccessKeys;
+namespace Quorate.Doors.AccessKeys;
 
 /// <summary>Creates, lists and deletes access keys. Users manage their own, and administrators manage all.</summary>
 /// <param name="kind">The name of the kind whose machine stores the keys.</param>

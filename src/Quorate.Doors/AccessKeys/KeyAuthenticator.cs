@@ -2,11 +2,11 @@ using System.Buffers.Text;
 using System.Net;
 using System.Text;
 using Quorate.Core;
-using Quorate.FrontDoors.Audit;
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Audit;
+using Quorate.Doors.Common;
 using Quorate.StateMachines.Common;
 
-namespace Quorate.FrontDoors.AccessKeys;
+namespace Quorate.Doors.AccessKeys;
 
 /// <summary>
 /// The base of what identifies the senders of one connection's requests. It caches only derived values, so each request

@@ -1,6 +1,6 @@
 using Quorate.StateMachines.Common;
 
-namespace Quorate.FrontDoors.AccessKeys;
+namespace Quorate.Doors.AccessKeys;
 
 /// <summary>The sender of a request in a protocol with access keys.</summary>
 /// <param name="User">The user's name, qualified for a user of the cluster. It is empty without a user.</param>

@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Security.Cryptography;
 
-namespace Quorate.FrontDoors.AccessKeys;
+namespace Quorate.Doors.AccessKeys;
 
 /// <summary>The ids and secrets of access keys. The minimum lengths are MinIO's, so that its keys fit.</summary>
 internal static class KeyFormat

@@ -1,6 +1,6 @@
 using Quorate.Core;
 
-namespace Quorate.FrontDoors.AccessKeys;
+namespace Quorate.Doors.AccessKeys;
 
 /// <summary>What the commands about access keys report of one. It never has the secret.</summary>
 /// <param name="Id">The access key id.</param>

@@ -3,7 +3,7 @@ using System.Text;
 using Quorate.Core;
 using Quorate.StateMachines.Common;
 
-namespace Quorate.FrontDoors.AccessKeys;
+namespace Quorate.Doors.AccessKeys;
 
 /// <summary>A user who can have access keys, as of one view.</summary>
 /// <param name="Caller">The user and its rights.</param>

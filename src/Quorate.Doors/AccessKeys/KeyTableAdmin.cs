@@ -1,8 +1,8 @@
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Common;
 using Quorate.StateMachines.Common;
 
-namespace Quorate.FrontDoors.AccessKeys;
+namespace Quorate.Doors.AccessKeys;
 
 /// <summary>Manages the keys of an <see cref="AccessKeyTable"/>.</summary>
 /// <param name="kind">The name of the kind whose machine stores the keys.</param>

@@ -1,4 +1,4 @@
-namespace Quorate.FrontDoors.AccessKeys;
+namespace Quorate.Doors.AccessKeys;
 
 /// <summary>Verifies the signatures of a streamed body. Each one covers the one before it.</summary>
 /// <param name="seed">The verified signature of the request's head.</param>

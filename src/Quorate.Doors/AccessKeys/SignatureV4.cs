@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text;
-using Quorate.FrontDoors.Http1;
+using Quorate.Doors.Http1;
 
-namespace Quorate.FrontDoors.AccessKeys;
+namespace Quorate.Doors.AccessKeys;
 
 /// <summary>A signature of AWS Signature Version 4, as a client has sent it.</summary>
 /// <param name="KeyId">The access key id.</param>

@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using System.Text;
 
-namespace Quorate.FrontDoors.AccessKeys;
+namespace Quorate.Doors.AccessKeys;
 
 /// <summary>The key of Signature Version 4 for one secret, day, region and service. One thread at a time.</summary>
 internal sealed class SigningKey : IDisposable

@@ -1,4 +1,4 @@
-namespace Quorate.FrontDoors.Audit;
+namespace Quorate.Doors.Audit;
 
 /// <summary>Opens the destination that <c>--audit-log</c> names.</summary>
 internal static class AuditDestination

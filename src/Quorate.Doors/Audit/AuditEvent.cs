@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Quorate.Node.Logging;
 
-namespace Quorate.FrontDoors.Audit;
+namespace Quorate.Doors.Audit;
 
 /// <summary>How an audited request ended.</summary>
 internal enum AuditOutcome

@@ -6,7 +6,7 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using Quorate.Node.Logging;
 
-namespace Quorate.FrontDoors.Audit;
+namespace Quorate.Doors.Audit;
 
 /// <summary>Formats the lines of the audit log. Clients choose most of the texts, so each is cut to a limit.</summary>
 internal static class AuditLine

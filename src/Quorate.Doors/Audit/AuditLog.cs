@@ -3,7 +3,7 @@ using System.Threading.Channels;
 using Quorate.Node;
 using Quorate.Node.Logging;
 
-namespace Quorate.FrontDoors.Audit;
+namespace Quorate.Doors.Audit;
 
 /// <summary>
 /// Records who logged in and who changed the cluster, as JSON lines. A caller never waits for the destination.

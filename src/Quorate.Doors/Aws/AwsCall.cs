@@ -1,12 +1,12 @@
 using System.Text.Json;
 using Quorate.Core;
-using Quorate.FrontDoors.AccessKeys;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Http1;
+using Quorate.Doors.AccessKeys;
+using Quorate.Doors.Common;
+using Quorate.Doors.Host;
+using Quorate.Doors.Http1;
 using Quorate.Node;
 
-namespace Quorate.FrontDoors.Aws;
+namespace Quorate.Doors.Aws;
 
 /// <summary>One request of a protocol whose whole body is signed and parsed.</summary>
 /// <param name="scheduler">The threads and the clock.</param>

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Quorate.Replication;
 
-namespace Quorate.FrontDoors.Aws;
+namespace Quorate.Doors.Aws;
 
 /// <summary>Ends a call of an AWS JSON protocol with an error response.</summary>
 /// <param name="code">The protocol's name of the error, such as <c>ResourceInUseException</c>.</param>

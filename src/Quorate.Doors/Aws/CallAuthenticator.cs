@@ -1,12 +1,12 @@
 using System.Net;
 using System.Security.Cryptography;
 using Quorate.Core;
-using Quorate.FrontDoors.AccessKeys;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Http1;
+using Quorate.Doors.AccessKeys;
+using Quorate.Doors.Common;
+using Quorate.Doors.Http1;
 using Quorate.StateMachines.Common;
 
-namespace Quorate.FrontDoors.Aws;
+namespace Quorate.Doors.Aws;
 
 /// <summary>Verifies the signatures of one connection's calls.</summary>
 /// <param name="door">The door's name in the audit log.</param>

@@ -2,10 +2,10 @@ using System.Buffers;
 using System.Text.Json;
 using System.Text.Unicode;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Http1;
+using Quorate.Doors.Common;
+using Quorate.Doors.Http1;
 
-namespace Quorate.FrontDoors.Aws;
+namespace Quorate.Doors.Aws;
 
 /// <summary>Receives and parses the bodies of one connection's requests, within the memory budget.</summary>
 internal sealed class RequestDocument(MemoryClient memory, CancellationToken gone)

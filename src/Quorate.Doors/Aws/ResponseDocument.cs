@@ -5,10 +5,10 @@ using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Http1;
+using Quorate.Doors.Common;
+using Quorate.Doors.Http1;
 
-namespace Quorate.FrontDoors.Aws;
+namespace Quorate.Doors.Aws;
 
 /// <summary>Collects a whole response, whose length and checksum precede it, within the memory budget.</summary>
 internal sealed class ResponseDocument : IBufferWriter<byte>, IDisposable

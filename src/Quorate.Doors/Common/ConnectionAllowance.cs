@@ -1,7 +1,7 @@
 using System.Numerics;
 using Microsoft.AspNetCore.Connections;
 
-namespace Quorate.FrontDoors.Common;
+namespace Quorate.Doors.Common;
 
 /// <summary>
 /// The size up to which a connection's buffers are outside the memory budget. It is a feature of the connection. The

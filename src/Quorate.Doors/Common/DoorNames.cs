@@ -1,4 +1,4 @@
-namespace Quorate.FrontDoors.Common;
+namespace Quorate.Doors.Common;
 
 /// <summary>The names by which other members address the two doors that every member has.</summary>
 internal static class DoorNames

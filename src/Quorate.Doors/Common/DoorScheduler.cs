@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 using Quorate.Node;
 using Quorate.Node.Health;
 
-namespace Quorate.FrontDoors.Common;
+namespace Quorate.Doors.Common;
 
 /// <summary>Where clients go on who must not hold up whoever has called them, and the clock by which they wait: the thread pool and the system's. A simulation has others.</summary>
 internal class DoorScheduler : TimeProvider

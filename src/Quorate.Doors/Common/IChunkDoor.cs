@@ -2,7 +2,7 @@ using Quorate.Core;
 using Quorate.Replication;
 using Quorate.StateMachines;
 
-namespace Quorate.FrontDoors.Common;
+namespace Quorate.Doors.Common;
 
 /// <summary>
 /// Moves chunks to and from the volumes of a kind for backups and restores. It works on every member, and names a

@@ -1,7 +1,7 @@
 using Quorate.Core;
 using Quorate.Replication;
 
-namespace Quorate.FrontDoors.Common;
+namespace Quorate.Doors.Common;
 
 /// <summary>Background work of a shard's leader. An instance serves one shard, one run at a time.</summary>
 internal interface IShardJob

@@ -1,11 +1,11 @@
 using Quorate.Core;
-using Quorate.FrontDoors.Audit;
-using Quorate.FrontDoors.Dashboard.Reports;
-using Quorate.FrontDoors.Limits;
-using Quorate.FrontDoors.Shards;
+using Quorate.Doors.Audit;
+using Quorate.Doors.Limits;
+using Quorate.Doors.Shards;
+using Quorate.Doors.Traces;
 using Quorate.Node;
 
-namespace Quorate.FrontDoors.Common;
+namespace Quorate.Doors.Common;
 
 /// <summary>
 /// A keyspace as a door reaches it: by name, since the keyspace may be created, deleted and created again while the

@@ -2,7 +2,7 @@ using Quorate.Core;
 using Quorate.Node;
 using Quorate.Replication;
 
-namespace Quorate.FrontDoors.Common;
+namespace Quorate.Doors.Common;
 
 /// <summary>An administrative command of one kind, which runs on a member that holds the keyspace.</summary>
 /// <param name="Name">In kebab-case. The audit log shows it.</param>

@@ -4,7 +4,7 @@ using Quorate.Raft;
 using Quorate.Replication;
 using Quorate.StateMachines;
 
-namespace Quorate.FrontDoors.Common;
+namespace Quorate.Doors.Common;
 
 /// <summary>Runs the background jobs of the shards that this member leads.</summary>
 /// <param name="node">This member.</param>

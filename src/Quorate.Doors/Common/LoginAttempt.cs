@@ -1,4 +1,4 @@
-namespace Quorate.FrontDoors.Common;
+namespace Quorate.Doors.Common;
 
 /// <summary>What a client has sent to log in. It is not a record, which would print the password.</summary>
 /// <param name="keyspace">The keyspace that the client logs in to.</param>

@@ -1,4 +1,4 @@
-namespace Quorate.FrontDoors.Common;
+namespace Quorate.Doors.Common;
 
 /// <summary>A connection as the memory budget sees it: what it holds, and whether its client reads.</summary>
 internal sealed class MemoryClient : IDisposable

@@ -1,4 +1,4 @@
-namespace Quorate.FrontDoors.Common;
+namespace Quorate.Doors.Common;
 
 /// <summary>
 /// Grants a part of a <see cref="RequestMemory"/> to connections. Keyspaces take turns by bytes, and the

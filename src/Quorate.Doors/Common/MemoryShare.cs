@@ -1,4 +1,4 @@
-namespace Quorate.FrontDoors.Common;
+namespace Quorate.Doors.Common;
 
 /// <summary>The memory that one connection holds of one <see cref="MemoryQueue"/>. One caller at a time.</summary>
 /// <param name="queue">Grants the memory.</param>

@@ -1,4 +1,4 @@
-namespace Quorate.FrontDoors.Common;
+namespace Quorate.Doors.Common;
 
 /// <summary>What is stored of passwords in a kind of keyspace.</summary>
 /// <param name="Make">Makes it of a password; the number is <c>--bcrypt-cost</c>.</param>

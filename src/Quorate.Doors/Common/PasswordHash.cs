@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using System.Security.Cryptography;
 using System.Text;
 
-namespace Quorate.FrontDoors.Common;
+namespace Quorate.Doors.Common;
 
 /// <summary>
 /// What is stored of a password: kind u8 (1: PBKDF2 with HMAC-SHA-256) | iterations u32 little-endian | salt, 16 bytes | derived key, 32 bytes.

@@ -1,7 +1,7 @@
 using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.Common;
 
-namespace Quorate.FrontDoors.Common;
+namespace Quorate.Doors.Common;
 
 /// <summary>
 /// Too many passwords wait, so this one was not checked. A door that has no error for this closes the connection, as

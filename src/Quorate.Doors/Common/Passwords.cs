@@ -4,7 +4,7 @@ using System.Text;
 using Quorate.Node;
 using Quorate.StateMachines.Common;
 
-namespace Quorate.FrontDoors.Common;
+namespace Quorate.Doors.Common;
 
 /// <summary>
 /// Hashes passwords and compares them with hashes, in the order of <see cref="PasswordQueue"/>. Remembers for a short

@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 
-namespace Quorate.FrontDoors.Common;
+namespace Quorate.Doors.Common;
 
 /// <summary>To be awaited before what may take long: it goes on on a thread of the pool, not on one that serves sockets or the log.</summary>
 internal readonly struct PoolThread : ICriticalNotifyCompletion

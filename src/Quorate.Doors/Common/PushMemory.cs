@@ -1,4 +1,4 @@
-namespace Quorate.FrontDoors.Common;
+namespace Quorate.Doors.Common;
 
 /// <summary>A connection that gets messages which its client has not asked for one by one.</summary>
 internal interface IPushTarget

@@ -2,9 +2,9 @@ using System.Buffers;
 using System.IO.Pipelines;
 using System.Numerics;
 using Quorate.Core;
-using Quorate.FrontDoors.Limits;
+using Quorate.Doors.Limits;
 
-namespace Quorate.FrontDoors.Common;
+namespace Quorate.Doors.Common;
 
 /// <summary>
 /// Holds the bytes that a connection has received and not yet served, in one pooled array. An array above

@@ -1,6 +1,6 @@
 using Quorate.Node.Logging;
 
-namespace Quorate.FrontDoors.Common;
+namespace Quorate.Doors.Common;
 
 /// <summary>The memory budget that all doors of a node share. DESIGN.md explains its parts. Thread-safe.</summary>
 public sealed class RequestMemory

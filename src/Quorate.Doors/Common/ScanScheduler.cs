@@ -1,7 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using Quorate.Core;
 
-namespace Quorate.FrontDoors.Common;
+namespace Quorate.Doors.Common;
 
 /// <summary>
 /// Lets reads that walk through much of the store take turns, step by step, on half of the processors: whoever asks for little never waits behind

@@ -2,7 +2,7 @@ using Quorate.Core;
 using Quorate.Node;
 using Quorate.Replication;
 
-namespace Quorate.FrontDoors.Common;
+namespace Quorate.Doors.Common;
 
 /// <summary>Looks at the state of this node, for those who wait for something there, soon after anything was published: once for all that came meanwhile, however many wait.</summary>
 /// <param name="node">The node.</param>

@@ -1,4 +1,4 @@
-namespace Quorate.FrontDoors.Common;
+namespace Quorate.Doors.Common;
 
 /// <summary>What somebody waits for, and another one tells. Who waits goes on elsewhere, never within <see cref="Tell"/>.</summary>
 internal sealed class Signal(DoorScheduler scheduler) : TaskCompletionSource(scheduler.HasThreads ? TaskCreationOptions.RunContinuationsAsynchronously : TaskCreationOptions.None)

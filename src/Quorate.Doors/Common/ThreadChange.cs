@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 
-namespace Quorate.FrontDoors.Common;
+namespace Quorate.Doors.Common;
 
 /// <summary>A <see cref="PoolThread"/> that does nothing in a simulation.</summary>
 internal readonly struct ThreadChange(bool hasThreads) : INotifyCompletion

@@ -1,7 +1,7 @@
 using Quorate.Core;
 using Quorate.Node;
 
-namespace Quorate.FrontDoors.Common;
+namespace Quorate.Doors.Common;
 
 /// <summary>Wakes requests that wait for a change in the applied state of this member. Thread-safe.</summary>
 /// <typeparam name="TKey">Names what a request waits for, such as a partition.</typeparam>

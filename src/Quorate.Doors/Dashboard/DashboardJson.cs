@@ -3,7 +3,7 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 
-namespace Quorate.FrontDoors.Dashboard;
+namespace Quorate.Doors.Dashboard;
 
 /// <summary>How the pages' values are written: node by node, without reflection or generated code.</summary>
 internal static class DashboardJson

@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using Quorate.Replication;
 
-namespace Quorate.FrontDoors.Dashboard;
+namespace Quorate.Doors.Dashboard;
 
 /// <summary>Who looks.</summary>
 /// <param name="User">The user, or empty where there are none.</param>

@@ -3,7 +3,7 @@ using System.Net;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
 
-namespace Quorate.FrontDoors.Dashboard;
+namespace Quorate.Doors.Dashboard;
 
 /// <summary>The dashboard's end of a connection to a door of this member, in memory. It is asynchronous only.</summary>
 internal sealed class DoorStream : SequentialStream

@@ -1,9 +1,9 @@
 using System.Net;
 using System.Text;
 using Microsoft.AspNetCore.Connections;
-using Quorate.FrontDoors.Host;
+using Quorate.Doors.Host;
 
-namespace Quorate.FrontDoors.Dashboard;
+namespace Quorate.Doors.Dashboard;
 
 /// <summary>Connects the dashboard to an HTTP door of this member, which authorizes it like any other client.</summary>
 internal static class HttpDoorClient

@@ -2,7 +2,7 @@ using System.Text;
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 
-namespace Quorate.FrontDoors.Dashboard;
+namespace Quorate.Doors.Dashboard;
 
 /// <summary>Reads what a page has sent, whatever it is.</summary>
 internal static class RequestBody

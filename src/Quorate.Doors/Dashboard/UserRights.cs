@@ -3,7 +3,7 @@ using Quorate.Core;
 using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.Common;
 
-namespace Quorate.FrontDoors.Dashboard;
+namespace Quorate.Doors.Dashboard;
 
 /// <summary>What a user of the cluster may do, as far as the dashboard and the metrics need to know it.</summary>
 /// <param name="PasswordRevision">The revision of the user's password.</param>

@@ -1,7 +1,7 @@
 using Microsoft.AspNetCore.Http;
 using Quorate.Core;
 
-namespace Quorate.FrontDoors.Host;
+namespace Quorate.Doors.Host;
 
 /// <summary>Tells a client that went away from a disk that does not read: both come as an <see cref="IOException"/>.</summary>
 internal static class BrokenConnection

@@ -1,6 +1,6 @@
 using Quorate.Core;
 
-namespace Quorate.FrontDoors.Host;
+namespace Quorate.Doors.Host;
 
 /// <summary>The common name of the certificate that a connection's client has proved to hold; a feature of the connection. Only if the operator wants names to be users.</summary>
 /// <param name="Name">Not empty.</param>

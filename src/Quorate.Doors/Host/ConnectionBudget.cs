@@ -1,7 +1,7 @@
 using Quorate.Node.Files;
 using Quorate.StateMachines.Cluster;
 
-namespace Quorate.FrontDoors.Host;
+namespace Quorate.Doors.Host;
 
 /// <summary>Shares the connections of a member among its ports and keyspaces, as Ports.md says. Thread-safe.</summary>
 internal sealed class ConnectionBudget

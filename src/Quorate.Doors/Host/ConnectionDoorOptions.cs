@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
-using Quorate.FrontDoors.Audit;
-using Quorate.FrontDoors.Dashboard.Reports;
-using Quorate.FrontDoors.Host;
+using Quorate.Doors.Audit;
+using Quorate.Doors.Common;
+using Quorate.Doors.Traces;
 using Quorate.Node;
 
-namespace Quorate.FrontDoors.Common;
+namespace Quorate.Doors.Host;
 
 /// <summary>The options that every <see cref="ConnectionDoor{T}"/> has.</summary>
 public abstract record ConnectionDoorOptions

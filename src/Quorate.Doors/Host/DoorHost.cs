@@ -12,16 +12,16 @@ using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using Quorate.FrontDoors.Dashboard.Reports;
-using Quorate.FrontDoors.Limits;
-using Quorate.FrontDoors.Sockets;
-using Quorate.FrontDoors.Transactions;
+using Quorate.Doors.Limits;
+using Quorate.Doors.Sockets;
+using Quorate.Doors.Traces;
+using Quorate.Doors.Transactions;
 using Quorate.Node;
 using Quorate.Node.Logging;
 using Quorate.Node.Peers;
 using Quorate.StateMachines.Cluster;
 
-namespace Quorate.FrontDoors.Host;
+namespace Quorate.Doors.Host;
 
 /// <summary>What all doors of a node need, once: ports in the clear and over TLS, a limit on connections, and an end that lets requests end.</summary>
 public sealed class DoorHost : IAsyncDisposable

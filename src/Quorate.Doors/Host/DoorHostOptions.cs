@@ -1,11 +1,11 @@
-using Quorate.FrontDoors.Audit;
-using Quorate.FrontDoors.Limits;
-using Quorate.FrontDoors.Traces;
+using Quorate.Doors.Audit;
+using Quorate.Doors.Limits;
+using Quorate.Doors.Traces;
 using Quorate.Node;
 using Quorate.Node.Health;
 using Quorate.Node.Tls;
 
-namespace Quorate.FrontDoors.Host;
+namespace Quorate.Doors.Host;
 
 /// <summary>Limits on connections, whatever is spoken on them. Read once, when the server starts.</summary>
 public sealed record DoorHostOptions

@@ -3,7 +3,7 @@ using System.Net;
 using Quorate.Replication;
 using Quorate.StateMachines.Cluster;
 
-namespace Quorate.FrontDoors.Host;
+namespace Quorate.Doors.Host;
 
 /// <summary>What a port of the etcd door is for.</summary>
 public enum PortRole

@@ -7,7 +7,7 @@ using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.FrontDoors.Host;
+namespace Quorate.Doors.Host;
 
 /// <summary>Selects the problems of a node that a health page, the metrics or the dashboard report.</summary>
 internal static class HealthProblems

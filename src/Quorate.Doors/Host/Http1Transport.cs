@@ -7,7 +7,7 @@ using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 
-namespace Quorate.FrontDoors.Host;
+namespace Quorate.Doors.Host;
 
 /// <summary>A transport without sockets: Kestrel accepts from it the connections on which doors have it speak HTTP/1.1.</summary>
 internal sealed class Http1Transport : IConnectionListenerFactory, IConnectionListenerFactorySelector

@@ -2,7 +2,7 @@ using System.Buffers;
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Connections;
 
-namespace Quorate.FrontDoors.Host;
+namespace Quorate.Doors.Host;
 
 /// <summary>Refuses a connection at a port that has several protocols. Only HTTP/1.1 has an error for that.</summary>
 internal static class HttpRefusal

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using System.Net.Security;
 using Microsoft.AspNetCore.Connections;
-using Quorate.FrontDoors.Metrics;
+using Quorate.Doors.Metrics;
 
-namespace Quorate.FrontDoors.Host;
+namespace Quorate.Doors.Host;
 
 /// <summary>One protocol that clients speak to this node, on all its ports and for all its keyspaces. <see cref="DoorHost"/> does what all doors need.</summary>
 public interface IFrontDoor : IAsyncDisposable

@@ -1,6 +1,6 @@
 using Microsoft.AspNetCore.Connections;
 
-namespace Quorate.FrontDoors.Host;
+namespace Quorate.Doors.Host;
 
 /// <summary>A door whose clients can be served by the same door of another member, in the middle of their connections: where this node does not have their keyspace, or no longer.</summary>
 internal interface IMovingDoor : IFrontDoor

@@ -3,7 +3,7 @@ using Quorate.Core;
 using Quorate.Node;
 using Quorate.Replication;
 
-namespace Quorate.FrontDoors.Host;
+namespace Quorate.Doors.Host;
 
 /// <summary>What a door says to a <see cref="ShardRequest"/>.</summary>
 /// <param name="Outcome">As of a command.</param>

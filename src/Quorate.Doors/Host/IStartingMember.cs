@@ -1,6 +1,6 @@
 using Quorate.Core;
 
-namespace Quorate.FrontDoors.Host;
+namespace Quorate.Doors.Host;
 
 /// <summary>What <see cref="ReadinessWaiter"/> needs of a server, or of the simulator, beside the node.</summary>
 internal interface IStartingMember

@@ -1,7 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Quorate.Node.Logging;
 
-namespace Quorate.FrontDoors.Host;
+namespace Quorate.Doors.Host;
 
 /// <summary>What Kestrel has to say, from warnings up, as lines of ours; at most one per minute and category.</summary>
 internal sealed class KestrelLog : ILoggerProvider

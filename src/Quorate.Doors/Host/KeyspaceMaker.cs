@@ -6,7 +6,7 @@ using Quorate.StateMachines;
 using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.FrontDoors.Host;
+namespace Quorate.Doors.Host;
 
 /// <summary>Makes the keyspaces that this member's settings take for granted.</summary>
 internal static class KeyspaceMaker

@@ -4,7 +4,7 @@ using Quorate.Replication;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.FrontDoors.Host;
+namespace Quorate.Doors.Host;
 
 /// <summary>Changes the cluster's records in the name of a member, not of a client.</summary>
 internal static class MemberCommands

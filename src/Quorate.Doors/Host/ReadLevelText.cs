@@ -1,7 +1,7 @@
 using System.Globalization;
 using Quorate.Replication;
 
-namespace Quorate.FrontDoors.Host;
+namespace Quorate.Doors.Host;
 
 /// <summary>How fresh reads must be, as clients and operators write it.</summary>
 public static class ReadLevelText

@@ -5,7 +5,7 @@ using Quorate.Node.Logging;
 using Quorate.Replication;
 using Quorate.StateMachines.Common;
 
-namespace Quorate.FrontDoors.Host;
+namespace Quorate.Doors.Host;
 
 /// <summary>
 /// Gathers the facts that <see cref="Readiness"/> decides on, and performs its reads and pauses. Servers and the

@@ -1,7 +1,7 @@
 using Quorate.Core;
 using Quorate.Node;
 
-namespace Quorate.FrontDoors.Host;
+namespace Quorate.Doors.Host;
 
 /// <summary>Judges the shards of a keyspace that a health check does not read: all but the first.</summary>
 internal static class ShardHealth

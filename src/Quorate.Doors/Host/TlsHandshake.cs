@@ -1,6 +1,6 @@
 using Quorate.Node.Tls;
 
-namespace Quorate.FrontDoors.Host;
+namespace Quorate.Doors.Host;
 
 /// <summary>What became of one connection's TLS handshake: Kestrel tells its reasons only to its log, without the connection.</summary>
 internal sealed class TlsHandshake

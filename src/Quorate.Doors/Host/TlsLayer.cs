@@ -11,7 +11,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Quorate.Node.Logging;
 using Quorate.Node.Tls;
 
-namespace Quorate.FrontDoors.Host;
+namespace Quorate.Doors.Host;
 
 /// <summary>
 /// What makes of an encrypted connection one in the clear, for any door. Each handshake takes the certificates as they are then. What goes wrong costs the client its

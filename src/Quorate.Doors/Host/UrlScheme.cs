@@ -1,4 +1,4 @@
-namespace Quorate.FrontDoors.Host;
+namespace Quorate.Doors.Host;
 
 /// <summary>How the URLs of a protocol begin. The scheme of a port's URL says what is spoken there.</summary>
 /// <param name="Clear">Without encryption: <c>http</c>.</param>

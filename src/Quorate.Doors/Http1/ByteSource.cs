@@ -1,6 +1,6 @@
 using System.Buffers;
 
-namespace Quorate.FrontDoors.Http1;
+namespace Quorate.Doors.Http1;
 
 /// <summary>A stream that lends its bytes, so that decoders can be stacked without copies.</summary>
 internal abstract class ByteSource

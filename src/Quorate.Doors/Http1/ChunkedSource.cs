@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Quorate.FrontDoors.Http1;
+namespace Quorate.Doors.Http1;
 
 /// <summary>Decodes the chunked transfer coding (RFC 9112, section 7.1).</summary>
 /// <param name="input">The encoded bytes.</param>

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 
-namespace Quorate.FrontDoors.Http1;
+namespace Quorate.Doors.Http1;
 
 /// <summary>Applies <c>--host-whitelist</c>, which protects unencrypted ports from DNS rebinding.</summary>
 internal static class HostNames

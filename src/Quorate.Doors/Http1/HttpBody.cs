@@ -1,4 +1,4 @@
-namespace Quorate.FrontDoors.Http1;
+namespace Quorate.Doors.Http1;
 
 /// <summary>The body of a request without its framing. The first read sends <c>100 Continue</c>.</summary>
 internal sealed class HttpBody(HttpTransport transport, HttpRequest request) : ByteSource

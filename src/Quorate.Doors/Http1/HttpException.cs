@@ -1,4 +1,4 @@
-namespace Quorate.FrontDoors.Http1;
+namespace Quorate.Doors.Http1;
 
 /// <summary>Why a request cannot be read.</summary>
 internal enum HttpFault

@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Unicode;
 
-namespace Quorate.FrontDoors.Http1;
+namespace Quorate.Doors.Http1;
 
 /// <summary>Reads the head of a request. It refuses whatever a proxy could frame differently (RFC 9112).</summary>
 internal static class HttpParser

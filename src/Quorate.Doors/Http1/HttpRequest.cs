@@ -1,4 +1,4 @@
-namespace Quorate.FrontDoors.Http1;
+namespace Quorate.Doors.Http1;
 
 /// <summary>The head of a request.</summary>
 internal sealed class HttpRequest

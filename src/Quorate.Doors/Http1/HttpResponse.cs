@@ -4,7 +4,7 @@ using System.Text.Unicode;
 using Microsoft.AspNetCore.WebUtilities;
 using Quorate.Core;
 
-namespace Quorate.FrontDoors.Http1;
+namespace Quorate.Doors.Http1;
 
 /// <summary>Writes the responses of one connection. Each has a known length.</summary>
 /// <param name="transport">The connection.</param>

@@ -1,12 +1,12 @@
 using System.Net;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Dashboard;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Sockets;
+using Quorate.Doors.Common;
+using Quorate.Doors.Dashboard;
+using Quorate.Doors.Host;
+using Quorate.Doors.Sockets;
 
-namespace Quorate.FrontDoors.Http1;
+namespace Quorate.Doors.Http1;
 
 /// <summary>One connection to a keyspace. Between two requests it can move to another member.</summary>
 internal class HttpSession : IDisposable

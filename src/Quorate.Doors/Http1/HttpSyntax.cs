@@ -3,7 +3,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Unicode;
 
-namespace Quorate.FrontDoors.Http1;
+namespace Quorate.Doors.Http1;
 
 /// <summary>The lexical rules of HTTP (RFC 9110, section 5, and RFC 9112).</summary>
 internal static class HttpSyntax

@@ -1,13 +1,13 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Connections;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Limits;
-using Quorate.FrontDoors.Metrics;
-using Quorate.FrontDoors.Sockets;
-using Quorate.FrontDoors.Traces;
+using Quorate.Doors.Common;
+using Quorate.Doors.Limits;
+using Quorate.Doors.Metrics;
+using Quorate.Doors.Sockets;
+using Quorate.Doors.Traces;
 
-namespace Quorate.FrontDoors.Http1;
+namespace Quorate.Doors.Http1;
 
 /// <summary>
 /// The bytes of a connection in both directions, with their timeouts. Input is parsed where the socket has put it, so

@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Text;
 using System.Text.Unicode;
 
-namespace Quorate.FrontDoors.Http1;
+namespace Quorate.Doors.Http1;
 
 /// <summary>The encoding of text in URLs (RFC 3986, section 2).</summary>
 internal static class PercentEncoding

@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Text;
 
-namespace Quorate.FrontDoors.Http1;
+namespace Quorate.Doors.Http1;
 
 /// <summary>The encoding of text in XML.</summary>
 internal static class XmlText

@@ -1,15 +1,15 @@
 using System.Collections.Immutable;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Dashboard;
-using Quorate.FrontDoors.Dashboard.Keys;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Transactions;
+using Quorate.Doors.Common;
+using Quorate.Doors.Dashboard;
+using Quorate.Doors.Dashboard.Keys;
+using Quorate.Doors.Host;
+using Quorate.Doors.Transactions;
 using Quorate.Node;
 using Quorate.Node.Logging;
 using Quorate.StateMachines;
 
-namespace Quorate.FrontDoors.Kinds;
+namespace Quorate.Doors.Kinds;
 
 /// <summary>
 /// Describes the protocol of one kind of keyspace to shared code. Each server has an instance of its own, which may

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
-using Quorate.FrontDoors.Host;
+using Quorate.Doors.Host;
 using Quorate.StateMachines;
 
-namespace Quorate.FrontDoors.Kinds;
+namespace Quorate.Doors.Kinds;
 
 /// <summary>The kinds that a server serves beside etcd's, which is built in.</summary>
 internal sealed class DoorKinds(params ImmutableArray<DoorKind> kinds)

@@ -1,4 +1,4 @@
-namespace Quorate.FrontDoors.Limits;
+namespace Quorate.Doors.Limits;
 
 /// <summary>
 /// The keyspaces for which a client's connection counts until it ends. It is a feature of the connection. On a port

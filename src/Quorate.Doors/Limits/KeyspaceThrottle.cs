@@ -1,6 +1,6 @@
 using Quorate.Core;
 
-namespace Quorate.FrontDoors.Limits;
+namespace Quorate.Doors.Limits;
 
 /// <summary>
 /// Counts what the clients of a keyspace use on this member, and computes how long they must wait. Each door makes them

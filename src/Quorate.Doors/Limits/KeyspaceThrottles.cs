@@ -3,7 +3,7 @@ using System.Runtime.CompilerServices;
 using Quorate.Node;
 using Quorate.StateMachines.Cluster;
 
-namespace Quorate.FrontDoors.Limits;
+namespace Quorate.Doors.Limits;
 
 /// <summary>The throttles of one member, which all its doors share. Thread-safe.</summary>
 internal sealed class KeyspaceThrottles

@@ -1,4 +1,4 @@
-namespace Quorate.FrontDoors.Limits;
+namespace Quorate.Doors.Limits;
 
 /// <summary>What the clients of a keyspace have used on this member, with or without limits. Thread-safe.</summary>
 internal sealed class KeyspaceUsage

@@ -1,4 +1,4 @@
-namespace Quorate.FrontDoors.Limits;
+namespace Quorate.Doors.Limits;
 
 /// <summary>The limit that has delayed or refused a client.</summary>
 internal enum ThrottleReason

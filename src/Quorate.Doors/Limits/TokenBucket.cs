@@ -1,4 +1,4 @@
-namespace Quorate.FrontDoors.Limits;
+namespace Quorate.Doors.Limits;
 
 /// <summary>
 /// A token bucket that holds one second of its rate, and that can be in debt. It keeps the sums of all tokens that were

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 
-namespace Quorate.FrontDoors.Metrics;
+namespace Quorate.Doors.Metrics;
 
 /// <summary>How a request ended, in words that all doors share.</summary>
 public enum CallOutcome

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 
-namespace Quorate.FrontDoors.Metrics;
+namespace Quorate.Doors.Metrics;
 
 /// <summary>Writes Prometheus' text format, version 0.0.4 (prometheus.io, "Exposition formats"). One thread, one page.</summary>
 /// <remarks>Not prometheus-net 8.2.1: it takes 0.8 ms for a page that takes 0.5 ms here, and no histogram that others have counted.</remarks>

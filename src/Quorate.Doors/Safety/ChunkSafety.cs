@@ -1,7 +1,7 @@
 using Quorate.Core;
 using Quorate.Replication;
 
-namespace Quorate.FrontDoors.Safety;
+namespace Quorate.Doors.Safety;
 
 /// <summary>Judges the chunks of volumes, which are files beside the logs.</summary>
 internal static class ChunkSafety

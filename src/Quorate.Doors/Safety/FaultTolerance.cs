@@ -1,6 +1,6 @@
 using Quorate.Replication;
 
-namespace Quorate.FrontDoors.Safety;
+namespace Quorate.Doors.Safety;
 
 /// <summary>Counts the members that can fail. A negative result means that too many have failed.</summary>
 internal static class FaultTolerance

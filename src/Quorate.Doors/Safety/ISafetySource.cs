@@ -1,6 +1,6 @@
 using Quorate.Core;
 
-namespace Quorate.FrontDoors.Safety;
+namespace Quorate.Doors.Safety;
 
 /// <summary>A door that replicates data outside the Raft logs, and supplies the facts about it. Thread-safe.</summary>
 internal interface ISafetySource

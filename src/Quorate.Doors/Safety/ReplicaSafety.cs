@@ -1,7 +1,7 @@
 using Quorate.Core;
 using Quorate.Replication;
 
-namespace Quorate.FrontDoors.Safety;
+namespace Quorate.Doors.Safety;
 
 /// <summary>Judges the replicas of a shard.</summary>
 internal static class ReplicaSafety

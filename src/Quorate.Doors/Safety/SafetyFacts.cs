@@ -3,7 +3,7 @@ using Quorate.Core;
 using Quorate.Replication;
 using Quorate.StateMachines.Cluster;
 
-namespace Quorate.FrontDoors.Safety;
+namespace Quorate.Doors.Safety;
 
 /// <summary>Chunks of a volume that the same members hold.</summary>
 /// <param name="Erasure">Their code.</param>

@@ -2,7 +2,7 @@ using Quorate.Core;
 using Quorate.Replication;
 using Quorate.StateMachines.Cluster;
 
-namespace Quorate.FrontDoors.Safety;
+namespace Quorate.Doors.Safety;
 
 /// <summary>Decides whether the data is safe, and what may fail next. It is a pure function; see DESIGN.md.</summary>
 internal static class SafetyModel

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Quorate.Core;
 
-namespace Quorate.FrontDoors.Safety;
+namespace Quorate.Doors.Safety;
 
 /// <summary>How serious a finding is. The numbers are the values of a metric.</summary>
 internal enum SafetyLevel

@@ -1,6 +1,6 @@
 using Quorate.Core;
 
-namespace Quorate.FrontDoors.Safety;
+namespace Quorate.Doors.Safety;
 
 /// <summary>Collects what the checks of <see cref="SafetyModel"/> find.</summary>
 internal sealed class VerdictDraft(SafetyFacts facts)

@@ -2,7 +2,7 @@ using Quorate.Core;
 using Quorate.Node;
 using Quorate.Replication;
 
-namespace Quorate.FrontDoors.Shards;
+namespace Quorate.Doors.Shards;
 
 /// <summary>A query whose answer is encoded already, such as the reply of a machine. It is not copied.</summary>
 internal abstract class BytesQuery(byte code, ReadLevel? consistency)

@@ -1,6 +1,6 @@
 using Quorate.Node;
 
-namespace Quorate.FrontDoors.Shards;
+namespace Quorate.Doors.Shards;
 
 /// <summary>Names the caller of the requests that this thread makes until disposal. Null changes nothing.</summary>
 internal readonly ref struct CallerScope

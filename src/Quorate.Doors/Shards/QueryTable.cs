@@ -1,7 +1,7 @@
 using Quorate.Core;
 using Quorate.Node;
 
-namespace Quorate.FrontDoors.Shards;
+namespace Quorate.Doors.Shards;
 
 /// <summary>The requests that a door answers for other members, by their first byte.</summary>
 /// <typeparam name="TContext">What the door's queries need besides their shard.</typeparam>

@@ -3,7 +3,7 @@ using Quorate.Core;
 using Quorate.Node;
 using Quorate.Replication;
 
-namespace Quorate.FrontDoors.Shards;
+namespace Quorate.Doors.Shards;
 
 /// <summary>Proposes commands to any shard and runs queries on it, on this member or another. Thread-safe.</summary>
 /// <remarks>

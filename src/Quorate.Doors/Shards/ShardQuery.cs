@@ -2,7 +2,7 @@ using Quorate.Core;
 using Quorate.Node;
 using Quorate.Replication;
 
-namespace Quorate.FrontDoors.Shards;
+namespace Quorate.Doors.Shards;
 
 /// <summary>Where a query runs.</summary>
 /// <param name="Node">The member.</param>

@@ -2,7 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 
-namespace Quorate.FrontDoors.Sockets;
+namespace Quorate.Doors.Sockets;
 
 /// <summary>
 /// The sockets that clients connect to. A client that vanished without a word is noticed by the kernel's probes: HTTP/1.1 has no

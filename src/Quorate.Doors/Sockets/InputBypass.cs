@@ -1,7 +1,7 @@
 using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
 
-namespace Quorate.FrontDoors.Sockets;
+namespace Quorate.Doors.Sockets;
 
 /// <summary>
 /// A feature of a <see cref="SocketConnection"/>. A reader that has emptied the input pipe may await this instead of

@@ -1,6 +1,6 @@
 using System.Net.Sockets;
 
-namespace Quorate.FrontDoors.Sockets;
+namespace Quorate.Doors.Sockets;
 
 /// <summary>
 /// Closes a socket whose client may still be sending. The kernel answers input for a closed socket with a reset, and

@@ -3,13 +3,13 @@ using System.IO.Pipelines;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Common;
 using Quorate.Node;
 using Quorate.Node.Loop;
 using Quorate.Node.Sockets;
 using ReadResult = System.IO.Pipelines.ReadResult;
 
-namespace Quorate.FrontDoors.Sockets;
+namespace Quorate.Doors.Sockets;
 
 /// <summary>A connection's feature: which thread goes on when something has come or is to be sent. Without it that is the thread pool.</summary>
 internal interface IInlineSocket

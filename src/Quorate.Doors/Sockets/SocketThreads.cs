@@ -5,7 +5,7 @@ using Quorate.Node;
 using Quorate.Node.Health;
 using Quorate.Node.Sockets;
 
-namespace Quorate.FrontDoors.Sockets;
+namespace Quorate.Doors.Sockets;
 
 /// <summary>A socket that <see cref="SocketThreads"/> serve.</summary>
 internal interface IServedSocket

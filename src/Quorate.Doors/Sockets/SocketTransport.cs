@@ -3,7 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
 
-namespace Quorate.FrontDoors.Sockets;
+namespace Quorate.Doors.Sockets;
 
 /// <summary>Where Kestrel gets its connections from on Linux; elsewhere from its own transport.</summary>
 /// <param name="threadsOf">Returns the threads that serve the connections of an address.</param>

@@ -2,7 +2,7 @@ using System.IO.Pipelines;
 using System.Net.Sockets;
 using Quorate.Node.Sockets;
 
-namespace Quorate.FrontDoors.Sockets;
+namespace Quorate.Doors.Sockets;
 
 /// <summary>The output of a <see cref="SocketConnection"/>. Its user may bypass the pipe while that is empty.</summary>
 internal sealed class SocketWriter(PipeWriter pipe, SafeSocketHandle socket) : PipeWriter

@@ -2,7 +2,7 @@ using System.IO.Pipelines;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
 
-namespace Quorate.FrontDoors.Sockets;
+namespace Quorate.Doors.Sockets;
 
 /// <summary>A connection over a stream, such as TLS makes of a socket. Everything on it goes on on the thread pool.</summary>
 internal sealed class StreamConnection : DefaultConnectionContext

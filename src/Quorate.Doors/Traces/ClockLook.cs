@@ -1,6 +1,6 @@
 using System.Diagnostics;
 
-namespace Quorate.FrontDoors.Traces;
+namespace Quorate.Doors.Traces;
 
 /// <summary>One look at both clocks of this process, by which its stamps become nanoseconds of Unix time: those that are compared must come from the same look.</summary>
 /// <param name="Stamp">By <see cref="Stopwatch.GetTimestamp"/>.</param>

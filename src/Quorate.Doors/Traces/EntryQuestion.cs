@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.Node;
 
-namespace Quorate.FrontDoors.Traces;
+namespace Quorate.Doors.Traces;
 
 /// <summary>
 /// Asks a member over its peer port when entries of logs passed the stages there. Question: u8 (0x54) | u8 (1) | of each entry shard varuint, index varuint. Answer: the first two bytes |

@@ -3,7 +3,7 @@ using System.Net;
 using System.Net.Http.Headers;
 using Quorate.Node.Logging;
 
-namespace Quorate.FrontDoors.Traces;
+namespace Quorate.Doors.Traces;
 
 /// <summary>Where traces go.</summary>
 /// <param name="Url">Of OTLP/HTTP with its path; of OTLP/gRPC host and port count.</param>

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using System.Diagnostics;
 using Quorate.Core;
 
-namespace Quorate.FrontDoors.Traces;
+namespace Quorate.Doors.Traces;
 
 /// <summary>Who sends traces.</summary>
 /// <param name="Service">Its <c>service.name</c>.</param>

@@ -1,4 +1,4 @@
-namespace Quorate.FrontDoors.Dashboard.Reports;
+namespace Quorate.Doors.Traces;
 
 /// <summary>The last things of a kind, numbered from 1 on. Any thread.</summary>
 /// <param name="most">How many are kept.</param>

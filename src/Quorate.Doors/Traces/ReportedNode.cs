@@ -1,7 +1,7 @@
 using System.Net.Sockets;
 using Quorate.Node.Peers;
 
-namespace Quorate.FrontDoors.Dashboard.Reports;
+namespace Quorate.Doors.Traces;
 
 /// <summary>A node to ask.</summary>
 /// <param name="Name">What it is called; its id in the state.</param>

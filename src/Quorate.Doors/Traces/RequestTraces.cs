@@ -3,10 +3,9 @@ using System.Diagnostics;
 using System.Net.Sockets;
 using System.Threading.Channels;
 using Quorate.Core;
-using Quorate.FrontDoors.Dashboard.Reports;
 using Quorate.Node;
 
-namespace Quorate.FrontDoors.Traces;
+namespace Quorate.Doors.Traces;
 
 /// <summary>
 /// Says which requests are traced, and makes their traces: doors tell of a request when it has ended, a moment later the members are asked what they did with its entry, and the whole

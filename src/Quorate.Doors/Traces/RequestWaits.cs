@@ -1,4 +1,4 @@
-namespace Quorate.FrontDoors.Traces;
+namespace Quorate.Doors.Traces;
 
 /// <summary>What a request has waited for outside the node. No moment is counted twice.</summary>
 /// <param name="Receive">The wait for the client to send the request.</param>

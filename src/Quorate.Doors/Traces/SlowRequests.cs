@@ -1,8 +1,7 @@
 using System.Net;
-using Quorate.FrontDoors.Traces;
 using Quorate.Node;
 
-namespace Quorate.FrontDoors.Dashboard.Reports;
+namespace Quorate.Doors.Traces;
 
 /// <summary>A request that took long, was refused, or has an outcome that nobody knows.</summary>
 /// <param name="Door">Which door.</param>

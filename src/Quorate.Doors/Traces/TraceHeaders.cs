@@ -1,6 +1,6 @@
 using System.Diagnostics;
 
-namespace Quorate.FrontDoors.Traces;
+namespace Quorate.Doors.Traces;
 
 /// <summary>The headers of W3C Trace Context, with which a consumer continues the trace of a request.</summary>
 /// <param name="Parent">The value of <c>traceparent</c>.</param>

@@ -1,6 +1,6 @@
 using System.Net;
 
-namespace Quorate.FrontDoors.Traces;
+namespace Quorate.Doors.Traces;
 
 /// <summary>Attributes of spans that all doors have, by OpenTelemetry's names.</summary>
 internal static class TraceNames

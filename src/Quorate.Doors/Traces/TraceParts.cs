@@ -1,7 +1,7 @@
 using Quorate.Core;
 using Quorate.Node;
 
-namespace Quorate.FrontDoors.Traces;
+namespace Quorate.Doors.Traces;
 
 /// <summary>Makes the parts of a trace of what the nodes have stamped. Parts that took no time are left out.</summary>
 internal static class TraceParts

@@ -1,9 +1,8 @@
 using System.Collections.Immutable;
 using System.Diagnostics;
 using Quorate.Core;
-using Quorate.FrontDoors.Dashboard.Reports;
 
-namespace Quorate.FrontDoors.Traces;
+namespace Quorate.Doors.Traces;
 
 /// <summary>A request that is traced, as its door tells of it once it has ended.</summary>
 /// <param name="Name">Of its span, by OpenTelemetry's conventions for the protocol: <c>etcdserverpb.KV/Put</c>.</param>

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using Quorate.StateMachines.Transactions;
 
-namespace Quorate.FrontDoors.Transactions;
+namespace Quorate.Doors.Transactions;
 
 /// <summary>Appends the events of one kind of keyspace to the queues or topics of another. Thread-safe.</summary>
 internal interface IEventRelay

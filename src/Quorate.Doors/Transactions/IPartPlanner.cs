@@ -2,11 +2,11 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Quorate.Core;
-using Quorate.FrontDoors.Traces;
+using Quorate.Doors.Traces;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.Transactions;
 
-namespace Quorate.FrontDoors.Transactions;
+namespace Quorate.Doors.Transactions;
 
 /// <summary>Translates between the JSON of <c>POST /v1/transactions</c> and the parts of one kind's machine.</summary>
 internal interface IPartPlanner

@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Shards;
+using Quorate.Doors.Common;
+using Quorate.Doors.Shards;
 using Quorate.Node;
 using Quorate.Replication;
 using Quorate.StateMachines.Transactions;
 
-namespace Quorate.FrontDoors.Transactions;
+namespace Quorate.Doors.Transactions;
 
 /// <summary>A planner that needs more than a view of the first shard.</summary>
 internal interface IShardPlanner : IPartPlanner

@@ -4,7 +4,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Unicode;
 
-namespace Quorate.FrontDoors.Transactions;
+namespace Quorate.Doors.Transactions;
 
 /// <summary>Keys and values in JSON: a string for UTF-8 text, and <c>{"base64":"..."}</c> for any bytes.</summary>
 internal static class JsonBytes

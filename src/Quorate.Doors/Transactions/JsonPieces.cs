@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 
-namespace Quorate.FrontDoors.Transactions;
+namespace Quorate.Doors.Transactions;
 
 /// <summary>Writes JSON in small pieces, because its escapes can make a text six times as large.</summary>
 internal static class JsonPieces

@@ -1,9 +1,9 @@
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Common;
 using Quorate.Node;
 using Quorate.StateMachines.Transactions;
 
-namespace Quorate.FrontDoors.Transactions;
+namespace Quorate.Doors.Transactions;
 
 /// <summary>
 /// The pauses of one request that has met the lock of a transaction. They grow from 1 to 32 ms. A request that keeps

@@ -2,7 +2,7 @@ using System.Buffers.Text;
 using System.Text;
 using System.Text.Json;
 
-namespace Quorate.FrontDoors.Transactions;
+namespace Quorate.Doors.Transactions;
 
 /// <summary>
 /// Reads the fields of a request to <c>/v1/messages</c>. A field that is null counts as missing, and a wrong one throws

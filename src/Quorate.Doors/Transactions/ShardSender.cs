@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Shards;
+using Quorate.Doors.Common;
+using Quorate.Doors.Shards;
 using Quorate.Node;
 using Quorate.Replication;
 using Quorate.StateMachines.Transactions;
 
-namespace Quorate.FrontDoors.Transactions;
+namespace Quorate.Doors.Transactions;
 
 /// <summary>Encodes transaction commands for <see cref="ShardClient"/>, and decodes their replies.</summary>
 internal static class ShardSender

@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
 using System.Diagnostics;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Shards;
+using Quorate.Doors.Common;
+using Quorate.Doors.Shards;
 using Quorate.Node;
 using Quorate.StateMachines.Transactions;
 
-namespace Quorate.FrontDoors.Transactions;
+namespace Quorate.Doors.Transactions;
 
 /// <summary>The parts of a transaction, or why it has none.</summary>
 /// <param name="Parts">One for each shard.</param>

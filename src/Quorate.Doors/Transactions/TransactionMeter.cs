@@ -1,14 +1,14 @@
 using System.Collections.Immutable;
 using Quorate.Core;
-using Quorate.FrontDoors.Metrics;
-using Quorate.FrontDoors.Traces;
+using Quorate.Doors.Metrics;
+using Quorate.Doors.Traces;
 using Quorate.Node;
 using Quorate.Raft;
 using Quorate.Replication;
 using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.Transactions;
 
-namespace Quorate.FrontDoors.Transactions;
+namespace Quorate.Doors.Transactions;
 
 /// <summary>Counts the transactions of all drivers of one member, and writes the metrics. Thread-safe.</summary>
 internal sealed class TransactionMeter() : CallMeter("transaction", Endings.Length)

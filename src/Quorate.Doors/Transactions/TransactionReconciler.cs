@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Common;
 using Quorate.Node;
 using Quorate.Node.Logging;
 using Quorate.Replication;
 using Quorate.StateMachines.Transactions;
 
-namespace Quorate.FrontDoors.Transactions;
+namespace Quorate.Doors.Transactions;
 
 /// <summary>
 /// Carries the messages of <see cref="TransactionRecovery"/> for the shards that this member leads: it settles the

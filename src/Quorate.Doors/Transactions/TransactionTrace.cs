@@ -2,14 +2,14 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Diagnostics;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Traces;
+using Quorate.Doors.Common;
+using Quorate.Doors.Traces;
 using Quorate.Node;
 using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.Transactions;
 using static Quorate.StateMachines.Transactions.TransactionCommand;
 
-namespace Quorate.FrontDoors.Transactions;
+namespace Quorate.Doors.Transactions;
 
 /// <summary>The trace of one transaction, with a span for each command that its driver sends.</summary>
 internal sealed class TransactionTrace

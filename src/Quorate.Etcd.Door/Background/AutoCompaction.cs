@@ -1,6 +1,6 @@
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Etcd.Door;
 
 /// <summary>
 /// When automatic compaction compacts, and what: the rules of etcd's --auto-compaction-mode, without a clock of its own.

@@ -3,11 +3,12 @@ using Quorate.Node;
 using Quorate.Node.Logging;
 using Quorate.Raft;
 using Quorate.Replication;
+using Quorate.Rpc;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Etcd.Door;
 
 /// <summary>
 /// Carries <see cref="AutoCompaction"/> out for all keyspaces, by the clock. There may be thousands, most of them idle: one whose log has not got on costs no look into its store, and none has a door

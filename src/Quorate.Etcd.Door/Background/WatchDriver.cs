@@ -1,7 +1,8 @@
 using Quorate.Node;
 using Quorate.Node.Health;
+using Quorate.Rpc;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Etcd.Door;
 
 /// <summary>Calls a hub when there is something to tell: on the thread pool, woken by the node's loop.</summary>
 internal sealed class WatchDriver : IAsyncDisposable

@@ -3,9 +3,10 @@ using Google.Protobuf;
 using Google.Protobuf.Collections;
 using Quorate.Core;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Rpc;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Etcd.Door;
 
 /// <summary>etcd's messages to the machine's commands and queries, and the machine's replies back.</summary>
 /// <remarks>

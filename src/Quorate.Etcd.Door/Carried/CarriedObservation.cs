@@ -1,7 +1,8 @@
 using Google.Protobuf;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Rpc;
 
-namespace Quorate.FrontDoors.Routing;
+namespace Quorate.Etcd.Door;
 
 /// <summary>An election that is observed: whoever is asked anew begins with the leader of that moment, whom the client may know.</summary>
 /// <param name="request">What was asked for; null: nothing yet.</param>

@@ -1,6 +1,7 @@
 using Google.Protobuf;
+using Quorate.Rpc;
 
-namespace Quorate.FrontDoors.Routing;
+namespace Quorate.Etcd.Door;
 
 /// <summary>Renewals of leases: each stands alone, and twice does no harm. They are answered in their order.</summary>
 /// <param name="unanswered">Those that another member has left open.</param>

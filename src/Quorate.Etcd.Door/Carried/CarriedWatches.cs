@@ -1,7 +1,8 @@
 using Google.Protobuf;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Rpc;
 
-namespace Quorate.FrontDoors.Routing;
+namespace Quorate.Etcd.Door;
 
 /// <summary>
 /// Watches, each with its id and the revision after the last one that its client was told of. That follows from the headers: a response of events tells all up to its header's revision,

@@ -1,8 +1,8 @@
 using Quorate.Core;
-using Quorate.FrontDoors.Http2;
+using Quorate.Rpc.Http2;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Etcd.Door;
 
 /// <summary>
 /// The answer to a <see cref="DirectRequests">direct request</see> - a PutResponse, RangeResponse or TxnResponse - from where the node has its parts

@@ -1,7 +1,7 @@
 using Quorate.Core;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Etcd.Door;
 
 /// <summary>Which of the <see cref="DirectRequests"/> an RPC takes.</summary>
 internal enum DirectForm : byte

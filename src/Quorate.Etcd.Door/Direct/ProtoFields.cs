@@ -1,4 +1,4 @@
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Etcd.Door;
 
 /// <summary>
 /// Walks the fields of a message where it lies (protobuf.dev, "Encoding"): numbers and bytes, which are all that etcd's requests have. Whatever else there is,

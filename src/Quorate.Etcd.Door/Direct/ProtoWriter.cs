@@ -1,6 +1,6 @@
 using System.Numerics;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Etcd.Door;
 
 /// <summary>Bytes that fields of a message take, with a field number below 16; 0 for what is left out, as zeros and empty bytes are.</summary>
 internal static class ProtoSize

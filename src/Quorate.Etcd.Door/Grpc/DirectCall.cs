@@ -4,12 +4,13 @@ using System.Runtime.CompilerServices;
 using Google.Protobuf;
 using Quorate.Core;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Http2;
 using Quorate.Node;
 using Quorate.Replication;
+using Quorate.Rpc;
+using Quorate.Rpc.Http2;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Etcd.Door;
 
 /// <summary>
 /// A hot unary call on its way from its request's bytes to its answer's, without messages and tasks in between. It belongs to a stream and serves one call

@@ -1,7 +1,8 @@
 using System.Buffers;
-using Quorate.FrontDoors.Http2;
+using Quorate.Rpc;
+using Quorate.Rpc.Http2;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Etcd.Door;
 
 /// <summary>Passes the small requests of one RPC to the <see cref="DirectCall"/> of their stream.</summary>
 internal sealed class DirectPath(EtcdService service, DirectForm form) : IDirectPath

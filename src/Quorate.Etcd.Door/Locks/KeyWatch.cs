@@ -1,7 +1,8 @@
 using Google.Protobuf;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Rpc;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Etcd.Door;
 
 /// <summary>Watches of a handler of this service: what a client's stream would be told, without the stream.</summary>
 internal sealed class KeyWatch : IDisposable

@@ -2,7 +2,7 @@ using System.Globalization;
 using Google.Protobuf;
 using Quorate.FrontDoors.Etcd.Protos;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Etcd.Door;
 
 /// <summary>
 /// A key in the queue of a lock or an election. The queue is all keys under <c>name/</c>, in order of their create revisions;

@@ -1,9 +1,10 @@
 using Quorate.Core;
 using Quorate.Node;
 using Quorate.Replication;
+using Quorate.Rpc;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Etcd.Door;
 
 // What a DirectCall asks for: the steps of Put, Txn and Range for requests without a message.
 internal sealed partial class EtcdService

@@ -1,11 +1,11 @@
 using Google.Protobuf;
 using Quorate.Core;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Routing;
 using Quorate.Replication;
+using Quorate.Rpc;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Etcd.Door;
 
 // v3electionpb.Election.
 internal sealed partial class EtcdService

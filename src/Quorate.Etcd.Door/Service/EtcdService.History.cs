@@ -1,10 +1,11 @@
 using Quorate.Core;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Replication;
+using Quorate.Rpc;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Etcd.Door;
 
 // The history of the keys: its hash, its bounds, and automatic compaction.
 internal sealed partial class EtcdService

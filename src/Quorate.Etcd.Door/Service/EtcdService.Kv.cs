@@ -2,10 +2,11 @@ using System.Runtime.CompilerServices;
 using Quorate.Core;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Replication;
+using Quorate.Rpc;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Etcd.Door;
 
 // etcdserverpb.KV.
 internal sealed partial class EtcdService

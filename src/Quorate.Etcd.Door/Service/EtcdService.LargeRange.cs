@@ -4,10 +4,11 @@ using Quorate.Core;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Node;
 using Quorate.Replication;
+using Quorate.Rpc;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Etcd.Door;
 
 // Answers that may be large. Beyond a page they take what they hold of the memory that all requests share, before they hold it and until they have been
 // sent, and are sent in parts. A range in order of key holds a page of it, whatever its size: its rest is walked twice, to measure and to send it.

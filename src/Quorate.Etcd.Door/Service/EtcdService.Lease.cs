@@ -1,13 +1,13 @@
 using System.Diagnostics.CodeAnalysis;
 using Quorate.Core;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Routing;
 using Quorate.Node;
 using Quorate.Replication;
+using Quorate.Rpc;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Etcd.Door;
 
 // etcdserverpb.Lease. Time passes by the shard's clock, which the log carries: this node's clock decides nothing.
 internal sealed partial class EtcdService

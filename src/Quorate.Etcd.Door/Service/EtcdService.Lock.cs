@@ -1,7 +1,8 @@
 using Google.Protobuf;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Rpc;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Etcd.Door;
 
 // v3lockpb.Lock.
 internal sealed partial class EtcdService

@@ -2,10 +2,11 @@ using Google.Protobuf;
 using Quorate.Core;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Replication;
+using Quorate.Rpc;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Etcd.Door;
 
 // The queue that locks and elections are made of, from ordinary transactions, reads and watches: nothing is kept in this node.
 internal sealed partial class EtcdService

@@ -1,9 +1,10 @@
 using Quorate.Core;
 using Quorate.Replication;
+using Quorate.Rpc;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Etcd.Door;
 
 // The quota: looked at before a request is proposed, as in etcd. The alarm is replicated; the machine then refuses for all members.
 internal sealed partial class EtcdService

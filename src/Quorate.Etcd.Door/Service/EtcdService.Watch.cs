@@ -1,12 +1,12 @@
 using Google.Protobuf;
 using Quorate.Core;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Routing;
 using Quorate.Node;
 using Quorate.Replication;
+using Quorate.Rpc;
 using Quorate.StateMachines.Common;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Etcd.Door;
 
 // etcdserverpb.Watch. What it is about is in Watch/: this is a stream's loop around its session.
 internal sealed partial class EtcdService

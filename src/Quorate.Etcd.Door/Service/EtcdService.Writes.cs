@@ -2,10 +2,11 @@ using Google.Protobuf;
 using Quorate.Core;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Replication;
+using Quorate.Rpc;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Etcd.Door;
 
 // Writes that look at keys, or answer with them. All members must apply them, so what they cost is counted on this member's state first, in turns with other long
 // walks; and the memory for the answer is taken before anything happens, since afterwards it would be too late to refuse.

@@ -2,9 +2,10 @@ using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using Quorate.Core;
 using Quorate.Node;
+using Quorate.Rpc;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Etcd.Door;
 
 /// <summary>
 /// Serves the keys, leases, watches, locks and elections of one etcd keyspace. Its <see cref="RpcService"/> has checked

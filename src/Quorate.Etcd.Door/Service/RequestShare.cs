@@ -1,7 +1,7 @@
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Common;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Etcd.Door;
 
 /// <summary>What one request has taken of the <see cref="RequestMemory"/>. One thread at a time, but for the end.</summary>
 /// <param name="memory">The budget of all doors.</param>

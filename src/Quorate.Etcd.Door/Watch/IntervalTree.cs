@@ -1,4 +1,4 @@
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Etcd.Door;
 
 /// <summary>
 /// Watchers of ranges: a treap ordered by the ranges' starts, in which each node knows the furthest end below it. Finding the

@@ -1,8 +1,9 @@
 using Quorate.Core;
+using Quorate.Rpc;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Etcd.Door;
 
 /// <summary>
 /// Authorizes the watches of one stream again after a change of users, if the cluster is locked or the caller is one of

@@ -1,7 +1,7 @@
 using Quorate.Core;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Etcd.Door;
 
 /// <summary>
 /// Tells the watchers of one shard what happens: reads new changes from a view once, whoever watches them. Passive: it works

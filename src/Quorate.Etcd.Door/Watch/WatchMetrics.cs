@@ -1,4 +1,6 @@
-namespace Quorate.FrontDoors.Metrics;
+using Quorate.Doors.Metrics;
+
+namespace Quorate.Etcd.Door;
 
 /// <summary>The watchers of all etcd keyspaces on a member.</summary>
 internal static class WatchMetrics

@@ -3,7 +3,7 @@ using Quorate.Core;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Etcd.Door;
 
 /// <summary>
 /// One pass over new changes for a set of watchers: each change is read, and its event encoded, once, and only if somebody wants it.

@@ -1,6 +1,6 @@
 using Google.Protobuf;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Etcd.Door;
 
 /// <summary>One watch of one stream: what it wants, and how far it was told.</summary>
 internal sealed class Watcher

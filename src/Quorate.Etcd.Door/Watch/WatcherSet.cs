@@ -1,6 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Etcd.Door;
 
 /// <summary>Watchers by what they watch: finds those of a key at the cost of those found, however many there are.</summary>
 internal sealed class WatcherSet

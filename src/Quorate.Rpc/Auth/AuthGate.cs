@@ -4,7 +4,7 @@ using Quorate.StateMachines;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Rpc;
 
 /// <summary>
 /// What this door knows of users: finds out who sends a request, and judges reads against the view they are made of. Any thread.

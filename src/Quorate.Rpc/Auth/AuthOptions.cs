@@ -1,6 +1,6 @@
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Common;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Rpc;
 
 /// <summary>How users show who they are.</summary>
 public sealed record AuthOptions

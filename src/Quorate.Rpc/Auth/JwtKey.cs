@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Quorate.Node.Files;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Rpc;
 
 /// <summary>A key, and the one method that it is used with (RFC 7518, 3.1). Any thread.</summary>
 public sealed class JwtKey : IDisposable

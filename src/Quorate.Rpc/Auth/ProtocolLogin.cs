@@ -2,7 +2,7 @@ using System.Text;
 using Quorate.Core;
 using Quorate.StateMachines;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Rpc;
 
 /// <summary>
 /// The token of a user that a keyspace's own protocol manages: name and password, as in HTTP's Basic scheme (RFC 7617).

@@ -1,4 +1,4 @@
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Rpc;
 
 /// <summary>Who may call an RPC while users are asked for; etcd 3.7's rules but for <see cref="BeforeLogin"/>.</summary>
 internal enum RpcAccess

@@ -5,7 +5,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Quorate.Core;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Rpc;
 
 /// <summary>
 /// Tokens that say themselves whom they are of: JSON Web Tokens (RFC 7519) with etcd's claims, username, revision and exp. Any member that has

@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Rpc;
 
 /// <summary>
 /// Which tokens were used here, so that those in use are renewed from time to time, and not with each request. Any thread.

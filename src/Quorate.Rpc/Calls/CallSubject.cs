@@ -2,7 +2,7 @@ using Google.Protobuf;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Node;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Rpc;
 
 /// <summary>What there is to tell of a call if it turns out to be slow, or is refused.</summary>
 internal abstract class CallSubject

@@ -1,4 +1,4 @@
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Rpc;
 
 /// <summary>The etcd version this door claims: clients switch features on by it, so it names the API we serve.</summary>
 public static class EtcdVersion

@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Text;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Rpc;
 
 /// <summary>The outcomes a gRPC call can have. Names and numbers are the protocol's (grpc.io, "Status codes").</summary>
 public enum GrpcStatus

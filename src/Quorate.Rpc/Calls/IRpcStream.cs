@@ -1,7 +1,6 @@
 using Google.Protobuf;
-using Quorate.FrontDoors.Routing;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Rpc;
 
 /// <summary>A streaming RPC's way to its caller, whatever the transport. One handler uses it, one call at a time; <see cref="IWakeSignal.Wake"/>: anyone.</summary>
 /// <remarks>A read may be under way while the others are used: the two directions are independent.</remarks>

@@ -1,4 +1,4 @@
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Rpc;
 
 /// <summary>What a handler waits on until something may have happened. One waits, anyone wakes.</summary>
 internal interface IWakeSignal

@@ -1,7 +1,7 @@
 using Microsoft.AspNetCore.Http;
-using Quorate.FrontDoors.Host;
+using Quorate.Doors.Host;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Rpc;
 
 /// <summary>
 /// Which keyspace a request is for: its port's, the one in its path (<c>/keyspaces/NAME/v3/...</c>), or the one in its metadata or

@@ -1,10 +1,10 @@
 using System.Globalization;
 using Quorate.Core;
-using Quorate.FrontDoors.Host;
+using Quorate.Doors.Host;
 using Quorate.Replication;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Rpc;
 
 /// <summary>How fresh a caller wants what he reads, by metadata, HTTP header or port. Who has said so himself is told what he was given.</summary>
 internal sealed class ReadWish

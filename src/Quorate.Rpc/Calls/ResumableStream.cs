@@ -1,6 +1,6 @@
 using Google.Protobuf;
 
-namespace Quorate.FrontDoors.Routing;
+namespace Quorate.Rpc;
 
 /// <summary>
 /// What a client has asked for by a stream and was told, as far as another member must know it that goes on with the stream. It sees each message, whichever way it goes; so when a member

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Host;
+using Quorate.Doors.Common;
+using Quorate.Doors.Host;
 using Quorate.Node;
 using Quorate.Replication;
 using Quorate.StateMachines;
@@ -9,7 +9,7 @@ using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Rpc;
 
 /// <summary>Why an RPC was refused or failed, in etcd's words. Clients match the text, not only the status.</summary>
 /// <param name="Status">The gRPC status.</param>

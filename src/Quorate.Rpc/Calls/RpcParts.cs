@@ -1,6 +1,6 @@
 using Google.Protobuf;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Rpc;
 
 /// <summary>An answer too large to be in memory at once: messages of one type that are the answer when merged in order.</summary>
 /// <param name="Size">Bytes of all messages encoded; a gRPC message tells its length first.</param>

@@ -1,6 +1,6 @@
 using Google.Protobuf;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Rpc;
 
 /// <summary>An answer, whole or in parts, or an error.</summary>
 internal readonly record struct RpcResult

@@ -4,7 +4,7 @@ using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Rpc;
 
 /// <summary>Translates the replies that keyspaces of all kinds and the cluster's records give.</summary>
 internal static class SharedMessages

@@ -1,6 +1,6 @@
 using System.Threading.Tasks.Sources;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Rpc;
 
 /// <summary>One waits, anyone wakes. A wake without a wait is kept for the next; several count as one. Nothing is allocated.</summary>
 internal sealed class WakeSignal : IWakeSignal, IValueTaskSource

@@ -1,9 +1,9 @@
 using System.Collections.Concurrent;
-using Quorate.FrontDoors.Http2;
-using Quorate.FrontDoors.Metrics;
-using Quorate.FrontDoors.Routing;
+using Quorate.Rpc.Http2;
+using Quorate.Rpc.Metrics;
+using Quorate.Rpc.Routing;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Rpc;
 
 /// <summary>gRPC over our own HTTP/2 (grpc.io, PROTOCOL-HTTP2): finds what serves a call, reads its messages, sends the answer and the status.</summary>
 internal sealed class GrpcAdaptor

@@ -2,16 +2,16 @@ using System.Buffers;
 using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using Google.Protobuf;
-using Quorate.FrontDoors.Dashboard.Reports;
+using Quorate.Doors.Host;
+using Quorate.Doors.Limits;
+using Quorate.Doors.Traces;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Http2;
-using Quorate.FrontDoors.Limits;
-using Quorate.FrontDoors.Metrics;
-using Quorate.FrontDoors.Routing;
 using Quorate.Node;
+using Quorate.Rpc.Http2;
+using Quorate.Rpc.Metrics;
+using Quorate.Rpc.Routing;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Rpc;
 
 /// <summary>One RPC of one door, as its calls come over gRPC.</summary>
 internal abstract class GrpcRoute(RpcService service, int maxMessageBytes, DoorMeters meters, RpcMeter meter) : IHttp2Call

@@ -1,12 +1,11 @@
 using System.Runtime.CompilerServices;
 using Google.Protobuf;
 using Quorate.Core;
-using Quorate.FrontDoors.Http2;
-using Quorate.FrontDoors.Limits;
-using Quorate.FrontDoors.Metrics;
-using Quorate.FrontDoors.Routing;
+using Quorate.Doors.Limits;
+using Quorate.Rpc.Http2;
+using Quorate.Rpc.Metrics;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Rpc;
 
 /// <summary>A streaming RPC over one stream of HTTP/2: its body brings requests, the response's body takes the answers.</summary>
 internal sealed class GrpcStream : IRpcStream

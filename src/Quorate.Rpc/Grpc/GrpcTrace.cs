@@ -1,10 +1,9 @@
 using System.Diagnostics;
-using Quorate.FrontDoors.Dashboard.Reports;
-using Quorate.FrontDoors.Http2;
-using Quorate.FrontDoors.Metrics;
-using Quorate.FrontDoors.Traces;
+using Quorate.Doors.Traces;
+using Quorate.Rpc.Http2;
+using Quorate.Rpc.Metrics;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Rpc;
 
 /// <summary>A call over gRPC as a span, by OpenTelemetry's conventions for it (semantic conventions 1.45, "gRPC").</summary>
 internal static class GrpcTrace

@@ -1,7 +1,7 @@
 using System.Buffers;
-using Quorate.FrontDoors.Http2;
+using Quorate.Rpc.Http2;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Rpc;
 
 /// <summary>Serves the common requests of one RPC from their bytes, without building a message.</summary>
 internal interface IDirectPath

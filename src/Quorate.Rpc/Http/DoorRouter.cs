@@ -1,10 +1,9 @@
 using System.Text;
 using Microsoft.AspNetCore.Http;
-using Quorate.FrontDoors.Etcd;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Transactions;
+using Quorate.Doors.Host;
+using Quorate.Rpc.Transactions;
 
-namespace Quorate.FrontDoors.Http;
+namespace Quorate.Rpc.Http;
 
 /// <summary>Which of the door's parts serves a request that is not gRPC: by the port it came in by, and by what it is.</summary>
 internal sealed class DoorRouter

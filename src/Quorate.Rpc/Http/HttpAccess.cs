@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Text;
 using Microsoft.AspNetCore.Http;
 
-namespace Quorate.FrontDoors.Http;
+namespace Quorate.Rpc.Http;
 
 /// <summary>
 /// Which plain HTTP requests are let in: those that call the server by a name that is allowed (a page of a foreign site cannot then

@@ -5,11 +5,11 @@ using System.Net.Security;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Http2;
+using Quorate.Doors.Host;
 using Quorate.Node.Logging;
+using Quorate.Rpc.Http2;
 
-namespace Quorate.FrontDoors.Http;
+namespace Quorate.Rpc.Http;
 
 /// <summary>
 /// Where connections of clients that speak HTTP come in: HTTP/2 is our own, HTTP/1.1 is Kestrel's. Over TLS they have chosen by ALPN; in the clear their first bytes tell, which
@@ -106,10 +106,10 @@ internal sealed class HttpEntry(DoorHost host, IHttp2Server server, ConnectionLi
     private static Protocol Classify(in ReadOnlySequence<byte> bytes)
     {
         if (bytes.IsEmpty) { return Protocol.Undecided; }
-        Span<byte> first = stackalloc byte[Http2.Http2.Preface.Length];
+        Span<byte> first = stackalloc byte[Http2.Preface.Length];
         int length = (int)Math.Min(first.Length, bytes.Length);
         bytes.Slice(0, length).CopyTo(first);
-        int same = first[..length].CommonPrefixLength(Http2.Http2.Preface); // No HTTP/1.1 request can start with it.
+        int same = first[..length].CommonPrefixLength(Http2.Preface); // No HTTP/1.1 request can start with it.
         if (same == first.Length) { return Protocol.Http2; }
         if (same == length) { return Protocol.Undecided; }
 

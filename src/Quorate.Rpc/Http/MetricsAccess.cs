@@ -1,10 +1,9 @@
 using Microsoft.AspNetCore.Http;
-using Quorate.FrontDoors.Audit;
-using Quorate.FrontDoors.Dashboard;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Doors.Audit;
+using Quorate.Doors.Dashboard;
 using Quorate.StateMachines.Cluster;
 
-namespace Quorate.FrontDoors.Http;
+namespace Quorate.Rpc.Http;
 
 /// <summary>
 /// Decides whose topics and consumer groups a reader of <c>/metrics</c> may see by name. A locked cluster names them

@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using System.Text;
 using Microsoft.AspNetCore.Http;
-using Quorate.FrontDoors.Etcd;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Metrics;
+using Quorate.Doors.Host;
+using Quorate.Doors.Metrics;
+using Quorate.Rpc.Metrics;
 
-namespace Quorate.FrontDoors.Http;
+namespace Quorate.Rpc.Http;
 
 /// <summary>The plain HTTP pages that etcd's clients, load balancers, probes and Prometheus ask for: version, health, metrics.</summary>
 internal sealed class StatusPages

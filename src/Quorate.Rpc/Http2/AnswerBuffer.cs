@@ -1,6 +1,6 @@
 using System.Buffers;
 
-namespace Quorate.FrontDoors.Http2;
+namespace Quorate.Rpc.Http2;
 
 /// <summary>What was written to a stream and is not sent yet. A flush that is given up has sent a part of it: the next one goes on there, or the client would take the start for the rest.</summary>
 /// <param name="stream">The stream.</param>

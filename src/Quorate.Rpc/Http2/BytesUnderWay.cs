@@ -1,10 +1,12 @@
-namespace Quorate.FrontDoors.Http2;
+using Quorate.Doors.Common;
+
+namespace Quorate.Rpc.Http2;
 
 /// <summary>Counts what is held for calls to another member: requests until they are answered, and answers until they are passed on. Any thread.</summary>
 /// <param name="most">From here on nothing is begun.</param>
 /// <param name="all">Counts the same for all members together; null: this one does.</param>
 /// <param name="memory">The budget that the bytes count against, if any.</param>
-internal sealed class BytesUnderWay(long most, BytesUnderWay? all = null, Common.RequestMemory? memory = null)
+internal sealed class BytesUnderWay(long most, BytesUnderWay? all = null, RequestMemory? memory = null)
 {
     private const int QuietFraction = 64;
 

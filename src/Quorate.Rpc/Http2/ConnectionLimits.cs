@@ -1,6 +1,6 @@
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Common;
 
-namespace Quorate.FrontDoors.Http2;
+namespace Quorate.Rpc.Http2;
 
 /// <summary>What a connection may make us hold and do.</summary>
 internal sealed record ConnectionLimits

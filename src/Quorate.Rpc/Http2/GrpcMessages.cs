@@ -4,9 +4,8 @@ using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
 using Google.Protobuf;
 using Quorate.Core;
-using Quorate.FrontDoors.Etcd;
 
-namespace Quorate.FrontDoors.Http2;
+namespace Quorate.Rpc.Http2;
 
 /// <summary>Messages as gRPC frames them: a zero byte (or 1: compressed), the length big-endian, the message.</summary>
 internal static class GrpcMessages

@@ -1,7 +1,7 @@
 using System.Text;
 using Quorate.Core;
 
-namespace Quorate.FrontDoors.Http2;
+namespace Quorate.Rpc.Http2;
 
 /// <summary>Headers of a request, encoded so that no table is needed to read them.</summary>
 internal sealed class HeaderBlock

@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace Quorate.FrontDoors.Http2;
+namespace Quorate.Rpc.Http2;
 
 /// <summary>What a header block is decoded into.</summary>
 internal interface IHeaderSink

@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace Quorate.FrontDoors.Http2;
+namespace Quorate.Rpc.Http2;
 
 /// <summary>The headers that anything here looks at.</summary>
 internal enum HeaderName : byte

@@ -1,4 +1,4 @@
-namespace Quorate.FrontDoors.Http2;
+namespace Quorate.Rpc.Http2;
 
 /// <summary>HPACK's Huffman code (RFC 7541, appendix B). It is canonical, so the lengths of its codes say all.</summary>
 internal static class HpackHuffman

@@ -1,4 +1,4 @@
-namespace Quorate.FrontDoors.Http2;
+namespace Quorate.Rpc.Http2;
 
 /// <summary>The headers that HPACK gives numbers to, from 1 (RFC 7541, appendix A).</summary>
 internal static class HpackStaticTable

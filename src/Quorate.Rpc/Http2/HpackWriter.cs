@@ -1,4 +1,4 @@
-namespace Quorate.FrontDoors.Http2;
+namespace Quorate.Rpc.Http2;
 
 /// <summary>Writes headers so that no table is needed to read them: as literals without indexing, their names spelled out (RFC 7541, 6.2.2).</summary>
 internal static class HpackWriter

@@ -4,10 +4,10 @@ using System.IO.Pipelines;
 using System.Runtime.InteropServices;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
-using Quorate.FrontDoors.Sockets;
+using Quorate.Doors.Sockets;
 using Quorate.StateMachines.Cluster;
 
-namespace Quorate.FrontDoors.Http2;
+namespace Quorate.Rpc.Http2;
 
 /// <summary>
 /// The client's side of a connection to another member, on which that serves as <see cref="Http2Connection"/> does. Any thread begins calls; one loop reads the answers, and who

@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.IO.Pipelines;
 
-namespace Quorate.FrontDoors.Http2;
+namespace Quorate.Rpc.Http2;
 
 /*
  * The answers' way. Frames are written under the lock into the connection's pipe. While the client takes nothing, and the pipe is full, what answers and

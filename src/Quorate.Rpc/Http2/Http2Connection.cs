@@ -7,13 +7,12 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http.Features;
 using Quorate.Core;
-using Quorate.FrontDoors.Etcd;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Limits;
-using Quorate.FrontDoors.Sockets;
+using Quorate.Doors.Host;
+using Quorate.Doors.Limits;
+using Quorate.Doors.Sockets;
 using Quorate.Node.Loop;
 
-namespace Quorate.FrontDoors.Http2;
+namespace Quorate.Rpc.Http2;
 
 /// <summary>
 /// The server's side of one HTTP/2 connection (RFC 9113; grpc.io, PROTOCOL-HTTP2). One loop reads frames and starts calls, on its own thread

@@ -1,4 +1,4 @@
-namespace Quorate.FrontDoors.Http2;
+namespace Quorate.Rpc.Http2;
 
 /// <summary>Kinds of frames (RFC 9113, 6).</summary>
 internal enum FrameKind : byte

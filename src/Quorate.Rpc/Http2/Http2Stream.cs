@@ -2,8 +2,9 @@ using System.Buffers;
 using System.Diagnostics.CodeAnalysis;
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Http;
+using Quorate.Doors.Host;
 
-namespace Quorate.FrontDoors.Http2;
+namespace Quorate.Rpc.Http2;
 
 /// <summary>One call: its headers, the rest of its request, and the way of its answer. Its methods may be called from any thread, by one caller at a time.</summary>
 [SuppressMessage("Design", "CA1001", Justification = "A token source whose wait handle nobody asks for, and whose timer is stopped, holds nothing to release.")]
@@ -64,7 +65,7 @@ internal sealed class Http2Stream : IHeaderSink
     public string? OwnLease { get; set; }
 
     /// <summary>What another member must know to go on with the call; null: it cannot.</summary>
-    public Routing.ResumableStream? Carried { get; set; }
+    public ResumableStream? Carried { get; set; }
 
     /// <summary>The user that the client's certificate names; null if it names nobody. Another member that has sent the call on says so, and is believed; whatever a client says is not.</summary>
     public string? User => Connection.IsOfMember ? _toldUser : Connection.User;
@@ -153,10 +154,10 @@ internal sealed class Http2Stream : IHeaderSink
         to.Add("authorization"u8, Authorization);
         to.Add("quorate-keyspace"u8, Keyspace);
         to.Add("traceparent"u8, TraceParent);
-        to.Add("quorate-read"u8, ReadLevel ?? Host.ReadLevelText.Of(Connection.Port?.ReadLevel));
+        to.Add("quorate-read"u8, ReadLevel ?? ReadLevelText.Of(Connection.Port?.ReadLevel));
         to.Add("quorate-lease"u8, OwnLease);
         to.Add("quorate-client"u8, Client);
-        to.Add("quorate-user"u8, User is { } user ? Etcd.GrpcMessageText.Encode(user) : null);
+        to.Add("quorate-user"u8, User is { } user ? GrpcMessageText.Encode(user) : null);
     }
 
     /// <inheritdoc/>
@@ -181,7 +182,7 @@ internal sealed class Http2Stream : IHeaderSink
             case HeaderName.ReadLevel: ReadLevel = value; break;
             case HeaderName.OwnLease: OwnLease = Connection.IsOfMember ? value : null; break; // It is revoked in the server's name.
             case HeaderName.Client: _toldClient = Connection.IsOfMember ? value : null; break;
-            case HeaderName.User: _toldUser = Etcd.GrpcMessageText.Decode(value); break;
+            case HeaderName.User: _toldUser = GrpcMessageText.Decode(value); break;
             default: break;
         }
     }

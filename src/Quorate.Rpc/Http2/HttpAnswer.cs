@@ -7,7 +7,7 @@ using Microsoft.Extensions.Primitives;
 using Microsoft.Net.Http.Headers;
 using Quorate.Core;
 
-namespace Quorate.FrontDoors.Http2;
+namespace Quorate.Rpc.Http2;
 
 /// <summary>The answer to a request that is not gRPC. Headers go with the first flush, what was written as fast as the client takes it.</summary>
 /// <param name="stream">The request.</param>

@@ -7,7 +7,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 using Quorate.Core;
 
-namespace Quorate.FrontDoors.Http2;
+namespace Quorate.Rpc.Http2;
 
 /// <summary>One request that is not gRPC: makes of its stream what the gateway and the pages get from Kestrel, an <see cref="HttpContext"/>.</summary>
 internal sealed class HttpExchange(IHttp2Server server, Http2Stream stream) : IHttp2Call, IHttpRequestLifetimeFeature, IHttpMinResponseDataRateFeature
@@ -108,8 +108,8 @@ internal sealed class HttpExchange(IHttp2Server server, Http2Stream stream) : IH
         if (stream.Authority is { } authority) { request.Headers.Host = authority; }
         if (stream.ContentType is { } type) { request.Headers.ContentType = type; }
         if (stream.Authorization is { } authorization) { request.Headers.Authorization = authorization; }
-        if (stream.Keyspace is { } keyspace) { request.Headers[Etcd.KeyspaceChoice.Header] = keyspace; }
-        if (stream.ReadLevel is { } level) { request.Headers[Etcd.ReadWish.Header] = level; }
+        if (stream.Keyspace is { } keyspace) { request.Headers[KeyspaceChoice.Header] = keyspace; }
+        if (stream.ReadLevel is { } level) { request.Headers[ReadWish.Header] = level; }
         if (stream.TraceParent is { } parent) { request.Headers.TraceParent = parent; }
         return request;
     }

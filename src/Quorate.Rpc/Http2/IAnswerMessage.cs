@@ -1,6 +1,6 @@
 using Google.Protobuf;
 
-namespace Quorate.FrontDoors.Http2;
+namespace Quorate.Rpc.Http2;
 
 /// <summary>The message of an answer, which is written once, to where it is sent from.</summary>
 internal interface IAnswerMessage

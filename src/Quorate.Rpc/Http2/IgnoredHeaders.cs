@@ -1,4 +1,4 @@
-namespace Quorate.FrontDoors.Http2;
+namespace Quorate.Rpc.Http2;
 
 /// <summary>Discards headers that are decoded only to keep the HPACK table current.</summary>
 internal sealed class IgnoredHeaders : IHeaderSink

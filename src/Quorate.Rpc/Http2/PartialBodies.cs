@@ -1,8 +1,8 @@
 using System.Buffers;
 using Microsoft.AspNetCore.Connections;
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Common;
 
-namespace Quorate.FrontDoors.Http2;
+namespace Quorate.Rpc.Http2;
 
 /// <summary>
 /// Collects the unary requests of one connection that arrive in several frames, and counts them against the memory

@@ -1,7 +1,7 @@
 using System.Threading.Tasks.Sources;
 using Quorate.Core;
 
-namespace Quorate.FrontDoors.Http2;
+namespace Quorate.Rpc.Http2;
 
 /// <summary>What has become of a <see cref="SentCall"/>.</summary>
 internal enum SentCallEnd

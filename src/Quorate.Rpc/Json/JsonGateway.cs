@@ -7,14 +7,13 @@ using Google.Protobuf;
 using Google.Protobuf.Reflection;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Dashboard.Reports;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Limits;
-using Quorate.FrontDoors.Routing;
-using Quorate.FrontDoors.Traces;
+using Quorate.Doors.Common;
+using Quorate.Doors.Host;
+using Quorate.Doors.Limits;
+using Quorate.Doors.Traces;
+using Quorate.Rpc.Routing;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Rpc;
 
 /// <summary>The JSON face of the RPCs: POST of a request's message as JSON, in the shape of etcd's grpc-gateway.</summary>
 internal sealed class JsonGateway

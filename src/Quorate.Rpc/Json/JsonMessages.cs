@@ -8,7 +8,7 @@ using Google.Protobuf;
 using Google.Protobuf.Reflection;
 using Quorate.Core;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Rpc;
 
 /// <summary>
 /// Writes a message in the shape of etcd's gateway: names as in the proto files, 64-bit numbers as strings, enums by name,

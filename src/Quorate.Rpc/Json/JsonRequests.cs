@@ -6,7 +6,7 @@ using Google.Protobuf;
 using Google.Protobuf.Reflection;
 using Quorate.Core;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Rpc;
 
 /// <summary>
 /// Reads a request's JSON as etcd 3.6's gateway does: names as in the proto files or in camel case, 64-bit numbers as numbers or text and exact

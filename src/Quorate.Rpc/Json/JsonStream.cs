@@ -3,9 +3,9 @@ using System.IO.Pipelines;
 using System.Text.Json;
 using Google.Protobuf;
 using Microsoft.AspNetCore.Http;
-using Quorate.FrontDoors.Limits;
+using Quorate.Doors.Limits;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Rpc;
 
 /// <summary>
 /// A streaming RPC over the gateway: JSON objects one after the other in the request's body, and a line

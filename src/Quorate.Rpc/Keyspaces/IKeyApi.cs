@@ -1,7 +1,7 @@
-using Quorate.FrontDoors.Metrics;
+using Quorate.Doors.Metrics;
 using Quorate.Node.Logging;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Rpc;
 
 /// <summary>What etcd's door adds to the client port. No method is called for a keyspace of another kind.</summary>
 internal interface IKeyApi

@@ -1,11 +1,12 @@
 using Microsoft.AspNetCore.Http;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Http;
-using Quorate.FrontDoors.Metrics;
-using Quorate.FrontDoors.Routing;
-using Quorate.FrontDoors.Transactions;
+using Quorate.Doors.Host;
+using Quorate.Doors.Metrics;
+using Quorate.Rpc.Http;
+using Quorate.Rpc.Metrics;
+using Quorate.Rpc.Routing;
+using Quorate.Rpc.Transactions;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Rpc;
 
 /// <summary>All that serves one keyspace on the client port: its RPCs over gRPC and JSON, and its pages.</summary>
 internal sealed class KeyspaceDoor : IAsyncDisposable

@@ -1,17 +1,17 @@
 using System.Collections.Immutable;
 using Microsoft.AspNetCore.Http;
 using Quorate.Core;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Http2;
-using Quorate.FrontDoors.Limits;
-using Quorate.FrontDoors.Metrics;
-using Quorate.FrontDoors.Routing;
-using Quorate.FrontDoors.Transactions;
+using Quorate.Doors.Host;
+using Quorate.Doors.Limits;
+using Quorate.Doors.Metrics;
 using Quorate.Node;
 using Quorate.Node.Logging;
+using Quorate.Rpc.Http2;
+using Quorate.Rpc.Routing;
+using Quorate.Rpc.Transactions;
 using Quorate.StateMachines.Cluster;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Rpc;
 
 /// <summary>
 /// The doors of all keyspaces: made when the first request for one comes, closed when it is deleted. What exists is what this

@@ -1,4 +1,4 @@
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Rpc;
 
 /// <summary>What the client port serves. The projects above this one supply the parts.</summary>
 /// <param name="Rpcs">All its RPCs.</param>

@@ -1,9 +1,9 @@
 using System.Buffers;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Http2;
-using Quorate.FrontDoors.Limits;
+using Quorate.Doors.Common;
+using Quorate.Doors.Limits;
+using Quorate.Rpc.Http2;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Rpc;
 
 /// <summary>Delays unary calls to a keyspace that has limits. The other calls of their connection continue.</summary>
 internal static class LimitedCalls

@@ -1,9 +1,10 @@
 using Quorate.Core;
+using Quorate.Doors.Metrics;
 using Quorate.Node;
 using Quorate.Replication;
 using Quorate.StateMachines.Cluster;
 
-namespace Quorate.FrontDoors.Metrics;
+namespace Quorate.Rpc.Metrics;
 
 /// <summary>The series about the backup schedule. Every member reports them from its own replica.</summary>
 internal static class BackupMetrics

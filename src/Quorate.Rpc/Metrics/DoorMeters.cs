@@ -1,8 +1,7 @@
 using System.Collections.Concurrent;
-using Quorate.FrontDoors.Dashboard.Reports;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Doors.Traces;
 
-namespace Quorate.FrontDoors.Metrics;
+namespace Quorate.Rpc.Metrics;
 
 /// <summary>What one keyspace's door counts. Any thread.</summary>
 /// <remarks>A node may have thousands of doors, of which each is asked for a few kinds of calls: what counts the others is made when somebody wants to know.</remarks>

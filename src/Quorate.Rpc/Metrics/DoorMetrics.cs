@@ -1,6 +1,7 @@
-using Quorate.FrontDoors.Host;
+using Quorate.Doors.Host;
+using Quorate.Doors.Metrics;
 
-namespace Quorate.FrontDoors.Metrics;
+namespace Quorate.Rpc.Metrics;
 
 /// <summary>What all doors tell alike, and then what each tells alone.</summary>
 internal static class DoorMetrics

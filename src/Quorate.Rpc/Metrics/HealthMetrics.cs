@@ -1,9 +1,10 @@
 using Quorate.Core;
-using Quorate.FrontDoors.Host;
+using Quorate.Doors.Host;
+using Quorate.Doors.Metrics;
 using Quorate.Node;
 using Quorate.Node.Health;
 
-namespace Quorate.FrontDoors.Metrics;
+namespace Quorate.Rpc.Metrics;
 
 /// <summary>The series from which alert rules learn what the health pages report.</summary>
 internal static class HealthMetrics

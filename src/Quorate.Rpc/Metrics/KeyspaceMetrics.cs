@@ -1,9 +1,10 @@
 using Quorate.Core;
-using Quorate.FrontDoors.Limits;
+using Quorate.Doors.Limits;
+using Quorate.Doors.Metrics;
 using Quorate.Node;
 using Quorate.StateMachines.Cluster;
 
-namespace Quorate.FrontDoors.Metrics;
+namespace Quorate.Rpc.Metrics;
 
 /// <summary>What the clients of each keyspace use on this member, its limits, and how much they throttled.</summary>
 internal static class KeyspaceMetrics

@@ -1,7 +1,8 @@
 using System.Globalization;
+using Quorate.Doors.Metrics;
 using Quorate.Node;
 
-namespace Quorate.FrontDoors.Metrics;
+namespace Quorate.Rpc.Metrics;
 
 /// <summary>The metrics of the work that limits how many processors a member can use.</summary>
 internal static class LoopMetrics

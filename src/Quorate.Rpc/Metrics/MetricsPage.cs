@@ -1,13 +1,13 @@
 using System.Globalization;
 using Quorate.Core;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Doors.Metrics;
 using Quorate.Node;
 using Quorate.Node.Loop;
 using Quorate.Raft;
 using Quorate.Replication;
 using Quorate.StateMachines.Cluster;
 
-namespace Quorate.FrontDoors.Metrics;
+namespace Quorate.Rpc.Metrics;
 
 /// <summary>
 /// The page <c>/metrics</c>: under etcd's names what means the same here, so that dashboards and alerts written for etcd go on;

@@ -1,8 +1,9 @@
 using System.Diagnostics;
 using System.Globalization;
+using Quorate.Doors.Metrics;
 using Quorate.Node.Files;
 
-namespace Quorate.FrontDoors.Metrics;
+namespace Quorate.Rpc.Metrics;
 
 /// <summary>What every exporter tells of its process, under the names that Prometheus' client libraries share; and of .NET.</summary>
 internal static class ProcessMetrics

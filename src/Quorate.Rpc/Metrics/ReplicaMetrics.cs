@@ -1,8 +1,9 @@
 using Quorate.Core;
+using Quorate.Doors.Metrics;
 using Quorate.Node;
 using Quorate.Replication;
 
-namespace Quorate.FrontDoors.Metrics;
+namespace Quorate.Rpc.Metrics;
 
 /// <summary>The series that add up replicas of a member, whatever their kind. Thread-safe.</summary>
 internal sealed class ReplicaMetrics

@@ -1,7 +1,7 @@
 using Quorate.Core;
 using Quorate.Replication;
 
-namespace Quorate.FrontDoors.Metrics;
+namespace Quorate.Rpc.Metrics;
 
 /// <summary>
 /// The sum of a counter over replicas. It does not fall when a replica leaves or counts from zero again, because

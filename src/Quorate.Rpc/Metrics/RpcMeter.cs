@@ -1,6 +1,6 @@
-using Quorate.FrontDoors.Etcd;
+using Quorate.Doors.Metrics;
 
-namespace Quorate.FrontDoors.Metrics;
+namespace Quorate.Rpc.Metrics;
 
 /// <summary>Counts the calls of one RPC over gRPC. Any thread; a call costs two additions, and four more if bytes come and go.</summary>
 internal sealed class RpcMeter : CallMeter

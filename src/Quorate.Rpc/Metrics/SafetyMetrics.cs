@@ -1,7 +1,8 @@
-using Quorate.FrontDoors.Safety;
+using Quorate.Doors.Metrics;
+using Quorate.Doors.Safety;
 using Quorate.Node;
 
-namespace Quorate.FrontDoors.Metrics;
+namespace Quorate.Rpc.Metrics;
 
 /// <summary>The series of the safety verdict. Every member reports on the whole cluster.</summary>
 internal static class SafetyMetrics

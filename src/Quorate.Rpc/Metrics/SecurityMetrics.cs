@@ -1,7 +1,7 @@
-using Quorate.FrontDoors.Etcd;
+using Quorate.Doors.Metrics;
 using Quorate.Node.Tls;
 
-namespace Quorate.FrontDoors.Metrics;
+namespace Quorate.Rpc.Metrics;
 
 /// <summary>The series about certificates and the audit log.</summary>
 internal static class SecurityMetrics

@@ -1,11 +1,11 @@
 using Quorate.Core;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Doors.Metrics;
 using Quorate.Node;
 using Quorate.Replication;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Cluster;
 
-namespace Quorate.FrontDoors.Metrics;
+namespace Quorate.Rpc.Metrics;
 
 /// <summary>The size and the replicas of each keyspace, whatever its kind. Thread-safe.</summary>
 /// <param name="options">Those of the keyspace whose page it is. The default keyspace's page covers all.</param>

@@ -3,15 +3,15 @@ using Google.Protobuf;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 using Quorate.Core;
-using Quorate.FrontDoors.Etcd;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Http2;
-using Quorate.FrontDoors.Metrics;
+using Quorate.Doors.Common;
+using Quorate.Doors.Host;
+using Quorate.Doors.Metrics;
 using Quorate.Node;
 using Quorate.Node.Peers;
+using Quorate.Rpc.Http2;
 using Quorate.StateMachines;
 
-namespace Quorate.FrontDoors.Routing;
+namespace Quorate.Rpc.Routing;
 
 /// <summary>A keyspace of which this node does not know yet whether there is one; a feature of the request for it, which the default one's door judges and sends on.</summary>
 internal sealed record SoughtKeyspace(string Name);
@@ -46,7 +46,7 @@ internal sealed class CallRouter : IAsyncDisposable
     /// <param name="memory">The budget that forwarded requests and their replies count against.</param>
     public CallRouter(
         INodeClient node, RpcTable rpcs, ICallConnections connections, DoorHost host, IHttp2Server doors,
-        int maxMessageBytes, Action<string, Exception> reportBug, Common.RequestMemory memory)
+        int maxMessageBytes, Action<string, Exception> reportBug, RequestMemory memory)
     {
         (_node, Rpcs) = (node, rpcs);
         _search = new HolderSearch(node, () => connections.Peers);

@@ -6,10 +6,9 @@ using System.IO.Pipelines;
 using System.Text;
 using Google.Protobuf;
 using Quorate.Core;
-using Quorate.FrontDoors.Etcd;
-using Quorate.FrontDoors.Http2;
+using Quorate.Rpc.Http2;
 
-namespace Quorate.FrontDoors.Routing;
+namespace Quorate.Rpc.Routing;
 
 /// <summary>A stream that goes on at another member when the one that serves it cannot any more. So its messages are read on the way.</summary>
 /// <param name="router">Finds the members.</param>

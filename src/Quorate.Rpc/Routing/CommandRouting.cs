@@ -2,13 +2,13 @@ using System.Buffers;
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Http;
 using Quorate.Core;
-using Quorate.FrontDoors.Http2;
 using Quorate.Node;
 using Quorate.Replication;
+using Quorate.Rpc.Http2;
 using Quorate.StateMachines.Cluster;
 using ReadResult = System.IO.Pipelines.ReadResult;
 
-namespace Quorate.FrontDoors.Routing;
+namespace Quorate.Rpc.Routing;
 
 /// <summary>Brings commands to other members that were under way when their replica left this node, and takes those of others.</summary>
 /// <param name="router">Finds the members.</param>

@@ -6,13 +6,13 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Http2;
+using Quorate.Doors.Common;
+using Quorate.Doors.Host;
 using Quorate.Node;
+using Quorate.Rpc.Http2;
 using ReadResult = System.IO.Pipelines.ReadResult;
 
-namespace Quorate.FrontDoors.Routing;
+namespace Quorate.Rpc.Routing;
 
 /// <summary>
 /// Serves connections of protocols in which a request means little without those before it: here as long as this node shows their keyspace, then by the same door of another

@@ -1,9 +1,9 @@
 using System.Diagnostics.CodeAnalysis;
 using Microsoft.AspNetCore.Http;
-using Quorate.FrontDoors.Host;
+using Quorate.Doors.Host;
 using Quorate.Node;
 
-namespace Quorate.FrontDoors.Routing;
+namespace Quorate.Rpc.Routing;
 
 /// <summary>Carries the connections, commands and questions of all doors between this member and the others.</summary>
 internal sealed class Forwarding(CallRouter router, INodeClient node, DoorHost host)

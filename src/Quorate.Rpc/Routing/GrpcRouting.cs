@@ -4,10 +4,9 @@ using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.IO.Pipelines;
 using Google.Protobuf;
-using Quorate.FrontDoors.Etcd;
-using Quorate.FrontDoors.Http2;
+using Quorate.Rpc.Http2;
 
-namespace Quorate.FrontDoors.Routing;
+namespace Quorate.Rpc.Routing;
 
 /// <summary>Calls over gRPC that other members serve.</summary>
 /// <param name="router">Finds them.</param>

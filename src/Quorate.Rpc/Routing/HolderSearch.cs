@@ -1,11 +1,11 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Quorate.Core;
-using Quorate.FrontDoors.Http2;
 using Quorate.Node;
+using Quorate.Rpc.Http2;
 using Quorate.StateMachines.Cluster;
 
-namespace Quorate.FrontDoors.Routing;
+namespace Quorate.Rpc.Routing;
 
 /// <summary>A client's call for a keyspace that this node does not show.</summary>
 internal interface IRoutedCall : ICallSender

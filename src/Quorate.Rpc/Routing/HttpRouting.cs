@@ -4,11 +4,10 @@ using System.IO.Pipelines;
 using System.Text;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Primitives;
-using Quorate.FrontDoors.Etcd;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Http2;
+using Quorate.Doors.Host;
+using Quorate.Rpc.Http2;
 
-namespace Quorate.FrontDoors.Routing;
+namespace Quorate.Rpc.Routing;
 
 /// <summary>A request to the JSON gateway that another member's gateway serves.</summary>
 internal sealed class HttpRoutedCall(CallRouter router, HttpContext context, string keyspace, string rpc, CancellationToken stop)

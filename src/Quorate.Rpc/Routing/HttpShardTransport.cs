@@ -2,12 +2,12 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 using Quorate.Core;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Http2;
+using Quorate.Doors.Host;
 using Quorate.Node;
 using Quorate.Replication;
+using Quorate.Rpc.Http2;
 
-namespace Quorate.FrontDoors.Routing;
+namespace Quorate.Rpc.Routing;
 
 /// <summary>Sends and receives shard requests over the HTTP/2 connections between members.</summary>
 internal sealed class HttpShardTransport(CallRouter router, INodeClient node, DoorHost host) : IShardTransport

@@ -1,14 +1,15 @@
 using System.Collections.Concurrent;
 using Quorate.Core;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Http2;
+using Quorate.Doors.Common;
+using Quorate.Doors.Host;
 using Quorate.Node;
 using Quorate.Node.Peers;
+using Quorate.Rpc.Http2;
 
-namespace Quorate.FrontDoors.Routing;
+namespace Quorate.Rpc.Routing;
 
 /// <summary>This node's connections to others for calls: one to each, made when the first call needs it, and closed when none has for a while.</summary>
-internal sealed class MemberCallers(ICallConnections connections, DoorHost host, Common.RequestMemory memory)
+internal sealed class MemberCallers(ICallConnections connections, DoorHost host, RequestMemory memory)
     : IAsyncDisposable
 {
     private const long MostBytes = 64 * 1024 * 1024;

@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.IO.Pipelines;
 
-namespace Quorate.FrontDoors.Routing;
+namespace Quorate.Rpc.Routing;
 
 /// <summary>
 /// What a client is sent whose connection another member has sent on: pieces, each after its length, u32, big-endian. After one of no length follows what is not for him, but for the

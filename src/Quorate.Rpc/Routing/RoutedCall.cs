@@ -2,9 +2,9 @@ using System.Buffers;
 using System.Globalization;
 using System.IO.Pipelines;
 using Quorate.Core;
-using Quorate.FrontDoors.Http2;
+using Quorate.Rpc.Http2;
 
-namespace Quorate.FrontDoors.Routing;
+namespace Quorate.Rpc.Routing;
 
 /// <summary>A call on its way through this node: the request goes on as it comes, the answer as the client takes it. No message is read here.</summary>
 /// <param name="callers">The connections to the others.</param>

@@ -2,16 +2,17 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.IO.Pipelines;
 using Quorate.Core;
+using Quorate.Doors.Host;
 
-namespace Quorate.FrontDoors.Routing;
+namespace Quorate.Rpc.Routing;
 
 /// <summary>What a member is told of a client whose connection another one sends on to it. On the way it goes before the client's own bytes, and is preceded by its length, u32.</summary>
 /// <param name="Keyspace">Which he has come for.</param>
-/// <param name="Port">The name of the port where he came in (<see cref="Host.DoorPort.NameAmong"/>).</param>
+/// <param name="Port">The name of the port where he came in (<see cref="DoorPort.NameAmong"/>).</param>
 /// <param name="Remote">His address.</param>
 /// <param name="Local">The address that he came to.</param>
 /// <param name="User">Whom his certificate names; empty: nobody.</param>
-/// <param name="Known">See <see cref="Host.IMovingDoor.ServeAsync"/>.</param>
+/// <param name="Known">See <see cref="IMovingDoor.ServeAsync"/>.</param>
 internal sealed record RoutedClient(string Keyspace, string Port, string Remote, string Local, string User, ReadOnlyMemory<byte> Known)
 {
     private const int LengthBytes = 4;

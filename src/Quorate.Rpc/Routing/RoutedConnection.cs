@@ -2,9 +2,9 @@ using System.Buffers;
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
-using Quorate.FrontDoors.Http2;
+using Quorate.Rpc.Http2;
 
-namespace Quorate.FrontDoors.Routing;
+namespace Quorate.Rpc.Routing;
 
 /// <summary>A client's whole connection on its way through this node. No byte of it is looked at; what comes back is in pieces (<see cref="PieceWriter"/>).</summary>
 /// <param name="callers">The connections to the others.</param>

@@ -1,4 +1,4 @@
-namespace Quorate.FrontDoors.Routing;
+namespace Quorate.Rpc.Routing;
 
 /// <summary>
 /// Lets the HTTP/1.1 request of a forwarded connection finish while this member stops. The member does not parse the

@@ -1,11 +1,11 @@
 using System.Buffers.Binary;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Http2;
+using Quorate.Doors.Common;
 using Quorate.Node;
 using Quorate.Replication;
+using Quorate.Rpc.Http2;
 
-namespace Quorate.FrontDoors.Routing;
+namespace Quorate.Rpc.Routing;
 
 /// <summary>One shard request on the calling member, through all its attempts.</summary>
 internal sealed class ShardCall : IRoutedCall

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Quorate.Core;
 
-namespace Quorate.FrontDoors.Routing;
+namespace Quorate.Rpc.Routing;
 
 /// <summary>
 /// The path of a shard request: <c>/quorate/shards/DOOR</c>. From <see cref="FeatureLevel.FifthRelease"/> on, a slash

@@ -3,12 +3,12 @@ using System.Buffers.Binary;
 using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Host;
+using Quorate.Doors.Common;
+using Quorate.Doors.Host;
 using Quorate.Node;
 using Quorate.Replication;
 
-namespace Quorate.FrontDoors.Routing;
+namespace Quorate.Rpc.Routing;
 
 /// <summary>A member's doors that answer shard requests, by name.</summary>
 internal interface IShardDoors

@@ -1,9 +1,9 @@
 using Quorate.Core;
-using Quorate.FrontDoors.Http2;
 using Quorate.Node;
 using Quorate.Replication;
+using Quorate.Rpc.Http2;
 
-namespace Quorate.FrontDoors.Routing;
+namespace Quorate.Rpc.Routing;
 
 /// <summary>Carries the bytes of shard requests: over HTTP/2 in a server, and over the simulator's links.</summary>
 internal interface IShardTransport

@@ -1,8 +1,8 @@
-using Quorate.FrontDoors.Http2;
 using Quorate.Node;
 using Quorate.Replication;
+using Quorate.Rpc.Http2;
 
-namespace Quorate.FrontDoors.Routing;
+namespace Quorate.Rpc.Routing;
 
 /// <summary>
 /// A command whose replica has left this node while it was under way, on its way from member to member until one tells what became of it. Its identity makes it take effect once,

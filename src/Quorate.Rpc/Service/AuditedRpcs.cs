@@ -3,13 +3,13 @@ using System.Collections.Frozen;
 using System.Globalization;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
-using Quorate.FrontDoors.Audit;
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Audit;
+using Quorate.Doors.Common;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Node.Logging;
 using Quorate.StateMachines.Cluster;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Rpc;
 
 /// <summary>Says which RPCs of the client port are audited, and what their lines show.</summary>
 internal static class AuditedRpcs

@@ -1,13 +1,13 @@
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Host;
+using Quorate.Doors.Common;
+using Quorate.Doors.Host;
 using Quorate.Node;
 using Quorate.Node.Health;
 using Quorate.Replication;
 using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Rpc;
 
 /// <summary>
 /// Asks a member that holds a keyspace for the keyspace's problems, because only a replica knows the exact size and the

@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Dashboard;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Safety;
+using Quorate.Doors.Common;
+using Quorate.Doors.Dashboard;
+using Quorate.Doors.Host;
+using Quorate.Doors.Safety;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Rpc;
 
 /// <summary>What the administration adds to the client port.</summary>
 /// <param name="Calls">Its unary RPCs.</param>

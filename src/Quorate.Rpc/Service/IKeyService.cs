@@ -1,7 +1,7 @@
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Rpc;
 
 /// <summary>What the metrics, transactions and the console ask of an etcd keyspace. Other kinds have none.</summary>
 internal interface IKeyService

@@ -5,7 +5,7 @@ using Quorate.Replication;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Rpc;
 
 /// <summary>
 /// Identifies the callers of one keyspace and checks their permissions. A read is checked here, against its view. A

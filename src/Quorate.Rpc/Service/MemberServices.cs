@@ -1,13 +1,13 @@
 using System.Collections.Immutable;
 using Quorate.Core;
-using Quorate.FrontDoors.Audit;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Kinds;
+using Quorate.Doors.Audit;
+using Quorate.Doors.Common;
+using Quorate.Doors.Host;
+using Quorate.Doors.Kinds;
 using Quorate.Node;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Rpc;
 
 /// <summary>What a member tells about itself beyond its id.</summary>
 /// <param name="Name">For people. Empty: the member has not started yet.</param>

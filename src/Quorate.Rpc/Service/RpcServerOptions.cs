@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
 using Quorate.Core;
-using Quorate.FrontDoors.Dashboard.Reports;
-using Quorate.FrontDoors.Host;
+using Quorate.Doors.Host;
+using Quorate.Doors.Traces;
 using Quorate.Node;
 using Quorate.Node.Tls;
 using Quorate.StateMachines.Cluster;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Rpc;
 
 /// <summary>What the etcd API is served from, and its limits on requests.</summary>
 public record RpcServiceOptions : MemberServices

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.Doors.Host;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Host;
 using Quorate.Node;
 using Quorate.Node.Health;
 using Quorate.Replication;
@@ -9,7 +9,7 @@ using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Rpc;
 
 // grpc.health.v1.Health, and the checks of /health, /livez and /readyz.
 internal sealed partial class RpcService

@@ -1,13 +1,13 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.Doors.Host;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Host;
 using Quorate.Node;
 using Quorate.Replication;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Rpc;
 
 // etcdserverpb.Maintenance: what the node says of itself, and what is done with its space.
 internal sealed partial class RpcService

@@ -1,4 +1,6 @@
-namespace Quorate.FrontDoors.Etcd;
+using Quorate.Doors.Host;
+
+namespace Quorate.Rpc;
 
 // What all RPCs that last share: they end when the server stops, and streams, if their callers want a leader, when there is none.
 internal sealed partial class RpcService
@@ -65,7 +67,7 @@ internal sealed partial class RpcService
         {
             error = RpcErrors.Canceled;
         }
-        catch (Exception e) when (!Host.BrokenConnection.IsCauseOf(e))
+        catch (Exception e) when (!BrokenConnection.IsCauseOf(e))
         {
             error = Failed(rpc.Path, e);
         }

@@ -1,10 +1,10 @@
 using System.Runtime.CompilerServices;
 using Google.Protobuf;
 using Quorate.Core;
-using Quorate.FrontDoors.Limits;
+using Quorate.Doors.Limits;
 using Quorate.Node;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Rpc;
 
 /// <summary>
 /// Serves the RPCs that address one keyspace of any kind. It takes a message and returns a message or an error, and

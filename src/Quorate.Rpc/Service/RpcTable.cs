@@ -1,7 +1,7 @@
 using System.Collections.Frozen;
 using System.Collections.Immutable;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Rpc;
 
 /// <summary>The RPCs that the client port serves, by their paths.</summary>
 /// <param name="calls">The unary RPCs.</param>

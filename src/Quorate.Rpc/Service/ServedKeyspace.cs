@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using Quorate.Core;
+using Quorate.Doors.Limits;
+using Quorate.Doors.Transactions;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Limits;
-using Quorate.FrontDoors.Transactions;
 using Quorate.Node;
 using Quorate.Replication;
 using Quorate.StateMachines;
@@ -11,7 +11,7 @@ using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Rpc;
 
 /// <summary>
 /// What the handlers of all RPCs need of the keyspace that a call addresses:

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using Google.Protobuf;
 using Quorate.FrontDoors.Etcd.Protos;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Rpc;
 
 /// <summary>The RPCs that <see cref="RpcService"/> serves itself, for a keyspace of any kind.</summary>
 internal static class SharedRpcs

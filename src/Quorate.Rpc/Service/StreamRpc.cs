@@ -1,8 +1,7 @@
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
-using Quorate.FrontDoors.Routing;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Rpc;
 
 /// <summary>One RPC with a stream of responses, and perhaps of requests.</summary>
 /// <param name="Path"><c>/package.Service/Method</c>.</param>

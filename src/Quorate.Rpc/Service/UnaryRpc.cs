@@ -1,7 +1,7 @@
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.Rpc;
 
 /// <summary>One unary RPC: where it is, over gRPC and over JSON, and what serves it.</summary>
 /// <param name="Path"><c>/package.Service/Method</c>.</param>

@@ -2,11 +2,12 @@ using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json;
 using Quorate.Core;
-using Quorate.FrontDoors.Kinds;
+using Quorate.Doors.Kinds;
+using Quorate.Doors.Transactions;
 using Quorate.Node;
 using Quorate.StateMachines.Transactions;
 
-namespace Quorate.FrontDoors.Transactions;
+namespace Quorate.Rpc.Transactions;
 
 /// <summary>Sends events as transactions, which the planner of the target's kind divides among its shards.</summary>
 /// <param name="node">This member.</param>

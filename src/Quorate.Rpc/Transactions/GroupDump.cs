@@ -1,15 +1,14 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using Quorate.Core;
-using Quorate.FrontDoors.Etcd;
-using Quorate.FrontDoors.Host;
+using Quorate.Doors.Host;
 using Quorate.Node;
 using Quorate.Replication;
 using Quorate.StateMachines;
 using Quorate.StateMachines.KeyValue;
 using ReadResult = Quorate.Node.ReadResult;
 
-namespace Quorate.FrontDoors.Transactions;
+namespace Quorate.Rpc.Transactions;
 
 /// <summary>Dumps of a keyspace, or of one of its groups. Who sends a snapshot and lacks a group gets its dump from a member that holds it, and passes it on as it comes.</summary>
 internal static class GroupDump

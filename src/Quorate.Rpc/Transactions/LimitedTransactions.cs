@@ -1,7 +1,7 @@
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Limits;
+using Quorate.Doors.Common;
+using Quorate.Doors.Limits;
 
-namespace Quorate.FrontDoors.Transactions;
+namespace Quorate.Rpc.Transactions;
 
 /// <summary>Delays a transaction for the limits of its keyspaces. It is one request to each of them.</summary>
 internal static class LimitedTransactions

@@ -1,16 +1,17 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Limits;
-using Quorate.FrontDoors.Shards;
+using Quorate.Doors.Common;
+using Quorate.Doors.Host;
+using Quorate.Doors.Limits;
+using Quorate.Doors.Shards;
+using Quorate.Doors.Transactions;
 using Quorate.Node;
 using Quorate.Replication;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.Transactions;
 
-namespace Quorate.FrontDoors.Transactions;
+namespace Quorate.Rpc.Transactions;
 
 /// <summary>
 /// Serves <c>/v1/messages</c>. It admits a request as a transaction with one part, and passes it to the

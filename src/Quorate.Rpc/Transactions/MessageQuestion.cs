@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using Quorate.Core;
 
-namespace Quorate.FrontDoors.Transactions;
+namespace Quorate.Rpc.Transactions;
 
 /// <summary>The routes below <c>/v1/messages</c>. Members send the numbers to each other.</summary>
 internal enum MessageAction : byte

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Quorate.Core;
 
-namespace Quorate.FrontDoors.Transactions;
+namespace Quorate.Rpc.Transactions;
 
 /// <summary>
 /// Says where the results of one shard belong in a request. Coordinators store it with a client's id.

@@ -1,9 +1,9 @@
 using Quorate.Core;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Doors.Transactions;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.FrontDoors.Transactions;
+namespace Quorate.Rpc.Transactions;
 
 /// <summary>What the credentials of a part mean in its keyspace.</summary>
 /// <param name="Caller">As <see cref="PartRequest.Caller"/>.</param>

@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using Quorate.Core;
-using Quorate.FrontDoors.Audit;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Etcd;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Shards;
+using Quorate.Doors.Audit;
+using Quorate.Doors.Common;
+using Quorate.Doors.Host;
+using Quorate.Doors.Shards;
+using Quorate.Doors.Transactions;
 using Quorate.Node;
 using Quorate.Replication;
 using Quorate.StateMachines;
@@ -12,7 +12,7 @@ using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.Transactions;
 
-namespace Quorate.FrontDoors.Transactions;
+namespace Quorate.Rpc.Transactions;
 
 /// <summary>
 /// Checks the credentials of a request's part and divides the part among shards. That needs the keyspace's first shard,

@@ -1,7 +1,7 @@
 using Quorate.Core;
 using Quorate.StateMachines;
 
-namespace Quorate.FrontDoors.Transactions;
+namespace Quorate.Rpc.Transactions;
 
 /// <summary>A view that waits to be dumped.</summary>
 /// <param name="View">The view.</param>

@@ -2,10 +2,11 @@ using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using System.Text.Json;
 using Quorate.Core;
-using Quorate.FrontDoors.Traces;
+using Quorate.Doors.Traces;
+using Quorate.Doors.Transactions;
 using Quorate.StateMachines.Transactions;
 
-namespace Quorate.FrontDoors.Transactions;
+namespace Quorate.Rpc.Transactions;
 
 /// <summary>Asks a member that holds a keyspace's first shard to plan a part. It changes nothing.</summary>
 /// <param name="Position">The part's position in the request.</param>

@@ -5,10 +5,10 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Doors.Transactions;
 using Quorate.StateMachines.Transactions;
 
-namespace Quorate.FrontDoors.Transactions;
+namespace Quorate.Rpc.Transactions;
 
 /// <summary>How the sender of a part identifies itself.</summary>
 /// <param name="Token">

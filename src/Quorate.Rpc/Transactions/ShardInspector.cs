@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using Google.Protobuf;
 using Quorate.Core;
+using Quorate.Doors.Host;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Host;
 using Quorate.Node;
 using Quorate.Replication;
 using Quorate.StateMachines;
@@ -10,7 +10,7 @@ using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.Transactions;
 
-namespace Quorate.FrontDoors.Transactions;
+namespace Quorate.Rpc.Transactions;
 
 /// <summary>Reads what any shard holds of transactions, here or on a member with a replica, and pins views.</summary>
 /// <param name="node">This member.</param>

@@ -4,11 +4,12 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Common;
+using Quorate.Doors.Transactions;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Transactions;
 
-namespace Quorate.FrontDoors.Transactions;
+namespace Quorate.Rpc.Transactions;
 
 /// <summary>The answer to <c>POST /v1/transactions</c>.</summary>
 /// <param name="Status">The HTTP status.</param>

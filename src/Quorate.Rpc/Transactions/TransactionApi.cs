@@ -1,12 +1,13 @@
 using System.Collections.Immutable;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Limits;
-using Quorate.FrontDoors.Traces;
+using Quorate.Doors.Common;
+using Quorate.Doors.Limits;
+using Quorate.Doors.Traces;
+using Quorate.Doors.Transactions;
 using Quorate.Node;
 using Quorate.StateMachines.Transactions;
 
-namespace Quorate.FrontDoors.Transactions;
+namespace Quorate.Rpc.Transactions;
 
 /// <summary>What is known of a request besides its body.</summary>
 /// <param name="Credentials">From its Authorization header and its client's certificate.</param>

@@ -1,19 +1,19 @@
 using System.Collections.Immutable;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Doors.Common;
+using Quorate.Doors.Host;
+using Quorate.Doors.Metrics;
+using Quorate.Doors.Shards;
+using Quorate.Doors.Transactions;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Metrics;
-using Quorate.FrontDoors.Shards;
 using Quorate.Node;
 using Quorate.Node.Logging;
 using Quorate.Replication;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Transactions;
 
-namespace Quorate.FrontDoors.Transactions;
+namespace Quorate.Rpc.Transactions;
 
 /// <summary>
 /// The door without a port that every member has for transactions. It proposes the commands of other members to the

@@ -1,7 +1,8 @@
 using Quorate.Core;
+using Quorate.Doors.Transactions;
 using Quorate.StateMachines.Transactions;
 
-namespace Quorate.FrontDoors.Transactions;
+namespace Quorate.Rpc.Transactions;
 
 /// <summary>An error of <c>POST /v1/transactions</c>.</summary>
 /// <param name="Status">The HTTP status.</param>

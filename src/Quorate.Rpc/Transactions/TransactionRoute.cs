@@ -2,14 +2,13 @@ using System.Buffers;
 using System.Collections.Immutable;
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Http;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Etcd;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Limits;
-using Quorate.FrontDoors.Routing;
+using Quorate.Doors.Common;
+using Quorate.Doors.Host;
+using Quorate.Doors.Limits;
+using Quorate.Rpc.Routing;
 using Quorate.StateMachines.Transactions;
 
-namespace Quorate.FrontDoors.Transactions;
+namespace Quorate.Rpc.Transactions;
 
 /// <summary>The HTTP side of <see cref="TransactionApi"/> and <see cref="MessageApi"/>.</summary>
 /// <param name="served">The default keyspace, for the node's doors and memory.</param>

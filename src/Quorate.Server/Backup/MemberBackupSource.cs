@@ -1,16 +1,16 @@
 using System.Collections.Immutable;
 using System.IO.Pipelines;
 using System.Runtime.ExceptionServices;
+using Quorate.Admin;
 using Quorate.Core;
-using Quorate.FrontDoors.Admin;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Doors.Common;
+using Quorate.Doors.Host;
+using Quorate.Doors.Kinds;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Kinds;
-using Quorate.FrontDoors.Transactions;
 using Quorate.Node;
 using Quorate.Replication;
+using Quorate.Rpc;
+using Quorate.Rpc.Transactions;
 using Quorate.StateMachines;
 using ReadResult = Quorate.Node.ReadResult;
 

@@ -1,11 +1,12 @@
 using System.Collections.Immutable;
 using System.Security.Cryptography;
+using Quorate.Admin.Dashboard;
+using Quorate.Admin.Dashboard.Keys;
+using Quorate.Admin.Dashboard.Users;
 using Quorate.Core;
-using Quorate.FrontDoors.Dashboard;
-using Quorate.FrontDoors.Dashboard.Keys;
-using Quorate.FrontDoors.Dashboard.Users;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Kinds;
+using Quorate.Doors.Dashboard;
+using Quorate.Doors.Host;
+using Quorate.Doors.Kinds;
 using Quorate.Node;
 using Quorate.Node.Files;
 using Quorate.Node.Logging;

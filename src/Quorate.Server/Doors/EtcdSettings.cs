@@ -1,8 +1,9 @@
 using System.Collections.Immutable;
+using Quorate.Admin;
 using Quorate.Core;
-using Quorate.FrontDoors.Admin;
-using Quorate.FrontDoors.Etcd;
-using Quorate.FrontDoors.Host;
+using Quorate.Doors.Host;
+using Quorate.Etcd.Door;
+using Quorate.Rpc;
 using Quorate.Settings;
 using Quorate.StateMachines.Cluster;
 

@@ -1,5 +1,5 @@
+using Quorate.Admin;
 using Quorate.Core;
-using Quorate.FrontDoors.Admin;
 using Quorate.Node;
 using Quorate.Node.Files;
 using Quorate.Node.Logging;

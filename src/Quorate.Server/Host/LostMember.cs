@@ -1,6 +1,6 @@
 using Quorate.Client.Calls;
-using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Rpc;
 
 namespace Quorate.Host;
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
-using Quorate.FrontDoors.Dashboard.Reports;
+using Quorate.Doors.Dashboard.Reports;
+using Quorate.Doors.Traces;
 using Quorate.Node;
 
 namespace Quorate.Host;

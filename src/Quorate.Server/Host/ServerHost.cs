@@ -1,12 +1,11 @@
 using System.Security.Cryptography;
+using Quorate.Admin.Dashboard.Reports;
 using Quorate.Backup;
 using Quorate.Core;
 using Quorate.Doors;
-using Quorate.FrontDoors.Dashboard.Reports;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Kinds;
-using Quorate.FrontDoors.Traces;
-using Quorate.FrontDoors.Transactions;
+using Quorate.Doors.Host;
+using Quorate.Doors.Kinds;
+using Quorate.Doors.Traces;
 using Quorate.Node;
 using Quorate.Node.Encryption;
 using Quorate.Node.Files;
@@ -14,6 +13,7 @@ using Quorate.Node.Logging;
 using Quorate.Node.Peers;
 using Quorate.Node.Tls;
 using Quorate.Replication;
+using Quorate.Rpc.Transactions;
 using Quorate.Settings;
 using Quorate.StateMachines;
 

@@ -1,5 +1,5 @@
-using Quorate.FrontDoors.Dashboard.Reports;
-using Quorate.FrontDoors.Traces;
+using Quorate.Admin.Dashboard.Reports;
+using Quorate.Doors.Traces;
 using Quorate.Node;
 using Quorate.Node.Logging;
 using Quorate.Node.Peers;

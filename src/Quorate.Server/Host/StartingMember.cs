@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.Doors;
-using Quorate.FrontDoors.Host;
+using Quorate.Doors.Host;
 using Quorate.Node;
 using Quorate.Node.Logging;
 using Quorate.Replication;

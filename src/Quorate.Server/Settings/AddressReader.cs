@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Quorate.Doors;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Kinds;
+using Quorate.Doors.Host;
+using Quorate.Doors.Kinds;
 using Quorate.Replication;
 using Quorate.StateMachines.Cluster;
 

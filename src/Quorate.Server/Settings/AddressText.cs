@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Net;
-using Quorate.FrontDoors.Host;
+using Quorate.Doors.Host;
 
 namespace Quorate.Settings;
 

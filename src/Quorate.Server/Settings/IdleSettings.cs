@@ -1,4 +1,4 @@
-using Quorate.FrontDoors.Host;
+using Quorate.Doors.Host;
 
 namespace Quorate.Settings;
 

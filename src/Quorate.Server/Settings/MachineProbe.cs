@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Quorate.FrontDoors.Audit;
+using Quorate.Doors.Audit;
 using Quorate.Host;
 using Quorate.Node.Files;
 using Quorate.Node.Tls;

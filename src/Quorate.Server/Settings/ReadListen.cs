@@ -1,4 +1,4 @@
-using Quorate.FrontDoors.Host;
+using Quorate.Doors.Host;
 using Quorate.Replication;
 
 namespace Quorate.Settings;

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Net;
-using Quorate.FrontDoors.Host;
+using Quorate.Doors.Host;
 
 namespace Quorate.Settings;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using Quorate.Doors;
-using Quorate.FrontDoors.Kinds;
+using Quorate.Doors.Kinds;
 
 namespace Quorate.Settings;
 

@@ -1,5 +1,5 @@
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Traces;
+using Quorate.Doors.Host;
+using Quorate.Doors.Traces;
 
 namespace Quorate.Settings;
 

@@ -1,9 +1,9 @@
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Http2;
-using Quorate.FrontDoors.Routing;
+using Quorate.Doors.Host;
+using Quorate.Rpc.Http2;
+using Quorate.Rpc.Routing;
 
 namespace Quorate.Simulation;
 

@@ -1,8 +1,8 @@
 using Quorate.Core;
-using Quorate.FrontDoors.Routing;
-using Quorate.FrontDoors.Shards;
-using Quorate.FrontDoors.Transactions;
+using Quorate.Doors.Shards;
 using Quorate.Node;
+using Quorate.Rpc.Routing;
+using Quorate.Rpc.Transactions;
 
 namespace Quorate.Simulation;
 

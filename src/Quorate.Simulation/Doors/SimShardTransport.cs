@@ -1,7 +1,7 @@
 using Quorate.Core;
-using Quorate.FrontDoors.Http2;
-using Quorate.FrontDoors.Routing;
-using Quorate.FrontDoors.Transactions;
+using Quorate.Rpc.Http2;
+using Quorate.Rpc.Routing;
+using Quorate.Rpc.Transactions;
 
 namespace Quorate.Simulation;
 

@@ -1,7 +1,7 @@
 using Google.Protobuf;
 using Quorate.Client.Calls;
 using Quorate.Core;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Rpc;
 using StatusCode = Quorate.Client.StatusCode;
 
 namespace Quorate.Simulation.Etcd;

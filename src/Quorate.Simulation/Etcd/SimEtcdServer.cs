@@ -1,13 +1,14 @@
 using Google.Protobuf;
+using Quorate.Admin;
+using Quorate.Checking.Disk;
 using Quorate.Client.Calls;
 using Quorate.Core;
-using Quorate.FrontDoors.Admin;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Etcd.Door;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Http2;
-using Quorate.FrontDoors.Routing;
 using Quorate.Node;
-using Quorate.Simulation.Disk;
+using Quorate.Rpc;
+using Quorate.Rpc.Http2;
+using Quorate.Rpc.Routing;
 using Quorate.StateMachines.Cluster;
 
 namespace Quorate.Simulation.Etcd;

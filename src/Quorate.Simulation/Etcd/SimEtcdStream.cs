@@ -1,5 +1,5 @@
 using Google.Protobuf;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Rpc;
 
 namespace Quorate.Simulation.Etcd;
 

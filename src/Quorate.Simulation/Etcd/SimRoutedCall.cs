@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Quorate.Core;
-using Quorate.FrontDoors.Etcd;
-using Quorate.FrontDoors.Http2;
+using Quorate.Rpc;
+using Quorate.Rpc.Http2;
 
 namespace Quorate.Simulation.Etcd;
 

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using Quorate.Core;
-using Quorate.FrontDoors.Http2;
-using Quorate.FrontDoors.Routing;
 using Quorate.Node;
 using Quorate.Replication;
+using Quorate.Rpc.Http2;
+using Quorate.Rpc.Routing;
 
 namespace Quorate.Simulation.Etcd;
 

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Quorate.Core;
-using Quorate.FrontDoors.Http2;
-using Quorate.FrontDoors.Routing;
+using Quorate.Rpc.Http2;
+using Quorate.Rpc.Routing;
 
 namespace Quorate.Simulation.Etcd;
 

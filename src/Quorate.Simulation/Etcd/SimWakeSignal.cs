@@ -1,4 +1,4 @@
-using Quorate.FrontDoors.Etcd;
+using Quorate.Rpc;
 
 namespace Quorate.Simulation.Etcd;
 

@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using Google.Protobuf;
+using Quorate.Checking.Disk;
 using Quorate.Client.Calls;
 using Quorate.Core;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Replication;
-using Quorate.Simulation.Disk;
 using Quorate.Simulation.Etcd;
 using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.KeyValue;

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
+using Quorate.Checking.Disk;
 using Quorate.Core;
 using Quorate.Raft;
 using Quorate.Replication;
-using Quorate.Simulation.Disk;
 
 namespace Quorate.Simulation;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
+using Quorate.Checking.Disk;
 using Quorate.Core;
-using Quorate.Simulation.Disk;
 
 namespace Quorate.Simulation;
 

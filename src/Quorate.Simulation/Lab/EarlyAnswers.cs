@@ -1,7 +1,7 @@
+using Quorate.Checking.Live;
 using Quorate.Core;
 using Quorate.Raft;
 using Quorate.Replication;
-using Quorate.Simulation.Live;
 
 namespace Quorate.Simulation.Lab;
 

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text;
+using Quorate.Checking.Live;
 using Quorate.Core;
 using Quorate.Replication;
-using Quorate.Simulation.Live;
 using Quorate.StateMachines.KeyValue;
 
 namespace Quorate.Simulation.Lab;

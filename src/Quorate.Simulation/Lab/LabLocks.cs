@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.Json.Nodes;
+using Quorate.Checking.Live;
 using Quorate.Core;
-using Quorate.Simulation.Live;
 
 namespace Quorate.Simulation.Lab;
 

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
+using Quorate.Checking.Disk;
+using Quorate.Checking.Live;
 using Quorate.Core;
-using Quorate.Simulation.Disk;
-using Quorate.Simulation.Live;
 
 namespace Quorate.Simulation.Lab;
 

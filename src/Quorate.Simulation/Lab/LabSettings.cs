@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
+using Quorate.Checking.Live;
 using Quorate.Raft;
-using Quorate.Simulation.Live;
 
 namespace Quorate.Simulation.Lab;
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Quorate.Checking.Disk;
 using Quorate.Core;
 using Quorate.Replication;
 
@@ -22,7 +23,7 @@ internal static class LivenessPhase
         foreach (SimWorkload workload in workloads) { workload.Settle(cluster); }
         cluster.RunUntil(c => c.ReplicasAgree(), within);
         Dictionary<(ShardId, int), ulong> before = Hashes(cluster);
-        foreach (SimNode node in cluster.Nodes) { node.Crash(Disk.SimCrash.LoseUnsynced); }
+        foreach (SimNode node in cluster.Nodes) { node.Crash(SimCrash.LoseUnsynced); }
         foreach (SimNode node in cluster.Nodes) { node.Start(); }
         cluster.RunUntil(c => c.ReplicasAgree(), within);
         foreach (((ShardId shard, int node), ulong hash) in Hashes(cluster))

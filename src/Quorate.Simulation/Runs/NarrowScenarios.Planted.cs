@@ -1,4 +1,4 @@
-using Quorate.Simulation.Disk;
+using Quorate.Checking.Disk;
 
 namespace Quorate.Simulation;
 

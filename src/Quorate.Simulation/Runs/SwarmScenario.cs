@@ -1,5 +1,5 @@
+using Quorate.Checking.Disk;
 using Quorate.Core;
-using Quorate.Simulation.Disk;
 
 namespace Quorate.Simulation;
 

@@ -1,5 +1,5 @@
+using Quorate.Checking.Checkers;
 using Quorate.Core;
-using Quorate.Simulation.Checkers;
 
 namespace Quorate.Simulation;
 

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 using Quorate.Core;
-using Quorate.FrontDoors.Kinds;
+using Quorate.Doors.Kinds;
 
 namespace Quorate.Simulation;
 

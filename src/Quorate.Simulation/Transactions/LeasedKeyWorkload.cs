@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
+using Quorate.Checking.Checkers;
 using Quorate.Client.Calls;
 using Quorate.Core;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.Simulation.Checkers;
 using Quorate.StateMachines.KeyValue;
 
 namespace Quorate.Simulation;

@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
 using Google.Protobuf;
+using Quorate.Checking.Checkers;
 using Quorate.Client.Calls;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.Simulation.Checkers;
 using CompareTarget = Quorate.FrontDoors.Etcd.Protos.Compare.Types.CompareTarget;
 
 namespace Quorate.Simulation;

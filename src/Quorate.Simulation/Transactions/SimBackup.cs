@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
+using Quorate.Admin;
 using Quorate.Core;
-using Quorate.FrontDoors.Admin;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Transactions;
 using Quorate.Replication;
+using Quorate.Rpc.Transactions;
 using Quorate.StateMachines;
 
 namespace Quorate.Simulation;

@@ -1,10 +1,12 @@
 using System.Text;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
-using Quorate.FrontDoors.Etcd;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Kinds;
-using Quorate.FrontDoors.Transactions;
+using Quorate.Doors.Host;
+using Quorate.Doors.Kinds;
+using Quorate.Doors.Transactions;
+using Quorate.Etcd.Door;
+using Quorate.Rpc;
+using Quorate.Rpc.Transactions;
 using Quorate.Simulation.Etcd;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Cluster;

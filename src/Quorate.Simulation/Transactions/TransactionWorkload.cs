@@ -3,10 +3,10 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json.Nodes;
 using Google.Protobuf;
+using Quorate.Checking.Checkers;
 using Quorate.Client.Calls;
 using Quorate.Core;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.Simulation.Checkers;
 using Quorate.Simulation.Etcd;
 using Quorate.StateMachines.KeyValue;
 

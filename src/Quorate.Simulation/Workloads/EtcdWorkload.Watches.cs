@@ -1,9 +1,9 @@
 using System.Text.Json.Nodes;
 using Google.Protobuf;
+using Quorate.Checking.Checkers;
 using Quorate.Client.Calls;
 using Quorate.Core;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.Simulation.Checkers;
 using Quorate.Simulation.Etcd;
 using CompactedException = Quorate.Client.CompactedException;
 using StatusCode = Quorate.Client.StatusCode;

@@ -1,6 +1,6 @@
+using Quorate.Checking.Checkers;
 using Quorate.Core;
 using Quorate.Replication;
-using Quorate.Simulation.Checkers;
 using Quorate.StateMachines.KeyValue;
 
 namespace Quorate.Simulation;

@@ -1,3 +1,4 @@
+using Quorate.Checking.Disk;
 using Quorate.Core;
 using Quorate.Replication;
 using Quorate.StateMachines.KeyValue;
@@ -34,7 +35,7 @@ internal static class QuietLease
                 changes++;
                 next += 6 * Second;
                 foreach (SimNode node in cluster.Nodes) { node.Clock.OffsetMillis = cluster.Random.Between(-3_600_000, 3_600_000); }
-                leader.Crash(Disk.SimCrash.LoseUnsynced);
+                leader.Crash(SimCrash.LoseUnsynced);
                 cluster.After(Second / 2, leader.Start);
             }
 

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
+using Quorate.Checking.Checkers;
 using Quorate.Core;
 using Quorate.Replication;
-using Quorate.Simulation.Checkers;
 
 namespace Quorate.Simulation;
 

@@ -1,9 +1,9 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using Google.Protobuf;
+using Quorate.Admin;
 using Quorate.Cli;
 using Quorate.Client.Calls;
-using Quorate.FrontDoors.Admin;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.StateMachines.Cluster;
 

@@ -1,7 +1,7 @@
 using System.CommandLine;
+using Quorate.Admin;
 using Quorate.Cli;
 using Quorate.Client.Calls;
-using Quorate.FrontDoors.Admin;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.StateMachines.Common;
 

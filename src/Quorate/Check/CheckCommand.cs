@@ -2,9 +2,9 @@ using System.CommandLine;
 using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json.Nodes;
+using Quorate.Checking.Checkers;
 using Quorate.Cli;
 using Quorate.Node.Files;
-using Quorate.Simulation.Checkers;
 
 namespace Quorate.Check;
 

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using Google.Protobuf;
-using Quorate.FrontDoors.AccessKeys;
+using Quorate.Doors.AccessKeys;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.StateMachines.Common;
 

@@ -1,9 +1,9 @@
 using System.CommandLine;
 using System.Diagnostics;
 using System.Globalization;
+using Quorate.Admin.Dashboard;
 using Quorate.Cli;
-using Quorate.FrontDoors.Dashboard;
-using Quorate.FrontDoors.Host;
+using Quorate.Doors.Host;
 using Quorate.Lab;
 using Quorate.Lab.Lessons;
 using Quorate.Lab.Load;

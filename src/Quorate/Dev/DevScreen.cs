@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using Quorate.Cli;
 using Quorate.Doors;
-using Quorate.FrontDoors.Kinds;
+using Quorate.Doors.Kinds;
 using Quorate.Lab.Processes;
 
 namespace Quorate.Dev;

@@ -4,10 +4,11 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
+using Quorate.Admin.Dashboard;
+using Quorate.Admin.Dashboard.Keys;
+using Quorate.Admin.Dashboard.Users;
 using Quorate.Doors;
-using Quorate.FrontDoors.Dashboard;
-using Quorate.FrontDoors.Dashboard.Keys;
-using Quorate.FrontDoors.Dashboard.Users;
+using Quorate.Doors.Dashboard;
 using Quorate.Lab.Processes;
 using Quorate.StateMachines.Cluster;
 

@@ -1,6 +1,6 @@
+using Quorate.Admin;
 using Quorate.Auth;
 using Quorate.Doors;
-using Quorate.FrontDoors.Admin;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Settings;
 

@@ -1,9 +1,9 @@
 using System.Diagnostics;
 using Quorate.Cli;
 using Quorate.Client.Calls;
-using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Kv;
+using Quorate.Rpc;
 using StatusCode = Quorate.Client.StatusCode;
 
 namespace Quorate.Health;

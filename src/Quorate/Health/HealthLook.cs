@@ -2,11 +2,11 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using Quorate.Cli;
 using Quorate.Client.Calls;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Doors.Safety;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Safety;
 using Quorate.Kv;
 using Quorate.Placements;
+using Quorate.Rpc;
 using StatusCode = Quorate.Client.StatusCode;
 
 namespace Quorate.Health;

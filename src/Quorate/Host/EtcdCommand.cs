@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Runtime.InteropServices;
 using Quorate.Cli;
+using Quorate.Rpc;
 using Quorate.Settings;
 
 namespace Quorate.Host;
@@ -32,7 +33,7 @@ internal static class EtcdCommand
         if (flags.WantsVersion)
         {
             // etcd's lines, which scripts cut the version out of; then who it really is.
-            output.WriteLine($"etcd Version: {FrontDoors.Etcd.EtcdVersion.Server}");
+            output.WriteLine($"etcd Version: {EtcdVersion.Server}");
             output.WriteLine($"Git SHA: {BuildInfo.Commit}");
             output.WriteLine($"Go Version: none, {RuntimeInformation.FrameworkDescription}");
             output.WriteLine($"Go OS/Arch: {Platform.Name}/{GoArchitecture}");

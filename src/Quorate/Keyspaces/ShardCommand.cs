@@ -3,9 +3,9 @@ using System.Diagnostics;
 using System.Globalization;
 using Quorate.Cli;
 using Quorate.Client.Calls;
-using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Members;
+using Quorate.Rpc;
 
 namespace Quorate.Keyspaces;
 

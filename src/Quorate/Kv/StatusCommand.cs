@@ -5,9 +5,9 @@ using System.Text.Json.Nodes;
 using Google.Protobuf;
 using Quorate.Cli;
 using Quorate.Client.Calls;
-using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Placements;
+using Quorate.Rpc;
 using StatusCode = Quorate.Client.StatusCode;
 
 namespace Quorate.Kv;

@@ -2,7 +2,8 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
-using Quorate.FrontDoors.Dashboard;
+using Quorate.Admin.Dashboard;
+using Quorate.Doors.Dashboard;
 using Quorate.Lab.Simulation;
 
 namespace Quorate.Lab;

@@ -3,8 +3,9 @@ using System.Collections.Frozen;
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.Json.Nodes;
+using Quorate.Admin.Dashboard.Reports;
 using Quorate.Core;
-using Quorate.FrontDoors.Dashboard.Reports;
+using Quorate.Doors.Traces;
 using Quorate.Lab.Processes;
 using Quorate.Node.Peers;
 

@@ -1,8 +1,8 @@
 using System.CommandLine;
 using Quorate.Cli;
 using Quorate.Client.Calls;
-using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Rpc;
 using Quorate.StateMachines.Common;
 
 namespace Quorate.Maintenance;

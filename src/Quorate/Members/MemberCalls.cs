@@ -2,9 +2,9 @@ using System.Diagnostics;
 using System.Globalization;
 using Quorate.Cli;
 using Quorate.Client.Calls;
-using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Placements;
+using Quorate.Rpc;
 
 namespace Quorate.Members;
 

@@ -2,8 +2,8 @@ using System.Diagnostics;
 using Quorate.Cli;
 using Quorate.Client;
 using Quorate.Client.Calls;
+using Quorate.Doors.Safety;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Safety;
 
 namespace Quorate.Placements;
 

@@ -3,8 +3,8 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json.Nodes;
 using Quorate.Cli;
+using Quorate.Doors.Safety;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Safety;
 
 namespace Quorate.Recovery;
 

@@ -1,8 +1,8 @@
 using System.Text;
 using System.Text.Json.Nodes;
+using Quorate.Checking.Checkers;
 using Quorate.Cli;
 using Quorate.Simulation;
-using Quorate.Simulation.Checkers;
 
 namespace Quorate.Sim;
 

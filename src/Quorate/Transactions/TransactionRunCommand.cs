@@ -4,7 +4,7 @@ using System.Text.Json;
 using Google.Protobuf.WellKnownTypes;
 using Quorate.Cli;
 using Quorate.Client.Calls;
-using Quorate.FrontDoors.Transactions;
+using Quorate.Rpc.Transactions;
 
 namespace Quorate.Transactions;
 

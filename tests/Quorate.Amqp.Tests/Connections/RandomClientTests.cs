@@ -3,7 +3,7 @@ using Quorate.Amqp.Door.Connections;
 using Quorate.Amqp.Door.Wire;
 using Quorate.Amqp.Machine;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Common;
 using Quorate.Replication;
 using Xunit;
 

@@ -1,10 +1,10 @@
 using Quorate.Amqp.Door;
 using Quorate.Amqp.Machine;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Common;
+using Quorate.Fixtures;
 using Quorate.Node;
 using Quorate.Replication;
-using Quorate.Tests.StateMachines;
 using Xunit;
 
 namespace Quorate.Amqp.Tests;

@@ -1,6 +1,6 @@
 using Quorate.Amqp.Machine;
 using Quorate.Core;
-using Quorate.Tests.StateMachines;
+using Quorate.Fixtures;
 using Xunit;
 using static Quorate.Amqp.Tests.TestQueues;
 

@@ -1,8 +1,8 @@
 using System.Text;
 using Quorate.Amqp.Machine;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.StateMachines.Common;
-using Quorate.Tests.StateMachines;
 using Xunit;
 
 namespace Quorate.Amqp.Tests;

@@ -3,8 +3,8 @@ using System.Text.Json;
 using Quorate.Amqp.Door.Sqs;
 using Quorate.Amqp.Machine;
 using Quorate.Core;
-using Quorate.FrontDoors.Aws;
-using Quorate.FrontDoors.Http1;
+using Quorate.Doors.Aws;
+using Quorate.Doors.Http1;
 using Xunit;
 
 namespace Quorate.Amqp.Tests.Sqs;

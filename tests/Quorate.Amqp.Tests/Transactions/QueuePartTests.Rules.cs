@@ -2,7 +2,7 @@ using System.Text;
 using Quorate.Amqp.Door.Sqs;
 using Quorate.Amqp.Machine;
 using Quorate.Core;
-using Quorate.FrontDoors.Transactions;
+using Quorate.Doors.Transactions;
 using Xunit;
 
 namespace Quorate.Amqp.Tests.Transactions;

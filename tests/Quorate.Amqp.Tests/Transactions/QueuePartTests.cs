@@ -3,7 +3,7 @@ using System.Text.Json;
 using Quorate.Amqp.Door.Transactions;
 using Quorate.Amqp.Machine;
 using Quorate.Core;
-using Quorate.FrontDoors.Transactions;
+using Quorate.Doors.Transactions;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;

@@ -1,8 +1,8 @@
 using System.Text.Json;
 using Quorate.Amqp.Door.Transactions;
 using Quorate.Amqp.Machine;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Transactions;
+using Quorate.Doors.Common;
+using Quorate.Doors.Transactions;
 using Xunit;
 
 namespace Quorate.Amqp.Tests.Transactions;

@@ -1,10 +1,10 @@
 using System.Text;
 using System.Text.Json.Nodes;
-using Quorate.Tests.Kinds;
-using Quorate.Tests.S3;
+using Quorate.Cli.Tests.Kinds;
+using Quorate.Fixtures;
 using Xunit;
 
-namespace Quorate.Tests.Amqp;
+namespace Quorate.Cli.Tests.Amqp;
 
 /// <summary>
 /// The receipts and the message ids of SQS. No call returns the message of a receipt, so an identifier carries its

@@ -1,8 +1,7 @@
-using Quorate.Cli;
-using Quorate.Tests.Kinds;
+using Quorate.Fixtures;
 using Xunit;
 
-namespace Quorate.Tests.Amqp;
+namespace Quorate.Cli.Tests.Amqp;
 
 /// <summary>The warning that a restore prints for queues.</summary>
 [Trait("Category", "Long")]

@@ -1,13 +1,12 @@
 using Quorate.Amqp.Door.Wire;
 using Quorate.Amqp.Simulation;
+using Quorate.Cli.Tests.Kinds;
 using Quorate.Client.Calls;
-using Quorate.Tests.DynamoDb;
-using Quorate.Tests.Kinds;
-using Quorate.Tests.S3;
+using Quorate.Fixtures;
 using Xunit;
-using static Quorate.Tests.Amqp.SampleCalls;
+using static Quorate.Fixtures.SampleCalls;
 
-namespace Quorate.Tests.Amqp;
+namespace Quorate.Cli.Tests.Amqp;
 
 /// <summary>Which right of the cluster's users each operation of AMQP and SQS needs.</summary>
 [Trait("Category", "Long")]

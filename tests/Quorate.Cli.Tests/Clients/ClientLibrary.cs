@@ -1,7 +1,7 @@
-using Quorate.Tests.House;
+using Quorate.Fixtures;
 using Xunit;
 
-namespace Quorate.Tests.Clients;
+namespace Quorate.Cli.Tests.Clients;
 
 /// <summary>The Python or the TypeScript client, installed from its package into a temporary folder.</summary>
 internal sealed class ClientLibrary : IDisposable

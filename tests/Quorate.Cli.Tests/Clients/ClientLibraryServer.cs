@@ -1,11 +1,9 @@
 using System.Text;
 using System.Text.Json.Nodes;
-using Quorate.Cli;
-using Quorate.Tests.House;
-using Quorate.Tests.Tls;
+using Quorate.Fixtures;
 using Xunit;
 
-namespace Quorate.Tests.Clients;
+namespace Quorate.Cli.Tests.Clients;
 
 /// <summary>
 /// One member with what clients/cases.md asks for. It also has a TLS port, and the keyspace <c>vault</c>, which

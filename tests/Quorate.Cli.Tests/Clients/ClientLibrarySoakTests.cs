@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
-using Quorate.Tests.House;
+using Quorate.Fixtures;
 using Xunit;
 
-namespace Quorate.Tests.Clients;
+namespace Quorate.Cli.Tests.Clients;
 
 /// <summary>The checks of the clients in clients/ that take too long for the gate.</summary>
 [Trait("Category", "Long")]

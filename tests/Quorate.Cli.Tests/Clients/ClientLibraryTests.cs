@@ -1,8 +1,8 @@
-using Quorate.Tests.House;
+using Quorate.Fixtures;
 using Xunit;
-using static Quorate.Tests.Clients.ClientLibrary;
+using static Quorate.Cli.Tests.Clients.ClientLibrary;
 
-namespace Quorate.Tests.Clients;
+namespace Quorate.Cli.Tests.Clients;
 
 /// <summary>Checks the clients in clients/, and runs their own tests on their installed packages.</summary>
 [Trait("Category", "Long")]

@@ -1,15 +1,15 @@
 using System.Net;
 using System.Text;
 using System.Text.Json.Nodes;
+using Quorate.Cli.Tests.Kinds;
+using Quorate.Cli.Tests.Transactions;
 using Quorate.Core;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 using Quorate.StateMachines.Transactions;
-using Quorate.Tests.Kinds;
-using Quorate.Tests.Transactions;
 using Xunit;
 
-namespace Quorate.Tests.Dashboard;
+namespace Quorate.Cli.Tests.Dashboard;
 
 /// <summary>The Transactions page.</summary>
 public sealed partial class ConsoleTenantTests

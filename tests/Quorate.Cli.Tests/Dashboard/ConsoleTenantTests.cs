@@ -3,15 +3,13 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Quorate.Amqp.Door.Wire;
 using Quorate.Amqp.Simulation;
+using Quorate.Cli.Tests.Kinds;
 using Quorate.Client.Calls;
+using Quorate.Fixtures;
 using Quorate.Settings;
-using Quorate.Tests.Amqp;
-using Quorate.Tests.DynamoDb;
-using Quorate.Tests.Kinds;
-using Quorate.Tests.S3;
 using Xunit;
 
-namespace Quorate.Tests.Dashboard;
+namespace Quorate.Cli.Tests.Dashboard;
 
 /// <summary>What the console of a real server shows to a user whose grants cover a part of the cluster.</summary>
 [Trait("Category", "Long")]

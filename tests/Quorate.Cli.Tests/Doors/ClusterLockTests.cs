@@ -1,16 +1,16 @@
 using Google.Protobuf;
+using Quorate.Cli.Tests.Kinds;
 using Quorate.Client.Calls;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Redis.Door;
 using Quorate.Replication;
 using Quorate.Settings;
-using Quorate.Tests.Kinds;
-using Quorate.Tests.Redis;
 using Xunit;
 using StructureReader = Quorate.Redis.Machine.StructureReader;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Cli.Tests.Doors;
 
 /// <summary>What the cluster's lock means for each protocol, beyond <see cref="KindLockTests"/>.</summary>
 [Trait("Category", "Long")]

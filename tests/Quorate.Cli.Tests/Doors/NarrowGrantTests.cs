@@ -1,12 +1,13 @@
 using Google.Protobuf;
+using Quorate.Cli.Tests.Kinds;
 using Quorate.Client.Calls;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.Tests.Kinds;
 using Xunit;
-using static Quorate.Tests.Kinds.RightsCluster;
+using static Quorate.Cli.Tests.Kinds.RightsCluster;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Cli.Tests.Doors;
 
 /// <summary>How operators manage exact grants and separate rights, and what those allow in etcd.</summary>
 [Trait("Category", "Long")]

@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 using Quorate.DynamoDb.Verbs.Cap;
 using Xunit;
 
-namespace Quorate.Tests.DynamoDb;
+namespace Quorate.Cli.Tests.DynamoDb;
 
 /// <summary>What the lab's CAP comparison calls a stale read.</summary>
 public sealed class CapHistoryTests

@@ -1,8 +1,9 @@
 using System.Text.Json.Nodes;
-using Quorate.Tests.Kinds;
+using Quorate.Cli.Tests.Kinds;
+using Quorate.Fixtures;
 using Xunit;
 
-namespace Quorate.Tests.DynamoDb;
+namespace Quorate.Cli.Tests.DynamoDb;
 
 /// <summary>The shard ids and sequence numbers of a stream.</summary>
 internal sealed class DynamoDbIds : IdSample

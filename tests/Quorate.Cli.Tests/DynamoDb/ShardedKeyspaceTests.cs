@@ -3,11 +3,11 @@ using Quorate.Core;
 using Quorate.DynamoDb.Machine.Items;
 using Quorate.DynamoDb.Machine.Shards;
 using Quorate.DynamoDb.Machine.Tables;
+using Quorate.Fixtures;
 using Quorate.Replication;
-using Quorate.Tests.Kinds;
 using Xunit;
 
-namespace Quorate.Tests.DynamoDb.Shards;
+namespace Quorate.Cli.Tests.DynamoDb;
 
 /// <summary>Sharded keyspaces on whole servers.</summary>
 [Trait("Category", "Long")]

@@ -1,9 +1,8 @@
 using System.Text.Json.Nodes;
-using Quorate.Cli;
-using Quorate.Tests.Kinds;
+using Quorate.Fixtures;
 using Xunit;
 
-namespace Quorate.Tests.DynamoDb.Sites;
+namespace Quorate.Cli.Tests.DynamoDb;
 
 /// <summary>What clients of an available keyspace see, on three whole servers.</summary>
 public sealed class SiteApiTests : IAsyncDisposable

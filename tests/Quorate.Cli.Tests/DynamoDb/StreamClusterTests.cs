@@ -1,9 +1,9 @@
 using System.Text.Json.Nodes;
 using Quorate.Core;
-using Quorate.Tests.Kinds;
+using Quorate.Fixtures;
 using Xunit;
 
-namespace Quorate.Tests.DynamoDb.Streams;
+namespace Quorate.Cli.Tests.DynamoDb;
 
 /// <summary>Streams and TTL on three members. A consumer sends its requests to all members in turn.</summary>
 public sealed class StreamClusterTests : IAsyncDisposable

@@ -3,14 +3,13 @@ using System.Text.Json.Nodes;
 using Quorate.Client.Calls;
 using Quorate.Core;
 using Quorate.DynamoDb.Door.Api;
+using Quorate.Fixtures;
 using Quorate.Node;
 using Quorate.Replication;
 using Quorate.Settings;
-using Quorate.Tests.Kinds;
-using Quorate.Tests.S3;
 using Xunit;
 
-namespace Quorate.Tests.DynamoDb;
+namespace Quorate.Cli.Tests.DynamoDb;
 
 /// <summary>Access keys, signatures and the rights on tables, on whole servers.</summary>
 public sealed class TableAccessTests

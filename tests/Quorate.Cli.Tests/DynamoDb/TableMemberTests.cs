@@ -2,6 +2,8 @@ using System.IO.Pipelines;
 using System.Security.Cryptography;
 using System.Text.Json.Nodes;
 using Quorate.Core;
+using Quorate.Doors.Common;
+using Quorate.Doors.Host;
 using Quorate.DynamoDb.Door;
 using Quorate.DynamoDb.Door.Expiry;
 using Quorate.DynamoDb.Door.Sites;
@@ -11,14 +13,12 @@ using Quorate.DynamoDb.Machine.Expiry;
 using Quorate.DynamoDb.Machine.Items;
 using Quorate.DynamoDb.Machine.Reads;
 using Quorate.DynamoDb.Machine.Tables;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Host;
+using Quorate.Fixtures;
 using Quorate.Node;
 using Quorate.Replication;
-using Quorate.Tests.Kinds;
 using Xunit;
 
-namespace Quorate.Tests.DynamoDb;
+namespace Quorate.Cli.Tests.DynamoDb;
 
 /// <summary>Members with a wrong clock, old items or little room. A second door on a member plays that part.</summary>
 public sealed class TableMemberTests : IAsyncDisposable

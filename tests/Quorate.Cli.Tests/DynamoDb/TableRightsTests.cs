@@ -1,8 +1,9 @@
+using Quorate.Cli.Tests.Kinds;
 using Quorate.Client.Calls;
-using Quorate.Tests.Kinds;
+using Quorate.Fixtures;
 using Xunit;
 
-namespace Quorate.Tests.DynamoDb;
+namespace Quorate.Cli.Tests.DynamoDb;
 
 /// <summary>Which right of the cluster's users each operation on a table needs.</summary>
 [Trait("Category", "Long")]

@@ -1,11 +1,12 @@
 using System.Globalization;
 using Google.Protobuf;
+using Quorate.Cli.Tests.Kinds;
 using Quorate.Client.Calls;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.Tests.Kinds;
 using Xunit;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Cli.Tests.Etcd;
 
 /// <summary>Revisions and lease ids.</summary>
 internal sealed class EtcdIds : IdSample

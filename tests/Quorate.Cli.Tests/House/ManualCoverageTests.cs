@@ -1,8 +1,8 @@
 using System.Reflection;
-using Quorate.Tests.Routines;
+using Quorate.Cli.Tests.Routines;
 using Xunit;
 
-namespace Quorate.Tests.House;
+namespace Quorate.Cli.Tests.House;
 
 /// <summary>A test in Routines/ follows each routine of the operations manual, or a reason says why not.</summary>
 public sealed class ManualCoverageTests

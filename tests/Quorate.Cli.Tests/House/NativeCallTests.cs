@@ -2,7 +2,7 @@ using System.Reflection.Metadata;
 using System.Reflection.PortableExecutable;
 using Xunit;
 
-namespace Quorate.Tests.House;
+namespace Quorate.Cli.Tests.House;
 
 /// <summary>
 /// Which functions of the C library are called: a name that glibc has and musl (Alpine) has not, or has not for dlsym, would end the process when it is first used there.

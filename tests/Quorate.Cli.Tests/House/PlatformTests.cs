@@ -1,9 +1,10 @@
 using System.Text.RegularExpressions;
 using Quorate.Doctor;
+using Quorate.Fixtures;
 using Quorate.Node.Files;
 using Xunit;
 
-namespace Quorate.Tests.House;
+namespace Quorate.Cli.Tests.House;
 
 /// <summary>What can be checked about other systems without running on them.</summary>
 public sealed partial class PlatformTests

@@ -1,3 +1,4 @@
+using Quorate.Fixtures;
 using Quorate.Kafka.Door.Client;
 using Quorate.Kafka.Door.Dashboard;
 using Quorate.Kafka.Door.Wire;
@@ -8,7 +9,7 @@ using Quorate.Kafka.Verbs;
 using Quorate.Replication;
 using Xunit;
 
-namespace Quorate.Tests.Kafka;
+namespace Quorate.Cli.Tests.Kafka;
 
 /// <summary>The group and transaction coordinators return the errors that Kafka's clients act on.</summary>
 public sealed class CoordinatorAnswerTests : IDisposable

@@ -1,7 +1,10 @@
 using System.Buffers.Binary;
 using System.Globalization;
 using System.Text;
+using Quorate.Cli.Tests.Kinds;
+using Quorate.Cli.Tests.Redis;
 using Quorate.Client.Calls;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Kafka.Door;
 using Quorate.Kafka.Door.Apis;
@@ -10,12 +13,10 @@ using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Partitions;
 using Quorate.Kafka.Machine.Records;
-using Quorate.Tests.Kinds;
-using Quorate.Tests.Redis;
 using Xunit;
 using ByteString = Google.Protobuf.ByteString;
 
-namespace Quorate.Tests.Kafka;
+namespace Quorate.Cli.Tests.Kafka;
 
 /// <summary>The position of a consumer in a topic: a leader epoch and an offset, validated as KIP-320 says.</summary>
 internal abstract class PositionIds(string topic) : IdSample

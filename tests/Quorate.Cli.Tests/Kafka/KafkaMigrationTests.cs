@@ -1,10 +1,9 @@
-using Quorate.Cli;
 using Quorate.Kafka.Door.Client;
 using Quorate.Kafka.Machine.Records;
 using Quorate.Kafka.Verbs.Migrate;
 using Xunit;
 
-namespace Quorate.Tests.Kafka;
+namespace Quorate.Cli.Tests.Kafka;
 
 /// <summary>What <c>migrate from-kafka</c> decides without a server.</summary>
 public sealed class KafkaMigrationTests

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Kafka.Door;
 using Quorate.Kafka.Door.Changes;
 using Quorate.Kafka.Door.Messages;
@@ -12,12 +13,9 @@ using Quorate.Node.Logging;
 using Quorate.Replication;
 using Quorate.StateMachines;
 using Quorate.StateMachines.KeyValue;
-using Quorate.Tests.FrontDoors;
-using Quorate.Tests.Kinds;
-using Quorate.Tests.StateMachines;
 using Xunit;
 
-namespace Quorate.Tests.Kafka;
+namespace Quorate.Cli.Tests.Kafka;
 
 /// <summary>The changes of an etcd keyspace, as a consumer gets them.</summary>
 public sealed class KeyChangesTests : IDisposable

@@ -2,7 +2,6 @@ using System.Buffers.Binary;
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
-using Quorate.Cli;
 using Quorate.Kafka.Door;
 using Quorate.Kafka.Door.Client;
 using Quorate.Kafka.Door.Wire;
@@ -10,7 +9,7 @@ using Quorate.Kafka.Verbs;
 using Quorate.Settings;
 using Xunit;
 
-namespace Quorate.Tests.Kafka;
+namespace Quorate.Cli.Tests.Kafka;
 
 /// <summary>What the verbs of <c>stream</c> do when a server hangs up, dies, or is none of Kafka's kind.</summary>
 public sealed class StreamClientTests : IDisposable

@@ -1,16 +1,15 @@
 using System.Net;
 using System.Text;
 using System.Text.Json.Nodes;
-using Quorate.Cli;
+using Quorate.Fixtures;
 using Quorate.Kafka.Door;
 using Quorate.Kafka.Door.Client;
 using Quorate.Kafka.Machine.Records;
 using Quorate.Kafka.Verbs;
 using Quorate.Settings;
-using Quorate.Tests.Cli;
 using Xunit;
 
-namespace Quorate.Tests.Kafka;
+namespace Quorate.Cli.Tests.Kafka;
 
 /// <summary>The dashboard's Kafka routes and the <c>quorate stream</c> commands against whole servers.</summary>
 [Trait("Category", "Long")]

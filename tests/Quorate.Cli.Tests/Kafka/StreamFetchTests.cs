@@ -1,14 +1,14 @@
 using System.Net.Security;
 using System.Text;
+using Quorate.Fixtures;
 using Quorate.Kafka.Door;
 using Quorate.Kafka.Door.Client;
 using Quorate.Kafka.Machine.Records;
 using Quorate.Kafka.Verbs;
 using Quorate.Settings;
-using Quorate.Tests.Kinds;
 using Xunit;
 
-namespace Quorate.Tests.Kafka;
+namespace Quorate.Cli.Tests.Kafka;
 
 /// <summary>The consumer of <c>stream consume</c>.</summary>
 [Trait("Category", "Long")]

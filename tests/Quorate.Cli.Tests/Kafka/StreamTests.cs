@@ -1,10 +1,9 @@
 using System.Text;
-using Quorate.Cli;
 using Quorate.Kafka.Door.Client;
 using Quorate.Kafka.Verbs;
 using Xunit;
 
-namespace Quorate.Tests.Kafka;
+namespace Quorate.Cli.Tests.Kafka;
 
 /// <summary>What the verbs of <c>stream</c> decide themselves.</summary>
 public sealed class StreamTests

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
+using Quorate.Fixtures;
 
-namespace Quorate.Tests.Kinds;
+namespace Quorate.Cli.Tests.Kinds;
 
 /// <summary>
 /// The identifiers that a kind's clients keep, for <c>KindEpochTests</c>. A method fails while the server is not ready,

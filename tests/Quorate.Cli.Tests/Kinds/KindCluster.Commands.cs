@@ -2,7 +2,7 @@ using Quorate.Cli;
 using Quorate.Core;
 using Xunit;
 
-namespace Quorate.Tests.Kinds;
+namespace Quorate.Fixtures;
 
 // The operations that run commands of the binary.
 internal sealed partial class KindCluster

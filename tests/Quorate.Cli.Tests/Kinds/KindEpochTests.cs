@@ -1,17 +1,17 @@
 using Quorate.Backup;
-using Quorate.Cli;
+using Quorate.Cli.Tests.Etcd;
+using Quorate.Cli.Tests.Redis;
 using Quorate.Client.Calls;
 using Quorate.Core;
 using Quorate.Doors;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Node;
 using Quorate.Replication;
 using Quorate.Settings;
-using Quorate.Tests.FrontDoors;
-using Quorate.Tests.Redis;
 using Xunit;
 
-namespace Quorate.Tests.Kinds;
+namespace Quorate.Cli.Tests.Kinds;
 
 /// <summary>After a restore or a recovery, an identifier names what it named before, or nothing.</summary>
 [Trait("Category", "Long")]

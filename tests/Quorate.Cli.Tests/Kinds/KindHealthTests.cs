@@ -1,7 +1,8 @@
-using Quorate.Cli;
+using Quorate.Admin.Dashboard.Reports;
 using Quorate.Client.Calls;
 using Quorate.Doors;
-using Quorate.FrontDoors.Dashboard.Reports;
+using Quorate.Doors.Traces;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Host;
 using Quorate.Node;
@@ -9,9 +10,9 @@ using Quorate.Node.Files;
 using Quorate.Node.Logging;
 using Quorate.StateMachines;
 using Xunit;
-using static Quorate.Tests.Kinds.KindChecks;
+using static Quorate.Fixtures.KindChecks;
 
-namespace Quorate.Tests.Kinds;
+namespace Quorate.Cli.Tests.Kinds;
 
 /// <summary>What every kind of keyspace promises about quotas and health.</summary>
 [ExpectsErrors("disk-nearly-full")]

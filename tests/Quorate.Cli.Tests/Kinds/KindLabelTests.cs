@@ -1,10 +1,10 @@
-using Quorate.Cli;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Node;
 using Quorate.Settings;
 using Xunit;
 
-namespace Quorate.Tests.Kinds;
+namespace Quorate.Cli.Tests.Kinds;
 
 /// <summary>What a tie to a label promises for every kind of keyspace.</summary>
 [Trait("Category", "Long")]

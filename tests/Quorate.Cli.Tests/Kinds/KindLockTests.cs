@@ -1,13 +1,14 @@
 using System.Text.Json.Nodes;
 using Quorate.Client.Calls;
 using Quorate.Doors;
-using Quorate.FrontDoors.Host;
+using Quorate.Doors.Host;
+using Quorate.Fixtures;
 using Quorate.Settings;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 using Xunit;
 
-namespace Quorate.Tests.Kinds;
+namespace Quorate.Cli.Tests.Kinds;
 
 /// <summary>What the cluster's users and its lock promise for every kind of keyspace.</summary>
 [Trait("Category", "Long")]

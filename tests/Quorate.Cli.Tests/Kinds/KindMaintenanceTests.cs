@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Node;
 using Quorate.Replication;
 using Quorate.Settings;
@@ -6,7 +7,7 @@ using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 using Xunit;
 
-namespace Quorate.Tests.Kinds;
+namespace Quorate.Cli.Tests.Kinds;
 
 /// <summary>The client port serves every kind. It must assume neither etcd's rows nor a single shard.</summary>
 [Trait("Category", "Long")]

@@ -1,8 +1,9 @@
+using Quorate.Fixtures;
 using Quorate.Settings;
 using Xunit;
-using static Quorate.Tests.Kinds.KindChecks;
+using static Quorate.Fixtures.KindChecks;
 
-namespace Quorate.Tests.Kinds;
+namespace Quorate.Cli.Tests.Kinds;
 
 /// <summary>What a restore into a new data directory promises for every kind of keyspace.</summary>
 public sealed class KindOfflineRestoreTests

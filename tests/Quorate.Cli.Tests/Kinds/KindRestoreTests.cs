@@ -1,14 +1,14 @@
 using System.Text;
 using Quorate.Backup;
-using Quorate.Cli;
 using Quorate.Client.Calls;
 using Quorate.Core;
 using Quorate.Doors;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.StateMachines;
 using Xunit;
 
-namespace Quorate.Tests.Kinds;
+namespace Quorate.Cli.Tests.Kinds;
 
 /// <summary>What a restore into a running cluster promises for every kind of keyspace.</summary>
 [Trait("Category", "Long")]

@@ -1,7 +1,8 @@
 using Quorate.Client.Calls;
+using Quorate.Fixtures;
 using Xunit;
 
-namespace Quorate.Tests.Kinds;
+namespace Quorate.Cli.Tests.Kinds;
 
 /// <summary>What exact names and separate rights promise for every kind of keyspace.</summary>
 [Trait("Category", "Long")]

@@ -3,11 +3,12 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using Quorate.Client.Calls;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Node;
 using Xunit;
 
-namespace Quorate.Tests.Kinds;
+namespace Quorate.Cli.Tests.Kinds;
 
 /// <summary>
 /// The routines of the manual, for every shape of every kind. Each test has all of them in one cluster. Member d is

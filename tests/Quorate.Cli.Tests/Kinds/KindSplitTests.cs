@@ -1,7 +1,8 @@
 using Quorate.Core;
+using Quorate.Fixtures;
 using Xunit;
 
-namespace Quorate.Tests.Kinds;
+namespace Quorate.Cli.Tests.Kinds;
 
 /// <summary>Every kind that can be sharded splits its shards by itself.</summary>
 [Trait("Category", "Long")]

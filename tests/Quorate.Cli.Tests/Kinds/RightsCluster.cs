@@ -1,10 +1,11 @@
 using System.Net;
 using System.Text;
 using Quorate.Client.Calls;
+using Quorate.Fixtures;
 using Quorate.Settings;
 using Xunit;
 
-namespace Quorate.Tests.Kinds;
+namespace Quorate.Cli.Tests.Kinds;
 
 /// <summary>One locked server with a console. Each kind has its list, and each new user has the given grants.</summary>
 internal sealed class RightsCluster : IAsyncDisposable

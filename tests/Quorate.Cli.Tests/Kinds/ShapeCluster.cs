@@ -1,16 +1,15 @@
 using Quorate.Backup;
-using Quorate.Cli;
 using Quorate.Client.Calls;
 using Quorate.Core;
 using Quorate.Doors;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Node;
 using Quorate.Settings;
 using Quorate.StateMachines.Cluster;
-using Quorate.Tests.Cli;
 using Xunit;
 
-namespace Quorate.Tests.Kinds;
+namespace Quorate.Cli.Tests.Kinds;
 
 /// <summary>
 /// Whole servers in this process, with a keyspace for each shape of each kind. The members a, b and c are in the region

@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 using Quorate.Lab;
 using Xunit;
 
-namespace Quorate.Tests.Lab;
+namespace Quorate.Cli.Tests.Lab;
 
 /// <summary>Steps as pages send them and people write them into files.</summary>
 public sealed class LabStepTests

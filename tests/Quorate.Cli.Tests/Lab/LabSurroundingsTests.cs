@@ -1,12 +1,11 @@
 using System.CommandLine;
 using System.Text;
-using Quorate.Cli;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Host;
-using Quorate.Tests.Node;
 using Xunit;
 
-namespace Quorate.Tests.Lab;
+namespace Quorate.Cli.Tests.Lab;
 
 /// <summary>What <c>dev</c> can do to disk and clock of a server that it has started.</summary>
 public sealed class LabSurroundingsTests

@@ -6,7 +6,7 @@ using Quorate.Lab.Load;
 using Quorate.Lab.Simulation;
 using Xunit;
 
-namespace Quorate.Tests.Lab;
+namespace Quorate.Cli.Tests.Lab;
 
 /// <summary>Lessons promise an outcome: one that is not true any more fails here, and those on real processes in the conformance tests.</summary>
 public sealed class LessonTests

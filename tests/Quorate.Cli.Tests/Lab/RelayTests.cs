@@ -3,12 +3,12 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Lab.Processes;
 using Quorate.Node.Peers;
-using Quorate.Tests.Node;
 using Xunit;
 
-namespace Quorate.Tests.Lab;
+namespace Quorate.Cli.Tests.Lab;
 
 /// <summary>What stands between the nodes of <c>dev</c>, with the links of real nodes and with plain sockets.</summary>
 public sealed class RelayTests

@@ -1,10 +1,10 @@
 using System.Text;
+using Quorate.Checking.Live;
 using Quorate.Lab;
 using Quorate.Lab.Load;
-using Quorate.Simulation.Live;
 using Xunit;
 
-namespace Quorate.Tests.Lab;
+namespace Quorate.Cli.Tests.Lab;
 
 public sealed class RunFileTests
 {

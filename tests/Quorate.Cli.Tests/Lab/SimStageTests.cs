@@ -1,12 +1,12 @@
 using System.Text;
 using System.Text.Json.Nodes;
+using Quorate.Checking.Live;
 using Quorate.Lab;
 using Quorate.Lab.Load;
 using Quorate.Lab.Simulation;
-using Quorate.Simulation.Live;
 using Xunit;
 
-namespace Quorate.Tests.Lab;
+namespace Quorate.Cli.Tests.Lab;
 
 public sealed class SimStageTests
 {

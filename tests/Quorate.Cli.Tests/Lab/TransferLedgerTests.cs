@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 using Quorate.Lab.Transfers;
 using Xunit;
 
-namespace Quorate.Tests.Lab;
+namespace Quorate.Cli.Tests.Lab;
 
 /// <summary>The check of the lab's transfers, with journals that the tests write.</summary>
 public sealed class TransferLedgerTests

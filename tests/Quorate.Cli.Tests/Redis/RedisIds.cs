@@ -1,7 +1,8 @@
-using Quorate.Tests.Kinds;
+using Quorate.Cli.Tests.Kinds;
+using Quorate.Fixtures;
 using Xunit;
 
-namespace Quorate.Tests.Redis;
+namespace Quorate.Cli.Tests.Redis;
 
 /// <summary>The ids of stream entries.</summary>
 internal sealed class RedisIds : IdSample

@@ -1,13 +1,12 @@
 using System.Text;
-using Quorate.Cli;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Redis.Machine;
 using Quorate.Redis.Verbs;
 using Quorate.Settings;
-using Quorate.Tests.Kinds;
 using Xunit;
 
-namespace Quorate.Tests.Redis;
+namespace Quorate.Cli.Tests.Redis;
 
 public sealed class RedisMigrationTests
 {

@@ -1,9 +1,9 @@
 using Quorate.Client.Calls;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.Tests.Kinds;
 using Xunit;
 
-namespace Quorate.Tests.Redis;
+namespace Quorate.Cli.Tests.Redis;
 
 /// <summary>Maintenance calls do not pass the first shard off as the whole keyspace.</summary>
 [Trait("Category", "Long")]

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
-using Quorate.Cli;
+using Quorate.Admin;
 using Quorate.Core;
-using Quorate.FrontDoors.Admin;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Keyspaces;
 using Quorate.Recovery;
@@ -9,7 +8,7 @@ using Quorate.Replication;
 using Quorate.StateMachines;
 using Xunit;
 
-namespace Quorate.Tests.Replication;
+namespace Quorate.Cli.Tests.Replication;
 
 /// <summary>Where volumes begin, and what members send each other about them.</summary>
 public sealed class VolumePlacesTests

@@ -1,7 +1,7 @@
-using Quorate.Tests.Kinds;
+using Quorate.Fixtures;
 using Xunit;
 
-namespace Quorate.Tests.Routines;
+namespace Quorate.Cli.Tests.Routines;
 
 /// <summary>Each sort of backup is taken, and is restored after the loss of the original.</summary>
 public sealed class BackupRoutines : Routine

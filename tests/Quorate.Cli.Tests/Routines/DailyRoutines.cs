@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using Xunit;
 
-namespace Quorate.Tests.Routines;
+namespace Quorate.Cli.Tests.Routines;
 
 /// <summary>The routines that need only one member.</summary>
 public sealed class DailyRoutines : Routine

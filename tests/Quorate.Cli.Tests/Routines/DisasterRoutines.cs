@@ -1,6 +1,6 @@
 using Xunit;
 
-namespace Quorate.Tests.Routines;
+namespace Quorate.Cli.Tests.Routines;
 
 /// <summary>A cluster loses a keyspace, a zone, its quorum or all members.</summary>
 [ExpectsErrors("chunks-lost")]

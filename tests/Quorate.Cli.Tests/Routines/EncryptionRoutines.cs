@@ -1,6 +1,6 @@
 using Xunit;
 
-namespace Quorate.Tests.Routines;
+namespace Quorate.Cli.Tests.Routines;
 
 /// <summary>Data directories are encrypted, and their keys are rotated.</summary>
 public sealed class EncryptionRoutines : Routine

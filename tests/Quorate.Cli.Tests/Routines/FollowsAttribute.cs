@@ -1,4 +1,4 @@
-namespace Quorate.Tests.Routines;
+namespace Quorate.Cli.Tests.Routines;
 
 /// <summary>Names sections of the operations manual that a test follows. It fails if it leaves one out.</summary>
 [AttributeUsage(AttributeTargets.Method, AllowMultiple = true)]

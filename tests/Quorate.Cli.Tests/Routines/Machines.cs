@@ -2,10 +2,9 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using Quorate.Cli;
 using Xunit;
 
-namespace Quorate.Tests.Routines;
+namespace Quorate.Cli.Tests.Routines;
 
 /// <summary>
 /// The machines of the manual's examples, as processes on this one. The member NAME has its settings in NAME.json and

@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
-using Quorate.Tests.House;
+using Quorate.Fixtures;
 
-namespace Quorate.Tests.Routines;
+namespace Quorate.Cli.Tests.Routines;
 
 /// <summary>The sections of the pages in docs/operations.</summary>
 internal static partial class Manual

@@ -1,6 +1,6 @@
 using Xunit;
 
-namespace Quorate.Tests.Routines;
+namespace Quorate.Cli.Tests.Routines;
 
 /// <summary>Members are added, replaced, restarted and removed.</summary>
 public sealed class MemberRoutines : Routine

@@ -2,7 +2,7 @@ using System.Reflection;
 using Xunit;
 using Xunit.v3;
 
-namespace Quorate.Tests.Routines;
+namespace Quorate.Cli.Tests.Routines;
 
 /// <summary>The base of the tests that follow the operations manual. They run one at a time.</summary>
 [Collection("Routines")]

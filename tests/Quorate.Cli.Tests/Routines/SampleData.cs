@@ -1,9 +1,9 @@
 using System.Net.Sockets;
 using Quorate.Doors;
-using Quorate.Tests.Kinds;
+using Quorate.Fixtures;
 using Xunit;
 
-namespace Quorate.Tests.Routines;
+namespace Quorate.Cli.Tests.Routines;
 
 /// <summary>A keyspace for each shape of each kind, and the record of what was written to them.</summary>
 internal sealed class SampleData(Machines machines)

@@ -1,6 +1,6 @@
 using Xunit;
 
-namespace Quorate.Tests.Routines;
+namespace Quorate.Cli.Tests.Routines;
 
 /// <summary>Users, rights and certificates are set up.</summary>
 public sealed class SecurityRoutines : Routine

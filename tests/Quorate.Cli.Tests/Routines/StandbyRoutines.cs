@@ -1,6 +1,6 @@
 using Xunit;
 
-namespace Quorate.Tests.Routines;
+namespace Quorate.Cli.Tests.Routines;
 
 /// <summary>A standby region is added, takes over, and hands the cluster back.</summary>
 [ExpectsErrors("takeover-in-doubt")]

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text.RegularExpressions;
 using Xunit;
 
-namespace Quorate.Tests.Routines;
+namespace Quorate.Cli.Tests.Routines;
 
 /// <summary>An operator's shell. A command runs once, unless its comment says that it takes a while.</summary>
 internal sealed partial class Terminal(Machines machines)

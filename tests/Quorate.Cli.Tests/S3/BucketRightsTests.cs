@@ -1,8 +1,9 @@
 using System.Text;
-using Quorate.Tests.Kinds;
+using Quorate.Cli.Tests.Kinds;
+using Quorate.Fixtures;
 using Xunit;
 
-namespace Quorate.Tests.S3;
+namespace Quorate.Cli.Tests.S3;
 
 /// <summary>Which right of the cluster's users each S3 operation needs.</summary>
 [Trait("Category", "Long")]

@@ -1,10 +1,10 @@
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Node;
 using Quorate.Replication;
-using Quorate.Tests.Kinds;
 using Xunit;
 
-namespace Quorate.Tests.S3.Upkeep;
+namespace Quorate.Cli.Tests.S3;
 
 /// <summary>Replaced and deleted objects are freed before space runs out, unless a client still reads them.</summary>
 public sealed class EarlyCollectionTests

@@ -1,12 +1,10 @@
 using System.Text.Json.Nodes;
-using Quorate.Cli;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Settings;
-using Quorate.Tests.Cli;
-using Quorate.Tests.Kinds;
 using Xunit;
 
-namespace Quorate.Tests.S3.Upkeep;
+namespace Quorate.Cli.Tests.S3;
 
 /// <summary>Four whole servers, of which three hold the volume.</summary>
 public sealed class HealingServerTests : IAsyncDisposable

@@ -5,16 +5,16 @@ using Google.Protobuf;
 using Quorate.Backup;
 using Quorate.Client.Calls;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Replication;
 using Quorate.S3.Machine;
 using Quorate.S3.Machine.Index;
 using Quorate.Settings;
 using Quorate.StateMachines;
-using Quorate.Tests.Kinds;
 using Xunit;
 
-namespace Quorate.Tests.S3.Backups;
+namespace Quorate.Cli.Tests.S3;
 
 /// <summary>Backups and restores of objects whose bytes are in volumes.</summary>
 [Trait("Category", "Long")]

@@ -1,12 +1,10 @@
 using System.Text;
-using Quorate.Cli;
 using Quorate.Core;
-using Quorate.Tests.Kinds;
-using Quorate.Tests.S3.Api;
+using Quorate.Fixtures;
 using Xunit;
-using static Quorate.Tests.S3.Api.ApiCalls;
+using static Quorate.Fixtures.ApiCalls;
 
-namespace Quorate.Tests.S3.Http;
+namespace Quorate.Cli.Tests.S3;
 
 public sealed class PublicBucketTests
 {

@@ -1,11 +1,11 @@
 using Google.Protobuf;
 using Quorate.Client.Calls;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Settings;
-using Quorate.Tests.Kinds;
 using Xunit;
 
-namespace Quorate.Tests.S3.Http;
+namespace Quorate.Cli.Tests.S3;
 
 public sealed class S3AccessKeyTests
 {

@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 using Quorate.S3.Verbs;
 using Xunit;
 
-namespace Quorate.Tests.S3.Upkeep;
+namespace Quorate.Cli.Tests.S3;
 
 /// <summary>How <c>quorate s3 status</c> describes the members of a volume.</summary>
 public sealed class StatusTextTests

@@ -1,14 +1,14 @@
 using System.Collections.Immutable;
+using Quorate.Admin;
 using Quorate.Core;
-using Quorate.FrontDoors.Admin;
+using Quorate.Doors.Safety;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Safety;
 using Quorate.Placements;
 using Quorate.Replication;
 using Quorate.StateMachines.Cluster;
 using Xunit;
 
-namespace Quorate.Tests.Safety;
+namespace Quorate.Cli.Tests.Safety;
 
 /// <summary>
 /// The verdict on invented facts. The full members 1 to 3 hold the default keyspace, a volume of "archive", and one

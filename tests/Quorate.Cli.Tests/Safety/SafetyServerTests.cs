@@ -1,12 +1,9 @@
-using Quorate.Cli;
+using Quorate.Fixtures;
 using Quorate.Kv;
 using Quorate.Settings;
-using Quorate.Tests.Cli;
-using Quorate.Tests.Kinds;
-using Quorate.Tests.S3;
 using Xunit;
 
-namespace Quorate.Tests.Safety;
+namespace Quorate.Cli.Tests.Safety;
 
 /// <summary>The commands and the metrics of whole servers agree about one verdict.</summary>
 [Trait("Category", "Long")]

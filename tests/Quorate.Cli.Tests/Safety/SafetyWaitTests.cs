@@ -1,10 +1,9 @@
-using Quorate.Cli;
+using Quorate.Doors.Safety;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Safety;
 using Quorate.Placements;
 using Xunit;
 
-namespace Quorate.Tests.Safety;
+namespace Quorate.Cli.Tests.Safety;
 
 public sealed class SafetyWaitTests
 {

@@ -1,11 +1,12 @@
 using Quorate.Backup;
 using Quorate.Core;
-using Quorate.FrontDoors.Metrics;
+using Quorate.Doors.Metrics;
+using Quorate.Fixtures;
+using Quorate.Rpc.Metrics;
 using Quorate.StateMachines.Cluster;
-using Quorate.Tests.Cli;
 using Xunit;
 
-namespace Quorate.Tests.StateMachines;
+namespace Quorate.Cli.Tests.StateMachines;
 
 /// <summary>The rules of the backup schedule, as the cluster's machine applies and stores them.</summary>
 public sealed class BackupScheduleTests

@@ -4,14 +4,14 @@ using Quorate.Backup;
 using Quorate.Client.Calls;
 using Quorate.Core;
 using Quorate.Doors;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Node;
 using Quorate.Replication;
 using Quorate.StateMachines.Transactions;
-using Quorate.Tests.Kinds;
 using Xunit;
 
-namespace Quorate.Tests.Transactions;
+namespace Quorate.Cli.Tests.Transactions;
 
 /// <summary>Cluster backups as of one moment on whole servers.</summary>
 [Trait("Category", "Long")]

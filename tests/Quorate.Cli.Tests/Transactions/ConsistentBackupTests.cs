@@ -2,13 +2,13 @@ using System.Net;
 using System.Text.Json.Nodes;
 using Quorate.Backup;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Settings;
 using Quorate.StateMachines.Transactions;
-using Quorate.Tests.Kinds;
 using Xunit;
 using static Quorate.StateMachines.Transactions.TransactionCommand;
 
-namespace Quorate.Tests.Transactions;
+namespace Quorate.Cli.Tests.Transactions;
 
 /// <summary>Every backup has all acknowledged transactions and no half of one, or says that it may not.</summary>
 [Trait("Category", "Long")]

@@ -2,14 +2,13 @@ using System.Globalization;
 using System.Net;
 using System.Text.Json.Nodes;
 using Quorate.Core;
-using Quorate.FrontDoors.Transactions;
+using Quorate.Doors.Transactions;
+using Quorate.Fixtures;
 using Quorate.StateMachines.KeyValue;
 using Quorate.StateMachines.Transactions;
-using Quorate.Tests.Kinds;
-using Quorate.Tests.StateMachines;
 using Xunit;
 
-namespace Quorate.Tests.Transactions;
+namespace Quorate.Cli.Tests.Transactions;
 
 /// <summary>What the tests of operators' tools do to a cluster, through its member a.</summary>
 internal static class OperatedCluster

@@ -1,10 +1,8 @@
 using System.Text.Json.Nodes;
-using Quorate.Cli;
-using Quorate.Tests.DynamoDb;
-using Quorate.Tests.Kinds;
+using Quorate.Fixtures;
 using Xunit;
 
-namespace Quorate.Tests.Transactions;
+namespace Quorate.Cli.Tests.Transactions;
 
 /// <summary>A repeated request whose coordinator has changed. Single quotes stand for double quotes.</summary>
 [Trait("Category", "Long")]

@@ -2,17 +2,16 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Text.Json.Nodes;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Dashboard.Reports;
-using Quorate.FrontDoors.Traces;
-using Quorate.FrontDoors.Transactions;
+using Quorate.Doors.Common;
+using Quorate.Doors.Traces;
+using Quorate.Doors.Transactions;
+using Quorate.Fixtures;
 using Quorate.Settings;
 using Quorate.StateMachines.Transactions;
-using Quorate.Tests.Kinds;
 using Xunit;
 using static Quorate.StateMachines.Transactions.TransactionCommand;
 
-namespace Quorate.Tests.Transactions;
+namespace Quorate.Cli.Tests.Transactions;
 
 /// <summary>Deleting keyspaces, ending transactions by hand, metrics and traces, on whole servers.</summary>
 [Trait("Category", "Long")]

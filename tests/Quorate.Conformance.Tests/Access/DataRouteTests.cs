@@ -2,10 +2,11 @@ using System.Net;
 using System.Text.RegularExpressions;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
+using Quorate.Admin;
 using Quorate.Conformance.Tests.Redis;
 using Quorate.Doors;
-using Quorate.FrontDoors.Admin;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Etcd.Door;
+using Quorate.Rpc;
 using Xunit;
 using static Quorate.Conformance.Tests.Access.ProtectedServer;
 

@@ -5,10 +5,11 @@ using System.Text;
 using System.Text.RegularExpressions;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
+using Quorate.Admin;
+using Quorate.Admin.Dashboard;
 using Quorate.Doors;
-using Quorate.FrontDoors.Admin;
-using Quorate.FrontDoors.Dashboard;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Etcd.Door;
+using Quorate.Rpc;
 using static Quorate.Conformance.Tests.Access.ProtectedServer;
 
 namespace Quorate.Conformance.Tests.Access;

@@ -5,7 +5,7 @@ using System.Net.Http.Headers;
 using System.Text.Json.Nodes;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Rpc;
 
 namespace Quorate.Conformance.Tests.Differential;
 

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json.Nodes;
-using Quorate.Simulation.Checkers;
+using Quorate.Checking.Checkers;
 using Xunit.Sdk;
 
 namespace Quorate.Conformance.Tests.Faults;

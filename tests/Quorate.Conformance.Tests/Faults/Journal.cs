@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
-using Quorate.Simulation.Checkers;
+using Quorate.Checking.Checkers;
 
 namespace Quorate.Conformance.Tests.Faults;
 

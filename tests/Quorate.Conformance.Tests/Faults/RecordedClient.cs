@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 using Google.Protobuf;
-using Quorate.Simulation.Checkers;
+using Quorate.Checking.Checkers;
 
 namespace Quorate.Conformance.Tests.Faults;
 

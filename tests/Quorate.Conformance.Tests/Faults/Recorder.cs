@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Quorate.Simulation.Checkers;
+using Quorate.Checking.Checkers;
 
 namespace Quorate.Conformance.Tests.Faults;
 

@@ -2,8 +2,8 @@ using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text.Json.Nodes;
 using Google.Protobuf;
+using Quorate.Checking.Checkers;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.Simulation.Checkers;
 
 namespace Quorate.Conformance.Tests.Faults;
 

@@ -1,10 +1,11 @@
 using System.CommandLine;
 using System.CommandLine.Completions;
+using Quorate.Admin;
 using Quorate.Cli;
-using Quorate.FrontDoors.Admin;
-using Quorate.FrontDoors.Etcd;
-using Quorate.FrontDoors.Transactions;
+using Quorate.Etcd.Door;
 using Quorate.Host;
+using Quorate.Rpc;
+using Quorate.Rpc.Transactions;
 using Quorate.Settings;
 
 namespace Quorate.Conformance.Tests;

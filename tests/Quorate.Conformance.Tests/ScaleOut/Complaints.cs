@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Quorate.Simulation.Checkers;
+using Quorate.Checking.Checkers;
 
 namespace Quorate.Conformance.Tests.ScaleOut;
 

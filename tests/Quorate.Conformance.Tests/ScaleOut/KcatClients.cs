@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
+using Quorate.Checking.Checkers;
 using Quorate.Conformance.Tests.Faults;
-using Quorate.Simulation.Checkers;
 
 namespace Quorate.Conformance.Tests.ScaleOut;
 

@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json.Nodes;
+using Quorate.Checking.Checkers;
 using Quorate.Conformance.Tests.Faults;
-using Quorate.Simulation.Checkers;
 using Xunit;
 
 namespace Quorate.Conformance.Tests.ScaleOut;

@@ -1,5 +1,5 @@
+using Quorate.Checking.Checkers;
 using Quorate.Conformance.Tests.Faults;
-using Quorate.Simulation.Checkers;
 using Xunit;
 
 namespace Quorate.Conformance.Tests.ScaleOut;

@@ -2,10 +2,10 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Google.Protobuf;
+using Quorate.Checking.Checkers;
 using Quorate.Client.Calls;
 using Quorate.Conformance.Tests.Faults;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.Simulation.Checkers;
 
 namespace Quorate.Conformance.Tests.ScaleOut;
 

@@ -4,8 +4,8 @@ using Amazon.DynamoDBv2;
 using Amazon.Runtime;
 using Microsoft.OpenApi;
 using Microsoft.OpenApi.Reader;
-using Quorate.FrontDoors.Transactions;
 using Quorate.Kafka.Door.Client;
+using Quorate.Rpc.Transactions;
 using Xunit;
 
 namespace Quorate.Conformance.Tests.Transactions;

@@ -1,10 +1,10 @@
 using System.Text.Json.Nodes;
 using Quorate.DynamoDb.Door;
+using Quorate.Fixtures;
 using Quorate.Node;
-using Quorate.Tests.Kinds;
 using Xunit;
 
-namespace Quorate.Tests.DynamoDb.Api;
+namespace Quorate.DynamoDb.Tests.Api;
 
 /// <summary>A door with the table "shop", which has a global and a local index, and a client of it.</summary>
 public abstract class ApiDoor : IAsyncLifetime

@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
-using Quorate.Tests.Kinds;
+using Quorate.Fixtures;
 using Xunit;
 
-namespace Quorate.Tests.DynamoDb.Api;
+namespace Quorate.DynamoDb.Tests.Api;
 
 /// <summary>The responses of the calls on tables and tags.</summary>
 public sealed class CatalogueCallTests : ApiDoor

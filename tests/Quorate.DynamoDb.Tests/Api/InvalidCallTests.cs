@@ -1,7 +1,8 @@
 using System.Text.Json.Nodes;
+using Quorate.Fixtures;
 using Xunit;
 
-namespace Quorate.Tests.DynamoDb.Api;
+namespace Quorate.DynamoDb.Tests.Api;
 
 /// <summary>An invalid request gets an error that names its fault, and never reaches the log.</summary>
 public sealed class InvalidCallTests : ApiDoor

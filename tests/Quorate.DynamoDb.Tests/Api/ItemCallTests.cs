@@ -1,8 +1,9 @@
 using System.Text.Json.Nodes;
+using Quorate.Fixtures;
 using Quorate.Replication;
 using Xunit;
 
-namespace Quorate.Tests.DynamoDb.Api;
+namespace Quorate.DynamoDb.Tests.Api;
 
 /// <summary>The responses of the calls on items.</summary>
 public sealed class ItemCallTests : ApiDoor

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using Xunit;
 
-namespace Quorate.Tests.DynamoDb.Api;
+namespace Quorate.DynamoDb.Tests.Api;
 
 /// <summary>What a consumer sees of a table's earlier streams.</summary>
 public sealed class StreamCallTests : ApiDoor

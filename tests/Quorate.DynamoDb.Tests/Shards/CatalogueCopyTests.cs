@@ -3,11 +3,12 @@ using Quorate.DynamoDb.Machine;
 using Quorate.DynamoDb.Machine.Items;
 using Quorate.DynamoDb.Machine.Shards;
 using Quorate.DynamoDb.Machine.Tables;
+using Quorate.Fixtures;
 using Xunit;
-using static Quorate.Tests.DynamoDb.Shards.ShardedTables;
-using static Quorate.Tests.DynamoDb.TableHarness;
+using static Quorate.DynamoDb.Tests.Shards.ShardedTables;
+using static Quorate.Fixtures.TableHarness;
 
-namespace Quorate.Tests.DynamoDb.Shards;
+namespace Quorate.DynamoDb.Tests.Shards;
 
 /// <summary>The copies of the catalogue in the shards.</summary>
 public sealed class CatalogueCopyTests

@@ -7,12 +7,13 @@ using Quorate.DynamoDb.Machine.Shards;
 using Quorate.DynamoDb.Machine.Tables;
 using Quorate.DynamoDb.Machine.Transactions;
 using Quorate.DynamoDb.Machine.Values;
+using Quorate.Fixtures;
 using Quorate.StateMachines.Transactions;
 using Xunit;
-using static Quorate.Tests.DynamoDb.Shards.ShardedTables;
-using static Quorate.Tests.DynamoDb.TableHarness;
+using static Quorate.DynamoDb.Tests.Shards.ShardedTables;
+using static Quorate.Fixtures.TableHarness;
 
-namespace Quorate.Tests.DynamoDb.Shards;
+namespace Quorate.DynamoDb.Tests.Shards;
 
 /// <summary>Transactions in the state machine.</summary>
 public sealed class ItemTransactionTests

@@ -4,11 +4,12 @@ using Quorate.DynamoDb.Machine.Items;
 using Quorate.DynamoDb.Machine.Shards;
 using Quorate.DynamoDb.Machine.Tables;
 using Quorate.DynamoDb.Machine.Values;
+using Quorate.Fixtures;
 using Xunit;
-using static Quorate.Tests.DynamoDb.Shards.ShardedTables;
-using static Quorate.Tests.DynamoDb.TableHarness;
+using static Quorate.DynamoDb.Tests.Shards.ShardedTables;
+using static Quorate.Fixtures.TableHarness;
 
-namespace Quorate.Tests.DynamoDb.Shards;
+namespace Quorate.DynamoDb.Tests.Shards;
 
 /// <summary>Global indexes whose rows lie in other shards than their items.</summary>
 public sealed class OutboxTests

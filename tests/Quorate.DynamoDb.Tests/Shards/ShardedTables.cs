@@ -5,11 +5,11 @@ using Quorate.DynamoDb.Machine.Reads;
 using Quorate.DynamoDb.Machine.Shards;
 using Quorate.DynamoDb.Machine.Tables;
 using Quorate.DynamoDb.Machine.Values;
-using Quorate.Tests.StateMachines;
+using Quorate.Fixtures;
 using Xunit;
-using static Quorate.Tests.DynamoDb.TableHarness;
+using static Quorate.Fixtures.TableHarness;
 
-namespace Quorate.Tests.DynamoDb.Shards;
+namespace Quorate.DynamoDb.Tests.Shards;
 
 /// <summary>The machines of a sharded keyspace. A test carries the commands between them.</summary>
 internal sealed class ShardedTables(int count)

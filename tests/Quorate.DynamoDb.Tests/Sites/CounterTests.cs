@@ -3,9 +3,9 @@ using Quorate.DynamoDb.Machine;
 using Quorate.DynamoDb.Machine.Expressions;
 using Quorate.DynamoDb.Machine.Items;
 using Xunit;
-using static Quorate.Tests.DynamoDb.TableHarness;
+using static Quorate.Fixtures.TableHarness;
 
-namespace Quorate.Tests.DynamoDb.Sites;
+namespace Quorate.DynamoDb.Tests.Sites;
 
 /// <summary>The assignments that count as additions to a counter.</summary>
 public sealed class CounterTests

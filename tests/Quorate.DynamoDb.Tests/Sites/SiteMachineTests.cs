@@ -6,12 +6,12 @@ using Quorate.DynamoDb.Machine.Items;
 using Quorate.DynamoDb.Machine.Sites;
 using Quorate.DynamoDb.Machine.Tables;
 using Quorate.DynamoDb.Machine.Values;
-using Quorate.Tests.StateMachines;
+using Quorate.Fixtures;
 using Xunit;
-using static Quorate.Tests.DynamoDb.Sites.TestSite;
-using static Quorate.Tests.DynamoDb.TableHarness;
+using static Quorate.DynamoDb.Tests.Sites.TestSite;
+using static Quorate.Fixtures.TableHarness;
 
-namespace Quorate.Tests.DynamoDb.Sites;
+namespace Quorate.DynamoDb.Tests.Sites;
 
 /// <summary>Single rules of versions, conflicts, counters and old disks.</summary>
 public sealed class SiteMachineTests

@@ -1,10 +1,10 @@
 using Quorate.Core;
 using Quorate.DynamoDb.Machine;
 using Quorate.DynamoDb.Machine.Sites;
-using Quorate.Tests.StateMachines;
+using Quorate.Fixtures;
 using Xunit;
 
-namespace Quorate.Tests.DynamoDb.Sites;
+namespace Quorate.DynamoDb.Tests.Sites;
 
 /// <summary>Random schedules of real machines, with wrong clocks and with small, late and repeated batches.</summary>
 public sealed class SiteModelTests

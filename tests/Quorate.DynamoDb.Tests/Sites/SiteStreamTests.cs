@@ -3,11 +3,12 @@ using Quorate.DynamoDb.Machine.Expiry;
 using Quorate.DynamoDb.Machine.Sites;
 using Quorate.DynamoDb.Machine.Streams;
 using Quorate.DynamoDb.Machine.Tables;
+using Quorate.Fixtures;
 using Xunit;
-using static Quorate.Tests.DynamoDb.Sites.TestSite;
-using static Quorate.Tests.DynamoDb.TableHarness;
+using static Quorate.DynamoDb.Tests.Sites.TestSite;
+using static Quorate.Fixtures.TableHarness;
 
-namespace Quorate.Tests.DynamoDb.Sites;
+namespace Quorate.DynamoDb.Tests.Sites;
 
 /// <summary>The logs of changes at the sites, and the stream that they deliver to the first shard.</summary>
 public sealed class SiteStreamTests

@@ -6,11 +6,11 @@ using Quorate.DynamoDb.Machine.Reads;
 using Quorate.DynamoDb.Machine.Sites;
 using Quorate.DynamoDb.Machine.Tables;
 using Quorate.DynamoDb.Machine.Values;
-using Quorate.Tests.StateMachines;
+using Quorate.Fixtures;
 using Xunit;
-using static Quorate.Tests.DynamoDb.TableHarness;
+using static Quorate.Fixtures.TableHarness;
 
-namespace Quorate.Tests.DynamoDb.Sites;
+namespace Quorate.DynamoDb.Tests.Sites;
 
 /// <summary>The machine of one site, with a table that has the counter n. The test acts as the door.</summary>
 internal sealed class TestSite

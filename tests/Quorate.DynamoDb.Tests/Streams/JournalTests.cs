@@ -3,10 +3,11 @@ using Quorate.DynamoDb.Machine.Items;
 using Quorate.DynamoDb.Machine.Streams;
 using Quorate.DynamoDb.Machine.Tables;
 using Quorate.DynamoDb.Machine.Values;
+using Quorate.Fixtures;
 using Xunit;
-using static Quorate.Tests.DynamoDb.TableHarness;
+using static Quorate.Fixtures.TableHarness;
 
-namespace Quorate.Tests.DynamoDb.Streams;
+namespace Quorate.DynamoDb.Tests.Streams;
 
 public sealed class JournalTests
 {

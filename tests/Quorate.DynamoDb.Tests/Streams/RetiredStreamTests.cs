@@ -4,11 +4,12 @@ using Quorate.DynamoDb.Machine.Reads;
 using Quorate.DynamoDb.Machine.Shards;
 using Quorate.DynamoDb.Machine.Streams;
 using Quorate.DynamoDb.Machine.Tables;
-using Quorate.Tests.DynamoDb.Shards;
+using Quorate.DynamoDb.Tests.Shards;
+using Quorate.Fixtures;
 using Xunit;
-using static Quorate.Tests.DynamoDb.TableHarness;
+using static Quorate.Fixtures.TableHarness;
 
-namespace Quorate.Tests.DynamoDb.Streams;
+namespace Quorate.DynamoDb.Tests.Streams;
 
 /// <summary>The streams that were disabled or replaced, or whose table was deleted.</summary>
 public sealed class RetiredStreamTests

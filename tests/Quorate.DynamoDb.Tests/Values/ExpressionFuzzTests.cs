@@ -4,7 +4,7 @@ using Quorate.DynamoDb.Machine.Expressions;
 using Quorate.DynamoDb.Machine.Values;
 using Xunit;
 
-namespace Quorate.Tests.DynamoDb.Values;
+namespace Quorate.DynamoDb.Tests.Values;
 
 public sealed class ExpressionFuzzTests
 {

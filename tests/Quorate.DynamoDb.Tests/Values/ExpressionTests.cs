@@ -2,9 +2,9 @@ using Quorate.DynamoDb.Machine;
 using Quorate.DynamoDb.Machine.Expressions;
 using Quorate.DynamoDb.Machine.Values;
 using Xunit;
-using static Quorate.Tests.DynamoDb.Values.Samples;
+using static Quorate.DynamoDb.Tests.Values.Samples;
 
-namespace Quorate.Tests.DynamoDb.Values;
+namespace Quorate.DynamoDb.Tests.Values;
 
 /// <summary>Each expression takes the way of a request: parser, encoding, decoding and evaluation.</summary>
 public sealed class ExpressionTests

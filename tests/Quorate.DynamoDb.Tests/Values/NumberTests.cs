@@ -2,7 +2,7 @@ using Quorate.DynamoDb.Machine;
 using Quorate.DynamoDb.Machine.Values;
 using Xunit;
 
-namespace Quorate.Tests.DynamoDb.Values;
+namespace Quorate.DynamoDb.Tests.Values;
 
 public sealed class NumberTests
 {

@@ -1,7 +1,7 @@
 using Quorate.Core;
 using Quorate.DynamoDb.Machine.Values;
 
-namespace Quorate.Tests.DynamoDb.Values;
+namespace Quorate.DynamoDb.Tests.Values;
 
 /// <summary>Draws values from small alphabets, so that equal values and common prefixes are frequent.</summary>
 internal sealed class RandomValues(ulong seed)

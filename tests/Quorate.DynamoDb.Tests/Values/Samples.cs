@@ -6,7 +6,7 @@ using Quorate.DynamoDb.Machine;
 using Quorate.DynamoDb.Machine.Values;
 using Xunit;
 
-namespace Quorate.Tests.DynamoDb.Values;
+namespace Quorate.DynamoDb.Tests.Values;
 
 /// <summary>An item and placeholders for tests of expressions. JSON is written with single quotes.</summary>
 internal static partial class Samples

@@ -6,9 +6,9 @@ using Quorate.DynamoDb.Machine;
 using Quorate.DynamoDb.Machine.Expressions;
 using Quorate.DynamoDb.Machine.Values;
 using Xunit;
-using static Quorate.Tests.DynamoDb.Values.Samples;
+using static Quorate.DynamoDb.Tests.Values.Samples;
 
-namespace Quorate.Tests.DynamoDb.Values;
+namespace Quorate.DynamoDb.Tests.Values;
 
 public sealed class ValueTests
 {

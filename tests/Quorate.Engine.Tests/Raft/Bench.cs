@@ -3,7 +3,7 @@ using Quorate.Core;
 using Quorate.Raft;
 using Xunit;
 
-namespace Quorate.Tests.Raft;
+namespace Quorate.Engine.Tests.Raft;
 
 /// <summary>One replica (always number 1) on the bench: the test plays all others, message by message.</summary>
 internal sealed class Bench

@@ -2,9 +2,9 @@ using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.Raft;
 using Xunit;
-using static Quorate.Tests.Raft.Bench;
+using static Quorate.Engine.Tests.Raft.Bench;
 
-namespace Quorate.Tests.Raft;
+namespace Quorate.Engine.Tests.Raft;
 
 /// <summary>How much a leader sends, holds and hands out, and how it finds out about losses.</summary>
 public sealed class FlowControlTests

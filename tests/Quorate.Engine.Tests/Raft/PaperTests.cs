@@ -2,9 +2,9 @@ using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.Raft;
 using Xunit;
-using static Quorate.Tests.Raft.Bench;
+using static Quorate.Engine.Tests.Raft.Bench;
 
-namespace Quorate.Tests.Raft;
+namespace Quorate.Engine.Tests.Raft;
 
 /// <summary>The rules of Ongaro and Ousterhout's paper (2014), one by one, at a single replica. The section is in each name.</summary>
 public sealed class PaperTests

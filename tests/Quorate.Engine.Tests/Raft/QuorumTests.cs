@@ -5,7 +5,7 @@ using Quorate.Core;
 using Quorate.Raft;
 using Xunit;
 
-namespace Quorate.Tests.Raft;
+namespace Quorate.Engine.Tests.Raft;
 
 /// <summary>Majorities and membership changes against brute force, on all kinds of groups.</summary>
 public sealed class QuorumTests

@@ -4,7 +4,7 @@ using Quorate.Core;
 using Quorate.Raft;
 using Xunit;
 
-namespace Quorate.Tests.Raft;
+namespace Quorate.Engine.Tests.Raft;
 
 /// <summary>
 /// Goal: the promises of figure 3 hold, reads are fresh, and the group recovers, whatever network, disks and operators do.

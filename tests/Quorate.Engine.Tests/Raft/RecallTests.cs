@@ -2,9 +2,9 @@ using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.Raft;
 using Xunit;
-using static Quorate.Tests.Raft.Bench;
+using static Quorate.Engine.Tests.Raft.Bench;
 
-namespace Quorate.Tests.Raft;
+namespace Quorate.Engine.Tests.Raft;
 
 /// <summary>A replica that starts again asks what it has promised (RaftCore.Recall.cs); its disk may be an old copy.</summary>
 public sealed class RecallTests

@@ -2,7 +2,7 @@ using Quorate.Core;
 using Quorate.Raft;
 using Xunit;
 
-namespace Quorate.Tests.Raft;
+namespace Quorate.Engine.Tests.Raft;
 
 /// <summary>Groups on which nothing is under way (RaftCore.Sleep.cs).</summary>
 public sealed class SleepTests

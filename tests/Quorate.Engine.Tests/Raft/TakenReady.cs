@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.Raft;
 
-namespace Quorate.Tests.Raft;
+namespace Quorate.Engine.Tests.Raft;
 
 /// <summary>A <see cref="Ready"/> that outlives the next one, for hosts that do its parts late.</summary>
 internal sealed record TakenReady(

@@ -4,7 +4,7 @@ using Quorate.Core;
 using Quorate.Raft;
 using Xunit;
 
-namespace Quorate.Tests.Raft;
+namespace Quorate.Engine.Tests.Raft;
 
 /// <summary>Replicas and the messages between them. Whoever drives it decides what arrives; it watches Raft's promises.</summary>
 internal sealed class TestCluster

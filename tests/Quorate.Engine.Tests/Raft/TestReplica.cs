@@ -2,7 +2,7 @@ using Quorate.Core;
 using Quorate.Raft;
 using Xunit;
 
-namespace Quorate.Tests.Raft;
+namespace Quorate.Engine.Tests.Raft;
 
 /// <summary>A host around one RaftCore: a disk that can lag and forget, and a state machine that only remembers what it applied.</summary>
 internal sealed class TestReplica

@@ -2,9 +2,9 @@ using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.Raft;
 using Xunit;
-using static Quorate.Tests.Raft.Bench;
+using static Quorate.Engine.Tests.Raft.Bench;
 
-namespace Quorate.Tests.Raft;
+namespace Quorate.Engine.Tests.Raft;
 
 /// <summary>Membership, snapshots, transfer, reads, pre-vote, parallel writes: sections 6 and 7 of the paper and Ongaro's thesis.</summary>
 public sealed class ThesisTests

@@ -1,12 +1,13 @@
+using Quorate.Checking.Disk;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Replication;
-using Quorate.Simulation.Disk;
 using Quorate.StateMachines;
 using Quorate.StateMachines.KeyValue;
 using Quorate.Storage.Wal;
 using Xunit;
 
-namespace Quorate.Tests.Replication;
+namespace Quorate.Engine.Tests.Replication;
 
 /// <summary>What a node takes while its flushes do not get on: the test alone decides when a job runs.</summary>
 public sealed class AdmissionTests

@@ -2,7 +2,7 @@ using Quorate.Core;
 using Quorate.Replication;
 using Xunit;
 
-namespace Quorate.Tests.Replication;
+namespace Quorate.Engine.Tests.Replication;
 
 /// <summary>Members with scripted wall clocks, whose questions are answered a tick later.</summary>
 public sealed class AgreedClockTests

@@ -2,7 +2,7 @@ using Quorate.Core;
 using Quorate.Replication;
 using Xunit;
 
-namespace Quorate.Tests.Replication;
+namespace Quorate.Engine.Tests.Replication;
 
 /// <summary>Which of two sides continues. Each letter is a member.</summary>
 public class ClusterSideTests

@@ -3,7 +3,7 @@ using Quorate.Core;
 using Quorate.Replication;
 using Xunit;
 
-namespace Quorate.Tests.Replication;
+namespace Quorate.Engine.Tests.Replication;
 
 /// <summary>Who votes in the cluster's own group.</summary>
 public sealed class ClusterVotesTests

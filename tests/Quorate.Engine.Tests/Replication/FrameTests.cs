@@ -3,7 +3,7 @@ using Quorate.Raft;
 using Quorate.Replication;
 using Xunit;
 
-namespace Quorate.Tests.Replication;
+namespace Quorate.Engine.Tests.Replication;
 
 public sealed class FrameTests
 {

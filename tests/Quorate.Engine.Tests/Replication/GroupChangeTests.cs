@@ -4,7 +4,7 @@ using Quorate.Raft;
 using Quorate.Replication;
 using Xunit;
 
-namespace Quorate.Tests.Replication;
+namespace Quorate.Engine.Tests.Replication;
 
 /// <summary>How a group becomes what the map wants, one change after the other.</summary>
 public sealed class GroupChangeTests

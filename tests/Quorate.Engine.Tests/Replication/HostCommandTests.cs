@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Replication;
 using Quorate.StateMachines;
-using Quorate.Tests.StateMachines;
 using Xunit;
 
-namespace Quorate.Tests.Replication;
+namespace Quorate.Engine.Tests.Replication;
 
 /// <summary>Commands that the replicas of a shard give each other: what they make of the comparison that all of them keep.</summary>
 public sealed class HostCommandTests

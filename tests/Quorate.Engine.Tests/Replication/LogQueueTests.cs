@@ -2,7 +2,7 @@ using Quorate.Core;
 using Quorate.Replication;
 using Xunit;
 
-namespace Quorate.Tests.Replication;
+namespace Quorate.Engine.Tests.Replication;
 
 public sealed class LogQueueTests
 {

@@ -1,13 +1,14 @@
+using Quorate.Checking.Disk;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Replication;
-using Quorate.Simulation.Disk;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.KeyValue;
 using Quorate.Storage.Wal;
 using Xunit;
 
-namespace Quorate.Tests.Replication;
+namespace Quorate.Engine.Tests.Replication;
 
 /// <summary>Commands that change members, as they reach a leader that is the only voter, so that the test alone decides what is durable when.</summary>
 public sealed class MemberCommandTests

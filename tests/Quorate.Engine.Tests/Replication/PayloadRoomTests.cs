@@ -1,10 +1,10 @@
 using System.Text;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Replication;
-using Quorate.Tests.House;
 using Xunit;
 
-namespace Quorate.Tests.Replication;
+namespace Quorate.Engine.Tests.Replication;
 
 public sealed class PayloadRoomTests
 {

@@ -1,9 +1,9 @@
+using Quorate.Checking.Disk;
 using Quorate.Core;
 using Quorate.Replication;
-using Quorate.Simulation.Disk;
 using Xunit;
 
-namespace Quorate.Tests.Replication;
+namespace Quorate.Engine.Tests.Replication;
 
 public sealed class PeerDirectoriesTests
 {

@@ -1,9 +1,10 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Replication;
 using Xunit;
 
-namespace Quorate.Tests.Replication;
+namespace Quorate.Engine.Tests.Replication;
 
 /// <summary>Plans for random clusters, each step done as a cluster would do it, until nothing is left to plan.</summary>
 public sealed class PlacementPlanTests

@@ -5,7 +5,7 @@ using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.Transactions;
 using Xunit;
 
-namespace Quorate.Tests.Replication;
+namespace Quorate.Engine.Tests.Replication;
 
 /// <summary>Which split begins, and where. Shard 2 is on members 1 to 5, and all other shards are on 1 to 3.</summary>
 public sealed class SplitRulesTests

@@ -2,7 +2,7 @@ using Quorate.Core;
 using Quorate.Replication;
 using Xunit;
 
-namespace Quorate.Tests.Replication;
+namespace Quorate.Engine.Tests.Replication;
 
 /// <summary>How much is written to a replica, as plans go by it.</summary>
 public sealed class WritePacesTests

@@ -1,9 +1,10 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.StateMachines.Cluster;
 using Xunit;
 
-namespace Quorate.Tests.StateMachines;
+namespace Quorate.Engine.Tests.StateMachines;
 
 /// <summary>When a cluster begins to require encryption at rest.</summary>
 public sealed class EncryptionBookTests

@@ -2,7 +2,7 @@ using Quorate.Core;
 using Quorate.StateMachines.Common;
 using Xunit;
 
-namespace Quorate.Tests.StateMachines;
+namespace Quorate.Engine.Tests.StateMachines;
 
 public sealed class KeyCacheTests
 {

@@ -1,11 +1,12 @@
 // Goal: what an alarm forbids and what it leaves, as in etcd; that it is state like any other.
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 using Xunit;
-using static Quorate.Tests.StateMachines.KeyValueHarness;
+using static Quorate.Fixtures.KeyValueHarness;
 
-namespace Quorate.Tests.StateMachines;
+namespace Quorate.Engine.Tests.StateMachines;
 
 public class KeyValueAlarmTests
 {

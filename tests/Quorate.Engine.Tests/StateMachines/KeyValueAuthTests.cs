@@ -1,11 +1,12 @@
 using System.Text;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 using Xunit;
-using static Quorate.Tests.StateMachines.KeyValueHarness;
+using static Quorate.Fixtures.KeyValueHarness;
 
-namespace Quorate.Tests.StateMachines;
+namespace Quorate.Engine.Tests.StateMachines;
 
 // Goal: users, roles and permissions are kept as etcd's rules say, and each command is judged by the state that it is applied to.
 public class KeyValueAuthTests

@@ -2,13 +2,14 @@
 // decides, and nobody is accused without one; and the hash covers all that replicas must agree on, however many steps it takes.
 using System.Text;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 using Xunit;
-using static Quorate.Tests.StateMachines.KeyValueHarness;
+using static Quorate.Fixtures.KeyValueHarness;
 
-namespace Quorate.Tests.StateMachines;
+namespace Quorate.Engine.Tests.StateMachines;
 
 public class KeyValueCheckTests
 {

@@ -1,13 +1,13 @@
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 using Quorate.StateMachines.Transactions;
-using Quorate.Tests.House;
 using Xunit;
-using static Quorate.Tests.StateMachines.KeyValueHarness;
+using static Quorate.Fixtures.KeyValueHarness;
 
-namespace Quorate.Tests.StateMachines;
+namespace Quorate.Engine.Tests.StateMachines;
 
 public class KeyValueCodecTests
 {

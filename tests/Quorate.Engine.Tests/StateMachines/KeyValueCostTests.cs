@@ -1,9 +1,10 @@
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.StateMachines.KeyValue;
 using Xunit;
-using static Quorate.Tests.StateMachines.KeyValueHarness;
+using static Quorate.Fixtures.KeyValueHarness;
 
-namespace Quorate.Tests.StateMachines;
+namespace Quorate.Engine.Tests.StateMachines;
 
 /// <summary>What a command may cost those that apply it.</summary>
 [Trait("Category", "Long")]

@@ -1,14 +1,15 @@
 // Goal: a dump holds all that can be read and comes back the same, whole or as base and increments, at any revision; what was
 // changed or cut off on the way is told, never taken.
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 using Quorate.StateMachines.Transactions;
 using Xunit;
-using static Quorate.Tests.StateMachines.KeyValueHarness;
+using static Quorate.Fixtures.KeyValueHarness;
 
-namespace Quorate.Tests.StateMachines;
+namespace Quorate.Engine.Tests.StateMachines;
 
 public class KeyValueDumpTests
 {

@@ -1,11 +1,12 @@
 // Goal: each of etcd's rules for leases, as a line of commands and answers.
 using System.Text;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.StateMachines.KeyValue;
 using Xunit;
-using static Quorate.Tests.StateMachines.KeyValueHarness;
+using static Quorate.Fixtures.KeyValueHarness;
 
-namespace Quorate.Tests.StateMachines;
+namespace Quorate.Engine.Tests.StateMachines;
 
 public class KeyValueLeaseTests
 {

@@ -1,10 +1,11 @@
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.StateMachines;
 using Quorate.StateMachines.KeyValue;
 using Xunit;
-using static Quorate.Tests.StateMachines.KeyValueHarness;
+using static Quorate.Fixtures.KeyValueHarness;
 
-namespace Quorate.Tests.StateMachines;
+namespace Quorate.Engine.Tests.StateMachines;
 
 /// <summary>Rules of Put, DeleteRange and Compact, one by one, as etcd has them (etcd-io/etcd, server/etcdserver/txn, storage/mvcc).</summary>
 public class KeyValueMachineTests

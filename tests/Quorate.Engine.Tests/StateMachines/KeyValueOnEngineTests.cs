@@ -1,12 +1,13 @@
+using Quorate.Checking.Disk;
 using Quorate.Core;
-using Quorate.Simulation.Disk;
+using Quorate.Fixtures;
 using Quorate.StateMachines;
 using Quorate.StateMachines.KeyValue;
 using Quorate.Storage.Engine;
 using Xunit;
-using static Quorate.Tests.StateMachines.KeyValueHarness;
+using static Quorate.Fixtures.KeyValueHarness;
 
-namespace Quorate.Tests.StateMachines;
+namespace Quorate.Engine.Tests.StateMachines;
 
 public class KeyValueOnEngineTests
 {

@@ -1,8 +1,9 @@
+using Quorate.Fixtures;
 using Quorate.StateMachines.KeyValue;
 using Xunit;
-using static Quorate.Tests.StateMachines.KeyValueHarness;
+using static Quorate.Fixtures.KeyValueHarness;
 
-namespace Quorate.Tests.StateMachines;
+namespace Quorate.Engine.Tests.StateMachines;
 
 /// <summary>Rules of ranges (etcd-io/etcd, server/etcdserver/txn/range.go).</summary>
 public class KeyValueRangeTests

@@ -1,11 +1,12 @@
 using System.Collections.Immutable;
 using System.Text;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.StateMachines.KeyValue;
 using Xunit;
-using static Quorate.Tests.StateMachines.KeyValueHarness;
+using static Quorate.Fixtures.KeyValueHarness;
 
-namespace Quorate.Tests.StateMachines;
+namespace Quorate.Engine.Tests.StateMachines;
 
 /// <summary>What etcd refuses at its door (etcd-io/etcd, server/etcdserver/api/v3rpc/key.go).</summary>
 public class KeyValueRequestChecksTests

@@ -1,8 +1,9 @@
 using System.Text;
+using Quorate.Fixtures;
 using Quorate.StateMachines.KeyValue;
 using Xunit;
 
-namespace Quorate.Tests.StateMachines;
+namespace Quorate.Engine.Tests.StateMachines;
 
 public sealed class KeyValueStateReaderTests
 {

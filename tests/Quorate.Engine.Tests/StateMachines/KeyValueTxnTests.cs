@@ -1,10 +1,11 @@
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 using Xunit;
-using static Quorate.Tests.StateMachines.KeyValueHarness;
+using static Quorate.Fixtures.KeyValueHarness;
 
-namespace Quorate.Tests.StateMachines;
+namespace Quorate.Engine.Tests.StateMachines;
 
 /// <summary>Rules of transactions (etcd-io/etcd, server/etcdserver/txn/txn.go).</summary>
 public class KeyValueTxnTests

@@ -1,8 +1,9 @@
+using Quorate.Fixtures;
 using Quorate.StateMachines.KeyValue;
 using Xunit;
-using static Quorate.Tests.StateMachines.KeyValueHarness;
+using static Quorate.Fixtures.KeyValueHarness;
 
-namespace Quorate.Tests.StateMachines;
+namespace Quorate.Engine.Tests.StateMachines;
 
 /// <summary>Long reads in steps: the same answers as at once, and no more memory than they are given.</summary>
 public class KeyValueWalkTests

@@ -1,7 +1,7 @@
 using Quorate.Core;
 using Xunit;
 
-namespace Quorate.Tests.StateMachines;
+namespace Quorate.Engine.Tests.StateMachines;
 
 /// <summary>A list of keyspaces tells those that follow it what has changed.</summary>
 public sealed class KeyspaceListTests

@@ -1,7 +1,7 @@
 using Quorate.Core;
 using Xunit;
 
-namespace Quorate.Tests.StateMachines;
+namespace Quorate.Engine.Tests.StateMachines;
 
 /// <summary>The roles that a keyspace gives its shards in each storage model.</summary>
 public sealed class KeyspaceRoleTests

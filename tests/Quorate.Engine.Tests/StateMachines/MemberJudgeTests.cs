@@ -1,11 +1,12 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 using Xunit;
 
-namespace Quorate.Tests.StateMachines;
+namespace Quorate.Engine.Tests.StateMachines;
 
 // Goal: a leader lets exactly those changes of members happen that etcd lets, and names the objection that etcd names first.
 // Method: a group is written as one letter per member: v voter, l learner; capital: not heard; then ' if it has not started. Members

@@ -1,10 +1,11 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.KeyValue;
 using Xunit;
 
-namespace Quorate.Tests.StateMachines;
+namespace Quorate.Engine.Tests.StateMachines;
 
 /// <summary>Where replicas are to be, as the cluster's own machine keeps it.</summary>
 public sealed class PlacementBookTests

@@ -1,7 +1,7 @@
 using Quorate.StateMachines.Common;
 using Xunit;
 
-namespace Quorate.Tests.StateMachines;
+namespace Quorate.Engine.Tests.StateMachines;
 
 public sealed class SipHashTests
 {

@@ -1,8 +1,9 @@
 // Goal: a state machine that was written for the first release is still told of its timers.
 using Quorate.Core;
+using Quorate.Fixtures;
 using Xunit;
 
-namespace Quorate.Tests.StateMachines;
+namespace Quorate.Engine.Tests.StateMachines;
 
 public class StateMachineContractTests
 {

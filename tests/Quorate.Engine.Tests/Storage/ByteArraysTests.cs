@@ -1,7 +1,7 @@
 using Quorate.Core;
 using Xunit;
 
-namespace Quorate.Tests.Storage;
+namespace Quorate.Engine.Tests.Storage;
 
 public sealed class ByteArraysTests
 {

@@ -2,7 +2,7 @@
 using Quorate.Core;
 using Xunit;
 
-namespace Quorate.Tests.Storage;
+namespace Quorate.Engine.Tests.Storage;
 
 public class Crc32CTests
 {

@@ -1,13 +1,14 @@
 using System.Buffers.Binary;
+using Quorate.Checking.Disk;
 using Quorate.Core;
+using Quorate.Engine.Tests.Storage.Engine;
+using Quorate.Fixtures;
 using Quorate.Node.Encryption;
 using Quorate.Replication;
-using Quorate.Simulation.Disk;
 using Quorate.Storage.Engine;
-using Quorate.Tests.Storage.Engine;
 using Xunit;
 
-namespace Quorate.Tests.Storage;
+namespace Quorate.Engine.Tests.Storage;
 
 /// <summary>Encrypted files, manifests and the file of data keys, on a simulated disk.</summary>
 public sealed class EncryptionTests

@@ -2,7 +2,7 @@ using System.Numerics;
 using Quorate.Core;
 using Xunit;
 
-namespace Quorate.Tests.Storage;
+namespace Quorate.Engine.Tests.Storage;
 
 /// <summary>Long inputs are checksummed in several lanes at once.</summary>
 public sealed class LongChecksumTests

@@ -1,8 +1,8 @@
+using Quorate.Checking.Disk;
 using Quorate.Core;
-using Quorate.Simulation.Disk;
 using Xunit;
 
-namespace Quorate.Tests.Storage;
+namespace Quorate.Engine.Tests.Storage;
 
 public sealed class SimDiskTests
 {

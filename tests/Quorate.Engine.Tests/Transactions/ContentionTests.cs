@@ -1,13 +1,13 @@
 using System.Text;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.StateMachines.KeyValue;
 using Quorate.StateMachines.Transactions;
-using Quorate.Tests.StateMachines;
 using Xunit;
+using static Quorate.Fixtures.KeyValueHarness;
 using static Quorate.StateMachines.Transactions.TransactionCommand;
-using static Quorate.Tests.StateMachines.KeyValueHarness;
 
-namespace Quorate.Tests.Transactions;
+namespace Quorate.Engine.Tests.Transactions;
 
 /// <summary>The record of a shard's contended keys.</summary>
 public sealed class ContentionTests

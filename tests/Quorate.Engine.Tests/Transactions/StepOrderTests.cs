@@ -1,10 +1,10 @@
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.StateMachines.KeyValue;
 using Quorate.StateMachines.Transactions;
-using Quorate.Tests.StateMachines;
 using Xunit;
 
-namespace Quorate.Tests.Transactions;
+namespace Quorate.Engine.Tests.Transactions;
 
 /// <summary>The order in which a standby member applies the steps of a transaction.</summary>
 public sealed class StepOrderTests

@@ -1,15 +1,15 @@
 using System.Text;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 using Quorate.StateMachines.Transactions;
-using Quorate.Tests.StateMachines;
 using Xunit;
+using static Quorate.Fixtures.KeyValueHarness;
 using static Quorate.StateMachines.Transactions.TransactionCommand;
-using static Quorate.Tests.StateMachines.KeyValueHarness;
 
-namespace Quorate.Tests.Transactions;
+namespace Quorate.Engine.Tests.Transactions;
 
 /// <summary>The rules of two-phase commit in one shard, on the machine of an etcd keyspace.</summary>
 public sealed class TransactionBookTests

@@ -1,15 +1,14 @@
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Kafka.Machine.Partitions;
 using Quorate.Kafka.Machine.Records;
 using Quorate.Kafka.Machine.Topics;
-using Quorate.Tests.FrontDoors;
-using Quorate.Tests.Kafka.Machine;
 using Xunit;
 
-namespace Quorate.Tests.Kafka;
+namespace Quorate.Kafka.Tests.Door;
 
 /// <summary>The requests of current admin tools, in their newest versions.</summary>
 public sealed class AdminToolTests : IAsyncLifetime

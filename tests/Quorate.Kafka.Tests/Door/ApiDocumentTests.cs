@@ -1,10 +1,10 @@
 using System.Globalization;
 using System.Text;
+using Quorate.Fixtures;
 using Quorate.Kafka.Door;
-using Quorate.Tests.House;
 using Xunit;
 
-namespace Quorate.Tests.Kafka;
+namespace Quorate.Kafka.Tests.Door;
 
 public sealed class ApiDocumentTests
 {

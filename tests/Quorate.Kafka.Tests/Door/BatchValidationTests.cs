@@ -1,13 +1,13 @@
 using K4os.Compression.LZ4.Streams;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Kafka.Door.Batches;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Partitions;
 using Quorate.Kafka.Machine.Records;
-using Quorate.Tests.Kafka.Machine;
 using Xunit;
 
-namespace Quorate.Tests.Kafka;
+namespace Quorate.Kafka.Tests.Door;
 
 /// <summary>A batch is stored only if consumers can read it, and is completed as Kafka's broker completes it.</summary>
 public sealed class BatchValidationTests : IDisposable

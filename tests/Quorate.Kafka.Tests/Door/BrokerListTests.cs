@@ -1,12 +1,12 @@
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Replication;
-using Quorate.Tests.Kafka.Machine;
 using Xunit;
 
-namespace Quorate.Tests.Kafka;
+namespace Quorate.Kafka.Tests.Door;
 
 /// <summary>What broker 2 of three says about the brokers, and about what clients gather from all of them.</summary>
 public sealed class BrokerListTests : IDisposable

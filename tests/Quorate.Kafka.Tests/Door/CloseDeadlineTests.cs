@@ -1,7 +1,7 @@
 using Quorate.Kafka.Door;
 using Xunit;
 
-namespace Quorate.Tests.Kafka;
+namespace Quorate.Kafka.Tests.Door;
 
 public sealed class CloseDeadlineTests
 {

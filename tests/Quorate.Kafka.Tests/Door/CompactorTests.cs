@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Kafka.Door;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Brokers;
@@ -9,11 +10,9 @@ using Quorate.Kafka.Machine.Records;
 using Quorate.Kafka.Machine.Topics;
 using Quorate.Node.Health;
 using Quorate.Node.Logging;
-using Quorate.Tests.FrontDoors;
-using Quorate.Tests.Kafka.Machine;
 using Xunit;
 
-namespace Quorate.Tests.Kafka;
+namespace Quorate.Kafka.Tests.Door;
 
 /// <summary>The task that runs the compaction passes of a keyspace.</summary>
 public sealed class CompactorTests

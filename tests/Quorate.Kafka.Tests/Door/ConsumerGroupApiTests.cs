@@ -1,3 +1,4 @@
+using Quorate.Fixtures;
 using Quorate.Kafka.Door;
 using Quorate.Kafka.Door.Apis;
 using Quorate.Kafka.Door.Messages;
@@ -6,7 +7,7 @@ using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
 using Xunit;
 
-namespace Quorate.Tests.Kafka;
+namespace Quorate.Kafka.Tests.Door;
 
 /// <summary>The requests about groups, in their newest versions.</summary>
 public sealed class ConsumerGroupApiTests : IDisposable

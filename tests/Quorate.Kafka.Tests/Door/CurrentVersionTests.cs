@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Kafka.Door.Client;
 using Quorate.Kafka.Door.Dashboard;
 using Quorate.Kafka.Door.Messages;
@@ -6,10 +7,9 @@ using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Partitions;
 using Quorate.Kafka.Machine.Records;
 using Quorate.Kafka.Machine.Retention;
-using Quorate.Tests.Kafka.Machine;
 using Xunit;
 
-namespace Quorate.Tests.Kafka;
+namespace Quorate.Kafka.Tests.Door;
 
 /// <summary>What the request versions of Kafka 3 and 4 add to the APIs for data and metadata.</summary>
 public sealed class CurrentVersionTests : IDisposable

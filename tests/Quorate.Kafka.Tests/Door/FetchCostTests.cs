@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Kafka.Door;
 using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Door.Wire;
@@ -9,11 +10,9 @@ using Quorate.Kafka.Machine.Partitions;
 using Quorate.Kafka.Machine.Records;
 using Quorate.Kafka.Machine.Topics;
 using Quorate.StateMachines.Transactions;
-using Quorate.Tests.FrontDoors;
-using Quorate.Tests.Kafka.Machine;
 using Xunit;
 
-namespace Quorate.Tests.Kafka;
+namespace Quorate.Kafka.Tests.Door;
 
 /// <summary>What waiting fetches and compaction read, and what wakes them.</summary>
 public sealed class FetchCostTests : IDisposable

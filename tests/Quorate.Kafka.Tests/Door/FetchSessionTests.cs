@@ -1,11 +1,11 @@
+using Quorate.Fixtures;
 using Quorate.Kafka.Door.Fetching;
 using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
-using Quorate.Tests.Kafka.Machine;
 using Xunit;
 
-namespace Quorate.Tests.Kafka;
+namespace Quorate.Kafka.Tests.Door;
 
 public sealed class FetchSessionTests : IDisposable
 {

@@ -1,10 +1,9 @@
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Kafka.Door.Wire;
-using Quorate.Tests.FrontDoors;
-using Quorate.Tests.Kafka.Machine;
 using Xunit;
 
-namespace Quorate.Tests.Kafka;
+namespace Quorate.Kafka.Tests.Door;
 
 /// <summary>Consumers that wait for records.</summary>
 public sealed class FetchTests : IDisposable

@@ -1,15 +1,15 @@
 using System.Collections.Immutable;
 using System.Text;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Brokers;
 using Quorate.Kafka.Machine.Groups;
 using Quorate.Replication;
-using Quorate.Tests.FrontDoors;
 using Xunit;
 
-namespace Quorate.Tests.Kafka;
+namespace Quorate.Kafka.Tests.Door;
 
 /// <summary>Requests about groups, byte by byte.</summary>
 public sealed class GroupApiTests : IDisposable

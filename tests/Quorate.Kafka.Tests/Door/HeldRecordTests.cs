@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Quorate.Core;
-using Quorate.FrontDoors.Metrics;
+using Quorate.Doors.Metrics;
+using Quorate.Fixtures;
 using Quorate.Kafka.Door.Client;
 using Quorate.Kafka.Door.Dashboard;
 using Quorate.Kafka.Door.Figures;
@@ -10,11 +11,9 @@ using Quorate.Kafka.Machine.Access;
 using Quorate.Kafka.Machine.Commits;
 using Quorate.Kafka.Machine.Topics;
 using Quorate.StateMachines.Transactions;
-using Quorate.Tests.FrontDoors;
-using Quorate.Tests.Kafka.Machine;
 using Xunit;
 
-namespace Quorate.Tests.Kafka;
+namespace Quorate.Kafka.Tests.Door;
 
 /// <summary>What clients and operators see while a transaction across keyspaces has reserved offsets.</summary>
 public sealed class HeldRecordTests : IAsyncLifetime

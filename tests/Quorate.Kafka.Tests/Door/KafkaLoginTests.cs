@@ -1,13 +1,13 @@
 using System.Text;
+using Quorate.Fixtures;
 using Quorate.Kafka.Door.Access;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
 using Quorate.StateMachines.KeyValue;
-using Quorate.Tests.FrontDoors;
 using Xunit;
 
-namespace Quorate.Tests.Kafka;
+namespace Quorate.Kafka.Tests.Door;
 
 /// <summary>Strangers become users, or are hung up on.</summary>
 public sealed class KafkaLoginTests : IDisposable

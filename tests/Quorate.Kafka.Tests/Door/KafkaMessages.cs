@@ -1,11 +1,11 @@
 using System.Reflection;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Kafka.Door;
 using Quorate.Kafka.Door.Wire;
-using Quorate.Tests.Kafka.Machine;
 using Xunit;
 
-namespace Quorate.Tests.Kafka;
+namespace Quorate.Kafka.Tests.Door;
 
 /// <summary>Sends described messages, and makes random ones.</summary>
 internal static class KafkaMessages

@@ -1,10 +1,11 @@
+using Quorate.Fixtures;
 using Quorate.Kafka.Door.Access;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
 using Xunit;
 
-namespace Quorate.Tests.Kafka;
+namespace Quorate.Kafka.Tests.Door;
 
 /// <summary>What users may do, and how Kafka's tools manage that.</summary>
 public sealed class KafkaRightsTests : IAsyncLifetime
@@ -188,7 +189,7 @@ public sealed class KafkaRightsTests : IAsyncLifetime
             to.String("orders");
             to.Count(1);
             to.Int32(0);
-            to.Blob(Machine.StreamsHarness.Batch("x"));
+            to.Blob(StreamsHarness.Batch("x"));
         }))!;
         Assert.Equal((1, "orders", 1, 0), (answer.Count(), answer.String(), answer.Count(), answer.Int32()));
         return (StreamError)answer.Int16();

@@ -1,12 +1,12 @@
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Kafka.Door;
 using Quorate.Kafka.Door.Apis;
 using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Door.Wire;
-using Quorate.Tests.FrontDoors;
 using Xunit;
 
-namespace Quorate.Tests.Kafka;
+namespace Quorate.Kafka.Tests.Door;
 
 /// <summary>The descriptions of all messages, in all versions.</summary>
 public sealed class MessageTests

@@ -2,8 +2,9 @@ using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json;
 using Quorate.Core;
-using Quorate.FrontDoors.Traces;
-using Quorate.FrontDoors.Transactions;
+using Quorate.Doors.Traces;
+using Quorate.Doors.Transactions;
+using Quorate.Fixtures;
 using Quorate.Kafka.Door.Client;
 using Quorate.Kafka.Door.Commits;
 using Quorate.Kafka.Door.Dashboard;
@@ -13,11 +14,9 @@ using Quorate.Kafka.Machine.Commits;
 using Quorate.Kafka.Machine.Records;
 using Quorate.Replication;
 using Quorate.StateMachines.Transactions;
-using Quorate.Tests.FrontDoors;
-using Quorate.Tests.Kafka.Machine;
 using Xunit;
 
-namespace Quorate.Tests.Kafka;
+namespace Quorate.Kafka.Tests.Door;
 
 /// <summary>How a transaction places keys beside ordinary producers, and what else its planner checks.</summary>
 public sealed class PartRuleTests : IAsyncLifetime

@@ -1,10 +1,10 @@
+using Quorate.Fixtures;
 using Quorate.Kafka.Door;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Topics;
-using Quorate.Tests.House;
 using Xunit;
 
-namespace Quorate.Tests.Kafka;
+namespace Quorate.Kafka.Tests.Door;
 
 /// <summary>A Kafka setting takes effect, or is refused, or is listed in the manual as having no effect.</summary>
 public sealed class SettingsGuideTests

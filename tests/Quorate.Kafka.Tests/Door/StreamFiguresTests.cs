@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Quorate.Core;
-using Quorate.FrontDoors.Metrics;
+using Quorate.Doors.Metrics;
+using Quorate.Fixtures;
 using Quorate.Kafka.Door;
 using Quorate.Kafka.Door.Figures;
 using Quorate.Kafka.Machine;
@@ -9,11 +10,9 @@ using Quorate.Kafka.Machine.Partitions;
 using Quorate.Kafka.Machine.Topics;
 using Quorate.Node.Logging;
 using Quorate.Replication;
-using Quorate.Tests.FrontDoors;
-using Quorate.Tests.Kafka.Machine;
 using Xunit;
 
-namespace Quorate.Tests.Kafka;
+namespace Quorate.Kafka.Tests.Door;
 
 /// <summary>Topics and groups in metrics.</summary>
 public sealed class StreamFiguresTests : IAsyncLifetime

@@ -2,8 +2,9 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Dashboard;
+using Quorate.Doors.Common;
+using Quorate.Doors.Dashboard;
+using Quorate.Fixtures;
 using Quorate.Kafka.Door;
 using Quorate.Kafka.Door.Client;
 using Quorate.Kafka.Door.Dashboard;
@@ -11,11 +12,9 @@ using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Kafka.Machine.Partitions;
 using Quorate.Kafka.Machine.Records;
-using Quorate.Tests.FrontDoors;
-using Quorate.Tests.Kafka.Machine;
 using Xunit;
 
-namespace Quorate.Tests.Kafka;
+namespace Quorate.Kafka.Tests.Door;
 
 /// <summary>What the Streams page reads and changes through the door.</summary>
 public sealed class StreamPageTests : IAsyncLifetime

@@ -1,9 +1,10 @@
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Common;
+using Quorate.Fixtures;
 using Quorate.Kafka.Door;
 using Quorate.Kafka.Door.Messages;
 using Xunit;
 
-namespace Quorate.Tests.Kafka;
+namespace Quorate.Kafka.Tests.Door;
 
 /// <summary>Situations in which a client would wait forever.</summary>
 public sealed class StuckClientTests

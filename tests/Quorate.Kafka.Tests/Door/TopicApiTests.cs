@@ -1,9 +1,10 @@
+using Quorate.Fixtures;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Replication;
 using Xunit;
 
-namespace Quorate.Tests.Kafka;
+namespace Quorate.Kafka.Tests.Door;
 
 /// <summary>Requests about topics that no client at hand sends, byte by byte, and what they answer when nothing can be done.</summary>
 public sealed class TopicApiTests : IDisposable

@@ -3,7 +3,7 @@ using Quorate.Core;
 using Quorate.Kafka.Machine.Groups;
 using Xunit;
 
-namespace Quorate.Tests.Kafka.Machine;
+namespace Quorate.Kafka.Tests.Machine;
 
 public sealed class AssignorTests
 {

@@ -1,7 +1,8 @@
 using System.Text;
 using System.Text.Json;
 using Quorate.Core;
-using Quorate.FrontDoors.Transactions;
+using Quorate.Doors.Transactions;
+using Quorate.Fixtures;
 using Quorate.Kafka.Door.Commits;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
@@ -12,7 +13,7 @@ using Quorate.Kafka.Machine.Topics;
 using Quorate.StateMachines.Transactions;
 using Xunit;
 
-namespace Quorate.Tests.Kafka.Machine;
+namespace Quorate.Kafka.Tests.Machine;
 
 /// <summary>A Kafka shard in transactions across keyspaces.</summary>
 public sealed class CommitTests

@@ -1,5 +1,6 @@
 using System.Text;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Compaction;
 using Quorate.Kafka.Machine.Partitions;
@@ -8,7 +9,7 @@ using Quorate.Kafka.Machine.Topics;
 using Quorate.Kafka.Machine.Transactions;
 using Xunit;
 
-namespace Quorate.Tests.Kafka.Machine;
+namespace Quorate.Kafka.Tests.Machine;
 
 /// <summary>Compacted topics: the last record of each key stays.</summary>
 public sealed class CompactionTests

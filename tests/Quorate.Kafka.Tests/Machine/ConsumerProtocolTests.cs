@@ -5,7 +5,7 @@ using Quorate.Kafka.Machine.Groups;
 using Quorate.Kafka.Machine.Topics;
 using Xunit;
 
-namespace Quorate.Tests.Kafka.Machine;
+namespace Quorate.Kafka.Tests.Machine;
 
 /// <summary>Groups of the consumer protocol (KIP-848). The machine restarts before every heartbeat.</summary>
 public sealed class ConsumerProtocolTests

@@ -2,7 +2,7 @@ using Quorate.Kafka.Machine.Access;
 using Quorate.StateMachines.Common;
 using Xunit;
 
-namespace Quorate.Tests.Kafka.Machine;
+namespace Quorate.Kafka.Tests.Machine;
 
 /// <summary>Which of Kafka's operations the grants of the cluster's users allow.</summary>
 public sealed class GrantTests

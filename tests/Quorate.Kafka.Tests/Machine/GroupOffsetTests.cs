@@ -1,11 +1,12 @@
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Groups;
 using Quorate.Kafka.Machine.Topics;
 using Quorate.Kafka.Machine.Transactions;
 using Xunit;
 
-namespace Quorate.Tests.Kafka.Machine;
+namespace Quorate.Kafka.Tests.Machine;
 
 /// <summary>Groups tell how far they are, and it is kept for as long as somebody may want it.</summary>
 public sealed class GroupOffsetTests

@@ -3,7 +3,7 @@ using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Groups;
 using Xunit;
 
-namespace Quorate.Tests.Kafka.Machine;
+namespace Quorate.Kafka.Tests.Machine;
 
 /// <summary>Members that come, go, die and come back at random, while replicas restart.</summary>
 public sealed class GroupPropertyTests

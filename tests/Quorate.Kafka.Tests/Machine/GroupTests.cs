@@ -3,7 +3,7 @@ using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Groups;
 using Xunit;
 
-namespace Quorate.Tests.Kafka.Machine;
+namespace Quorate.Kafka.Tests.Machine;
 
 /// <summary>Members of a group share what there is to do.</summary>
 public sealed class GroupTests

@@ -1,10 +1,11 @@
 using System.Buffers.Binary;
 using System.Text;
+using Quorate.Fixtures;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Groups;
 using Quorate.Kafka.Machine.Topics;
 
-namespace Quorate.Tests.Kafka.Machine;
+namespace Quorate.Kafka.Tests.Machine;
 
 /// <summary>Members of one group, as doors ask for them.</summary>
 internal sealed class GroupsHarness

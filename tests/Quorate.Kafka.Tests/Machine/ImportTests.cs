@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Kafka.Door.Batches;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Partitions;
@@ -6,7 +7,7 @@ using Quorate.Kafka.Machine.Records;
 using Quorate.Kafka.Machine.Topics;
 using Xunit;
 
-namespace Quorate.Tests.Kafka.Machine;
+namespace Quorate.Kafka.Tests.Machine;
 
 /// <summary>Batches that keep the offsets of another cluster.</summary>
 public sealed class ImportTests

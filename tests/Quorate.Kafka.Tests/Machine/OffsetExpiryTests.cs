@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Kafka.Machine.Commits;
@@ -9,7 +10,7 @@ using Quorate.StateMachines.Transactions;
 using Xunit;
 using TransactionReply = Quorate.StateMachines.Transactions.TransactionReply;
 
-namespace Quorate.Tests.Kafka.Machine;
+namespace Quorate.Kafka.Tests.Machine;
 
 /// <summary>An offset on which exactly-once processing relies outlives the records before it.</summary>
 public sealed class OffsetExpiryTests

@@ -1,5 +1,6 @@
 using System.Text;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Kafka.Machine.Commits;
@@ -8,7 +9,7 @@ using Quorate.Kafka.Machine.Topics;
 using Quorate.StateMachines.Transactions;
 using Xunit;
 
-namespace Quorate.Tests.Kafka.Machine;
+namespace Quorate.Kafka.Tests.Machine;
 
 /// <summary>A consumer's automatic commit never makes an exactly-once consumer skip or repeat a record.</summary>
 public sealed class OwnedOffsetTests

@@ -1,11 +1,12 @@
 using System.Text;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Partitions;
 using Quorate.Kafka.Machine.Records;
 using Xunit;
 
-namespace Quorate.Tests.Kafka.Machine;
+namespace Quorate.Kafka.Tests.Machine;
 
 /// <summary>Batches come into partitions, once and in order.</summary>
 public sealed class ProduceTests

@@ -6,7 +6,7 @@ using Quorate.Kafka.Machine.Partitions;
 using Quorate.Kafka.Machine.Records;
 using Xunit;
 
-namespace Quorate.Tests.Kafka.Machine;
+namespace Quorate.Kafka.Tests.Machine;
 
 /// <summary>Records out of what clients have compressed. That real clients' bytes are read is shown with real clients.</summary>
 public sealed class RecordCodecTests

@@ -1,5 +1,6 @@
 using System.Text;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Kafka.Machine.Commits;
@@ -13,7 +14,7 @@ using Quorate.StateMachines.Transactions;
 using Xunit;
 using TransactionReply = Quorate.StateMachines.Transactions.TransactionReply;
 
-namespace Quorate.Tests.Kafka.Machine;
+namespace Quorate.Kafka.Tests.Machine;
 
 /// <summary>A shard that appends as a participant of a transaction across keyspaces.</summary>
 public sealed class ReservationTests

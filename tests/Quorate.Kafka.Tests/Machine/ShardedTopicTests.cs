@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Partitions;
 using Quorate.Kafka.Machine.Retention;
@@ -6,7 +7,7 @@ using Quorate.Kafka.Machine.Shards;
 using Quorate.Kafka.Machine.Topics;
 using Xunit;
 
-namespace Quorate.Tests.Kafka.Machine;
+namespace Quorate.Kafka.Tests.Machine;
 
 /// <summary>Topics in a sharded keyspace: where partitions lie, and how definitions reach their shards.</summary>
 public sealed class ShardedTopicTests

@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Groups;
 using Quorate.Kafka.Machine.Partitions;
@@ -6,7 +7,7 @@ using Quorate.Kafka.Machine.Shards;
 using Quorate.Kafka.Machine.Transactions;
 using Xunit;
 
-namespace Quorate.Tests.Kafka.Machine;
+namespace Quorate.Kafka.Tests.Machine;
 
 /// <summary>Transactions whose partitions are in other shards than their outcome.</summary>
 public sealed class ShardedTransactionTests

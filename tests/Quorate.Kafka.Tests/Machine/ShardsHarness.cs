@@ -1,5 +1,6 @@
 using System.Text;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Partitions;
 using Quorate.Kafka.Machine.Records;
@@ -9,7 +10,7 @@ using Quorate.Kafka.Machine.Transactions;
 using Quorate.StateMachines;
 using Xunit;
 
-namespace Quorate.Tests.Kafka.Machine;
+namespace Quorate.Kafka.Tests.Machine;
 
 /// <summary>The machines of a sharded keyspace. A test carries the commands between them, as doors do.</summary>
 internal sealed class ShardsHarness

@@ -1,9 +1,10 @@
+using Quorate.Fixtures;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Records;
 using Quorate.Kafka.Machine.Topics;
 using Xunit;
 
-namespace Quorate.Tests.Kafka.Machine;
+namespace Quorate.Kafka.Tests.Machine;
 
 /// <summary>Topics and what is set of them.</summary>
 public sealed class TopicTests

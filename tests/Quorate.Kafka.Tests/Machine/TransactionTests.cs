@@ -1,5 +1,6 @@
 using System.Text;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Groups;
 using Quorate.Kafka.Machine.Partitions;
@@ -8,7 +9,7 @@ using Quorate.Kafka.Machine.Topics;
 using Quorate.Kafka.Machine.Transactions;
 using Xunit;
 
-namespace Quorate.Tests.Kafka.Machine;
+namespace Quorate.Kafka.Tests.Machine;
 
 /// <summary>Transactions are whole or not at all, and end when their producer does not end them.</summary>
 public sealed class TransactionTests

@@ -1,10 +1,10 @@
 using System.Text;
+using Quorate.Fixtures;
 using Quorate.Redis.Door;
 using Quorate.Redis.Machine;
-using Quorate.Tests.FrontDoors;
 using Xunit;
 
-namespace Quorate.Tests.Redis;
+namespace Quorate.Redis.Tests.Door;
 
 /// <summary>Users at the door. Two doors over one state are those of two nodes that hear of changes sooner or later.</summary>
 public sealed class AccessTests

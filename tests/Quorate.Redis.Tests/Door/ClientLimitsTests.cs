@@ -1,14 +1,13 @@
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Redis.Door;
 using Quorate.Redis.Machine;
-using Quorate.Tests.FrontDoors;
-using Quorate.Tests.StateMachines;
 using Xunit;
 using RedisSettings = Quorate.Redis.Machine.Settings;
 
-namespace Quorate.Tests.Redis;
+namespace Quorate.Redis.Tests.Door;
 
 /// <summary>The settings maxclients and timeout. They are set at one member, and clients connect to another.</summary>
 public sealed class ClientLimitsTests

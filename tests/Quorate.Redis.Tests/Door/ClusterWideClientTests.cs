@@ -1,11 +1,12 @@
 using System.IO.Pipelines;
 using System.Text.RegularExpressions;
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Common;
+using Quorate.Fixtures;
 using Quorate.Redis.Door;
 using Quorate.Redis.Machine;
 using Xunit;
 
-namespace Quorate.Tests.Redis;
+namespace Quorate.Redis.Tests.Door;
 
 /// <summary>A standalone port reaches the clients of all members. The key "a" lies in the second shard.</summary>
 public sealed class ClusterWideClientTests

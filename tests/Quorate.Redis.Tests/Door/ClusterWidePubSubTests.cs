@@ -1,8 +1,9 @@
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Replication;
 using Xunit;
 
-namespace Quorate.Tests.Redis;
+namespace Quorate.Redis.Tests.Door;
 
 /// <summary>A standalone port counts the subscribers of all members. The key "a" lies in the second shard.</summary>
 public sealed class ClusterWidePubSubTests

@@ -1,10 +1,10 @@
 using System.Text;
+using Quorate.Fixtures;
 using Quorate.Redis.Machine;
-using Quorate.Tests.House;
 using Xunit;
-using static Quorate.Tests.Redis.ClientCommands;
+using static Quorate.Fixtures.ClientCommands;
 
-namespace Quorate.Tests.Redis;
+namespace Quorate.Redis.Tests.Door;
 
 public sealed class CommandDocumentTests
 {

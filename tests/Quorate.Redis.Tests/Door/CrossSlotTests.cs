@@ -2,8 +2,9 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Transactions;
+using Quorate.Doors.Common;
+using Quorate.Doors.Transactions;
+using Quorate.Fixtures;
 using Quorate.Node;
 using Quorate.Redis.Door;
 using Quorate.Redis.Machine;
@@ -11,7 +12,7 @@ using Quorate.Replication;
 using Quorate.StateMachines.Transactions;
 using Xunit;
 
-namespace Quorate.Tests.Redis;
+namespace Quorate.Redis.Tests.Door;
 
 /// <summary>Commands across slots. The keys b, c, d and a lie in the four shards, in this order.</summary>
 public sealed class CrossSlotTests

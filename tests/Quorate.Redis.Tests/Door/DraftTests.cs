@@ -1,15 +1,15 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using Quorate.Core;
-using Quorate.FrontDoors.Transactions;
+using Quorate.Doors.Transactions;
+using Quorate.Fixtures;
 using Quorate.Redis.Door;
 using Quorate.Redis.Machine;
 using Quorate.Replication;
 using Quorate.StateMachines.Transactions;
-using Quorate.Tests.FrontDoors;
 using Xunit;
 
-namespace Quorate.Tests.Redis;
+namespace Quorate.Redis.Tests.Door;
 
 /// <summary>Drafts of commands across slots. The keys b, c, d and a lie in the four shards, in this order.</summary>
 public sealed class DraftTests

@@ -1,10 +1,11 @@
 using System.IO.Pipelines;
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Common;
+using Quorate.Fixtures;
 using Quorate.Redis.Door;
 using Quorate.Redis.Machine;
 using Xunit;
 
-namespace Quorate.Tests.Redis;
+namespace Quorate.Redis.Tests.Door;
 
 public sealed class ExportTests
 {

@@ -3,7 +3,7 @@ using Quorate.Redis.Machine;
 using Quorate.StateMachines.Common;
 using Xunit;
 
-namespace Quorate.Tests.Redis;
+namespace Quorate.Redis.Tests.Door;
 
 /// <summary>Which Redis commands the grants of the cluster's users allow.</summary>
 public sealed class GrantRulesTests

@@ -3,14 +3,14 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Microsoft.AspNetCore.Connections;
-using Quorate.FrontDoors.Sockets;
+using Quorate.Doors.Sockets;
+using Quorate.Fixtures;
 using Quorate.Node.Health;
 using Quorate.Redis.Door;
 using Quorate.Redis.Machine;
-using Quorate.Tests.FrontDoors;
 using Xunit;
 
-namespace Quorate.Tests.Redis;
+namespace Quorate.Redis.Tests.Door;
 
 /// <summary>Redis connections over real sockets, whose requests bypass the input pipe while it is empty.</summary>
 public sealed class InputBypassTests

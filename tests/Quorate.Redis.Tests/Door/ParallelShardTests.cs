@@ -1,10 +1,11 @@
 using System.Text;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Redis.Door;
 using Quorate.Redis.Machine;
 using Xunit;
 
-namespace Quorate.Tests.Redis;
+namespace Quorate.Redis.Tests.Door;
 
 /// <summary>The shards of one keyspace report their changes to its door at the same time.</summary>
 public sealed class ParallelShardTests

@@ -1,11 +1,12 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Node;
 using Quorate.Node.Peers;
 using Quorate.Redis.Door;
 using Quorate.Replication;
 
-namespace Quorate.Tests.Redis;
+namespace Quorate.Redis.Tests.Door;
 
 /// <summary>A node that lacks some groups of a keyspace. What its door asks about them is answered by the door of one that has all.</summary>
 /// <param name="all">The other node.</param>

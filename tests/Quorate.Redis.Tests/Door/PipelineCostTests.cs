@@ -1,11 +1,11 @@
+using Quorate.Checking.Disk;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Redis.Machine;
-using Quorate.Simulation.Disk;
 using Quorate.Storage.Engine;
-using Quorate.Tests.House;
 using Xunit;
 
-namespace Quorate.Tests.Redis;
+namespace Quorate.Redis.Tests.Door;
 
 /// <summary>Counts what the commands of a pipeline cost.</summary>
 public sealed class PipelineCostTests

@@ -1,12 +1,12 @@
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Common;
+using Quorate.Fixtures;
 using Quorate.Node;
 using Quorate.Redis.Door;
 using Quorate.Redis.Machine;
 using Quorate.Replication;
-using Quorate.Tests.FrontDoors;
 using Xunit;
 
-namespace Quorate.Tests.Redis;
+namespace Quorate.Redis.Tests.Door;
 
 /// <summary>What polls and waiting clients cost, at three members that share one machine and one thread.</summary>
 public sealed class PollTests

@@ -1,9 +1,10 @@
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Redis.Door;
 using Quorate.Redis.Machine;
 using Xunit;
 
-namespace Quorate.Tests.Redis;
+namespace Quorate.Redis.Tests.Door;
 
 /// <summary>
 /// The routes of a sharded keyspace. The keys b, c, d and a lie in the four shards, in this order, and f lies in b's

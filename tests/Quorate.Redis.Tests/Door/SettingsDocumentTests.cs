@@ -1,11 +1,10 @@
 using System.Text.RegularExpressions;
+using Quorate.Fixtures;
 using Quorate.Redis.Door;
 using Quorate.Redis.Machine;
-using Quorate.Tests.FrontDoors;
-using Quorate.Tests.House;
 using Xunit;
 
-namespace Quorate.Tests.Redis;
+namespace Quorate.Redis.Tests.Door;
 
 /// <summary>Every setting takes effect, is refused, or is listed in the manual as having no meaning.</summary>
 public sealed class SettingsDocumentTests

@@ -1,8 +1,9 @@
+using Quorate.Fixtures;
 using Quorate.Redis.Door;
 using Quorate.Redis.Machine;
 using Xunit;
 
-namespace Quorate.Tests.Redis;
+namespace Quorate.Redis.Tests.Door;
 
 /// <summary>Connections to a keyspace of which a group was split, at a node that has not heard of it.</summary>
 public sealed class SplitGroupTests

@@ -1,11 +1,11 @@
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Redis.Door;
 using Quorate.Redis.Machine;
 using Quorate.Replication;
-using Quorate.Tests.FrontDoors;
 using Xunit;
 
-namespace Quorate.Tests.Redis;
+namespace Quorate.Redis.Tests.Door;
 
 /// <summary>Connections to a keyspace whose keys are spread over several groups.</summary>
 public sealed class SpreadTests

@@ -1,13 +1,13 @@
 using System.IO.Pipelines;
 using System.Text;
 using Microsoft.AspNetCore.Connections;
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Common;
+using Quorate.Fixtures;
 using Quorate.Redis.Door;
 using Quorate.Redis.Machine;
-using Quorate.Tests.FrontDoors;
 using Xunit;
 
-namespace Quorate.Tests.Redis;
+namespace Quorate.Redis.Tests.Door;
 
 /// <summary>Clients that send a whole pipeline before they read, over pipes that hold as little as a socket.</summary>
 public sealed class UnreadPipelineTests

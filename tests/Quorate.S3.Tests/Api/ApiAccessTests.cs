@@ -1,10 +1,10 @@
+using Quorate.Fixtures;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
-using Quorate.Tests.Kinds;
 using Xunit;
-using static Quorate.Tests.S3.Api.ApiCalls;
+using static Quorate.Fixtures.ApiCalls;
 
-namespace Quorate.Tests.S3.Api;
+namespace Quorate.S3.Tests.Api;
 
 public sealed class ApiAccessTests : IAsyncDisposable
 {

@@ -1,8 +1,8 @@
-using Quorate.Tests.Kinds;
+using Quorate.Fixtures;
 using Xunit;
-using static Quorate.Tests.S3.Api.ApiCalls;
+using static Quorate.Fixtures.ApiCalls;
 
-namespace Quorate.Tests.S3.Api;
+namespace Quorate.S3.Tests.Api;
 
 public sealed class ApiBucketTests : IAsyncDisposable
 {

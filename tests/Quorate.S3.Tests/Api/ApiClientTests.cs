@@ -1,11 +1,11 @@
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Replication;
 using Quorate.StateMachines.Common;
-using Quorate.Tests.Kinds;
 using Xunit;
-using static Quorate.Tests.S3.Api.ApiCalls;
+using static Quorate.Fixtures.ApiCalls;
 
-namespace Quorate.Tests.S3.Api;
+namespace Quorate.S3.Tests.Api;
 
 /// <summary>The details of Amazon S3 and MinIO on which common clients rely.</summary>
 public sealed class ApiClientTests : IAsyncDisposable

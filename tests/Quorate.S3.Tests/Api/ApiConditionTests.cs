@@ -1,11 +1,11 @@
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.S3.Machine.Index;
 using Quorate.StateMachines.Common;
-using Quorate.Tests.Kinds;
 using Xunit;
-using static Quorate.Tests.S3.Api.ApiCalls;
+using static Quorate.Fixtures.ApiCalls;
 
-namespace Quorate.Tests.S3.Api;
+namespace Quorate.S3.Tests.Api;
 
 /// <summary>The conditions of policies, for the operations that take several requests or have a body.</summary>
 public sealed class ApiConditionTests : IAsyncDisposable

@@ -1,15 +1,14 @@
 using System.Text;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Common;
+using Quorate.Fixtures;
 using Quorate.Replication;
 using Quorate.S3.Door.Chunks;
 using Quorate.S3.Machine.Index;
-using Quorate.Tests.FrontDoors;
-using Quorate.Tests.Kinds;
 using Xunit;
-using static Quorate.Tests.S3.Api.ApiCalls;
+using static Quorate.Fixtures.ApiCalls;
 
-namespace Quorate.Tests.S3.Api;
+namespace Quorate.S3.Tests.Api;
 
 public sealed class ApiOutcomeTests : IAsyncDisposable
 {

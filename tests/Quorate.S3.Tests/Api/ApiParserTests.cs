@@ -7,9 +7,9 @@ using Quorate.S3.Door.Api.Access;
 using Quorate.S3.Door.Api.Objects;
 using Quorate.S3.Door.Api.Xml;
 using Xunit;
-using static Quorate.Tests.S3.Api.ApiCalls;
+using static Quorate.Fixtures.ApiCalls;
 
-namespace Quorate.Tests.S3.Api;
+namespace Quorate.S3.Tests.Api;
 
 public sealed class ApiParserTests
 {

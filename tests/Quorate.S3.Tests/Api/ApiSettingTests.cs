@@ -1,9 +1,9 @@
 using Quorate.Core;
-using Quorate.Tests.Kinds;
+using Quorate.Fixtures;
 using Xunit;
-using static Quorate.Tests.S3.Api.ApiCalls;
+using static Quorate.Fixtures.ApiCalls;
 
-namespace Quorate.Tests.S3.Api;
+namespace Quorate.S3.Tests.Api;
 
 /// <summary>The bucket settings that provisioning tools read and write.</summary>
 public sealed class ApiSettingTests : IAsyncDisposable

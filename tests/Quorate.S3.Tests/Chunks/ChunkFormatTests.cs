@@ -1,10 +1,11 @@
+using Quorate.Checking.Disk;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.S3.Machine.Bodies;
 using Quorate.S3.Machine.Chunks;
-using Quorate.Simulation.Disk;
 using Xunit;
 
-namespace Quorate.Tests.S3.Chunks;
+namespace Quorate.S3.Tests.Chunks;
 
 public sealed class ChunkFormatTests
 {

@@ -1,8 +1,9 @@
+using Quorate.Fixtures;
 using Quorate.S3.Door.Chunks;
 using Quorate.S3.Machine.Bodies;
 using Xunit;
 
-namespace Quorate.Tests.S3.Chunks;
+namespace Quorate.S3.Tests.Chunks;
 
 public sealed class ChunkMemoryTests
 {

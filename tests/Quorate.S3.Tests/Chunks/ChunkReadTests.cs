@@ -1,10 +1,11 @@
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Replication;
 using Quorate.S3.Door.Chunks;
 using Quorate.S3.Machine.Bodies;
 using Xunit;
 
-namespace Quorate.Tests.S3.Chunks;
+namespace Quorate.S3.Tests.Chunks;
 
 public sealed class ChunkReadTests
 {

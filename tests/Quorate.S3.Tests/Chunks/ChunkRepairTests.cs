@@ -1,12 +1,13 @@
+using Quorate.Checking.Disk;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.S3.Door.Chunks;
 using Quorate.S3.Machine.Bodies;
 using Quorate.S3.Machine.Chunks;
 using Quorate.S3.Machine.Volumes;
-using Quorate.Simulation.Disk;
 using Xunit;
 
-namespace Quorate.Tests.S3.Chunks;
+namespace Quorate.S3.Tests.Chunks;
 
 public sealed class ChunkRepairTests
 {

@@ -1,14 +1,14 @@
 using System.Net;
 using System.Net.Sockets;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Node.Files;
 using Quorate.Node.Sockets;
 using Quorate.S3.Door.Chunks;
 using Quorate.S3.Machine.Bodies;
-using Quorate.Tests.Node;
 using Xunit;
 
-namespace Quorate.Tests.S3.Chunks;
+namespace Quorate.S3.Tests.Chunks;
 
 /// <summary>A holder passes the blocks of its files to other members without copying them.</summary>
 public sealed class ChunkSendTests

@@ -1,8 +1,9 @@
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.S3.Machine.Chunks;
 using Xunit;
 
-namespace Quorate.Tests.S3.Chunks;
+namespace Quorate.S3.Tests.Chunks;
 
 public sealed class ReedSolomonTests
 {

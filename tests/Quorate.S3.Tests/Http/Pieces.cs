@@ -1,8 +1,8 @@
 using System.Text;
 using Quorate.Core;
-using Quorate.FrontDoors.Http1;
+using Quorate.Doors.Http1;
 
-namespace Quorate.Tests.S3.Http;
+namespace Quorate.S3.Tests.Http;
 
 /// <summary>Delivers a text in pieces of random sizes, and overwrites each piece once it is no longer lent.</summary>
 internal sealed class Pieces(string text, Prng random) : ByteSource

@@ -1,13 +1,14 @@
 using Quorate.Core;
-using Quorate.FrontDoors.AccessKeys;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Http1;
+using Quorate.Doors.AccessKeys;
+using Quorate.Doors.Common;
+using Quorate.Doors.Http1;
+using Quorate.Fixtures;
 using Quorate.S3.Door;
 using Quorate.S3.Door.Payloads;
 using Xunit;
-using static Quorate.Tests.S3.Http.PipedDoor;
+using static Quorate.Fixtures.PipedDoor;
 
-namespace Quorate.Tests.S3.Http;
+namespace Quorate.S3.Tests.Http;
 
 public sealed class S3BodyTests
 {

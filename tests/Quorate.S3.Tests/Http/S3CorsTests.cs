@@ -1,7 +1,8 @@
+using Quorate.Fixtures;
 using Xunit;
-using static Quorate.Tests.S3.Http.PipedDoor;
+using static Quorate.Fixtures.PipedDoor;
 
-namespace Quorate.Tests.S3.Http;
+namespace Quorate.S3.Tests.Http;
 
 public sealed class S3CorsTests
 {

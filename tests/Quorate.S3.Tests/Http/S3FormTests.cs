@@ -1,10 +1,11 @@
 using System.Text;
-using Quorate.FrontDoors.AccessKeys;
+using Quorate.Doors.AccessKeys;
+using Quorate.Fixtures;
 using Quorate.S3.Machine.Index;
 using Xunit;
-using static Quorate.Tests.S3.Http.PipedDoor;
+using static Quorate.Fixtures.PipedDoor;
 
-namespace Quorate.Tests.S3.Http;
+namespace Quorate.S3.Tests.Http;
 
 public sealed class S3FormTests
 {

@@ -1,10 +1,11 @@
 using System.Text;
 using Quorate.Core;
-using Quorate.FrontDoors.Http1;
+using Quorate.Doors.Http1;
+using Quorate.Fixtures;
 using Quorate.S3.Door.Forms;
 using Xunit;
 
-namespace Quorate.Tests.S3.Http;
+namespace Quorate.S3.Tests.Http;
 
 public sealed class S3RequestFuzzTests
 {

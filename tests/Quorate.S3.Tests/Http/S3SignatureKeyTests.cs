@@ -1,10 +1,11 @@
-using Quorate.FrontDoors.Host;
+using Quorate.Doors.Host;
+using Quorate.Fixtures;
 using Quorate.S3.Machine.Index;
 using Xunit;
-using static Quorate.Tests.S3.Api.ApiCalls;
-using static Quorate.Tests.S3.Http.PipedDoor;
+using static Quorate.Fixtures.ApiCalls;
+using static Quorate.Fixtures.PipedDoor;
 
-namespace Quorate.Tests.S3.Http;
+namespace Quorate.S3.Tests.Http;
 
 /// <summary>The condition keys that describe how a request was signed and sent.</summary>
 public sealed class S3SignatureKeyTests

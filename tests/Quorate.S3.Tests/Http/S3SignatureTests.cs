@@ -1,13 +1,14 @@
 using System.Xml.Linq;
-using Quorate.FrontDoors.AccessKeys;
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.AccessKeys;
+using Quorate.Doors.Common;
+using Quorate.Fixtures;
 using Quorate.S3.Door.Api;
 using Quorate.S3.Door.Keys;
 using Quorate.S3.Machine.Index;
 using Xunit;
-using static Quorate.Tests.S3.Http.PipedDoor;
+using static Quorate.Fixtures.PipedDoor;
 
-namespace Quorate.Tests.S3.Http;
+namespace Quorate.S3.Tests.Http;
 
 /// <summary>The signatures are the examples of the Amazon S3 API Reference, "Authenticating Requests".</summary>
 public sealed class S3SignatureTests

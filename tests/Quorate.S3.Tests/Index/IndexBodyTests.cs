@@ -1,9 +1,10 @@
+using Quorate.Fixtures;
 using Quorate.S3.Machine.Bodies;
 using Quorate.S3.Machine.Index;
 using Quorate.S3.Machine.Volumes;
 using Xunit;
 
-namespace Quorate.Tests.S3.Index;
+namespace Quorate.S3.Tests.Index;
 
 public class IndexBodyTests
 {

@@ -1,12 +1,12 @@
 using System.Security.Cryptography;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.S3.Machine.Events;
 using Quorate.S3.Machine.Index;
-using Quorate.Tests.S3.Notifications;
-using Quorate.Tests.StateMachines;
+using Quorate.S3.Tests.Notifications;
 using Xunit;
 
-namespace Quorate.Tests.S3.Index;
+namespace Quorate.S3.Tests.Index;
 
 public class IndexFormatTests
 {

@@ -1,7 +1,8 @@
+using Quorate.Fixtures;
 using Quorate.S3.Machine.Index;
 using Xunit;
 
-namespace Quorate.Tests.S3.Index;
+namespace Quorate.S3.Tests.Index;
 
 public class IndexLockTests
 {

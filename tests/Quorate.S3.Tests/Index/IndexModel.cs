@@ -1,10 +1,11 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.S3.Machine.Bodies;
 using Quorate.S3.Machine.Index;
 using Xunit;
 
-namespace Quorate.Tests.S3.Index;
+namespace Quorate.S3.Tests.Index;
 
 /// <summary>Sends random commands to an index, and keeps in plain lists what the index must contain.</summary>
 internal sealed class IndexModel(IndexHarness index, Prng random)

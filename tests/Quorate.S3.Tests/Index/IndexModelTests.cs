@@ -1,11 +1,12 @@
+using Quorate.Checking.Disk;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.S3.Machine.Bodies;
 using Quorate.S3.Machine.Index;
-using Quorate.Simulation.Disk;
 using Quorate.Storage.Engine;
 using Xunit;
 
-namespace Quorate.Tests.S3.Index;
+namespace Quorate.S3.Tests.Index;
 
 public class IndexModelTests
 {

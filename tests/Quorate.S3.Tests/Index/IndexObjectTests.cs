@@ -1,11 +1,11 @@
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.S3.Machine.Index;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
-using Quorate.Tests.StateMachines;
 using Xunit;
 
-namespace Quorate.Tests.S3.Index;
+namespace Quorate.S3.Tests.Index;
 
 public class IndexObjectTests
 {

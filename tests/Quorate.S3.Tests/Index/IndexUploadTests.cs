@@ -1,9 +1,10 @@
 using System.IO.Hashing;
 using System.Security.Cryptography;
+using Quorate.Fixtures;
 using Quorate.S3.Machine.Index;
 using Xunit;
 
-namespace Quorate.Tests.S3.Index;
+namespace Quorate.S3.Tests.Index;
 
 public class IndexUploadTests
 {

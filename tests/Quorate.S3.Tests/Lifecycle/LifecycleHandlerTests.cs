@@ -1,8 +1,8 @@
 using Quorate.Core;
-using Quorate.Tests.S3.Http;
+using Quorate.Fixtures;
 using Xunit;
 
-namespace Quorate.Tests.S3.Lifecycle;
+namespace Quorate.S3.Tests.Lifecycle;
 
 public class LifecycleHandlerTests
 {

@@ -1,9 +1,9 @@
+using Quorate.Fixtures;
 using Quorate.S3.Door.Lifecycle;
 using Quorate.S3.Machine.Index;
-using Quorate.Tests.S3.Index;
 using Xunit;
 
-namespace Quorate.Tests.S3.Lifecycle;
+namespace Quorate.S3.Tests.Lifecycle;
 
 public class LifecycleScanTests
 {

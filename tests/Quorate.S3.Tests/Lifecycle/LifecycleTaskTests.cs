@@ -1,8 +1,8 @@
+using Quorate.Fixtures;
 using Quorate.S3.Machine.Index;
-using Quorate.Tests.S3.Upkeep;
 using Xunit;
 
-namespace Quorate.Tests.S3.Lifecycle;
+namespace Quorate.S3.Tests.Lifecycle;
 
 public class LifecycleTaskTests
 {

@@ -5,7 +5,7 @@ using Quorate.S3.Door.Api.Xml;
 using Quorate.S3.Door.Lifecycle;
 using Xunit;
 
-namespace Quorate.Tests.S3.Lifecycle;
+namespace Quorate.S3.Tests.Lifecycle;
 
 public class LifecycleXmlTests
 {

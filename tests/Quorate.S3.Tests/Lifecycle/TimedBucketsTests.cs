@@ -1,11 +1,10 @@
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.S3.Door.Lifecycle;
 using Quorate.S3.Machine.Index;
-using Quorate.Tests.S3.Index;
-using Quorate.Tests.S3.Upkeep;
 using Xunit;
 
-namespace Quorate.Tests.S3.Lifecycle;
+namespace Quorate.S3.Tests.Lifecycle;
 
 public sealed class TimedBucketsTests : IDisposable
 {

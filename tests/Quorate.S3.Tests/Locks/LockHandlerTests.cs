@@ -1,8 +1,8 @@
+using Quorate.Fixtures;
 using Quorate.S3.Machine.Index;
-using Quorate.Tests.S3.Http;
 using Xunit;
 
-namespace Quorate.Tests.S3.Locks;
+namespace Quorate.S3.Tests.Locks;
 
 public sealed class LockHandlerTests : IDisposable
 {

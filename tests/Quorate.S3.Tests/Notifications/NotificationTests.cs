@@ -1,16 +1,13 @@
 using System.Text.Json.Nodes;
 using Quorate.Core;
-using Quorate.FrontDoors.Metrics;
+using Quorate.Doors.Metrics;
+using Quorate.Fixtures;
 using Quorate.S3.Door.Notifications;
 using Quorate.S3.Machine.Events;
 using Quorate.StateMachines.Transactions;
-using Quorate.Tests.FrontDoors;
-using Quorate.Tests.Kinds;
-using Quorate.Tests.Node;
-using Quorate.Tests.S3.Api;
 using Xunit;
 
-namespace Quorate.Tests.S3.Notifications;
+namespace Quorate.S3.Tests.Notifications;
 
 /// <summary>The rules, the messages and the sender, with queues in memory.</summary>
 [ExpectsErrors("s3-events-dropped")]

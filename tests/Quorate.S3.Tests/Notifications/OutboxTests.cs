@@ -1,15 +1,13 @@
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.S3.Door.Notifications;
 using Quorate.S3.Machine;
 using Quorate.S3.Machine.Events;
 using Quorate.S3.Machine.Index;
-using Quorate.Tests.S3.Index;
-using Quorate.Tests.S3.Lifecycle;
-using Quorate.Tests.S3.Upkeep;
-using Quorate.Tests.StateMachines;
+using Quorate.S3.Tests.Lifecycle;
 using Xunit;
 
-namespace Quorate.Tests.S3.Notifications;
+namespace Quorate.S3.Tests.Notifications;
 
 /// <summary>The events in the index.</summary>
 public sealed class OutboxTests

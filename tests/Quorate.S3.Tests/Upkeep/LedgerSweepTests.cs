@@ -1,8 +1,8 @@
+using Quorate.Fixtures;
 using Quorate.S3.Machine.Bodies;
-using Quorate.Tests.StateMachines;
 using Xunit;
 
-namespace Quorate.Tests.S3.Upkeep;
+namespace Quorate.S3.Tests.Upkeep;
 
 public class LedgerSweepTests
 {

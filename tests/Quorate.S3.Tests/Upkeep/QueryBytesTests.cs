@@ -1,10 +1,9 @@
+using Quorate.Fixtures;
 using Quorate.S3.Door.Upkeep;
 using Quorate.S3.Machine.Bodies;
-using Quorate.Tests.FrontDoors;
-using Quorate.Tests.S3.Chunks;
 using Xunit;
 
-namespace Quorate.Tests.S3.Upkeep;
+namespace Quorate.S3.Tests.Upkeep;
 
 public sealed class QueryBytesTests
 {

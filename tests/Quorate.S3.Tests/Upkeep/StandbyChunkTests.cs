@@ -1,16 +1,16 @@
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Metrics;
+using Quorate.Doors.Common;
+using Quorate.Doors.Metrics;
+using Quorate.Fixtures;
 using Quorate.Replication;
 using Quorate.S3.Door.Chunks;
 using Quorate.S3.Door.Upkeep;
 using Quorate.S3.Machine.Bodies;
 using Quorate.S3.Machine.Chunks;
 using Quorate.S3.Machine.Volumes;
-using Quorate.Tests.S3.Chunks;
 using Xunit;
 
-namespace Quorate.Tests.S3.Upkeep;
+namespace Quorate.S3.Tests.Upkeep;
 
 /// <summary>The chunks of a standby region. Members 0 to 2 begin as the voters, and members 3 to 5 stand by.</summary>
 public class StandbyChunkTests

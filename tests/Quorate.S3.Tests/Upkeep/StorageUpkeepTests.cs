@@ -1,18 +1,16 @@
 using System.Text.Json.Nodes;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Common;
+using Quorate.Fixtures;
 using Quorate.S3.Door.Chunks;
 using Quorate.S3.Door.Upkeep;
 using Quorate.S3.Machine;
 using Quorate.S3.Machine.Bodies;
 using Quorate.S3.Machine.Chunks;
 using Quorate.S3.Machine.Index;
-using Quorate.Tests.S3.Chunks;
-using Quorate.Tests.S3.Index;
-using Quorate.Tests.StateMachines;
 using Xunit;
 
-namespace Quorate.Tests.S3.Upkeep;
+namespace Quorate.S3.Tests.Upkeep;
 
 public class StorageUpkeepTests
 {

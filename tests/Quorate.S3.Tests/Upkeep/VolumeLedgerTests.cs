@@ -2,12 +2,13 @@ using System.Collections.Immutable;
 using System.Security.Cryptography;
 using System.Text;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.S3.Machine.Bodies;
 using Quorate.S3.Machine.Volumes;
 using Xunit;
-using static Quorate.Tests.S3.Upkeep.LedgerHarness;
+using static Quorate.Fixtures.LedgerHarness;
 
-namespace Quorate.Tests.S3.Upkeep;
+namespace Quorate.S3.Tests.Upkeep;
 
 public class VolumeLedgerTests
 {

@@ -1,13 +1,13 @@
 using System.Text.Json.Nodes;
 using Quorate.Amqp.Door.Wire;
 using Quorate.Amqp.Simulation;
+using Quorate.Fixtures;
 using Quorate.Simulation;
-using Quorate.Tests.Kinds;
 using Xunit;
-using static Quorate.Tests.Amqp.AmqpRemovals;
-using static Quorate.Tests.Amqp.SampleCalls;
+using static Quorate.Fixtures.AmqpRemovals;
+using static Quorate.Fixtures.SampleCalls;
 
-namespace Quorate.Tests.Amqp;
+namespace Quorate.Server.Tests.Amqp;
 
 /// <summary>The timers of messages count an outage, but no jump of the wall clocks.</summary>
 public sealed class QueueOutageTests

@@ -7,7 +7,7 @@ using Quorate.Settings;
 using Quorate.StateMachines;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Server.Tests.Backup;
 
 /// <summary>The format of encrypted backups, and the pool of chunks under several keys, without a server.</summary>
 public sealed class BackupEncryptionTests : IDisposable

@@ -3,7 +3,7 @@ using Quorate.Core;
 using Quorate.StateMachines;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Server.Tests.Backup;
 
 /// <summary>The chunks that the backups of a place share, without a server.</summary>
 public sealed class ChunkPoolTests : IDisposable

@@ -1,6 +1,6 @@
-using Quorate.Tests.Kinds;
+using Quorate.Fixtures;
 
-namespace Quorate.Tests.Costs;
+namespace Quorate.Server.Tests.Costs;
 
 /// <summary>A request whose work is counted. It leaves the data as it finds it, or nearly so.</summary>
 /// <param name="Name">Its row in the table.</param>

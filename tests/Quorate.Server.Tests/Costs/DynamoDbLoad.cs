@@ -1,9 +1,8 @@
 using System.Text.Json.Nodes;
-using Quorate.Tests.DynamoDb;
-using Quorate.Tests.Kinds;
+using Quorate.Fixtures;
 using Xunit;
 
-namespace Quorate.Tests.Costs;
+namespace Quorate.Server.Tests.Costs;
 
 /// <summary>
 /// A table with five items, a global index, a stream and TTL. A unit has another table, and 10 items in a third

@@ -1,12 +1,11 @@
 using Google.Protobuf;
 using Quorate.Client.Calls;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Simulation.Etcd;
-using Quorate.Tests.FrontDoors;
-using Quorate.Tests.Kinds;
 using Xunit;
 
-namespace Quorate.Tests.Costs;
+namespace Quorate.Server.Tests.Costs;
 
 /// <summary>
 /// Five keys with one prefix. A unit has 20 other keys with a lease, 20 deleted keys, 3 more versions of one of the

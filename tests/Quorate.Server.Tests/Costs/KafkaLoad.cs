@@ -1,11 +1,10 @@
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine.Records;
-using Quorate.Tests.Kafka;
-using Quorate.Tests.Kinds;
 using Xunit;
 
-namespace Quorate.Tests.Costs;
+namespace Quorate.Server.Tests.Costs;
 
 /// <summary>
 /// A topic with one partition. A unit has another topic with 5 partitions and 20 records, a deleted topic, a group

@@ -1,12 +1,12 @@
 using System.Globalization;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.S3.Machine;
 using Quorate.Simulation;
 using Quorate.Storage.Engine;
-using Quorate.Tests.Kinds;
 using Xunit;
 
-namespace Quorate.Tests.Costs;
+namespace Quorate.Server.Tests.Costs;
 
 /// <summary>Counts the work of requests beside 1 and 100 units of neighbors. See docs/benchmarks/work.md.</summary>
 public sealed class ProportionalWorkTests(ITestOutputHelper output)

@@ -1,9 +1,8 @@
 using System.Globalization;
-using Quorate.Tests.Kinds;
-using Quorate.Tests.Redis;
+using Quorate.Fixtures;
 using Xunit;
 
-namespace Quorate.Tests.Costs;
+namespace Quorate.Server.Tests.Costs;
 
 /// <summary>
 /// A few keys in database 1. A unit has 20 keys, 20 deleted keys, a key and a hash field with a TTL in database 0,

@@ -1,10 +1,9 @@
 using System.Security.Cryptography;
 using System.Text;
-using Quorate.Tests.Kinds;
-using Quorate.Tests.S3;
+using Quorate.Fixtures;
 using Xunit;
 
-namespace Quorate.Tests.Costs;
+namespace Quorate.Server.Tests.Costs;
 
 /// <summary>
 /// Five objects with one prefix, in a versioned bucket with a lifecycle rule. A unit has another bucket with a rule and

@@ -1,7 +1,7 @@
 using Quorate.Simulation;
 using Quorate.Storage.Engine;
 
-namespace Quorate.Tests.Costs;
+namespace Quorate.Server.Tests.Costs;
 
 /// <summary>What a simulated cluster has done.</summary>
 /// <param name="Rows">The rows that its engines have looked up or stepped over.</param>

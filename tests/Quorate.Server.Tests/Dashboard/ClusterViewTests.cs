@@ -1,9 +1,9 @@
 using System.Text.Json.Nodes;
-using Quorate.FrontDoors.Dashboard.Reports;
-using Quorate.FrontDoors.Safety;
+using Quorate.Admin.Dashboard.Reports;
+using Quorate.Doors.Safety;
 using Xunit;
 
-namespace Quorate.Tests.Dashboard;
+namespace Quorate.Server.Tests.Dashboard;
 
 public sealed class ClusterViewTests
 {

@@ -5,12 +5,13 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Google.Protobuf;
 using Quorate.Client.Calls;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Node;
 using Quorate.Replication;
 using Xunit;
 
-namespace Quorate.Tests.FrontDoors.Dashboard;
+namespace Quorate.Server.Tests.Dashboard;
 
 /// <summary>Who may see and do what. A browser that is logged in also sends what pages of others have made up.</summary>
 public sealed class DashboardAccessTests

@@ -4,17 +4,20 @@ using System.Net.Sockets;
 using System.Text;
 using System.Text.Json.Nodes;
 using Google.Protobuf;
+using Quorate.Admin;
+using Quorate.Admin.Dashboard;
+using Quorate.Admin.Dashboard.Keys;
 using Quorate.Client.Calls;
-using Quorate.FrontDoors.Admin;
-using Quorate.FrontDoors.Dashboard;
-using Quorate.FrontDoors.Dashboard.Keys;
-using Quorate.FrontDoors.Etcd;
-using Quorate.FrontDoors.Host;
+using Quorate.Doors.Dashboard;
+using Quorate.Doors.Host;
+using Quorate.Etcd.Door;
+using Quorate.Fixtures;
 using Quorate.Node;
 using Quorate.Redis.Door;
+using Quorate.Rpc;
 using Quorate.StateMachines;
 
-namespace Quorate.Tests.FrontDoors.Dashboard;
+namespace Quorate.Server.Tests.Dashboard;
 
 /// <summary>A dashboard on a free port, beside the etcd door of a <see cref="FakeNode"/>, and requests to it as they stand on the wire.</summary>
 internal sealed class DashboardDoor : IAsyncDisposable

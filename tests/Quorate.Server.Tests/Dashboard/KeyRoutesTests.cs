@@ -3,11 +3,12 @@ using System.Text.Json.Nodes;
 using Google.Protobuf;
 using Quorate.Client.Calls;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Redis.Machine;
 using Xunit;
 
-namespace Quorate.Tests.FrontDoors.Dashboard;
+namespace Quorate.Server.Tests.Dashboard;
 
 /// <summary>Keys of both kinds of keyspaces, as the page of keys gets them.</summary>
 public sealed class KeyRoutesTests

@@ -2,10 +2,10 @@ using System.Globalization;
 using System.IO.Pipelines;
 using System.Text;
 using System.Text.Json.Nodes;
-using Quorate.FrontDoors.Dashboard;
+using Quorate.Admin.Dashboard;
 using Xunit;
 
-namespace Quorate.Tests.FrontDoors.Dashboard;
+namespace Quorate.Server.Tests.Dashboard;
 
 /// <summary>What pages read of a state that changes under them.</summary>
 public sealed class LiveStreamTests

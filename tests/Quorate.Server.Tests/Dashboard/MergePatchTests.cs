@@ -1,10 +1,10 @@
 using System.Text.Json.Nodes;
 using FsCheck;
 using FsCheck.Fluent;
-using Quorate.FrontDoors.Dashboard;
+using Quorate.Admin.Dashboard;
 using Xunit;
 
-namespace Quorate.Tests.FrontDoors.Dashboard;
+namespace Quorate.Server.Tests.Dashboard;
 
 /// <summary>What pages are sent of a state that has changed.</summary>
 public sealed class MergePatchTests

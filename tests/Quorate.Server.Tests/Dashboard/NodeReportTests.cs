@@ -1,15 +1,15 @@
 using System.Text.Json.Nodes;
+using Quorate.Admin.Dashboard.Reports;
 using Quorate.Core;
-using Quorate.FrontDoors.Dashboard.Reports;
+using Quorate.Doors.Dashboard.Reports;
+using Quorate.Doors.Traces;
+using Quorate.Fixtures;
 using Quorate.Node;
 using Quorate.Node.Logging;
 using Quorate.Node.Peers;
-using Quorate.Tests.FrontDoors;
-using Quorate.Tests.Node;
-using Quorate.Tests.Redis;
 using Xunit;
 
-namespace Quorate.Tests.Dashboard;
+namespace Quorate.Server.Tests.Dashboard;
 
 public sealed class NodeReportTests
 {

@@ -1,7 +1,8 @@
-using Quorate.FrontDoors.Dashboard.Reports;
+using Quorate.Admin.Dashboard.Reports;
+using Quorate.Doors.Traces;
 using Xunit;
 
-namespace Quorate.Tests.Dashboard;
+namespace Quorate.Server.Tests.Dashboard;
 
 public sealed class RecentTests
 {

@@ -2,12 +2,12 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json.Nodes;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Redis.Door;
 using Quorate.Redis.Machine;
-using Quorate.Tests.Redis;
 using Xunit;
 
-namespace Quorate.Tests.FrontDoors.Dashboard;
+namespace Quorate.Server.Tests.Dashboard;
 
 /// <summary>The route keys/edit. Bodies are written with plain text in the members that end in 64.</summary>
 public sealed class RedisEditTests : IAsyncLifetime

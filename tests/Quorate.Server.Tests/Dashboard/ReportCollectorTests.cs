@@ -1,9 +1,10 @@
 using System.Text.Json.Nodes;
-using Quorate.FrontDoors.Dashboard.Reports;
-using Quorate.Tests.FrontDoors;
+using Quorate.Admin.Dashboard.Reports;
+using Quorate.Doors.Traces;
+using Quorate.Fixtures;
 using Xunit;
 
-namespace Quorate.Tests.Dashboard;
+namespace Quorate.Server.Tests.Dashboard;
 
 public sealed class ReportCollectorTests
 {

@@ -1,9 +1,9 @@
 using System.Text;
 using System.Text.Json.Nodes;
-using Quorate.FrontDoors.Dashboard.Reports;
+using Quorate.Admin.Dashboard.Reports;
 using Xunit;
 
-namespace Quorate.Tests.Dashboard;
+namespace Quorate.Server.Tests.Dashboard;
 
 public sealed class ReportQuestionTests
 {

@@ -1,11 +1,9 @@
-using Quorate.FrontDoors.Dashboard.Reports;
-using Quorate.FrontDoors.Traces;
+using Quorate.Doors.Traces;
+using Quorate.Fixtures;
 using Quorate.Node;
-using Quorate.Tests.S3.Api;
-using Quorate.Tests.S3.Http;
 using Xunit;
 
-namespace Quorate.Tests.Dashboard;
+namespace Quorate.Server.Tests.Dashboard;
 
 /// <summary>The stages of a slow request outside the node. The doors measure them with the test's clock.</summary>
 public sealed class RequestWaitsTests

@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
-using Quorate.FrontDoors.Dashboard;
+using Quorate.Admin.Dashboard;
 using Xunit;
 
-namespace Quorate.Tests.Dashboard;
+namespace Quorate.Server.Tests.Dashboard;
 
 // Goal: which keys others ask for is shown to whoever may read all of them, and to nobody else.
 public sealed class RightsSourceTests

@@ -2,16 +2,16 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Quorate.Client.Calls;
-using Quorate.FrontDoors.Dashboard.Reports;
-using Quorate.FrontDoors.Host;
+using Quorate.Doors.Host;
+using Quorate.Doors.Traces;
+using Quorate.Fixtures;
 using Quorate.Node.Logging;
 using Quorate.Redis.Door;
 using Quorate.Redis.Machine;
 using Quorate.Replication;
-using Quorate.Tests.FrontDoors;
 using Xunit;
 
-namespace Quorate.Tests.Dashboard;
+namespace Quorate.Server.Tests.Dashboard;
 
 public sealed class SlowRequestsTests
 {

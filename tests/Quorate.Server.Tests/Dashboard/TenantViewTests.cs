@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
-using Quorate.FrontDoors.Dashboard.Reports;
+using Quorate.Admin.Dashboard.Reports;
 using Xunit;
 
-namespace Quorate.Tests.Dashboard;
+namespace Quorate.Server.Tests.Dashboard;
 
 /// <summary>The scene of a user who is not root.</summary>
 public sealed class TenantViewTests

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
-using Quorate.FrontDoors.Dashboard.Reports;
+using Quorate.Admin.Dashboard.Reports;
 
-namespace Quorate.Tests.Dashboard;
+namespace Quorate.Server.Tests.Dashboard;
 
 /// <summary>What nodes tell of themselves, made up. Nodes are n1, n2, ...</summary>
 internal static class Told

@@ -1,10 +1,10 @@
 using System.Text.Json.Nodes;
-using Quorate.FrontDoors.Dashboard.Reports;
-using Quorate.FrontDoors.Transactions;
+using Quorate.Admin.Dashboard.Reports;
+using Quorate.Doors.Transactions;
 using Quorate.StateMachines.Transactions;
 using Xunit;
 
-namespace Quorate.Tests.Dashboard;
+namespace Quorate.Server.Tests.Dashboard;
 
 public sealed class TransactionRatesTests
 {

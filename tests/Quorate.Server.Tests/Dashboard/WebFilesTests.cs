@@ -2,10 +2,11 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.RegularExpressions;
 using Microsoft.AspNetCore.Http;
-using Quorate.FrontDoors.Dashboard;
+using Quorate.Admin.Dashboard;
+using Quorate.Doors.Dashboard;
 using Xunit;
 
-namespace Quorate.Tests.FrontDoors.Dashboard;
+namespace Quorate.Server.Tests.Dashboard;
 
 /// <summary>The files that the pages are made of.</summary>
 public sealed partial class WebFilesTests

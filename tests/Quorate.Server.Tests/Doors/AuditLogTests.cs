@@ -2,14 +2,14 @@ using System.Collections.Concurrent;
 using System.Text;
 using System.Text.Json.Nodes;
 using Google.Protobuf.Reflection;
-using Quorate.FrontDoors.Admin;
-using Quorate.FrontDoors.Audit;
-using Quorate.FrontDoors.Etcd;
-using Quorate.Tests.House;
-using Quorate.Tests.Node;
+using Quorate.Admin;
+using Quorate.Doors.Audit;
+using Quorate.Etcd.Door;
+using Quorate.Fixtures;
+using Quorate.Rpc;
 using Xunit;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Server.Tests.Doors;
 
 [ExpectsErrors("audit-log-failed")]
 public sealed class AuditLogTests

@@ -1,9 +1,9 @@
 using System.Net;
 using System.Net.Sockets;
-using Quorate.FrontDoors.Sockets;
+using Quorate.Doors.Sockets;
 using Xunit;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Server.Tests.Doors;
 
 public class ClientSocketsTests
 {

@@ -1,8 +1,8 @@
 using System.Net;
-using Quorate.FrontDoors.Host;
+using Quorate.Doors.Host;
 using Xunit;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Server.Tests.Doors;
 
 public sealed class ConnectionBudgetTests
 {

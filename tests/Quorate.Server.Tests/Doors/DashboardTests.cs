@@ -1,13 +1,13 @@
 using System.Text.RegularExpressions;
 using Quorate.Client.Calls;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Node;
 using Quorate.Node.Loop;
-using Quorate.Tests.House;
 using Xunit;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Server.Tests.Doors;
 
 /// <summary>What etcd's Grafana dashboard and alert rules ask for, as docs/operations/metrics.md lists it.</summary>
 public sealed partial class DashboardTests

@@ -6,13 +6,13 @@ using System.Net.Sockets;
 using System.Text;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Sockets;
+using Quorate.Doors.Host;
+using Quorate.Doors.Sockets;
+using Quorate.Fixtures;
 using Quorate.Node.Tls;
-using Quorate.Tests.Tls;
 using Xunit;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Server.Tests.Doors;
 
 /// <summary>What every door gets from its host, with a protocol of lines: whoever says his name is told where he came in.</summary>
 public sealed class DoorHostTests : IDisposable

@@ -1,11 +1,12 @@
 using System.Net;
 using Quorate.Client.Calls;
+using Quorate.Doors.Host;
+using Quorate.Doors.Metrics;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Metrics;
 using Xunit;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Server.Tests.Doors;
 
 /// <summary>What pages and status tell of a node with several doors.</summary>
 public sealed class DoorTableTests

@@ -1,15 +1,15 @@
 using Google.Protobuf;
+using Quorate.Admin;
 using Quorate.Core;
 using Quorate.Doors;
-using Quorate.FrontDoors.Admin;
-using Quorate.FrontDoors.Dashboard.Reports;
+using Quorate.Doors.Traces;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Node.Peers;
 using Quorate.Settings;
 using Quorate.StateMachines;
 using Xunit;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Server.Tests.Doors;
 
 /// <summary>The rules behind the list of open ports and keyspaces.</summary>
 public sealed class ExposureTests

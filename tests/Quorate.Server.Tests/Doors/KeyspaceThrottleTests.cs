@@ -1,8 +1,8 @@
 using Quorate.Core;
-using Quorate.FrontDoors.Limits;
+using Quorate.Doors.Limits;
 using Xunit;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Server.Tests.Doors;
 
 /// <summary>The token buckets of a keyspace, on a clock that the test moves.</summary>
 public sealed class KeyspaceThrottleTests

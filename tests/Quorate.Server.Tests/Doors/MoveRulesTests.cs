@@ -1,10 +1,10 @@
+using Quorate.Admin;
 using Quorate.Core;
-using Quorate.FrontDoors.Admin;
+using Quorate.Fixtures;
 using Quorate.Replication;
-using Quorate.Tests.Replication;
 using Xunit;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Server.Tests.Doors;
 
 /// <summary>Which copies an operator may move.</summary>
 public sealed class MoveRulesTests

@@ -2,18 +2,19 @@ using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using System.Text;
 using Google.Protobuf;
+using Quorate.Admin;
 using Quorate.Client.Calls;
 using Quorate.Core;
-using Quorate.FrontDoors.Admin;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Doors.Metrics;
+using Quorate.Etcd.Door;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Metrics;
 using Quorate.Node;
 using Quorate.Node.Logging;
-using Quorate.Tests.StateMachines;
+using Quorate.Rpc;
 using Xunit;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Server.Tests.Doors;
 
 // Goal: the client port serves what every keyspace has, whatever its kind, and says where the rest is.
 public class OtherKindTests

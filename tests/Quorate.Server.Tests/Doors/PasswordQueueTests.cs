@@ -1,7 +1,7 @@
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Common;
 using Xunit;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Server.Tests.Doors;
 
 /// <summary>The queue has one processor, which a first check holds until all others wait.</summary>
 public sealed class PasswordQueueTests

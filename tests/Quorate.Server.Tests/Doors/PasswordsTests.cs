@@ -1,8 +1,8 @@
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Common;
 using Quorate.StateMachines.Common;
 using Xunit;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Server.Tests.Doors;
 
 public class PasswordsTests
 {

@@ -1,12 +1,13 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Limits;
+using Quorate.Doors.Common;
+using Quorate.Doors.Limits;
+using Quorate.Fixtures;
 using Xunit;
 using ReadResult = System.IO.Pipelines.ReadResult;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Server.Tests.Doors;
 
 /// <summary>Receive buffers and their budget, on one thread and with a clock that the test moves.</summary>
 public sealed class ReceiveBufferTests : IDisposable

@@ -2,13 +2,14 @@ using System.Net;
 using Google.Protobuf;
 using Quorate.Client.Calls;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Doors.Common;
+using Quorate.Etcd.Door;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Replication;
 using Xunit;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Server.Tests.Doors;
 
 /// <summary>What requests share: memory, of which nobody gets the others', and turns.</summary>
 public sealed class RequestMemoryTests

@@ -2,11 +2,11 @@ using System.Buffers.Text;
 using System.Security.Cryptography;
 using System.Text;
 using Quorate.Core;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Rpc;
 using Quorate.Settings;
 using Xunit;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Server.Tests.Doors;
 
 // Goal: signed tokens are those of RFC 7519 that other tools make, and nothing that was not signed with the key, by its method, for this keyspace and time, is one.
 public class SignedTokensTests

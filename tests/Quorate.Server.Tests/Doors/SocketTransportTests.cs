@@ -5,15 +5,16 @@ using System.Net;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Http1;
-using Quorate.FrontDoors.Sockets;
+using Quorate.Doors.Common;
+using Quorate.Doors.Http1;
+using Quorate.Doors.Sockets;
+using Quorate.Fixtures;
 using Quorate.Node;
 using Quorate.Node.Health;
 using Xunit;
 using ReadResult = System.IO.Pipelines.ReadResult;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Server.Tests.Doors;
 
 public sealed class SocketTransportTests : IAsyncDisposable
 {

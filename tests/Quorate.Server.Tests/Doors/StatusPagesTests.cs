@@ -2,10 +2,11 @@ using System.Globalization;
 using System.Net;
 using System.Text.RegularExpressions;
 using Quorate.Client.Calls;
-using Quorate.FrontDoors.Host;
+using Quorate.Doors.Host;
+using Quorate.Fixtures;
 using Xunit;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Server.Tests.Doors;
 
 /// <summary>Health, metrics, and which port and host name they are served under.</summary>
 public sealed partial class StatusPagesTests

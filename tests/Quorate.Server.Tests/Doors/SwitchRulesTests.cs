@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
+using Quorate.Admin;
 using Quorate.Core;
-using Quorate.FrontDoors.Admin;
 using Quorate.Replication;
 using Xunit;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Server.Tests.Doors;
 
 /// <summary>When an operator may switch to the standby region.</summary>
 public sealed class SwitchRulesTests

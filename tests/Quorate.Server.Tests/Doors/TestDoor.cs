@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using System.Net.Security;
 using Microsoft.AspNetCore.Connections;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Metrics;
+using Quorate.Doors.Host;
+using Quorate.Doors.Metrics;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Server.Tests.Doors;
 
 /// <summary>A door whose protocol is the test's.</summary>
 internal sealed class TestDoor(ImmutableArray<DoorPort> ports, Func<ConnectionContext, DoorPort, Task> serve) : IFrontDoor

@@ -1,8 +1,8 @@
+using Quorate.Admin;
 using Quorate.Core;
-using Quorate.FrontDoors.Admin;
 using Xunit;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Server.Tests.Doors;
 
 /// <summary>How parallel changes of the cluster's users reach the keyspaces.</summary>
 public sealed class UserSpreadingTests

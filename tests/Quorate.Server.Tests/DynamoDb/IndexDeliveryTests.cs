@@ -1,9 +1,9 @@
 using System.Text.Json.Nodes;
 using Quorate.DynamoDb.Door.Shards;
-using Quorate.Tests.Kinds;
+using Quorate.Fixtures;
 using Xunit;
 
-namespace Quorate.Tests.DynamoDb.Shards;
+namespace Quorate.Server.Tests.DynamoDb;
 
 /// <summary>A write to a sharded table waits for its global indexes.</summary>
 public sealed class IndexDeliveryTests

@@ -4,12 +4,12 @@ using Quorate.Core;
 using Quorate.DynamoDb.Door.Streams;
 using Quorate.DynamoDb.Machine.Streams;
 using Quorate.DynamoDb.Machine.Tables;
+using Quorate.Fixtures;
 using Quorate.Simulation;
 using Quorate.StateMachines.KeyValue;
-using Quorate.Tests.Kinds;
 using Xunit;
 
-namespace Quorate.Tests.DynamoDb.Streams;
+namespace Quorate.Server.Tests.DynamoDb;
 
 /// <summary>Consumers read a time from the id of a stream shard, and list only what follows their last id.</summary>
 public sealed class ShardIdTests

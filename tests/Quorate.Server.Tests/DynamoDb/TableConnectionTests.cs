@@ -5,12 +5,11 @@ using Quorate.DynamoDb.Door.Connections;
 using Quorate.DynamoDb.Door.Storage;
 using Quorate.DynamoDb.Machine;
 using Quorate.DynamoDb.Machine.Reads;
+using Quorate.Fixtures;
 using Quorate.Replication;
-using Quorate.Tests.Kinds;
-using Quorate.Tests.S3;
 using Xunit;
 
-namespace Quorate.Tests.DynamoDb;
+namespace Quorate.Server.Tests.DynamoDb;
 
 /// <summary>What the DynamoDB door does with a request before and after its handler.</summary>
 public sealed class TableConnectionTests

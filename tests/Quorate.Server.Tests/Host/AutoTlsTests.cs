@@ -1,10 +1,10 @@
+using Quorate.Fixtures;
 using Quorate.Host;
 using Quorate.Node.Files;
 using Quorate.Settings;
-using Quorate.Tests.Node;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Server.Tests.Host;
 
 public sealed class AutoTlsTests
 {

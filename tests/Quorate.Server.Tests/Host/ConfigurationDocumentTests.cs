@@ -1,9 +1,9 @@
 using System.Text.RegularExpressions;
+using Quorate.Fixtures;
 using Quorate.Settings;
-using Quorate.Tests.House;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Server.Tests.Host;
 
 /// <summary>The configuration reference and the table of settings that it is generated from.</summary>
 public sealed partial class ConfigurationDocumentTests

@@ -2,7 +2,7 @@
 using Quorate.Host;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Server.Tests.Host;
 
 public sealed class ForeignDataTests : IDisposable
 {

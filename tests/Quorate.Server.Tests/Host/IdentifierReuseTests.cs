@@ -4,7 +4,7 @@ using Quorate.Core;
 using Quorate.FrontDoors.Etcd.Protos;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Server.Tests.Host;
 
 /// <summary>A cluster that cannot begin an epoch does not reuse identifiers unannounced.</summary>
 public sealed class IdentifierReuseTests

@@ -1,5 +1,6 @@
 using Quorate.Client.Calls;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Host;
 using Quorate.Node.Files;
@@ -7,7 +8,7 @@ using Quorate.Replication;
 using Quorate.Settings;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Server.Tests.Host;
 
 /// <summary>A server never runs as a member whose identity is in doubt, and legitimate changes keep working.</summary>
 [Trait("Category", "Long")]

@@ -3,7 +3,7 @@ using Quorate.Host;
 using Quorate.StateMachines.Cluster;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Server.Tests.Host;
 
 /// <summary>What a server concludes from the answers of the other members before it starts.</summary>
 public sealed class IdentityRulesTests

@@ -2,7 +2,7 @@ using System.Text;
 using Quorate.Node.Encryption;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Server.Tests.Host;
 
 /// <summary>Key files and key commands.</summary>
 public sealed class MasterKeysTests : IDisposable

@@ -10,7 +10,7 @@ using Quorate.Settings;
 using Quorate.StateMachines.Cluster;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Server.Tests.Host;
 
 public sealed class MemberIdentityTests : IDisposable
 {

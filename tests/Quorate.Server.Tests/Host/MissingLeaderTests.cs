@@ -6,7 +6,7 @@ using Quorate.Settings;
 using Quorate.StateMachines.Cluster;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Server.Tests.Host;
 
 public sealed class MissingLeaderTests
 {

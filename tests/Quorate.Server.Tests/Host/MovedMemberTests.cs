@@ -3,13 +3,13 @@
 // moves alone is the one that nobody would find.
 using System.Globalization;
 using Quorate.Client.Calls;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Host;
 using Quorate.Settings;
-using Quorate.Tests.Node;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Server.Tests.Host;
 
 public sealed class MovedMemberTests : IAsyncLifetime
 {

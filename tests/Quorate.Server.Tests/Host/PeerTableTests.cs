@@ -1,14 +1,14 @@
 using System.Collections.Immutable;
+using Quorate.Checking.Disk;
 using Quorate.Core;
 using Quorate.Host;
 using Quorate.Raft;
 using Quorate.Replication;
-using Quorate.Simulation.Disk;
 using Quorate.StateMachines.Cluster;
 using Quorate.Storage.Engine;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Server.Tests.Host;
 
 /// <summary>Whom a member has links to, by what it has applied and what it was told.</summary>
 public sealed class PeerTableTests

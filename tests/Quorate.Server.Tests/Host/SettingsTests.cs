@@ -4,7 +4,7 @@ using System.Text;
 using Quorate.Settings;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Server.Tests.Host;
 
 public class SettingsTests
 {

@@ -1,7 +1,7 @@
 using Quorate.Settings;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Server.Tests.Host;
 
 /// <summary>The settings of a pod. The conformance tests run the pods.</summary>
 public sealed class StatefulSetSettingsTests

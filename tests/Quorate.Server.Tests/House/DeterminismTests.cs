@@ -1,9 +1,10 @@
 using System.Reflection.Metadata;
 using System.Reflection.PortableExecutable;
 using System.Text;
+using Quorate.Fixtures;
 using Xunit;
 
-namespace Quorate.Tests.House;
+namespace Quorate.Server.Tests.House;
 
 /// <summary>
 /// The second determinism net: reads the compiled metadata of each deterministic assembly, because the analyzer does not see

@@ -4,7 +4,7 @@ using Xunit;
 using Xunit.Sdk;
 using Xunit.v3;
 
-namespace Quorate.Tests.House;
+namespace Quorate.Server.Tests.House;
 
 /// <summary>An unexpected error in a server's log fails the test that started the server.</summary>
 public sealed class ErrorWatchTests

@@ -1,10 +1,11 @@
 // Goal: the guarantees promise nothing without evidence, unless they say so; and whatever the evidence names exists.
 using System.Text.RegularExpressions;
+using Quorate.Fixtures;
 using Quorate.Simulation;
 using Quorate.Simulation.Figures;
 using Xunit;
 
-namespace Quorate.Tests.House;
+namespace Quorate.Server.Tests.House;
 
 /// <summary>
 /// Every table row of a page has a row in the file of the same name in Evidence/, with the same heading and first

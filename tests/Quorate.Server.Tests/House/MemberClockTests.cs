@@ -1,10 +1,11 @@
 using System.Diagnostics;
 using System.Reflection;
 using System.Reflection.Emit;
+using Quorate.Fixtures;
 using Quorate.Node;
 using Xunit;
 
-namespace Quorate.Tests.House;
+namespace Quorate.Server.Tests.House;
 
 /// <summary>
 /// A member's code takes its time from <see cref="MemberClock"/>, because the ageing test cannot reach a timer on the

@@ -4,7 +4,7 @@ using System.Reflection;
 using System.Runtime.Loader;
 using Xunit;
 
-namespace Quorate.Tests.House;
+namespace Quorate.Server.Tests.House;
 
 /// <summary>
 /// Loops apply different shards at the same time, and the simulator cannot see data races. So deterministic code keeps

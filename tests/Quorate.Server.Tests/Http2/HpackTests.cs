@@ -1,8 +1,8 @@
 using System.Text;
-using Quorate.FrontDoors.Http2;
+using Quorate.Rpc.Http2;
 using Xunit;
 
-namespace Quorate.Tests.Http2;
+namespace Quorate.Server.Tests.Http2;
 
 /// <summary>Header blocks as others make them, and as nobody should.</summary>
 public class HpackTests

@@ -1,14 +1,13 @@
 using System.Buffers.Binary;
 using System.Text;
 using Google.Protobuf;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Http2;
 using Quorate.Node.Loop;
-using Quorate.Tests.FrontDoors;
-using Quorate.Tests.Kafka;
+using Quorate.Rpc.Http2;
 using Xunit;
 
-namespace Quorate.Tests.Http2;
+namespace Quorate.Server.Tests.Http2;
 
 /// <summary>Our HTTP/2, frame by frame: what no client library would show.</summary>
 public class Http2ConnectionTests

@@ -2,10 +2,10 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Quorate.Core;
-using Quorate.Tests.FrontDoors;
+using Quorate.Fixtures;
 using Xunit;
 
-namespace Quorate.Tests.Http2;
+namespace Quorate.Server.Tests.Http2;
 
 /// <summary>The gateway and the pages over our own HTTP/2: what HTTP/1.1 gives, which Kestrel serves.</summary>
 public sealed class HttpExchangeTests : IDisposable

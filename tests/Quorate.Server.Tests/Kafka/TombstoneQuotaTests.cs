@@ -1,10 +1,10 @@
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Records;
-using Quorate.Tests.Kinds;
 using Xunit;
 
-namespace Quorate.Tests.Kafka;
+namespace Quorate.Server.Tests.Kafka;
 
 /// <summary>What a producer sees of a compacted topic at the keyspace's quota.</summary>
 [Trait("Category", "Long")]

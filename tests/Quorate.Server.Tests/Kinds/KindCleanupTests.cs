@@ -1,15 +1,14 @@
 using Quorate.Core;
 using Quorate.DynamoDb.Machine;
 using Quorate.DynamoDb.Machine.Tables;
+using Quorate.Fixtures;
 using Quorate.Kafka.Machine;
 using Quorate.Redis.Machine;
 using Quorate.Simulation;
 using Quorate.StateMachines.Transactions;
-using Quorate.Tests.DynamoDb;
-using Quorate.Tests.StateMachines;
 using Xunit;
 
-namespace Quorate.Tests.Kinds;
+namespace Quorate.Server.Tests.Kinds;
 
 /// <summary>Cleanups find the rows that were stored before the machine was opened, and delete them in steps.</summary>
 public sealed class KindCleanupTests

@@ -1,10 +1,9 @@
 using System.Globalization;
 using Quorate.Core;
-using Quorate.Tests.Redis;
-using Quorate.Tests.S3;
+using Quorate.Fixtures;
 using Xunit;
 
-namespace Quorate.Tests.Kinds;
+namespace Quorate.Server.Tests.Kinds;
 
 /// <summary>What every kind of keyspace promises while a clock is wrong or a member stands still.</summary>
 public sealed class KindClockTests

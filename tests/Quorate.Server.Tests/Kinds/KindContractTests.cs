@@ -2,17 +2,18 @@ using System.Net;
 using System.Text.Json;
 using Quorate.Core;
 using Quorate.Doors;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Transactions;
+using Quorate.Doors.Host;
+using Quorate.Doors.Transactions;
+using Quorate.Etcd.Door;
+using Quorate.Fixtures;
 using Quorate.Replication;
+using Quorate.Server.Tests.Doors;
 using Quorate.Settings;
 using Quorate.Simulation;
-using Quorate.Tests.House;
-using Quorate.Tests.StateMachines;
 using Xunit;
-using static Quorate.Tests.Kinds.KindChecks;
+using static Quorate.Fixtures.KindChecks;
 
-namespace Quorate.Tests.Kinds;
+namespace Quorate.Server.Tests.Kinds;
 
 /// <summary>What every kind of keyspace promises. DESIGN.md says what a new kind supplies.</summary>
 public sealed class KindContractTests
@@ -167,8 +168,8 @@ public sealed class KindContractTests
         Assert.Equal(planner is null, manual.Contains(exclusion, StringComparison.Ordinal));
         if (planner is null) { return; }
 
-        using IReadView view = (await door.Node.ReadAsync(FrontDoors.FakeNode.Shard, ReadLevel.Local)).View!;
-        var keyspace = new Keyspace(name, FrontDoors.FakeNode.Shard, door.Kind?.Machine.Id ?? 0, [], QuotaBytes: 0);
+        using IReadView view = (await door.Node.ReadAsync(FakeNode.Shard, ReadLevel.Local)).View!;
+        var keyspace = new Keyspace(name, FakeNode.Shard, door.Kind?.Machine.Id ?? 0, [], QuotaBytes: 0);
         string[] verbs = ["put", "get", "delete", "SET", "EVAL", "produce", "commit", "offset", ""];
         string[] fields =
             ["key", "value", "lease", "read", "equals", "group", "topic", "partition", "offset", "headers"];
@@ -344,7 +345,7 @@ public sealed class KindContractTests
         var other = new DoorPort("test", new IPEndPoint(IPAddress.Loopback, 0)) { Keyspace = "other" };
         await using KindDoor door = await KindDoor.OpenAsync(
             Sample(name), options: new() { TotalConnections = Total, FirstBytesTimeout = TimeSpan.FromHours(1) },
-            beside: new FrontDoors.TestDoor([other], static (leak, _) => RealTime.ForeverAsync(leak.ConnectionClosed)));
+            beside: new TestDoor([other], static (leak, _) => RealTime.ForeverAsync(leak.ConnectionClosed)));
         using KindConnection client = door.Connect();
         var leaked = new List<KindConnection>();
         try

@@ -1,12 +1,12 @@
+using Quorate.Admin;
 using Quorate.Doors;
-using Quorate.FrontDoors.Admin;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Etcd;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Kinds;
-using Quorate.Tests.FrontDoors;
+using Quorate.Doors.Common;
+using Quorate.Doors.Host;
+using Quorate.Doors.Kinds;
+using Quorate.Etcd.Door;
+using Quorate.Rpc;
 
-namespace Quorate.Tests.Kinds;
+namespace Quorate.Fixtures;
 
 internal sealed partial class KindDoor
 {

@@ -1,8 +1,8 @@
-using Quorate.FrontDoors.Common;
-using Quorate.Tests.Node;
+using Quorate.Doors.Common;
+using Quorate.Fixtures;
 using Xunit;
 
-namespace Quorate.Tests.Kinds;
+namespace Quorate.Server.Tests.Kinds;
 
 /// <summary>Every kind keeps its clients within the memory budget. The tests run alone to measure the heap.</summary>
 [Collection(nameof(AloneCollection))]

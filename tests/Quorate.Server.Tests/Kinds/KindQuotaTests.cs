@@ -1,8 +1,9 @@
 using Quorate.Core;
 using Quorate.Doors;
+using Quorate.Fixtures;
 using Xunit;
 
-namespace Quorate.Tests.Kinds;
+namespace Quorate.Server.Tests.Kinds;
 
 /// <summary>
 /// How closely the kinds whose quota the host enforces keep to it. One list lies in one shard, and may use the quota of

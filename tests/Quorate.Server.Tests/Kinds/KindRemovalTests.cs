@@ -1,10 +1,11 @@
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Replication;
 using Quorate.Simulation;
 using Quorate.StateMachines;
 using Xunit;
 
-namespace Quorate.Tests.Kinds;
+namespace Quorate.Server.Tests.Kinds;
 
 /// <summary>Whatever is deleted or expires frees its space at the quota, where no write can help.</summary>
 public sealed class KindRemovalTests

@@ -1,5 +1,6 @@
 using Quorate.Client.Calls;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Node;
 using Quorate.Node.Files;
@@ -7,7 +8,7 @@ using Quorate.Replication;
 using Quorate.Settings;
 using Xunit;
 
-namespace Quorate.Tests.Kinds;
+namespace Quorate.Server.Tests.Kinds;
 
 /// <summary>What every kind of keyspace promises about disk space.</summary>
 [ExpectsErrors("disk-nearly-full")]

@@ -1,11 +1,11 @@
 using Quorate.Core;
 using Quorate.Doors;
+using Quorate.Fixtures;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Common;
-using Quorate.Tests.StateMachines;
 using Xunit;
 
-namespace Quorate.Tests.Kinds;
+namespace Quorate.Server.Tests.Kinds;
 
 /// <summary>The loops of a member apply different shards at the same time.</summary>
 public sealed class KindThreadTests

@@ -3,14 +3,12 @@ using System.Net;
 using System.Net.Sockets;
 using Google.Protobuf;
 using Quorate.Client.Calls;
+using Quorate.Doors.Limits;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Limits;
-using Quorate.Tests.Amqp;
-using Quorate.Tests.Redis;
-using Quorate.Tests.S3;
 using Xunit;
 
-namespace Quorate.Tests.Kinds;
+namespace Quorate.Server.Tests.Kinds;
 
 /// <summary>Every kind obeys the limits of its keyspace, and loses nothing. Times have only lower bounds.</summary>
 public sealed class KindThrottleTests

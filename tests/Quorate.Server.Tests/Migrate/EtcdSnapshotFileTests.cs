@@ -4,7 +4,7 @@ using Quorate.Core;
 using Quorate.FrontDoors.Etcd.Protos;
 using Xunit;
 
-namespace Quorate.Tests.Migrate;
+namespace Quorate.Server.Tests.Migrate;
 
 public sealed class EtcdSnapshotFileTests : IDisposable
 {

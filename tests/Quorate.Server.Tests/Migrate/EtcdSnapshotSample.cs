@@ -1,6 +1,6 @@
 using System.IO.Compression;
 
-namespace Quorate.Tests.Migrate;
+namespace Quorate.Server.Tests.Migrate;
 
 /// <summary>
 /// A snapshot that etcdctl 3.4.23 took of etcd 3.4.23: 60 puts of key1 to key60, a delete of key3, a lease of 600 s, leased, key4 again,

@@ -1,7 +1,8 @@
+using Quorate.Fixtures;
 using Quorate.Node.Files;
 using Xunit;
 
-namespace Quorate.Tests.Node;
+namespace Quorate.Server.Tests.Node;
 
 public sealed class DataDirectoryLockTests
 {

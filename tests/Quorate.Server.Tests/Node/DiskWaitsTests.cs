@@ -2,7 +2,7 @@ using System.Diagnostics;
 using Quorate.Node.Files;
 using Xunit;
 
-namespace Quorate.Tests.Node;
+namespace Quorate.Server.Tests.Node;
 
 public sealed class DiskWaitsTests
 {

@@ -1,9 +1,10 @@
 using Microsoft.Win32.SafeHandles;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Node.Files;
 using Xunit;
 
-namespace Quorate.Tests.Node;
+namespace Quorate.Server.Tests.Node;
 
 /// <summary>More files are read than may be open.</summary>
 public sealed class FileRoomTests : IDisposable

@@ -1,10 +1,11 @@
+using Quorate.Checking.Disk;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Node.Files;
 using Quorate.Node.Loop;
-using Quorate.Simulation.Disk;
 using Xunit;
 
-namespace Quorate.Tests.Node;
+namespace Quorate.Server.Tests.Node;
 
 /// <summary>The files of volumes leave the disk's reserve to the log.</summary>
 [ExpectsErrors("disk-nearly-full")]

@@ -1,9 +1,10 @@
 using System.Buffers.Binary;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Node.Peers;
 using Xunit;
 
-namespace Quorate.Tests.Node;
+namespace Quorate.Server.Tests.Node;
 
 // Whatever comes to the peer port: the connection ends, one line is logged, nothing reaches the node, and a real peer is served.
 public sealed class HostilePeerTests

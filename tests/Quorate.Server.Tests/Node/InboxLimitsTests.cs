@@ -2,7 +2,7 @@ using Quorate.Core;
 using Quorate.Node.Loop;
 using Xunit;
 
-namespace Quorate.Tests.Node;
+namespace Quorate.Server.Tests.Node;
 
 public sealed class InboxLimitsTests
 {

@@ -1,10 +1,11 @@
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Node.Files;
 using Quorate.Node.Loop;
 using Quorate.Replication;
 using Xunit;
 
-namespace Quorate.Tests.Node;
+namespace Quorate.Server.Tests.Node;
 
 [ExpectsErrors("disk-nearly-full")]
 public sealed class InboxTests

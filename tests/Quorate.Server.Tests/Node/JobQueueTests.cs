@@ -2,7 +2,7 @@ using Quorate.Node.Loop;
 using Quorate.Replication;
 using Xunit;
 
-namespace Quorate.Tests.Node;
+namespace Quorate.Server.Tests.Node;
 
 public sealed class JobQueueTests
 {

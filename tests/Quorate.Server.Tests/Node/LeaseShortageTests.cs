@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Node;
 using Quorate.Node.Files;
 using Quorate.Replication;
@@ -6,7 +7,7 @@ using Quorate.StateMachines;
 using Quorate.StateMachines.KeyValue;
 using Xunit;
 
-namespace Quorate.Tests.Node;
+namespace Quorate.Server.Tests.Node;
 
 /// <summary>Leases on nodes that refuse ordinary writes.</summary>
 [ExpectsErrors("disk-nearly-full")]

@@ -3,7 +3,7 @@ using System.Text.Json;
 using Quorate.Node.Logging;
 using Xunit;
 
-namespace Quorate.Tests.Node;
+namespace Quorate.Server.Tests.Node;
 
 public sealed class LineLogTests
 {

@@ -1,11 +1,12 @@
 using System.Diagnostics;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Node;
 using Quorate.Node.Loop;
 using Quorate.Replication;
 using Xunit;
 
-namespace Quorate.Tests.Node;
+namespace Quorate.Server.Tests.Node;
 
 /// <summary>Counts the work of the loop. A slow or busy machine does not raise these counts.</summary>
 public sealed class LoopCostTests

@@ -1,8 +1,9 @@
+using Quorate.Fixtures;
 using Quorate.Node;
 using Quorate.Replication;
 using Xunit;
 
-namespace Quorate.Tests.Node;
+namespace Quorate.Server.Tests.Node;
 
 /// <summary>A node stops when its files are deleted, moved or replaced.</summary>
 [ExpectsErrors("fatal")]

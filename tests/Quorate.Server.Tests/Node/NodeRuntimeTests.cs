@@ -1,5 +1,6 @@
 using System.Text;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Node;
 using Quorate.Node.Files;
 using Quorate.Node.Logging;
@@ -9,7 +10,7 @@ using Quorate.Raft;
 using Quorate.Replication;
 using Xunit;
 
-namespace Quorate.Tests.Node;
+namespace Quorate.Server.Tests.Node;
 
 [ExpectsErrors("fatal", "disk-nearly-full")]
 public sealed class NodeRuntimeTests

@@ -2,10 +2,11 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Node.Peers;
 using Xunit;
 
-namespace Quorate.Tests.Node;
+namespace Quorate.Server.Tests.Node;
 
 public sealed class PeerLinkTests
 {

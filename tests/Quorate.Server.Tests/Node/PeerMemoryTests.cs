@@ -1,9 +1,10 @@
 using System.Buffers.Binary;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Node.Peers;
 using Xunit;
 
-namespace Quorate.Tests.Node;
+namespace Quorate.Server.Tests.Node;
 
 [Collection(nameof(AloneCollection))]
 public sealed class PeerMemoryTests

@@ -4,7 +4,7 @@ using Quorate.Node.Loop;
 using Quorate.Replication;
 using Xunit;
 
-namespace Quorate.Tests.Node;
+namespace Quorate.Server.Tests.Node;
 
 /// <summary>Ordered commands whose replica leaves the node while they are in flight.</summary>
 public sealed class ProposalOrderTests

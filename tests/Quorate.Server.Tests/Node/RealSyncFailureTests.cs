@@ -1,12 +1,13 @@
 using System.Diagnostics;
 using System.Text;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Node;
 using Quorate.Node.Files;
 using Quorate.Replication;
 using Xunit;
 
-namespace Quorate.Tests.Node;
+namespace Quorate.Server.Tests.Node;
 
 /*
  * The kernel's own error code comes back from fdatasync: injected by strace into a child process, because nothing in this

@@ -1,10 +1,11 @@
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Node;
 using Quorate.Node.Loop;
 using Quorate.Replication;
 using Xunit;
 
-namespace Quorate.Tests.Node;
+namespace Quorate.Server.Tests.Node;
 
 public sealed class RequestTimesTests
 {

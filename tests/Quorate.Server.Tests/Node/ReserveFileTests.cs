@@ -1,8 +1,9 @@
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Node.Files;
 using Xunit;
 
-namespace Quorate.Tests.Node;
+namespace Quorate.Server.Tests.Node;
 
 public sealed class ReserveFileTests
 {

@@ -1,7 +1,7 @@
 using Quorate.Node.Peers;
 using Xunit;
 
-namespace Quorate.Tests.Node;
+namespace Quorate.Server.Tests.Node;
 
 public sealed class SendQueueTests : IDisposable
 {

@@ -1,7 +1,7 @@
 using Quorate.Node;
 using Xunit;
 
-namespace Quorate.Tests.Node;
+namespace Quorate.Server.Tests.Node;
 
 public sealed class ServerThreadsTests
 {

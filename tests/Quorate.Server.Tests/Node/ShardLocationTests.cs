@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Node;
 using Quorate.Replication;
-using Quorate.Tests.FrontDoors;
 using Xunit;
 
-namespace Quorate.Tests.Node;
+namespace Quorate.Server.Tests.Node;
 
 /// <summary>A member that need not have the keyspace default is ready without it; one that has yet to get it is not.</summary>
 public class ShardLocationTests

@@ -1,7 +1,8 @@
+using Quorate.Fixtures;
 using Quorate.Node.Health;
 using Xunit;
 
-namespace Quorate.Tests.Node;
+namespace Quorate.Server.Tests.Node;
 
 /// <summary>How background tasks are restarted and reported.</summary>
 [ExpectsErrors("task-failed")]

@@ -1,10 +1,10 @@
 using System.Text;
 using Quorate.Client.Calls;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.Tests.Kinds;
 using Xunit;
 
-namespace Quorate.Tests.Redis;
+namespace Quorate.Server.Tests.Redis;
 
 /// <summary>What Redis clients see of a keyspace's quota.</summary>
 public sealed class QuotaTests

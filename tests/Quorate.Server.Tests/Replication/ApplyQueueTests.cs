@@ -3,7 +3,7 @@ using Quorate.Replication;
 using Quorate.Simulation;
 using Xunit;
 
-namespace Quorate.Tests.Replication;
+namespace Quorate.Server.Tests.Replication;
 
 /// <summary>Each shard is a keyspace here. The simulator's tests cover weights and sharded keyspaces.</summary>
 public sealed class ApplyQueueTests : IDisposable

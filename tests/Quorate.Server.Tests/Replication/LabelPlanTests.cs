@@ -1,9 +1,10 @@
+using Quorate.Admin;
 using Quorate.Core;
-using Quorate.FrontDoors.Admin;
+using Quorate.Fixtures;
 using Quorate.Replication;
 using Xunit;
 
-namespace Quorate.Tests.Replication;
+namespace Quorate.Server.Tests.Replication;
 
 /// <summary>How the planner treats shards that are tied to a label.</summary>
 public sealed class LabelPlanTests

@@ -1,15 +1,16 @@
 using System.Text;
+using Quorate.Checking.Disk;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Node;
 using Quorate.Redis.Machine;
 using Quorate.Replication;
-using Quorate.Simulation.Disk;
 using Quorate.StateMachines;
 using Quorate.StateMachines.KeyValue;
 using Quorate.Storage.Wal;
 using Xunit;
 
-namespace Quorate.Tests.Replication;
+namespace Quorate.Server.Tests.Replication;
 
 /// <summary>
 /// A node applies a long command in steps: atomically, in bounded memory, and beside its other shards.

@@ -1,14 +1,14 @@
 using System.Text;
+using Quorate.Checking.Disk;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Replication;
 using Quorate.Simulation;
-using Quorate.Simulation.Disk;
 using Quorate.StateMachines.KeyValue;
-using Quorate.Tests.StateMachines;
 using Xunit;
 using SimNode = Quorate.Simulation.SimNode;
 
-namespace Quorate.Tests.Replication;
+namespace Quorate.Server.Tests.Replication;
 
 /// <summary>Keyspaces whose machine is not etcd's, in a simulated cluster.</summary>
 public sealed class OtherMachineTests

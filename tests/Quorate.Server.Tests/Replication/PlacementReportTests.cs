@@ -1,10 +1,11 @@
 using System.Collections.Immutable;
+using Quorate.Admin;
 using Quorate.Core;
-using Quorate.FrontDoors.Admin;
+using Quorate.Fixtures;
 using Quorate.Replication;
 using Xunit;
 
-namespace Quorate.Tests.Replication;
+namespace Quorate.Server.Tests.Replication;
 
 /// <summary>What operators are told of copies, and what nodes tell each other.</summary>
 public sealed class PlacementReportTests

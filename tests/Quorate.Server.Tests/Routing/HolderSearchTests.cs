@@ -1,10 +1,10 @@
 using Quorate.Core;
-using Quorate.FrontDoors.Http2;
-using Quorate.FrontDoors.Routing;
-using Quorate.Tests.FrontDoors;
+using Quorate.Fixtures;
+using Quorate.Rpc.Http2;
+using Quorate.Rpc.Routing;
 using Xunit;
 
-namespace Quorate.Tests.Routing;
+namespace Quorate.Server.Tests.Routing;
 
 /// <summary>Who is asked, in which order, and when nobody may be asked any more.</summary>
 public sealed class HolderSearchTests

@@ -1,11 +1,11 @@
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Common;
 using Quorate.Node.Health;
 using Quorate.Node.Logging;
 using Quorate.Raft;
 using Xunit;
 
-namespace Quorate.Tests.Routing;
+namespace Quorate.Server.Tests.Routing;
 
 public sealed class LeaderJobsTests
 {

@@ -3,13 +3,13 @@ using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
 using Quorate.Core;
-using Quorate.FrontDoors.Etcd;
-using Quorate.FrontDoors.Host;
+using Quorate.Doors.Host;
+using Quorate.Fixtures;
 using Quorate.Node.Peers;
+using Quorate.Rpc;
 using Quorate.StateMachines;
-using Quorate.Tests.FrontDoors;
 
-namespace Quorate.Tests.Routing;
+namespace Quorate.Server.Tests.Routing;
 
 /// <summary>The doors of some members, each with a store of its own, that call each other over real sockets.</summary>
 internal sealed class MemberDoors : IAsyncDisposable

@@ -1,19 +1,19 @@
 using System.Collections.Concurrent;
 using System.Net;
 using Google.Protobuf;
+using Quorate.Admin;
 using Quorate.Client.Calls;
 using Quorate.Core;
-using Quorate.FrontDoors.Admin;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Doors.Host;
+using Quorate.Etcd.Door;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Host;
 using Quorate.Node;
+using Quorate.Rpc;
 using Quorate.StateMachines;
-using Quorate.Tests.FrontDoors;
-using Quorate.Tests.Node;
 using Xunit;
 
-namespace Quorate.Tests.Routing;
+namespace Quorate.Server.Tests.Routing;
 
 /// <summary>Real nodes with their doors, and clients that never ask twice, while a keyspace leaves each of the nodes and comes back.</summary>
 public sealed class MovingKeyspaceTests : IDisposable

@@ -1,9 +1,9 @@
 using Google.Protobuf;
+using Quorate.Etcd.Door;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Routing;
 using Xunit;
 
-namespace Quorate.Tests.Routing;
+namespace Quorate.Server.Tests.Routing;
 
 /// <summary>What the next member is asked for when a stream goes on there, and what its client hears of that.</summary>
 public sealed class ResumableStreamTests

@@ -1,18 +1,16 @@
 using System.Net;
 using Google.Protobuf;
 using Quorate.Client.Calls;
+using Quorate.Doors.Host;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Http2;
 using Quorate.Node.Peers;
 using Quorate.Node.Tls;
-using Quorate.Tests.FrontDoors;
-using Quorate.Tests.Node;
-using Quorate.Tests.Tls;
+using Quorate.Rpc.Http2;
 using Xunit;
 using StatusCode = Quorate.Client.StatusCode;
 
-namespace Quorate.Tests.Routing;
+namespace Quorate.Server.Tests.Routing;
 
 /// <summary>Clients ask a member that does not have the keyspace, and are served as by one that has it.</summary>
 public sealed class RoutedCallTests

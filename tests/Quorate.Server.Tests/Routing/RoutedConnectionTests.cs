@@ -2,16 +2,16 @@ using System.Buffers.Binary;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
-using Quorate.FrontDoors.Host;
+using Quorate.Doors.Host;
+using Quorate.Fixtures;
 using Quorate.Kafka.Door;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Brokers;
 using Quorate.Redis.Door;
 using Quorate.Redis.Machine;
-using Quorate.Tests.FrontDoors;
 using Xunit;
 
-namespace Quorate.Tests.Routing;
+namespace Quorate.Server.Tests.Routing;
 
 /// <summary>Clients of protocols whose requests do not stand alone, at a member that does not have their keyspace, or has it no longer.</summary>
 public sealed class RoutedConnectionTests

@@ -1,11 +1,11 @@
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Node;
 using Quorate.Node.Health;
 using Quorate.Raft;
 using Quorate.Replication;
-using Quorate.Tests.FrontDoors;
 
-namespace Quorate.Tests.Routing;
+namespace Quorate.Server.Tests.Routing;
 
 /// <summary>A member that records what it is asked to do. Its keyspace <c>k</c> has two shards.</summary>
 internal sealed class ScriptedNode : INodeClient, IShardCalls

@@ -1,11 +1,11 @@
 using System.IO.Pipelines;
 using Quorate.Core;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Routing;
+using Quorate.Doors.Host;
 using Quorate.Replication;
+using Quorate.Rpc.Routing;
 using Xunit;
 
-namespace Quorate.Tests.Routing;
+namespace Quorate.Server.Tests.Routing;
 
 /// <summary>The bytes of shard requests, which members of earlier releases read too.</summary>
 public sealed class ShardCallTests

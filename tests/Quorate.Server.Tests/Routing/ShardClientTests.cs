@@ -1,16 +1,18 @@
 using Quorate.Core;
+using Quorate.Doors.Shards;
+using Quorate.Doors.Transactions;
 using Quorate.DynamoDb.Door;
 using Quorate.DynamoDb.Door.Storage;
 using Quorate.DynamoDb.Machine.Shards;
-using Quorate.FrontDoors.Shards;
-using Quorate.FrontDoors.Transactions;
+using Quorate.Etcd.Door;
 using Quorate.Kafka.Door.Shards;
 using Quorate.Replication;
+using Quorate.Rpc.Transactions;
 using Quorate.S3.Door.Upkeep;
 using Quorate.StateMachines.Transactions;
 using Xunit;
 
-namespace Quorate.Tests.Routing;
+namespace Quorate.Server.Tests.Routing;
 
 public sealed class ShardClientTests
 {

@@ -1,12 +1,11 @@
 using Quorate.Core;
-using Quorate.FrontDoors.Shards;
+using Quorate.Doors.Shards;
+using Quorate.Fixtures;
 using Quorate.Node;
 using Quorate.Replication;
-using Quorate.Tests.FrontDoors;
-using Quorate.Tests.House;
 using Xunit;
 
-namespace Quorate.Tests.Routing;
+namespace Quorate.Server.Tests.Routing;
 
 /// <summary>The queries of <see cref="ShardClient"/>, between a member that asks and one that has the shard.</summary>
 public sealed class ShardQueryTests : IShardCalls, IInlineCaller

@@ -1,12 +1,12 @@
 using Quorate.Core;
-using Quorate.FrontDoors.Http2;
-using Quorate.FrontDoors.Routing;
+using Quorate.Fixtures;
 using Quorate.Node;
 using Quorate.Replication;
-using Quorate.Tests.FrontDoors;
+using Quorate.Rpc.Http2;
+using Quorate.Rpc.Routing;
 using Xunit;
 
-namespace Quorate.Tests.Routing;
+namespace Quorate.Server.Tests.Routing;
 
 /// <summary>What a client is told whose command was under way when its replica left.</summary>
 public sealed class TravellingCommandTests

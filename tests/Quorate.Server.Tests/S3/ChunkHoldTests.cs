@@ -1,13 +1,13 @@
+using Quorate.Admin;
 using Quorate.Core;
-using Quorate.FrontDoors.Admin;
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Common;
+using Quorate.Fixtures;
 using Quorate.Replication;
 using Quorate.S3.Machine.Index;
 using Quorate.StateMachines;
-using Quorate.Tests.S3.Index;
 using Xunit;
 
-namespace Quorate.Tests.S3.Backups;
+namespace Quorate.Server.Tests.S3;
 
 public sealed class ChunkHoldTests
 {

@@ -2,20 +2,20 @@ using System.Collections.Immutable;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Client.Calls;
 using Quorate.Core;
+using Quorate.Doors.Host;
+using Quorate.Doors.Metrics;
+using Quorate.Doors.Safety;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Metrics;
-using Quorate.FrontDoors.Safety;
 using Quorate.Replication;
 using Quorate.S3.Door.Upkeep;
 using Quorate.S3.Machine.Bodies;
 using Quorate.S3.Machine.Volumes;
 using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.KeyValue;
-using Quorate.Tests.FrontDoors;
 using Xunit;
 
-namespace Quorate.Tests.S3.Upkeep;
+namespace Quorate.Server.Tests.S3;
 
 [ExpectsErrors("chunks-lost")]
 public class MemberRemovalTests

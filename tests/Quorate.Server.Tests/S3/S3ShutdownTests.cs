@@ -1,12 +1,12 @@
 using System.Net;
 using System.Net.Sockets;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Routing;
-using Quorate.Tests.FrontDoors;
-using Quorate.Tests.Kinds;
+using Quorate.Doors.Host;
+using Quorate.Fixtures;
+using Quorate.Rpc.Routing;
+using Quorate.Server.Tests.Doors;
 using Xunit;
 
-namespace Quorate.Tests.S3.Http;
+namespace Quorate.Server.Tests.S3;
 
 public sealed class S3ShutdownTests
 {

@@ -1,11 +1,12 @@
+using Quorate.Admin;
 using Quorate.Core;
-using Quorate.FrontDoors.Admin;
+using Quorate.Fixtures;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 using Xunit;
 
-namespace Quorate.Tests.StateMachines;
+namespace Quorate.Server.Tests.StateMachines;
 
 /// <summary>How a keyspace applies copies of the cluster's users.</summary>
 public sealed class ClusterUserTests

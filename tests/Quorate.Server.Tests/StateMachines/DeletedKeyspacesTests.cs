@@ -1,9 +1,10 @@
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.KeyValue;
 using Xunit;
 
-namespace Quorate.Tests.StateMachines;
+namespace Quorate.Server.Tests.StateMachines;
 
 /// <summary>The cluster remembers the deletion of a keyspace that servers create by themselves.</summary>
 public sealed class DeletedKeyspacesTests

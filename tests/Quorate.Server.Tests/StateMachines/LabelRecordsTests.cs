@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
+using Quorate.Admin;
 using Quorate.Core;
-using Quorate.FrontDoors.Admin;
+using Quorate.Fixtures;
 using Quorate.Redis.Machine;
 using Quorate.Replication;
 using Quorate.StateMachines;
@@ -8,7 +9,7 @@ using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.KeyValue;
 using Xunit;
 
-namespace Quorate.Tests.StateMachines;
+namespace Quorate.Server.Tests.StateMachines;
 
 /// <summary>Labels in the map. Of five members, 3, 4 and 5 are fast. 1 to 3 are in eu, and the others in us.</summary>
 public sealed class LabelRecordsTests

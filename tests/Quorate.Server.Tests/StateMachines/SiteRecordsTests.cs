@@ -1,12 +1,13 @@
+using Quorate.Admin;
 using Quorate.Core;
-using Quorate.FrontDoors.Admin;
+using Quorate.Fixtures;
 using Quorate.Replication;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.KeyValue;
 using Xunit;
 
-namespace Quorate.Tests.StateMachines;
+namespace Quorate.Server.Tests.StateMachines;
 
 /// <summary>Sites in the cluster's records and in the map. Members 1 and 2 are in eu, and 3 and 4 in us_1.</summary>
 public sealed class SiteRecordsTests

@@ -1,12 +1,13 @@
+using Quorate.Admin;
 using Quorate.Core;
-using Quorate.FrontDoors.Admin;
+using Quorate.Fixtures;
 using Quorate.Replication;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.KeyValue;
 using Xunit;
 
-namespace Quorate.Tests.StateMachines;
+namespace Quorate.Server.Tests.StateMachines;
 
 /// <summary>Volumes in the cluster's records and in the placement map.</summary>
 public sealed class VolumeRecordsTests

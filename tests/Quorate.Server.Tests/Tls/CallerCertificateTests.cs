@@ -1,11 +1,11 @@
+using Quorate.Fixtures;
 using Quorate.Host;
 using Quorate.Node.Peers;
 using Quorate.Node.Tls;
 using Quorate.Settings;
-using Quorate.Tests.Node;
 using Xunit;
 
-namespace Quorate.Tests.Tls;
+namespace Quorate.Server.Tests.Tls;
 
 /// <summary>The settings --peer-client-cert-file and --peer-client-key-file.</summary>
 public sealed class CallerCertificateTests : IDisposable

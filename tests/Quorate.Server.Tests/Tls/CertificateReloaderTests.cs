@@ -1,11 +1,11 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Quorate.Certs;
+using Quorate.Fixtures;
 using Quorate.Node.Tls;
-using Quorate.Tests.Node;
 using Xunit;
 
-namespace Quorate.Tests.Tls;
+namespace Quorate.Server.Tests.Tls;
 
 [ExpectsErrors("certificate-expired", "certificate-not-reloaded")]
 public sealed class CertificateReloaderTests : IDisposable
@@ -109,7 +109,7 @@ public sealed class CertificateReloaderTests : IDisposable
     {
         (DateTimeOffset now, TimeSpan life) = (DateTimeOffset.UtcNow, TimeSpan.FromDays(365));
         CertificateFiles.WriteNew(_authority.Where, "year", CertificateMaker.SelfSigned("x", ["localhost"], now, life));
-        var log = new FrontDoors.LogLines();
+        var log = new LogLines();
         var clock = new CalendarClock { Now = now + life - TimeSpan.FromDays(daysLeft) };
         TlsIdentity files = _authority.Options("year") with { TrustedCaFile = _authority.CertFile("year") };
         new CertificateReloader(files, "client", log, clock).WarnOfExpiry();
@@ -143,7 +143,7 @@ public sealed class CertificateReloaderTests : IDisposable
     public void An_expired_certificate_is_told_of()
     {
         _authority.Issue("old", hosts: ["localhost"], expired: true);
-        var log = new Quorate.Tests.FrontDoors.LogLines();
+        var log = new LogLines();
         _ = new CertificateReloader(_authority.Options("old"), "client", log);
         Assert.StartsWith("Warning certificate-loaded", Assert.Single(log.All), StringComparison.Ordinal);
     }

@@ -1,10 +1,10 @@
 using Quorate.Certs;
+using Quorate.Fixtures;
 using Quorate.Node.Peers;
 using Quorate.Node.Tls;
-using Quorate.Tests.Node;
 using Xunit;
 
-namespace Quorate.Tests.Tls;
+namespace Quorate.Server.Tests.Tls;
 
 public sealed class PeerTlsTests : IDisposable
 {

@@ -3,18 +3,20 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using Microsoft.AspNetCore.Http;
+using Quorate.Admin;
 using Quorate.Client.Calls;
-using Quorate.FrontDoors.Admin;
-using Quorate.FrontDoors.Etcd;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Http;
-using Quorate.FrontDoors.Http2;
+using Quorate.Doors.Host;
+using Quorate.Etcd.Door;
+using Quorate.Fixtures;
 using Quorate.Node.Logging;
 using Quorate.Node.Tls;
-using Quorate.Tests.FrontDoors;
+using Quorate.Rpc;
+using Quorate.Rpc.Http;
+using Quorate.Rpc.Http2;
+using Quorate.Server.Tests.Doors;
 using Xunit;
 
-namespace Quorate.Tests.Tls;
+namespace Quorate.Server.Tests.Tls;
 
 public sealed class TlsDoorTests : IAsyncDisposable
 {

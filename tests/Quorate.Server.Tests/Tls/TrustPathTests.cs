@@ -6,7 +6,7 @@ using System.Security.Cryptography.X509Certificates;
 using Xunit;
 using TrustPath = node::Quorate.Node.Tls.TrustPath;
 
-namespace Quorate.Tests.Tls;
+namespace Quorate.Server.Tests.Tls;
 
 public sealed class TrustPathTests
 {

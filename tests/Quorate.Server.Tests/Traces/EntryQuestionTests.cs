@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using System.Diagnostics;
 using Quorate.Core;
-using Quorate.FrontDoors.Traces;
+using Quorate.Doors.Traces;
 using Quorate.Node;
 using Xunit;
 
-namespace Quorate.Tests.Traces;
+namespace Quorate.Server.Tests.Traces;
 
 public sealed class EntryQuestionTests
 {

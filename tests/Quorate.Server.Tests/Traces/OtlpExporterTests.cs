@@ -1,12 +1,11 @@
 using System.Diagnostics;
 using Quorate.Core;
-using Quorate.FrontDoors.Dashboard.Reports;
-using Quorate.FrontDoors.Traces;
+using Quorate.Doors.Traces;
+using Quorate.Fixtures;
 using Quorate.Node;
-using Quorate.Tests.FrontDoors;
 using Xunit;
 
-namespace Quorate.Tests.Traces;
+namespace Quorate.Server.Tests.Traces;
 
 public sealed class OtlpExporterTests
 {

@@ -1,16 +1,15 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using Quorate.Admin.Dashboard.Reports;
 using Quorate.Core;
-using Quorate.FrontDoors.Dashboard.Reports;
-using Quorate.FrontDoors.Traces;
+using Quorate.Doors.Traces;
+using Quorate.Fixtures;
 using Quorate.Node;
 using Quorate.Node.Logging;
 using Quorate.Node.Peers;
-using Quorate.Tests.FrontDoors;
-using Quorate.Tests.Node;
 using Xunit;
 
-namespace Quorate.Tests.Traces;
+namespace Quorate.Server.Tests.Traces;
 
 public sealed class RequestTracesTests
 {
@@ -41,7 +40,7 @@ public sealed class RequestTracesTests
         {
             int at = i;
             NodeRuntime started = nodes.Start(i + 1, options => options with { Peer = options.Peer with { Answer = question => reports[at]?.Answer(question.Span) ?? [] } });
-            reports[i] = new NodeReport(started, started.Counters, new global::Quorate.FrontDoors.Dashboard.Reports.EventLog(NoLog.Instance), "1") { Moments = started.MomentsAsync };
+            reports[i] = new NodeReport(started, started.Counters, new global::Quorate.Admin.Dashboard.Reports.EventLog(NoLog.Instance), "1") { Moments = started.MomentsAsync };
         }
 
         nodes.Lead(2);

@@ -1,20 +1,16 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Net.Http.Json;
-using Quorate.FrontDoors.Dashboard.Reports;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Traces;
+using Quorate.Doors.Host;
+using Quorate.Doors.Traces;
+using Quorate.Fixtures;
 using Quorate.Node;
 using Quorate.Redis.Door;
 using Quorate.Redis.Machine;
 using Quorate.Replication;
-using Quorate.Tests.FrontDoors;
-using Quorate.Tests.Kafka;
-using Quorate.Tests.Kafka.Machine;
-using Quorate.Tests.Redis;
 using Xunit;
 
-namespace Quorate.Tests.Traces;
+namespace Quorate.Server.Tests.Traces;
 
 /// <summary>What doors tell of requests that are traced.</summary>
 public sealed class TracedDoorsTests : IAsyncDisposable

@@ -1,19 +1,19 @@
 using System.Collections.Immutable;
+using Quorate.Admin;
 using Quorate.Core;
-using Quorate.FrontDoors.Admin;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Etcd;
-using Quorate.FrontDoors.Transactions;
+using Quorate.Doors.Common;
+using Quorate.Etcd.Door;
+using Quorate.Fixtures;
 using Quorate.Node.Logging;
+using Quorate.Rpc;
+using Quorate.Rpc.Transactions;
 using Quorate.StateMachines;
 using Quorate.StateMachines.KeyValue;
 using Quorate.StateMachines.Transactions;
-using Quorate.Tests.FrontDoors;
-using Quorate.Tests.StateMachines;
 using Xunit;
 using static Quorate.StateMachines.Transactions.TransactionCommand;
 
-namespace Quorate.Tests.Transactions;
+namespace Quorate.Server.Tests.Transactions;
 
 /// <summary>The search for one moment, on real state machines whose commands interleave at random.</summary>
 public sealed class BackupMomentTests

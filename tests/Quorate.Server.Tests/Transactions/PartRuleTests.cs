@@ -1,11 +1,10 @@
 using System.Text.Json.Nodes;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Settings;
-using Quorate.Tests.DynamoDb;
-using Quorate.Tests.Kinds;
 using Xunit;
 
-namespace Quorate.Tests.Transactions;
+namespace Quorate.Server.Tests.Transactions;
 
 /// <summary>What the parts of one request read, store and refuse. Single quotes stand for double quotes.</summary>
 public sealed class PartRuleTests(PartRuleTests.Member member) : IClassFixture<PartRuleTests.Member>

@@ -1,10 +1,12 @@
 using System.Text;
 using System.Text.Json;
 using Quorate.Core;
-using Quorate.FrontDoors.Transactions;
+using Quorate.Doors.Transactions;
+using Quorate.Etcd.Door;
+using Quorate.Rpc.Transactions;
 using Xunit;
 
-namespace Quorate.Tests.Transactions;
+namespace Quorate.Server.Tests.Transactions;
 
 /// <summary>The parser of <c>POST /v1/transactions</c>. Single quotes stand for double quotes.</summary>
 public sealed class TransactionRequestTests

@@ -1,7 +1,7 @@
 // Goal: the checkers that need no search manage 100,000 operations over 100 keys, and at that size still see one wrong answer.
 using System.Text.Json.Nodes;
+using Quorate.Checking.Checkers;
 using Quorate.Core;
-using Quorate.Simulation.Checkers;
 using Xunit;
 
 namespace Quorate.Simulation.Tests.Checkers;
@@ -11,7 +11,7 @@ public sealed class CheckerSizeTests
 {
     private const int Keys = 100;
     private const int OperationsOfKey = 1_000;
-    private readonly Simulation.Checkers.History _history = new();
+    private readonly History _history = new();
     private readonly Prng _random = new(5);
     private int _processes;
 

@@ -1,5 +1,5 @@
 using System.Text;
-using Quorate.Simulation.Checkers;
+using Quorate.Checking.Checkers;
 using Xunit;
 
 namespace Quorate.Simulation.Tests.Checkers;

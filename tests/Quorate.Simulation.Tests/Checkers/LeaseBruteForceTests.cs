@@ -1,6 +1,6 @@
 // Goal: the model of leases is right about every small history.
+using Quorate.Checking.Checkers;
 using Quorate.Core;
-using Quorate.Simulation.Checkers;
 using Xunit;
 
 namespace Quorate.Simulation.Tests.Checkers;
@@ -112,7 +112,7 @@ public sealed class LeaseBruteForceTests
 
     private static Verdict Check(Step[] steps)
     {
-        var history = new Simulation.Checkers.History();
+        var history = new History();
         foreach (Step step in steps)
         {
             history.Add(step.Function == "grant"

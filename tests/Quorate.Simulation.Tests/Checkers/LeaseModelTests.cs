@@ -1,5 +1,5 @@
 // Goal: the model of leases accuses what breaks a promise, by its name, and nothing else.
-using Quorate.Simulation.Checkers;
+using Quorate.Checking.Checkers;
 using Xunit;
 
 namespace Quorate.Simulation.Tests.Checkers;
@@ -65,7 +65,7 @@ public sealed class LeaseModelTests
 
     private static Verdict Check(HistoryEvent[][] operations)
     {
-        var history = new Simulation.Checkers.History { Model = "lease" };
+        var history = new History { Model = "lease" };
         foreach (HistoryEvent line in operations.SelectMany(lines => lines)) { history.Add(line); }
         return Models.Find("lease")!.Check(history, new());
     }

@@ -1,6 +1,6 @@
 // Goal: the model of locks is right about every small history.
+using Quorate.Checking.Checkers;
 using Quorate.Core;
-using Quorate.Simulation.Checkers;
 using Xunit;
 
 namespace Quorate.Simulation.Tests.Checkers;
@@ -18,7 +18,7 @@ public sealed class LockBruteForceTests
         for (int run = 0; run < Runs; run++)
         {
             Step[] steps = Any(random);
-            var history = new Simulation.Checkers.History();
+            var history = new History();
             foreach (Step step in steps) { step.AddTo(history); }
             Verdict found = Models.Find("lock")!.Check(history, new CheckOptions());
             string told = $"run {run}\n{string.Join('\n', steps.AsEnumerable())}\n{found.Summary}";
@@ -81,7 +81,7 @@ public sealed class LockBruteForceTests
     {
         public bool IsOk => Outcome == HistoryOutcome.Ok;
 
-        public void AddTo(Simulation.Checkers.History history)
+        public void AddTo(History history)
         {
             history.Add(Function switch
             {

@@ -1,5 +1,5 @@
+using Quorate.Checking.Checkers;
 using Quorate.Core;
-using Quorate.Simulation.Checkers;
 using Xunit;
 
 namespace Quorate.Simulation.Tests.Checkers;
@@ -47,9 +47,9 @@ public sealed class LockModelTests
         Assert.True(isCorrect ? accused == 0 : accused > 190, $"{accused} of 200 accused");
     }
 
-    private static Simulation.Checkers.History Traffic(Prng random, bool isCorrect)
+    private static History Traffic(Prng random, bool isCorrect)
     {
-        var history = new Simulation.Checkers.History();
+        var history = new History();
         var clients = Enumerable.Range(0, 4).Select(i => new Client { Process = i }).ToArray();
         (Client? holder, long heldUntil, long token, int next) = (null, 0, 0, 4);
         for (long time = 0; time < 300; time++)
@@ -96,7 +96,7 @@ public sealed class LockModelTests
     {
         IEnumerable<HistoryEvent> lines = operations.SelectMany((o, i) => o.Lines().Select((l, n) => (l, i, n)))
             .OrderBy(l => l.l.Time).ThenBy(l => l.i).ThenBy(l => l.n).Select(l => l.l);
-        var history = new Simulation.Checkers.History();
+        var history = new History();
         foreach (HistoryEvent line in lines) { history.Add(line); }
         return Models.Find("lock")!.Check(history, new CheckOptions());
     }

@@ -1,7 +1,7 @@
 // Goal: the model of logs is right about every small history.
 using System.Text.Json.Nodes;
+using Quorate.Checking.Checkers;
 using Quorate.Core;
-using Quorate.Simulation.Checkers;
 using Xunit;
 
 namespace Quorate.Simulation.Tests.Checkers;
@@ -206,7 +206,7 @@ public sealed class LogBruteForceTests
 
     private static Verdict Check(Step[] steps)
     {
-        var history = new Simulation.Checkers.History();
+        var history = new History();
         foreach (Step step in steps) { step.AddTo(history); }
         return Models.Find("log")!.Check(history, new CheckOptions());
     }
@@ -219,7 +219,7 @@ public sealed class LogBruteForceTests
 
         public long Returned => Outcome == HistoryOutcome.Unknown ? long.MaxValue : To;
 
-        public void AddTo(Simulation.Checkers.History history)
+        public void AddTo(History history)
         {
             history.Add(Function switch
             {

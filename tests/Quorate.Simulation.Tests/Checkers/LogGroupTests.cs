@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Quorate.Simulation.Checkers;
+using Quorate.Checking.Checkers;
 using Xunit;
 
 namespace Quorate.Simulation.Tests.Checkers;
@@ -7,7 +7,7 @@ namespace Quorate.Simulation.Tests.Checkers;
 /// <summary>What the model <c>log</c> demands of a consumer group. Three records, 10 to 12, are at offsets 0 to 2 of each partition.</summary>
 public sealed class LogGroupTests
 {
-    private readonly Simulation.Checkers.History _history = new();
+    private readonly History _history = new();
     private int _process;
     private long _time;
 

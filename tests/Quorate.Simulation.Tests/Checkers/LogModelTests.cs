@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
+using Quorate.Checking.Checkers;
 using Quorate.Core;
-using Quorate.Simulation.Checkers;
 using Xunit;
 
 namespace Quorate.Simulation.Tests.Checkers;
@@ -39,7 +39,7 @@ public sealed class LogModelTests
     [Fact]
     public void A_refused_send_must_not_be_read()
     {
-        var history = new Simulation.Checkers.History();
+        var history = new History();
         history.Complete(history.Invoke(1, "send", 0, "p", 10), HistoryEventType.Fail, 1);
         HistoryOperation poll = history.Invoke(2, "poll", 2, "p");
         history.Add(HistoryEvent.Create(poll.Process, HistoryEventType.Ok, "poll", 3, "p", more: ("records", new JsonArray(new JsonArray(0, 10)))));
@@ -65,7 +65,7 @@ public sealed class LogModelTests
     // What a model says of records that were all sent at once, of which nobody was told, and that are at an offset when all is read; null: not there.
     private static IEnumerable<string> Rules(params (string Key, int Value, int? Offset, (string, JsonNode?)[] More)[] sends)
     {
-        var history = new Simulation.Checkers.History();
+        var history = new History();
         int process = 0;
         foreach ((string key, int value, _, (string, JsonNode?)[] more) in sends) { history.Add(HistoryEvent.Create(process++, HistoryEventType.Invoke, "send", 0, key, value, more: more)); }
         for (int time = 1; time < 5; time += 2)
@@ -132,7 +132,7 @@ public sealed class LogModelTests
 
     private static Verdict Check(params Step[] steps)
     {
-        var history = new Simulation.Checkers.History();
+        var history = new History();
         foreach (HistoryEvent line in steps.SelectMany((s, i) => s.Lines().Select((l, n) => (l, i, n))).OrderBy(l => l.l.Time).ThenBy(l => l.i).ThenBy(l => l.n).Select(l => l.l))
         {
             history.Add(line);

@@ -1,7 +1,7 @@
 // Goal: the model of queues names each broken promise, and is right about every small history.
 using System.Text.Json.Nodes;
+using Quorate.Checking.Checkers;
 using Quorate.Core;
-using Quorate.Simulation.Checkers;
 using Xunit;
 
 namespace Quorate.Simulation.Tests.Checkers;
@@ -131,7 +131,7 @@ public sealed class QueueModelTests
 
     private static string[] RulesBrokenBy(params Step[] steps)
     {
-        var history = new Simulation.Checkers.History();
+        var history = new History();
         for (int process = 0; process < steps.Length; process++) { steps[process].AddTo(history, process); }
         return [.. Models.Find("queue")!.Check(history, new CheckOptions()).Violations.Select(static violation => violation.Rule)];
     }
@@ -146,7 +146,7 @@ public sealed class QueueModelTests
     {
         public HistoryOutcome Outcome { get; init; } = Ok;
 
-        public void AddTo(Simulation.Checkers.History history, int process)
+        public void AddTo(History history, int process)
         {
             HistoryOperation asked = history.Invoke(process, Function, From, "q", Function == "push" ? Value : null);
             HistoryEventType type = Outcome switch { Ok => HistoryEventType.Ok, HistoryOutcome.Failed => HistoryEventType.Fail, _ => HistoryEventType.Info };

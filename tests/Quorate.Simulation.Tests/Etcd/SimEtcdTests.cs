@@ -1,8 +1,9 @@
 using Google.Protobuf;
+using Quorate.Checking.Disk;
 using Quorate.Client.Calls;
 using Quorate.Core;
-using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Rpc;
 using Quorate.Simulation.Etcd;
 using Xunit;
 
@@ -51,9 +52,9 @@ public sealed class SimEtcdTests
         using var cluster = SimCluster.Start(3, new SimOptions());
         var client = new SimEtcdClient(cluster.EtcdOf(Shard), new Prng(7));
         Ask(cluster, client, Rpcs.Put, new PutRequest { Key = Bytes("k"), Value = Bytes("1") });
-        cluster.LeaderOf(Shard)!.Crash(Disk.SimCrash.KeepAll);
+        cluster.LeaderOf(Shard)!.Crash(SimCrash.KeepAll);
         Assert.NotNull(Ask(cluster, client, Rpcs.Put, new PutRequest { Key = Bytes("k"), Value = Bytes("2") }).Response);
-        foreach (SimNode node in cluster.Nodes) { node.Crash(Disk.SimCrash.KeepAll); }
+        foreach (SimNode node in cluster.Nodes) { node.Crash(SimCrash.KeepAll); }
         Assert.Equal(
             FailureKind.NotSent, Ask(cluster, client, Rpcs.Put, new PutRequest { Key = Bytes("k"), Value = Bytes("3") }).Failure);
     }

@@ -1,7 +1,7 @@
+using Quorate.Checking.Disk;
+using Quorate.Checking.Live;
 using Quorate.Core;
-using Quorate.Simulation.Disk;
 using Quorate.Simulation.Lab;
-using Quorate.Simulation.Live;
 using Xunit;
 
 namespace Quorate.Simulation.Tests.Lab;

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
+using Quorate.Checking.Checkers;
+using Quorate.Checking.Live;
 using Quorate.Core;
-using Quorate.Simulation.Checkers;
-using Quorate.Simulation.Live;
 using Xunit;
 
 namespace Quorate.Simulation.Tests.Live;

@@ -1,5 +1,5 @@
+using Quorate.Checking.Live;
 using Quorate.Core;
-using Quorate.Simulation.Live;
 
 namespace Quorate.Simulation.Tests.Live;
 

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
+using Quorate.Checking.Disk;
 using Quorate.Core;
 using Quorate.DynamoDb.Machine;
 using Quorate.Redis.Machine;
-using Quorate.Simulation.Disk;
 using Quorate.StateMachines;
 using Quorate.StateMachines.KeyValue;
 using Xunit;

@@ -6,7 +6,7 @@ internal static partial class PlantedBugs
 {
     private static OtherTest OneMoment => new(
         ServerTests,
-        "Quorate.Tests.Transactions.BackupMomentTests.Pinned_views_show_one_moment_however_commands_interleave",
+        "Quorate.Server.Tests.Transactions.BackupMomentTests.Pinned_views_show_one_moment_however_commands_interleave",
         "simulated runs take too few backups to meet it reliably");
 
     private static ImmutableArray<PlantedBug> InBackups =>

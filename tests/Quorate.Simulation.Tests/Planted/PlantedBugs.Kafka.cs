@@ -18,7 +18,7 @@ internal static partial class PlantedBugs
         new("kafka-a-new-producer-begins-anywhere", 0, "ProducerState.MayGoOn",
             "producer <= head.LastForgottenProducer || producer > head.LastProducer;", "producer >= 0 || head.LastProducer > 0;")
         {
-            Test = new(KafkaTests, "Quorate.Tests.Kafka.Machine.ProduceTests.A_new_producer_begins_with_0", "a new producer's second batch has to overtake its first"),
+            Test = new(KafkaTests, "Quorate.Kafka.Tests.Machine.ProduceTests.A_new_producer_begins_with_0", "a new producer's second batch has to overtake its first"),
         },
         new("kafka-a-transaction-is-torn", 0, "TransactionEnd.Do",
             "EndIn(state, topic, state.Partitions.Of(state.Store, joined.Number), transaction.Producer, commits, epoch, time);",
@@ -56,7 +56,7 @@ internal static partial class PlantedBugs
         new("kafka-a-commit-of-an-old-generation-is-taken", 0, "OffsetBook.Judge",
             "StreamError error = MemberClaim.Judge(group, who, out _);", "StreamError error = MemberClaim.Judge(group, who with { Generation = group.State.Generation }, out _);")
         {
-            Test = new(KafkaTests, "Quorate.Tests.Kafka.Machine.GroupOffsetTests.What_cannot_be_kept_is_refused",
+            Test = new(KafkaTests, "Quorate.Kafka.Tests.Machine.GroupOffsetTests.What_cannot_be_kept_is_refused",
                 "who keeps its place by a name has to stand still while the others share anew, and tell its offset before it hears of that and before its session ends"),
         },
         new("kafka-a-transaction-moves-a-group-that-has-gone-on", 0, "OffsetBook.Judge", "if (who.IsNone) { return isTransactional", "if (isTransactional || who.IsNone) { return isTransactional") { Scenario = "groups" },
@@ -77,7 +77,7 @@ internal static partial class PlantedBugs
         {
             Test = new(
                 KafkaTests,
-                "Quorate.Tests.Kafka.Machine.ConsumerProtocolTests.A_group_changes_its_protocol_and_back",
+                "Quorate.Kafka.Tests.Machine.ConsumerProtocolTests.A_group_changes_its_protocol_and_back",
                 "a classic member has to commit for a moved partition between a conversion and its next heartbeat"),
         },
         new("kafka-a-stale-member-epoch-commits", 0, "OffsetBook.Judge",
@@ -85,7 +85,7 @@ internal static partial class PlantedBugs
         {
             Test = new(
                 KafkaTests,
-                "Quorate.Tests.Kafka.Machine.ConsumerProtocolTests.An_epoch_commits_until_it_loses_a_partition",
+                "Quorate.Kafka.Tests.Machine.ConsumerProtocolTests.An_epoch_commits_until_it_loses_a_partition",
                 "a commit has to arrive after its member has revoked the partition and the next owner has committed"),
         },
     ];

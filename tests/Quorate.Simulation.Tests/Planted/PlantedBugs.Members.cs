@@ -42,7 +42,7 @@ internal static partial class PlantedBugs
         new("a-second-adoption-overwrites-the-records", 0, "HostCommand.Apply",
             "if (command is not [0, AdoptKind, ..] || before.State != ClusterRecordsState.Awaited) { return before; }", "if (command is not [0, AdoptKind, ..]) { return before; }")
         {
-            Test = new(EngineTests, "Quorate.Tests.Replication.HostCommandTests.A_second_adoption_changes_nothing",
+            Test = new(EngineTests, "Quorate.Engine.Tests.Replication.HostCommandTests.A_second_adoption_changes_nothing",
                 "the leader must change in the one moment of the adoption, and a record between the two that are asked for"),
         },
     ];

@@ -24,7 +24,7 @@ internal static partial class PlantedBugs
         new("dead-members-do-not-count-in-their-zone", 0, "ZoneRules.Of",
             "node is { IsVoter: true, IsLost: false } && node.Mode", "node is { IsVoter: true, IsHeard: true } && node.Mode")
         {
-            Test = new(EngineTests, "Quorate.Tests.Replication.PlacementPlanTests.The_dead_count_where_they_stand", "where copies should have stood shows only in the plan"),
+            Test = new(EngineTests, "Quorate.Engine.Tests.Replication.PlacementPlanTests.The_dead_count_where_they_stand", "where copies should have stood shows only in the plan"),
         },
     ];
 }

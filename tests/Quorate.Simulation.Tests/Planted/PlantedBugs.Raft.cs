@@ -39,23 +39,23 @@ internal static partial class PlantedBugs
     [
         new("forgotten-vote-is-given-again", 7, "RaftCore.EndRecall", "if (_vote.IsNone) { _vote = _id; }", "")
         {
-            Test = new(EngineTests, "Quorate.Tests.Raft.RecallTests.A_vote_that_the_disk_forgot_is_not_given_again", RareInRuns),
+            Test = new(EngineTests, "Quorate.Engine.Tests.Raft.RecallTests.A_vote_that_the_disk_forgot_is_not_given_again", RareInRuns),
         },
         new("elects-who-lacks-what-was-forgotten", 7, "RaftCore.AnswerVote",
             "IsUpToDate(request.Last) && IsAtLeast(request.Last, _floor)", "IsUpToDate(request.Last)")
         {
-            Test = new(EngineTests, "Quorate.Tests.Raft.RecallTests.Nobody_is_elected_without_what_the_disk_forgot", RareInRuns),
+            Test = new(EngineTests, "Quorate.Engine.Tests.Raft.RecallTests.Nobody_is_elected_without_what_the_disk_forgot", RareInRuns),
         },
         new("replica-without-its-log-votes-for-anybody", 7, "RaftCore.BeginRecall", "_floor = promised;", "")
         {
-            Test = new(EngineTests, "Quorate.Tests.Raft.RecallTests.Promises_outlive_the_log", RareInRuns),
+            Test = new(EngineTests, "Quorate.Engine.Tests.Raft.RecallTests.Promises_outlive_the_log", RareInRuns),
         },
         new("heartbeat-commits-what-was-forgotten", 0, "RaftCore.FollowHeartbeat",
             "_run != 0 ? _sharedWithLeader : _log.LastIndex", "_log.LastIndex") { Scenario = "old-disks" },
         new("confirms-before-it-has-asked", 7, "RaftCore.AnswerAppend",
             "SendAfterPersist(new HoldsUncounted(HeaderTo(leader), shared));\nreturn;", "")
         {
-            Test = new(EngineTests, "Quorate.Tests.Raft.RecallTests.Nothing_is_promised_before_all_have_answered", RareInRuns),
+            Test = new(EngineTests, "Quorate.Engine.Tests.Raft.RecallTests.Nothing_is_promised_before_all_have_answered", RareInRuns),
         },
     ];
 
@@ -90,14 +90,14 @@ internal static partial class PlantedBugs
             "if (peer.Id == _transferee && peer.Match == _log.LastIndex)", "if (peer.Id == _transferee)")
         {
             Test = new(
-                EngineTests, "Quorate.Tests.Raft.ThesisTests.S3_10_A_follower_that_lags_is_brought_up_to_date_first",
+                EngineTests, "Quorate.Engine.Tests.Raft.ThesisTests.S3_10_A_follower_that_lags_is_brought_up_to_date_first",
                 "votes still go to up-to-date logs only, so all that is lost is some time"),
         },
         new("membership-change-before-a-commit-in-the-term", 0, "RaftCore.MayChangeMembership",
             "_applied >= _pendingMembership && HasCommittedInTerm", "_applied >= _pendingMembership")
         {
             Test = new(
-                EngineTests, "Quorate.Tests.Raft.ThesisTests.S4_1_No_change_before_an_entry_of_the_own_term_is_committed",
+                EngineTests, "Quorate.Engine.Tests.Raft.ThesisTests.S4_1_No_change_before_an_entry_of_the_own_term_is_committed",
                 "it takes two leaders that each change the members while they cannot hear each other, and a third who was told of neither"),
         },
     ];

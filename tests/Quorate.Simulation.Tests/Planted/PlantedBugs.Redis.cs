@@ -85,7 +85,7 @@ internal static partial class PlantedBugs
             "_reader.IsLinearizable = _isLinearizable;", "_reader.IsLinearizable = _isLinearizable && clock < 0;")
         {
             Test = new(
-                RedisTests, "Quorate.Tests.Redis.CrossSlotTests.Commands_wait_for_a_prepared_transaction_on_any_member",
+                RedisTests, "Quorate.Redis.Tests.Door.CrossSlotTests.Commands_wait_for_a_prepared_transaction_on_any_member",
                 "simulated clients read after WATCH, which has waited for the lock"),
         },
         new("a-value-is-carried-although-it-has-changed", 0, "PartConditions.Holds",
@@ -104,7 +104,7 @@ internal static partial class PlantedBugs
         {
             Test = new(
                 RedisTests,
-                "Quorate.Tests.Redis.DraftTests.A_read_notices_a_key_that_has_existed_only_between_its_views",
+                "Quorate.Redis.Tests.Door.DraftTests.A_read_notices_a_key_that_has_existed_only_between_its_views",
                 "three commits rarely fall between the two views of a read"),
         },
         new("a-commit-ignores-the-stamps", 0, "EffectPart.AreKeysUnchanged",
@@ -119,7 +119,7 @@ internal static partial class PlantedBugs
         {
             Test = new(
                 RedisTests,
-                "Quorate.Tests.Redis.DraftTests.A_transaction_counts_a_key_that_is_created_before_its_commit",
+                "Quorate.Redis.Tests.Door.DraftTests.A_transaction_counts_a_key_that_is_created_before_its_commit",
                 "few simulated transactions both write and count keys"),
         },
         new("a-part-commits-after-its-reservation-has-ended", 0, "TransactionBook.TryFindReservation",
@@ -127,7 +127,7 @@ internal static partial class PlantedBugs
         {
             Test = new(
                 EngineTests,
-                "Quorate.Tests.Transactions.TransactionBookTests."
+                "Quorate.Engine.Tests.Transactions.TransactionBookTests."
                 + "A_part_that_depends_on_its_reservation_aborts_if_that_was_released_meanwhile",
                 "recovery rarely ends a reservation whose transaction goes on"),
         },

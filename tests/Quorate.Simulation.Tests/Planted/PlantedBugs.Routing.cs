@@ -15,7 +15,7 @@ internal static partial class PlantedBugs
         new("a-command-that-went-on-is-refused-though-it-may-have-happened", 0, "TravellingCommand.EndAsync",
             "_answer.Outcome == RequestOutcome.Done || !_mayHaveHappened ? _answer : new(RequestOutcome.Unknown, default)", "_answer")
         {
-            Test = new(ServerTests, "Quorate.Tests.Routing.TravellingCommandTests.What_may_have_happened_is_never_refused", "no member may answer for a second after one has taken the command"),
+            Test = new(ServerTests, "Quorate.Server.Tests.Routing.TravellingCommandTests.What_may_have_happened_is_never_refused", "no member may answer for a second after one has taken the command"),
         },
     ];
 }

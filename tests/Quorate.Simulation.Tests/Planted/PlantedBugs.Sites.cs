@@ -16,7 +16,7 @@ internal static partial class PlantedBugs
         {
             Test = new(
                 DynamoDbTests,
-                "Quorate.Tests.DynamoDb.Sites.SiteMachineTests.A_late_batch_does_not_bring_a_purged_item_back",
+                "Quorate.DynamoDb.Tests.Sites.SiteMachineTests.A_late_batch_does_not_bring_a_purged_item_back",
                 "a proposal must be overtaken by a delete, its confirmations and its purge"),
         },
         new("sites-a-majority-purges-a-tombstone", 0, "SiteLinks.PurgeLimit",
@@ -29,7 +29,7 @@ internal static partial class PlantedBugs
         {
             Test = new(
                 DynamoDbTests,
-                "Quorate.Tests.DynamoDb.Sites.SiteMachineTests."
+                "Quorate.DynamoDb.Tests.Sites.SiteMachineTests."
                 + "A_site_with_an_old_disk_gets_its_writes_back_and_is_heard_again",
                 "the site must write below its peers' cursors without being stale, and the scenario deletes often"),
         },
@@ -64,7 +64,7 @@ internal static partial class PlantedBugs
         {
             Test = new(
                 DynamoDbTests,
-                "Quorate.Tests.DynamoDb.Sites.SiteStreamTests."
+                "Quorate.DynamoDb.Tests.Sites.SiteStreamTests."
                 + "Every_change_and_expiry_is_recorded_once_although_its_site_is_gone",
                 "only the stream of a region that has merged the expiry shows it"),
         },

@@ -24,7 +24,7 @@ internal static partial class PlantedBugs
             "if (Synced > last.EndPosition) { throw Damage(last.Path, last.End, last.Defect); }", "")
         {
             Test = new(
-                EngineTests, "Quorate.Tests.Storage.Wal.WalDamageTests.A_flipped_bit_is_told_or_does_no_harm",
+                EngineTests, "Quorate.Engine.Tests.Storage.Wal.WalDamageTests.A_flipped_bit_is_told_or_does_no_harm",
                 "the runs damage a minority, and what it forgets the others still have"),
         },
     ];

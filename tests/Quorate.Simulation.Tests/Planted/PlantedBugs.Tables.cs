@@ -19,14 +19,14 @@ internal static partial class PlantedBugs
         {
             Test = new(
                 DynamoDbTests,
-                "Quorate.Tests.DynamoDb.MachineWriteTests.A_repeated_call_is_recognized_after_a_split",
+                "Quorate.DynamoDb.Tests.MachineWriteTests.A_repeated_call_is_recognized_after_a_split",
                 "few runs move an item between two attempts of one call"),
         },
         new("tables-an-outbox-overtakes-its-parent", 0, "OutboxHead.OfChild", "IsIdle ? null : End", "null")
         {
             Test = new(
                 DynamoDbTests,
-                "Quorate.Tests.DynamoDb.Shards.OutboxTests."
+                "Quorate.DynamoDb.Tests.Shards.OutboxTests."
                 + "Indexes_converge_under_splits_and_late_or_repeated_deliveries",
                 "few runs change an item in a new shard while its parent's delivery stalls"),
         },

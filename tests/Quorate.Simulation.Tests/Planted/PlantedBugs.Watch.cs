@@ -4,7 +4,7 @@ namespace Quorate.Simulation.Tests.Planted;
 
 internal static partial class PlantedBugs
 {
-    private const string WatchCases = "Quorate.Tests.FrontDoors.WatchHubCaseTests.";
+    private const string WatchCases = "Quorate.Etcd.Tests.WatchHubCaseTests.";
 
     private static ImmutableArray<PlantedBug> InWatches =>
     [

@@ -1,8 +1,8 @@
+using Quorate.Checking.Disk;
 using Quorate.Core;
-using Quorate.FrontDoors.Host;
+using Quorate.Doors.Host;
 using Quorate.Redis.Machine;
 using Quorate.Replication;
-using Quorate.Simulation.Disk;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.KeyValue;

@@ -1,4 +1,4 @@
-namespace Quorate.Tests.House;
+namespace Quorate.Fixtures;
 
 // What code allocates by itself. The runtime allocates on the same thread when it compiles something anew, whenever it comes to that, so the least
 // of some runs counts.

@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 
-namespace Quorate.Tests.House;
+namespace Quorate.Fixtures;
 
 /// <summary>Where the source tree is that these tests were built from.</summary>
 internal static class Repository

@@ -1,4 +1,4 @@
-namespace Quorate.Tests.Node;
+namespace Quorate.Fixtures;
 
 // A directory that is gone after the test.
 internal sealed class TempDirectory : IDisposable

@@ -1,4 +1,4 @@
-namespace Quorate.Tests;
+namespace Quorate.Fixtures;
 
 /// <summary>Runs work on several threads at the same time.</summary>
 internal static class Threaded

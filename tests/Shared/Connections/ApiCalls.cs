@@ -1,8 +1,7 @@
 using System.Text;
-using Quorate.Tests.Kinds;
 using Xunit;
 
-namespace Quorate.Tests.S3.Api;
+namespace Quorate.Fixtures;
 
 /// <summary>Requests with texts as bodies, and with headers in the form <c>name: value</c>.</summary>
 internal static class ApiCalls

@@ -1,7 +1,7 @@
 using Google.Protobuf;
 using Quorate.Client.Calls;
 
-namespace Quorate.Tests.Kinds;
+namespace Quorate.Fixtures;
 
 /// <summary>What a <see cref="KindConnection"/> uses in place of a socket to reach a simulated member.</summary>
 internal interface ISimulatedPort

@@ -4,7 +4,7 @@ using System.Text;
 using Google.Protobuf;
 using Quorate.Client.Calls;
 
-namespace Quorate.Tests.Kinds;
+namespace Quorate.Fixtures;
 
 /// <summary>A client's connection to the port of a kind. It connects when it first sends, and after a close.</summary>
 internal sealed class KindConnection(int port) : IDisposable

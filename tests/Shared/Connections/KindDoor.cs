@@ -1,11 +1,10 @@
 using System.Net;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Kinds;
+using Quorate.Doors.Common;
+using Quorate.Doors.Host;
+using Quorate.Doors.Kinds;
 using Quorate.StateMachines;
-using Quorate.Tests.FrontDoors;
 
-namespace Quorate.Tests.Kinds;
+namespace Quorate.Fixtures;
 
 /// <summary>The door of a kind, opened by its descriptor over a node whose outcomes a test chooses.</summary>
 internal sealed partial class KindDoor(FakeNode node, DoorHost host, LogLines log) : IAsyncDisposable

@@ -7,7 +7,7 @@ using Quorate.Node;
 using Quorate.Node.Logging;
 using Quorate.Node.Peers;
 
-namespace Quorate.Tests.Node;
+namespace Quorate.Fixtures;
 
 // One end of links: a real network on a free port of the loopback address, and what it received. A port that a test lets go and takes
 // again is on a loopback address that only this test has, or another would have taken it meanwhile.

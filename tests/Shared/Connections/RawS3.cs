@@ -3,10 +3,9 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Xml.Linq;
 using Quorate.Client.Calls;
-using Quorate.Tests.Kinds;
 using Xunit;
 
-namespace Quorate.Tests.S3;
+namespace Quorate.Fixtures;
 
 /// <summary>A response of the S3 door. The names of its headers are in lower case.</summary>
 internal sealed record RawS3Response(int Status, Dictionary<string, string> Headers, byte[] Body)

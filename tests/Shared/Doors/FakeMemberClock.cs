@@ -1,6 +1,6 @@
 using Quorate.Node;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Fixtures;
 
 /// <summary>A member's clock that follows a <see cref="FakeTime"/>. Its date starts at the present.</summary>
 internal sealed class FakeMemberClock(FakeTime time) : MemberClock

@@ -7,9 +7,8 @@ using Quorate.Node.Peers;
 using Quorate.Raft;
 using Quorate.Replication;
 using Quorate.StateMachines;
-using Quorate.Tests.StateMachines;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Fixtures;
 
 /// <summary>A node of one: a real machine, by default etcd's, on a store in memory, with outcomes to order.</summary>
 internal sealed class FakeNode : INodeClient

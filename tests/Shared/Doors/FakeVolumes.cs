@@ -3,7 +3,7 @@ using Quorate.Node.Files;
 using Quorate.Replication;
 using Quorate.StateMachines;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Fixtures;
 
 /// <summary>The one volume of a <see cref="FakeNode"/>: a real machine, and real files in a temporary folder.</summary>
 internal sealed class FakeVolumes : INodeVolumes, IDisposable

@@ -1,13 +1,13 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using Quorate.Core;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Shards;
+using Quorate.Doors.Host;
+using Quorate.Doors.Shards;
 using Quorate.Node;
 using Quorate.Replication;
 using Xunit;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Fixtures;
 
 /// <summary>
 /// Replays the requests in the <c>.txt</c> file beside a test. Members of released builds send and expect these bytes,

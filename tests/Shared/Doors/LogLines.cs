@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using Quorate.Node.Logging;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Fixtures;
 
 /// <summary>A log that keeps its lines, and reports its errors to the test.</summary>
 internal sealed class LogLines : INodeLog

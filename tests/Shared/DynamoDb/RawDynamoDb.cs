@@ -2,11 +2,9 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Quorate.Client.Calls;
 using Quorate.DynamoDb.Door.Api;
-using Quorate.Tests.Kinds;
-using Quorate.Tests.S3;
 using Xunit;
 
-namespace Quorate.Tests.DynamoDb;
+namespace Quorate.Fixtures;
 
 /// <summary>A response of the DynamoDB door.</summary>
 internal sealed record RawTableResponse(int Status, JsonNode Json)

@@ -4,10 +4,9 @@ using Quorate.DynamoDb.Machine.Items;
 using Quorate.DynamoDb.Machine.Reads;
 using Quorate.DynamoDb.Machine.Tables;
 using Quorate.DynamoDb.Machine.Values;
-using Quorate.Tests.StateMachines;
 using Xunit;
 
-namespace Quorate.Tests.DynamoDb;
+namespace Quorate.Fixtures;
 
 /// <summary>Drives one table machine. All commands, reads and results pass through their encodings.</summary>
 internal sealed class TableHarness

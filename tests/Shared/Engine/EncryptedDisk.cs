@@ -1,9 +1,9 @@
 using System.Text;
+using Quorate.Checking.Disk;
 using Quorate.Core;
 using Quorate.Node.Encryption;
-using Quorate.Simulation.Disk;
 
-namespace Quorate.Tests.Storage;
+namespace Quorate.Fixtures;
 
 /// <summary>Gives tests the encrypting view of a simulated disk.</summary>
 internal static class EncryptedDisk

@@ -5,7 +5,7 @@ using Quorate.StateMachines;
 using Quorate.StateMachines.KeyValue;
 using Xunit;
 
-namespace Quorate.Tests.StateMachines;
+namespace Quorate.Fixtures;
 
 /// <summary>A machine on a store; commands go through their bytes, replies come as a line of text.</summary>
 internal sealed class KeyValueHarness

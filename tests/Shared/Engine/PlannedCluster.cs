@@ -3,7 +3,7 @@ using Quorate.Core;
 using Quorate.Replication;
 using Xunit;
 
-namespace Quorate.Tests.Replication;
+namespace Quorate.Fixtures;
 
 /// <summary>A cluster without data: it does at once what a plan says, and tells what each member holds.</summary>
 internal sealed class PlannedCluster

@@ -2,7 +2,7 @@ using Quorate.Core;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Common;
 
-namespace Quorate.Tests.StateMachines;
+namespace Quorate.Fixtures;
 
 /// <summary>The least machine of another kind than etcd's: "key=value" sets a key, and the reply is the value before. Users and alarms are those that all kinds have.</summary>
 internal sealed class TinyMachine : KindMachine, IStateMachine

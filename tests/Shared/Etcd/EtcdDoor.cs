@@ -3,15 +3,16 @@ using System.Net.Sockets;
 using System.Text;
 using System.Text.Json.Nodes;
 using Google.Protobuf;
+using Quorate.Admin;
 using Quorate.Client.Calls;
-using Quorate.FrontDoors.Admin;
-using Quorate.FrontDoors.Dashboard.Reports;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Doors.Host;
+using Quorate.Doors.Traces;
+using Quorate.Etcd.Door;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Host;
+using Quorate.Rpc;
 using Xunit;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Fixtures;
 
 /// <summary>The door on a free port over a <see cref="FakeNode"/>, with a client, plain HTTP, and raw sockets.</summary>
 internal sealed class EtcdDoor : IAsyncDisposable

@@ -3,20 +3,18 @@ using System.Buffers.Binary;
 using System.IO.Pipelines;
 using System.Net;
 using Microsoft.AspNetCore.Connections;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Dashboard.Reports;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Traces;
+using Quorate.Doors.Common;
+using Quorate.Doors.Host;
+using Quorate.Doors.Traces;
 using Quorate.Kafka.Door;
 using Quorate.Kafka.Door.Dashboard;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Node;
-using Quorate.Tests.FrontDoors;
 using Xunit;
 using ReadResult = System.IO.Pipelines.ReadResult;
 
-namespace Quorate.Tests.Kafka;
+namespace Quorate.Fixtures;
 
 /// <summary>The Kafka door over a <see cref="FakeNode"/>, for clients that speak the wire themselves.</summary>
 internal sealed class KafkaDoor : IDisposable

@@ -3,10 +3,9 @@ using Quorate.Core;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Brokers;
-using Quorate.Tests.FrontDoors;
 using Xunit;
 
-namespace Quorate.Tests.Kafka;
+namespace Quorate.Fixtures;
 
 /// <summary>What a broker answered for one produced batch.</summary>
 internal sealed record ProduceAnswer(StreamError Error, long Offset, List<int> BadRecords, string? Message);

@@ -6,9 +6,8 @@ using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
-using Quorate.Tests.FrontDoors;
 
-namespace Quorate.Tests.Kafka;
+namespace Quorate.Fixtures;
 
 /// <summary>Users for tests of the door: who there is, and how clients log in.</summary>
 internal static class KafkaUsers

@@ -5,10 +5,9 @@ using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Partitions;
 using Quorate.Kafka.Machine.Records;
 using Quorate.Kafka.Machine.Topics;
-using Quorate.Tests.StateMachines;
 using Xunit;
 
-namespace Quorate.Tests.Kafka.Machine;
+namespace Quorate.Fixtures;
 
 /// <summary>The machine on a checked store, driven by its commands.</summary>
 internal sealed class StreamsHarness

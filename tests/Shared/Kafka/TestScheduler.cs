@@ -1,6 +1,6 @@
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Common;
 
-namespace Quorate.Tests.Kafka;
+namespace Quorate.Fixtures;
 
 /// <summary>A door's clock that a test moves. Background work runs at once, so no test waits for it.</summary>
 internal sealed class TestScheduler : DoorScheduler

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.Tests.StateMachines;
+namespace Quorate.Fixtures;
 
 /// <summary>Random commands over few keys, so that they meet; keys with zeros, prefixes of each other and the largest byte.</summary>
 internal sealed class KeyValueGen(Prng prng)

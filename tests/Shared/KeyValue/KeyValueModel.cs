@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Text;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.Tests.StateMachines;
+namespace Quorate.Fixtures;
 
 /// <summary>etcd's rules in the plainest form: the whole state of every revision is kept, and a transaction works on a copy.</summary>
 internal sealed class KeyValueModel

@@ -1,6 +1,6 @@
 using Quorate.Redis.Machine;
 
-namespace Quorate.Tests.Redis;
+namespace Quorate.Fixtures;
 
 /// <summary>The commands that the door knows.</summary>
 internal static class ClientCommands

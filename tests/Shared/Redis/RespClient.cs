@@ -5,7 +5,7 @@ using Quorate.Redis.Door;
 using Quorate.Redis.Machine;
 using Xunit;
 
-namespace Quorate.Tests.Redis;
+namespace Quorate.Fixtures;
 
 /// <summary>A connection. Replies are shown with blanks for line ends.</summary>
 internal sealed class RespClient

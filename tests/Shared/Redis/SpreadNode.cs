@@ -3,9 +3,8 @@ using Quorate.Node;
 using Quorate.Redis.Door;
 using Quorate.Redis.Machine;
 using Quorate.Replication;
-using Quorate.Tests.FrontDoors;
 
-namespace Quorate.Tests.Redis;
+namespace Quorate.Fixtures;
 
 /// <summary>A node of one with a keyspace of several groups, each with a real machine.</summary>
 internal sealed class SpreadNode : INodeClient

@@ -5,8 +5,8 @@ using System.Net.Sockets;
 using System.Text;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
-using Quorate.FrontDoors.AccessKeys;
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.AccessKeys;
+using Quorate.Doors.Common;
 using Quorate.S3.Door;
 using Quorate.S3.Door.Chunks;
 using Quorate.S3.Machine;
@@ -14,12 +14,9 @@ using Quorate.S3.Machine.Bodies;
 using Quorate.S3.Machine.Index;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
-using Quorate.Tests.FrontDoors;
-using Quorate.Tests.Kinds;
-using Quorate.Tests.S3.Notifications;
 using Xunit;
 
-namespace Quorate.Tests.S3.Api;
+namespace Quorate.Fixtures;
 
 /// <summary>
 /// The door, the index and one volume with tiny limits, and with the bucket <c>box</c>. The test chooses the node's

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Common;
 using Quorate.Replication;
 using Quorate.S3.Door.Chunks;
 using Quorate.S3.Machine;
@@ -8,7 +8,7 @@ using Quorate.S3.Machine.Bodies;
 using Quorate.S3.Machine.Volumes;
 using Xunit;
 
-namespace Quorate.Tests.S3.Chunks;
+namespace Quorate.Fixtures;
 
 /// <summary>Chunk services with simulated disks and a table for a ledger, on one thread and in virtual time.</summary>
 internal sealed class ChunkCluster : DoorScheduler, IChunkLedger, IDisposable

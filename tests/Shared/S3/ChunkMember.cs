@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
+using Quorate.Checking.Disk;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Common;
 using Quorate.Node;
 using Quorate.Node.Health;
 using Quorate.Node.Logging;
@@ -9,9 +10,8 @@ using Quorate.S3.Door.Chunks;
 using Quorate.S3.Machine;
 using Quorate.S3.Machine.Bodies;
 using Quorate.S3.Machine.Chunks;
-using Quorate.Simulation.Disk;
 
-namespace Quorate.Tests.S3.Chunks;
+namespace Quorate.Fixtures;
 
 /// <summary>A member of a <see cref="ChunkCluster"/>. It has no shards, so a read that needs one fails.</summary>
 internal sealed class ChunkMember : INodeClient, INodeVolumes, IChunkTransport, IDisposable

@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
-using Quorate.FrontDoors.Transactions;
+using Quorate.Doors.Transactions;
 using Quorate.StateMachines.Transactions;
 
-namespace Quorate.Tests.S3.Notifications;
+namespace Quorate.Fixtures;
 
 /// <summary>Queues in memory, in the keyspace <c>work</c> by default.</summary>
 internal sealed class FakeTargets : IEventRelay

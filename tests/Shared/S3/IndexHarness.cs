@@ -4,10 +4,9 @@ using System.Text;
 using Quorate.Core;
 using Quorate.S3.Machine.Bodies;
 using Quorate.S3.Machine.Index;
-using Quorate.Tests.StateMachines;
 using Xunit;
 
-namespace Quorate.Tests.S3.Index;
+namespace Quorate.Fixtures;
 
 /// <summary>Drives the index by its commands. It starts with one bucket.</summary>
 internal sealed class IndexHarness

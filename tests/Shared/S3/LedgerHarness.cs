@@ -1,9 +1,8 @@
 using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.S3.Machine.Volumes;
-using Quorate.Tests.StateMachines;
 
-namespace Quorate.Tests.S3.Upkeep;
+namespace Quorate.Fixtures;
 
 /// <summary>Drives a ledger by its commands.</summary>
 internal sealed class LedgerHarness

@@ -4,18 +4,17 @@ using System.Net;
 using System.Text;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
-using Quorate.FrontDoors.AccessKeys;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Host;
+using Quorate.Doors.AccessKeys;
+using Quorate.Doors.Common;
+using Quorate.Doors.Host;
 using Quorate.S3.Door;
 using Quorate.S3.Machine;
 using Quorate.S3.Machine.Index;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
-using Quorate.Tests.FrontDoors;
 using Xunit;
 
-namespace Quorate.Tests.S3.Http;
+namespace Quorate.Fixtures;
 
 /// <summary>
 /// One connection to the door, on the test's thread and with a clock that the test moves. The keyspace has the bucket

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using Quorate.Core;
-using Quorate.FrontDoors.Host;
+using Quorate.Doors.Host;
 using Quorate.Node;
 using Quorate.Node.Health;
 using Quorate.Raft;
@@ -10,12 +10,9 @@ using Quorate.S3.Machine;
 using Quorate.S3.Machine.Bodies;
 using Quorate.S3.Machine.Index;
 using Quorate.S3.Machine.Volumes;
-using Quorate.Tests.S3.Chunks;
-using Quorate.Tests.S3.Index;
-using Quorate.Tests.StateMachines;
 using Xunit;
 
-namespace Quorate.Tests.S3.Upkeep;
+namespace Quorate.Fixtures;
 
 /// <summary>The upkeep of several members in virtual time. They share one index and one ledger, without Raft.</summary>
 internal sealed class UpkeepCluster : IDisposable

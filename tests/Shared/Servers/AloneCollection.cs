@@ -1,6 +1,6 @@
 using Xunit;
 
-namespace Quorate.Tests.Node;
+namespace Quorate.Fixtures;
 
 /// <summary>Tests that measure the whole process: no other runs beside them.</summary>
 [CollectionDefinition(nameof(AloneCollection), DisableParallelization = true)]

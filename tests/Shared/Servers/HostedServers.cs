@@ -8,7 +8,7 @@ using Quorate.Settings;
 using Quorate.StateMachines.Cluster;
 using Xunit;
 
-namespace Quorate.Tests.Cli;
+namespace Quorate.Fixtures;
 
 /// <summary>Whole servers in this process, started with an operator's settings. Each place has its own ports.</summary>
 internal sealed class HostedServers : IAsyncDisposable

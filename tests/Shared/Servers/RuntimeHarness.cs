@@ -9,7 +9,7 @@ using Quorate.Replication;
 using Quorate.Storage.Wal;
 using Xunit;
 
-namespace Quorate.Tests.Node;
+namespace Quorate.Fixtures;
 
 // The least that shows what was applied: "key value" sets, the reply is the value before.
 internal sealed class RegisterMachine : IStateMachine

@@ -3,7 +3,7 @@ using System.Security.Cryptography.X509Certificates;
 using Quorate.Certs;
 using Quorate.Node.Tls;
 
-namespace Quorate.Tests.Tls;
+namespace Quorate.Fixtures;
 
 /// <summary>An authority and what it issues, in a directory that is deleted with it.</summary>
 internal sealed class TestAuthority : IDisposable

@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 
-namespace Quorate.Tests.Tls;
+namespace Quorate.Fixtures;
 
 /// <summary>A root, an authority between, and a node's certificate that this one issued, with lists of the root.</summary>
 internal sealed class TestChain

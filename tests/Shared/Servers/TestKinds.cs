@@ -1,11 +1,10 @@
 using System.Collections.Immutable;
 using Quorate.Doors;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Kinds;
+using Quorate.Doors.Host;
+using Quorate.Doors.Kinds;
 using Quorate.StateMachines;
-using Quorate.Tests.StateMachines;
 
-namespace Quorate.Tests;
+namespace Quorate.Fixtures;
 
 /// <summary>The kinds of a server, and a tiny one that shared code has never heard of.</summary>
 internal static class TestKinds

@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace Quorate.Tests.House;
+namespace Quorate.Fixtures;
 
 /// <summary>The names of the tests of all projects, read from their sources.</summary>
 internal static partial class TestNames

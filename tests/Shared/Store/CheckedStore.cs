@@ -1,7 +1,7 @@
 using Quorate.Core;
 using Xunit;
 
-namespace Quorate.Tests.StateMachines;
+namespace Quorate.Fixtures;
 
 /// <summary>
 /// A sorted list that holds a machine to the store's contract: spans it handed out turn to garbage when they stop being valid,

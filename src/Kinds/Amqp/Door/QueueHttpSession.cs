@@ -1,6 +1,6 @@
 using Microsoft.AspNetCore.Connections;
-using Quorate.FrontDoors.Dashboard;
-using Quorate.FrontDoors.Http1;
+using Quorate.Doors.Dashboard;
+using Quorate.Doors.Http1;
 using Quorate.Node;
 
 namespace Quorate.Amqp.Door;

@@ -1,8 +1,8 @@
 using Quorate.Amqp.Machine;
-using Quorate.FrontDoors.AccessKeys;
-using Quorate.FrontDoors.Audit;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Http1;
+using Quorate.Doors.AccessKeys;
+using Quorate.Doors.Audit;
+using Quorate.Doors.Common;
+using Quorate.Doors.Http1;
 using Quorate.Node;
 using Quorate.Replication;
 using Quorate.StateMachines.Common;

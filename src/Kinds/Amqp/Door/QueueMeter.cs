@@ -3,9 +3,8 @@ using System.Diagnostics;
 using System.Text;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Amqp.Machine;
-using Quorate.FrontDoors.Dashboard.Reports;
-using Quorate.FrontDoors.Metrics;
-using Quorate.FrontDoors.Traces;
+using Quorate.Doors.Metrics;
+using Quorate.Doors.Traces;
 using Quorate.Node;
 using Quorate.StateMachines.Common;
 

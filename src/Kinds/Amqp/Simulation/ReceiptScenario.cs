@@ -1,7 +1,7 @@
 using Quorate.Amqp.Door.Server;
 using Quorate.Amqp.Machine;
 using Quorate.Core;
-using Quorate.FrontDoors.Kinds;
+using Quorate.Doors.Kinds;
 using Quorate.Simulation;
 using Quorate.StateMachines;
 

@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
+using Quorate.Doors.Common;
+using Quorate.Doors.Host;
+using Quorate.Doors.Kinds;
 using Quorate.DynamoDb.Door.Connections;
 using Quorate.DynamoDb.Door.Dashboard;
 using Quorate.DynamoDb.Door.Keys;
 using Quorate.DynamoDb.Door.Transactions;
 using Quorate.DynamoDb.Machine;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Kinds;
 using Quorate.StateMachines;
 
 namespace Quorate.DynamoDb.Door;

@@ -1,10 +1,10 @@
 using Quorate.Core;
+using Quorate.Doors.Host;
+using Quorate.Doors.Shards;
 using Quorate.DynamoDb.Door.Expiry;
 using Quorate.DynamoDb.Door.Shards;
 using Quorate.DynamoDb.Door.Sites;
 using Quorate.DynamoDb.Door.Storage;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Shards;
 
 namespace Quorate.DynamoDb.Door;
 

@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
+using Quorate.Doors.Aws;
+using Quorate.Doors.Host;
+using Quorate.Doors.Metrics;
+using Quorate.Doors.Safety;
 using Quorate.DynamoDb.Door.Connections;
 using Quorate.DynamoDb.Machine;
-using Quorate.FrontDoors.Aws;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Metrics;
-using Quorate.FrontDoors.Safety;
 using Quorate.Replication;
 
 namespace Quorate.DynamoDb.Door;

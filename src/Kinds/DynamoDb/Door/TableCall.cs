@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json;
+using Quorate.Doors.Aws;
+using Quorate.Doors.Common;
+using Quorate.Doors.Host;
 using Quorate.DynamoDb.Machine.Tables;
-using Quorate.FrontDoors.Aws;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Host;
 using Quorate.Replication;
 using Quorate.StateMachines.Common;
 

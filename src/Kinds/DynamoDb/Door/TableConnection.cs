@@ -2,13 +2,14 @@ using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
+using Quorate.Doors.Aws;
+using Quorate.Doors.Dashboard;
+using Quorate.Doors.Http1;
+using Quorate.Doors.Metrics;
 using Quorate.DynamoDb.Door.Api;
 using Quorate.DynamoDb.Door.Connections;
 using Quorate.DynamoDb.Door.Keys;
 using Quorate.DynamoDb.Machine;
-using Quorate.FrontDoors.Aws;
-using Quorate.FrontDoors.Http1;
-using Quorate.FrontDoors.Metrics;
 using Quorate.Node;
 using Quorate.Replication;
 
@@ -18,7 +19,7 @@ namespace Quorate.DynamoDb.Door;
 internal sealed class TableConnection : HttpSession, IInlineCaller
 {
     /// <summary>The scheme of the port through which a member's console sends requests.</summary>
-    public const string DashboardScheme = FrontDoors.Dashboard.HttpDoorClient.Scheme;
+    public const string DashboardScheme = HttpDoorClient.Scheme;
 
     private const int MaxRuns = 3; // Both the users and a table of this member's replica can be outdated.
     private const int MaxBriefBytes = 16 * 1024; // Parsing more takes longer than a change of threads.

@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.Doors.Common;
+using Quorate.Doors.Transactions;
 using Quorate.DynamoDb.Door.Connections;
 using Quorate.DynamoDb.Door.Shards;
 using Quorate.DynamoDb.Door.Sites;
 using Quorate.DynamoDb.Door.Storage;
 using Quorate.DynamoDb.Machine;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Transactions;
 using Quorate.Node;
 using Quorate.Replication;
 

@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
+using Quorate.Doors.Common;
+using Quorate.Doors.Host;
+using Quorate.Doors.Transactions;
 using Quorate.DynamoDb.Door.Connections;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Transactions;
 
 namespace Quorate.DynamoDb.Door;
 

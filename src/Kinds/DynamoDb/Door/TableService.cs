@@ -1,13 +1,13 @@
 using System.Collections.Concurrent;
 using Quorate.Core;
+using Quorate.Doors.Common;
+using Quorate.Doors.Host;
+using Quorate.Doors.Metrics;
 using Quorate.DynamoDb.Door.Expiry;
 using Quorate.DynamoDb.Door.Shards;
 using Quorate.DynamoDb.Door.Sites;
 using Quorate.DynamoDb.Door.Streams;
 using Quorate.DynamoDb.Machine;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Metrics;
 using Quorate.Replication;
 
 namespace Quorate.DynamoDb.Door;

@@ -1,10 +1,10 @@
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
+using Quorate.Doors.Host;
 using Quorate.DynamoDb.Door;
 using Quorate.DynamoDb.Machine;
 using Quorate.DynamoDb.Machine.Expiry;
 using Quorate.DynamoDb.Machine.Shards;
-using Quorate.FrontDoors.Host;
 using Quorate.Simulation;
 
 namespace Quorate.DynamoDb.Simulation;

@@ -1,4 +1,4 @@
-using Quorate.FrontDoors.Metrics;
+using Quorate.Doors.Metrics;
 using Quorate.Kafka.Door.Apis;
 
 namespace Quorate.Kafka.Door;

@@ -1,6 +1,6 @@
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Metrics;
+using Quorate.Doors.Common;
+using Quorate.Doors.Metrics;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Kinds;
-using Quorate.FrontDoors.Transactions;
+using Quorate.Doors.Common;
+using Quorate.Doors.Host;
+using Quorate.Doors.Kinds;
+using Quorate.Doors.Transactions;
 using Quorate.Kafka.Door.Access;
 using Quorate.Kafka.Door.Commits;
 using Quorate.Kafka.Door.Consumers;

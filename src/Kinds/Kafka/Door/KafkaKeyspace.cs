@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Metrics;
+using Quorate.Doors.Common;
+using Quorate.Doors.Metrics;
 using Quorate.Kafka.Door.Access;
 using Quorate.Kafka.Door.Changes;
 using Quorate.Kafka.Door.Fetching;

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Metrics;
+using Quorate.Doors.Common;
+using Quorate.Doors.Host;
+using Quorate.Doors.Metrics;
 using Quorate.Kafka.Door.Figures;
 using Quorate.Kafka.Door.Groups;
 using Quorate.Kafka.Door.Shards;

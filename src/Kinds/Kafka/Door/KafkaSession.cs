@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Net;
 using Quorate.Core;
-using Quorate.FrontDoors.Audit;
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Audit;
+using Quorate.Doors.Common;
 using Quorate.Kafka.Door.Access;
 using Quorate.Kafka.Door.Apis;
 using Quorate.Kafka.Door.Batches;

@@ -1,7 +1,6 @@
 using System.Text;
-using Quorate.FrontDoors.Dashboard.Reports;
-using Quorate.FrontDoors.Metrics;
-using Quorate.FrontDoors.Traces;
+using Quorate.Doors.Metrics;
+using Quorate.Doors.Traces;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Node;
 using Quorate.StateMachines.Common;

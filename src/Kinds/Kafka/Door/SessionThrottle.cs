@@ -1,4 +1,4 @@
-using Quorate.FrontDoors.Limits;
+using Quorate.Doors.Limits;
 using Quorate.Kafka.Door.Apis;
 
 namespace Quorate.Kafka.Door;

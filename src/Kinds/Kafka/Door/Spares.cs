@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Common;
 
 namespace Quorate.Kafka.Door;
 

@@ -1,5 +1,5 @@
 using System.Text;
-using Quorate.FrontDoors.Audit;
+using Quorate.Doors.Audit;
 using Quorate.Node.Logging;
 using Quorate.Redis.Machine;
 

@@ -1,8 +1,7 @@
 using System.Globalization;
 using Quorate.Core;
-using Quorate.FrontDoors.Dashboard.Reports;
-using Quorate.FrontDoors.Metrics;
-using Quorate.FrontDoors.Traces;
+using Quorate.Doors.Metrics;
+using Quorate.Doors.Traces;
 using Quorate.Node;
 using Quorate.Redis.Machine;
 

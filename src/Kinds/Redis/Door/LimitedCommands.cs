@@ -1,5 +1,5 @@
 using System.Text;
-using Quorate.FrontDoors.Limits;
+using Quorate.Doors.Limits;
 using Quorate.Redis.Machine;
 
 namespace Quorate.Redis.Door;

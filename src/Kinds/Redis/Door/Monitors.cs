@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Common;
 using Quorate.Redis.Machine;
 
 namespace Quorate.Redis.Door;

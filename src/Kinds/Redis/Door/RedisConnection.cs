@@ -1,10 +1,10 @@
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Limits;
-using Quorate.FrontDoors.Sockets;
+using Quorate.Doors.Common;
+using Quorate.Doors.Host;
+using Quorate.Doors.Limits;
+using Quorate.Doors.Sockets;
 using Quorate.Node;
 using ReadResult = System.IO.Pipelines.ReadResult;
 

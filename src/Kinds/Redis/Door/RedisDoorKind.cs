@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using Quorate.Core;
-using Quorate.FrontDoors.Dashboard.Keys;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Kinds;
+using Quorate.Doors.Dashboard.Keys;
+using Quorate.Doors.Host;
+using Quorate.Doors.Kinds;
 using Quorate.Node;
 using Quorate.Redis.Machine;
 using Quorate.StateMachines;

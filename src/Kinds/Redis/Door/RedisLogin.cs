@@ -1,5 +1,5 @@
 using System.Text;
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Common;
 using Quorate.Redis.Machine;
 using Quorate.StateMachines.Common;
 

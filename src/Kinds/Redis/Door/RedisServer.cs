@@ -1,9 +1,9 @@
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Metrics;
-using Quorate.FrontDoors.Transactions;
+using Quorate.Doors.Common;
+using Quorate.Doors.Host;
+using Quorate.Doors.Metrics;
+using Quorate.Doors.Transactions;
 using Quorate.Node;
 using Quorate.Node.Health;
 using Quorate.Redis.Machine;

@@ -1,6 +1,6 @@
 using System.Numerics;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Common;
 using Quorate.Node;
 using Quorate.Redis.Machine;
 

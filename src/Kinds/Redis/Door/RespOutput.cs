@@ -1,9 +1,9 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Limits;
-using Quorate.FrontDoors.Sockets;
+using Quorate.Doors.Common;
+using Quorate.Doors.Limits;
+using Quorate.Doors.Sockets;
 
 namespace Quorate.Redis.Door;
 

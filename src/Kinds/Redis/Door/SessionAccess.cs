@@ -1,6 +1,6 @@
 using System.Text;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Common;
 using Quorate.Node;
 using Quorate.Redis.Machine;
 using Quorate.Replication;

@@ -1,5 +1,5 @@
 using Quorate.Core;
-using Quorate.FrontDoors.Audit;
+using Quorate.Doors.Audit;
 using Quorate.Node;
 using Quorate.Redis.Machine;
 using Quorate.Replication;

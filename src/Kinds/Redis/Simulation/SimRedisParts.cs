@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using Quorate.Core;
-using Quorate.FrontDoors.Kinds;
+using Quorate.Doors.Kinds;
 using Quorate.Redis.Door;
 using Quorate.Redis.Machine;
 using Quorate.Simulation;

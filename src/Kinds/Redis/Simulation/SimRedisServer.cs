@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
-using Quorate.FrontDoors.Host;
+using Quorate.Doors.Host;
 using Quorate.Node;
 using Quorate.Redis.Door;
 using Quorate.Redis.Machine;

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Net.Security;
 using Quorate.Cli;
-using Quorate.FrontDoors.Host;
+using Quorate.Doors.Host;
 using Quorate.Settings;
 
 namespace Quorate.Redis.Verbs;

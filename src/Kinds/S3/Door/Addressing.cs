@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
-using Quorate.FrontDoors.Http1;
+using Quorate.Doors.Http1;
 
 namespace Quorate.S3.Door;
 

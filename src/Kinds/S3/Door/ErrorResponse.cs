@@ -1,7 +1,7 @@
 using System.Security;
 using System.Text;
 using Quorate.Core;
-using Quorate.FrontDoors.Http1;
+using Quorate.Doors.Http1;
 using Quorate.Replication;
 using Quorate.S3.Door.Chunks;
 

@@ -1,9 +1,9 @@
 using System.Buffers;
 using System.Security.Cryptography;
 using Quorate.Core;
-using Quorate.FrontDoors.AccessKeys;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Http1;
+using Quorate.Doors.AccessKeys;
+using Quorate.Doors.Common;
+using Quorate.Doors.Http1;
 using Quorate.S3.Door.Checksums;
 using Quorate.S3.Door.Payloads;
 

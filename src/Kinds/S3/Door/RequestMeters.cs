@@ -1,9 +1,8 @@
 using System.Collections.Immutable;
 using System.Diagnostics;
 using System.Text;
-using Quorate.FrontDoors.Dashboard.Reports;
-using Quorate.FrontDoors.Metrics;
-using Quorate.FrontDoors.Traces;
+using Quorate.Doors.Metrics;
+using Quorate.Doors.Traces;
 using Quorate.Node;
 using Quorate.S3.Door.Api;
 

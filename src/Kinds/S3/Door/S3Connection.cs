@@ -1,7 +1,7 @@
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
-using Quorate.FrontDoors.Http1;
-using Quorate.FrontDoors.Metrics;
+using Quorate.Doors.Http1;
+using Quorate.Doors.Metrics;
 using Quorate.S3.Door.Api;
 using Quorate.S3.Door.Cors;
 using Quorate.S3.Door.Minio;

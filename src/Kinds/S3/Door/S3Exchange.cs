@@ -1,9 +1,10 @@
 using System.Net;
 using Quorate.Core;
-using Quorate.FrontDoors.AccessKeys;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Http1;
-using Quorate.FrontDoors.Traces;
+using Quorate.Doors.AccessKeys;
+using Quorate.Doors.Common;
+using Quorate.Doors.Dashboard;
+using Quorate.Doors.Http1;
+using Quorate.Doors.Traces;
 using Quorate.Node;
 using Quorate.Replication;
 using Quorate.S3.Door.Chunks;
@@ -65,7 +66,7 @@ internal sealed class S3Exchange(S3Session session) : IDisposable
     public bool IsTls => session.Port?.Scheme == "s3s";
 
     /// <summary>True if the console of a member has sent the request.</summary>
-    public bool IsDashboard => session.Port?.Scheme == FrontDoors.Dashboard.HttpDoorClient.Scheme;
+    public bool IsDashboard => session.Port?.Scheme == HttpDoorClient.Scheme;
 
     /// <summary>The connection's memory.</summary>
     public MemoryClient Memory => session.Memory;

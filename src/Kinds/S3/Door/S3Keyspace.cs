@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Transactions;
+using Quorate.Doors.Common;
+using Quorate.Doors.Transactions;
 using Quorate.Node;
 using Quorate.S3.Door.Api.Access;
 using Quorate.S3.Door.Api.Objects;

@@ -1,7 +1,7 @@
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Http1;
+using Quorate.Doors.Host;
+using Quorate.Doors.Http1;
 using Quorate.Node;
 using Quorate.S3.Door.Keys;
 

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
+using Quorate.Checking.Disk;
 using Quorate.Core;
 using Quorate.S3.Machine;
 using Quorate.Simulation;
-using Quorate.Simulation.Disk;
 
 namespace Quorate.S3.Simulation;
 

@@ -1,7 +1,7 @@
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Transactions;
+using Quorate.Doors.Host;
+using Quorate.Doors.Transactions;
 using Quorate.S3.Door;
 using Quorate.S3.Door.Chunks;
 using Quorate.S3.Door.Notifications;

@@ -1,8 +1,8 @@
-using Quorate.FrontDoors.Admin;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Doors.Dashboard;
+using Quorate.Rpc;
 using Quorate.StateMachines.Cluster;
 
-namespace Quorate.FrontDoors.Dashboard.Keys;
+namespace Quorate.Admin.Dashboard.Keys;
 
 /// <summary>Who somebody who looks at a page is to the users of a keyspace, of whom each has its own.</summary>
 internal static class EtcdCaller

@@ -2,12 +2,14 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using Google.Protobuf;
 using Microsoft.AspNetCore.Http;
-using Quorate.FrontDoors.Dashboard.Users;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Admin.Dashboard.Users;
+using Quorate.Doors.Dashboard;
+using Quorate.Doors.Dashboard.Keys;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Rpc;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.FrontDoors.Dashboard.Keys;
+namespace Quorate.Admin.Dashboard.Keys;
 
 /// <summary>The keys of an etcd keyspace, as this node has them, with the rights that the user has there.</summary>
 internal sealed class EtcdKeys(RpcServer door, RpcService service, IKeyService keys, string keyspace) : IKeyBrowser

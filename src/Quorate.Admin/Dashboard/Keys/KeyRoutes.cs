@@ -2,15 +2,17 @@ using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using Quorate.Core;
-using Quorate.FrontDoors.Dashboard.Reports;
-using Quorate.FrontDoors.Etcd;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Kinds;
+using Quorate.Doors.Dashboard;
+using Quorate.Doors.Dashboard.Keys;
+using Quorate.Doors.Dashboard.Reports;
+using Quorate.Doors.Host;
+using Quorate.Doors.Kinds;
 using Quorate.Node;
+using Quorate.Rpc;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Cluster;
 
-namespace Quorate.FrontDoors.Dashboard.Keys;
+namespace Quorate.Admin.Dashboard.Keys;
 
 /// <summary>What the page of keys asks a node for.</summary>
 public static class KeyRoutes

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
+using Quorate.Doors.Traces;
 
-namespace Quorate.FrontDoors.Dashboard.Reports;
+namespace Quorate.Admin.Dashboard.Reports;
 
 /// <summary>What <see cref="ReportCollector"/> knows of a node. It is asked by one thread at a time; the collector's lock guards what it is told.</summary>
 internal sealed class AskedNode(string name)

@@ -1,4 +1,4 @@
-namespace Quorate.FrontDoors.Dashboard.Reports;
+namespace Quorate.Admin.Dashboard.Reports;
 
 /// <summary>Numbers as people read them. Fewer digits also mean that a page is told less often that something has changed.</summary>
 internal static class Brief

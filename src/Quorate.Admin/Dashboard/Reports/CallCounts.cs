@@ -1,9 +1,9 @@
 using System.Text.Json.Nodes;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Metrics;
+using Quorate.Doors.Host;
+using Quorate.Doors.Metrics;
 using Quorate.Node.Loop;
 
-namespace Quorate.FrontDoors.Dashboard.Reports;
+namespace Quorate.Admin.Dashboard.Reports;
 
 /// <summary>What a node's doors and its log's disk have done lately.</summary>
 /// <param name="doors">All doors.</param>

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 
-namespace Quorate.FrontDoors.Dashboard.Reports;
+namespace Quorate.Admin.Dashboard.Reports;
 
 /// <summary>Puts together what the nodes tell of themselves: the scene of Dashboard.md, but for its events.</summary>
 public static class ClusterView

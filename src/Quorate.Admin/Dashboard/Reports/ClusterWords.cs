@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
-using Quorate.FrontDoors.Safety;
+using Quorate.Doors.Safety;
 using Quorate.Node.Health;
 
-namespace Quorate.FrontDoors.Dashboard.Reports;
+namespace Quorate.Admin.Dashboard.Reports;
 
 /// <summary>Says in sentences how a cluster is doing, and what somebody should look at.</summary>
 internal static class ClusterWords

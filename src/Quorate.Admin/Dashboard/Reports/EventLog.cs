@@ -2,9 +2,10 @@ using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
 using Quorate.Core;
+using Quorate.Doors.Traces;
 using Quorate.Node.Logging;
 
-namespace Quorate.FrontDoors.Dashboard.Reports;
+namespace Quorate.Admin.Dashboard.Reports;
 
 /// <summary>A line of a node's log.</summary>
 /// <param name="At">When, by <see cref="Environment.TickCount64"/>: the wall clock may have been turned since.</param>

@@ -1,9 +1,10 @@
 using System.Text.RegularExpressions;
 using Quorate.Core;
+using Quorate.Doors.Dashboard.Reports;
 using Quorate.Node;
 using Quorate.StateMachines.Cluster;
 
-namespace Quorate.FrontDoors.Dashboard.Reports;
+namespace Quorate.Admin.Dashboard.Reports;
 
 /// <summary>Replaces the internal ids in an event with the names of keyspaces and members.</summary>
 internal static class EventText

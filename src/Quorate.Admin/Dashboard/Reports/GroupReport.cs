@@ -1,8 +1,9 @@
 using System.Text.Json.Nodes;
+using Quorate.Doors.Dashboard.Reports;
 using Quorate.Raft;
 using Quorate.Replication;
 
-namespace Quorate.FrontDoors.Dashboard.Reports;
+namespace Quorate.Admin.Dashboard.Reports;
 
 /// <summary>What a node tells of its replica of a group.</summary>
 internal static class GroupReport

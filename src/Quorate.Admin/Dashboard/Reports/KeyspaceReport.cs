@@ -1,11 +1,11 @@
 using System.Text.Json.Nodes;
 using Quorate.Core;
-using Quorate.FrontDoors.Limits;
-using Quorate.FrontDoors.Metrics;
+using Quorate.Doors.Limits;
 using Quorate.Node;
+using Quorate.Rpc.Metrics;
 using Quorate.StateMachines.Cluster;
 
-namespace Quorate.FrontDoors.Dashboard.Reports;
+namespace Quorate.Admin.Dashboard.Reports;
 
 /// <summary>
 /// What the clients of each keyspace have used on a member lately, and the keyspace's limits. One thread at a time.

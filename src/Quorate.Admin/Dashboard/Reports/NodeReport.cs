@@ -2,19 +2,19 @@ using System.Collections.Immutable;
 using System.Security.Cryptography;
 using System.Text.Json.Nodes;
 using Quorate.Core;
-using Quorate.FrontDoors.Admin;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Doors.Dashboard.Reports;
+using Quorate.Doors.Host;
+using Quorate.Doors.Traces;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Traces;
-using Quorate.FrontDoors.Transactions;
 using Quorate.Node;
 using Quorate.Node.Peers;
 using Quorate.Replication;
+using Quorate.Rpc;
+using Quorate.Rpc.Transactions;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Cluster;
 
-namespace Quorate.FrontDoors.Dashboard.Reports;
+namespace Quorate.Admin.Dashboard.Reports;
 
 /// <summary>
 /// What a node tells of itself to whoever shows the cluster: itself, another member, or `dev`. Beside the node's part of the state (Dashboard.md) that is what

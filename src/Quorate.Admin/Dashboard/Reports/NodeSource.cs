@@ -1,9 +1,9 @@
 using System.Text.Json.Nodes;
-using Quorate.FrontDoors.Admin;
+using Quorate.Doors.Traces;
 using Quorate.Node.Health;
 using Quorate.Node.Peers;
 
-namespace Quorate.FrontDoors.Dashboard.Reports;
+namespace Quorate.Admin.Dashboard.Reports;
 
 /// <summary>What a server shows: itself, and the other members as they tell it over the peer port.</summary>
 public sealed class NodeSource : IDashboardSource, IAsyncDisposable

@@ -1,4 +1,4 @@
-namespace Quorate.FrontDoors.Dashboard.Reports;
+namespace Quorate.Admin.Dashboard.Reports;
 
 /// <summary>What has happened lately, as the difference of counters that only grow. They are looked at only while somebody asks. One thread at a time.</summary>
 internal sealed class RecentCounts

@@ -1,11 +1,13 @@
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
+using Quorate.Doors.Dashboard.Reports;
+using Quorate.Doors.Traces;
 using Quorate.Node;
 using Quorate.Node.Health;
 using Quorate.Node.Logging;
 using Quorate.Node.Peers;
 
-namespace Quorate.FrontDoors.Dashboard.Reports;
+namespace Quorate.Admin.Dashboard.Reports;
 
 /// <summary>
 /// Asks nodes what they tell of themselves (<see cref="NodeReport"/>), as long as somebody looks, and makes the scene of it. Each is asked by itself: one that does not answer holds

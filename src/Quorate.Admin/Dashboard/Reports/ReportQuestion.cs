@@ -1,8 +1,9 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Quorate.Core;
+using Quorate.Doors.Dashboard;
 
-namespace Quorate.FrontDoors.Dashboard.Reports;
+namespace Quorate.Admin.Dashboard.Reports;
 
 /// <summary>
 /// Asks a node over its peer port what it tells of itself. Question: u8 (0x52) | u8 (1) | run u64 | events varuint | slow varuint | traces varuint. Answer: the first two bytes | a JSON object, UTF-8;

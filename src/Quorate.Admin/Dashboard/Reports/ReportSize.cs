@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
+using Quorate.Doors.Dashboard;
 
-namespace Quorate.FrontDoors.Dashboard.Reports;
+namespace Quorate.Admin.Dashboard.Reports;
 
 /// <summary>Makes a report fit into an answer: whichever list is the longest loses a half, as often as it takes.</summary>
 internal static class ReportSize

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
-using Quorate.FrontDoors.Safety;
+using Quorate.Doors.Safety;
 
-namespace Quorate.FrontDoors.Dashboard.Reports;
+namespace Quorate.Admin.Dashboard.Reports;
 
 /// <summary>A Raft group, out of what its members say of it.</summary>
 /// <param name="Number">Of its shard.</param>

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 
-namespace Quorate.FrontDoors.Dashboard.Reports;
+namespace Quorate.Admin.Dashboard.Reports;
 
 /// <summary>A node as whoever asks it sees it.</summary>
 /// <param name="Name">What it is called.</param>

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
-using Quorate.FrontDoors.Safety;
+using Quorate.Doors.Safety;
 
-namespace Quorate.FrontDoors.Dashboard.Reports;
+namespace Quorate.Admin.Dashboard.Reports;
 
 /// <summary>The safety verdict in the members' reports. Only the cluster's leader makes one.</summary>
 /// <param name="Tolerance">The number of members that can fail.</param>

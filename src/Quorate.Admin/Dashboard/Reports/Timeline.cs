@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 
-namespace Quorate.FrontDoors.Dashboard.Reports;
+namespace Quorate.Admin.Dashboard.Reports;
 
 /// <summary>What happened on all nodes, by numbers of its own; the oldest goes when there is too much. Numbers say when it was heard of, <c>at</c> when it was. Not for many threads.</summary>
 /// <param name="most">How much is kept.</param>

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
-using Quorate.FrontDoors.Traces;
+using Quorate.Doors.Traces;
 
-namespace Quorate.FrontDoors.Dashboard.Reports;
+namespace Quorate.Admin.Dashboard.Reports;
 
 /// <summary>A trace as the dashboard gets it; <c>Dashboard.md</c> has its members.</summary>
 internal static class TraceReport

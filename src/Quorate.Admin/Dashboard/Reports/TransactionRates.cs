@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
-using Quorate.FrontDoors.Transactions;
+using Quorate.Doors.Transactions;
 
-namespace Quorate.FrontDoors.Dashboard.Reports;
+namespace Quorate.Admin.Dashboard.Reports;
 
 /// <summary>Reports the transactions that a member drives, and adds up such reports. One thread at a time.</summary>
 internal sealed class TransactionRates

@@ -2,12 +2,13 @@ using System.Buffers.Binary;
 using System.Globalization;
 using System.Net;
 using Google.Protobuf;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Doors.Dashboard;
+using Quorate.Doors.Host;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Http2;
+using Quorate.Rpc;
+using Quorate.Rpc.Http2;
 
-namespace Quorate.FrontDoors.Dashboard.Users;
+namespace Quorate.Admin.Dashboard.Users;
 
 /// <summary>
 /// A gRPC client of this member's client port, in memory. Its calls are authorized, forwarded and audited like those

@@ -1,12 +1,13 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Google.Protobuf;
-using Quorate.FrontDoors.AccessKeys;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Doors.AccessKeys;
+using Quorate.Doors.Dashboard;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Rpc;
 using Quorate.StateMachines.Common;
 
-namespace Quorate.FrontDoors.Dashboard.Users;
+namespace Quorate.Admin.Dashboard.Users;
 
 /// <summary>Translates the requests of the Users page into the RPCs that the command line calls.</summary>
 /// <param name="client">Has logged in to the keyspace.</param>

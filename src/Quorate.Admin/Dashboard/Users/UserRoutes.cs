@@ -1,11 +1,12 @@
 using System.Collections.Immutable;
 using Microsoft.AspNetCore.Http;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Etcd;
-using Quorate.FrontDoors.Host;
+using Quorate.Doors.Common;
+using Quorate.Doors.Dashboard;
+using Quorate.Doors.Host;
+using Quorate.Rpc;
 using Quorate.StateMachines.Cluster;
 
-namespace Quorate.FrontDoors.Dashboard.Users;
+namespace Quorate.Admin.Dashboard.Users;
 
 /// <summary>The routes of the Users page, which manages the users and the access keys of a keyspace.</summary>
 internal static class UserRoutes

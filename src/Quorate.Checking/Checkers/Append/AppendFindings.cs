@@ -1,4 +1,4 @@
-namespace Quorate.Simulation.Checkers;
+namespace Quorate.Checking.Checkers;
 
 /// <summary>What is wrong with a history of transactions, by rule; the first of each kind is told in full.</summary>
 internal sealed class AppendFindings

@@ -1,4 +1,4 @@
-namespace Quorate.Simulation.Checkers;
+namespace Quorate.Checking.Checkers;
 
 /// <summary>
 /// Transactions over lists: <c>txn</c> with steps that append a value to a list or read a whole list. Exact for serializability:

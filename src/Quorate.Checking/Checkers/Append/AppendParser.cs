@@ -1,6 +1,6 @@
 using System.Text.Json;
 
-namespace Quorate.Simulation.Checkers;
+namespace Quorate.Checking.Checkers;
 
 /// <summary>Reads transactions, and finds what is wrong inside a single one.</summary>
 internal sealed class AppendParser

@@ -1,4 +1,4 @@
-namespace Quorate.Simulation.Checkers;
+namespace Quorate.Checking.Checkers;
 
 /// <summary>
 /// Looks for cycles made of some kinds of edges; on request only for cycles without two adjacent anti-dependencies, which is what

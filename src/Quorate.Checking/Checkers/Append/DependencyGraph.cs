@@ -1,4 +1,4 @@
-namespace Quorate.Simulation.Checkers;
+namespace Quorate.Checking.Checkers;
 
 /// <summary>Why one transaction must come before another (Adya, 1999).</summary>
 [Flags]

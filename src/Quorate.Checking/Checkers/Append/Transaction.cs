@@ -1,4 +1,4 @@
-namespace Quorate.Simulation.Checkers;
+namespace Quorate.Checking.Checkers;
 
 /// <summary>An append of one value to one list.</summary>
 /// <param name="By">Who.</param>

@@ -1,4 +1,4 @@
-namespace Quorate.Simulation.Checkers;
+namespace Quorate.Checking.Checkers;
 
 /// <summary>
 /// What the reads tell about the order of appends. A list keeps its whole past, so the longest read of it is the order of its versions,

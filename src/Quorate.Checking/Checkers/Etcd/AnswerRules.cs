@@ -1,4 +1,4 @@
-namespace Quorate.Simulation.Checkers.Etcd;
+namespace Quorate.Checking.Checkers.Etcd;
 
 /// <summary>Compares one answer with the store as the table has it now. Where the table is unsure, every answer that could be is right.</summary>
 internal sealed class AnswerRules(StoreTable table, Findings findings)

@@ -1,4 +1,4 @@
-namespace Quorate.Simulation.Checkers.Etcd;
+namespace Quorate.Checking.Checkers.Etcd;
 
 /// <summary>A compaction that was answered holds for everything asked afterwards: what is below it is refused.</summary>
 internal static class CompactionRules

@@ -1,4 +1,4 @@
-namespace Quorate.Simulation.Checkers.Etcd;
+namespace Quorate.Checking.Checkers.Etcd;
 
 /// <summary>
 /// Numbers the revisions of a history consecutively, although a recovery has made them jump to a time in microseconds.

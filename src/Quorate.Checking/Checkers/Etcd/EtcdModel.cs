@@ -1,6 +1,6 @@
-using Quorate.Simulation.Checkers.Etcd;
+using Quorate.Checking.Checkers.Etcd;
 
-namespace Quorate.Simulation.Checkers;
+namespace Quorate.Checking.Checkers;
 
 /// <summary>
 /// A whole etcd store: puts, deletes, ranges, transactions, compactions and watches, checked in the order of the revisions

@@ -1,4 +1,4 @@
-namespace Quorate.Simulation.Checkers.Etcd;
+namespace Quorate.Checking.Checkers.Etcd;
 
 /// <summary>One operation of a history, read by the model.</summary>
 /// <param name="Source">The lines.</param>

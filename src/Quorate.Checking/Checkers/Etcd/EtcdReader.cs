@@ -1,4 +1,4 @@
-namespace Quorate.Simulation.Checkers.Etcd;
+namespace Quorate.Checking.Checkers.Etcd;
 
 /// <summary>Reads the members of etcd operations; <see cref="EtcdModel"/> lists them.</summary>
 internal static class EtcdReader

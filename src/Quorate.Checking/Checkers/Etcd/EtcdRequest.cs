@@ -1,4 +1,4 @@
-namespace Quorate.Simulation.Checkers.Etcd;
+namespace Quorate.Checking.Checkers.Etcd;
 
 /// <summary>What a client asked of the store. The members and their defaults are etcd's; see <see cref="EtcdModel"/>.</summary>
 internal abstract record EtcdRequest

@@ -1,4 +1,4 @@
-namespace Quorate.Simulation.Checkers.Etcd;
+namespace Quorate.Checking.Checkers.Etcd;
 
 /// <summary>What a client heard from the store.</summary>
 /// <param name="Revision">The header's: the revision that was made, or the newest one when nothing was. 0 in a transaction's parts.</param>

@@ -1,4 +1,4 @@
-namespace Quorate.Simulation.Checkers.Etcd;
+namespace Quorate.Checking.Checkers.Etcd;
 
 /// <summary>All keys that a history names, so that a range of keys is a range of indexes.</summary>
 internal static class HistoryKeys

@@ -1,4 +1,4 @@
-namespace Quorate.Simulation.Checkers.Etcd;
+namespace Quorate.Checking.Checkers.Etcd;
 
 /// <summary>The keys that a request names: one key, or all from <paramref name="Key"/> up to but without <paramref name="End"/>.</summary>
 /// <param name="Key">The key, or the first of them.</param>

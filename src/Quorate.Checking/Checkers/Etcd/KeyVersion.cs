@@ -1,4 +1,4 @@
-namespace Quorate.Simulation.Checkers.Etcd;
+namespace Quorate.Checking.Checkers.Etcd;
 
 /// <summary>A key from one revision on: a version of it, or its absence.</summary>
 internal sealed class KeyVersion

@@ -1,4 +1,4 @@
-namespace Quorate.Simulation.Checkers.Etcd;
+namespace Quorate.Checking.Checkers.Etcd;
 
 /// <summary>
 /// The order of revisions: every change has one of its own, none is skipped unless an unanswered change may have taken it, and

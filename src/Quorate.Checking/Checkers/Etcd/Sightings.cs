@@ -1,4 +1,4 @@
-namespace Quorate.Simulation.Checkers.Etcd;
+namespace Quorate.Checking.Checkers.Etcd;
 
 /// <summary>What a missing revision did to a key, as an answer showed it.</summary>
 /// <param name="Kv">The version; null if the key was deleted.</param>

@@ -1,4 +1,4 @@
-namespace Quorate.Simulation.Checkers.Etcd;
+namespace Quorate.Checking.Checkers.Etcd;
 
 /// <summary>Runs all changes again in the order of their revisions, and compares every answer with the store at its revision.</summary>
 internal sealed class StoreReplay

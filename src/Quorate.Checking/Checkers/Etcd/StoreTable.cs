@@ -1,4 +1,4 @@
-namespace Quorate.Simulation.Checkers.Etcd;
+namespace Quorate.Checking.Checkers.Etcd;
 
 /// <summary>A change of one key, as a watch must tell it.</summary>
 /// <param name="Revision">Its revision.</param>

@@ -1,4 +1,4 @@
-namespace Quorate.Simulation.Checkers.Etcd;
+namespace Quorate.Checking.Checkers.Etcd;
 
 /// <summary>A change that may have happened, at most once: a write without an answer, or the end of a lease.</summary>
 /// <param name="invoked">Since when it may have.</param>

@@ -1,4 +1,4 @@
-namespace Quorate.Simulation.Checkers.Etcd;
+namespace Quorate.Checking.Checkers.Etcd;
 
 /// <summary>Compares what each watch told with the changes that the replay found. etcd's promises, and two of its details.</summary>
 /// <remarks>

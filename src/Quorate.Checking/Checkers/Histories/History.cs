@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 
-namespace Quorate.Simulation.Checkers;
+namespace Quorate.Checking.Checkers;
 
 /// <summary>What the clients of one run asked and heard, with times of one clock, and the faults meanwhile. For one thread.</summary>
 public sealed class History

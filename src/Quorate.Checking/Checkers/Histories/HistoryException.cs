@@ -1,4 +1,4 @@
-namespace Quorate.Simulation.Checkers;
+namespace Quorate.Checking.Checkers;
 
 /// <summary>A file is not a history, or not one of the model's. It says nothing about the system that was observed.</summary>
 public sealed class HistoryException : Exception

@@ -1,4 +1,4 @@
-namespace Quorate.Simulation.Checkers;
+namespace Quorate.Checking.Checkers;
 
 /// <summary>How an operation ended, as far as its client can know.</summary>
 public enum HistoryOutcome

@@ -2,7 +2,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
 
-namespace Quorate.Simulation.Checkers;
+namespace Quorate.Checking.Checkers;
 
 /// <summary>Reads a history: one JSON object a line, as DESIGN.md describes. Nothing is skipped and nothing is guessed.</summary>
 public static class HistoryReader

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 
-namespace Quorate.Simulation.Checkers;
+namespace Quorate.Checking.Checkers;
 
 /// <summary>Writes a history, a line at a time. Any thread may write; the lines of one process must come in their order.</summary>
 public sealed class HistoryWriter : IDisposable

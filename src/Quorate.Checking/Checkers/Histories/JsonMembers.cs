@@ -1,6 +1,6 @@
 using System.Text.Json;
 
-namespace Quorate.Simulation.Checkers;
+namespace Quorate.Checking.Checkers;
 
 /// <summary>The members of a line, or of an object within one, for models that have more than key and value.</summary>
 /// <param name="line">The line, for messages; 0 if there is none.</param>

@@ -1,4 +1,4 @@
-namespace Quorate.Simulation.Checkers;
+namespace Quorate.Checking.Checkers;
 
 /// <summary>Joins the lines that ask and answer. A process has one operation open at a time, and none after an unknown outcome.</summary>
 internal sealed class OperationPairing

@@ -1,4 +1,4 @@
-namespace Quorate.Simulation.Checkers;
+namespace Quorate.Checking.Checkers;
 
 /// <summary>
 /// Leases with keys. <c>grant</c> key, least (microseconds that it lives at least); <c>attach</c> key -> value: how many keys were hung on it, in

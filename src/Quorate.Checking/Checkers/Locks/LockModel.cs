@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Quorate.Simulation.Checkers;
+namespace Quorate.Checking.Checkers;
 
 /// <summary>
 /// Locks with fencing tokens. <c>acquire</c> key, ttl? (microseconds) -> token?; <c>release</c> key; <c>use</c> key, token: a write to

@@ -1,4 +1,4 @@
-namespace Quorate.Simulation.Checkers;
+namespace Quorate.Checking.Checkers;
 
 /// <summary>A member of a consumer group gets a partition: <c>assign</c> with <c>generation</c>, and <c>by</c>, who it is for the group.</summary>
 /// <param name="Operation">The operation.</param>

@@ -1,6 +1,6 @@
 using System.Text.Json;
 
-namespace Quorate.Simulation.Checkers;
+namespace Quorate.Checking.Checkers;
 
 /// <summary>
 /// Partitions of a log. <c>send</c> key (the partition), value -> offset; <c>assign</c> key, offset?: the process reads on from there;

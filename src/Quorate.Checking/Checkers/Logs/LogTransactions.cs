@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 
-namespace Quorate.Simulation.Checkers;
+namespace Quorate.Checking.Checkers;
 
 /// <summary>Sends with the same <c>txn</c> are one transaction, over any partitions: once somebody was told of one of its records, every later read of a whole partition shows all of them.</summary>
 /// <remarks>That no aborted record is read needs no rule of its own: its send has failed.</remarks>

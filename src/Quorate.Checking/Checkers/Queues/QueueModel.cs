@@ -1,6 +1,6 @@
 using System.Text.Json;
 
-namespace Quorate.Simulation.Checkers;
+namespace Quorate.Checking.Checkers;
 
 /// <summary>
 /// Queues: first in, first out. <c>push</c> key, value; <c>pop</c> key -> value, or null: there was nothing; <c>rest</c> key -> value: the list of all that is in it, front to back,

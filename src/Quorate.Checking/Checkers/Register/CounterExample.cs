@@ -1,4 +1,4 @@
-namespace Quorate.Simulation.Checkers;
+namespace Quorate.Checking.Checkers;
 
 /// <summary>
 /// A small part of a register's operations that has no order either. Only such steps are taken that keep every possible order possible:

@@ -1,4 +1,4 @@
-namespace Quorate.Simulation.Checkers;
+namespace Quorate.Checking.Checkers;
 
 /// <summary>Fits compare-and-sets that did not match into an order that was found without them.</summary>
 internal static class Mismatches

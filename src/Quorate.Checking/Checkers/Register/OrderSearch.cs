@@ -1,6 +1,6 @@
 using Quorate.Core;
 
-namespace Quorate.Simulation.Checkers;
+namespace Quorate.Checking.Checkers;
 
 /// <summary>
 /// Searches for an order of the operations that explains every answer, whatever the values: Wing and Gong's depth-first search with

@@ -1,4 +1,4 @@
-namespace Quorate.Simulation.Checkers;
+namespace Quorate.Checking.Checkers;
 
 /// <summary>Whether the operations of one register have an order that explains every answer, and what it took to tell.</summary>
 /// <param name="Kind">Undecided only if a search met its bound.</param>

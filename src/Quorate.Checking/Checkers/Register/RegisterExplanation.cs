@@ -1,4 +1,4 @@
-namespace Quorate.Simulation.Checkers;
+namespace Quorate.Checking.Checkers;
 
 /// <summary>Says in words and with a diagram why the operations of a register have no order.</summary>
 internal static class RegisterExplanation

@@ -1,4 +1,4 @@
-namespace Quorate.Simulation.Checkers;
+namespace Quorate.Checking.Checkers;
 
 /// <summary>
 /// Linearizable registers (Herlihy and Wing, 1990) with <c>read</c>, <c>write</c> and <c>cas</c>: every operation takes effect at one

@@ -1,4 +1,4 @@
-namespace Quorate.Simulation.Checkers;
+namespace Quorate.Checking.Checkers;
 
 /// <summary>What an operation did to a register, or may have done.</summary>
 internal enum RegisterKind

@@ -1,6 +1,6 @@
 using System.Text.Json;
 
-namespace Quorate.Simulation.Checkers;
+namespace Quorate.Checking.Checkers;
 
 /// <summary>The operations of one register, as its history tells them.</summary>
 internal sealed class RegisterParser

@@ -1,4 +1,4 @@
-namespace Quorate.Simulation.Checkers;
+namespace Quorate.Checking.Checkers;
 
 /// <summary>
 /// What became of the operations without an answer, if every value was set by one operation only: whoever saw a value proves that it

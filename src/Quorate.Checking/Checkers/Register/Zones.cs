@@ -1,4 +1,4 @@
-namespace Quorate.Simulation.Checkers;
+namespace Quorate.Checking.Checkers;
 
 /// <summary>
 /// Orders certain operations on a register of unique values, without search (after Gibbons and Korach, "Testing shared memories", 1997,

@@ -1,4 +1,4 @@
-namespace Quorate.Simulation.Checkers;
+namespace Quorate.Checking.Checkers;
 
 /// <summary>
 /// Permissions that come and go. A key is one user's right to one group of keys. <c>allow</c> and <c>forbid</c>, of one administrator, one at a time;

@@ -1,6 +1,6 @@
 using System.Text.Json;
 
-namespace Quorate.Simulation.Checkers;
+namespace Quorate.Checking.Checkers;
 
 /// <summary>What happened to one user's right to one group of keys, and what the user did with it.</summary>
 internal sealed class UserRight

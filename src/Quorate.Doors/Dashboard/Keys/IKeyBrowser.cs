@@ -1,4 +1,4 @@
-namespace Quorate.FrontDoors.Dashboard.Keys;
+namespace Quorate.Doors.Dashboard.Keys;
 
 /// <summary>The keys of one keyspace, for people. A further kind of keyspace is a further one of these.</summary>
 internal interface IKeyBrowser

@@ -2,7 +2,7 @@ using System.Text;
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 
-namespace Quorate.FrontDoors.Dashboard.Keys;
+namespace Quorate.Doors.Dashboard.Keys;
 
 /// <summary>What a page says of the keys that it asks for. Keys and values come in base64, in members that end in <c>64</c>.</summary>
 /// <param name="Keyspace">Its name.</param>

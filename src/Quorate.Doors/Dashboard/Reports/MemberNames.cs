@@ -4,7 +4,7 @@ using Quorate.Node;
 using Quorate.Replication;
 using Quorate.StateMachines.Cluster;
 
-namespace Quorate.FrontDoors.Dashboard.Reports;
+namespace Quorate.Doors.Dashboard.Reports;
 
 /// <summary>What the dashboard calls the members: by their names, with the id where a name is missing or two have the same. All members that have applied the same say the same.</summary>
 public sealed class MemberNames

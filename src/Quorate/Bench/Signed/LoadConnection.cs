@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Net.Sockets;
 using System.Text;
-using Quorate.FrontDoors.AccessKeys;
+using Quorate.Doors.AccessKeys;
 
 namespace Quorate.Bench.Signed;
 

@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using Quorate.Cli;
-using Quorate.FrontDoors.Kinds;
+using Quorate.Doors.Kinds;
 
 namespace Quorate.Bench.Signed;
 

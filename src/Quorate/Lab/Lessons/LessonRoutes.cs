@@ -5,7 +5,7 @@ using Microsoft.AspNetCore.Http;
 using Quorate.Cli;
 using Quorate.Client;
 using Quorate.Client.Calls;
-using Quorate.FrontDoors.Dashboard;
+using Quorate.Doors.Dashboard;
 using Quorate.Lab.Lessons.Trials;
 using Quorate.Lab.Load;
 using Quorate.Lab.Processes;

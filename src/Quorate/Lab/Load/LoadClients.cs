@@ -2,9 +2,9 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Globalization;
 using Quorate.Bench;
+using Quorate.Checking.Live;
 using Quorate.Core;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.Simulation.Live;
 
 namespace Quorate.Lab.Load;
 

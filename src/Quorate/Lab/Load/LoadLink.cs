@@ -1,6 +1,6 @@
 using System.Net.Sockets;
 using Quorate.Bench;
-using Quorate.Simulation.Live;
+using Quorate.Checking.Live;
 
 namespace Quorate.Lab.Load;
 

@@ -2,10 +2,10 @@ using System.Buffers.Text;
 using System.Globalization;
 using Google.Protobuf;
 using Quorate.Bench;
+using Quorate.Checking.Live;
 using Quorate.Client.Calls;
 using Quorate.Core;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.Simulation.Live;
 
 namespace Quorate.Lab.Load;
 

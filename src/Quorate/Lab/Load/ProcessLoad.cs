@@ -2,10 +2,10 @@ using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using Quorate.Bench;
+using Quorate.Checking.Live;
 using Quorate.Client.Calls;
-using Quorate.FrontDoors.Dashboard;
+using Quorate.Doors.Dashboard;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.Simulation.Live;
 
 namespace Quorate.Lab.Load;
 

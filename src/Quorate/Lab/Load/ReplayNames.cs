@@ -1,4 +1,4 @@
-using Quorate.Simulation.Live;
+using Quorate.Checking.Live;
 
 namespace Quorate.Lab.Load;
 

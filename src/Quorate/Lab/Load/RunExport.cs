@@ -1,7 +1,7 @@
 using System.IO.Compression;
 using System.Text;
 using System.Text.Json.Nodes;
-using Quorate.Simulation.Live;
+using Quorate.Checking.Live;
 
 namespace Quorate.Lab.Load;
 

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using Quorate.Simulation.Live;
+using Quorate.Checking.Live;
 
 namespace Quorate.Lab.Load;
 

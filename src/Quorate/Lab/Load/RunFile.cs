@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Text;
 using System.Text.Json.Nodes;
-using Quorate.Simulation.Live;
+using Quorate.Checking.Live;
 
 namespace Quorate.Lab.Load;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json;
-using Quorate.Simulation.Live;
+using Quorate.Checking.Live;
 
 namespace Quorate.Lab.Load;
 

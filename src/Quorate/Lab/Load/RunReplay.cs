@@ -2,9 +2,9 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json.Nodes;
+using Quorate.Checking.Live;
 using Quorate.Cli;
 using Quorate.Node.Files;
-using Quorate.Simulation.Live;
 
 namespace Quorate.Lab.Load;
 

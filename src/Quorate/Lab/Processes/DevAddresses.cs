@@ -2,8 +2,8 @@ using System.Collections.Immutable;
 using System.Net;
 using Quorate.Cli;
 using Quorate.Doors;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Kinds;
+using Quorate.Doors.Host;
+using Quorate.Doors.Kinds;
 using Quorate.Settings;
 
 namespace Quorate.Lab.Processes;

@@ -7,8 +7,8 @@ using Quorate.Client.Calls;
 using Quorate.Core;
 using Quorate.Dev;
 using Quorate.Doors;
+using Quorate.Doors.Kinds;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Kinds;
 using Quorate.Settings;
 
 namespace Quorate.Lab.Processes;

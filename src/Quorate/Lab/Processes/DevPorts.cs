@@ -5,7 +5,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Quorate.Cli;
 using Quorate.Doors;
-using Quorate.FrontDoors.Kinds;
+using Quorate.Doors.Kinds;
 using Quorate.Settings;
 
 namespace Quorate.Lab.Processes;

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
-using Quorate.FrontDoors.Dashboard;
+using Quorate.Doors.Dashboard;
 using Quorate.Lab.Load;
 
 namespace Quorate.Lab.Simulation;

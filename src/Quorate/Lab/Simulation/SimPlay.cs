@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
+using Quorate.Checking.Live;
 using Quorate.Lab.Load;
 using Quorate.Simulation;
 using Quorate.Simulation.Lab;
-using Quorate.Simulation.Live;
 
 namespace Quorate.Lab.Simulation;
 

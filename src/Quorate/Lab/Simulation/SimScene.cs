@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.Json.Nodes;
+using Quorate.Admin.Dashboard.Reports;
 using Quorate.Core;
-using Quorate.FrontDoors.Dashboard.Reports;
 using Quorate.Raft;
 using Quorate.Replication;
 using Quorate.Simulation;

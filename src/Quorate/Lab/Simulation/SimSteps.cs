@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using Quorate.Checking.Disk;
 using Quorate.Core;
 using Quorate.Simulation;
-using Quorate.Simulation.Disk;
 using Quorate.Simulation.Lab;
 
 namespace Quorate.Lab.Simulation;

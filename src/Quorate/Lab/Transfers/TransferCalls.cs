@@ -4,7 +4,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
-using Quorate.FrontDoors.Dashboard;
+using Quorate.Doors.Dashboard;
 
 namespace Quorate.Lab.Transfers;
 

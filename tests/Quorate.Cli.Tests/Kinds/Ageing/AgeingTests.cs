@@ -1,13 +1,13 @@
 using Quorate.Backup;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Node;
 using Quorate.Replication;
 using Quorate.Settings;
 using Quorate.StateMachines.Cluster;
-using Quorate.Tests.Node;
 using Xunit;
 
-namespace Quorate.Tests.Kinds.Ageing;
+namespace Quorate.Cli.Tests.Kinds.Ageing;
 
 /// <summary>
 /// Takes a cluster with every shape of every kind through a month, while the recipes of the manual use it. It runs

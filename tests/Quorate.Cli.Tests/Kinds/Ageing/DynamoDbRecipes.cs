@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
-using Quorate.Tests.DynamoDb;
+using Quorate.Fixtures;
 using Xunit;
 
-namespace Quorate.Tests.Kinds.Ageing;
+namespace Quorate.Cli.Tests.Kinds.Ageing;
 
 /// <summary>What the manual does with tables.</summary>
 internal static class DynamoDbRecipes

@@ -1,10 +1,11 @@
 using Google.Protobuf;
 using Quorate.Client.Calls;
+using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Http2;
+using Quorate.Rpc.Http2;
 using Xunit;
 
-namespace Quorate.Tests.Kinds.Ageing;
+namespace Quorate.Cli.Tests.Kinds.Ageing;
 
 /// <summary>What the manual does with etcd's API.</summary>
 internal static class EtcdRecipes

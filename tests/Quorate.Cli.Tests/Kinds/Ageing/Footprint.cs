@@ -2,7 +2,7 @@ using System.Diagnostics;
 using Quorate.Node;
 using Xunit;
 
-namespace Quorate.Tests.Kinds.Ageing;
+namespace Quorate.Cli.Tests.Kinds.Ageing;
 
 /// <summary>What all members of a cluster use together. The heap and the handles are those of the process.</summary>
 internal sealed record Footprint(int Replicas, long HeapBytes, int Timers, int Handles, int Files, long DiskBytes)

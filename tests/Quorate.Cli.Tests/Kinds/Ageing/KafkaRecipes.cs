@@ -1,10 +1,9 @@
 using System.Globalization;
-using Quorate.Cli;
+using Quorate.Fixtures;
 using Quorate.Kafka.Door.Wire;
-using Quorate.Tests.Kafka;
 using Xunit;
 
-namespace Quorate.Tests.Kinds.Ageing;
+namespace Quorate.Cli.Tests.Kinds.Ageing;
 
 /// <summary>What the manual does with topics.</summary>
 internal static class KafkaRecipes

@@ -2,7 +2,7 @@ using Quorate.Backup;
 using Quorate.Node;
 using Xunit;
 
-namespace Quorate.Tests.Kinds.Ageing;
+namespace Quorate.Cli.Tests.Kinds.Ageing;
 
 /// <summary>What the cluster does for its operator over time. Each recipe runs once.</summary>
 internal static class OperatorRecipes

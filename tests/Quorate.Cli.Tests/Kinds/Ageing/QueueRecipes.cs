@@ -1,13 +1,11 @@
 using System.Text.Json.Nodes;
 using Quorate.Amqp.Door.Wire;
 using Quorate.Amqp.Simulation;
-using Quorate.Tests.Amqp;
-using Quorate.Tests.DynamoDb;
-using Quorate.Tests.S3;
+using Quorate.Fixtures;
 using Xunit;
-using static Quorate.Tests.Amqp.SampleCalls;
+using static Quorate.Fixtures.SampleCalls;
 
-namespace Quorate.Tests.Kinds.Ageing;
+namespace Quorate.Cli.Tests.Kinds.Ageing;
 
 /// <summary>What the manual does with queues, through AMQP and SQS.</summary>
 internal static class QueueRecipes

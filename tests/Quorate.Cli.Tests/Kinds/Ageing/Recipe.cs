@@ -1,6 +1,7 @@
 using System.Reflection;
+using Quorate.Fixtures;
 
-namespace Quorate.Tests.Kinds.Ageing;
+namespace Quorate.Cli.Tests.Kinds.Ageing;
 
 /// <summary>The ages at which the test stops the skipping and looks at the cluster.</summary>
 internal enum Age

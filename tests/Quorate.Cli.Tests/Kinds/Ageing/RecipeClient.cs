@@ -1,8 +1,9 @@
 using System.Text.Json.Nodes;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Xunit;
 
-namespace Quorate.Tests.Kinds.Ageing;
+namespace Quorate.Cli.Tests.Kinds.Ageing;
 
 /// <summary>A recipe's access to its keyspace. Its JSON has single quotes.</summary>
 internal sealed class RecipeClient(ShapeCluster cluster, KindShape shape)

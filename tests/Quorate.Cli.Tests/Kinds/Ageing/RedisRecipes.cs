@@ -1,9 +1,9 @@
 using System.Globalization;
 using System.Text;
-using Quorate.Tests.Redis;
+using Quorate.Fixtures;
 using Xunit;
 
-namespace Quorate.Tests.Kinds.Ageing;
+namespace Quorate.Cli.Tests.Kinds.Ageing;
 
 /// <summary>What the manual does with Redis' commands.</summary>
 internal static class RedisRecipes

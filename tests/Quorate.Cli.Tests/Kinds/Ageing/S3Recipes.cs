@@ -1,9 +1,9 @@
 using System.Security.Cryptography;
 using System.Text;
-using Quorate.Tests.S3;
+using Quorate.Fixtures;
 using Xunit;
 
-namespace Quorate.Tests.Kinds.Ageing;
+namespace Quorate.Cli.Tests.Kinds.Ageing;
 
 /// <summary>What the manual does with buckets.</summary>
 internal static class S3Recipes

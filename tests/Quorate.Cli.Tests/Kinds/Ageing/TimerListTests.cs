@@ -1,10 +1,10 @@
 using System.Globalization;
 using System.Reflection;
 using System.Text.RegularExpressions;
-using Quorate.Tests.House;
+using Quorate.Fixtures;
 using Xunit;
 
-namespace Quorate.Tests.Kinds.Ageing;
+namespace Quorate.Cli.Tests.Kinds.Ageing;
 
 /// <summary>Compares the list in Timers.md with the product, and with what <see cref="AgeingTests"/> does.</summary>
 public sealed partial class TimerListTests

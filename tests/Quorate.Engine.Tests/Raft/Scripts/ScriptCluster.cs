@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.Raft;
 
-namespace Quorate.Tests.Raft.Scripts;
+namespace Quorate.Engine.Tests.Raft.Scripts;
 
 /// <summary>Some replicas, the messages under way between them, and a trace of what they do.</summary>
 /// <remarks>Nothing happens by itself: a message waits until it is delivered, a write until it is done.</remarks>

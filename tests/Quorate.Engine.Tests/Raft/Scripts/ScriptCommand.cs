@@ -2,7 +2,7 @@ using System.Globalization;
 using Quorate.Core;
 using Quorate.Raft;
 
-namespace Quorate.Tests.Raft.Scripts;
+namespace Quorate.Engine.Tests.Raft.Scripts;
 
 /// <summary>One command line, taken apart: <c>name word word key=value key=(value value)</c>.</summary>
 internal sealed class ScriptCommand

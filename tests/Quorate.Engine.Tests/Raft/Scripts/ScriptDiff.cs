@@ -1,4 +1,4 @@
-namespace Quorate.Tests.Raft.Scripts;
+namespace Quorate.Engine.Tests.Raft.Scripts;
 
 /// <summary>A line diff for failure messages: what is gone has a minus, what is new a plus.</summary>
 internal static class ScriptDiff

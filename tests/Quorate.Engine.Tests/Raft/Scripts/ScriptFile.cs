@@ -1,4 +1,4 @@
-namespace Quorate.Tests.Raft.Scripts;
+namespace Quorate.Engine.Tests.Raft.Scripts;
 
 /// <summary>A script as it stands on disk: comments, blank lines and blocks of a command and its expected output.</summary>
 /// <remarks>

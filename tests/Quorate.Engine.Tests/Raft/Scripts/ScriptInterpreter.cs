@@ -2,7 +2,7 @@ using System.Text;
 using Quorate.Core;
 using Quorate.Raft;
 
-namespace Quorate.Tests.Raft.Scripts;
+namespace Quorate.Engine.Tests.Raft.Scripts;
 
 /// <summary>Runs the commands of one script. The table in <see cref="Run"/> is the language.</summary>
 internal sealed class ScriptInterpreter

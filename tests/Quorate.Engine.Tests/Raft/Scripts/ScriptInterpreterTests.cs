@@ -1,6 +1,6 @@
 using Xunit;
 
-namespace Quorate.Tests.Raft.Scripts;
+namespace Quorate.Engine.Tests.Raft.Scripts;
 
 /// <summary>The scripts' own machinery: a net with holes would let every script pass.</summary>
 public sealed class ScriptInterpreterTests

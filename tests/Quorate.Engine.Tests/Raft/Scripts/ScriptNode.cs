@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.Raft;
 
-namespace Quorate.Tests.Raft.Scripts;
+namespace Quorate.Engine.Tests.Raft.Scripts;
 
 /// <summary>What survives a crash of one replica: hard state, snapshot, log.</summary>
 internal sealed class ScriptDisk

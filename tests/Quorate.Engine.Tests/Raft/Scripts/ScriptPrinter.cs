@@ -3,7 +3,7 @@ using System.Text;
 using Quorate.Core;
 using Quorate.Raft;
 
-namespace Quorate.Tests.Raft.Scripts;
+namespace Quorate.Engine.Tests.Raft.Scripts;
 
 /// <summary>The one-line form of everything that scripts show. Zeroes and empty parts are left out.</summary>
 internal static class ScriptPrinter

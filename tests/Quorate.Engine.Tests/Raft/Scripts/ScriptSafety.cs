@@ -1,7 +1,7 @@
 using Quorate.Core;
 using Quorate.Raft;
 
-namespace Quorate.Tests.Raft.Scripts;
+namespace Quorate.Engine.Tests.Raft.Scripts;
 
 /// <summary>Raft's promises (paper, figure 3, and persist-before-send), checked at every step of every script.</summary>
 /// <remarks>A script can be recorded wrongly; these cannot. A breach throws and is never written to a file.</remarks>

@@ -2,7 +2,7 @@ using Quorate.Core;
 using Quorate.Raft;
 using Xunit;
 
-namespace Quorate.Tests.Raft.Scripts;
+namespace Quorate.Engine.Tests.Raft.Scripts;
 
 /// <summary>The safety checks behind every script do catch what they are for.</summary>
 public sealed class ScriptSafetyTests

@@ -4,7 +4,7 @@ using Quorate.Core;
 using Quorate.Storage.Engine;
 using Xunit;
 
-namespace Quorate.Tests.Storage.Engine;
+namespace Quorate.Engine.Tests.Storage.Engine;
 
 /// <summary>What a merge may take for granted about the files that take no part in it.</summary>
 public sealed class CompactionTests

@@ -1,11 +1,11 @@
 using System.Buffers.Binary;
 using System.Globalization;
+using Quorate.Checking.Disk;
 using Quorate.Core;
-using Quorate.Simulation.Disk;
 using Quorate.Storage.Engine;
 using Xunit;
 
-namespace Quorate.Tests.Storage.Engine;
+namespace Quorate.Engine.Tests.Storage.Engine;
 
 public sealed class CompressedTableTests
 {

@@ -1,10 +1,10 @@
+using Quorate.Checking.Disk;
 using Quorate.Core;
-using Quorate.Simulation.Disk;
 using Quorate.Storage.Engine;
 using Xunit;
-using static Quorate.Tests.Storage.Engine.EngineWorld;
+using static Quorate.Engine.Tests.Storage.Engine.EngineWorld;
 
-namespace Quorate.Tests.Storage.Engine;
+namespace Quorate.Engine.Tests.Storage.Engine;
 
 /// <summary>The cost of a read follows the live rows. The tests count the steps over deleted rows.</summary>
 public sealed class DeadRunTests : IDisposable

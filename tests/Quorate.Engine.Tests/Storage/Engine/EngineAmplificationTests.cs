@@ -1,10 +1,10 @@
 using System.Globalization;
+using Quorate.Checking.Disk;
 using Quorate.Core;
-using Quorate.Simulation.Disk;
 using Quorate.Storage.Engine;
 using Xunit;
 
-namespace Quorate.Tests.Storage.Engine;
+namespace Quorate.Engine.Tests.Storage.Engine;
 
 /// <summary>How many bytes the plan of merges writes for each byte flushed. Sizes are those of production by 1024.</summary>
 [Trait("Category", "Long")]

@@ -1,9 +1,9 @@
+using Quorate.Checking.Disk;
 using Quorate.Core;
-using Quorate.Simulation.Disk;
 using Quorate.Storage.Engine;
 using Xunit;
 
-namespace Quorate.Tests.Storage.Engine;
+namespace Quorate.Engine.Tests.Storage.Engine;
 
 /// <summary>
 /// One script through all that an engine does with its disk: flushes, deleted ranges, merges within level 0, to the base, of a level and of all, a

@@ -2,7 +2,7 @@ using Quorate.Core;
 using Quorate.Storage.Engine;
 using Xunit;
 
-namespace Quorate.Tests.Storage.Engine;
+namespace Quorate.Engine.Tests.Storage.Engine;
 
 public sealed class EnginePropertyTests
 {

@@ -1,10 +1,10 @@
 using System.Text;
+using Quorate.Checking.Disk;
 using Quorate.Core;
-using Quorate.Simulation.Disk;
 using Quorate.Storage.Engine;
 using Xunit;
 
-namespace Quorate.Tests.Storage.Engine;
+namespace Quorate.Engine.Tests.Storage.Engine;
 
 /// <summary>A sorted map beside an engine: every answer of the engine is compared with the map's, as text.</summary>
 internal sealed class EngineWorld : IDisposable

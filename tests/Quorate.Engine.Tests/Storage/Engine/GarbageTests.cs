@@ -1,13 +1,13 @@
+using Quorate.Checking.Disk;
 using Quorate.Core;
-using Quorate.Simulation.Disk;
+using Quorate.Fixtures;
 using Quorate.StateMachines;
 using Quorate.StateMachines.KeyValue;
 using Quorate.Storage.Engine;
-using Quorate.Tests.StateMachines;
 using Xunit;
-using static Quorate.Tests.Storage.Engine.EngineWorld;
+using static Quorate.Engine.Tests.Storage.Engine.EngineWorld;
 
-namespace Quorate.Tests.Storage.Engine;
+namespace Quorate.Engine.Tests.Storage.Engine;
 
 /// <summary>The space of deleted rows returns although nothing else is written, and with little room.</summary>
 public sealed class GarbageTests : IDisposable

@@ -1,8 +1,8 @@
-using Quorate.Simulation.Disk;
+using Quorate.Checking.Disk;
 using Quorate.Storage.Engine;
 using Xunit;
 
-namespace Quorate.Tests.Storage.Engine;
+namespace Quorate.Engine.Tests.Storage.Engine;
 
 /// <summary>What the levels should hold, and how files come to the right one.</summary>
 public sealed class LevelTests

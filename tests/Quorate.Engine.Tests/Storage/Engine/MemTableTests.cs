@@ -1,10 +1,10 @@
 using System.Text;
+using Quorate.Checking.Disk;
 using Quorate.Core;
-using Quorate.Simulation.Disk;
 using Quorate.Storage.Engine;
 using Xunit;
 
-namespace Quorate.Tests.Storage.Engine;
+namespace Quorate.Engine.Tests.Storage.Engine;
 
 public sealed class MemTableTests
 {

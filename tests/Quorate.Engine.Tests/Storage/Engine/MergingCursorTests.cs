@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using Quorate.Storage.Engine;
 using Xunit;
 
-namespace Quorate.Tests.Storage.Engine;
+namespace Quorate.Engine.Tests.Storage.Engine;
 
 /// <summary>The work that a merge does for each record.</summary>
 public sealed class MergingCursorTests

@@ -1,9 +1,9 @@
+using Quorate.Checking.Disk;
 using Quorate.Core;
-using Quorate.Simulation.Disk;
 using Quorate.Storage.Engine;
 using Xunit;
 
-namespace Quorate.Tests.Storage.Engine;
+namespace Quorate.Engine.Tests.Storage.Engine;
 
 /// <summary>Compactions of level 0 skip the files that they do not change. Sizes are a 256th of production's.</summary>
 public sealed class QueueCompactionTests(ITestOutputHelper output)

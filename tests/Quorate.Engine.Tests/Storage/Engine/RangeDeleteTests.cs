@@ -1,10 +1,10 @@
+using Quorate.Checking.Disk;
 using Quorate.Core;
-using Quorate.Simulation.Disk;
+using Quorate.Fixtures;
 using Quorate.Storage.Engine;
-using Quorate.Tests.House;
 using Xunit;
 
-namespace Quorate.Tests.Storage.Engine;
+namespace Quorate.Engine.Tests.Storage.Engine;
 
 /// <summary>What deletions cost, of ranges above all, and what they leave. That they hide the right keys is for the model test.</summary>
 public sealed class RangeDeleteTests

@@ -1,9 +1,9 @@
+using Quorate.Checking.Disk;
 using Quorate.Core;
-using Quorate.Simulation.Disk;
 using Quorate.Storage.Engine;
 using Xunit;
 
-namespace Quorate.Tests.Storage.Engine;
+namespace Quorate.Engine.Tests.Storage.Engine;
 
 /// <summary>What deleted ranges take from the cache of single records. That it keeps to what was written, the test of the engine's model shows too.</summary>
 public sealed class RecordCacheTests

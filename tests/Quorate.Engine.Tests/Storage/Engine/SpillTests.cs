@@ -2,7 +2,7 @@ using Quorate.Core;
 using Quorate.Storage.Engine;
 using Xunit;
 
-namespace Quorate.Tests.Storage.Engine;
+namespace Quorate.Engine.Tests.Storage.Engine;
 
 /// <summary>Only the owner sees writes that go to files before their publish, and a crash undoes them.</summary>
 public sealed class SpillTests

@@ -2,7 +2,7 @@ using Quorate.Core;
 using Quorate.Storage.Engine;
 using Xunit;
 
-namespace Quorate.Tests.Storage.Engine;
+namespace Quorate.Engine.Tests.Storage.Engine;
 
 /// <summary>One engine made two by links. That no crash and no merge mixes them up is for the model test and the crash sweep.</summary>
 public sealed class SplitTests

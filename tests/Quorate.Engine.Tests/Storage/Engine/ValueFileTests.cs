@@ -1,9 +1,9 @@
+using Quorate.Checking.Disk;
 using Quorate.Core;
-using Quorate.Simulation.Disk;
 using Quorate.Storage.Engine;
 using Xunit;
 
-namespace Quorate.Tests.Storage.Engine;
+namespace Quorate.Engine.Tests.Storage.Engine;
 
 /// <summary>
 /// Values that are kept out of merges: what they cost, when their space comes back, how they are read, and what damage does. That answers stay right through jobs and crashes, the tests

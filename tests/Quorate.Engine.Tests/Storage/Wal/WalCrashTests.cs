@@ -1,9 +1,10 @@
+using Quorate.Checking.Disk;
 using Quorate.Core;
-using Quorate.Simulation.Disk;
+using Quorate.Fixtures;
 using Quorate.Storage.Wal;
 using Xunit;
 
-namespace Quorate.Tests.Storage.Wal;
+namespace Quorate.Engine.Tests.Storage.Wal;
 
 /// <summary>Whatever the disk does, what was synced is there afterwards, and nothing is there that was not written.</summary>
 public class WalCrashTests

@@ -1,10 +1,11 @@
 using System.Buffers.Binary;
+using Quorate.Checking.Disk;
 using Quorate.Core;
-using Quorate.Simulation.Disk;
+using Quorate.Fixtures;
 using Quorate.Storage.Wal;
 using Xunit;
 
-namespace Quorate.Tests.Storage.Wal;
+namespace Quorate.Engine.Tests.Storage.Wal;
 
 /// <summary>Bytes that were synced and read back otherwise are told, never skipped; and telling changes nothing on disk.</summary>
 public sealed class WalDamageTests

@@ -1,9 +1,10 @@
+using Quorate.Checking.Disk;
 using Quorate.Core;
-using Quorate.Simulation.Disk;
+using Quorate.Fixtures;
 using Quorate.Storage.Wal;
 using Xunit;
 
-namespace Quorate.Tests.Storage.Wal;
+namespace Quorate.Engine.Tests.Storage.Wal;
 
 /// <summary>A log opens on a disk without a free byte, as often as it is asked to, and keeps its promises.</summary>
 public class WalFullDiskTests

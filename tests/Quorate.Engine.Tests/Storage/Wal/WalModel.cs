@@ -3,7 +3,7 @@ using System.Text;
 using Quorate.Core;
 using Quorate.Storage.Wal;
 
-namespace Quorate.Tests.Storage.Wal;
+namespace Quorate.Engine.Tests.Storage.Wal;
 
 /// <summary>What a log must hold, kept in the simplest way; it also builds the batches, so that both see the same records.</summary>
 internal sealed class WalModel

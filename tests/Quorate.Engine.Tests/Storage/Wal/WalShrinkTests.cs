@@ -1,9 +1,9 @@
+using Quorate.Checking.Disk;
 using Quorate.Core;
-using Quorate.Simulation.Disk;
 using Quorate.Storage.Wal;
 using Xunit;
 
-namespace Quorate.Tests.Storage.Wal;
+namespace Quorate.Engine.Tests.Storage.Wal;
 
 /// <summary>A quiet log returns its space, and keeps its promises.</summary>
 public sealed class WalShrinkTests

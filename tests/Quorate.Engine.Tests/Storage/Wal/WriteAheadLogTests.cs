@@ -1,12 +1,11 @@
+using Quorate.Checking.Disk;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Node.Files;
-using Quorate.Simulation.Disk;
 using Quorate.Storage.Wal;
-using Quorate.Tests.House;
-using Quorate.Tests.Node;
 using Xunit;
 
-namespace Quorate.Tests.Storage.Wal;
+namespace Quorate.Engine.Tests.Storage.Wal;
 
 public sealed class WriteAheadLogTests
 {

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
+using Quorate.Checking.Checkers;
 using Quorate.Core;
-using Quorate.Simulation.Checkers;
 using Xunit;
 
 namespace Quorate.Simulation.Tests.Checkers.Etcd;
@@ -28,7 +28,7 @@ public sealed class EtcdModelTests
     public void A_hundred_thousand_operations_are_checked()
     {
         List<JsonObject> lines = EtcdTraffic.Legal(1, 100_000, clients: 20, keys: 100, unknown: 1, watches: 2);
-        Simulation.Checkers.History history = EtcdTraffic.Read(lines);
+        History history = EtcdTraffic.Read(lines);
         Verdict verdict = Models.Find("etcd")!.Check(history, new CheckOptions());
         Assert.True(verdict.IsLegal, string.Join("; ", verdict.Violations.Select(v => v.Text)));
         Assert.True(verdict.Operations >= 100_000);

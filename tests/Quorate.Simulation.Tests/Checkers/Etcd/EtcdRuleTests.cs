@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Quorate.Simulation.Checkers;
+using Quorate.Checking.Checkers;
 using Xunit;
 using static Quorate.Simulation.Tests.Checkers.Etcd.Lines;
 

@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json.Nodes;
+using Quorate.Checking.Checkers;
 using Quorate.Core;
-using Quorate.Simulation.Checkers;
 
 namespace Quorate.Simulation.Tests.Checkers.Etcd;
 
@@ -39,7 +39,7 @@ internal sealed class EtcdTraffic
     }
 
     /// <summary>The lines as a history, read as from a file.</summary>
-    public static Simulation.Checkers.History Read(IEnumerable<JsonObject> lines) =>
+    public static History Read(IEnumerable<JsonObject> lines) =>
         HistoryReader.Read(new MemoryStream(Encoding.UTF8.GetBytes(string.Join('\n', lines.Select(l => l.ToJsonString())))));
 
     private void Run(int operations)

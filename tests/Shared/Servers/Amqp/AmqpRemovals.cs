@@ -2,11 +2,9 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Quorate.Amqp.Door.Wire;
 using Quorate.Amqp.Simulation;
-using Quorate.Tests.Kinds;
-using Quorate.Tests.S3;
-using static Quorate.Tests.Amqp.SampleCalls;
+using static Quorate.Fixtures.SampleCalls;
 
-namespace Quorate.Tests.Amqp;
+namespace Quorate.Fixtures;
 
 /// <summary>The ways in which messages go, over AMQP and over SQS.</summary>
 internal static class AmqpRemovals

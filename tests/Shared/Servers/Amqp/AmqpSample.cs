@@ -4,11 +4,9 @@ using Quorate.Amqp.Simulation;
 using Quorate.Client.Calls;
 using Quorate.Core;
 using Quorate.Simulation;
-using Quorate.Tests.Kinds;
-using Quorate.Tests.S3;
-using static Quorate.Tests.Amqp.SampleCalls;
+using static Quorate.Fixtures.SampleCalls;
 
-namespace Quorate.Tests.Amqp;
+namespace Quorate.Fixtures;
 
 /// <summary>
 /// Drives a keyspace of message queues over AMQP. The list is a queue, and a read consumes it without acknowledging.

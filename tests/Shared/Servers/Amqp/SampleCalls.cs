@@ -3,10 +3,9 @@ using System.Text;
 using Quorate.Amqp.Door.Wire;
 using Quorate.Amqp.Simulation;
 using Quorate.Client.Calls;
-using Quorate.Tests.Kinds;
 using Xunit;
 
-namespace Quorate.Tests.Amqp;
+namespace Quorate.Fixtures;
 
 /// <summary>The server has closed the channel or the connection with an error.</summary>
 internal sealed class AmqpClosedException(int code, string text) : IOException($"{code} {text}")

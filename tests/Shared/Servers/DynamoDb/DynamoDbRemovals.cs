@@ -1,7 +1,6 @@
-using Quorate.Tests.Kinds;
 using Xunit;
 
-namespace Quorate.Tests.DynamoDb;
+namespace Quorate.Fixtures;
 
 /// <summary>The ways in which items, stream records and stored replies go.</summary>
 internal static class DynamoDbRemovals

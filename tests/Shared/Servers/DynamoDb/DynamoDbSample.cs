@@ -5,10 +5,9 @@ using Quorate.DynamoDb.Door.Api;
 using Quorate.DynamoDb.Machine;
 using Quorate.DynamoDb.Simulation;
 using Quorate.Simulation;
-using Quorate.Tests.Kinds;
 using Xunit;
 
-namespace Quorate.Tests.DynamoDb;
+namespace Quorate.Fixtures;
 
 /// <summary>Drives a DynamoDB keyspace through one partition of a table. A large value is a batch of items.</summary>
 internal sealed class DynamoDbSample : KindSample

@@ -2,15 +2,15 @@ using System.Text;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
 using Google.Protobuf.WellKnownTypes;
+using Quorate.Admin;
 using Quorate.Client.Calls;
 using Quorate.Core;
-using Quorate.FrontDoors.Admin;
-using Quorate.FrontDoors.Etcd;
+using Quorate.Etcd.Door;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Rpc;
 using Quorate.Simulation;
-using Quorate.Tests.Kinds;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.Fixtures;
 
 /// <summary>Drives an etcd keyspace over gRPC, with a key for each value. Its verbs are the RPCs about keys.</summary>
 internal sealed class EtcdSample : KindSample

@@ -1,8 +1,7 @@
 using Quorate.Kafka.Door.Wire;
-using Quorate.Tests.Kinds;
 using Xunit;
 
-namespace Quorate.Tests.Kafka;
+namespace Quorate.Fixtures;
 
 /// <summary>The ways in which the records of a topic go.</summary>
 internal static class KafkaRemovals

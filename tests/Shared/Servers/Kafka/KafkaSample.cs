@@ -10,10 +10,9 @@ using Quorate.Kafka.Machine.Partitions;
 using Quorate.Kafka.Machine.Records;
 using Quorate.Kafka.Simulation;
 using Quorate.Simulation;
-using Quorate.Tests.Kinds;
 using Xunit;
 
-namespace Quorate.Tests.Kafka;
+namespace Quorate.Fixtures;
 
 /// <summary>Drives a Kafka keyspace through one partition, as a producer without a producer id.</summary>
 internal sealed class KafkaSample : KindSample

@@ -1,6 +1,6 @@
 using Quorate.Replication;
 
-namespace Quorate.Tests.Kinds;
+namespace Quorate.Fixtures;
 
 /// <summary>What a check needs to run on both a <see cref="KindCluster"/> and a <see cref="SimKindCluster"/>.</summary>
 internal interface IKindCluster

@@ -1,6 +1,6 @@
 using Xunit;
 
-namespace Quorate.Tests.Kinds;
+namespace Quorate.Fixtures;
 
 /// <summary>Steps that several tests of the kinds' contract share.</summary>
 internal static class KindChecks

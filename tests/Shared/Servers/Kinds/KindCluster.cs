@@ -6,10 +6,9 @@ using Quorate.Node;
 using Quorate.Replication;
 using Quorate.Settings;
 using Quorate.StateMachines.Cluster;
-using Quorate.Tests.Cli;
 using Xunit;
 
-namespace Quorate.Tests.Kinds;
+namespace Quorate.Fixtures;
 
 /// <summary>Whole servers in this process, with one keyspace for each kind and a port for it on every member.</summary>
 internal sealed partial class KindCluster(IReadOnlyList<KindSample> kinds, params string[] members)

@@ -3,12 +3,12 @@ using Google.Protobuf;
 using Quorate.Client.Calls;
 using Quorate.Core;
 using Quorate.Doors;
-using Quorate.FrontDoors.AccessKeys;
+using Quorate.Doors.AccessKeys;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Simulation;
 using Xunit;
 
-namespace Quorate.Tests.Kinds;
+namespace Quorate.Fixtures;
 
 /// <summary>What an ordinary client of a protocol concludes from the reply to a write.</summary>
 internal enum Answer

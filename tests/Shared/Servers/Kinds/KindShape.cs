@@ -1,6 +1,6 @@
 using Quorate.StateMachines;
 
-namespace Quorate.Tests.Kinds;
+namespace Quorate.Fixtures;
 
 /// <summary>One way to lay out a keyspace of a kind on the four members of a <c>ShapeCluster</c>.</summary>
 /// <param name="Kind">The kind.</param>

@@ -1,6 +1,6 @@
 using Xunit;
 
-namespace Quorate.Tests.Kinds;
+namespace Quorate.Fixtures;
 
 /// <summary>Records what the server answered to each write to one keyspace, and compares reads with that.</summary>
 internal sealed class Ledger(KindSample kind)

@@ -2,7 +2,7 @@ using Quorate.Core;
 using Quorate.Node;
 using Xunit;
 
-namespace Quorate.Tests.Kinds;
+namespace Quorate.Fixtures;
 
 /// <summary>Faults of members of a cluster in this process.</summary>
 internal static class MemberFaults

@@ -1,4 +1,4 @@
-namespace Quorate.Tests.Kinds;
+namespace Quorate.Fixtures;
 
 /// <summary>One way in which data of a kind is deleted or expires. Each function fails if the server refuses.</summary>
 /// <param name="Name">Names it in failures.</param>

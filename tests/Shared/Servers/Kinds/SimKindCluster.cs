@@ -4,7 +4,7 @@ using Quorate.Simulation;
 using Quorate.StateMachines.KeyValue;
 using Xunit;
 
-namespace Quorate.Tests.Kinds;
+namespace Quorate.Fixtures;
 
 /// <summary>
 /// The members a, b and c in the simulator, without faults, and with one keyspace of one replica for each kind. The

@@ -6,7 +6,7 @@ using Quorate.Core;
 using Quorate.Simulation;
 using StatusCode = Quorate.Client.StatusCode;
 
-namespace Quorate.Tests.Kinds;
+namespace Quorate.Fixtures;
 
 /// <summary>Replaces the socket of a <see cref="KindConnection"/> to a member of a simulated cluster.</summary>
 /// <param name="cluster">The cluster.</param>

@@ -1,7 +1,6 @@
-using Quorate.Tests.Kinds;
 using Xunit;
 
-namespace Quorate.Tests.Redis;
+namespace Quorate.Fixtures;
 
 /// <summary>The ways in which Redis data goes. In a command, # stands for a number and % for a value.</summary>
 internal static class RedisRemovals

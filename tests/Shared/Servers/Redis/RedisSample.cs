@@ -5,10 +5,9 @@ using Quorate.Core;
 using Quorate.Redis.Machine;
 using Quorate.Redis.Simulation;
 using Quorate.Simulation;
-using Quorate.Tests.Kinds;
 using Xunit;
 
-namespace Quorate.Tests.Redis;
+namespace Quorate.Fixtures;
 
 /// <summary>Drives a Redis keyspace through one list.</summary>
 internal sealed class RedisSample : KindSample

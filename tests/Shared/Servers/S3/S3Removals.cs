@@ -1,8 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
-using Quorate.Tests.Kinds;
 
-namespace Quorate.Tests.S3;
+namespace Quorate.Fixtures;
 
 /// <summary>The ways in which objects, versions and uploads go. The first value is large enough for a volume.</summary>
 internal static class S3Removals

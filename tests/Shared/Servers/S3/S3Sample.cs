@@ -6,10 +6,9 @@ using Quorate.S3.Door.Api;
 using Quorate.S3.Machine;
 using Quorate.S3.Simulation;
 using Quorate.Simulation;
-using Quorate.Tests.Kinds;
 using Xunit;
 
-namespace Quorate.Tests.S3;
+namespace Quorate.Fixtures;
 
 /// <summary>Drives an S3 keyspace through one bucket. Each value is an object, and later ones sort last.</summary>
 internal sealed class S3Sample : KindSample

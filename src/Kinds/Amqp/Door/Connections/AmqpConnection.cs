@@ -3,9 +3,9 @@ using System.Runtime.ExceptionServices;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Amqp.Door.Wire;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Metrics;
-using Quorate.FrontDoors.Sockets;
+using Quorate.Doors.Common;
+using Quorate.Doors.Metrics;
+using Quorate.Doors.Sockets;
 using Quorate.Node;
 
 namespace Quorate.Amqp.Door.Connections;

@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 using Quorate.Amqp.Machine;
-using Quorate.FrontDoors.Metrics;
+using Quorate.Doors.Metrics;
 using Quorate.Node;
 
 namespace Quorate.Amqp.Door.Connections;

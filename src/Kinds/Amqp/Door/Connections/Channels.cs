@@ -1,6 +1,6 @@
 using Quorate.Amqp.Door.Wire;
 using Quorate.Amqp.Machine;
-using Quorate.FrontDoors.Metrics;
+using Quorate.Doors.Metrics;
 
 namespace Quorate.Amqp.Door.Connections;
 

@@ -1,8 +1,8 @@
 using System.Diagnostics.CodeAnalysis;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Amqp.Door.Wire;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Metrics;
+using Quorate.Doors.Common;
+using Quorate.Doors.Metrics;
 using Quorate.Node;
 using Quorate.StateMachines.Common;
 

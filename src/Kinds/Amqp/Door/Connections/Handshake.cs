@@ -1,7 +1,7 @@
 using System.Text;
 using Quorate.Amqp.Door.Wire;
 using Quorate.Amqp.Machine;
-using Quorate.FrontDoors.Metrics;
+using Quorate.Doors.Metrics;
 using Quorate.Replication;
 
 namespace Quorate.Amqp.Door.Connections;

@@ -1,6 +1,6 @@
 using System.IO.Pipelines;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Limits;
+using Quorate.Doors.Common;
+using Quorate.Doors.Limits;
 
 namespace Quorate.Amqp.Door.Connections;
 

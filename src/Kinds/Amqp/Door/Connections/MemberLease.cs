@@ -1,6 +1,6 @@
 using Quorate.Amqp.Machine;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Common;
 using Quorate.Node;
 using Quorate.Replication;
 using Quorate.StateMachines.Common;

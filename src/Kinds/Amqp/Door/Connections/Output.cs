@@ -1,8 +1,8 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using Quorate.Amqp.Door.Wire;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Sockets;
+using Quorate.Doors.Common;
+using Quorate.Doors.Sockets;
 
 namespace Quorate.Amqp.Door.Connections;
 

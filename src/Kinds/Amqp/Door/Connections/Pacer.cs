@@ -1,4 +1,4 @@
-using Quorate.FrontDoors.Limits;
+using Quorate.Doors.Limits;
 
 namespace Quorate.Amqp.Door.Connections;
 

@@ -1,4 +1,4 @@
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Common;
 
 namespace Quorate.Amqp.Door.Connections;
 

@@ -1,5 +1,5 @@
 using System.Runtime.InteropServices;
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Common;
 
 namespace Quorate.Amqp.Door.Connections;
 

@@ -5,9 +5,9 @@ using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using Quorate.Amqp.Door.Management;
 using Quorate.Amqp.Machine;
-using Quorate.FrontDoors.Dashboard;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Kinds;
+using Quorate.Doors.Dashboard;
+using Quorate.Doors.Host;
+using Quorate.Doors.Kinds;
 using Quorate.Node;
 
 namespace Quorate.Amqp.Door.Dashboard;

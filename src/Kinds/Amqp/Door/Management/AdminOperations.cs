@@ -3,7 +3,7 @@ using System.Collections.Immutable;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using Quorate.Amqp.Door.Management.Definitions;
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Common;
 using Quorate.StateMachines.Common;
 
 namespace Quorate.Amqp.Door.Management;

@@ -5,10 +5,10 @@ using Quorate.Amqp.Door.Management;
 using Quorate.Amqp.Door.Sqs;
 using Quorate.Amqp.Door.Transactions;
 using Quorate.Amqp.Machine;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Kinds;
-using Quorate.FrontDoors.Transactions;
+using Quorate.Doors.Common;
+using Quorate.Doors.Host;
+using Quorate.Doors.Kinds;
+using Quorate.Doors.Transactions;
 using Quorate.StateMachines;
 
 namespace Quorate.Amqp.Door.Server;

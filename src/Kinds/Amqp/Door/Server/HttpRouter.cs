@@ -1,7 +1,7 @@
 using System.Text;
 using Quorate.Amqp.Door.Management;
 using Quorate.Amqp.Door.Sqs;
-using Quorate.FrontDoors.Http1;
+using Quorate.Doors.Http1;
 
 namespace Quorate.Amqp.Door.Server;
 

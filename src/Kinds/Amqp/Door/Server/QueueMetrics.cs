@@ -1,6 +1,6 @@
 using Quorate.Amqp.Machine;
 using Quorate.Core;
-using Quorate.FrontDoors.Metrics;
+using Quorate.Doors.Metrics;
 using Quorate.Raft;
 
 namespace Quorate.Amqp.Door.Server;

@@ -2,7 +2,7 @@ using System.Buffers;
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Amqp.Door.Connections;
-using Quorate.FrontDoors.Http1;
+using Quorate.Doors.Http1;
 
 namespace Quorate.Amqp.Door.Server;
 

@@ -1,9 +1,8 @@
 using System.Collections.Immutable;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Amqp.Machine;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Metrics;
+using Quorate.Doors.Host;
+using Quorate.Doors.Metrics;
 using Quorate.Node.Logging;
 
 namespace Quorate.Amqp.Door.Server;

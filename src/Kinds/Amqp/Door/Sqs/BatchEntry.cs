@@ -1,5 +1,5 @@
 using Quorate.Amqp.Machine;
-using Quorate.FrontDoors.Aws;
+using Quorate.Doors.Aws;
 
 namespace Quorate.Amqp.Door.Sqs;
 

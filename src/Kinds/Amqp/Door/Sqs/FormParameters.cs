@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Unicode;
-using Quorate.FrontDoors.Aws;
-using Quorate.FrontDoors.Http1;
+using Quorate.Doors.Aws;
+using Quorate.Doors.Http1;
 
 namespace Quorate.Amqp.Door.Sqs;
 

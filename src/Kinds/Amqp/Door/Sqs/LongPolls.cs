@@ -1,6 +1,6 @@
 using Quorate.Amqp.Machine;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Common;
 
 namespace Quorate.Amqp.Door.Sqs;
 

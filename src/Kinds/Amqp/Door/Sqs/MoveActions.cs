@@ -1,7 +1,7 @@
 using System.Globalization;
 using Quorate.Amqp.Machine;
 using Quorate.Core;
-using Quorate.FrontDoors.Aws;
+using Quorate.Doors.Aws;
 using Quorate.Replication;
 
 namespace Quorate.Amqp.Door.Sqs;

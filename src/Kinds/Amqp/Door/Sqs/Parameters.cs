@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
-using Quorate.FrontDoors.Aws;
+using Quorate.Doors.Aws;
 
 namespace Quorate.Amqp.Door.Sqs;
 

@@ -2,7 +2,7 @@ using System.Buffers.Text;
 using System.Text;
 using Quorate.Amqp.Machine;
 using Quorate.Core;
-using Quorate.FrontDoors.Aws;
+using Quorate.Doors.Aws;
 using Quorate.Replication;
 
 namespace Quorate.Amqp.Door.Sqs;

@@ -1,6 +1,6 @@
 using Quorate.Amqp.Machine;
 using Quorate.Core;
-using Quorate.FrontDoors.Aws;
+using Quorate.Doors.Aws;
 using Quorate.Replication;
 
 namespace Quorate.Amqp.Door.Sqs;

@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using Quorate.Amqp.Machine;
-using Quorate.FrontDoors.Aws;
+using Quorate.Doors.Aws;
 
 namespace Quorate.Amqp.Door.Sqs;
 

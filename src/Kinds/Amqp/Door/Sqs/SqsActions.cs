@@ -1,6 +1,6 @@
 using System.Collections.Frozen;
 using System.Collections.Immutable;
-using Quorate.FrontDoors.Aws;
+using Quorate.Doors.Aws;
 
 namespace Quorate.Amqp.Door.Sqs;
 

@@ -1,7 +1,7 @@
 using Quorate.Core;
-using Quorate.FrontDoors.Aws;
-using Quorate.FrontDoors.Http1;
-using Quorate.FrontDoors.Metrics;
+using Quorate.Doors.Aws;
+using Quorate.Doors.Http1;
+using Quorate.Doors.Metrics;
 using Quorate.Replication;
 
 namespace Quorate.Amqp.Door.Sqs;

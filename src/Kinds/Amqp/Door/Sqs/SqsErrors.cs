@@ -1,4 +1,4 @@
-using Quorate.FrontDoors.Aws;
+using Quorate.Doors.Aws;
 using Quorate.Replication;
 
 namespace Quorate.Amqp.Door.Sqs;

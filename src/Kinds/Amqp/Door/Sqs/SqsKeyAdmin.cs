@@ -1,6 +1,6 @@
 using Quorate.Amqp.Machine;
-using Quorate.FrontDoors.AccessKeys;
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.AccessKeys;
+using Quorate.Doors.Common;
 using Quorate.StateMachines.Common;
 
 namespace Quorate.Amqp.Door.Sqs;

@@ -5,8 +5,8 @@ using System.Text.Json;
 using Quorate.Amqp.Door.Sqs;
 using Quorate.Amqp.Machine;
 using Quorate.Core;
-using Quorate.FrontDoors.Traces;
-using Quorate.FrontDoors.Transactions;
+using Quorate.Doors.Traces;
+using Quorate.Doors.Transactions;
 
 namespace Quorate.Amqp.Door.Transactions;
 

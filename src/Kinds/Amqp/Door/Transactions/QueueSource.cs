@@ -5,7 +5,7 @@ using Quorate.Amqp.Door.Management;
 using Quorate.Amqp.Door.Sqs;
 using Quorate.Amqp.Machine;
 using Quorate.Core;
-using Quorate.FrontDoors.Transactions;
+using Quorate.Doors.Transactions;
 using Quorate.Replication;
 
 namespace Quorate.Amqp.Door.Transactions;

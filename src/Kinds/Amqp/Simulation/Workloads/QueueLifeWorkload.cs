@@ -1,6 +1,6 @@
+using Quorate.Checking.Disk;
 using Quorate.Core;
 using Quorate.Simulation;
-using Quorate.Simulation.Disk;
 using static Quorate.Amqp.Simulation.SimFrames;
 
 namespace Quorate.Amqp.Simulation;

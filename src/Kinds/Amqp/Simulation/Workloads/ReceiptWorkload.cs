@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using Quorate.Amqp.Machine;
+using Quorate.Checking.Disk;
 using Quorate.Core;
 using Quorate.Simulation;
 using Quorate.StateMachines.KeyValue;
@@ -49,7 +50,7 @@ internal sealed record ReceiptWorkload(string Queues, string Effects) : AmqpWork
         }));
 
         // Deduplication ids also expire during an outage, which is cheap to simulate.
-        foreach (SimNode node in cluster.Nodes) { node.Crash(Quorate.Simulation.Disk.SimCrash.LoseUnsynced); }
+        foreach (SimNode node in cluster.Nodes) { node.Crash(SimCrash.LoseUnsynced); }
         cluster.RunTo(cluster.Now + DeduplicationMicros);
         foreach (SimNode node in cluster.Nodes) { node.Start(); }
         long end = cluster.Now + (2 * DeduplicationMicros);

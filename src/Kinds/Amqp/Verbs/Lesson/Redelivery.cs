@@ -5,7 +5,7 @@ using Microsoft.AspNetCore.Http;
 using Quorate.Amqp.Machine;
 using Quorate.Cli;
 using Quorate.Client.Calls;
-using Quorate.FrontDoors.Dashboard;
+using Quorate.Doors.Dashboard;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Lab.Lessons.Trials;
 using Quorate.Lab.Processes;

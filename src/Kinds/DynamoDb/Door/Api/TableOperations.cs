@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
+using Quorate.Doors.Http1;
 using Quorate.DynamoDb.Door.Api.Items;
 using Quorate.DynamoDb.Door.Api.Tables;
 using Quorate.DynamoDb.Door.Expiry;
 using Quorate.DynamoDb.Door.Streams;
-using Quorate.FrontDoors.Http1;
 
 namespace Quorate.DynamoDb.Door.Api;
 

@@ -2,12 +2,11 @@ using System.Collections.Frozen;
 using System.Collections.Immutable;
 using System.Diagnostics;
 using System.Text;
+using Quorate.Doors.Http1;
+using Quorate.Doors.Metrics;
+using Quorate.Doors.Traces;
 using Quorate.DynamoDb.Door.Api;
 using Quorate.DynamoDb.Machine;
-using Quorate.FrontDoors.Dashboard.Reports;
-using Quorate.FrontDoors.Http1;
-using Quorate.FrontDoors.Metrics;
-using Quorate.FrontDoors.Traces;
 using Quorate.Node;
 
 namespace Quorate.DynamoDb.Door.Connections;

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.Doors.Host;
+using Quorate.Doors.Http1;
+using Quorate.Doors.Kinds;
 using Quorate.DynamoDb.Machine;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Http1;
-using Quorate.FrontDoors.Kinds;
 
 namespace Quorate.DynamoDb.Door.Connections;
 

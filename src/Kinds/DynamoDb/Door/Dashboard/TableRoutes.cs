@@ -5,11 +5,11 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
+using Quorate.Doors.Aws;
+using Quorate.Doors.Dashboard;
+using Quorate.Doors.Host;
+using Quorate.Doors.Kinds;
 using Quorate.DynamoDb.Machine;
-using Quorate.FrontDoors.Aws;
-using Quorate.FrontDoors.Dashboard;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Kinds;
 using Quorate.Node;
 
 namespace Quorate.DynamoDb.Door.Dashboard;

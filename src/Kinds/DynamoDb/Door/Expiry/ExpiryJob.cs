@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.Doors.Common;
 using Quorate.DynamoDb.Door.Sites;
 using Quorate.DynamoDb.Machine;
 using Quorate.DynamoDb.Machine.Expiry;
 using Quorate.DynamoDb.Machine.Tables;
-using Quorate.FrontDoors.Common;
 
 namespace Quorate.DynamoDb.Door.Expiry;
 

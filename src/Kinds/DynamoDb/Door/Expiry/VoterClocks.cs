@@ -1,6 +1,6 @@
 using Quorate.Core;
+using Quorate.Doors.Shards;
 using Quorate.DynamoDb.Machine;
-using Quorate.FrontDoors.Shards;
 using Quorate.Node;
 
 namespace Quorate.DynamoDb.Door.Expiry;

@@ -1,9 +1,9 @@
 using System.Net;
 using Quorate.Core;
+using Quorate.Doors.AccessKeys;
+using Quorate.Doors.Aws;
 using Quorate.DynamoDb.Machine;
 using Quorate.DynamoDb.Machine.Keys;
-using Quorate.FrontDoors.AccessKeys;
-using Quorate.FrontDoors.Aws;
 using Quorate.Node;
 using Quorate.Replication;
 using Quorate.StateMachines.Common;

@@ -1,8 +1,8 @@
 using Quorate.Core;
+using Quorate.Doors.AccessKeys;
+using Quorate.Doors.Common;
 using Quorate.DynamoDb.Machine;
 using Quorate.DynamoDb.Machine.Keys;
-using Quorate.FrontDoors.AccessKeys;
-using Quorate.FrontDoors.Common;
 using Quorate.StateMachines.Common;
 
 namespace Quorate.DynamoDb.Door.Keys;

@@ -1,7 +1,7 @@
 using Quorate.Core;
+using Quorate.Doors.Common;
 using Quorate.DynamoDb.Machine;
 using Quorate.DynamoDb.Machine.Tables;
-using Quorate.FrontDoors.Common;
 
 namespace Quorate.DynamoDb.Door.Shards;
 

@@ -1,7 +1,7 @@
 using Quorate.Core;
+using Quorate.Doors.Shards;
 using Quorate.DynamoDb.Door.Storage;
 using Quorate.DynamoDb.Machine;
-using Quorate.FrontDoors.Shards;
 using Quorate.Node;
 using Quorate.Raft;
 using Quorate.Replication;

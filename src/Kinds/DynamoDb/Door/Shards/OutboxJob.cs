@@ -1,9 +1,9 @@
 using Quorate.Core;
+using Quorate.Doors.Common;
 using Quorate.DynamoDb.Door.Storage;
 using Quorate.DynamoDb.Machine;
 using Quorate.DynamoDb.Machine.Reads;
 using Quorate.DynamoDb.Machine.Shards;
-using Quorate.FrontDoors.Common;
 using Quorate.Replication;
 
 namespace Quorate.DynamoDb.Door.Shards;

@@ -1,6 +1,6 @@
 using Quorate.Core;
+using Quorate.Doors.Metrics;
 using Quorate.DynamoDb.Machine.Shards;
-using Quorate.FrontDoors.Metrics;
 
 namespace Quorate.DynamoDb.Door.Shards;
 

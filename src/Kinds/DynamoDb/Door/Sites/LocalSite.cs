@@ -1,11 +1,11 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.Doors.Common;
 using Quorate.DynamoDb.Door.Storage;
 using Quorate.DynamoDb.Machine;
 using Quorate.DynamoDb.Machine.Reads;
 using Quorate.DynamoDb.Machine.Sites;
-using Quorate.FrontDoors.Common;
 using Quorate.Node;
 using Quorate.Raft;
 using Quorate.Replication;

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.Doors.Shards;
 using Quorate.DynamoDb.Machine;
 using Quorate.DynamoDb.Machine.Items;
 using Quorate.DynamoDb.Machine.Sites;
-using Quorate.FrontDoors.Shards;
 using Quorate.Node;
 using Quorate.Replication;
 

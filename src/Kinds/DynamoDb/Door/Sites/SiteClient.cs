@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using Quorate.Core;
+using Quorate.Doors.Shards;
 using Quorate.DynamoDb.Machine.Reads;
-using Quorate.FrontDoors.Shards;
 using Quorate.Node;
 using Quorate.Replication;
 using ReadResult = Quorate.DynamoDb.Machine.Reads.ReadResult;

@@ -1,9 +1,9 @@
 using Quorate.Core;
+using Quorate.Doors.Common;
+using Quorate.Doors.Shards;
 using Quorate.DynamoDb.Door.Shards;
 using Quorate.DynamoDb.Machine;
 using Quorate.DynamoDb.Machine.Sites;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Shards;
 using Quorate.Node;
 using Quorate.Replication;
 

@@ -1,6 +1,6 @@
 using Quorate.Core;
+using Quorate.Doors.Metrics;
 using Quorate.DynamoDb.Machine.Sites;
-using Quorate.FrontDoors.Metrics;
 using Quorate.Raft;
 
 namespace Quorate.DynamoDb.Door.Sites;

@@ -1,6 +1,6 @@
 using Quorate.Core;
+using Quorate.Doors.Shards;
 using Quorate.DynamoDb.Door.Storage;
-using Quorate.FrontDoors.Shards;
 
 namespace Quorate.DynamoDb.Door.Sites;
 

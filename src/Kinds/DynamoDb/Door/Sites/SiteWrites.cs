@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.Doors.Shards;
 using Quorate.DynamoDb.Door.Storage;
 using Quorate.DynamoDb.Machine;
 using Quorate.DynamoDb.Machine.Items;
 using Quorate.DynamoDb.Machine.Sites;
 using Quorate.DynamoDb.Machine.Transactions;
-using Quorate.FrontDoors.Shards;
 using Quorate.Replication;
 
 namespace Quorate.DynamoDb.Door.Sites;

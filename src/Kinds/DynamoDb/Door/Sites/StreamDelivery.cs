@@ -1,7 +1,7 @@
 using Quorate.Core;
+using Quorate.Doors.Common;
 using Quorate.DynamoDb.Machine;
 using Quorate.DynamoDb.Machine.Sites;
-using Quorate.FrontDoors.Common;
 using Quorate.Replication;
 
 namespace Quorate.DynamoDb.Door.Sites;

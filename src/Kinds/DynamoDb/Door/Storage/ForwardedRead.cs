@@ -1,8 +1,8 @@
 using System.IO.Pipelines;
+using Quorate.Doors.Common;
+using Quorate.Doors.Host;
 using Quorate.DynamoDb.Machine;
 using Quorate.DynamoDb.Machine.Reads;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Host;
 using Quorate.Node;
 
 namespace Quorate.DynamoDb.Door.Storage;

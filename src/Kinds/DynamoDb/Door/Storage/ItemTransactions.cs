@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using System.Text;
 using Quorate.Core;
+using Quorate.Doors.Transactions;
 using Quorate.DynamoDb.Machine;
 using Quorate.DynamoDb.Machine.Items;
 using Quorate.DynamoDb.Machine.Reads;
 using Quorate.DynamoDb.Machine.Transactions;
-using Quorate.FrontDoors.Transactions;
 using Quorate.Replication;
 using Quorate.StateMachines.Transactions;
 

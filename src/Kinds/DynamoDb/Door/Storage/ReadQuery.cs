@@ -1,9 +1,9 @@
 using Quorate.Core;
+using Quorate.Doors.Shards;
 using Quorate.DynamoDb.Machine;
 using Quorate.DynamoDb.Machine.Reads;
 using Quorate.DynamoDb.Machine.Sites;
 using Quorate.DynamoDb.Machine.Streams;
-using Quorate.FrontDoors.Shards;
 using Quorate.Replication;
 
 namespace Quorate.DynamoDb.Door.Storage;

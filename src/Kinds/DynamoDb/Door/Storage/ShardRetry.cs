@@ -1,6 +1,6 @@
 using Quorate.Core;
+using Quorate.Doors.Transactions;
 using Quorate.DynamoDb.Machine;
-using Quorate.FrontDoors.Transactions;
 using Quorate.Replication;
 
 namespace Quorate.DynamoDb.Door.Storage;

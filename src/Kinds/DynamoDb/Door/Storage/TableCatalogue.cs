@@ -1,9 +1,9 @@
 using System.Collections.Concurrent;
 using Quorate.Core;
+using Quorate.Doors.Transactions;
 using Quorate.DynamoDb.Door.Shards;
 using Quorate.DynamoDb.Machine;
 using Quorate.DynamoDb.Machine.Tables;
-using Quorate.FrontDoors.Transactions;
 using Quorate.Replication;
 
 namespace Quorate.DynamoDb.Door.Storage;

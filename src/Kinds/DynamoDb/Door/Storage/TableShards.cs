@@ -1,8 +1,8 @@
 using System.Runtime.CompilerServices;
 using Quorate.Core;
+using Quorate.Doors.Shards;
 using Quorate.DynamoDb.Machine;
 using Quorate.DynamoDb.Machine.Reads;
-using Quorate.FrontDoors.Shards;
 using Quorate.Replication;
 
 namespace Quorate.DynamoDb.Door.Storage;

@@ -1,8 +1,8 @@
 using Quorate.Core;
+using Quorate.Doors.Common;
 using Quorate.DynamoDb.Door.Shards;
 using Quorate.DynamoDb.Machine;
 using Quorate.DynamoDb.Machine.Tables;
-using Quorate.FrontDoors.Common;
 using Quorate.Replication;
 
 namespace Quorate.DynamoDb.Door.Streams;

@@ -5,6 +5,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Unicode;
 using Quorate.Core;
+using Quorate.Doors.Transactions;
 using Quorate.DynamoDb.Door.Api;
 using Quorate.DynamoDb.Door.Api.Items;
 using Quorate.DynamoDb.Door.Expressions;
@@ -16,7 +17,6 @@ using Quorate.DynamoDb.Machine.Items;
 using Quorate.DynamoDb.Machine.Tables;
 using Quorate.DynamoDb.Machine.Transactions;
 using Quorate.DynamoDb.Machine.Values;
-using Quorate.FrontDoors.Transactions;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.Transactions;
 

@@ -1,4 +1,4 @@
-using Quorate.Simulation.Checkers;
+using Quorate.Checking.Checkers;
 
 namespace Quorate.DynamoDb.Simulation;
 

@@ -1,7 +1,7 @@
+using Quorate.Checking.Disk;
 using Quorate.Core;
 using Quorate.DynamoDb.Machine;
 using Quorate.Simulation;
-using Quorate.Simulation.Disk;
 
 namespace Quorate.DynamoDb.Simulation;
 

@@ -1,5 +1,5 @@
+using Quorate.Checking.Checkers;
 using Quorate.Simulation;
-using Quorate.Simulation.Checkers;
 using static Quorate.DynamoDb.Simulation.SimJson;
 
 namespace Quorate.DynamoDb.Simulation;

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
+using Quorate.Checking.Checkers;
 using Quorate.Simulation;
-using Quorate.Simulation.Checkers;
 using static Quorate.DynamoDb.Simulation.SimJson;
 
 namespace Quorate.DynamoDb.Simulation;

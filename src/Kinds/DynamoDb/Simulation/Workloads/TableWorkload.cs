@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
+using Quorate.Checking.Checkers;
 using Quorate.Core;
 using Quorate.Simulation;
-using Quorate.Simulation.Checkers;
 using static Quorate.DynamoDb.Simulation.SimJson;
 
 namespace Quorate.DynamoDb.Simulation;

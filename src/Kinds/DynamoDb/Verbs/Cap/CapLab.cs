@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
+using Quorate.Doors.Dashboard;
 using Quorate.DynamoDb.Machine;
-using Quorate.FrontDoors.Dashboard;
 using Quorate.Lab;
 using Quorate.Lab.Processes;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json;
-using Quorate.FrontDoors.Dashboard;
+using Quorate.Doors.Dashboard;
 
 namespace Quorate.DynamoDb.Verbs.Cap;
 

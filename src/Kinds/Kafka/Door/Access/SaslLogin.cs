@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Security.Cryptography;
 using System.Text;
 using Quorate.Core;
-using Quorate.FrontDoors.Audit;
+using Quorate.Doors.Audit;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Replication;

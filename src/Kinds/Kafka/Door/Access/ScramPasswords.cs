@@ -1,5 +1,5 @@
 using System.Security.Cryptography;
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Common;
 using Quorate.Kafka.Machine.Access;
 
 namespace Quorate.Kafka.Door.Access;

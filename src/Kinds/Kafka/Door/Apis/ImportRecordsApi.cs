@@ -1,5 +1,5 @@
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Common;
 using Quorate.Kafka.Door.Batches;
 using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Machine;

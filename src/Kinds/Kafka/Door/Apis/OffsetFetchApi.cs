@@ -1,5 +1,5 @@
 using Quorate.Core;
-using Quorate.FrontDoors.Transactions;
+using Quorate.Doors.Transactions;
 using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Door.Topics;
 using Quorate.Kafka.Door.Wire;

@@ -1,8 +1,8 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Metrics;
+using Quorate.Doors.Common;
+using Quorate.Doors.Metrics;
 using Quorate.Kafka.Door.Batches;
 using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Door.Shards;

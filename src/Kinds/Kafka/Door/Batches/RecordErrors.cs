@@ -1,7 +1,7 @@
 using System.Text;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Metrics;
+using Quorate.Doors.Common;
+using Quorate.Doors.Metrics;
 using Quorate.Kafka.Door.Apis;
 using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Machine;

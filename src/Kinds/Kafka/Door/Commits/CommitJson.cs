@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
-using Quorate.FrontDoors.Transactions;
+using Quorate.Doors.Transactions;
 using Quorate.Kafka.Door.Client;
 using Quorate.Kafka.Machine.Commits;
 using Quorate.Kafka.Machine.Records;

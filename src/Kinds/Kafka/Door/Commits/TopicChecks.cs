@@ -1,5 +1,5 @@
 using Quorate.Core;
-using Quorate.FrontDoors.Transactions;
+using Quorate.Doors.Transactions;
 using Quorate.Kafka.Door.Client;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;

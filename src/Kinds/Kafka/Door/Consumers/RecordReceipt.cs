@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Quorate.Core;
-using Quorate.FrontDoors.Transactions;
+using Quorate.Doors.Transactions;
 using Quorate.Kafka.Door.Client;
 using Quorate.Kafka.Machine.Topics;
 

@@ -1,6 +1,6 @@
 using System.Net;
 using Quorate.Core;
-using Quorate.FrontDoors.Transactions;
+using Quorate.Doors.Transactions;
 using Quorate.Kafka.Door.Apis;
 using Quorate.Kafka.Door.Client;
 using Quorate.Kafka.Door.Wire;

@@ -1,6 +1,6 @@
 using System.Text;
 using Microsoft.AspNetCore.Connections;
-using Quorate.FrontDoors.Dashboard;
+using Quorate.Doors.Dashboard;
 using Quorate.Kafka.Door.Client;
 using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Door.Wire;

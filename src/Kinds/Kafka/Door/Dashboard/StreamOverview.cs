@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 using Quorate.Core;
-using Quorate.FrontDoors.Dashboard;
+using Quorate.Doors.Dashboard;
 using Quorate.Kafka.Door.Client;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Groups;

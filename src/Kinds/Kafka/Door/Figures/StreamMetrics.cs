@@ -1,6 +1,6 @@
 using System.Globalization;
 using Quorate.Core;
-using Quorate.FrontDoors.Metrics;
+using Quorate.Doors.Metrics;
 using Quorate.Raft;
 
 namespace Quorate.Kafka.Door.Figures;

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Common;
 using Quorate.Kafka.Machine;
 using Quorate.Node;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using Quorate.Core;
-using Quorate.FrontDoors.Shards;
+using Quorate.Doors.Shards;
 using Quorate.Kafka.Machine.Shards;
 using Quorate.Kafka.Machine.Transactions;
 using Quorate.Replication;

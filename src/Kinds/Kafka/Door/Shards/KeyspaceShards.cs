@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using System.Text;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Shards;
+using Quorate.Doors.Common;
+using Quorate.Doors.Shards;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Kafka.Machine.Partitions;

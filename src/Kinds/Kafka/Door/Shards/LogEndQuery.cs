@@ -1,5 +1,5 @@
 using Quorate.Core;
-using Quorate.FrontDoors.Shards;
+using Quorate.Doors.Shards;
 using Quorate.Replication;
 
 namespace Quorate.Kafka.Door.Shards;

@@ -1,6 +1,6 @@
 using System.Text;
 using Quorate.Core;
-using Quorate.FrontDoors.Shards;
+using Quorate.Doors.Shards;
 using Quorate.Kafka.Door.Topics;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Partitions;

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Text;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Common;
 using Quorate.Kafka.Machine;
 
 namespace Quorate.Kafka.Door.Wire;

@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json.Nodes;
+using Quorate.Checking.Checkers;
 using Quorate.Core;
 using Quorate.Kafka.Door.Client;
 using Quorate.Kafka.Machine.Groups;
@@ -7,7 +8,6 @@ using Quorate.Kafka.Machine.Partitions;
 using Quorate.Kafka.Machine.Records;
 using Quorate.Replication;
 using Quorate.Simulation;
-using Quorate.Simulation.Checkers;
 
 namespace Quorate.Kafka.Simulation;
 

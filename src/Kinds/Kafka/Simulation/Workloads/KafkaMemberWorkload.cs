@@ -1,9 +1,9 @@
+using Quorate.Checking.Checkers;
 using Quorate.Core;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Groups;
 using Quorate.Kafka.Machine.Topics;
 using Quorate.Simulation;
-using Quorate.Simulation.Checkers;
 
 namespace Quorate.Kafka.Simulation;
 

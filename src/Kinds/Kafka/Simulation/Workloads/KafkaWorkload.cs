@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
+using Quorate.Checking.Checkers;
 using Quorate.Core;
 using Quorate.Kafka.Machine;
 using Quorate.Simulation;
-using Quorate.Simulation.Checkers;
 
 namespace Quorate.Kafka.Simulation;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Common;
 using Quorate.Redis.Machine;
 
 namespace Quorate.Redis.Door;

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
-using Quorate.FrontDoors.Dashboard;
-using Quorate.FrontDoors.Dashboard.Keys;
+using Quorate.Doors.Dashboard;
+using Quorate.Doors.Dashboard.Keys;
 using Quorate.Redis.Machine;
 
 namespace Quorate.Redis.Door;

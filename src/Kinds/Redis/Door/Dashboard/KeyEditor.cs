@@ -1,6 +1,6 @@
 using Microsoft.AspNetCore.Http;
-using Quorate.FrontDoors.Dashboard;
-using Quorate.FrontDoors.Dashboard.Keys;
+using Quorate.Doors.Dashboard;
+using Quorate.Doors.Dashboard.Keys;
 
 namespace Quorate.Redis.Door;
 

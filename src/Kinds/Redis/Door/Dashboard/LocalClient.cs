@@ -1,8 +1,8 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using System.Text;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Dashboard;
+using Quorate.Doors.Common;
+using Quorate.Doors.Dashboard;
 
 namespace Quorate.Redis.Door;
 

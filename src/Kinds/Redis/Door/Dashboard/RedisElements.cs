@@ -2,7 +2,7 @@ using System.Collections.Frozen;
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text.Json.Nodes;
-using Quorate.FrontDoors.Dashboard.Keys;
+using Quorate.Doors.Dashboard.Keys;
 
 namespace Quorate.Redis.Door;
 

@@ -1,5 +1,5 @@
 using Microsoft.AspNetCore.Http;
-using Quorate.FrontDoors.Dashboard;
+using Quorate.Doors.Dashboard;
 
 namespace Quorate.Redis.Door;
 

@@ -1,6 +1,6 @@
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Shards;
+using Quorate.Doors.Common;
+using Quorate.Doors.Shards;
 using Quorate.Node;
 using Quorate.Redis.Machine;
 using Quorate.Replication;

@@ -1,4 +1,4 @@
-using Quorate.FrontDoors.Shards;
+using Quorate.Doors.Shards;
 using Quorate.Redis.Machine;
 
 namespace Quorate.Redis.Door;

@@ -1,6 +1,6 @@
 using System.Text;
 using Quorate.Core;
-using Quorate.FrontDoors.Shards;
+using Quorate.Doors.Shards;
 using Quorate.Node;
 using Quorate.Redis.Machine;
 using Quorate.Replication;

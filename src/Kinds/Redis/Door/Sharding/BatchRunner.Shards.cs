@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Runtime.InteropServices;
 using Quorate.Core;
-using Quorate.FrontDoors.Transactions;
+using Quorate.Doors.Transactions;
 using Quorate.Node;
 using Quorate.Redis.Machine;
 using Quorate.Replication;

@@ -1,4 +1,4 @@
-using Quorate.FrontDoors.Transactions;
+using Quorate.Doors.Transactions;
 using Quorate.Redis.Machine;
 
 namespace Quorate.Redis.Door;

@@ -1,5 +1,5 @@
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Common;
 using Quorate.Redis.Machine;
 using Quorate.Replication;
 using Quorate.StateMachines.Transactions;

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Text;
 using Quorate.Core;
-using Quorate.FrontDoors.Transactions;
+using Quorate.Doors.Transactions;
 using Quorate.Redis.Machine;
 using Quorate.StateMachines.Transactions;
 

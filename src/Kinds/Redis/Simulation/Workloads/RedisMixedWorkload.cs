@@ -1,6 +1,6 @@
+using Quorate.Checking.Checkers;
 using Quorate.Core;
 using Quorate.Simulation;
-using Quorate.Simulation.Checkers;
 
 namespace Quorate.Redis.Simulation;
 

@@ -1,11 +1,11 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json.Nodes;
+using Quorate.Checking.Checkers;
 using Quorate.Core;
 using Quorate.Redis.Machine;
 using Quorate.Replication;
 using Quorate.Simulation;
-using Quorate.Simulation.Checkers;
 
 namespace Quorate.Redis.Simulation;
 

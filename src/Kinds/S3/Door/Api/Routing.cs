@@ -1,4 +1,4 @@
-using Quorate.FrontDoors.Http1;
+using Quorate.Doors.Http1;
 using Quorate.S3.Door.Api.Objects;
 
 namespace Quorate.S3.Door.Api;

@@ -1,4 +1,4 @@
-using Quorate.FrontDoors.Http1;
+using Quorate.Doors.Http1;
 using Quorate.S3.Door.Api.Access;
 using Quorate.S3.Door.Api.Handlers;
 using Quorate.S3.Door.Api.Objects;

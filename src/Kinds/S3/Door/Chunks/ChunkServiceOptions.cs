@@ -1,4 +1,4 @@
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Common;
 using Quorate.Node;
 using Quorate.Replication;
 using Quorate.S3.Machine;

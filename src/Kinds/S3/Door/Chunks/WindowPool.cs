@@ -1,5 +1,5 @@
 using System.Buffers;
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Common;
 using Quorate.S3.Machine.Chunks;
 
 namespace Quorate.S3.Door.Chunks;

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using Quorate.Core;
-using Quorate.FrontDoors.Dashboard;
-using Quorate.FrontDoors.Dashboard.Reports;
+using Quorate.Doors.Dashboard;
+using Quorate.Doors.Dashboard.Reports;
 using Quorate.Node;
 using Quorate.S3.Door.Api;
 using Quorate.S3.Door.Upkeep;

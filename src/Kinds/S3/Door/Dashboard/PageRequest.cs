@@ -1,6 +1,6 @@
 using System.Text.Json;
-using Quorate.FrontDoors.Dashboard;
-using Quorate.FrontDoors.Http1;
+using Quorate.Doors.Dashboard;
+using Quorate.Doors.Http1;
 
 namespace Quorate.S3.Door.Dashboard;
 

@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Quorate.FrontDoors.Http1;
+using Quorate.Doors.Http1;
 using Quorate.S3.Door.Api.Xml;
 
 namespace Quorate.S3.Door.Forms;

@@ -1,5 +1,5 @@
 using System.Text;
-using Quorate.FrontDoors.Http1;
+using Quorate.Doors.Http1;
 
 namespace Quorate.S3.Door.Forms;
 

@@ -1,6 +1,6 @@
 using System.Buffers;
 using Microsoft.Net.Http.Headers;
-using Quorate.FrontDoors.Http1;
+using Quorate.Doors.Http1;
 
 namespace Quorate.S3.Door.Forms;
 

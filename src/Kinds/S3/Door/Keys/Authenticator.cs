@@ -1,6 +1,6 @@
 using System.Net;
-using Quorate.FrontDoors.AccessKeys;
-using Quorate.FrontDoors.Http1;
+using Quorate.Doors.AccessKeys;
+using Quorate.Doors.Http1;
 using Quorate.S3.Machine;
 using Quorate.S3.Machine.Index;
 using Quorate.StateMachines.Common;

@@ -1,6 +1,6 @@
 using Quorate.Core;
-using Quorate.FrontDoors.AccessKeys;
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.AccessKeys;
+using Quorate.Doors.Common;
 using Quorate.S3.Machine;
 using Quorate.S3.Machine.Index;
 using Quorate.StateMachines.Common;

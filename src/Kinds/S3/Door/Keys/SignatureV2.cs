@@ -2,8 +2,8 @@ using System.Collections.Frozen;
 using System.Diagnostics.CodeAnalysis;
 using System.Security.Cryptography;
 using System.Text;
-using Quorate.FrontDoors.AccessKeys;
-using Quorate.FrontDoors.Http1;
+using Quorate.Doors.AccessKeys;
+using Quorate.Doors.Http1;
 
 namespace Quorate.S3.Door.Keys;
 

@@ -1,6 +1,6 @@
 using System.Text;
-using Quorate.FrontDoors.AccessKeys;
-using Quorate.FrontDoors.Http1;
+using Quorate.Doors.AccessKeys;
+using Quorate.Doors.Http1;
 using Quorate.S3.Door.Checksums;
 
 namespace Quorate.S3.Door.Keys;

@@ -1,5 +1,5 @@
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Common;
 using Quorate.Replication;
 using Quorate.S3.Door.Upkeep;
 using Quorate.S3.Machine.Events;

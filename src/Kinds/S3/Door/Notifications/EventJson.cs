@@ -1,8 +1,8 @@
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Quorate.FrontDoors.Http1;
-using Quorate.FrontDoors.Transactions;
+using Quorate.Doors.Http1;
+using Quorate.Doors.Transactions;
 using Quorate.S3.Door.Api.Access;
 using Quorate.S3.Door.Api.Xml;
 using Quorate.S3.Machine.Events;

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Quorate.Core;
-using Quorate.FrontDoors.AccessKeys;
-using Quorate.FrontDoors.Transactions;
+using Quorate.Doors.AccessKeys;
+using Quorate.Doors.Transactions;
 using Quorate.S3.Door.Api;
 using Quorate.S3.Door.Api.Xml;
 using Quorate.S3.Machine.Events;

@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Metrics;
-using Quorate.FrontDoors.Transactions;
+using Quorate.Doors.Common;
+using Quorate.Doors.Metrics;
+using Quorate.Doors.Transactions;
 using Quorate.Node;
 using Quorate.Node.Logging;
 using Quorate.Raft;

@@ -1,6 +1,6 @@
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Transactions;
+using Quorate.Doors.Common;
+using Quorate.Doors.Transactions;
 using Quorate.Node.Logging;
 using Quorate.S3.Door.Upkeep;
 using Quorate.S3.Machine.Events;

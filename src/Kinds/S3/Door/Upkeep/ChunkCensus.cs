@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Common;
 using Quorate.Replication;
 using Quorate.S3.Machine.Bodies;
 using Quorate.S3.Machine.Index;

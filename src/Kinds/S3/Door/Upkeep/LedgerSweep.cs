@@ -1,5 +1,5 @@
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Common;
 using Quorate.Node.Logging;
 using Quorate.Replication;
 using Quorate.S3.Machine.Bodies;

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
+using Quorate.Doors.Common;
 using Quorate.S3.Machine.Bodies;
 using Quorate.S3.Machine.Index;
 using Quorate.S3.Machine.Volumes;

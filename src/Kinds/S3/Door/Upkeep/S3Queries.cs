@@ -1,5 +1,5 @@
 using Quorate.Core;
-using Quorate.FrontDoors.Shards;
+using Quorate.Doors.Shards;
 using Quorate.Node;
 using Quorate.Replication;
 using Quorate.S3.Machine;

@@ -1,5 +1,5 @@
 using Quorate.Core;
-using Quorate.FrontDoors.Metrics;
+using Quorate.Doors.Metrics;
 using Quorate.Node;
 using Quorate.Raft;
 

@@ -1,8 +1,8 @@
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Metrics;
-using Quorate.FrontDoors.Safety;
+using Quorate.Doors.Common;
+using Quorate.Doors.Host;
+using Quorate.Doors.Metrics;
+using Quorate.Doors.Safety;
 using Quorate.Node;
 using Quorate.Node.Health;
 using Quorate.Node.Logging;

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using Quorate.Core;
-using Quorate.FrontDoors.Safety;
+using Quorate.Doors.Safety;
 using Quorate.Node;
 using Quorate.S3.Machine.Volumes;
 

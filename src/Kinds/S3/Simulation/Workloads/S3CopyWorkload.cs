@@ -1,5 +1,5 @@
+using Quorate.Checking.Checkers;
 using Quorate.Simulation;
-using Quorate.Simulation.Checkers;
 
 namespace Quorate.S3.Simulation;
 

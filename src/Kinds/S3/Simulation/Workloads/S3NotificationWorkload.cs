@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json.Nodes;
+using Quorate.Checking.Checkers;
 using Quorate.Core;
 using Quorate.S3.Machine.Events;
 using Quorate.S3.Machine.Index;
 using Quorate.Simulation;
-using Quorate.Simulation.Checkers;
 
 namespace Quorate.S3.Simulation;
 

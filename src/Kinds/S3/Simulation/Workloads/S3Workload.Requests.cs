@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
+using Quorate.Checking.Checkers;
 using Quorate.Simulation;
-using Quorate.Simulation.Checkers;
 
 namespace Quorate.S3.Simulation;
 

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
+using Quorate.Checking.Checkers;
 using Quorate.Core;
 using Quorate.Simulation;
-using Quorate.Simulation.Checkers;
 
 namespace Quorate.S3.Simulation;
 

@@ -2,8 +2,8 @@ using System.Diagnostics;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using Quorate.Cli;
-using Quorate.FrontDoors.Dashboard;
-using Quorate.FrontDoors.Dashboard.Reports;
+using Quorate.Doors.Dashboard;
+using Quorate.Doors.Dashboard.Reports;
 using Quorate.Lab.Processes;
 
 namespace Quorate.Lab.Lessons.Trials;

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
-using Quorate.FrontDoors.Http1;
+using Quorate.Doors.Http1;
 using Quorate.S3.Door.Keys;
 using Quorate.S3.Machine.Index;
 

@@ -1,6 +1,6 @@
 using System.Text;
 using Quorate.Core;
-using Quorate.FrontDoors.AccessKeys;
+using Quorate.Doors.AccessKeys;
 using Quorate.S3.Machine.Index;
 using Quorate.StateMachines.Common;
 

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using Quorate.FrontDoors.AccessKeys;
+using Quorate.Doors.AccessKeys;
 using Quorate.S3.Door.Api.Objects;
 using Quorate.S3.Door.Api.Xml;
 using Quorate.S3.Door.Locks;

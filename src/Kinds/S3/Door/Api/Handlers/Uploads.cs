@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using Quorate.FrontDoors.Http1;
+using Quorate.Doors.Http1;
 using Quorate.S3.Door.Api.Access;
 using Quorate.S3.Door.Api.Objects;
 using Quorate.S3.Door.Api.Xml;

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
-using Quorate.FrontDoors.Http1;
+using Quorate.Doors.Http1;
 using Quorate.S3.Door.Api.Access;
 using Quorate.S3.Door.Lifecycle;
 using Quorate.S3.Door.Locks;

@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Globalization;
 using System.Text;
-using Quorate.FrontDoors.Http1;
+using Quorate.Doors.Http1;
 
 namespace Quorate.S3.Door.Api.Xml;
 
