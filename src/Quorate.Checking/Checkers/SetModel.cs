@@ -301,7 +301,7 @@ internal sealed class SetHistory
 
         public Violation ToViolation(string rule, string says)
         {
-            string values = Values.Count == 0 ? "" : $" {Values.Count(Values.Count, "value")}: {Values.List(Values)}.";
+            string values = Values.Count == 0 ? "" : $" {Checkers.Values.Count(Values.Count, "value")}: {Checkers.Values.List(Values)}.";
             return new(rule, says + values, _first);
         }
     }

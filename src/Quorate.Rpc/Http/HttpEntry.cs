@@ -106,10 +106,10 @@ internal sealed class HttpEntry(DoorHost host, IHttp2Server server, ConnectionLi
     private static Protocol Classify(in ReadOnlySequence<byte> bytes)
     {
         if (bytes.IsEmpty) { return Protocol.Undecided; }
-        Span<byte> first = stackalloc byte[Http2.Preface.Length];
+        Span<byte> first = stackalloc byte[Http2.Http2.Preface.Length];
         int length = (int)Math.Min(first.Length, bytes.Length);
         bytes.Slice(0, length).CopyTo(first);
-        int same = first[..length].CommonPrefixLength(Http2.Preface); // No HTTP/1.1 request can start with it.
+        int same = first[..length].CommonPrefixLength(Http2.Http2.Preface); // No HTTP/1.1 request can start with it.
         if (same == first.Length) { return Protocol.Http2; }
         if (same == length) { return Protocol.Undecided; }
 
