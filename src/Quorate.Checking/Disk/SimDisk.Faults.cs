@@ -194,7 +194,7 @@ public sealed partial class SimDisk
     {
         lock (_lock)
         {
-            var copies = new Dictionary<SimNode, SimNode>();
+            var copies = new Dictionary<Inode, Inode>();
             var copy = new SimDisk((SimDirectoryNode)_root.Copy(copies));
             copy._pendingNames.AddRange(_pendingNames.Select(change => change.Copy(copies)));
             return copy;
@@ -225,7 +225,7 @@ public sealed partial class SimDisk
             string[] parts = Parts(path);
             foreach (string part in parts[..^1])
             {
-                if (!directory.Now.TryGetValue(part, out SimNode? next)) { directory.Now[part] = next = new SimDirectoryNode(); }
+                if (!directory.Now.TryGetValue(part, out Inode? next)) { directory.Now[part] = next = new SimDirectoryNode(); }
                 directory.Durable[part] = next;
                 directory = (SimDirectoryNode)next;
             }
@@ -271,8 +271,8 @@ public sealed partial class SimDisk
         lock (_lock)
         {
             Erase();
-            foreach ((string name, SimNode node) in copy.Now) { _root.Now.Add(name, node); }
-            foreach ((string name, SimNode node) in copy.Durable) { _root.Durable.Add(name, node); }
+            foreach ((string name, Inode node) in copy.Now) { _root.Now.Add(name, node); }
+            foreach ((string name, Inode node) in copy.Durable) { _root.Durable.Add(name, node); }
         }
     }
 
@@ -301,7 +301,7 @@ public sealed partial class SimDisk
 
             void Walk(string above, SimDirectoryNode directory)
             {
-                foreach ((string name, SimNode node) in directory.Now)
+                foreach ((string name, Inode node) in directory.Now)
                 {
                     if (node is SimDirectoryNode below) { Walk($"{above}{name}/", below); }
                     else { paths.Add(above + name); }
@@ -311,7 +311,7 @@ public sealed partial class SimDisk
     }
 
     private static void Visit(
-        SimNode node, HashSet<SimNode> seen, Action<SimFileNode> onFile, Action<SimDirectoryNode>? onDirectory = null)
+        Inode node, HashSet<Inode> seen, Action<SimFileNode> onFile, Action<SimDirectoryNode>? onDirectory = null)
     {
         if (!seen.Add(node)) { return; }
         if (node is SimFileNode file)
@@ -322,7 +322,7 @@ public sealed partial class SimDisk
 
         var directory = (SimDirectoryNode)node;
         onDirectory?.Invoke(directory);
-        foreach (SimNode child in directory.Now.Values) { Visit(child, seen, onFile, onDirectory); }
+        foreach (Inode child in directory.Now.Values) { Visit(child, seen, onFile, onDirectory); }
     }
 
     private SimFileNode FileAt(string path) =>

@@ -23,7 +23,7 @@ public sealed partial class SimDisk
         }
     }
 
-    private void FailIfOpenBelow(SimNode node, string path)
+    private void FailIfOpenBelow(Inode node, string path)
     {
         if (!HasWindowsRules || node is not SimDirectoryNode) { return; }
 

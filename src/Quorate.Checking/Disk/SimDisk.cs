@@ -48,7 +48,7 @@ public sealed partial class SimDisk : IFileSystem
         {
             bool crash = Begin(mode == OpenMode.Create ? SimIoKind.Create : SimIoKind.Open, "open", path, 0);
             (SimDirectoryNode directory, string name) = Slot("open", path);
-            SimNode? found = directory.Now.GetValueOrDefault(name);
+            Inode? found = directory.Now.GetValueOrDefault(name);
             if (mode == OpenMode.Create)
             {
                 if (found is not null) { throw Refused(DiskFault.Exists, "open", path); }
@@ -95,7 +95,7 @@ public sealed partial class SimDisk : IFileSystem
             SimDirectoryNode directory = _root;
             foreach (string name in Parts(path))
             {
-                SimNode? next = directory.Now.GetValueOrDefault(name);
+                Inode? next = directory.Now.GetValueOrDefault(name);
                 if (next is null)
                 {
                     bool crash = Begin(SimIoKind.CreateDirectory, "create", path, 0);
@@ -130,7 +130,7 @@ public sealed partial class SimDisk : IFileSystem
         {
             bool crash = Begin(SimIoKind.Delete, "delete", path, 0);
             (SimDirectoryNode directory, string name) = Slot("delete", path);
-            if (!directory.Now.TryGetValue(name, out SimNode? node)) { throw Refused(DiskFault.NotFound, "delete", path); }
+            if (!directory.Now.TryGetValue(name, out Inode? node)) { throw Refused(DiskFault.NotFound, "delete", path); }
             if (node is not SimFileNode) { throw Refused(DiskFault.Failed, "delete", path, "it is a directory"); }
             Unlinking?.Invoke(path);
             Change(new NameChange(directory, name, null, "", node));
@@ -146,8 +146,8 @@ public sealed partial class SimDisk : IFileSystem
             bool crash = Begin(SimIoKind.Rename, "rename", from, 0);
             (SimDirectoryNode fromDirectory, string fromName) = Slot("rename", from);
             (SimDirectoryNode toDirectory, string toName) = Slot("rename", to);
-            SimNode node = fromDirectory.Now.GetValueOrDefault(fromName) ?? throw Refused(DiskFault.NotFound, "rename", from);
-            SimNode? replaced = toDirectory.Now.GetValueOrDefault(toName);
+            Inode node = fromDirectory.Now.GetValueOrDefault(fromName) ?? throw Refused(DiskFault.NotFound, "rename", from);
+            Inode? replaced = toDirectory.Now.GetValueOrDefault(toName);
             if (replaced == node) { return; }
             if (replaced is not null && (node is not SimFileNode || replaced is not SimFileNode))
             {
@@ -167,7 +167,7 @@ public sealed partial class SimDisk : IFileSystem
         lock (_lock)
         {
             bool crash = Begin(SimIoKind.Link, "link", added, 0);
-            SimNode? node = Find(existing);
+            Inode? node = Find(existing);
             (SimDirectoryNode directory, string name) = Slot("link", added);
             if (node is not SimFileNode) { throw Refused(DiskFault.NotFound, "link", existing); }
             if (directory.Now.ContainsKey(name)) { throw Refused(DiskFault.Exists, "link", added); }
@@ -193,7 +193,7 @@ public sealed partial class SimDisk : IFileSystem
     {
         lock (_lock)
         {
-            SimNode? node = _root;
+            Inode? node = _root;
             foreach (string name in Parts(path)) { node = (node as SimDirectoryNode)?.Durable.GetValueOrDefault(name); }
             return Find(path) is null ? null : (node as SimFileNode)?.ReadSynced();
         }
@@ -327,11 +327,11 @@ public sealed partial class SimDisk : IFileSystem
         _pendingNames.Add(change);
     }
 
-    private SimNode? Find(string path) => Find(Parts(path));
+    private Inode? Find(string path) => Find(Parts(path));
 
-    private SimNode? Find(ReadOnlySpan<string> names)
+    private Inode? Find(ReadOnlySpan<string> names)
     {
-        SimNode? node = _root;
+        Inode? node = _root;
         foreach (string name in names)
         {
             node = (node as SimDirectoryNode)?.Now.GetValueOrDefault(name);
@@ -354,7 +354,7 @@ public sealed partial class SimDisk : IFileSystem
 
     private void DeleteTree(string path, SimDirectoryNode directory)
     {
-        foreach ((string name, SimNode node) in directory.Now.ToArray())
+        foreach ((string name, Inode node) in directory.Now.ToArray())
         {
             string below = $"{path}/{name}";
             if (node is SimDirectoryNode child) { DeleteTree(below, child); }

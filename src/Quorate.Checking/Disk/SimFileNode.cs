@@ -7,7 +7,7 @@ namespace Quorate.Checking.Disk;
 /// Pages are shared between the two states until they are written again, and pages of zeros are null, so that a large
 /// zero-filled file costs nothing.
 /// </remarks>
-internal sealed class SimFileNode : SimNode
+internal sealed class SimFileNode : Inode
 {
     private const int PageBytes = 4096;
     private const int SectorBytes = 512;
@@ -166,9 +166,9 @@ internal sealed class SimFileNode : SimNode
         else if (bit / 8 < _durableLength) { FlipIn(_durable, number, bit); }
     }
 
-    public override SimNode Copy(Dictionary<SimNode, SimNode> copies)
+    public override Inode Copy(Dictionary<Inode, Inode> copies)
     {
-        if (copies.TryGetValue(this, out SimNode? done)) { return done; }
+        if (copies.TryGetValue(this, out Inode? done)) { return done; }
         var copy = new SimFileNode { Length = Length, _durableLength = _durableLength };
         copies.Add(this, copy);
         copy._durable = [.. _durable.Select(page => page is null ? null : (byte[])page.Clone())];

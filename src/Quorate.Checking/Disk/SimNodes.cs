@@ -3,34 +3,34 @@ using Quorate.Core;
 namespace Quorate.Checking.Disk;
 
 /// <summary>A file or directory, apart from its names.</summary>
-internal abstract class SimNode
+internal abstract class Inode
 {
     /// <summary>Copies it and all below it; <paramref name="copies"/> keeps two names of one file one file.</summary>
-    public abstract SimNode Copy(Dictionary<SimNode, SimNode> copies);
+    public abstract Inode Copy(Dictionary<Inode, Inode> copies);
 }
 
 /// <summary>A directory: its names as readers see them, and as a crash leaves them.</summary>
-internal sealed class SimDirectoryNode : SimNode
+internal sealed class SimDirectoryNode : Inode
 {
-    public SortedDictionary<string, SimNode> Now { get; private set; } = new(StringComparer.Ordinal);
+    public SortedDictionary<string, Inode> Now { get; private set; } = new(StringComparer.Ordinal);
 
-    public SortedDictionary<string, SimNode> Durable { get; } = new(StringComparer.Ordinal);
+    public SortedDictionary<string, Inode> Durable { get; } = new(StringComparer.Ordinal);
 
     public void ForgetPending() => Now = new(Durable, StringComparer.Ordinal);
 
-    public override SimNode Copy(Dictionary<SimNode, SimNode> copies)
+    public override Inode Copy(Dictionary<Inode, Inode> copies)
     {
-        if (copies.TryGetValue(this, out SimNode? done)) { return done; }
+        if (copies.TryGetValue(this, out Inode? done)) { return done; }
         var copy = new SimDirectoryNode();
         copies.Add(this, copy);
-        foreach ((string name, SimNode node) in Now) { copy.Now.Add(name, node.Copy(copies)); }
-        foreach ((string name, SimNode node) in Durable) { copy.Durable.Add(name, node.Copy(copies)); }
+        foreach ((string name, Inode node) in Now) { copy.Now.Add(name, node.Copy(copies)); }
+        foreach ((string name, Inode node) in Durable) { copy.Durable.Add(name, node.Copy(copies)); }
         return copy;
     }
 }
 
 /// <summary>A change of names: create and link have no From, delete has no To, a rename has both.</summary>
-internal sealed record NameChange(SimDirectoryNode? From, string FromName, SimDirectoryNode? To, string ToName, SimNode Node)
+internal sealed record NameChange(SimDirectoryNode? From, string FromName, SimDirectoryNode? To, string ToName, Inode Node)
 {
     /// <summary>
     /// Makes the chosen changes durable, in order, together with the earlier changes on the same names: a journal never
@@ -60,13 +60,13 @@ internal sealed record NameChange(SimDirectoryNode? From, string FromName, SimDi
         pending.RemoveAll(_ => kept[next++]);
     }
 
-    public void ApplyTo(Func<SimDirectoryNode, SortedDictionary<string, SimNode>> names)
+    public void ApplyTo(Func<SimDirectoryNode, SortedDictionary<string, Inode>> names)
     {
         if (From is not null) { names(From).Remove(FromName); }
         if (To is not null) { names(To)[ToName] = Node; }
     }
 
-    public NameChange Copy(Dictionary<SimNode, SimNode> copies) => new(
+    public NameChange Copy(Dictionary<Inode, Inode> copies) => new(
         (SimDirectoryNode?)From?.Copy(copies), FromName, (SimDirectoryNode?)To?.Copy(copies), ToName, Node.Copy(copies));
 }
 

@@ -1,3 +1,4 @@
+using Quorate.Core;
 using Quorate.Fixtures;
 using Quorate.Redis.Door;
 using Quorate.Redis.Machine;
@@ -10,6 +11,17 @@ namespace Quorate.Redis.Tests.Door;
 public sealed class SessionTests
 {
     private readonly RedisKeyspace _keyspace = new(NewNode(), new ShardListeners(), "cache", RedisKind.Machine.Id);
+
+    [Fact]
+    public async Task A_disk_error_does_not_make_the_database_look_empty()
+    {
+        FakeNode node = NewNode();
+        var client = new RespClient(new(node, new ShardListeners(), "cache", RedisKind.Machine.Id));
+        await client.Do("SET a 1");
+        Assert.Contains("db0:keys=1", await client.Do("INFO keyspace"), StringComparison.Ordinal);
+        node.ReadFailure = new DiskException(DiskFault.Failed, "read", "file", "EIO");
+        await Assert.ThrowsAsync<DiskException>(() => client.Do("INFO keyspace"));
+    }
 
     // Goal: the words and the consequences of Redis 7.0.15, seen there.
     [Fact]

@@ -129,6 +129,9 @@ internal sealed class FakeNode : INodeClient
     /// <summary>The keys that were looked up in its views.</summary>
     public int Lookups => Volatile.Read(ref _lookups);
 
+    /// <summary>If set, its views throw this for a lookup or a scan.</summary>
+    public IOException? ReadFailure { get; set; }
+
     /// <summary>What the last read asked for.</summary>
     public ReadLevel LastLevel { get; private set; }
 
@@ -375,6 +378,7 @@ internal sealed class FakeNode : INodeClient
         public bool TryGet(ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
         {
             Interlocked.Increment(ref node._lookups);
+            if (node.ReadFailure is { } failure) { throw failure; }
             return store.TryGet(key, out value);
         }
 
@@ -382,7 +386,8 @@ internal sealed class FakeNode : INodeClient
             ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from, out ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value) =>
             store.TryGetFirst(prefix, from, out key, out value);
 
-        public ICursor OpenCursor(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) => store.OpenCursor(lower, upper);
+        public ICursor OpenCursor(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) =>
+            node.ReadFailure is { } failure ? throw failure : store.OpenCursor(lower, upper);
 
         public void Dispose()
         {

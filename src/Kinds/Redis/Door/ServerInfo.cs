@@ -196,8 +196,12 @@ internal static class ServerInfo
         var figures = new KeyspaceFigures();
         foreach (ShardId shard in shards ?? session.Keyspace.Shards)
         {
-            var counted = await session.Keyspace.ShardClient.QueryAsync(shard, RedisQueries.Count(session.Keyspace))
+            // A client that has only closed its sending side still gets the figures of this member's shards.
+            var client = session.Keyspace.ShardClient;
+            CancellationToken stop = client.IsAway(shard) ? session.Gone : default;
+            var counted = await client.QueryAsync(shard, RedisQueries.Count(session.Keyspace), stop: stop)
                 .ConfigureAwait(false);
+            if (counted.Failure is DiskException failure) { throw failure; }
             if (counted.IsDone) { figures.Add(counted.Value.Span); }
         }
 
