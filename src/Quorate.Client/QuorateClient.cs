@@ -168,7 +168,9 @@ public sealed class QuorateClient : IDisposable
     [SuppressMessage("ApiDesign", "RS0026", Justification = "The overloads differ in the callback, as Task.Run's do.")]
     public async Task TransactAsync(Func<QuorateTransaction, Task> body, CancellationToken cancellationToken = default)
     {
-        TransactionResult result = await RunTransactionAsync(body, cancellationToken).ConfigureAwait(false);
+        ArgumentNullException.ThrowIfNull(body);
+        TransactionResult result =
+            await new TransactionRunner(Calls).RunAsync(body, cancellationToken).ConfigureAwait(false);
         if (result.Failure is { } failure) { throw failure; }
     }
 
@@ -181,7 +183,7 @@ public sealed class QuorateClient : IDisposable
         Func<QuorateTransaction, Task> body, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(body);
-        return new TransactionRunner(Calls).RunAsync(body, cancellationToken);
+        return new TransactionRunner(Calls) { AllowsAsyncVoid = true }.RunAsync(body, cancellationToken);
     }
 
     /// <summary>

@@ -130,6 +130,45 @@ public sealed class TransactionGuardTests : IDisposable
     }
 
     [Fact]
+    public async Task RunTransactionAsync_allows_an_async_void_method()
+    {
+        using QuorateClient client = Client(static _ => Null);
+        Action log = static async () => await Task.Yield();
+        Assert.True((await client.RunTransactionAsync(async _ => log())).Committed);
+    }
+
+    [Fact]
+    public async Task A_callback_keeps_the_synchronization_context_of_its_caller()
+    {
+        using QuorateClient client = Client(static _ => Null);
+        var outer = new SynchronizationContext();
+        Assert.Same(outer, await Task.Run(() =>
+        {
+            SynchronizationContext.SetSynchronizationContext(outer);
+            return client.TransactAsync(static async _ => SynchronizationContext.Current);
+        }));
+    }
+
+    [Fact]
+    public async Task A_consumer_counts_its_attempt_before_it_handles_a_record()
+    {
+        using var stop = new CancellationTokenSource();
+        var received = JsonNode.Parse(Received["200 ".Length..].Replace('\'', '"'))!;
+        received["messages"]![0]!["attempt"] = JsonNode.Parse("""{"if":[],"then":[["attempt"]]}""");
+        using QuorateClient client = Client(path => path == "/v1/messages/receive" ? $"200 {received}" : Null);
+        int requests = 0;
+        await client.ConsumeAsync(
+            MessageSource.Topic("k", "t", "g"),
+            (_, _) =>
+            {
+                requests = _servers.All.Count;
+                return stop.CancelAsync();
+            },
+            cancellationToken: stop.Token);
+        Assert.Equal(2, requests);
+    }
+
+    [Fact]
     public async Task Work_that_a_callback_cannot_have_finished_is_refused()
     {
         using QuorateClient client = Client(static _ => Null);

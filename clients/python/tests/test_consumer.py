@@ -71,6 +71,12 @@ class AgainstMock(TestCase):
         self.assertRaises(quorate.RefusedError, self.consume, [[0]], [error(403, "permission-denied")])
         self.assertEqual(["receive", "commit 0 True", "leave"], self.calls)
 
+    def test_an_attempt_is_counted_before_the_handler_runs(self) -> None:
+        message = {**record(7), "attempt": {"if": [], "then": [["attempt"]]}}
+        member = Mock(self, [(200, {"committed": True, "messages": [message]})])
+        self.assertRaises(SystemExit, connect(self, member.url).consume_topic, "t", lambda *_: sys.exit(), group="g")
+        self.assertEqual(1, sum(request.path == "/v1/transactions" for request in member.requests))
+
 
 class UnfinishedWork(TestCase):
     def test_a_late_write_ends_the_consumer(self) -> None:
@@ -199,8 +205,10 @@ class AgainstServer(TestCase):
         self.assertEqual(3, self.client.transaction(lambda tx: tx.kafka().get_offset(self.key, "python", 0)))
 
         group, handled = unique(), len(self.messages)
-        for _ in range(10):
+        for _ in range(11):  # A consumer that leaves its group has not crashed.
             self.assertRaises(SystemExit, self.client.consume_topic, "python", lambda *_: sys.exit(), group=group)
+        for _ in range(10):  # A crash leaves its attempt behind.
+            self.client.transaction(lambda tx: tx.kafka()._draft.write(["attempt", group, "python", 0]))
         self.stop.clear()
         with self.assertLogs("quorate", "ERROR") as logs:
             self.client.consume_topic("python", self.handle, group=group, stop=self.stop, max_attempts=1)

@@ -6,7 +6,6 @@ namespace Quorate.Client.Calls;
 /// </summary>
 internal sealed class CallbackContext : SynchronizationContext
 {
-    private readonly SynchronizationContext? _outer = Current;
     private volatile bool _hasEnded;
     private volatile bool _hasAsyncVoid;
 
@@ -16,15 +15,16 @@ internal sealed class CallbackContext : SynchronizationContext
     /// <summary>Starts the callback. Its continuations run where they would run without this context.</summary>
     public Task Start(Func<QuorateTransaction, Task> body, QuorateTransaction transaction)
     {
-        // A context would take precedence over the caller's own scheduler.
-        if (TaskScheduler.Current == TaskScheduler.Default) { SetSynchronizationContext(this); }
+        // A context would take precedence over the caller's own scheduler, and Blazor compares its own by identity.
+        if (Current is not null || TaskScheduler.Current != TaskScheduler.Default) { return body(transaction); }
+        SetSynchronizationContext(this);
         try
         {
             return body(transaction);
         }
         finally
         {
-            SetSynchronizationContext(_outer);
+            SetSynchronizationContext(null);
         }
     }
 
@@ -36,9 +36,7 @@ internal sealed class CallbackContext : SynchronizationContext
         if (!_hasEnded) { _hasAsyncVoid = true; }
     }
 
-    public override void Send(SendOrPostCallback d, object? state) => (_outer ?? new()).Send(d, state);
-
-    public override void Post(SendOrPostCallback d, object? state) => (_outer ?? new()).Post(one => Run(d, one), state);
+    public override void Post(SendOrPostCallback d, object? state) => base.Post(one => Run(d, one), state);
 
     private void Run(SendOrPostCallback work, object? state)
     {

@@ -21,6 +21,9 @@ internal sealed class TransactionRunner(CallPipeline calls)
     /// <summary>Gets the error if a callback returns before it has done its work, which may show only later.</summary>
     public Action<InvalidOperationException>? OnUnfinished { get; init; }
 
+    /// <summary>True if the callback may start async void methods, as released programs do.</summary>
+    public bool AllowsAsyncVoid { get; init; }
+
     /// <summary>Runs between the callback and the commit.</summary>
     public Action<QuorateTransaction>? BeforeCommit { get; init; }
 
@@ -137,7 +140,7 @@ internal sealed class TransactionRunner(CallPipeline calls)
         Task running;
         try
         {
-            running = context.Start(body, transaction);
+            running = AllowsAsyncVoid ? body(transaction) : context.Start(body, transaction);
             await running.ConfigureAwait(false);
         }
         finally

@@ -104,7 +104,7 @@ public sealed class ClientConsumerTests(ClientServer server) : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_record_that_ends_ten_consumers_moves_to_the_dead_letters()
+    public async Task A_record_moves_to_the_dead_letters_after_ten_crashes_but_not_after_ten_stops()
     {
         MessageSource source = await CreateAsync(isTopic: true);
         await SendAsync(isTopic: true, "killer", "next");
@@ -121,9 +121,12 @@ public sealed class ClientConsumerTests(ClientServer server) : IAsyncDisposable
                     life.Token.ThrowIfCancellationRequested();
                 },
                 cancellationToken: life.Token);
-            Assert.Equal(delivery, seen);
+            Assert.Equal(1, seen);
         }
 
+        // A crash leaves its attempt behind.
+        HttpConsumer crashing = HttpConsumer.OfTopic(server.Endpoint, "kafka", _name);
+        for (int i = 0; i < 10; i++) { await crashing.WriteAsync($"['attempt','{_name}','{_name}',0]"); }
         Start(source, async (one, transaction) => transaction.Redis("redis").ListRightPush(_name, one.Text));
         Assert.Equal(["next"], await AppliedAsync(1));
         Start(

@@ -117,6 +117,41 @@ public sealed class OwnedOffsetTests
         Assert.Equal(TransactionStatus.Done, Apply(expected: 9, offset: 10).Status);
     }
 
+    [Theory]
+    [InlineData(29, TransactionStatus.Invalid)]
+    [InlineData(31, TransactionStatus.Done)]
+    public void An_inherited_offset_is_trusted_after_an_hour(int minutesPerStep, TransactionStatus expected)
+    {
+        Shard.Clock += 600_000;
+        MemberClaim plain = Join();
+        AutoCommit(plain, 7);
+        _group.Leave((plain.Id, null));
+        for (int offset = 7; offset < 9; offset++)
+        {
+            Apply(offset, offset + 1);
+            _group.Pass(minutesPerStep * 60_000);
+        }
+
+        Assert.Equal(StreamError.None, AutoCommit(Assigned, 9));
+        Assert.Equal(expected, Apply(expected: 9, offset: 10).Status);
+    }
+
+    [Theory]
+    [InlineData(true, 0)]
+    [InlineData(false, 1)]
+    public void An_attempt_counts_only_if_its_consumer_vanishes(bool leaves, long expected)
+    {
+        Send(new(new MemberClaim(ConsumerReport.Joins, "a", null)) { RebalanceTimeout = 30_000, Names = ["t"] });
+        Apply(expected: -1, offset: 4);
+        Run(Step(CommitAction.Attempt, 0));
+        if (leaves) { Send(new(new MemberClaim(ConsumerReport.Leaves, "a", null))); }
+        _group.Pass(120_000);
+        Assert.Equal(GroupPhase.Empty, _group.State.Phase);
+        Assert.Equal(expected, GroupQueries.FindOffset(Shard.Store, _group.State.Number, "t", 0)!.Attempts);
+
+        void Send(ConsumerReport report) => Shard.Do(to => ConsumerHeartbeat.Write(to, GroupsHarness.Name, report));
+    }
+
     [Fact]
     public void A_transaction_that_only_reads_an_offset_leaves_it_to_its_consumer()
     {

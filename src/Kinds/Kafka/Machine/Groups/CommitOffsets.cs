@@ -15,6 +15,7 @@ public static class CommitOffsets
     /// <summary>What a consumer gets for an offset that transactions own. No client retries or rejoins.</summary>
     private const StreamError Owned = StreamError.PolicyViolation;
 
+    private const long DisputeWindow = 60 * 60 * 1000; // Automatic commits show themselves much sooner.
     private const long MostKeptFor = 100L * 365 * 24 * 60 * 60 * 1000;
 
     /// <summary>Writes the command.</summary>
@@ -68,7 +69,7 @@ public static class CommitOffsets
                     is { Writer: OffsetWriter.Transaction } owned)
             {
                 error = owned.Offset == told.Offset ? StreamError.None : Owned;
-                if (owned is { Inherited: > 0, IsDisputed: false })
+                if (owned is { Inherited: > 0, IsDisputed: false } && state.Clock - owned.InheritedAt < DisputeWindow)
                 {
                     OffsetBook.Replace(state, name, told.Topic, told.Partition, owned with { IsDisputed = true });
                 }

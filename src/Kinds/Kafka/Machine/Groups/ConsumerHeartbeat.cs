@@ -111,7 +111,11 @@ public static class ConsumerHeartbeat
         if (error != StreamError.None) { return new(error); }
         if (member!.Subscription.IsClassic) { return new(StreamError.UnknownMemberId); }
         if (epoch > 0) { return Stay(state, group, member, report); }
-        if (epoch == ConsumerReport.Leaves) { Rebalance.Remove(state, group, member); }
+        if (epoch == ConsumerReport.Leaves)
+        {
+            OffsetBook.ClearAttempts(state, group, member);
+            Rebalance.Remove(state, group, member);
+        }
         else
         {
             ConsumerProgress progress = member.Progress;

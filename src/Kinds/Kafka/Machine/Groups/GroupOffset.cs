@@ -50,7 +50,10 @@ public sealed record GroupOffset(uint Topic, long Offset, int Epoch, string Meta
     /// <summary>The consumer's commit from which the first transaction has continued; 0 if there was none.</summary>
     public long Inherited { get; init; }
 
-    /// <summary>True if a consumer has committed since then, so <see cref="Inherited"/> cannot be trusted.</summary>
+    /// <summary>When the first transaction continued from <see cref="Inherited"/>.</summary>
+    public long InheritedAt { get; init; }
+
+    /// <summary>True if a consumer has committed soon after, so <see cref="Inherited"/> cannot be trusted.</summary>
     public bool IsDisputed { get; init; }
 
     /// <summary>How many consumers have announced an attempt to apply the record at this offset.</summary>
@@ -68,6 +71,7 @@ public sealed record GroupOffset(uint Topic, long Offset, int Epoch, string Meta
             Writer = reader.Remaining > 0 ? (OffsetWriter)reader.U8() : OffsetWriter.Other,
             Member = reader.Remaining > 0 ? reader.VarInt() : 0,
             Inherited = reader.Remaining > 0 ? reader.VarInt() : 0,
+            InheritedAt = reader.Remaining > 0 ? reader.VarInt() : 0,
             IsDisputed = reader.Remaining > 0 && reader.Bool(),
             Attempts = reader.Remaining > 0 ? reader.VarInt() : 0,
         };
@@ -89,6 +93,7 @@ public sealed record GroupOffset(uint Topic, long Offset, int Epoch, string Meta
         to.U8((byte)Writer);
         to.VarInt(Member);
         to.VarInt(Inherited);
+        to.VarInt(InheritedAt);
         to.Bool(IsDisputed);
         to.VarInt(Attempts);
     }

@@ -96,7 +96,8 @@ internal static class OffsetBook
         if (writer == OffsetWriter.Transaction && known is not null)
         {
             long inherited = known.Writer == OffsetWriter.Consumer ? Math.Max(0, known.Offset) : known.Inherited;
-            offset = offset with { Inherited = inherited, IsDisputed = known.IsDisputed };
+            long since = known.Writer == OffsetWriter.Consumer ? state.Clock : known.InheritedAt;
+            offset = offset with { Inherited = inherited, InheritedAt = since, IsDisputed = known.IsDisputed };
         }
 
         Put(state, group, told.Topic, told.Partition, offset with { Pending = known?.Pending ?? 0, Use = use });
@@ -106,6 +107,19 @@ internal static class OffsetBook
     /// <summary>Replaces an offset that exists.</summary>
     public static void Replace(StreamState state, string name, string topic, int partition, GroupOffset offset) =>
         Put(state, state.Groups.Find(state.Store, name)!, topic, partition, offset);
+
+    /// <summary>Clears the attempts in the partitions of a member that leaves, since it has not crashed.</summary>
+    public static void ClearAttempts(StreamState state, Group group, GroupMember member)
+    {
+        if (state.Level < FeatureLevel.FifthRelease) { return; }
+        foreach (GroupPartition held in member.Progress.Held)
+        {
+            if (Find(state, group.Name, held.Topic, held.Index) is { Attempts: > 0 } known)
+            {
+                Put(state, group, held.Topic, held.Index, known with { Attempts = 0 });
+            }
+        }
+    }
 
     /// <summary>Keeps an offset from expiring, because a transaction relies on it to apply each record once.</summary>
     public static void Retain(StreamState state, string name, string topic, int partition)
