@@ -68,6 +68,7 @@ internal static class Seeds
         ("splits", 3200135), // A simulated door forwarded calls to a removed member forever.
         ("queues", 3200114), // After the last restart, a timer without work stored its time.
         ("sleep", 3100143), // Six clients shared one random stream, and the faults failed all their requests.
+        ("upgrades", 88), // The check expected punctual expiry under the rules of level 17.
     ];
 
     /// <summary>All of these, with their scenarios.</summary>

@@ -1,4 +1,5 @@
 using Quorate.Checking.Checkers;
+using Quorate.Core;
 using Quorate.Simulation;
 
 namespace Quorate.Redis.Simulation;
@@ -38,12 +39,16 @@ public sealed record RedisExpiryWorkload() : RedisWorkload("register")
         long millis = session.Random.Between(50, 2_000);
         HistoryOperation set = session.Begin("write", key, number);
         NoteUnanswered("write", key, session.Cluster.Now + (Math.Max(0, millis - ClockErrorMillis) * 1000));
+
+        // Below that level, a key's time stands still while its shard has no leader.
+        bool isPunctual = session.Cluster.Nodes.All(static node => node.Level >= FeatureLevel.AgreedTime);
         session.Send(
             answers =>
             {
                 if (answers[0].Fate == Fate.Done)
                 {
-                    _goneBy[key] = session.Cluster.Now + ((millis + LateMillis + ClockErrorMillis) * 1000);
+                    long goneBy = session.Cluster.Now + ((millis + LateMillis + ClockErrorMillis) * 1000);
+                    if (isPunctual) { _goneBy[key] = goneBy; }
                     session.Ok(set);
                 }
                 else { session.NotDone(set, answers[0].Fate); }
