@@ -116,7 +116,6 @@ public sealed class ReadLevelTests
             };
             request.Content.Headers.ContentType = new("application/grpc");
             if (wish is not null) { request.Headers.Add("quorate-read", wish); }
-            door.Node.Levels = [];
             using HttpResponseMessage response = await http.SendAsync(request, TestContext.Current.CancellationToken);
             await response.Content.ReadAsByteArrayAsync(TestContext.Current.CancellationToken);
             Assert.Equal(wish is null ? ["grpc-status"] : ["grpc-status", "quorate-served"], response.TrailingHeaders.Select(static header => header.Key));
@@ -147,9 +146,10 @@ public sealed class ReadLevelTests
                 Content = new StringContent("{\"key\":\"YQ==\"}", Encoding.UTF8, "application/json"),
             };
             if (wish is not null) { request.Headers.Add("quorate-read", wish); }
+            door.Node.Levels = [];
             using HttpResponseMessage response = await http.SendAsync(request, TestContext.Current.CancellationToken);
             Assert.Equal(HttpStatusCode.OK, response.StatusCode);
-            Assert.Contains(door.Node.Levels!, level => level.Kind == expected);
+            Assert.Contains(door.Node.Levels, level => level.Kind == expected);
             Assert.Equal(served, response.Headers.TryGetValues("quorate-served", out IEnumerable<string>? values) ? values.Single() : null);
         }
     }

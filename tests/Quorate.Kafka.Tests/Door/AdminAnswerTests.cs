@@ -12,8 +12,8 @@ public sealed class AdminAnswerTests : IDisposable
 {
     private const int Read = 1 << 3, Describe = 1 << 8;
 
-    private readonly KafkaDoor _door = new(clock: new FakeMemberClock(
-        new() { SkipsPausesUpTo = TimeSpan.FromSeconds(2), MaxSkippedTime = TimeSpan.MaxValue }));
+    // The clock must not skip AwaitedOffsets.MaxSilence, after which the door closes a producer's connection.
+    private readonly KafkaDoor _door = new(clock: FakeMemberClock.WithoutPauses(maxMilliseconds: 500));
 
     private readonly KafkaWire _client;
 

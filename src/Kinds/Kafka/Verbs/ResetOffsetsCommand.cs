@@ -20,7 +20,7 @@ internal sealed class ResetOffsetsCommand
 
     private readonly Option<bool> _current = new("--to-current")
     {
-        Description = "Confirm the committed offsets, so that transactions continue from them.",
+        Description = "Commit the current offsets again, so that transactions continue from them.",
     };
 
     private readonly Option<string?> _topic = new("--topic")
