@@ -126,6 +126,18 @@ public sealed class RetryTests
     }
 
     [Fact]
+    public async Task A_retry_that_was_never_sent_does_not_hide_the_answer_of_the_server()
+    {
+        using ScriptedTransport servers = new ScriptedTransport().Answers(
+            new RpcFailure(StatusCode.Unavailable, "etcdserver: no leader", wasSent: true),
+            new AttemptCanceledException(wasSent: false, new OperationCanceledException()));
+        using QuorateClient client = servers.Client(static options => options.AttemptTimeout = TimeSpan.FromHours(1));
+        UnavailableException e = await Assert.ThrowsAsync<UnavailableException>(() => client.Kv.PutAsync("k", "v"));
+        Assert.Equal(2, servers.All.Count);
+        Assert.Contains("no leader", e.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Who_cancels_is_told_whether_it_was_sent()
     {
         using var silent = new ScriptedTransport { OnCall = static (_, _) => new TaskCompletionSource<object>().Task };

@@ -168,7 +168,13 @@ internal sealed class CallPipeline(
             if (e is AttemptCanceledException)
             {
                 Endpoints.Failed(judge.Endpoint, Now);
-                last = new RpcFailure(StatusCode.DeadlineExceeded, $"{_addresses[judge.Endpoint]} did not answer in time", wasSent, e);
+
+                // A retry that the deadline stopped before it was sent must not hide what a server has answered.
+                if (wasSent || last is not { WasSent: true })
+                {
+                    string silence = $"{_addresses[judge.Endpoint]} did not answer in time";
+                    last = new RpcFailure(StatusCode.DeadlineExceeded, silence, wasSent, e);
+                }
             }
 
             return End(last ?? new RpcFailure(StatusCode.DeadlineExceeded, "nothing was tried", wasSent: false, e), isLate: true);
