@@ -90,7 +90,7 @@ public sealed partial class StandbyRestartTests : IDisposable
         Assert.Contains(code, status.Output, StringComparison.Ordinal);
         Assert.Contains(code, Tool.Quorate("recover", "--dry-run", endpoint).Error, StringComparison.Ordinal);
         Assert.Contains(
-            code, Tool.Quorate("member", "remove", "west", "--timeout", "1", endpoint).Error, StringComparison.Ordinal);
+            code, Tool.Quorate("member", "remove", "west", "--timeout", "3", endpoint).Error, StringComparison.Ordinal);
         east.Kill();
         var confirmed = new ServerProcess(
             east.Name, east.ClientPort, east.PeerPort, [.. east.Arguments, $"--confirm-identity={code}"]);

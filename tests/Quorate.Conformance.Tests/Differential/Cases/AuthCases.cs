@@ -194,9 +194,9 @@ internal static class AuthCases
             MoveLeader {"targetID":77}
             """),
         new("without a token, of the members", """
-            MemberAdd {"peerURLs":["http://127.0.9.1:1234"]}
+            MemberAdd {"peerURLs":["http://127.0.0.11:1234"]}
             MemberRemove {"ID":77}
-            MemberUpdate {"ID":77,"peerURLs":["http://127.0.9.1:1234"]}
+            MemberUpdate {"ID":77,"peerURLs":["http://127.0.0.11:1234"]}
             MemberPromote {"ID":77}
             """),
         new("without a token, maintenance", """
@@ -212,7 +212,7 @@ internal static class AuthCases
             Txn [token: nonsense] {"success":[{"request_put":{"key":"k1","value":"2"}}]}
             UserList [token: nonsense] {}
             AuthDisable [token: nonsense] {}
-            MemberAdd [token: nonsense] {"peerURLs":["http://127.0.9.1:1234"]}
+            MemberAdd [token: nonsense] {"peerURLs":["http://127.0.0.11:1234"]}
             Lock [token: nonsense] {"name":"l"}
             """),
         new("a wrong token, maintenance", """
@@ -394,9 +394,9 @@ internal static class AuthCases
             Compact [token: @token] {"revision":"r+1"}
             """),
         new("a user, members", AsUser + """
-            MemberAdd [token: @token] {"peerURLs":["http://127.0.9.1:1234"]}
+            MemberAdd [token: @token] {"peerURLs":["http://127.0.0.11:1234"]}
             MemberRemove [token: @token] {"ID":77}
-            MemberUpdate [token: @token] {"ID":77,"peerURLs":["http://127.0.9.1:1234"]}
+            MemberUpdate [token: @token] {"ID":77,"peerURLs":["http://127.0.0.11:1234"]}
             MemberPromote [token: @token] {"ID":77}
             MemberList [token: @token] {}
             """),
