@@ -42,7 +42,7 @@ internal sealed partial class EtcdService
     }
 
     /// <summary>Compacts on the server's own account.</summary>
-    /// <returns>Null if it is compacted to there now, whoever did it; else why not.</returns>
+    /// <returns>Null if this call or an earlier one has compacted that far, and otherwise the reason.</returns>
     public async ValueTask<RpcError?> CompactTo(long revision, CancellationToken stop)
     {
         var call = new RpcCall(RequireLeader: false, stop) { IsMember = true };

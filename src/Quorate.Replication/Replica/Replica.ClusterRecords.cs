@@ -20,7 +20,7 @@ internal sealed partial class Replica
     /// <summary>True while replies must wait until the first shard has followed a change of members.</summary>
     public bool HoldsReplies => _firstShard.AwaitsRemoval || _firstShard.AwaitsPromotion();
 
-    /// <summary>Proposes a step of the move. One at a time: whoever compares again finds out what has become of it.</summary>
+    /// <summary>Proposes one step of the move at a time. The caller finds its outcome in the state later.</summary>
     public void AskToMove(ReadOnlyMemory<byte> step)
     {
         if (_isMoveAsked) { return; }

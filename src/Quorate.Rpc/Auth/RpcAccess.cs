@@ -10,7 +10,8 @@ internal enum RpcAccess
     Everyone,
 
     /// <summary>
-    /// Anybody, since clients ask for it before they log in; whoever has shown to be a user if <see cref="AuthOptions.ProtectsMemberList"/> says so.
+    /// Any client may call it, because clients do so before they log in. With
+    /// <see cref="AuthOptions.ProtectsMemberList"/>, only authenticated users may.
     /// </summary>
     BeforeLogin,
 

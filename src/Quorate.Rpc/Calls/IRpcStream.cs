@@ -18,7 +18,10 @@ internal interface IRpcStream : IWakeSignal
     /// <exception cref="OperationCanceledException">The token was cancelled.</exception>
     ValueTask FlushAsync(CancellationToken stop);
 
-    /// <summary>The handler is about to end with <see cref="RpcErrors.KeyspaceNotHere"/>: another member is to go on, and is told this.</summary>
+    /// <summary>
+    /// Passes on the state from which another member resumes the stream. The handler then ends with
+    /// <see cref="RpcErrors.KeyspaceNotHere"/>.
+    /// </summary>
     void Leave(ResumableStream carried)
     {
         // Where that cannot be, the caller hears why it ends.
