@@ -50,13 +50,7 @@ echo "== selected: ${!filters[*]}"
 mkdir -p "$passes"
 [[ ${filters[*]} != *.Clients.* ]] || step "install the clients' tools" tests/clients/install.sh
 if [ ${#filters[@]} -eq 0 ] || quick_build "${!filters[@]}"; then
-  for project in "${!filters[@]}"; do
-    uses_real_time "$project" || idly run_selected "$project" &
-  done
-  for project in "${!filters[@]}"; do
-    ! uses_real_time "$project" || run_selected "$project"
-  done
-  wait
+  for project in "${!filters[@]}"; do run_selected "$project"; done
 fi
 may_run_nothing=yes finish
 exit
