@@ -57,6 +57,34 @@ public sealed class ProtocolTests : IDisposable
 
     public void Dispose() => _door.Dispose();
 
+    [Fact]
+    public void The_server_properties_name_the_cluster()
+    {
+        WireClient client = new WireClient(_door).Greet();
+        client.Flush();
+        byte[] greeting = client.ReadBytes();
+        Assert.True(greeting.AsSpan().IndexOf("cluster_nameS\0\0\0\aquorate"u8) >= 0);
+    }
+
+    [Fact]
+    public void A_returned_message_has_lost_its_blind_copies()
+    {
+        byte[] properties = [32, 0, 0, 0, 0, 9, 3, .. "BCCA"u8, 0, 0, 0, 0];
+        WireClient client = WireClient.Open(_door).Publish("missing", "a", bits: 1, properties: properties);
+        Assert.Equal([32, 0, 0, 0, 0, 0], client.Expect(Method.BasicReturn)[0].Properties);
+    }
+
+    [Fact]
+    public void A_prefetch_limit_for_each_consumer_lifts_the_global_one()
+    {
+        _door.Change(static queues => queues.Send("q", "1", "2", "3"));
+        var client = WireClient.Open(_door);
+        client.Send(Method.BasicQos, static to => to.U32(0).U16(1).Bit(true)).Consume("q")
+            .Expect(Method.BasicQosOk, Method.BasicConsumeOk, Method.BasicDeliver);
+        client.Send(Method.BasicQos, static to => to.U32(0).U16(1).Bit(false)).Flush();
+        Assert.Equal(2, client.Read().Count(static one => one.Method == Method.BasicDeliver));
+    }
+
     [Theory]
     [MemberData(nameof(Errors))]
     public void A_mistake_gets_its_error_at_once(string error)

@@ -58,6 +58,39 @@ public sealed class RoutingTests
         Assert.Equal(expected, _queues.Ready("q"));
     }
 
+    [Theory]
+    [InlineData(FeatureLevel.FifthRelease - 1, "text", "bytes")]
+    [InlineData(FeatureLevel.FifthRelease, "text bytes", "text bytes")]
+    public void A_string_header_matches_a_byte_array(int level, string forText, string forBytes)
+    {
+        _queues.Level = level;
+        (FieldTable text, FieldTable bytes) = (Table(("a", "x")), Table(("a", FieldValue.OfBinary("x"u8))));
+        Bind("amq.headers", "text", "", text);
+        Bind("amq.headers", "bytes", "", bytes);
+        _queues.Run(batch =>
+        {
+            Publish(batch, "amq.headers", "", "text", text);
+            Publish(batch, "amq.headers", "", "bytes", bytes);
+            Publish(batch, "amq.headers", "", "other", Table(("a", FieldValue.OfBinary("y"u8))));
+        });
+        Assert.Equal((forText, forBytes), (_queues.Ready("text"), _queues.Ready("bytes")));
+    }
+
+    [Fact]
+    public void The_internal_trace_exchange_appears_with_its_feature_level_and_keeps_its_bindings()
+    {
+        const string Trace = "amq.rabbitmq.trace";
+        _queues.Level = FeatureLevel.FifthRelease - 1;
+        Assert.Equal(ReplyCode.NotFound, _queues.Run(batch => batch.CheckExchange(Trace)).Code);
+        _queues.Level = FeatureLevel.FifthRelease;
+        Bind(Trace, "q", "#");
+        _queues.Reopen();
+        Assert.Equal(ReplyCode.AccessRefused, _queues.Run(batch => Publish(batch, Trace, "k", "direct")).Code);
+        _queues.Run(batch => batch.Bind("amq.fanout", Trace, "", isToExchange: true));
+        _queues.Run(batch => Publish(batch, "amq.fanout", "k", "routed"));
+        Assert.Equal("routed", _queues.Ready("q"));
+    }
+
     [Fact]
     public void A_queue_gets_a_message_once_through_a_cycle_of_exchanges()
     {

@@ -15,6 +15,9 @@ internal sealed class QueueKeyspace : KeyspaceHandle, IDisposable
     /// <summary>The version of RabbitMQ that the door reports. Clients choose their behavior by it.</summary>
     public const string RabbitMqVersion = "4.2.0";
 
+    /// <summary>The name of the cluster in the handshake and in the management API.</summary>
+    public const string ClusterName = "quorate";
+
     private readonly ConcurrentDictionary<string, QueueMeter> _meters = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<Type, Lazy<object>> _parts = new();
     private readonly LineLimiter _limiter = new(TimeSpan.FromMinutes(1));

@@ -180,7 +180,9 @@ internal sealed class Answers(Session session)
             if (!_client.Output.TryReserve(message.Properties.Bytes.Length + message.Body.Length)) { return false; }
             frames.Begin(channel.Number, Method.BasicReturn).U16(NoRoute).Short("NO_ROUTE"u8).Short(message.Exchange)
                 .Short(message.RoutingKey).End();
-            frames.Content(channel.Number, message.Properties.Bytes, message.Body);
+            MessageProperties properties = message.Properties;
+            if (properties.HasHeader("BCC"u8)) { properties = properties.With(properties.Headers.Without("BCC")); }
+            frames.Content(channel.Number, properties.Bytes, message.Body);
             _client.Output.NoteMessage();
         }
 

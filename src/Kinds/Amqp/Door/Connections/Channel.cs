@@ -62,6 +62,9 @@ internal sealed class Channel(ushort number, long id, Unacknowledged unacknowled
     /// <summary>The prefetch limit of new consumers.</summary>
     public int Prefetch { get; set; }
 
+    /// <summary>True if the client has set a prefetch limit that the channel's consumers share.</summary>
+    public bool HasGlobalPrefetch { get; set; }
+
     /// <summary>The number of its last consumer.</summary>
     public long LastConsumer { get; set; }
 

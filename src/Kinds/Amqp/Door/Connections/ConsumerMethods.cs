@@ -101,14 +101,16 @@ internal static class ConsumerMethods
     {
         if (size != 0) { throw new ProtocolException(ErrorCode.NotImplemented, $"prefetch_size!=0 ({size})"); }
         var step = new Step(Method.BasicQos, channel);
-        if (isGlobal)
+        if (!isGlobal) { channel.Prefetch = count; }
+        if (isGlobal || channel.HasGlobalPrefetch)
         {
+            // As in RabbitMQ, a limit for each consumer lifts the shared one.
             Enter(session, channel);
-            session.Batches.Add(step).LimitChannel(count);
+            session.Batches.Add(step).LimitChannel(isGlobal ? count : 0);
+            channel.HasGlobalPrefetch = isGlobal && count > 0;
             return;
         }
 
-        channel.Prefetch = count;
         session.Batches.AddLocal(step);
     }
 

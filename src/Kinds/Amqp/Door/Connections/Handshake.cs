@@ -25,6 +25,7 @@ internal sealed class Handshake(Client client)
                 "connection.blocked", "consumer_priorities", "authentication_failure_close", "per_consumer_qos",
                 "direct_reply_to",
             ]).Select(static name => (name, FieldValue.Of(true)))))),
+        ("cluster_name", FieldValue.Of(QueueKeyspace.ClusterName)),
         ("platform", FieldValue.Of($"Quorate {typeof(Handshake).Assembly.GetName().Version?.ToString(2)}")),
         ("product", FieldValue.Of("RabbitMQ")), ("version", FieldValue.Of(QueueKeyspace.RabbitMqVersion)));
 

@@ -17,7 +17,7 @@ internal static class RabbitReports
             ["product_version"] = QueueKeyspace.RabbitMqVersion,
             ["rabbitmq_version"] = QueueKeyspace.RabbitMqVersion,
             ["management_version"] = QueueKeyspace.RabbitMqVersion,
-            ["cluster_name"] = "quorate",
+            ["cluster_name"] = QueueKeyspace.ClusterName,
             ["disable_stats"] = false,
             ["rates_mode"] = "none",
             ["default_queue_type"] = "classic",

@@ -26,7 +26,7 @@ public static class QueueQueries
 
     /// <summary>Returns the exchanges of a virtual host, the built-in ones first.</summary>
     public static IEnumerable<ExchangeDefinition> Exchanges(IStoreReader view, string virtualHost) =>
-        ExchangeDefinition.BuiltIn(virtualHost)
+        ExchangeDefinition.BuiltIn(virtualHost).Append(ExchangeDefinition.Trace(virtualHost))
             .Concat(Rows.Scan(view, Rows.Named(RowKind.Exchange, virtualHost), ExchangeDefinition.Read));
 
     /// <summary>Returns a queue, or null.</summary>

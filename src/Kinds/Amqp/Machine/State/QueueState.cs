@@ -111,6 +111,7 @@ internal sealed class QueueState
     {
         ChecksServerNames = level >= ServerNamedQueues.Level;
         IsFifthRelease = level >= FeatureLevel.FifthRelease || Head.DateLead is not null;
+        Topology.ShowTrace(IsFifthRelease);
         _mayChangeSome.Clear();
         (Store, Clock, Now, Budget) = (store, clock + Head.Downtime, now, BudgetPerStep);
         (Connection, Channel, Rights, IsShort) = (null, 0, default, false);

@@ -6,7 +6,7 @@ namespace Quorate.Amqp.Machine;
 /// <summary>Checks and routes a message, and gives each of its queues a copy.</summary>
 internal sealed class Publisher(QueueState state)
 {
-    public Router Router { get; } = new();
+    public Router Router { get; } = new(state);
 
     /// <summary>How many copies the current command has made or checked.</summary>
     public long Copies { get; set; }

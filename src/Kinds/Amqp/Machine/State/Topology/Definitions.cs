@@ -48,6 +48,10 @@ public sealed record ExchangeDefinition(
             ("amq.match", "headers"), ("amq.topic", "topic"),
         }.Select(one => new ExchangeDefinition(0, virtualHost, one.Name, one.Type, Traits.Durable, default, default));
 
+    /// <summary>The exchange of RabbitMQ's tracer. Tools bind to it, and it is silent while tracing is off.</summary>
+    internal static ExchangeDefinition Trace(string virtualHost) =>
+        new(0, virtualHost, "amq.rabbitmq.trace", "topic", Traits.Durable | Traits.Internal, default, default);
+
     internal static ExchangeDefinition Read(ref ByteReader from) =>
         new(from.VarInt(), from.Text(), from.Text(), from.Text(), (Traits)from.U8(), from.Table(), from.Table());
 

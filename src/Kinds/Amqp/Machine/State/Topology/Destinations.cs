@@ -7,6 +7,9 @@ internal sealed class VirtualHost(string name)
 
     public Dictionary<string, Exchange> Exchanges { get; } = new(StringComparer.Ordinal);
 
+    /// <summary>It is among <see cref="Exchanges"/> only at the feature levels that have it.</summary>
+    public Exchange Trace => field ??= new(ExchangeDefinition.Trace(Name), this);
+
     public Dictionary<string, LiveQueue> Queues { get; } = new(StringComparer.Ordinal);
 }
 

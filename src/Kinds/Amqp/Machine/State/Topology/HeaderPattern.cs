@@ -21,16 +21,20 @@ internal sealed class HeaderPattern
     public static bool IsValid(FieldTable arguments) =>
         arguments["x-match"] is null or { Text: "all" or "any" or "all-with-x" or "any-with-x" };
 
-    public bool Matches(Dictionary<string, FieldValue> headers)
+    public bool Matches(Dictionary<string, FieldValue> headers, bool matchesBytes)
     {
         foreach ((string name, FieldValue wanted) in _fields)
         {
             // A field without a value only asks for the header to be present.
             bool matches = headers.TryGetValue(name, out FieldValue value)
-                && (wanted.Type == 'V' || wanted.IsEquivalent(value));
+                && (wanted.Type == 'V' || wanted.IsEquivalent(value) || (matchesBytes && AreSameBytes(wanted, value)));
             if (matches != _needsAll) { return matches; }
         }
 
         return _needsAll;
     }
+
+    // Some clients read a string header as a byte array, and publish it again as one.
+    private static bool AreSameBytes(FieldValue one, FieldValue other) =>
+        one.Type is 'S' or 'x' && other.Type is 'S' or 'x' && one.Data.Span.SequenceEqual(other.Data.Span);
 }

@@ -3,7 +3,7 @@ using System.Text;
 namespace Quorate.Amqp.Machine;
 
 /// <summary>Finds where a message goes. It changes no state.</summary>
-internal sealed class Router
+internal sealed class Router(QueueState state)
 {
     private readonly List<string> _keys = [];
     private readonly List<Binding> _matches = [];
@@ -68,7 +68,7 @@ internal sealed class Router
             else { _matches.AddRange(exchange.Bindings.Values); }
             foreach (Binding binding in _matches)
             {
-                if (headers is not null && !binding.Pattern.Matches(headers)) { continue; }
+                if (headers is not null && !binding.Pattern.Matches(headers, state.IsFifthRelease)) { continue; }
                 hasMatch = true;
                 Reach(binding.Destination);
             }

@@ -10,6 +10,7 @@ internal sealed class TopologyBook
     private readonly QueueState _state;
     private readonly Dictionary<string, VirtualHost> _hosts = new(StringComparer.Ordinal);
     private readonly Dictionary<long, Destination> _byId = [];
+    private bool _showsTrace = true; // Stored bindings may name it.
 
     public TopologyBook(QueueState state, IStoreReader store)
     {
@@ -42,6 +43,14 @@ internal sealed class TopologyBook
 
     public LiveQueue? Queue(long id) => Find(id) as LiveQueue;
 
+    /// <summary>Sets whether the current step knows the exchange <c>amq.rabbitmq.trace</c>.</summary>
+    public void ShowTrace(bool shows)
+    {
+        if (shows == _showsTrace) { return; }
+        _showsTrace = shows;
+        foreach (VirtualHost host in _hosts.Values) { LinkTrace(host); }
+    }
+
     public void AddHost(string name)
     {
         LinkHost(name);
@@ -59,6 +68,7 @@ internal sealed class TopologyBook
             else if (Find(exchange.Id) is not null) { Delete(exchange); }
         }
 
+        RemoveBindings(host.Trace.Bindings.Values);
         if (host.Name == QueueQueries.DefaultHost) { return; }
         _hosts.Remove(host.Name);
         Weight -= HostWeight;
@@ -201,6 +211,14 @@ internal sealed class TopologyBook
         {
             host.Exchanges[one.Name] = new(one, host);
         }
+
+        LinkTrace(host);
+    }
+
+    private void LinkTrace(VirtualHost host)
+    {
+        if (_showsTrace) { host.Exchanges[host.Trace.Definition.Name] = host.Trace; }
+        else { host.Exchanges.Remove(host.Trace.Definition.Name); }
     }
 
     private void Link(ExchangeDefinition definition)
