@@ -25,15 +25,24 @@ internal static class DumpedRows
         RowKind.Sweep => Decodes(value, Sweep.Read),
         RowKind.Memo => Decodes(value, Memos.Read),
         RowKind.Moves => Decodes(value, MoveTasks.Read),
+        RowKind.ExchangeDelays => Decodes(value, ExchangeDelays.Read),
         RowKind.AccessKey => QueueQueries.AccessKeys.IsWellFormed(key, value),
         RowKind.Agenda => key.Length >= 18 && value.IsEmpty,
         _ => key[0] < (byte)RowKind.Head, // The shared state checks its own rows.
     };
 
     public static int LevelOf(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
-        key is [(byte)RowKind.Head] && Rows.Decode(value, Head.Read).DateLead is not null
-            ? FeatureLevel.FifthRelease
-            : FeatureLevel.First;
+        NeedsFifthRelease((RowKind)key[0], value) ? FeatureLevel.FifthRelease : FeatureLevel.First;
+
+    private static bool NeedsFifthRelease(RowKind kind, ReadOnlySpan<byte> value) => kind switch
+    {
+        RowKind.Head => Rows.Decode(value, Head.Read).DateLead is not null,
+        RowKind.Counts => Rows.Decode(value, QueueCounts.Read).Traffic is not null,
+        RowKind.Ready or RowKind.Blocked or RowKind.Taken or RowKind.Delayed =>
+            Rows.Decode(value, Entry.Read).NeedsFifthRelease,
+        RowKind.ExchangeDelays => true,
+        _ => false,
+    };
 
     private static bool Decodes<T>(ReadOnlySpan<byte> value, RowReader<T> read)
     {

@@ -30,6 +30,7 @@ internal enum RowKind : byte
     Memo = 0x60,
     Moves = 0x61,
     AccessKey = 0x62,
+    ExchangeDelays = 0x68,
 }
 
 /// <summary>Decodes the value of a row.</summary>

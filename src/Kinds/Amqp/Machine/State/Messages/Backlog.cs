@@ -15,6 +15,7 @@ internal sealed class Backlog(QueueState state)
     public void Add(LiveQueue queue, in Entry entry, long delay, bool isOverLimit)
     {
         state.Change(queue.Counts).Published++;
+        QueueTraffic.Count(state, queue, Flow.Published);
         if (entry.Expiry > Entry.AtOnce) { AddExpiryTimer(entry); }
         if (entry.Group is not null && queue.Counts.Delayed > 0) { delay = Math.Max(delay, LastDelay(queue)); }
         if (isOverLimit) { state.DeadLetters.Doom(queue, entry, DeathReason.MaxLength); }
@@ -86,6 +87,7 @@ internal sealed class Backlog(QueueState state)
         if (!state.Groups.RemoveBlocked(queue, entry)) { Remove(queue, entry); }
         Drop(entry);
         queue.Counts.Acknowledged++;
+        QueueTraffic.Count(state, queue, Flow.Acknowledged);
         return true;
     }
 
@@ -142,6 +144,7 @@ internal sealed class Backlog(QueueState state)
         state.Put(Rows.Key(RowKind.Delayed, entry.Queue, entry.Position), entry with { Deadline = deadline });
         state.AddTimer(deadline, TimerKind.Delay, entry.Queue, entry.Position);
         if (state.Topology.Queue(entry.Queue) is { } queue) { state.Change(queue.Counts).Delayed++; }
+        else { ExchangeDelays.Add(state, entry); }
     }
 
     /// <summary>Removes the row of a delayed copy.</summary>
@@ -149,6 +152,7 @@ internal sealed class Backlog(QueueState state)
     {
         state.Store.Delete(Rows.Key(RowKind.Delayed, entry.Queue, entry.Position));
         if (state.Topology.Queue(entry.Queue) is { } queue) { state.Change(queue.Counts).Delayed--; }
+        else { ExchangeDelays.Remove(state, entry); }
     }
 
     public void EndDelay(long holder, long position)
@@ -207,8 +211,9 @@ internal sealed class Backlog(QueueState state)
         }
     }
 
-    private void Offer(LiveQueue queue, in Entry entry)
+    private void Offer(LiveQueue queue, Entry entry)
     {
+        if (state.IsFifthRelease) { entry = entry with { ReadyAfter = state.Now - entry.Time }; }
         if (queue.Counts.Ready == 0 && entry.Group is null && Dispatcher.NextConsumer(queue) is { } consumer)
         {
             state.Dispatcher.Assign(consumer, entry);

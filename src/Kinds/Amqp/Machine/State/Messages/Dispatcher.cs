@@ -99,11 +99,14 @@ internal sealed class Dispatcher(QueueState state)
             Channel = channel,
             Delivery = state.NextId(),
             Deliveries = entry.Deliveries + 1,
+            DeliveredAt = state.IsFifthRelease ? state.Now : 0,
             Deadline = deadline,
         };
         state.Put(taken.Receipt.Key, taken);
         if (deadline != 0) { state.AddTimer(deadline, TimerKind.Deadline, owner, channel, taken.Delivery); }
         state.Change(queue.Counts).Taken++;
+        QueueTraffic.Count(state, queue, Flow.Delivered);
+        if (taken.IsRedelivered) { QueueTraffic.Count(state, queue, Flow.Redelivered); }
         return taken;
     }
 
@@ -155,7 +158,9 @@ internal sealed class Dispatcher(QueueState state)
 
     public void Acknowledge(in Entry taken)
     {
-        if (Discard(taken) is { } queue) { queue.Counts.Acknowledged++; }
+        if (Discard(taken) is not { } queue) { return; }
+        queue.Counts.Acknowledged++;
+        QueueTraffic.Count(state, queue, Flow.Acknowledged);
     }
 
     /// <summary>Deletes a taken message, and returns its queue if that still exists.</summary>

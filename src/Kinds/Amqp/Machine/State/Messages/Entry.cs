@@ -90,6 +90,12 @@ public readonly record struct Entry
     /// <summary>The Unix time at which it was published, in milliseconds.</summary>
     public long Time { get; init; }
 
+    /// <summary>The milliseconds from <see cref="Time"/> until it was first ready in this queue.</summary>
+    public long ReadyAfter { get; init; }
+
+    /// <summary>The Unix time of its last delivery, in milliseconds; 0 if that was before feature level 26.</summary>
+    public long DeliveredAt { get; init; }
+
     /// <summary>When it expires, by the queues' time; 0 for never.</summary>
     public long Expiry { get; init; }
 
@@ -144,6 +150,9 @@ public readonly record struct Entry
     /// <summary>Why a delayed entry will become a dead letter when its timer fires.</summary>
     internal DeathReason Fate { get; init; }
 
+    /// <summary>True if its row has fields that earlier releases cannot read.</summary>
+    internal bool NeedsFifthRelease => ReadyAfter != 0 || DeliveredAt != 0;
+
     internal static long OrderOf(int priority, long position) => ((255L - priority) << PositionBits) | position;
 
     internal static Entry? Find(IStoreReader store, ReadOnlySpan<byte> key) =>
@@ -174,6 +183,8 @@ public readonly record struct Entry
             Deadline = from.VarInt(),
             Retention = from.VarInt(),
             Group = (flags & 8) != 0 ? from.Text() : null,
+            ReadyAfter = from.Remaining > 0 ? from.VarInt() : 0,
+            DeliveredAt = from.Remaining > 0 ? from.VarInt() : 0,
         };
     }
 
@@ -186,5 +197,6 @@ public readonly record struct Entry
             Position, Message, Size, Queue, Time, Expiry, Deliveries, Delivery, FirstReceived, Owner, Channel, Consumer,
             Deadline, Retention);
         if (Group is not null) { to.Text(Group); }
+        if (NeedsFifthRelease) { to.Numbers(ReadyAfter, DeliveredAt); }
     }
 }

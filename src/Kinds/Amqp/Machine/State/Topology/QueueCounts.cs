@@ -38,6 +38,9 @@ public sealed class QueueCounts : CachedRow
     /// <summary>How many of them were rejected, expired or over a limit, and had no queue to go to.</summary>
     public long Dropped { get; internal set; }
 
+    /// <summary>Its rates; null if no message has moved since feature level 26.</summary>
+    public QueueTraffic? Traffic { get; internal set; }
+
     /// <summary>The id under which the ready messages are stored. A purge gives the queue a new one.</summary>
     internal long Shelf { get; set; }
 
@@ -69,9 +72,14 @@ public sealed class QueueCounts : CachedRow
         PurgedBefore = from.VarInt(),
         LastUsed = from.VarInt(),
         ExpiryTimer = from.VarInt(),
+        Traffic = from.Remaining > 0 ? QueueTraffic.Read(ref from) : null,
     };
 
-    internal override void Write(ByteWriter to) => to.Numbers(
-        Id, Ready, ReadyDeadLetters, ReadyBytes, Taken, Delayed, Consumers, Published, Acknowledged, DeadLettered,
-        Dropped, Shelf, PurgedBefore, LastUsed, ExpiryTimer);
+    internal override void Write(ByteWriter to)
+    {
+        to.Numbers(
+            Id, Ready, ReadyDeadLetters, ReadyBytes, Taken, Delayed, Consumers, Published, Acknowledged, DeadLettered,
+            Dropped, Shelf, PurgedBefore, LastUsed, ExpiryTimer);
+        Traffic?.Write(to);
+    }
 }
