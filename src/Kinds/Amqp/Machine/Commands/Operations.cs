@@ -39,6 +39,8 @@ internal enum Op : byte
     StartMove = 64,
     CancelMove = 65,
     ChangeAccessKey = 66,
+    EvictConnection = 80,
+    RejectReceived = 81,
 }
 
 /// <summary>The table of operations. Each one reads all its arguments before it changes anything.</summary>
@@ -74,6 +76,8 @@ internal static class Operations
         Op.ChangeAccessKey => SqsQueueOperations.ChangeAccessKey(state, ref from),
         Op.Send => SqsMessageOperations.Send(state, ref from),
         Op.ReceiveMessages => SqsMessageOperations.Receive(state, ref from),
+        Op.EvictConnection => OperatorOperations.EvictConnection(state, ref from),
+        Op.RejectReceived => OperatorOperations.RejectReceived(state, ref from),
         Op.StartMove => MoveOperations.Start(state, ref from),
         Op.CancelMove => MoveOperations.Cancel(state, ref from),
         _ when state.Connection is null => Refusals.Malformed,

@@ -40,6 +40,7 @@ internal static class DumpedRows
         RowKind.Counts => Rows.Decode(value, QueueCounts.Read).Traffic is not null,
         RowKind.Ready or RowKind.Blocked or RowKind.Taken or RowKind.Delayed =>
             Rows.Decode(value, Entry.Read).NeedsFifthRelease,
+        RowKind.Connection => Rows.Decode(value, Connection.Read).Opened != 0,
         RowKind.ExchangeDelays => true,
         _ => false,
     };

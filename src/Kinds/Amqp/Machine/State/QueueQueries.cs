@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Text;
 using Quorate.Core;
 using Quorate.StateMachines.Common;
 
@@ -29,6 +30,15 @@ public static class QueueQueries
         ExchangeDefinition.BuiltIn(virtualHost).Append(ExchangeDefinition.Trace(virtualHost))
             .Concat(Rows.Scan(view, Rows.Named(RowKind.Exchange, virtualHost), ExchangeDefinition.Read));
 
+    /// <summary>Returns an exchange, or null.</summary>
+    public static ExchangeDefinition? Exchange(IStoreReader view, string virtualHost, string name) =>
+        ExchangeDefinition.BuiltIn(virtualHost).FirstOrDefault(one => one.Name == name)
+        ?? Rows.Find(view, Rows.Named(RowKind.Exchange, virtualHost, name), ExchangeDefinition.Read);
+
+    /// <summary>Returns how many messages an exchange holds back; null unless it is a delayed exchange.</summary>
+    public static long? Delayed(IStoreReader view, ExchangeDefinition exchange) =>
+        exchange.Type == Machine.Exchange.Delayed ? ExchangeDelays.Of(view, exchange.Id) : null;
+
     /// <summary>Returns a queue, or null.</summary>
     public static QueueDefinition? Queue(IStoreReader view, string virtualHost, string name) =>
         Rows.Find(view, Rows.Named(RowKind.Queue, virtualHost, name), QueueDefinition.Read);
@@ -38,6 +48,18 @@ public static class QueueQueries
         Rows.Scan(
             view, Rows.Named(RowKind.Queue, virtualHost, from), Rows.EndOf(Rows.Named(RowKind.Queue, virtualHost)),
             QueueDefinition.Read).Where(static queue => !queue.Name.StartsWith(ReplyPrefix, StringComparison.Ordinal));
+
+    /// <summary>Returns the names of those queues, without decoding their definitions.</summary>
+    public static IEnumerable<string> QueueNames(IStoreReader view, string virtualHost)
+    {
+        byte[] prefix = Rows.Named(RowKind.Queue, virtualHost);
+        using ICursor rows = view.OpenCursor(prefix, Rows.EndOf(prefix));
+        for (bool isValid = rows.SeekFirst(); isValid; isValid = rows.Next())
+        {
+            string name = Encoding.UTF8.GetString(rows.Key[prefix.Length..]);
+            if (!name.StartsWith(ReplyPrefix, StringComparison.Ordinal)) { yield return name; }
+        }
+    }
 
     /// <summary>Returns the counts of a queue, or null if it was deleted.</summary>
     public static QueueCounts? Counts(IStoreReader view, long queue) =>
@@ -92,6 +114,21 @@ public static class QueueQueries
     /// <summary>Returns the messages of a FIFO queue that wait for an earlier one of their group.</summary>
     public static IEnumerable<Entry> Blocked(IStoreReader view, QueueCounts queue) =>
         Rows.Scan(view, Rows.Key(RowKind.Blocked, queue.Shelf), Entry.Read);
+
+    /// <summary>Returns the Unix time since which the oldest ready message has waited, or null.</summary>
+    /// <remarks>It reads only the first message of each priority, and that of one blocked FIFO group.</remarks>
+    public static long? ReadySince(IStoreReader view, QueueCounts queue)
+    {
+        if (queue.Ready == 0) { return null; }
+        List<Entry> firsts = [.. Blocked(view, queue).Take(1)];
+        for (long after = 0; after < long.MaxValue && Ready(view, queue, after).Take(1).ToList() is [Entry first];)
+        {
+            firsts.Add(first);
+            after = first.Order | Entry.MaxPosition;
+        }
+
+        return firsts.Min(static entry => (long?)(entry.Time + entry.ReadyAfter));
+    }
 
     /// <summary>Reads a message by its <c>Entry.Message</c>. The result is valid as long as the view.</summary>
     public static bool TryReadMessage(IStoreReader view, long number, out Message message)

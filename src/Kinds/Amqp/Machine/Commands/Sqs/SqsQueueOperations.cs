@@ -45,7 +45,7 @@ public static class SqsQueueOperations
 
         OpResult? refusal = Guards.FindQueue(state, name, creates ? Need.Any : Need.Manage, out LiveQueue queue);
         if (refusal is { } failure && !(creates && failure.Code == ReplyCode.NotFound)) { return failure; }
-        if (creates && refusal is null) { return Compare(new(queue.Definition), changes); }
+        if (creates && refusal is null) { return Compare(new(queue.Definition), Compared(state, changes)); }
 
         QueueDefinition old = !creates ? queue.Definition : new(
             0, state.Host.Name, name, Traits.Durable, 0, state.Now, default,
@@ -84,6 +84,11 @@ public static class SqsQueueOperations
             if (value is not null) { to.Text(value); }
         }
     }
+
+    // All regions and accounts name the same queues.
+    private static FieldTable Compared(QueueState state, FieldTable attributes) => !state.IsFifthRelease ? attributes
+        : attributes.Without(SqsAttributes.RedrivePolicy + SqsAttributes.Arns)
+            .Without(SqsAttributes.RedriveAllowPolicy + SqsAttributes.Arns);
 
     private static OpResult Compare(SqsAttributes current, FieldTable wanted) =>
         wanted.Fields().Find(one => current[one.Name] != one.Value.Text).Name is not { } name

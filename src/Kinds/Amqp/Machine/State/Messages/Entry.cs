@@ -73,6 +73,8 @@ public readonly record struct Entry
     /// <summary>The <see cref="Expiry"/> of a TTL of 0.</summary>
     internal const long AtOnce = 1;
 
+    internal const long MaxPosition = (1L << PositionBits) - 1;
+
     private const int PositionBits = 55;
 
     /// <summary>The number of the stored <see cref="Machine.Message"/>.</summary>
@@ -133,7 +135,7 @@ public readonly record struct Entry
     public string? Group { get; init; }
 
     /// <summary>Its number in the order of arrival, which is unique in its queue.</summary>
-    public long Position => Order & ((1L << PositionBits) - 1);
+    public long Position => Order & MaxPosition;
 
     /// <summary>True if a client may have seen it before this delivery.</summary>
     public bool IsRedelivered => Deliveries > 1;

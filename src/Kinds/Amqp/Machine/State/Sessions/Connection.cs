@@ -60,6 +60,9 @@ public sealed class Connection : CachedRow
     /// <summary>Describes it to operators.</summary>
     public string Description { get; internal init; } = "";
 
+    /// <summary>The Unix time of its opening, in milliseconds; 0 if that was before feature level 26.</summary>
+    public long Opened { get; internal init; }
+
     /// <summary>The number of its last batch.</summary>
     public long LastBatch { get; internal set; }
 
@@ -91,6 +94,7 @@ public sealed class Connection : CachedRow
         Caller = ReadCaller(ref from),
         Description = from.Text(),
         LastReply = from.Bytes().ToArray(),
+        Opened = from.Remaining > 0 ? from.VarInt() : 0,
     };
 
     internal override void Write(ByteWriter to)
@@ -100,5 +104,6 @@ public sealed class Connection : CachedRow
         Write(to, Caller);
         to.Text(Description);
         to.Bytes(LastReply);
+        if (Opened != 0) { to.VarInt(Opened); }
     }
 }

@@ -49,6 +49,7 @@ internal sealed class SessionBook
             VirtualHost = _state.Host.Name,
             Caller = _state.Caller,
             Description = description,
+            Opened = _state.IsFifthRelease ? _state.Now : 0,
         };
         Link(_state.Change(connection));
         return connection;

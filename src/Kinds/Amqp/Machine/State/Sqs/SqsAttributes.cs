@@ -17,6 +17,9 @@ public sealed class SqsAttributes(QueueDefinition queue)
     /// <summary>Its value is <c>true</c> or empty.</summary>
     public const string FifoQueue = "FifoQueue";
 
+    /// <summary>After the name of a redrive policy, it names that policy's ARNs as the client wrote them.</summary>
+    public const string Arns = ".Arns";
+
     internal const string Retention = "MessageRetentionPeriod";
 
     private const string AttributesField = "x-sqs-attributes";
