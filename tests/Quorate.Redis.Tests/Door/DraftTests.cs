@@ -229,11 +229,11 @@ public sealed class DraftTests
 
     [Theory]
     [InlineData("INCR d", ":1 :1 :1")]
-    [InlineData("INCR b", ":1 -TRYAGAIN the script has used a key that it does not declare")]
-    public async Task A_script_that_disguises_its_call_is_refused_if_it_was_overtaken(string later, string replies)
+    [InlineData("INCR b", ":1 :1 :2")]
+    public async Task A_script_that_disguises_its_call_keeps_its_place(string later, string replies)
     {
         const string Script = "EVAL return(redis['ca'..'ll']('incr','b')) 1 a";
-        Assert.StartsWith(replies, await _client.DoTogether("INCR c", Script, later), StringComparison.Ordinal);
+        Assert.Equal(replies, await _client.DoTogether("INCR c", Script, later));
     }
 
     [Fact]
@@ -248,30 +248,13 @@ public sealed class DraftTests
     }
 
     [Fact]
-    public async Task Loaded_scripts_that_use_their_declared_keys_need_no_transaction_in_a_pipeline()
+    public async Task A_pipeline_that_changes_its_shard_once_needs_no_transaction()
     {
         string hash = (await _client.Do("SCRIPT LOAD return(redis.call('incr',KEYS[1]))")).Split(' ')[1];
         ConcurrentQueue<ReadOnlyMemory<byte>> sent = RecordProposals();
-        Assert.Equal(":1 :1 :2", await _client.DoTogether($"EVALSHA {hash} 1 a", $"EVALSHA {hash} 1 b", "INCR a"));
+        Assert.Equal(":1 :1 :2", await _client.DoTogether($"EVALSHA {hash} 1 a", $"EVALSHA {hash} 1 b", "INCR b"));
         Assert.Equal([false, false], sent.Select(static one => TransactionCommand.Is(one.Span)));
     }
-
-    [Theory]
-    [InlineData("return 1", true)]
-    [InlineData("if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call(\"DEL\", KEYS[1]) end", true)]
-    [InlineData("local key = KEYS[1]\nredis.pcall('expire', key, 5) return redis.call('time')", true)]
-    [InlineData("return redis.call('get', ARGV[1])", false)]
-    [InlineData("return redis.call('get', KEYS[1] .. ':x')", false)]
-    [InlineData("return redis.call('rename', KEYS[1], ARGV[1])", false)]
-    [InlineData("local key = KEYS[1] .. ':x' return redis.call('get', key)", false)]
-    [InlineData("local key = KEYS[1] key = 'b' return redis.call('get', key)", false)]
-    [InlineData("local key = KEYS[1] for _, key in ipairs(ARGV) do redis.call('get', key) end", false)]
-    [InlineData("KEYS[1] = 'b' return redis.call('get', KEYS[1])", false)]
-    [InlineData("local run = redis.call return run('get', 'b')", false)]
-    [InlineData("return redis.call(ARGV[1], KEYS[1])", false)]
-    [InlineData("return redis.call('dbsize')", false)]
-    public void The_text_of_a_script_shows_that_it_stays_in_its_slot(string script, bool stays) =>
-        Assert.Equal(stays, ScriptShape.UsesOnlyDeclaredKeys(System.Text.Encoding.ASCII.GetBytes(script)));
 
     [Fact]
     public async Task A_full_keyspace_refuses_only_what_Redis_refuses()

@@ -62,7 +62,7 @@ public sealed class QueryBytesTests
         all[0].Started = all[1].Started = DateTimeOffset.FromUnixTimeSeconds(1_800_000_000);
         RedisKeyspace holder = KeyspaceOn(all);
         await new RespClient(holder)
-            .DoTogether("SET a 1", "SET b 1", "RPUSH {a}list x", "XADD {a}s 1-1 f v", "SADD {a}set m");
+            .DoTogether("SET b 1", "SET a 1", "RPUSH {a}list x", "XADD {a}s 1-1 f v", "SADD {a}set m");
         all.Level = level;
         var node = new PartNode(all, holder) { Away = { new(3) }, Level = level };
 

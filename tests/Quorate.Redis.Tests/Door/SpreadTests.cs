@@ -204,7 +204,7 @@ public sealed class SpreadTests
         Assert.Equal("*2 $1 1 $1 2", await owner.Do("MGET a b"));
     }
 
-    // Goal: a group without a leader refuses what is its own, and holds up nobody else; if nobody knows what became of one part, nobody is told anything.
+    // Goal: a group without a leader refuses what is its own, and holds up nobody else; a command with an unknown outcome gets no reply.
     [Fact]
     public async Task A_group_that_fails_fails_alone()
     {
@@ -221,7 +221,7 @@ public sealed class SpreadTests
         await client.Session.TakeAsync(RespClient.Words("SET b 6"));
         await client.Session.FinishAsync();
         Assert.True(client.Session.IsClosing);
-        Assert.Equal(0, client.Session.Output.Waiting);
+        Assert.Equal("+OK\r\n".Length, client.Session.Output.Waiting);
     }
 
     // Goal: a group to which nothing was written yet refuses keys of others too. (Its state does not say which it has.)

@@ -28,19 +28,19 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
     /// <summary>The commands, or the words of one, that any thread may run over a view.</summary>
     public const int MaxBrief = 64;
 
-    private const int MaxBatchBytes = 256 * 1024;
-    private const int MaxRiding = 32; // Every replica computes these replies, so keep the number small.
-
     private readonly RedisKeyspace _keyspace = session.Keyspace;
     private readonly ByteWriter _bytes = reply.Bytes;
-    private readonly List<CommandSpec> _specs = [];
     private readonly ProposalBuffers _buffers = new() { AdmitsReply = bytes => Admits(session, bytes) };
     private readonly ReplyRoom _room = new(session.Output.Client.Replies, reply.Bytes);
+    private List<CommandSpec> _specs = [];
+    private LocalReceivers? _receivers;
     private StructureReader? _reader;
     private PollProbe? _probe;
     private CrossSlotRunner? _crossSlot;
     private EarlierCrossSlotRunner? _earlierCrossSlot;
     private bool _hasScripts;
+    private bool _hasTransactions;
+    private bool _callsUnloadedScript; // Whether only EVAL has sent a script of the batch, so that a shard may lack it.
     private bool _crossesSlots; // Whether the next command, or the transaction, has a script that needs another slot.
     private LockWait? _lockWait; // Of the command that has met a lock.
     private int _riding; // Reads among the batch's writes.
@@ -54,7 +54,7 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
     private ProposeResult? _firstWrite;
 
     /// <summary>The commands that have not run yet.</summary>
-    public CommandBatch Batch { get; } = new();
+    public CommandBatch Batch { get; private set; } = new();
 
     /// <summary>Chooses the route of <see cref="Batch"/> in a sharded keyspace.</summary>
     public BatchRouter Router { get; } = new(session);
@@ -87,6 +87,9 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
 
     private EarlierCrossSlotRunner EarlierCrossSlot => _earlierCrossSlot ??= new(session, reply);
 
+    // A cluster client's batch is scattered, which would take a transaction apart.
+    private bool IsScattered => session.IsCluster && _keyspace.Sharded is not null;
+
     /// <summary>Adds a command. False: the batch must run first.</summary>
     /// <remarks>Short reads ride along with the writes before them. Other reads take a view afterwards.</remarks>
     public bool TryAdd(CommandSpec spec, Arguments words, bool isRead)
@@ -99,24 +102,47 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
 
         // The node refuses a batch as a whole, and deletions and reads must not fail with a write that takes space.
         if (IsWriting && _keyspace.IsShortOfSpace && spec != _specs[^1]) { return false; }
-        bool ridesAlong = IsWriting && isRead && (spec.Flags & CommandFlags.Fast) != 0 && _riding < MaxRiding;
-        if ((!ridesAlong && IsWriting == isRead) || Batch.Length + words.Length > MaxBatchBytes) { return false; }
-        Batching batching = Router.Classify(spec, words);
-        if (!Router.MayJoin(batching)) { return false; }
+        RedisBudgets budgets = _keyspace.Budgets;
+        bool ridesAlong = IsWriting && isRead && (spec.Flags & CommandFlags.Fast) != 0 && _riding < budgets.RidingReads
+            && !(spec.HasAny(CommandTraits.ListsKeys) && IsScattered);
+        if ((!ridesAlong && IsWriting == isRead) || Batch.Length + words.Length > budgets.BatchBytes) { return false; }
+        if (_hasTransactions && IsScattered) { return false; }
         if (ridesAlong) { _riding++; }
-        Add(spec, words, IsWriting, batching);
+        Add(spec, words, IsWriting);
         return true;
     }
 
-    /// <summary>Adds a command, and decides whether the batch goes to the log.</summary>
-    public void Add(CommandSpec spec, Arguments words, bool isWriting) =>
-        Add(spec, words, isWriting, Router.Classify(spec, words));
+    /// <summary>True if <see cref="AddTransaction"/> may add commands of this size before the batch runs.</summary>
+    public bool HasRoomForTransaction(int bytes) => Batch.Count == 0
+        || (IsWriting && Batch.Length + bytes <= _keyspace.Budgets.BatchBytes && (_hasTransactions || !IsScattered));
 
-    private void Add(CommandSpec spec, Arguments words, bool isWriting, Batching batching)
+    /// <summary>Adds a <see cref="PipelinedTransaction"/>.</summary>
+    public void AddTransaction(CommandBatch queued)
+    {
+        _hasTransactions = true;
+        AddWrite(PipelinedTransaction.Multi);
+        queued.ForEach(AddWrite);
+        AddWrite(PipelinedTransaction.Exec);
+
+        void AddWrite(Arguments words) => Add(CommandTable.Resolve(words)!, words, isWriting: true);
+    }
+
+    /// <summary>Adds a command, and decides whether the batch goes to the log.</summary>
+    public void Add(CommandSpec spec, Arguments words, bool isWriting)
     {
         IsWriting = isWriting;
-        Router.Add(batching);
-        _hasScripts |= spec.HasAny(CommandTraits.Scripting);
+        if (spec.HasAny(CommandTraits.Scripting))
+        {
+            _hasScripts = true;
+            _callsUnloadedScript |= CrossSlotRunner.Serves(session) && CrossSlotRunner.Drafts(session)
+                && _keyspace.RecentScripts.IsUnloaded(words);
+        }
+        else if (spec.HasAny(CommandTraits.Publishes) && !_isStep && !session.AnswersForCluster)
+        {
+            bool isSharded = spec.HasAny(CommandTraits.ToShardChannel);
+            (_receivers ??= new()).Add(_specs.Count, _keyspace.Channels.CountReceivers(words[1], isSharded));
+        }
+
         _isPolling = spec.IsPoll
             ? _isPolling || _specs.Count == 0
             : _isPolling && spec.IsReadOnly && !spec.HasAny(CommandTraits.Scripting);
@@ -137,14 +163,16 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
     /// <summary>Empties the batch.</summary>
     public void Forget()
     {
-        Batch.Clear(session.Output.SmallBytes);
-        ReleaseCommand();
-        EndLockWait();
-        _specs.Clear();
-        _riding = 0;
-        (_isBrief, _isPolling, _hasScripts) = (true, false, false);
-        Router.Clear();
+        ClearBatch();
+        (_hasTransactions, _receivers) = (false, null);
     }
+
+    /// <summary>Applies <see cref="LocalReceivers"/> to the replies that are about to be sent.</summary>
+    public void CountReceivers() => _receivers?.Rewrite(reply);
+
+    /// <summary>Waits until the blocked clients that the last batch has woken have had their turn.</summary>
+    public ValueTask WaitForWokenAsync() =>
+        !HasWritten ? default : _crossSlot is null ? _keyspace.Blocked.SettleAsync() : WaitForDraftAndWokenAsync();
 
     /// <summary>Makes the next read linearizable, because it is unknown what the client has seen.</summary>
     public void ForgetSeen() => _hasUnseen = true;
@@ -200,7 +228,7 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
             {
                 string? refusal = await session.Access.ObjectionToUserAsync(shard).ConfigureAwait(false);
                 if (refusal is not null) { return RefuseUser(refusal); }
-                if (Router.CallsUnloadedScript) { await LoadScriptsAsync().ConfigureAwait(false); }
+                if (_callsUnloadedScript) { await LoadScriptsAsync().ConfigureAwait(false); }
                 Keyspace current = _keyspace.Sharded!;
                 Route route = Router.Choose(current, Batch, IsWriting, out KeyspaceGroup only);
                 if (route != Route.OneShard) { return await DispatchAsync(route, current).ConfigureAwait(false); }
@@ -275,9 +303,11 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
 
                 if (_crossesSlots)
                 {
-                    bool isKnown = await RunScriptAcrossAsync(Batch, reply, isUsedLater: null).ConfigureAwait(false);
-                    if (!isKnown || Batch.Count == 0) { return isKnown; }
+                    int count = await RunFirstAcrossAsync(hasCrossed: true).ConfigureAwait(false);
+                    if (count == 0 || count == Batch.Count) { return count > 0; }
+                    Batch.Skip(count);
                     WriteReplies();
+                    await CrossSlot.WaitForSettleAsync().ConfigureAwait(false);
                     continue;
                 }
 
@@ -287,7 +317,7 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
             }
 
             if (await _keyspace.WaitForSplitAsync(sharded, attempt).ConfigureAwait(false)) { continue; }
-            RefuseAll(CommandSlot.Elsewhere, Batch.Count);
+            RefuseAll(Refusal = CommandSlot.Elsewhere, Batch.Count);
             return true;
         }
     }
@@ -367,7 +397,7 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
         if ((answer[0] & CommandBatch.HasRead) != 0) { session.Tracking.NoteScriptRead(); }
         bool isLocked = false;
         if (isPart) { part = CommandBatch.CountIn(answer, out isLocked); }
-        else { session.Tracking.ForgetUnreadScriptKeys(); }
+        else { ForgetUnreadScriptKeys(); }
         (IsLocked, IsElsewhere) = (isLocked, isPart && part == 0 && !isLocked);
         _crossesSlots = CommandBatch.CrossesSlotsIn(answer);
         if (!isLocked || part > 0 || _crossesSlots) { EndLockWait(); }
@@ -442,6 +472,22 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
         return _keyspace.Sharded is null
             ? _keyspace.ShardClient.ProposeHereAsync(shard, _buffers, this) // This saves a lookup of the shard.
             : _keyspace.ShardClient.ProposeAsync(shard, _buffers, this);
+    }
+
+    private void ClearBatch()
+    {
+        Batch.Clear(session.Output.SmallBytes);
+        ReleaseCommand();
+        EndLockWait();
+        _specs.Clear();
+        _riding = 0;
+        (_isBrief, _isPolling, _hasScripts) = (true, false, false);
+    }
+
+    private async ValueTask WaitForDraftAndWokenAsync()
+    {
+        await CrossSlot.WaitForSettleAsync().ConfigureAwait(false);
+        await _keyspace.Blocked.SettleAsync().ConfigureAwait(false);
     }
 
     private void EndLockWait()
@@ -544,13 +590,21 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
 
     private void WriteReplies()
     {
+        CountReceivers();
         if (!session.IsMute) { session.Output.Take(_bytes); }
         _bytes.Clear(mostKept: session.Output.SmallBytes);
     }
 
     private void RefuseAll(string error, int replies)
     {
-        for (int i = 0; i < replies; i++) { reply.Error(error); }
+        bool isQueued = false;
+        for (int left = replies; left > 0; left--)
+        {
+            string? name = _hasTransactions ? _specs[^left].Name : null;
+            isQueued = name == "multi" || (isQueued && name != "exec");
+            if (isQueued) { reply.Simple(name == "multi" ? "OK"u8 : "QUEUED"u8); }
+            else { reply.Error(error); }
+        }
     }
 
     // Returns the keyspace by which the shard was chosen, if the shard has other slots by now. Then nothing was done.

@@ -49,7 +49,6 @@ internal sealed class RedisKeyspace : KeyspaceHandle
         (Counters, Pause) = (new(Time), new(Time));
         Driver = new TransactionDriver(node, Scheduler);
         CrossSlotQueue = new CrossSlotQueue(this);
-        Scripts = new ScriptRoutes(this);
         Blocked = new BlockedClients(Scheduler);
         ConsumerPolls = new ConsumerPolls(Scheduler);
         Tracking = new KeyTracking(Sessions);
@@ -77,7 +76,10 @@ internal sealed class RedisKeyspace : KeyspaceHandle
     public CrossSlotQueue CrossSlotQueue { get; }
 
     /// <summary>Remembers which scripts leave their slot.</summary>
-    public ScriptRoutes Scripts { get; }
+    public ScriptRoutes Scripts { get; } = new();
+
+    /// <summary>The sizes of the door's steps.</summary>
+    public RedisBudgets Budgets { get; init; } = RedisBudgets.Default;
 
     /// <summary>Runs the scripts of commands across slots.</summary>
     public InterpreterPool Interpreters { get; } = new();
@@ -176,6 +178,23 @@ internal sealed class RedisKeyspace : KeyspaceHandle
 
     /// <summary>True if the requests for a shard go to other members.</summary>
     public bool IsRemote(ShardId shard) => _sharded is not null && ShardClient.IsAway(shard);
+
+    /// <summary>True if writes cause keyspace events, and a client of any member may subscribe to them.</summary>
+    public bool ReportsWrites()
+    {
+        const EventKind Others = EventKind.Expired | EventKind.Evicted | EventKind.Miss;
+        if ((_events.Kinds & ~Others) == 0 || _events is { ByKey: false, ByEvent: false }) { return false; }
+        using IReadView? view = ShardClient.OpenNow(_attached);
+        try
+        {
+            return view is null || new SubscriberTable(view).HasMembers;
+        }
+        catch (CorruptFileException damage)
+        {
+            ReportDamage(damage, _attached);
+            return true;
+        }
+    }
 
     /// <summary>Says where this member's replica of a shard may have deleted keys.</summary>
     public DeletionTest DeletionsOf(ShardId shard) => _listeners.DeletionsOf(shard);

@@ -201,6 +201,8 @@ internal sealed class RedisSession
     /// <summary>True if the client gets pushed messages. Some could be lost if it moved to another member.</summary>
     public bool Listens => IsSubscribed || Tracking.Mode is not null || Keyspace.Monitors.Has(this);
 
+    private bool OwesReplies => Runner.Batch.Count > 0 || Transaction.HeldReplies > 0;
+
     /// <summary>True if CLIENT PAUSE WRITE holds a command back.</summary>
     /// <param name="spec">The command.</param>
     /// <param name="words">Its words.</param>
@@ -247,13 +249,22 @@ internal sealed class RedisSession
 
         if (Transaction.IsOpen && !spec.HasAny(CommandTraits.NeverQueued))
         {
-            return AnswerAsync(words, spoils: !Transaction.TryQueue(spec, words));
+            bool isQueued = Transaction.TryQueue(spec, words);
+            if (!isQueued || Transaction.HeldReplies == 0) { return AnswerAsync(words, spoils: !isQueued); }
+            Transaction.HeldReplies++;
+            return default;
         }
 
-        if (DoorVerbs.Find(spec) is { } verb) { return AnswerAsync(spec, verb, words); }
+        if (DoorVerbs.Find(spec) is { } verb)
+        {
+            if (spec.Name == "multi" && Transaction.TryBeginHeld()) { return default; }
+            return spec.Name == "exec" && Transaction.MayJoinBatch ? JoinBatchAsync() : AnswerAsync(spec, verb, words);
+        }
+
         if ((spec.Flags & CommandFlags.Blocking) != 0) { return _blocking.RunAsync(spec, words); }
         if (spec.HasAny(CommandTraits.ChangesUsers)) { return ChangeUsersAsync(spec, words); }
-        if (Skipped > 0 || Keyspace.Pause.IsOn || spec.HasAny(CommandTraits.Publishes | CommandTraits.ChangesSettings))
+        if (Skipped > 0 || Keyspace.Pause.IsOn || spec.HasAny(CommandTraits.ChangesSettings)
+            || (spec.HasAny(CommandTraits.Publishes) && Keyspace.Memory.Pushes.IsCrowded))
         {
             return TakeAloneAsync(spec, words);
         }
@@ -280,10 +291,14 @@ internal sealed class RedisSession
     }
 
     /// <summary>Writes all replies that are still to come.</summary>
-    public ValueTask FinishAsync() =>
-        Runner.Batch.Count > 0 ? FinishAsync(before: null)
-        : Subscriptions.IsRegistering ? Subscriptions.RegisterAsync()
-        : default;
+    public ValueTask FinishAsync()
+    {
+        Transaction.FollowsExec = false;
+        return Transaction.HeldReplies > 0 ? FinishHeldAsync()
+            : Runner.Batch.Count > 0 ? FinishAsync(before: null)
+            : Subscriptions.IsRegistering ? Subscriptions.RegisterAsync()
+            : default;
+    }
 
     /// <summary>The client is gone, or to be forgotten.</summary>
     public void End()
@@ -406,6 +421,18 @@ internal sealed class RedisSession
         Runner.Add(spec, words, isWriting);
     }
 
+    private async ValueTask JoinBatchAsync()
+    {
+        if (!Runner.HasRoomForTransaction(Transaction.Bytes)) { await FinishAsync(before: null).ConfigureAwait(false); }
+        if (!IsClosing) { Transaction.JoinBatch(); }
+    }
+
+    private async ValueTask FinishHeldAsync()
+    {
+        if (Runner.Batch.Count > 0) { await FinishAsync(before: null).ConfigureAwait(false); }
+        if (!IsClosing) { Transaction.SendHeld(); }
+    }
+
     private async ValueTask ChangeUsersAsync(CommandSpec spec, Arguments words)
     {
         _isChangingUsers = true;
@@ -433,11 +460,8 @@ internal sealed class RedisSession
             return;
         }
 
-        Func<ValueTask>? before =
-            spec.HasAny(CommandTraits.ChangesSettings | CommandTraits.ChangesUsers) ? Keyspace.RefreshEverywhereAsync
-            : spec.HasAny(CommandTraits.Publishes) && !AnswersForCluster ? () => CountReceiversAsync(spec, words)
-            : null;
-        await FinishAsync(before).ConfigureAwait(false);
+        bool configures = spec.HasAny(CommandTraits.ChangesSettings | CommandTraits.ChangesUsers);
+        await FinishAsync(configures ? Keyspace.RefreshEverywhereAsync : null).ConfigureAwait(false);
     }
 
     private async ValueTask FinishAuditedAsync(AuditEvent command)
@@ -503,7 +527,7 @@ internal sealed class RedisSession
     {
         if (!Runner.HasFirstAnswer)
         {
-            if (Runner.HasWritten) { await Keyspace.Blocked.SettleAsync().ConfigureAwait(false); }
+            await Runner.WaitForWokenAsync().ConfigureAwait(false);
             if (Runner.IsWriting) { await Keyspace.Evictor.SettleAsync().ConfigureAwait(false); }
             BeginBatch();
         }
@@ -511,7 +535,12 @@ internal sealed class RedisSession
         bool isDone = await Runner.RunAsync().ConfigureAwait(false);
         long microseconds = (long)Stopwatch.GetElapsedTime(_batchBegun).TotalMicroseconds;
         BatchStatistics.NoteBatch(this, _batchBegun, microseconds, Output.Client.BlockedTime - _blockedBeforeBatch);
-        if (isDone) { BatchStatistics.CountFailures(this, _bytes.Written); }
+        if (isDone)
+        {
+            BatchStatistics.CountFailures(this, _bytes.Written);
+            Runner.CountReceivers();
+        }
+
         Runner.Forget();
         if (!isDone) { return; }
         Keyspace.Access.Log.Take(this);
@@ -520,19 +549,10 @@ internal sealed class RedisSession
         if (Output.MustFlush) { await Output.FlushAsync().ConfigureAwait(false); }
     }
 
-    // Replaces the machine's count with that of this member.
-    private ValueTask CountReceiversAsync(CommandSpec spec, Arguments words)
-    {
-        if (!_bytes.Written.StartsWith(":"u8)) { return default; }
-        _bytes.Clear();
-        _reply.Integer(Keyspace.Channels.CountReceivers(words[1], spec.HasAny(CommandTraits.ToShardChannel)));
-        return default;
-    }
-
     // What the connection itself answers comes behind the replies that are still to come.
     private async ValueTask AnswerAsync(CommandSpec spec, DoorVerb verb, Arguments words)
     {
-        if (Runner.Batch.Count > 0) { await FinishAsync().ConfigureAwait(false); }
+        if (OwesReplies) { await FinishAsync().ConfigureAwait(false); }
         if (Handover.HasEnded(words)) { return; }
         if (Keyspace.Pause.IsOn && !spec.HasAny(CommandTraits.EndsPause))
         {
@@ -556,7 +576,7 @@ internal sealed class RedisSession
     private async ValueTask AnswerAsync(Arguments words, bool spoils)
     {
         if (spoils) { Transaction.Spoil(); }
-        if (Runner.Batch.Count > 0)
+        if (OwesReplies)
         {
             byte[] reply = _bytes.ToArray();
             await FinishAsync().ConfigureAwait(false);

@@ -179,10 +179,7 @@ internal static class ServerInfo
     {
         var text = new StringBuilder();
         ClusterMap? map = session.IsCluster ? await ClusterMap.ReadAsync(session.Keyspace).ConfigureAwait(false) : null;
-        IEnumerable<ShardId>? listed = session.Keyspace.Sharded is { } sharded
-            ? map?.ListedShards(sharded).Select(static group => group.Shard)
-            : null;
-        KeyspaceFigures figures = await LookAsync(session, listed).ConfigureAwait(false);
+        KeyspaceFigures figures = await LookAsync(session, map).ConfigureAwait(false);
         foreach ((int i, (long keys, long expiring)) in figures.ByDatabase.Index())
         {
             if (keys > 0) { text.Append(CultureInfo.InvariantCulture, $"db{i}:keys={keys},expires={expiring},avg_ttl=0\r\n"); }
@@ -191,21 +188,39 @@ internal static class ServerInfo
         return text.ToString();
     }
 
-    private static async ValueTask<KeyspaceFigures> LookAsync(RedisSession session, IEnumerable<ShardId>? shards = null)
+    private static async ValueTask<KeyspaceFigures> LookAsync(RedisSession session, ClusterMap? map = null)
     {
-        var figures = new KeyspaceFigures();
-        foreach (ShardId shard in shards ?? session.Keyspace.Shards)
+        RedisKeyspace keyspace = session.Keyspace;
+        for (int attempt = 0; keyspace.TryFind(out ShardId first, out _); attempt++)
         {
-            // A client that has only closed its sending side still gets the figures of this member's shards.
-            var client = session.Keyspace.ShardClient;
-            CancellationToken stop = client.IsAway(shard) ? session.Gone : default;
-            var counted = await client.QueryAsync(shard, RedisQueries.Count(session.Keyspace), stop: stop)
-                .ConfigureAwait(false);
-            if (counted.Failure is DiskException failure) { throw failure; }
-            if (counted.IsDone) { figures.Add(counted.Value.Span); }
+            (var figures, Keyspace? sharded, bool wasSplit) = (new KeyspaceFigures(), keyspace.Sharded, false);
+            var groups = sharded is null ? [new(first, default)] : map?.ListedShards(sharded) ?? sharded.Groups;
+            foreach (Task<ReadOnlyMemory<byte>?> asked in groups.Select(group => CountAsync(session, group)).ToList())
+            {
+                if (await asked.ConfigureAwait(false) is not { } counted) { continue; }
+                if (counted.IsEmpty) { wasSplit = true; }
+                else { figures.Add(counted.Span); }
+            }
+
+            if (wasSplit && await keyspace.WaitForSplitAsync(sharded, attempt).ConfigureAwait(false)) { continue; }
+            return figures;
         }
 
-        return figures;
+        return new();
+    }
+
+    // Returns null if the shard does not answer. Clients need the rest of INFO to connect.
+    private static async Task<ReadOnlyMemory<byte>?> CountAsync(RedisSession session, KeyspaceGroup group)
+    {
+        // A client that has only closed its sending side still gets the figures of this member's shards.
+        var client = session.Keyspace.ShardClient;
+        CancellationToken stop = client.IsAway(group.Shard) ? session.Gone : default;
+        var counted = await client
+            .QueryAsync(group.Shard, new CountQuery(session.Keyspace, group.Slots.Last), stop: stop)
+            .ConfigureAwait(false);
+        if (counted.Failure is DiskException failure) { throw failure; }
+        if (counted.IsDone) { return counted.Value; }
+        return null;
     }
 
     private static string Lines(params ReadOnlySpan<(string Name, string Value)> lines)

@@ -28,7 +28,7 @@ internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
         BatchRunner runner = session.Runner;
         await session.FinishAsync().ConfigureAwait(false);
         if (session.Handover.HasEnded(words)) { return; }
-        if (runner.HasWritten) { await _keyspace.Blocked.SettleAsync().ConfigureAwait(false); }
+        await runner.WaitForWokenAsync().ConfigureAwait(false);
         runner.HasWritten = !spec.IsReadOnly;
         await session.WaitForPauseAsync(spec, words).ConfigureAwait(false);
         long microseconds = 0; // Of the attempt that was answered: waiting is no work.

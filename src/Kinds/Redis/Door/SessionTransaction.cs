@@ -43,6 +43,51 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
     /// <summary>The size of the queued commands and the watched keys.</summary>
     public int Bytes => _watchedBytes + (_open is { } open ? open.Batch.Length + open.VerbBytes : 0);
 
+    /// <summary>
+    /// How many replies to MULTI and the queued commands are held back. If EXEC arrives before the session must send
+    /// them, the transaction can join the batch as a <see cref="PipelinedTransaction"/>.
+    /// </summary>
+    public int HeldReplies { get; set; }
+
+    /// <summary>True if an EXEC has run since the session last finished its input.</summary>
+    public bool FollowsExec { get; set; }
+
+    /// <summary>True if the open transaction needs nothing but its place in a batch.</summary>
+    public bool MayJoinBatch =>
+        HeldReplies > 0 && _open is { Verbs.Count: 0, Audited: null, ChangesSettings: false }
+        && Bytes <= _keyspace.Budgets.BatchBytes && !_keyspace.Pause.IsOn && !_keyspace.IsShortOfSpace;
+
+    /// <summary>Begins to queue without a reply, if MULTI comes within a pipeline.</summary>
+    public bool TryBeginHeld()
+    {
+        if ((session.Runner.Batch.Count == 0 && !FollowsExec) || IsOpen || Watched > 0 || session.Skipped > 0
+            || session.Tracking.Mode?.Caching is not null || _keyspace.Node.Level < FeatureLevel.FifthRelease)
+        {
+            return false;
+        }
+
+        (_open, HeldReplies) = (new(), 1);
+        return true;
+    }
+
+    /// <summary>Does EXEC by adding the transaction to the batch, which writes all its replies.</summary>
+    public void JoinBatch()
+    {
+        session.Runner.AddTransaction(_open!.Batch);
+        (_open, HeldReplies) = (null, 0);
+    }
+
+    /// <summary>Sends the replies that were held back. The transaction then runs by itself.</summary>
+    public void SendHeld()
+    {
+        _bytes.Clear();
+        PipelinedTransaction.WriteQueued(reply, HeldReplies - 1);
+        HeldReplies = 0;
+        Arguments multi = PipelinedTransaction.Multi;
+        BatchStatistics.NoteCommand(session, CommandTable.Resolve(multi)!, multi, microseconds: 0, _bytes.Written);
+        session.Send();
+    }
+
     /// <summary>Begins to queue.</summary>
     public void Multi()
     {
@@ -191,7 +236,7 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
             return;
         }
 
-        _open = null;
+        (_open, FollowsExec) = (null, true);
         if (transaction.IsSpoiled)
         {
             Unwatch();
@@ -230,7 +275,7 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
             await _keyspace.Pause.WaitAsync(writes, session.Gone).ConfigureAwait(false);
         }
 
-        if (session.Runner.HasWritten) { await _keyspace.Blocked.SettleAsync().ConfigureAwait(false); }
+        await session.Runner.WaitForWokenAsync().ConfigureAwait(false);
         if (batch.Count == 0 && transaction.Verbs.Count == 0 && !batch.HasWatched)
         {
             reply.Array(0);

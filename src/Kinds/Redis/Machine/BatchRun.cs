@@ -20,6 +20,7 @@ internal sealed class BatchRun(CommandRunner runner, ReadOnlyMemory<byte> comman
     private readonly Arguments _words = new();
     private int _offset;
     private int _count;
+    private Nested? _nested; // The transaction of a pipeline that has begun and not ended.
 
     /// <summary>True if the keyspace is over its memory limit when the transaction begins.</summary>
     public bool IsFull { get; init; }
@@ -69,7 +70,7 @@ internal sealed class BatchRun(CommandRunner runner, ReadOnlyMemory<byte> comman
         while (_offset < commands.Length)
         {
             long cost = Data.Cost - _costBefore;
-            if (!_isTransaction && (cost > MaxPipelineCost || HasUsedItsShare()))
+            if (!_isTransaction && _nested is null && (cost > MaxPipelineCost || HasUsedItsShare()))
             {
                 Part = _count;
                 break;
@@ -86,6 +87,11 @@ internal sealed class BatchRun(CommandRunner runner, ReadOnlyMemory<byte> comman
             else if (cost > MaxTransactionCost)
             {
                 replies.Error("ERR the transaction does more than it may; what comes before this was done");
+            }
+            else if (!_isTransaction && PipelinedTransaction.Begins(_words) && TryBeginNested(rest[reader.Offset..]))
+            {
+                if (!TryRunNested()) { return false; }
+                if (!runner.IsLocked) { continue; }
             }
             else if (CommandTable.Find(_words, replies, runner.Data.Level) is { } spec && !TryRun(spec))
             {
@@ -104,6 +110,37 @@ internal sealed class BatchRun(CommandRunner runner, ReadOnlyMemory<byte> comman
 
         if (_isTransaction) { replies.EndArray(_begin, _count); }
         HasCut = runner.HasCut;
+        return true;
+    }
+
+    // Returns false if no EXEC follows.
+    private bool TryBeginNested(ReadOnlyMemory<byte> rest)
+    {
+        if (_nested is not null) { return true; }
+        (var words, int begin) = (new Arguments(), replies.Bytes.Length);
+        var reader = new ByteReader(rest.Span);
+        for (int count = 0, length = 0; words.TryRead(rest, ref reader); count++, length = reader.Offset)
+        {
+            if (!PipelinedTransaction.Ends(words)) { continue; }
+            PipelinedTransaction.WriteQueued(replies, count);
+            runner.Context = CommandContext.Transaction;
+            var run = new BatchRun(runner, rest[..length], replies, pacer) { IsFull = !runner.HasRoom() };
+            _nested = new(run, count + 2, commands.Length - reader.Remaining, begin, runner.MostReplyBytes);
+            runner.MostReplyBytes += runner.ReplySize; // The earlier replies do not count against its limit.
+            return true;
+        }
+
+        return false;
+    }
+
+    private bool TryRunNested()
+    {
+        Nested nested = _nested!;
+        if (!nested.Run.TryRun()) { return false; }
+        (runner.Context, runner.MostReplyBytes, _nested) = (CommandContext.Single, nested.MaxReplyBytes, null);
+        replies.Allow(long.MaxValue);
+        if (runner.IsLocked) { replies.Bytes.Truncate(nested.ReplyOffset); }
+        else { (_offset, _count) = (nested.End, _count + nested.Commands); }
         return true;
     }
 
@@ -155,4 +192,6 @@ internal sealed class BatchRun(CommandRunner runner, ReadOnlyMemory<byte> comman
             pacer.EndAttempt();
         }
     }
+
+    private sealed record Nested(BatchRun Run, int Commands, int End, int ReplyOffset, long MaxReplyBytes);
 }

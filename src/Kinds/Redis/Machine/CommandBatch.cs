@@ -157,6 +157,16 @@ public sealed class CommandBatch
         while (words.TryRead(_commands.WrittenMemory, ref reader)) { see(words); }
     }
 
+    /// <summary>Reads the command at an offset, and moves the offset to the next one.</summary>
+    public void Read(ref int offset, Arguments words)
+    {
+        ReadOnlyMemory<byte> rest = Commands[offset..];
+        var reader = new ByteReader(rest.Span);
+        bool isWhole = words.TryRead(rest, ref reader);
+        Invariant.Holds(isWhole, $"a batch has no command at {offset}");
+        offset += reader.Offset;
+    }
+
     /// <summary>Returns the first commands. They are valid until the batch changes.</summary>
     public List<Arguments> First(int count)
     {

@@ -1,4 +1,3 @@
-using System.Text;
 using Quorate.Core;
 
 namespace Quorate.Redis.Machine;
@@ -127,11 +126,6 @@ public sealed class StructureReader
 
     /// <summary>Scripts that EVALSHA knows.</summary>
     public int Scripts => ScriptBook.Count(_data.Store);
-
-    /// <summary>Returns the stored script with a SHA-1, or null.</summary>
-    public byte[]? FindScript(ReadOnlySpan<byte> hash) => hash.Length == 40
-        ? ScriptBook.Find(_data, Encoding.Latin1.GetString(hash).ToLowerInvariant())
-        : null;
 
     /// <summary>False if a script or a function says of itself that it only reads.</summary>
     public bool MayWrite(CommandSpec spec, Arguments words) => ScriptHeader.MayWrite(_data, spec.Name, words);

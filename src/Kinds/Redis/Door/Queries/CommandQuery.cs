@@ -30,7 +30,9 @@ internal sealed class CommandQuery(RedisKeyspace keyspace, ReadOnlyMemory<byte> 
         ShardId shard = source.Shard;
         if (ViewBatch.Of(command) is { } reads && (!reads.HasPolls || (!expectsWork && FindsNothing(shard, reads))))
         {
-            ReadResult read = await keyspace.ShardClient.OpenAsync(shard, ReadLevel.Linearizable).ConfigureAwait(false);
+            ReadResult read = reads.Specs.Any(SettledViews.AreNeededBy)
+                ? await SettledViews.OpenAsync(keyspace, shard).ConfigureAwait(false)
+                : await keyspace.ShardClient.OpenAsync(shard, ReadLevel.Linearizable).ConfigureAwait(false);
             using IReadView? view = read.View;
             if (view is null) { return new(read.Outcome, default); }
             var reply = new ByteWriter();

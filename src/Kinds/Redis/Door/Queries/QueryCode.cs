@@ -18,7 +18,7 @@ internal enum QueryCode : byte
     /// <summary>Resolves <c>$</c> in an XREAD; see <see cref="KeysQuery"/>.</summary>
     Resolve = 4,
 
-    /// <summary>Counts keys and bytes; see <see cref="KeyspaceFigures"/>.</summary>
+    /// <summary>Counts keys and bytes; see <see cref="CountQuery"/>.</summary>
     Count = 5,
 
     /// <summary><see cref="Wait"/> for a client that CLIENT UNBLOCK can find.</summary>

@@ -13,15 +13,6 @@ internal static class RedisQueries
         new QueryTable<RedisKeyspace>(),
         static (table, code) => table.AddRaw((byte)code, (keyspace, body) => Decode(keyspace, code, body)));
 
-    /// <inheritdoc cref="QueryCode.Count"/>
-    public static BytesQuery Count(RedisKeyspace keyspace) => new ViewQuery(QueryCode.Count, encode: null, source =>
-    {
-        (var figures, var answer) = (new KeyspaceFigures(), new ByteWriter());
-        figures.Add(new StructureReader(source.View, source.Read.Clock, keyspace.UnixMilliseconds, seed: 0));
-        figures.Write(answer);
-        return answer.WrittenMemory;
-    });
-
     /// <inheritdoc cref="QueryCode.Export"/>
     public static BytesQuery Export(RedisKeyspace keyspace, ReadOnlyMemory<byte> body) => new ViewQuery(
         QueryCode.Export, () => body,
@@ -41,7 +32,7 @@ internal static class RedisQueries
         QueryCode.Run => new CommandQuery(keyspace, body),
         QueryCode.Wait or QueryCode.WaitAsClient => WaitQuery.Decode(keyspace, code, body),
         QueryCode.Watch or QueryCode.Resolve => KeysQuery.Decode(keyspace, code, body),
-        QueryCode.Count => Count(keyspace),
+        QueryCode.Count => CountQuery.Decode(keyspace, body.Span),
         QueryCode.Export => Export(keyspace, body),
         QueryCode.Rows => Rows(body),
         QueryCode.Confirm => ReadCheck.Decode(body) is { } check ? Confirm(keyspace, check) : null,
@@ -50,12 +41,12 @@ internal static class RedisQueries
     };
 
     private sealed class ViewQuery(
-        QueryCode code, Func<ReadOnlyMemory<byte>>? encode, Func<QuerySource, ReadOnlyMemory<byte>> answer)
+        QueryCode code, Func<ReadOnlyMemory<byte>> encode, Func<QuerySource, ReadOnlyMemory<byte>> answer)
         : BytesQuery((byte)code, ReadLevel.Linearizable)
     {
         public override ValueTask<QueryResult<ReadOnlyMemory<byte>>> RunAsync(QuerySource source) =>
             new(Done(answer(source)));
 
-        protected override void Write(ByteWriter to) => to.Raw(encode is null ? default : encode().Span);
+        protected override void Write(ByteWriter to) => to.Raw(encode().Span);
     }
 }

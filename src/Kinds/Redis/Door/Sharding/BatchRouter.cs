@@ -4,15 +4,11 @@ using Quorate.Redis.Machine;
 
 namespace Quorate.Redis.Door;
 
-/// <summary>Decides which commands of a session may share a batch, and which <see cref="Route"/> it takes.</summary>
+/// <summary>Decides which <see cref="Route"/> the commands of a session take.</summary>
 /// <param name="session">The session.</param>
 internal sealed class BatchRouter(RedisSession session)
 {
-    private Batching _batching;
-    private bool _followsLeavingScript; // Whether a command follows a script that may leave its slot.
-
-    /// <summary>True if the batch calls a script that only EVAL has sent, so that its shard may lack it.</summary>
-    public bool CallsUnloadedScript { get; set; }
+    private Arguments Words => field ??= new();
 
     /// <summary>Chooses the route of a batch.</summary>
     /// <param name="keyspace">The sharded keyspace.</param>
@@ -21,83 +17,85 @@ internal sealed class BatchRouter(RedisSession session)
     /// <param name="shard">The shard of <see cref="Route.OneShard"/>.</param>
     public Route Choose(Keyspace keyspace, CommandBatch batch, bool isWriting, out KeyspaceGroup shard)
     {
-        shard = default;
+        int offset = 0;
+        PipelineUnit first = ReadUnit(keyspace, batch, ref offset);
+        bool isOneStep = true;
+        while (isOneStep && offset < batch.Length)
+        {
+            isOneStep = first.SharesStepWith(ReadUnit(keyspace, batch, ref offset));
+        }
 
-        // An ordinary client has sent a command with keys of several slots, such as mget, mset, del or rename.
-        if (_batching == Batching.CrossSlot) { return Route.CrossSlot; }
+        Words.Clear(default); // An idle connection must not keep a large batch alive.
+        shard = first.Shard;
+        if (!session.IsCluster || first.IsTransaction) { return isOneStep ? first.Route : Route.InOrder; }
 
         // A cluster client that has fetched the slot map belongs at the leader, except for reads after READONLY.
         bool needsLeader = session.FollowsMap && (isWriting || !session.ReadsHere);
-        if (FindOnlyShard(keyspace, batch) is { } only)
-        {
-            shard = only;
-            return needsLeader && !Leads(only.Shard) ? Route.Redirect : Route.OneShard;
-        }
-
-        // The shards would run in parallel, so a later command could overtake the script on an undeclared key.
-        if (_followsLeavingScript) { return Route.CrossSlot; }
-        if (_batching == Batching.Alone && EarlierRoutes.Takes(session, batch)) { return Route.EarlierCrossSlot; }
+        if (isOneStep && first.Route == Route.OneShard && (!needsLeader || Leads(shard.Shard))) { return first.Route; }
         return needsLeader ? Route.Redirect : Route.Scatter;
     }
 
-    /// <summary>Says which batches a command may join, and notes whether it calls an unloaded script.</summary>
-    public Batching Classify(CommandSpec spec, Arguments words)
+    /// <summary>Returns the commands and transactions of a batch, each with the route that it takes alone.</summary>
+    public List<PipelineUnit> Divide(Keyspace keyspace, CommandBatch batch)
     {
-        if (!spec.MayCrossSlots && !spec.Keys.IsEmpty) { return Batching.Any; } // It has one key.
-        if (!CrossSlotRunner.Serves(session)) { return Batching.InShards; }
-        if (!CrossSlotRunner.Drafts(session)) { return EarlierRoutes.Classify(session, spec, words); }
-
-        bool isScript = ScriptRoutes.Concerns(spec);
-        CallsUnloadedScript |= isScript && session.Keyspace.RecentScripts.IsUnloaded(words);
-        if (IsAtomicAcrossSlots(spec, words)) { return Batching.CrossSlot; }
-        if (isScript) { return session.Keyspace.Scripts.Classify(spec, words); }
-        if (!spec.Keys.IsEmpty) { return Batching.Any; }
-        return Draft.Takes(spec) ? Batching.InShards : Batching.Alone;
+        var units = new List<PipelineUnit>(batch.Count);
+        for (int offset = 0; offset < batch.Length;) { units.Add(ReadUnit(keyspace, batch, ref offset)); }
+        Words.Clear(default);
+        return units;
     }
 
-    /// <summary>True if a command may follow those in the batch.</summary>
-    public bool MayJoin(Batching command) => _batching != Batching.Alone && command switch
+    private PipelineUnit ReadUnit(Keyspace keyspace, CommandBatch batch, ref int offset)
     {
-        Batching.Any => true,
-        Batching.InShards or Batching.MayLeaveSlot => _batching != Batching.CrossSlot,
-        Batching.CrossSlot => _batching == Batching.CrossSlot,
-        _ => false,
-    };
-
-    /// <summary>Notes that a command has joined the batch.</summary>
-    public void Add(Batching command)
-    {
-        if (_batching == Batching.MayLeaveSlot) { _followsLeavingScript = true; }
-        else if (command != Batching.Any) { _batching = command; }
-    }
-
-    /// <summary>Begins the next batch.</summary>
-    public void Clear() => (_batching, _followsLeavingScript) = (Batching.Any, false);
-
-    // Returns the shard that can run the whole batch, if there is one.
-    private static KeyspaceGroup? FindOnlyShard(Keyspace keyspace, CommandBatch batch)
-    {
-        KeyspaceGroup? only = null;
-        bool isOne = true;
-        batch.ForEach(words =>
+        (Arguments words, int begin, int count) = (Words, offset, 1);
+        batch.Read(ref offset, words);
+        CommandSpec spec = CommandTable.Resolve(words)!;
+        int slot = ScatteredBatch.SlotOf(spec, words);
+        Route route;
+        if (PipelinedTransaction.Begins(words))
         {
-            if (!isOne) { return; }
-            int slot = ScatteredBatch.SlotOf(CommandTable.Resolve(words)!, words);
-            KeyspaceGroup? shard = slot < 0 ? null : keyspace.GroupOf(slot);
-            isOne = shard is not null && (only ?? shard) == shard;
-            only = shard;
-        });
-        return isOne ? only : null;
+            for (slot = CommandSlot.None; !PipelinedTransaction.Ends(words); count++)
+            {
+                batch.Read(ref offset, words);
+                slot = CommandSlot.Join(slot, SlotInTransaction(CommandTable.Resolve(words)!, words));
+            }
+
+            route = slot == CommandSlot.Several ? Route.CrossSlot : Route.OneShard;
+        }
+        else { route = RouteOf(spec, words, slot); }
+
+        return new(spec, route, keyspace.GroupOf(Math.Max(0, slot)), count, offset - begin);
     }
 
-    private bool IsAtomicAcrossSlots(CommandSpec spec, Arguments words)
+    private int SlotInTransaction(CommandSpec spec, Arguments words) =>
+        (spec.Keys.IsEmpty && spec.Spread != SpreadForm.Whole) || LeavesSlot(spec, words)
+            ? CommandSlot.Several
+            : spec.Name == "publish" && !session.IsCluster ? 0 : CommandSlot.Of(spec, words);
+
+    private Route RouteOf(CommandSpec spec, Arguments words, int slot)
     {
-        if (spec.Spread == SpreadForm.Never) { return true; }
-        if (!spec.MayCrossSlots || CommandSlot.Of(spec, words) != CommandSlot.Several) { return false; }
+        if (slot >= 0) { return LeavesSlot(spec, words) ? Route.CrossSlot : Route.OneShard; }
+        if (!CrossSlotRunner.Drafts(session))
+        {
+            bool isWhole = spec.Spread == SpreadForm.Whole && WaitTime.Of(spec, words) is null;
+            return isWhole && CrossSlotRunner.IsAllowed(session) ? Route.EarlierCrossSlot : Route.Scatter;
+        }
+
+        if (spec.Spread is SpreadForm.Whole or SpreadForm.Never) { return Route.CrossSlot; }
 
         // A cache that evicts keys scatters the writes that can be divided by key.
-        return spec.Spread == SpreadForm.Whole || spec.IsReadOnly || !session.Keyspace.Evicts;
+        if (slot == CommandSlot.Several)
+        {
+            return spec.IsReadOnly || !session.Keyspace.Evicts ? Route.CrossSlot : Route.Scatter;
+        }
+
+        // A page of SCAN lies in one shard, and a script that only some shards have loaded does no harm.
+        return spec.Name is "scan" or "script|load" or "script|exists" || !Draft.Takes(spec)
+            ? Route.Scatter
+            : Route.AllShards;
     }
+
+    private bool LeavesSlot(CommandSpec spec, Arguments words) =>
+        ScriptRoutes.Concerns(spec) && CrossSlotRunner.Drafts(session) && session.Keyspace.Scripts.HasCrossed(words);
 
     private bool Leads(ShardId shard) => session.Keyspace.Node.StatusOf(shard)?.Role == Role.Leader;
 }

@@ -5,6 +5,7 @@ using Quorate.Doors.Transactions;
 using Quorate.Node;
 using Quorate.Redis.Machine;
 using Quorate.Replication;
+using Quorate.StateMachines.Transactions;
 
 namespace Quorate.Redis.Door;
 
@@ -17,6 +18,8 @@ internal sealed partial class BatchRunner
     private ValueTask<bool> DispatchAsync(Route route, Keyspace keyspace) => route switch
     {
         Route.CrossSlot => RunCrossSlotAsync(),
+        Route.AllShards => RunInAllShardsAsync(keyspace),
+        Route.InOrder => RunInOrderAsync(keyspace),
         Route.Scatter => ScatterAsync(keyspace, redirects: false),
         Route.Redirect => ScatterAsync(keyspace, redirects: true),
         Route.EarlierCrossSlot => EarlierCrossSlot.RunAsync(Batch, watched: null),
@@ -41,7 +44,7 @@ internal sealed partial class BatchRunner
 
     private async ValueTask LoadScriptsAsync()
     {
-        Router.CallsUnloadedScript = false;
+        _callsUnloadedScript = false;
         foreach (Arguments words in Batch.First(Batch.Count))
         {
             await _keyspace.RecentScripts.LoadAsync(_keyspace, words, session.Access.Caller).ConfigureAwait(false);
@@ -50,28 +53,56 @@ internal sealed partial class BatchRunner
 
     private async ValueTask<bool> RunCrossSlotAsync()
     {
-        for (int count = Batch.Count; ; count = Math.Min(Batch.Count, 2 * count))
-        {
-            count = await CrossSlot.RunAsync(Batch.First(count), reply, isUsedLater: null).ConfigureAwait(false);
-            if (count == 0) { return false; }
-            if (count == Batch.Count) { break; }
-            Batch.Skip(count);
-            WriteReplies();
-            await session.Output.FlushAsync().ConfigureAwait(false);
-        }
-
-        session.Tracking.ForgetUnreadScriptKeys();
+        if (await RunFirstAcrossAsync(hasCrossed: false).ConfigureAwait(false) == 0) { return false; }
+        ForgetUnreadScriptKeys();
         return true;
     }
 
-    // Runs the script at which a shard has stopped a batch.
-    private async ValueTask<bool> RunScriptAcrossAsync(CommandBatch batch, ReplyWriter to, Func<int, bool>? isUsedLater)
+    // Runs the first command or transaction as a draft. Returns the number of its commands; 0 for an unknown outcome.
+    private async ValueTask<int> RunFirstAcrossAsync(bool hasCrossed)
     {
-        List<Arguments> script = batch.First(1);
-        _keyspace.Scripts.NoteCrossed(script[0]);
-        if (await CrossSlot.RunAsync(script, to, isUsedLater).ConfigureAwait(false) == 0) { return false; }
-        batch.Skip(1);
-        if (batch.Count > 0) { await CrossSlot.WaitForSettleAsync().ConfigureAwait(false); }
+        (var words, int offset) = (new Arguments(), 0);
+        Batch.Read(ref offset, words);
+        if (!PipelinedTransaction.Begins(words))
+        {
+            if (hasCrossed) { _keyspace.Scripts.NoteCrossed(words); }
+            return await CrossSlot.RunAsync([words], reply, isUsedLater: null).ConfigureAwait(false);
+        }
+
+        var queued = new CommandBatch();
+        for (Batch.Read(ref offset, words); !PipelinedTransaction.Ends(words); Batch.Read(ref offset, words))
+        {
+            if (hasCrossed && ScriptRoutes.Concerns(CommandTable.Resolve(words)!))
+            {
+                _keyspace.Scripts.NoteCrossed(words);
+            }
+
+            queued.Add(words);
+        }
+
+        PipelinedTransaction.WriteQueued(reply, queued.Count);
+        await CrossSlot.RunTransactionAsync(queued, watched: [], reply).ConfigureAwait(false);
+        return session.IsClosing ? 0 : queued.Count + 2;
+    }
+
+    private async ValueTask<bool> RunInAllShardsAsync(Keyspace keyspace)
+    {
+        // A key that one shard has is a right answer to RANDOMKEY. Only the answer that none exists needs one moment.
+        if (_specs[^1].Spread == SpreadForm.Any)
+        {
+            if (!await ScatterAsync(keyspace, redirects: false).ConfigureAwait(false)) { return false; }
+            if (!ScatteredBatch.IsNull(_bytes.Written)) { return true; }
+            _bytes.Clear();
+        }
+
+        CommitResult result = await CrossSlot.TryRunAsync(Batch.First(1), reply).ConfigureAwait(false);
+        if (result.Status == TransactionStatus.Unknown) { return Fail(RequestOutcome.Unknown, replies: 0); }
+        if (result.IsAtLimit && result.Status != TransactionStatus.NoSpace)
+        {
+            return await ScatterAsync(keyspace, redirects: false).ConfigureAwait(false);
+        }
+
+        if (result.Status != TransactionStatus.Done) { reply.Error(Refusal = result.Error); }
         return true;
     }
 
@@ -86,7 +117,6 @@ internal sealed partial class BatchRunner
             Map = redirects ? map : null,
             Listed = lists && map is not null ? map.ListedShards(keyspace) : keyspace.Groups,
             SendsSlots = KeyRouting.SendsSlots(_keyspace),
-            MayCrossSlots = ScriptsMayCrossSlots,
         };
         Batch.ForEach(scattered.Add);
         if (scattered.Denials.Count > 0) { _keyspace.Access.Log.Hold(session.UserName, scattered.Denials); }
@@ -96,17 +126,10 @@ internal sealed partial class BatchRunner
             if (scattered.TryAnswer(reply)) { break; }
             WriteReplies();
             await session.Output.FlushAsync().ConfigureAwait(false);
-            if (scattered.Awaited is not { CrossesSlots: true } stopped) { continue; }
-            var replies = new ReplyWriter(stopped.Replies) { Protocol = session.Protocol };
-            if (!await RunScriptAcrossAsync(stopped.Batch, replies, scattered.UsedLater()).ConfigureAwait(false))
-            {
-                return false;
-            }
-
-            stopped.CrossesSlots = false;
+            if (scattered.IsPartlyApplied) { return Fail(RequestOutcome.Unknown, replies: 0); }
         }
 
-        session.Tracking.ForgetUnreadScriptKeys();
+        ForgetUnreadScriptKeys();
         return true;
     }
 
@@ -122,7 +145,7 @@ internal sealed partial class BatchRunner
     private async Task<bool> RunPartAsync(ShardBatch part)
     {
         if (_isPolling && part.IsWriting && FindsNothing(part)) { part.IsWriting = false; }
-        while (part.Batch.Count > 0 && part.Unsent < RedisSession.MostUnsent && !part.CrossesSlots)
+        while (part.Batch.Count > 0 && part.Unsent < RedisSession.MostUnsent)
         {
             part.ForgetSent();
             RequestOutcome outcome;
@@ -136,7 +159,7 @@ internal sealed partial class BatchRunner
             {
                 outcome = await WriteAsync(part).ConfigureAwait(false);
             }
-            else if (await _keyspace.ShardClient.OpenUnlessAwayAsync(part.Shard).ConfigureAwait(false) is { } read)
+            else if (await OpenAsync(part).ConfigureAwait(false) is { } read)
             {
                 outcome = read.View is { } view ? Read(part, view, read.Clock) : read.Outcome;
             }
@@ -153,6 +176,18 @@ internal sealed partial class BatchRunner
         }
 
         return true;
+    }
+
+    // Returns null if the shard is on other members.
+    private async ValueTask<ReadResult?> OpenAsync(ShardBatch part)
+    {
+        if (!part.Specs.Exists(SettledViews.AreNeededBy) || _keyspace.IsRemote(part.Shard))
+        {
+            return await _keyspace.ShardClient.OpenUnlessAwayAsync(part.Shard).ConfigureAwait(false);
+        }
+
+        ReadResult read = await SettledViews.OpenAsync(_keyspace, part.Shard).ConfigureAwait(false);
+        return read.Outcome == RequestOutcome.NoShard && _keyspace.IsRemote(part.Shard) ? null : read;
     }
 
     // The parts run at the same time, so they cannot share a probe.
@@ -180,7 +215,7 @@ internal sealed partial class BatchRunner
             if (result.Outcome != RequestOutcome.Done) { return result.Outcome; }
             if (!part.Take(result.Reply.Span, out bool hasRead)) { return RequestOutcome.Unknown; }
             if (hasRead) { session.Tracking.NoteScriptRead(); }
-            if (!part.IsLocked || part.CrossesSlots || part.Batch.Count < count) { return RequestOutcome.Done; }
+            if (!part.IsLocked || part.Batch.Count < count) { return RequestOutcome.Done; }
         }
         while (await wait.PauseAsync(part.Shard, session.Stops).ConfigureAwait(false));
 
@@ -205,7 +240,6 @@ internal sealed partial class BatchRunner
         {
             User = session.Access.Caller,
             SendsSlots = KeyRouting.SendsSlots(_keyspace),
-            MayCrossSlots = part.Batch.MayCrossSlots,
         };
         part.Batch.ForEach(scattered.Add);
         part.Batch.Clear();
@@ -214,18 +248,7 @@ internal sealed partial class BatchRunner
         {
             if (!await RunPartsAsync(scattered).ConfigureAwait(false)) { return false; }
             if (scattered.TryAnswer(replies)) { return true; }
-            if (scattered.Awaited is not { CrossesSlots: true } stopped) { continue; }
-            if (scattered.AwaitsLast)
-            {
-                // The script runs once the commands before it in the whole batch are done.
-                stopped.Batch.ForEach(part.Batch.Add);
-                part.CrossesSlots = true;
-                return true;
-            }
-
-            _keyspace.Scripts.NoteCrossed(stopped.Batch.First(1)[0]);
-            stopped.Refuse(Refusal = CommandSlot.Elsewhere);
-            stopped.CrossesSlots = false;
+            if (scattered.IsPartlyApplied) { return false; }
         }
     }
 

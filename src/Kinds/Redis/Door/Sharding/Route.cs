@@ -7,13 +7,19 @@ internal enum Route : byte
     OneShard,
 
     /// <summary>
-    /// <see cref="CrossSlotRunner"/> runs the batch atomically. Example: an ordinary client's <c>MGET a b</c>.
+    /// <see cref="CrossSlotRunner"/> runs one command or transaction. Example: <c>MGET a b</c>.
     /// </summary>
     CrossSlot,
 
+    /// <summary>The same for a command about every shard, such as <c>DBSIZE</c>. At a limit, it is scattered.</summary>
+    AllShards,
+
+    /// <summary>The steps of a <see cref="PipelinePlan"/> run one after the other. Example: a pipeline.</summary>
+    InOrder,
+
     /// <summary>
     /// Each shard runs its part, and <see cref="ScatteredBatch"/> merges the replies. This is not atomic. Examples:
-    /// <c>DBSIZE</c>, a pipeline for several shards, and a cluster client's <c>MGET a b</c>.
+    /// <c>SCAN</c>, and a cluster client's <c>MGET a b</c>.
     /// </summary>
     Scatter,
 

@@ -25,6 +25,7 @@ internal sealed class ScatteredBatch(Keyspace keyspace, bool isWriting, int prot
     private int _seen; // How many of its replies have been merged.
     private long _sum;
     private byte[]? _error;
+    private bool _hasWritten;
     private Prng? _random;
 
     /// <summary>The user who has sent the commands.</summary>
@@ -42,14 +43,8 @@ internal sealed class ScatteredBatch(Keyspace keyspace, bool isWriting, int prot
     /// <summary>If set, it gets each shard's commands in place of <see cref="ShardBatch.Batch"/>.</summary>
     public Action<KeyspaceGroup, Arguments>? Added { get; init; }
 
-    /// <inheritdoc cref="CommandBatch.MayCrossSlots"/>
-    public bool MayCrossSlots { get; init; }
-
-    /// <summary>The part whose reply <see cref="TryAnswer"/> has lacked.</summary>
-    public ShardBatch Awaited => _pieces.Peek();
-
-    /// <summary>True if that is the reply to the last command.</summary>
-    public bool AwaitsLast => _next == _commands.Count - 1;
+    /// <summary>True if only some shards have refused a write. Neither a result nor an error may answer it.</summary>
+    public bool IsPartlyApplied => _error is not null && _hasWritten;
 
     /// <summary>The commands that the user's permissions have denied here.</summary>
     public List<AccessDenial> Denials { get; } = [];
@@ -68,6 +63,10 @@ internal sealed class ScatteredBatch(Keyspace keyspace, bool isWriting, int prot
 
     /// <summary>True if a CONFIG SET concerns the memory limit. Only the first shard has the other settings.</summary>
     public static bool IsLimit(Arguments words) => words.Has("maxmemory"u8) || words.Has("maxmemory-policy"u8);
+
+    /// <summary>True for the null of either protocol.</summary>
+    public static bool IsNull(ReadOnlySpan<byte> reply) =>
+        reply.SequenceEqual("$-1\r\n"u8) || reply.SequenceEqual("_\r\n"u8);
 
     /// <summary>Adds a command.</summary>
     public void Add(Arguments words)
@@ -111,24 +110,13 @@ internal sealed class ScatteredBatch(Keyspace keyspace, bool isWriting, int prot
                 Take(command, reply);
             }
 
+            if (IsPartlyApplied) { return false; }
             Answer(command, to);
-            (_seen, _sum, _error) = (0, 0, null);
+            (_seen, _sum, _error, _hasWritten) = (0, 0, null, false);
             _joined.Clear();
         }
 
         return true;
-    }
-
-    /// <summary>Says which slots the other shards may have used for commands after the awaited one.</summary>
-    public Func<int, bool>? UsedLater()
-    {
-        HashSet<int> slots =
-        [
-            .. _commands.Skip(_next + 1)
-                .Where(command => command.Pieces > 0 && (command.Slot < 0 || !Awaited.Slots.Contains(command.Slot)))
-                .Select(static command => command.Slot),
-        ];
-        return slots.Count == 0 ? null : slots.Contains(CommandSlot.Several) ? static _ => true : slots.Contains;
     }
 
     private void Take(in Command command, ReadOnlySpan<byte> reply)
@@ -139,6 +127,7 @@ internal sealed class ScatteredBatch(Keyspace keyspace, bool isWriting, int prot
             return;
         }
 
+        _hasWritten |= command.Writes && !reply.SequenceEqual(":0\r\n"u8);
         switch (command.Form)
         {
             case SpreadForm.Sum:
@@ -149,7 +138,7 @@ internal sealed class ScatteredBatch(Keyspace keyspace, bool isWriting, int prot
                 _joined.Raw(reply[RespScan.EndOfLine(reply, 0)..]);
                 break;
             case SpreadForm.Any:
-                if (reply.SequenceEqual("$-1\r\n"u8) || reply.SequenceEqual("_\r\n"u8)) { break; }
+                if (IsNull(reply)) { break; }
                 if ((_random ??= new Prng(seed)).Below((int)++_sum) > 0) { break; } // Each is as likely as the others.
                 _joined.Clear();
                 _joined.Raw(reply);
@@ -191,10 +180,7 @@ internal sealed class ScatteredBatch(Keyspace keyspace, bool isWriting, int prot
     private void AddWhole(CommandSpec spec, Arguments words, int slot, long next = 0)
     {
         AddPiece(spec, words, keyspace.GroupOf(slot));
-        _commands.Add(new(spec.Spread == SpreadForm.Cursor ? SpreadForm.Cursor : SpreadForm.Whole, 1, null, next)
-        {
-            Slot = spec.Spread == SpreadForm.Cursor ? CommandSlot.Several : slot,
-        });
+        _commands.Add(new(spec.Spread == SpreadForm.Cursor ? SpreadForm.Cursor : SpreadForm.Whole, 1, null, next));
     }
 
     // A scan finishes the shard that it has begun, even if another member leads that shard by now.
@@ -217,7 +203,7 @@ internal sealed class ScatteredBatch(Keyspace keyspace, bool isWriting, int prot
     {
         ImmutableArray<KeyspaceGroup> shards = spec.HasAny(CommandTraits.ListsKeys) ? Listed : keyspace.Groups;
         foreach (KeyspaceGroup shard in shards) { AddPiece(spec, words, shard); }
-        _commands.Add(new(spec.Spread, shards.Length));
+        _commands.Add(new(spec.Spread, shards.Length) { Writes = Writes(spec) });
     }
 
     // A command for each key, with what is behind it, as of MSET.
@@ -245,8 +231,11 @@ internal sealed class ScatteredBatch(Keyspace keyspace, bool isWriting, int prot
             AddPiece(spec, piece, keyspace.GroupOf(KeySlot.Of(words[i])));
         }
 
-        _commands.Add(new(spec.Spread, (end - 1) / step));
+        _commands.Add(new(spec.Spread, (end - 1) / step) { Writes = Writes(spec) });
     }
+
+    // The pieces that Added gets commit together.
+    private bool Writes(CommandSpec spec) => Added is null && (spec.Flags & CommandFlags.Write) != 0;
 
     private void AddPiece(CommandSpec spec, Arguments words, in KeyspaceGroup of)
     {
@@ -261,7 +250,6 @@ internal sealed class ScatteredBatch(Keyspace keyspace, bool isWriting, int prot
         if (Added is { } added) { added(of, words); }
         else { part.Batch.Add(words); }
         part.Specs.Add(spec);
-        part.Batch.MayCrossSlots |= MayCrossSlots && ScriptRoutes.Concerns(spec);
 
         // Reads that ride along with writes of other shards take a view.
         part.IsWriting |= isWriting && (!spec.IsReadOnly || spec.HasAny(CommandTraits.Scripting));
@@ -273,6 +261,6 @@ internal sealed class ScatteredBatch(Keyspace keyspace, bool isWriting, int prot
 
     private readonly record struct Command(SpreadForm Form, int Pieces, string? Error = null, long Next = 0)
     {
-        public int Slot { get; init; } = CommandSlot.Several;
+        public bool Writes { get; init; }
     }
 }

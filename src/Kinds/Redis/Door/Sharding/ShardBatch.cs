@@ -17,9 +17,6 @@ internal sealed class ShardBatch(KeyspaceGroup shard, int protocol)
     /// <summary>True if the next command has met the lock of a transaction.</summary>
     public bool IsLocked { get; private set; }
 
-    /// <summary>True if the next command is a script that must run across slots.</summary>
-    public bool CrossesSlots { get; set; }
-
     /// <summary>The shard's id.</summary>
     public ShardId Shard => shard.Shard;
 
@@ -62,7 +59,6 @@ internal sealed class ShardBatch(KeyspaceGroup shard, int protocol)
         bool isLocked = false;
         int part = isPart ? CommandBatch.CountIn(reply, out isLocked) : 0;
         (IsLocked, WasSplit) = (isLocked, isPart && part == 0 && !isLocked);
-        CrossesSlots = CommandBatch.CrossesSlotsIn(reply);
         if (isPart) { Batch.Skip(part); }
         else { Batch.Clear(); }
         return true;

@@ -34,8 +34,8 @@ internal sealed class CrossSlotRunner(RedisSession session)
         !session.IsCluster && session.Keyspace.Node.Level >= FeatureLevel.CrossSlotEffects;
 
     /// <summary>
-    /// Waits until the participants of the last transaction have applied it. Locks would make most commands wait
-    /// anyway, but SCAN, KEYS and DBSIZE must see the session's own writes too.
+    /// Waits until the participants of the last transaction have applied it. The session's next commands would
+    /// otherwise meet its locks, or overtake the blocked clients that it wakes.
     /// </summary>
     public async ValueTask WaitForSettleAsync()
     {
@@ -85,6 +85,10 @@ internal sealed class CrossSlotRunner(RedisSession session)
             return commands.Count;
         }
     }
+
+    /// <summary>Runs commands as one transaction. They have replies only if the result is Done.</summary>
+    public async ValueTask<CommitResult> TryRunAsync(List<Arguments> commands, ReplyWriter reply) =>
+        (await RunJobAsync(commands, watched: null, reply, isUsedLater: null).ConfigureAwait(false)).Result;
 
     /// <summary>Runs a transaction, and writes its reply. If its outcome is unknown, the connection ends.</summary>
     public async ValueTask RunTransactionAsync(

@@ -354,24 +354,42 @@ public sealed class Draft : IChangeListener
         }
         else if (job.Watched is null)
         {
-            foreach (Arguments words in job.Commands) { RunAtomically(job, [words], random.Next(), scripts); }
+            RunPipeline(job, random, scripts);
         }
         else
         {
             foreach (PartStep.Watched key in job.Watched) { ShardOf(KeySlot.Of(key.Key.Span)).Part.Watched.Add(key); }
-            job.Reply.Array(job.Commands.Count);
-            RunAtomically(job, [.. job.Commands], random.Next(), scripts);
+            RunAtomically(job, [.. job.Commands], isTransaction: true, random.Next(), scripts);
         }
 
         job.DatabaseAfter = _data.Database;
     }
 
-    // A limit voids the whole draft, so the scope is never aborted.
-    private void RunAtomically(DraftJob job, ReadOnlySpan<Arguments> commands, ulong seed, ScriptHost? scripts)
+    private void RunPipeline(DraftJob job, Prng random, ScriptHost? scripts)
     {
+        List<Arguments>? queued = null;
+        foreach (Arguments words in job.Commands)
+        {
+            if (PipelinedTransaction.Begins(words)) { queued = []; }
+            else if (queued is null) { RunAtomically(job, [words], isTransaction: false, random.Next(), scripts); }
+            else if (!PipelinedTransaction.Ends(words)) { queued.Add(words); }
+            else
+            {
+                PipelinedTransaction.WriteQueued(job.Reply, queued.Count);
+                RunAtomically(job, [.. queued], isTransaction: true, random.Next(), scripts);
+                queued = null;
+            }
+        }
+    }
+
+    // A limit voids the whole draft, so the scope is never aborted.
+    private void RunAtomically(
+        DraftJob job, ReadOnlySpan<Arguments> commands, bool isTransaction, ulong seed, ScriptHost? scripts)
+    {
+        if (isTransaction) { job.Reply.Array(commands.Length); }
         var runner = new CommandRunner(_data, seed, scripts)
         {
-            Context = job.Watched is null ? CommandContext.Single : CommandContext.Transaction,
+            Context = isTransaction ? CommandContext.Transaction : CommandContext.Single,
             IsAtomic = true,
             User = job.User.IsUnlimited ? null : job.User,
             MostReplyBytes = _options.Allowance - _bytes,

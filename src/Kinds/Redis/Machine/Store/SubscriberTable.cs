@@ -52,6 +52,9 @@ public sealed class SubscriberTable : ISubscriptions
     /// <summary>When the next lease expires, by the shard's clock; null if no member is registered.</summary>
     internal long? NextExpiry => _members.Count == 0 ? null : _members.Min(static member => member.Expiry);
 
+    /// <summary>True if a member has subscribers, or has had some during its lease.</summary>
+    public bool HasMembers => _members.Count > 0;
+
     /// <summary>About how many bytes this instance has scanned.</summary>
     internal long Cost { get; private set; }
 
