@@ -17,28 +17,37 @@ public sealed class ModelTests
 
     private readonly TestQueues _fresh = new();
     private readonly TestQueues _warm = new();
+    private readonly HashSet<(long Connection, long Channel)> _closed = []; // A door never uses such a number again.
     private Prng _random = null!;
     private long _consumers;
 
-    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, 8)];
+    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, 16)];
 
     [Theory]
     [MemberData(nameof(Seeds))]
     public void Replicas_agree_and_release_everything(int seed)
     {
         _random = new((ulong)seed);
+
+        // With small budgets, work is often unfinished. Those runs also begin with the rows of the last release.
+        bool isCutShort = seed > 8;
+        StepBudgets budgets = isCutShort ? StepBudgets.Of(1, 1 + (seed % 2)) : StepBudgets.Default;
+        _fresh.Reopen(budgets);
+        _warm.Reopen(budgets);
         for (int step = 0; step < 600; step++)
         {
+            _fresh.Level = _warm.Level = isCutShort && step < 100 ? FeatureLevel.FifthRelease - 1 : FeatureLevel.Newest;
             if (_random.Chance(1, 8)) { Pass(_random.Chance(1, 40) ? 10_000 : _random.Below(60)); }
             else { Apply(Command()); }
             _fresh.Reopen();
-            Audit();
+            if (!isCutShort || !(_fresh.Machine.NextDeadline <= _fresh.Clock)) { Audit(); }
         }
 
         var clear = new BatchWriter("/", KvCaller.Nobody);
         clear.DeleteVirtualHost("/");
         Apply(clear.Finish().ToArray());
         Pass(0);
+        for (int step = 0; step < 1000 && _fresh.Machine.NextDeadline <= _fresh.Clock; step++) { Pass(0); }
         Assert.Equal(RowKind.Head, (RowKind)Assert.Single(_warm.Store.Records).Key[0]);
     }
 
@@ -75,6 +84,7 @@ public sealed class ModelTests
         for (int count = 1 + _random.Below(4); count > 0; count--)
         {
             batch.Channel = 1 + _random.Below(2);
+            while (_closed.Contains((connection.Id, batch.Channel))) { batch.Channel += 2; }
             AddOperation(batch, connection.Id);
         }
 
@@ -95,11 +105,12 @@ public sealed class ModelTests
                 Publish(
                     batch, _random.Chance(1, 2) ? "" : Any(Exchanges), queue, "m",
                     _random.Chance(1, 3) ? Table(("x-delay", _random.Below(80))) : default,
-                    Any(null, null, null, "0", "50"), (byte)_random.Below(4), Any("g", "h"));
+                    Any(null, null, null, "0", "50"), (byte)_random.Below(7), Any("g", "h"));
                 break;
             case < 43:
                 Traits traits = Any<Traits>(0, 0, Traits.AutoDelete) | Any<Traits>(0, 0, 0, Traits.Exclusive);
-                batch.DeclareQueue(queue, traits, Arguments(), Policy());
+                if (_random.Chance(2, 3)) { batch.DeclareQueue(queue, traits, Arguments(), Policy()); }
+                else { batch.DeclareQueue(queue, Traits.Durable, QuorumArguments()); }
                 break;
             case < 46:
                 batch.DeclareExchange(
@@ -129,7 +140,10 @@ public sealed class ModelTests
             case 95: batch.DeleteExchange(Any(Exchanges)); break;
             case 96: batch.Unbind(Any(Exchanges), queue, "#"); break;
             case 97: batch.Redrive(queue, Any("", Any(Queues)), most: 3); break;
-            case 98: batch.CloseChannel(Any(held)); break;
+            case 98:
+                batch.CloseChannel(Any(held));
+                _closed.Add((connection, batch.Channel));
+                break;
             default:
                 if (_random.Chance(1, 2)) { batch.CloseConnection(); }
                 break;
@@ -147,6 +161,10 @@ public sealed class ModelTests
         ];
         return Table([.. all.Where(_ => _random.Chance(1, 4))]);
     }
+
+    private FieldTable QuorumArguments() => Arguments().Without("x-max-priority").Without("x-single-active-consumer")
+        .With("x-queue-type", FieldValue.Of("quorum"))
+        .With("x-dead-letter-strategy", FieldValue.Of(Any("at-most-once", "at-least-once")));
 
     private FieldTable? Policy() => _random.Chance(1, 3)
         ? Table((QueueSettings.Fifo, true), (QueueSettings.DefaultDelay, Any(0, 20)))

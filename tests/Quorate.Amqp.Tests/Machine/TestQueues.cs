@@ -14,13 +14,14 @@ internal sealed class TestQueues
 
     private ulong _index;
 
-    public TestQueues()
+    public TestQueues(StepBudgets? budgets = null)
     {
+        Machine = new() { Budgets = budgets ?? StepBudgets.Default };
         Store = new(Machine);
         Machine.Open(Store);
     }
 
-    public QueueMachine Machine { get; private set; } = new();
+    public QueueMachine Machine { get; private set; }
 
     public CheckedStore Store { get; }
 
@@ -51,7 +52,8 @@ internal sealed class TestQueues
         });
     }
 
-    public void Reopen() => (Machine = new()).Open(Store);
+    public void Reopen(StepBudgets? budgets = null) =>
+        (Machine = new() { Budgets = budgets ?? Machine.Budgets }).Open(Store);
 
     public byte[] Apply(ReadOnlySpan<byte> command, bool finishes = true)
     {

@@ -46,6 +46,20 @@ public sealed partial class QueuePartTests
         Assert.Equal(("2", "", "next"), (_client.Bodies, _queues.Ready("in"), _queues.Ready("out")));
     }
 
+    [Fact]
+    public void A_transaction_waits_for_a_queue_that_only_seems_full()
+    {
+        _queues.Reopen(StepBudgets.Of(1, 1));
+        _queues.Declare("full", ("x-message-ttl", 100), ("x-max-length-bytes", 6), ("x-overflow", "reject-publish"));
+        _queues.Send("full", "1", "2", "3", "4", "5", "6");
+        _queues.Move(100);
+        _queues.Timer();
+        string steps = $"{Ack},['publish','','full','larger']";
+        Assert.StartsWith("Conflict", Decide(steps), StringComparison.Ordinal);
+        _queues.Pass(0);
+        Assert.Equal("Done null {'queues':1}", Decide(steps));
+    }
+
     [Theory]
     [InlineData("requeued")]
     [InlineData("closed")]

@@ -62,7 +62,7 @@ internal static partial class PlantedBugs
             "connection.LastBatch--; Run(state, command, isAlarmed, reply);"),
         new("queues-a-dead-letter-moves-in-two-commands", 0,
         [
-            new("DeadLetters.Kill", "Message letter =",
+            new("DeadLetters.Kill", "if (state.Budget <= 0",
                 """
                 if (entry.Deadline >= 0)
                 {
@@ -71,7 +71,7 @@ internal static partial class PlantedBugs
                     return;
                 }
 
-                Message letter =
+                if (state.Budget <= 0
                 """),
             new("QueueState.Begin", "Dispatcher.Begin();",
                 """
@@ -94,6 +94,8 @@ internal static partial class PlantedBugs
         new("queues-the-first-queue-frees-a-shared-body", 0, "Bodies.Release", "others > 0", "others < 0"),
         new("queues-auto-ack-deletes-before-the-door-has-read", 0, "Dispatcher.Return",
             "state.Topology.Queue(taken.Queue) is not", "taken.IsAutoAck || state.Topology.Queue(taken.Queue) is not"),
+        new("queues-a-delivery-overtakes-an-unfinished-return", 0, "Dispatcher.Run",
+            "state.Holdings.IsReturning(queue.Id)", "queue.Id == 0"),
         new("queues-a-ttl-uses-the-stamp", 20, "Publisher.Distribute", "state.Clock + life", "state.Now + life"),
     ];
 }

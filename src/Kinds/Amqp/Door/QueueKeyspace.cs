@@ -67,7 +67,7 @@ internal sealed class QueueKeyspace : KeyspaceHandle, IDisposable
     /// <summary>Runs a command of the machine. The outcome is <c>NoShard</c> if the keyspace does not exist.</summary>
     public ValueTask<ProposeResult> RunAsync(ReadOnlyMemory<byte> command, CancellationToken stop) =>
         Find() is { } shard
-            ? ShardClient.ProposeHereAsync(shard, command, stop: stop)
+            ? WholeBatch.RunAsync(command, part => ShardClient.ProposeHereAsync(shard, part, stop: stop))
             : new(new ProposeResult(RequestOutcome.NoShard, default));
 
     /// <summary>Opens a view, which the caller disposes of. Without one, the outcome gives the reason.</summary>

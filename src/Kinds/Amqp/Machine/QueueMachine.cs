@@ -14,12 +14,15 @@ public sealed class QueueMachine : KindMachine, IStateMachine
     private QueueState _state = null!;
     private (long Clock, long Now, int Level) _entry;
 
+    /// <summary>The budgets of its steps.</summary>
+    public StepBudgets Budgets { get; init; } = StepBudgets.Default;
+
     /// <inheritdoc/>
     public bool CountsOutages => true;
 
     /// <inheritdoc/>
-    protected override long? OwnDeadline =>
-        _state.Sweeps.IsBusy ? 0 : Earlier(_state.Agenda.Next, _state.Sessions.NextDeadline) - _state.Head.Downtime;
+    protected override long? OwnDeadline => _state.Sweeps.IsBusy ? 0
+        : Earlier(Earlier(_state.Agenda.Next, _state.Lines.Next), _state.Sessions.NextDeadline) - _state.Head.Downtime;
 
     /// <inheritdoc/>
     protected override DumpContent Dumps => AmqpKind.Machine.Dumps;
@@ -74,11 +77,12 @@ public sealed class QueueMachine : KindMachine, IStateMachine
     public ICompactionFilter? CreateCompactionFilter(IStoreReader store) => null;
 
     /// <inheritdoc/>
-    protected override void OpenOwn(IStoreReader store) => _state = new(store);
+    protected override void OpenOwn(IStoreReader store) => _state = new(store, Budgets);
 
     /// <inheritdoc/>
     protected override bool IsHousekeeping(ReadOnlySpan<byte> row, ReadOnlySpan<byte> value) =>
-        (RowKind)row[0] is RowKind.Head or RowKind.Lease or RowKind.Connection or RowKind.Channel or RowKind.News;
+        (RowKind)row[0] is RowKind.Head or RowKind.Lease or RowKind.Connection or RowKind.Channel or RowKind.News
+            or RowKind.TimerTurn;
 
     /// <inheritdoc/>
     protected override void ApplyOwn(in CommittedCommand command, IStoreWriter store, ByteWriter reply)
@@ -110,6 +114,7 @@ public sealed class QueueMachine : KindMachine, IStateMachine
     private void Begin(in CommittedCommand command, IStoreWriter store, bool mayPublish = true)
     {
         _state.Begin(store, command.Clock, command.StampedAt.UnixMilliseconds, command.Level);
+        _state.CatchUp.Begin(command.Index.Value);
         long access = Users.Revision + 1 + (_state.ChecksServerNames ? ServerNamesChecked : 0);
         _state.Sessions.FollowUsers(Users.IsEnabled ? access : 0, mayPublish);
     }

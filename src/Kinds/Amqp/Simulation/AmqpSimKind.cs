@@ -12,6 +12,8 @@ internal static class AmqpSimKind
         Shapes = QueueScenario.Shapes,
         Parts = ReceiptScenario.Parts,
         HasOwnQuorumLoss = true,
+        OnNode = static (cluster, _) =>
+            AmqpKind.Machine with { Factory = (_, _) => new QueueMachine { Budgets = BudgetsOf(cluster.Seed) } },
         Faults = [nameof(MemberOutages)],
         Scenarios =
         [
@@ -25,6 +27,11 @@ internal static class AmqpSimKind
     /// <summary>The door of a queue keyspace, on all nodes.</summary>
     public static SimAmqpDoor AmqpOf(this SimCluster cluster, ShardId shard) =>
         cluster.DoorOf(shard, () => new SimAmqpDoor(cluster, shard));
+
+    // In six of seven runs, a few messages exceed every budget.
+    private static StepBudgets BudgetsOf(ulong seed) => seed % 7 == 3
+        ? StepBudgets.Default
+        : StepBudgets.Of(rows: 1 + (int)(seed / 8 % 3), messages: 1 << (int)(seed % 3));
 
     private static QueueWorkload Workload(ShardId shard, Prng random) =>
         QueueScenario.WorkQueue() with { Shard = shard, Clients = 2 + random.Below(3) };

@@ -34,6 +34,16 @@ internal static class QueueScenario
             new("short") { Pattern = "green", MaxLength = 5, RefusesWhenFull = random.Chance(1, 2) },
         ]);
 
+    private static QueueWorkload Failover(Prng random) => new(
+        "queue-failover",
+        [
+            new("ordered", SimReading.InOrder)
+            {
+                HasOneActiveConsumer = true,
+                DeliveryLimit = random.Chance(1, 2) ? 10_000 : null,
+            },
+        ]);
+
     private static QueueWorkload DeadLetters(Prng random)
     {
         var retried = new SimQueue("retried", SimReading.Acks)
@@ -84,6 +94,7 @@ internal static class QueueScenario
         List<AmqpWorkload> workloads = [.. queues.Select(one => one with { FastestPercent = fastest })];
         workloads.Add(new QueueLifeWorkload { FastestPercent = fastest });
         while (workloads.Count > 2) { workloads.RemoveAt(random.Below(workloads.Count)); }
+        if (seed % 4 == 1) { workloads[0] = Failover(random); }
         if (seed % 8 == 3)
         {
             // Only outages strike here, because a crash or a broken connection would free a consumer that is stuck.

@@ -26,6 +26,12 @@ internal sealed class Answers(Session session)
     /// <summary>The steps that the machine did not run, and which must be sent again.</summary>
     public List<Step> Deferred { get; } = [];
 
+    /// <summary>The channels that wait for space or a lease. Only their settlements may pass earlier steps.</summary>
+    public List<Channel> Held { get; } = [];
+
+    /// <summary>True if even the first operation has found its queue behind.</summary>
+    public bool IsStalled => _results is [{ Outcome: Outcome.Later }, ..];
+
     /// <summary>True if a step was deferred because it needs space.</summary>
     public bool LacksSpace { get; private set; }
 
@@ -57,6 +63,7 @@ internal sealed class Answers(Session session)
         _results.Clear();
         if (_results.Capacity > 4 * Math.Max(64, batch.Writer.Count)) { _results.Capacity = batch.Writer.Count; }
         _stopped.Clear();
+        Held.Clear();
         Deferred.Clear();
         for (int i = 0; i < batch.Writer.Count; i++) { _results.Add(reply.Next()); }
         (_batch, _times, _next, LacksSpace, MustPause, HasFailure) = (batch, times, 0, false, false, false);
@@ -87,11 +94,16 @@ internal sealed class Answers(Session session)
         {
             case Outcome.Contested when step.Number == 0 || step.Number == result.Numbers[1]:
                 MustPause = true;
+                Held.Add(channel);
                 return Defer(step with { Number = result.Numbers[1] });
+            case Outcome.Failed when result.Code == ReplyCode.NotImplemented && session.IsAnswering:
+                _ = Frames;
+                throw new ProtocolException(ErrorCode.NotImplemented, result.Text) { Method = step.Method };
             case Outcome.Contested or Outcome.Failed:
                 return Fail(batch, step, new((ErrorCode)result.Code, result.Text));
             case Outcome.NoSpace or Outcome.Skipped or Outcome.Later:
                 LacksSpace |= result.Outcome == Outcome.NoSpace;
+                if (result.Outcome == Outcome.NoSpace) { Held.Add(channel); }
                 return Defer(step);
         }
 

@@ -15,6 +15,7 @@ internal sealed class Batches(Session session)
     private const int MaxWeight = 4096;
     private const int MaxWaitingBytes = 1024 * 1024;
     private const int MaxFlyingBytes = 4 * 1024 * 1024; // Beside a larger batch nothing waits, so a command holds all.
+    private const int StalledBytesPerPause = 4096; // A repeated batch is logged again, so it waits 1 ms for so many.
     private const int RetryMilliseconds = 50;
     private const int BusyMilliseconds = 1000;
     private const int HoldMilliseconds = 500;
@@ -32,6 +33,7 @@ internal sealed class Batches(Session session)
     private long _firstTry;
     private long _retryAt = Turns.Never;
     private long _releaseAt;
+    private long _resumeAt;
     private long _lastFinished;
     private bool _mayBeApplied; // An attempt of the batch in flight had an unknown outcome.
     private string? _shortage;
@@ -100,7 +102,7 @@ internal sealed class Batches(Session session)
         }
 
         if (!_held.IsEmpty && _client.Turns.IsDue(_releaseAt)) { Release(); }
-        if (_next.IsEmpty) { return false; }
+        if (_next.IsEmpty || !_client.Turns.IsDue(_resumeAt)) { return false; }
         (_flying, _next, _firstTry, _mayBeApplied) = (_next, _flying, _client.Turns.Now, false);
         if (HasOperations(_flying)) { Send(hasMore); }
         else
@@ -216,7 +218,8 @@ internal sealed class Batches(Session session)
         if (_answers.Deferred.Count > 0 || _answers.HasFailure)
         {
             if (!IsShort) { _releaseAt = _client.Turns.After(_answers.MustPause ? HoldMilliseconds : 0); }
-            _heldChannels.UnionWith(_answers.Deferred.Select(static step => step.Channel!));
+            _heldChannels.UnionWith(_answers.Held);
+            if (_answers.IsStalled) { _resumeAt = _client.Turns.After(1 + (_flying.Bytes / StalledBytesPerPause)); }
             Sort(_flying, [.. _answers.Deferred]);
         }
 

@@ -79,7 +79,8 @@ internal sealed record AdminCall(
     /// <summary>Runs a batch, and returns the result of each operation.</summary>
     public async ValueTask<List<OpResult>> RunAsync(BatchWriter batch)
     {
-        ProposeResult result = await Node.ProposeAsync(Shard, batch.Finish(), Stop).ConfigureAwait(false);
+        ProposeResult result = await WholeBatch.RunAsync(batch.Finish(), part => Node.ProposeAsync(Shard, part, Stop))
+            .ConfigureAwait(false);
         if (result.Outcome != RequestOutcome.Done) { throw ManagementException.Of(result.Outcome); }
         var reply = new BatchReply(result.Reply.Span);
         return reply.Status switch

@@ -69,8 +69,11 @@ internal static class QueueActions
         if (result.Numbers is [_, 0]) { throw SqsErrors.NoQueue(); }
     }
 
-    public static async ValueTask PurgeAsync(SqsCall call) =>
-        await call.RunAsync(batch => batch.Purge(call.QueueName(), includesHidden: true)).ConfigureAwait(false);
+    public static async ValueTask PurgeAsync(SqsCall call) => await call.RunAsync(batch =>
+    {
+        batch.Purge(call.QueueName(), includesHidden: true);
+        batch.CheckQueue(call.QueueName()); // It waits until the queue no longer counts the purged messages.
+    }).ConfigureAwait(false);
 
     public static ValueTask TagAsync(SqsCall call) =>
         ChangeTagsAsync(call, [.. TagsOf(call.Input, "Tags")], static () => SqsErrors.Missing("Tags"));

@@ -42,6 +42,20 @@ public ref struct BatchReply
     /// <summary>What became of the batch.</summary>
     public BatchStatus Status { get; }
 
+    /// <summary>Finds the part of a batch without a connection that has the outcome Later.</summary>
+    /// <returns>Null if there is none; otherwise the length of the reply before it, and its command.</returns>
+    public static (int DoneBytes, byte[] Command)? FindLater(ReadOnlySpan<byte> command, ReadOnlySpan<byte> reply)
+    {
+        var results = new BatchReply(reply);
+        for (int count = 0; results._reader.Remaining > 0; count++)
+        {
+            int done = reply.Length - results._reader.Remaining;
+            if (results.Next().Outcome == Outcome.Later) { return (done, BatchRunner.Skip(command, count)); }
+        }
+
+        return null;
+    }
+
     /// <summary>Returns the next result.</summary>
     public OpResult Next() => OpResult.Read(ref _reader);
 

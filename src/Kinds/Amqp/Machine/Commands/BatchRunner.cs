@@ -37,6 +37,16 @@ internal static class BatchRunner
         return BatchStatus.Done;
     }
 
+    /// <summary>Returns a command that has no connection, without its first operations.</summary>
+    public static byte[] Skip(ReadOnlySpan<byte> command, int count)
+    {
+        var from = new ByteReader(command);
+        _ = (from.U8(), from.U64(), from.U64(), from.Text(), Connection.ReadCaller(ref from));
+        int header = command.Length - from.Remaining;
+        for (int i = 0; i < count; i++) { Next(ref from, out _, out _); }
+        return [.. command[..header], .. command[^from.Remaining..]];
+    }
+
     private static bool IsFramed(ByteReader from)
     {
         while (from.Remaining > 0) { Next(ref from, out _, out _); }
@@ -59,6 +69,7 @@ internal static class BatchRunner
         state.IsShort = isAlarmed || kind != BatchKind.Ordinary;
         Dictionary<long, Outcome>? stopped = null;
         (bool isLater, long transacting) = (false, -1);
+        bool isChecking = false;
         while (from.Remaining > 0)
         {
             var arguments = new ByteReader(Next(ref from, out Op operation, out long channel));
@@ -66,7 +77,7 @@ internal static class BatchRunner
 
             // The operations that follow the checks of a channel's transaction are never split.
             isLater |= state.Connection is not null && channel != transacting
-                && state.Publisher.Copies >= QueueLimits.CopiesPerCommand;
+                && state.Publisher.Copies >= state.Budgets.CopiesPerCommand;
             if (operation == Op.CheckPublish) { transacting = channel; }
             else { state.Publisher.Checked.Clear(); }
             state.Publisher.IsCommitting = channel == transacting;
@@ -78,15 +89,34 @@ internal static class BatchRunner
             if (!settles) { state.Dispatcher.Run(); }
             state.Channel = channel;
             OpResult result = !passes ? new(Outcome.Skipped)
-                : isLater ? new(Outcome.Later)
+                : isLater || (!isChecking && !TryCatchUp(state, operation, arguments, from)) ? new(Outcome.Later)
                 : Run(state, operation, ref arguments);
-            if (channel != 0 && result.Outcome is Outcome.Failed or Outcome.NoSpace or Outcome.Contested)
+            isChecking = operation == Op.CheckPublish;
+
+            // A queue that is behind holds up only its channel. A batch without channels waits as a whole.
+            bool waits = result.Outcome == Outcome.Later && !isLater;
+            isLater |= waits && channel == 0;
+            if (channel != 0 && (waits || result.Outcome is Outcome.Failed or Outcome.NoSpace or Outcome.Contested))
             {
                 (stopped ??= [])[channel] = result.Outcome;
             }
 
             result.Write(reply);
         }
+    }
+
+    // The first check of a transaction stands for all, because the door would not send the earlier ones again.
+    private static bool TryCatchUp(QueueState state, Op operation, scoped ByteReader arguments, scoped ByteReader rest)
+    {
+        if (!state.CatchUp.MayBeNeeded) { return true; }
+        bool isMet = Prerequisites.TryMeet(state, operation, arguments);
+        while (isMet && operation == Op.CheckPublish && rest.Remaining > 0)
+        {
+            var next = new ByteReader(Next(ref rest, out operation, out _));
+            isMet = operation != Op.CheckPublish || Prerequisites.TryMeet(state, operation, next);
+        }
+
+        return isMet;
     }
 
     // An earlier operation of the batch may have ended its connection or its virtual host.

@@ -8,7 +8,7 @@ public enum Settlement : byte
     /// <summary>The message is deleted.</summary>
     Acknowledge = 0,
 
-    /// <summary>The message returns to its place in the queue.</summary>
+    /// <summary>The message returns to its queue.</summary>
     Requeue = 1,
 
     /// <summary>The message becomes a dead letter.</summary>
@@ -105,8 +105,13 @@ public static class MessageOperations
         string name = from.CleanName();
         if (!from.AtEnd) { return Refusals.Malformed; }
         if (Guards.FindQueue(state, name, Need.Read, out LiveQueue queue) is { } refusal) { return refusal; }
+        if (QueueTypeRules.CheckGet(state, queue) is { } locked) { return locked; }
         state.Topology.Use(queue);
-        if (state.Dispatcher.ExtractFirst(queue) is not { } entry) { return new(Outcome.Nothing); }
+        if (state.Dispatcher.ExtractFirst(queue, out bool isCutShort) is not { } entry)
+        {
+            return new(isCutShort ? Outcome.Later : Outcome.Nothing);
+        }
+
         ChannelState channel = state.Sessions.CurrentChannel();
         long deadline = queue.Settings.ConsumerTimeout > 0 ? state.Clock + queue.Settings.ConsumerTimeout : 0;
         Entry taken = state.Dispatcher.Take(queue, entry, channel.Connection, channel.Number, deadline);
@@ -165,7 +170,9 @@ public static class MessageOperations
             // Later arrivals follow all earlier messages of their priority.
             after = entry.Position < before ? entry.Order : entry.Order | Entry.OrderOf(255, (1L << 54) - 1);
             if (entry.Position >= before) { continue; }
-            if (state.DeadLetters.SendBack(queue, entry, target)) { moved++; }
+            Arrival arrival = state.DeadLetters.SendBack(queue, entry, target);
+            if (arrival == Arrival.Later) { return OpResult.Done(moved, stayed, entry.Order - 1, before); }
+            if (arrival == Arrival.Done) { moved++; }
             else { stayed++; }
         }
         while (moved < most && state.Budget > 0);

@@ -60,6 +60,7 @@ public static class QueueOperations
     internal static OpResult Declare(
         QueueState state, string name, Traits traits, FieldTable arguments, FieldTable? policy)
     {
+        traits = state.IsFifthRelease ? traits | Traits.Typed : traits & ~Traits.Typed;
         bool isExclusive = traits.HasFlag(Traits.Exclusive);
         if (name.Length == 0 || (isExclusive && state.Connection is null)) { return Refusals.Malformed; }
         var wanted = new QueueDefinition(
@@ -90,6 +91,7 @@ public static class QueueOperations
         long growth = wanted.Weight - (queue?.Definition.Weight ?? 0);
         bool needsSpace = queue is null || !state.IsFifthRelease;
         OpResult? refusal = Guards.CheckQueue(state, name, Need.Manage)
+            ?? QueueTypeRules.CheckDefinition(state, wanted)
             ?? CheckDeadLetterRight(state, wanted.Settings())
             ?? (wanted.Settings().DeadLetterExchange is null ? null : Guards.CheckQueue(state, name, Need.Divert))
             ?? (needsSpace ? Guards.CheckSpace(state, growth) : Guards.CheckMemory(state, growth));
@@ -170,7 +172,7 @@ public static class QueueOperations
                 what, "x-queue-type",
                 (wanted.Arguments["x-queue-type"] ?? current.Policy["x-queue-type"])?.Text ?? "classic",
                 queue.Settings.Type)
-            ?? QueueSettings.Compared()
+            ?? QueueSettings.Compared().Concat(QueueTypeRules.Compared(queue))
                 .Select(name => Refusals.Differs(what, name, wanted.Arguments, current.Arguments))
                 .FirstOrDefault(static difference => difference is not null);
     }

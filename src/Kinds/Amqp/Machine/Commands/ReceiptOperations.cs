@@ -65,17 +65,20 @@ public static class ReceiptOperations
 
     internal static OpResult Receive(QueueState state, LiveQueue queue, int most, long milliseconds)
     {
+        if (QueueTypeRules.CheckGet(state, queue) is { } locked) { return locked; }
         state.Topology.Use(queue);
+        bool isCutShort = false;
         var taken = new List<Entry>();
         long deadline = state.Clock + Math.Max(milliseconds, TimeToRead);
         for (long bytes = 0; taken.Count < most && bytes < QueueLimits.UnsentBytes; bytes += taken[^1].Size)
         {
             Entry? next = taken is [.., { Group: { } group }] ? state.Groups.TakeNext(queue, group) : null;
-            if ((next ?? state.Dispatcher.ExtractFirst(queue)) is not { } entry) { break; }
+            if ((next ?? state.Dispatcher.ExtractFirst(queue, out isCutShort)) is not { } entry) { break; }
             if (entry.FirstReceived == 0) { entry = entry with { FirstReceived = state.Now }; }
             taken.Add(state.Dispatcher.Take(queue, entry, queue.Id, 0, deadline));
         }
 
+        if (isCutShort && taken.Count == 0) { return new(Outcome.Later); }
         var numbers = new List<long>();
         foreach (Entry one in taken)
         {

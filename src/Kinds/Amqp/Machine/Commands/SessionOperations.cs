@@ -135,6 +135,7 @@ public static class SessionOperations
                 + $"{{unacceptable_type,{priority.TypeName}}}");
         }
 
+        if (QueueTypeRules.CheckConsumer(state, queue, arguments) is { } unsupported) { return unsupported; }
         if (queue.Consumers is [Consumer first, ..] && (isExclusive || first.IsExclusive))
         {
             return Refusals.Contest(

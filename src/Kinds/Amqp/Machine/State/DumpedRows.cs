@@ -19,7 +19,7 @@ internal static class DumpedRows
         RowKind.Consumer => Decodes(value, Consumer.Read),
         RowKind.News => Decodes(value, ChannelNews.Read),
         RowKind.Body => Message.TryParse(value, out _),
-        RowKind.Holders => Decodes(value, static (ref from) => from.VarInt()),
+        RowKind.Holders or RowKind.TimerTurn => Decodes(value, static (ref from) => from.VarInt()),
         RowKind.Ready or RowKind.Blocked or RowKind.Taken or RowKind.Delayed => Decodes(value, Entry.Read),
         RowKind.Group => Decodes(value, GroupState.Read),
         RowKind.Sweep => Decodes(value, Sweep.Read),
@@ -28,6 +28,7 @@ internal static class DumpedRows
         RowKind.ExchangeDelays => Decodes(value, ExchangeDelays.Read),
         RowKind.AccessKey => QueueQueries.AccessKeys.IsWellFormed(key, value),
         RowKind.Agenda => key.Length >= 18 && value.IsEmpty,
+        RowKind.Timer => key.Length >= TimerLines.KeyBytes && value.IsEmpty,
         _ => key[0] < (byte)RowKind.Head, // The shared state checks its own rows.
     };
 
@@ -41,7 +42,10 @@ internal static class DumpedRows
         RowKind.Ready or RowKind.Blocked or RowKind.Taken or RowKind.Delayed =>
             Rows.Decode(value, Entry.Read).NeedsFifthRelease,
         RowKind.Connection => Rows.Decode(value, Connection.Read).Opened != 0,
-        RowKind.ExchangeDelays => true,
+        RowKind.Queue => Rows.Decode(value, QueueDefinition.Read).Traits.HasFlag(Traits.Typed),
+        RowKind.Sweep => Rows.Decode(value, Sweep.Read) is { Deleted: not null } sweep
+            && (sweep.SentThrough != 0 || DeadLetterLine.Has(sweep.Lower)),
+        RowKind.ExchangeDelays or RowKind.Timer or RowKind.TimerTurn => true,
         _ => false,
     };
 

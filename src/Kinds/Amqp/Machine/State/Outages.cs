@@ -20,7 +20,7 @@ internal static class Outages
         bool isOutdated = state.Head.DateLead is { } known
             ? Math.Abs(lead - known) > LeadTolerance
             : level >= FeatureLevel.FifthRelease;
-        if (isOutdated && state.Agenda.HasTimer(store)) { state.Change(state.Head).DateLead = lead; }
+        if (isOutdated && state.HasTimer(store)) { state.Change(state.Head).DateLead = lead; }
     }
 
     /// <summary>Counts an outage, and does the first part of what has become due in it.</summary>
@@ -28,7 +28,7 @@ internal static class Outages
     {
         if (state.Head.DateLead is not { } known) { return; }
         long length = Math.Min(now - clock - known, maxMilliseconds);
-        if (length <= Margin || !state.Agenda.HasTimer(store)) { return; }
+        if (length <= Margin || !state.HasTimer(store)) { return; }
         state.Change(state.Head).Downtime += length - Margin;
         state.Head.DateLead = now - clock;
         state.Begin(store, clock, now, FeatureLevel.FifthRelease);

@@ -14,34 +14,50 @@ internal enum TimerKind : byte
     Memo = 6,
     Move = 7,
     Retention = 8,
+    DeadLetters = 20,
+    DefaultTimeout = 21,
+    Purge = 22,
 }
 
 /// <summary>The books of one replica, and the context of the command or timer that is being applied.</summary>
 internal sealed class QueueState
 {
-    private const int BudgetPerStep = 8000;
-
     private readonly List<CachedRow> _changed = [];
     private readonly ByteWriter _scratch = new();
     private readonly KvAccessCache _users = new();
     private readonly Dictionary<(Privileges Privileges, string Host), bool> _mayChangeSome = [];
     private readonly HistoryEpoch _epoch;
+    private readonly StepBudgets _budgets;
 
-    public QueueState(IStoreReader store)
+    public QueueState(IStoreReader store, StepBudgets budgets)
     {
+        _budgets = budgets;
         _epoch = HistoryEpoch.Read(store);
         Head = Rows.Find(store, Rows.Key(RowKind.Head), Head.Read) ?? new();
         Agenda.Open(store);
         Topology = new(this, store);
         Sessions = new(this, store);
         Sweeps = new(this, store);
+        (Lines, Holdings, CatchUp) = (new(this, store), new(this, store), new(this));
         (Publisher, Backlog, Groups) = (new(this), new(this), new(this));
         (Dispatcher, DeadLetters, Fronts) = (new(this), new(this), new(this));
     }
 
     public Head Head { get; }
 
+    /// <summary>The timers from before feature level 26, all in one line.</summary>
     public Agenda Agenda { get; } = new([(byte)RowKind.Agenda]);
+
+    public TimerLines Lines { get; }
+
+    public Holdings Holdings { get; }
+
+    public CatchUp CatchUp { get; }
+
+    public StepBudgets Budgets => IsFifthRelease ? _budgets : StepBudgets.Default;
+
+    /// <summary>The time of a timer that continues unfinished work. Its line is behind until it has fired.</summary>
+    public long Overdue => IsFifthRelease ? Head.Due : Clock;
 
     public TopologyBook Topology { get; }
 
@@ -113,7 +129,7 @@ internal sealed class QueueState
         IsFifthRelease = level >= FeatureLevel.FifthRelease || Head.DateLead is not null;
         Topology.ShowTrace(IsFifthRelease);
         _mayChangeSome.Clear();
-        (Store, Clock, Now, Budget) = (store, clock + Head.Downtime, now, BudgetPerStep);
+        (Store, Clock, Now, Budget) = (store, clock + Head.Downtime, now, Budgets.RowsPerCommand);
         (Connection, Channel, Rights, IsShort) = (null, 0, default, false);
         Dispatcher.Begin();
         (Publisher.Copies, Publisher.IsCommitting) = (0, false);
@@ -149,10 +165,23 @@ internal sealed class QueueState
     }
 
     public void AddTimer(long time, TimerKind kind, params ReadOnlySpan<long> what) =>
-        Agenda.Add(Store, time, (byte)kind, Rows.Key(0, what).AsSpan(1));
+        AddTimer(time, kind, Rows.Key(0, what).AsSpan(1));
 
-    public void RemoveTimer(long time, TimerKind kind, params ReadOnlySpan<long> what) =>
-        Agenda.Remove(Store, time, (byte)kind, Rows.Key(0, what).AsSpan(1));
+    public void AddTimer(long time, TimerKind kind, ReadOnlySpan<byte> what)
+    {
+        if (IsFifthRelease) { Lines.Add(time, kind, what); }
+        else { Agenda.Add(Store, time, (byte)kind, what); }
+    }
+
+    public void RemoveTimer(long time, TimerKind kind, params ReadOnlySpan<long> what)
+    {
+        ReadOnlySpan<byte> subject = Rows.Key(0, what).AsSpan(1);
+        Lines.Remove(time, kind, subject);
+        if (Agenda.Next <= time) { Agenda.Remove(Store, time, (byte)kind, subject); }
+    }
+
+    public bool HasTimer(IStoreReader store, long due = long.MaxValue) =>
+        Agenda.HasTimer(store, due) || Lines.HasTimer(store, due);
 
     public void Put(ReadOnlySpan<byte> key, in Entry entry)
     {

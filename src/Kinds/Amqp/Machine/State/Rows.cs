@@ -27,6 +27,8 @@ internal enum RowKind : byte
     Delayed = 0x26,
     Sweep = 0x27,
     Agenda = 0x30,
+    Timer = 0x31,
+    TimerTurn = 0x32,
     Memo = 0x60,
     Moves = 0x61,
     AccessKey = 0x62,

@@ -43,6 +43,7 @@ internal sealed class QueuePartRunner(QueuePartRunner.Beginning begin) : ITransa
     {
         if (run.Mode != PartMode.Decide) { return Invalid("A queue keyspace must be the coordinator.").Write(results); }
         QueuePart own = QueuePart.Decode(part)!;
+        if (_state.CatchUp.MayBeNeeded && !own.Steps.All(TryCatchUp)) { return TransactionStatus.Conflict; }
         foreach ((int position, PartStep step) in own.Steps.Index())
         {
             if (step is AckStep ack && Delivered(ack.Receipt) is null) { FailedConditions.Add(results, position); }
@@ -57,6 +58,19 @@ internal sealed class QueuePartRunner(QueuePartRunner.Beginning begin) : ITransa
     private static Refusal Invalid(string reason) => new(TransactionStatus.Invalid, reason);
 
     private static string Text(ReadOnlySpan<byte> name) => Encoding.UTF8.GetString(name);
+
+    private bool TryCatchUp(PartStep step)
+    {
+        if (step is not PublishStep publish)
+        {
+            return _state.Topology.Queue(((AckStep)step).Receipt.Owner) is not { } queue
+                || _state.CatchUp.TryFinish(queue.Id);
+        }
+
+        if (_state.Topology.Host(publish.VirtualHost) is not { } host) { return true; }
+        _state.Host = host;
+        return _state.CatchUp.TryFinishTargets(Message.Read(publish.Encoded.Span));
+    }
 
     // A receipt counts as long as DeleteMessage accepts it, which would otherwise delete a message without its work.
     private Entry? Delivered(Receipt receipt) => Held(receipt) ?? _state.Backlog.FindReturned(receipt);

@@ -64,6 +64,14 @@ internal sealed class MessageLedger(SimAmqpDoor door, ImmutableArray<SimQueue> b
         return copy;
     }
 
+    /// <summary>Requires that a consumer gets the messages of each publisher in their order.</summary>
+    public void CheckOrder(SimCopy copy, Dictionary<int, int> newestByChannel)
+    {
+        (int channel, int number) = (copy.Message.Channel, _numbers[copy.Message.Body]);
+        Demand(newestByChannel.GetValueOrDefault(channel, -1) < number, $"{copy} is delivered after a later message");
+        newestByChannel[channel] = number;
+    }
+
     /// <summary>Records that an ack has taken effect. That can happen only once.</summary>
     public void Acknowledge(SimCopy copy)
     {
@@ -87,7 +95,13 @@ internal sealed class MessageLedger(SimAmqpDoor door, ImmutableArray<SimQueue> b
             (int priority, int number) = (Math.Min(message.Priority, queue.MaxPriority ?? 0), _numbers[message.Body]);
             Demand(priority <= highest, $"{copy} follows a message of lower priority");
             highest = priority;
-            if (message.DelayMillis > 0) { continue; }
+
+            // A quorum queue has its returned messages in the order of their returns.
+            if (message.DelayMillis > 0 || (queue.DeliveryLimit is not null && queue.Reading == SimReading.Acks))
+            {
+                continue;
+            }
+
             int before = newest.GetValueOrDefault((message.Channel, priority), -1);
             Demand(before < number, $"{copy} follows a message that its channel published later");
             newest[(message.Channel, priority)] = number;

@@ -1,7 +1,7 @@
+using System.Buffers.Binary;
 using Quorate.Amqp.Machine;
 using Quorate.Core;
 using Quorate.Simulation;
-using Quorate.StateMachines.Common;
 
 namespace Quorate.Amqp.Simulation;
 
@@ -21,8 +21,8 @@ internal sealed class RowAudit(SimCluster cluster, IReadView view)
 
     /// <summary>Names a sort of row that must go by itself once all clients have gone; null if there is none.</summary>
     public static string? FindTemporary(IReadView view) =>
-        new[] { RowKind.Lease, RowKind.Connection, RowKind.Channel, RowKind.News, RowKind.Sweep, RowKind.Agenda }
-            .Where(kind => Count(view, kind) > 0 && !(kind == RowKind.Agenda && HasOnlyFifoTimers(view)))
+        new[] { RowKind.Lease, RowKind.Connection, RowKind.Channel, RowKind.News, RowKind.Sweep, RowKind.Timer }
+            .Where(kind => kind == RowKind.Timer ? HasOtherThanFifoTimers(view) : Count(view, kind) > 0)
             .Select(static kind => $"a row of type {kind} remains").FirstOrDefault();
 
     /// <summary>True if a FIFO queue remembers a deduplication id.</summary>
@@ -59,11 +59,20 @@ internal sealed class RowAudit(SimCluster cluster, IReadView view)
     }
 
     // A FIFO queue remembers a deduplication id for five minutes. Its workload waits for that by itself.
-    private static bool HasOnlyFifoTimers(IReadView view)
+    private static bool HasOtherThanFifoTimers(IReadView view) =>
+        TimersOf(view).Any(timer => timer.Time < TimeSpan.FromMinutes(5).TotalMilliseconds || !HasMemos(view));
+
+    // A timer from before feature level 26 has no line.
+    private static IEnumerable<(long Line, long Time)> TimersOf(IReadView view)
     {
-        var agenda = new Agenda(Rows.Key(RowKind.Agenda));
-        agenda.Open(view);
-        return HasMemos(view) && agenda.Next >= TimeSpan.FromMinutes(5).TotalMilliseconds;
+        using ICursor rows = view.OpenCursor(Rows.Key(RowKind.Agenda), Rows.EndOf(Rows.Key(RowKind.Timer)));
+        for (bool isValid = rows.SeekFirst(); isValid; isValid = rows.Next())
+        {
+            long first = BinaryPrimitives.ReadInt64BigEndian(rows.Key[1..]);
+            yield return rows.Key[0] == (byte)RowKind.Timer
+                ? (first, BinaryPrimitives.ReadInt64BigEndian(rows.Key[9..]))
+                : (0, first);
+        }
     }
 
     private static int Count(IReadView view, RowKind kind)
@@ -91,7 +100,8 @@ internal sealed class RowAudit(SimCluster cluster, IReadView view)
     // A purge keeps no count of the messages that it removes.
     private void CheckCounts(QueueDefinition queue, QueueCounts counts)
     {
-        long In(EntryPlace place) => Live(place).Count(entry => entry.Queue == queue.Id);
+        long In(EntryPlace place) => _entries.Count(row => row.Place == place && row.Entry.Queue == queue.Id
+            && (!row.IsSwept || place is EntryPlace.Taken or EntryPlace.Delayed));
         (long, long, long) rows =
             (In(EntryPlace.Ready) + In(EntryPlace.Blocked), In(EntryPlace.Taken), In(EntryPlace.Delayed));
         (long, long, long) counted = (counts.Ready, counts.Taken, counts.Delayed);
@@ -107,9 +117,11 @@ internal sealed class RowAudit(SimCluster cluster, IReadView view)
             $"{queue.Name} has a message in two places");
     }
 
-    // The clients never lower a limit, and no run has enough messages to need a second step of assignments.
+    // The clients never lower a limit. A message may wait for a consumer with room only while its queue is behind.
     private void CheckConsumers(QueueDefinition queue, QueueCounts counts)
     {
+        bool isBehind = TimersOf(view).Any(timer => timer.Line == queue.Id && timer.Time <= _due)
+            || _entries.Exists(row => row is { Place: EntryPlace.Taken, IsSwept: true } && row.Entry.Queue == queue.Id);
         bool isEligible = true;
         foreach (Consumer consumer in _consumers.Where(one => one.Queue == queue.Id).OrderBy(static one => one.Id))
         {
@@ -124,7 +136,7 @@ internal sealed class RowAudit(SimCluster cluster, IReadView view)
                 Room(channel.Prefetch, held.Length));
             Demand(room >= 0, $"the consumer {consumer.Id} of {queue.Name} exceeds its prefetch limit");
             Demand(
-                counts.Ready == 0 || room == 0 || channel.IsWindowFull || !isEligible,
+                counts.Ready == 0 || isBehind || room == 0 || channel.IsWindowFull || !isEligible,
                 $"{queue.Name} has ready messages while the consumer {consumer.Id} has room");
             isEligible = !queue.Settings().HasSingleConsumer;
         }

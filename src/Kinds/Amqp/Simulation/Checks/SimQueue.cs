@@ -12,6 +12,9 @@ internal enum SimReading
     /// <summary>They ack each message at once and never leave, so only the door can make them stop.</summary>
     Prompt,
 
+    /// <summary>They hold several messages, ack the oldest one and often die. Each must see the order.</summary>
+    InOrder,
+
     /// <summary>They consume or get messages with auto-ack.</summary>
     AutoAck,
 
@@ -40,6 +43,7 @@ internal sealed record SimQueue(string Name, SimReading Reading = SimReading.Non
 
     public int? MaxPriority { get; init; }
 
+    /// <summary>With a limit it is a quorum queue, which dead-letters at least once.</summary>
     public int? DeliveryLimit { get; init; }
 
     /// <summary>True if only one consumer at a time gets messages.</summary>
@@ -63,6 +67,7 @@ internal sealed record SimQueue(string Name, SimReading Reading = SimReading.Non
         if (Next is not null && Reading != SimReading.Transactions)
         {
             (table["x-dead-letter-exchange"], table["x-dead-letter-routing-key"]) = ("", Next.Name);
+            if (DeliveryLimit is not null) { table["x-dead-letter-strategy"] = "at-least-once"; }
         }
 
         return table;

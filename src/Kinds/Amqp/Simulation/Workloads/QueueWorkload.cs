@@ -91,6 +91,10 @@ internal sealed record QueueWorkload(string Exchange, ImmutableArray<SimQueue> B
         {
             KeepConnected(random, end, link => AcknowledgeAll(queue, link), closes: false);
         }
+        else if (queue.Reading == SimReading.InOrder)
+        {
+            KeepConnected(random, end, link => ConsumeInOrder(queue, link, random, end), closes: false);
+        }
         else if (queue.Reading != SimReading.None)
         {
             KeepConnected(random, end, link => new SimConsumer(this, queue, link, random, end).Start(), closes: false);
@@ -108,6 +112,30 @@ internal sealed record QueueWorkload(string Exchange, ImmutableArray<SimQueue> B
         };
         link.Ask(SimMethod.Qos, [0u, (ushort)1, Bits(false)]);
         link.Consume(queue.Name);
+    }
+
+    // It is slower than the publishers, so that later messages wait while those of a dead consumer return.
+    private void ConsumeInOrder(SimQueue queue, SimAmqpLink link, Prng random, long end)
+    {
+        (long askedAt, var newest, var held) = (Cluster.Now, new Dictionary<int, int>(), new Queue<(ulong, SimCopy)>());
+        link.OnDelivery = delivery =>
+        {
+            SimCopy copy = Ledger.Deliver(queue, delivery, askedAt);
+            Ledger.CheckOrder(copy, newest);
+            held.Enqueue((delivery.Tag, copy));
+            Cluster.After(Cluster.Now < end ? random.Between(300_000, 900_000) : 0, Act);
+        };
+        link.Ask(SimMethod.Qos, [0u, (ushort)(4 + random.Below(8)), Bits(false)]);
+        link.Consume(queue.Name);
+
+        void Act()
+        {
+            if (link.IsOpen && Cluster.Now < end && random.Chance(1, 5)) { link.Die(); }
+            if (!link.IsOpen) { return; }
+            (ulong tag, SimCopy copy) = held.Dequeue();
+            copy.MayBeAcknowledged = true;
+            link.Ack(tag);
+        }
     }
 
     private void StartPublisher(SimAmqpLink link, Prng random, long end)

@@ -30,7 +30,7 @@ internal sealed class SimConsumer(QueueWorkload workload, SimQueue queue, SimAmq
         link.OnDelivery = Take;
         if (IsAutoAck) { link.OnWritten = body => Ledger.Find(queue, body).MayBeAcknowledged = true; }
         if (queue.Reading == SimReading.Transactions) { link.Ask(SimMethod.SelectTransactions, []); }
-        link.Ask(SimMethod.Qos, [0u, (ushort)_prefetch, Bits(random.Chance(1, 4))]);
+        link.Ask(SimMethod.Qos, [0u, (ushort)_prefetch, Bits(random.Chance(1, 4) && queue.DeliveryLimit is null)]);
         if (_polls) { Poll(); }
         else { link.Consume(queue.Name, IsAutoAck); }
     }

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Quorate.Amqp.Machine;
+using Quorate.Core;
 
 namespace Quorate.Amqp.Door.Management.Definitions;
 
@@ -113,7 +114,8 @@ internal sealed class DefinitionsImport
         foreach (QueueDefinition old in existing.Values)
         {
             if (old.Owner != 0) { _file.Findings.Error($"queue '{old.Name}' in vhost '{host}'", "it is exclusive"); }
-            _rehearsal.Try(host, batch => batch.DeclareQueue(old.Name, old.Traits, old.Arguments, old.Policy));
+            int level = old.Traits.HasFlag(Traits.Typed) ? FeatureLevel.Newest : FeatureLevel.FifthRelease - 1;
+            _rehearsal.Try(host, batch => batch.DeclareQueue(old.Name, old.Traits, old.Arguments, old.Policy), level);
         }
 
         foreach (Resource one in queues)

@@ -14,12 +14,13 @@ internal sealed class Policies(Findings findings)
     private static readonly string[] Limits =
         ["message-ttl", "expires", "max-length", "max-length-bytes", "delivery-limit", "consumer-timeout"];
 
-    private static readonly string[] Choices = ["dead-letter-exchange", "dead-letter-routing-key", "overflow"];
+    private static readonly string[] Choices =
+        ["dead-letter-exchange", "dead-letter-routing-key", "dead-letter-strategy", "overflow"];
 
     private static readonly string[] StorageKeys =
     [
         "ha-", "queue-mode", "queue-version", "queue-master-locator", "queue-leader-locator", "max-in-memory-",
-        "target-group-size", "dead-letter-strategy",
+        "target-group-size",
     ];
 
     private readonly Dictionary<string, List<Policy>> _byVirtualHost = new(StringComparer.Ordinal);
@@ -47,7 +48,7 @@ internal sealed class Policies(Findings findings)
             findings.Skip(
                 $"'{key}' of {policy.Subject}",
                 StorageKeys.Any(start => key.StartsWith(start, StringComparison.Ordinal))
-                    ? "These policy keys are not needed: every queue is replicated, and so are its dead letters."
+                    ? "These policy keys are not needed: every queue is replicated."
                     : "These policy keys have no equivalent argument.");
         }
     }
@@ -59,10 +60,10 @@ internal sealed class Policies(Findings findings)
     {
         Dictionary<string, JsonElement> added = new(StringComparer.Ordinal);
 
-        // RabbitMQ's classic queues have no delivery limit, so they ignore that key.
+        // RabbitMQ's classic queues ignore the keys of quorum queues.
         string[] keys = queueType is null
             ? [ExchangeKey]
-            : [.. Limits.Where(key => key != "delivery-limit" || queueType == "quorum"), .. Choices];
+            : [.. Limits.Concat(Choices).Except(queueType == "quorum" ? [] : ["delivery-limit", "dead-letter-strategy"])];
         foreach (Policy policy in Winners(resource, queueType))
         {
             if (keys.Any(policy.Definition.ContainsKey)) { _uses[policy]++; }

@@ -16,12 +16,12 @@ internal sealed class Rehearsal : EmptyStore, IStoreWriter
     public Rehearsal() => _machine.Open(this);
 
     /// <summary>Applies one operation. Returns why it has failed, or null.</summary>
-    public string? Try(string virtualHost, Action<BatchWriter> write)
+    public string? Try(string virtualHost, Action<BatchWriter> write, int level = FeatureLevel.Newest)
     {
         var batch = new BatchWriter(virtualHost, KvCaller.Nobody);
         write(batch);
         _reply.Clear();
-        _machine.Apply(new(default, default, batch.Finish().Span), this, _reply);
+        _machine.Apply(new(default, default, batch.Finish().Span) { Level = level }, this, _reply);
         _machine.Finish(this);
         var reply = new BatchReply(_reply.Written);
         return reply.Status != BatchStatus.Done ? "its vhost does not exist, and the file does not define it"

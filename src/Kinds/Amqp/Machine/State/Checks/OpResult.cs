@@ -30,7 +30,10 @@ public enum Outcome : byte
     /// </summary>
     NoSpace = 6,
 
-    /// <summary>It was not done, because the batch has done much work. Send it and the rest again.</summary>
+    /// <summary>
+    /// It was not done, because the batch has done much work or its queue has unfinished work. Send it again, with the
+    /// later operations of its channel.
+    /// </summary>
     Later = 7,
 
     /// <summary>
@@ -61,6 +64,9 @@ public enum ReplyCode
 
     /// <summary>SYNTAX_ERROR: the arguments of the operation are malformed.</summary>
     SyntaxError = 502,
+
+    /// <summary>NOT_IMPLEMENTED, which closes the connection.</summary>
+    NotImplemented = 540,
 }
 
 /// <summary>The result of one operation. The default is done, without numbers.</summary>

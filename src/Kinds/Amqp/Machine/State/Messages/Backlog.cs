@@ -5,8 +5,6 @@ namespace Quorate.Amqp.Machine;
 /// <summary>Keeps the messages that no consumer holds: the ready ones and the delayed ones.</summary>
 internal sealed class Backlog(QueueState state)
 {
-    private const int RowsPerStep = 500;
-
     /// <summary>Gives a queue a new message.</summary>
     /// <param name="queue">The queue.</param>
     /// <param name="entry">Its copy.</param>
@@ -36,6 +34,19 @@ internal sealed class Backlog(QueueState state)
         if (queue.Consumers.Count > 0 || queue.Overflows) { state.Dispatcher.Mark(queue); }
     }
 
+    /// <summary>Makes a returned message ready, at a place that may be new.</summary>
+    public void Reinsert(LiveQueue queue, in Entry entry, long order)
+    {
+        Entry placed = entry with { Order = order };
+        if (order != entry.Order && entry.Expiry != 0)
+        {
+            state.RemoveTimer(entry.Expiry, TimerKind.MessageExpiry, entry.Queue, entry.Order);
+            AddExpiryTimer(placed);
+        }
+
+        Insert(queue, placed);
+    }
+
     /// <summary>Writes the row of a ready message that is already counted.</summary>
     public void PutReady(LiveQueue queue, Entry entry)
     {
@@ -48,6 +59,7 @@ internal sealed class Backlog(QueueState state)
 
         state.Put(Rows.Key(RowKind.Ready, queue.Counts.Shelf, entry.Order), entry);
         queue.Ranges.Add(entry.Order);
+        QuorumOrder.NoteReady(queue, entry);
         state.Fronts.NoteChanged(queue, entry.Order, isDeleted: false);
 
         // Its timer has fired while the message was elsewhere.
@@ -60,6 +72,7 @@ internal sealed class Backlog(QueueState state)
         state.Store.Delete(Rows.Key(RowKind.Ready, queue.Counts.Shelf, entry.Order));
         state.Fronts.NoteChanged(queue, entry.Order, isDeleted: true);
         Count(queue, entry, -1);
+        QuorumOrder.NoteServed(queue, entry);
         if (entry.Group is not null) { state.Groups.TakeFirst(queue, entry.Group); }
     }
 
@@ -126,15 +139,16 @@ internal sealed class Backlog(QueueState state)
     public void Shorten(long queueId, long after)
     {
         if (state.Topology.Queue(queueId) is not { } queue) { return; }
-        List<Entry> entries = [.. QueueQueries.Ready(state.Store, queue.Counts, after).Take(RowsPerStep)];
+        int count = state.Budgets.RowsPerShortening;
+        List<Entry> entries = [.. QueueQueries.Ready(state.Store, queue.Counts, after).Take(count)];
         state.Budget -= entries.Count;
         foreach (Entry entry in entries)
         {
             if (ExpiresEarlier(entry)) { PutReady(queue, entry); }
         }
 
-        if (entries.Count < RowsPerStep) { return; }
-        state.AddTimer(state.Clock, TimerKind.Retention, queueId, entries[^1].Order);
+        if (entries.Count < count) { return; }
+        state.AddTimer(state.Overdue, TimerKind.Retention, queueId, entries[^1].Order);
     }
 
     /// <summary>Keeps a copy until a timer fires.</summary>
@@ -191,32 +205,41 @@ internal sealed class Backlog(QueueState state)
         QueueCounts counts = state.Change(queue.Counts);
         (long shelf, bool hadReady) = (counts.Shelf, counts.Ready > 0);
         (counts.Shelf, counts.Ready, counts.ReadyDeadLetters, counts.ReadyBytes) = (state.NextId(), 0, 0, 0);
+        counts.HighInARow = 0;
+        bool isDeleted = state.Topology.Queue(queue.Id) is null;
+        if (isDeleted && counts.Dying > 0) { state.Sweeps.Vacate(queue.Definition, DeadLetterLine.PrefixOf(queue.Id)); }
         if (hadReady)
         {
-            state.Sweeps.Discard(Rows.Key(RowKind.Ready, shelf));
+            // A queue that ends with its consumer or its connection cannot wait for its timers.
+            bool hasExpired = isDeleted && queue.Settings.DeadLetterExchange is not null && state.Lines.IsDue(queue.Id);
+            if (hasExpired) { state.Sweeps.Vacate(queue.Definition, Rows.Key(RowKind.Ready, shelf), state.Head.Due); }
+            else { state.Sweeps.Discard(Rows.Key(RowKind.Ready, shelf)); }
             state.Sweeps.Discard(Rows.Key(RowKind.Blocked, shelf));
         }
 
         if (!includesHidden) { return; }
         long end = counts.PurgedBefore = counts.Shelf;
-        if (counts.Delayed > 0 && state.Topology.Queue(queue.Id) is null) { state.Sweeps.Vacate(queue.Definition); }
-        else if (counts.Delayed > 0)
+        if (counts.Delayed > counts.Dying)
         {
-            state.Sweeps.Discard(Rows.Key(RowKind.Delayed, queue.Id), Rows.Key(RowKind.Delayed, queue.Id, end));
+            byte[] delayed = Rows.Key(RowKind.Delayed, queue.Id);
+            if (isDeleted) { state.Sweeps.Vacate(queue.Definition, delayed); }
+            else { state.Sweeps.Purge(queue.Id, delayed, Rows.Key(RowKind.Delayed, queue.Id, end)); }
         }
 
         if (counts.Taken > 0)
         {
-            state.Sweeps.Discard(Rows.Key(RowKind.Taken, queue.Id), Rows.Key(RowKind.Taken, queue.Id, 0, end));
+            state.Sweeps.Purge(queue.Id, Rows.Key(RowKind.Taken, queue.Id), Rows.Key(RowKind.Taken, queue.Id, 0, end));
         }
     }
 
     private void Offer(LiveQueue queue, Entry entry)
     {
         if (state.IsFifthRelease) { entry = entry with { ReadyAfter = state.Now - entry.Time }; }
-        if (queue.Counts.Ready == 0 && entry.Group is null && Dispatcher.NextConsumer(queue) is { } consumer)
+        if (queue.Counts.Ready == 0 && entry.Group is null && !state.Holdings.IsReturning(queue.Id)
+            && Dispatcher.NextConsumer(queue) is { } consumer)
         {
             state.Dispatcher.Assign(consumer, entry);
+            QuorumOrder.NoteServed(queue, entry);
         }
         else if (entry.Expiry == Entry.AtOnce) { state.DeadLetters.Doom(queue, entry, DeathReason.Expired); }
         else { Insert(queue, entry); }

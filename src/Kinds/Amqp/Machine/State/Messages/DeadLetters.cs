@@ -2,12 +2,27 @@ using System.Text;
 
 namespace Quorate.Amqp.Machine;
 
+/// <summary>What became of a message that was to move to other queues.</summary>
+internal enum Arrival
+{
+    Done,
+    Unroutable,
+    Full,
+
+    /// <summary>A target has unfinished work, so it is not yet known whether it has room.</summary>
+    Later,
+}
+
 /// <summary>Moves messages to their queue's dead-letter exchange, and back, each within one log entry.</summary>
 internal sealed class DeadLetters(QueueState state)
 {
     /// <summary>True if a returned message has used up its deliveries.</summary>
-    /// <remarks>As in SQS, a message stays in an SQS queue whose dead-letter queue does not exist.</remarks>
+    /// <remarks>
+    /// As in SQS, a message stays in an SQS queue whose dead-letter queue does not exist. RabbitMQ's default limit
+    /// drops no message of a client of another protocol, which does not expect that.
+    /// </remarks>
     public static bool IsOverLimit(LiveQueue queue, in Entry entry) => entry.Deliveries > queue.Settings.DeliveryLimit
+        && !(entry.Channel == 0 && queue.Settings is { HasDefaultLimit: true, DeadLetterExchange: null })
         && (!queue.Settings.IsSqs || queue.Host.Queues.ContainsKey(queue.Settings.DeadLetterKey ?? ""));
 
     /// <summary>True if timers that are behind still have to move dead letters out of the queue.</summary>
@@ -18,16 +33,24 @@ internal sealed class DeadLetters(QueueState state)
     /// <summary>Makes a dead letter of a copy that is in no row.</summary>
     public void Kill(LiveQueue queue, in Entry entry, DeathReason reason)
     {
-        if (state.Budget <= 0 || ExchangeOf(queue, reason) is not { } exchange)
+        if (state.Budget <= 0 || queue.Counts.Dying > 0 || TryMove(queue, entry, reason) != Arrival.Done)
         {
             Doom(queue, entry, reason);
-            return;
         }
+    }
 
-        Message letter = Describe(Bodies.Copy(state, entry), queue, reason);
-        if (state.Publisher.Forward(exchange, letter, entry.Time)) { state.Change(queue.Counts).DeadLettered++; }
+    /// <summary>Moves or drops a dead letter. Unless the result is Done, the caller has to keep it.</summary>
+    public Arrival TryMove(LiveQueue queue, in Entry entry, DeathReason reason)
+    {
+        bool isKept = IsKept(queue, reason);
+        Arrival arrival = ExchangeOf(queue, reason) is not { } exchange ? Arrival.Unroutable
+            : state.Publisher.ForwardWithinLimits(
+                exchange, Describe(Bodies.Copy(state, entry), queue, reason), entry.Time, needsAll: isKept);
+        if (arrival == Arrival.Done) { state.Change(queue.Counts).DeadLettered++; }
+        else if (isKept || arrival == Arrival.Later) { return arrival; }
         else { state.Change(queue.Counts).Dropped++; }
         state.Backlog.Drop(entry);
+        return Arrival.Done;
     }
 
     /// <summary>Routes a dead letter whose queue was deleted while it waited. The caller drops the copy.</summary>
@@ -35,18 +58,21 @@ internal sealed class DeadLetters(QueueState state)
     {
         if (state.Topology.Host(deleted.VirtualHost) is not { } host) { return; }
         var queue = new LiveQueue(deleted, new(), host);
-        if (ExchangeOf(queue, entry.Fate) is { } exchange)
+        if (ExchangeOf(queue, entry.Fate) is not { } exchange) { return; }
+        Message letter = Describe(Bodies.Copy(state, entry), queue, entry.Fate);
+        if (state.Publisher.ForwardWithinLimits(exchange, letter, entry.Time, needsAll: false) == Arrival.Later)
         {
-            state.Publisher.Forward(exchange, Describe(Bodies.Copy(state, entry), queue, entry.Fate), entry.Time);
+            state.Publisher.Forward(exchange, letter, entry.Time); // It has no place in which to wait.
         }
     }
 
     /// <summary>Like <see cref="Kill"/>, but a timer routes it. This keeps steps short and avoids recursion.</summary>
     public void Doom(LiveQueue queue, in Entry entry, DeathReason reason)
     {
-        if (ExchangeOf(queue, reason) is not null)
+        if (ExchangeOf(queue, reason) is not null || IsKept(queue, reason))
         {
-            state.Backlog.Hold(entry with { Fate = reason }, delay: 0);
+            if (state.IsFifthRelease) { DeadLetterLine.Add(state, queue, entry, reason); }
+            else { state.Backlog.Hold(entry with { Fate = reason }, delay: 0); }
             return;
         }
 
@@ -58,17 +84,21 @@ internal sealed class DeadLetters(QueueState state)
     /// <param name="queue">The queue that has it.</param>
     /// <param name="entry">Its copy.</param>
     /// <param name="target">Where it goes; null for the queue in which it last died.</param>
-    /// <returns>False if it stays, because that queue is unknown, forbidden or full.</returns>
-    public bool SendBack(LiveQueue queue, in Entry entry, LiveQueue? target)
+    /// <returns>Done, or why it stays. A forbidden queue counts as unroutable.</returns>
+    public Arrival SendBack(LiveQueue queue, in Entry entry, LiveQueue? target)
     {
         Message message = Bodies.Copy(state, entry);
         FieldTable death = message.Properties.Headers["x-death"]?.Items() is [{ Table: { } last }, ..] ? last : default;
         target ??= queue.Host.Queues.GetValueOrDefault(death["queue"]?.Text ?? "");
-        if (target is null || target == queue || !state.Rights.MayWrite(queue.Host.Name, target.Definition.Name)
-            || target.Counts.Ready >= target.Settings.MaxLength
+        if (target is null || target == queue || !state.Rights.MayWrite(queue.Host.Name, target.Definition.Name))
+        {
+            return Arrival.Unroutable;
+        }
+
+        if (target.Counts.Ready >= target.Settings.MaxLength
             || target.Counts.ReadyBytes + entry.Size > target.Settings.MaxBytes)
         {
-            return false;
+            return state.Publisher.MayShrink(target) ? Arrival.Later : Arrival.Full;
         }
 
         if (death["exchange"] is { Type: 'S', Data.Length: <= QueueLimits.NameBytes } exchange
@@ -81,13 +111,14 @@ internal sealed class DeadLetters(QueueState state)
         state.Publisher.Forward(target, message with { Visited = null }, state.Now);
         state.Backlog.Drop(entry);
         queue.Counts.Acknowledged++;
-        return true;
+        return Arrival.Done;
     }
 
+    private static string? ExchangeNameOf(LiveQueue queue, DeathReason reason) =>
+        queue.Settings.IsSqs && reason == DeathReason.Expired ? null : queue.Settings.DeadLetterExchange;
+
     private static Exchange? ExchangeOf(LiveQueue queue, DeathReason reason) =>
-        queue.Settings.DeadLetterExchange is not { } name || (queue.Settings.IsSqs && reason == DeathReason.Expired)
-            ? null
-            : queue.Host.Exchanges.GetValueOrDefault(name);
+        ExchangeNameOf(queue, reason) is { } name ? queue.Host.Exchanges.GetValueOrDefault(name) : null;
 
     private static string NameOf(DeathReason reason) => reason switch
     {
@@ -96,6 +127,9 @@ internal sealed class DeadLetters(QueueState state)
         DeathReason.MaxLength => "maxlen",
         _ => "delivery_limit",
     };
+
+    private bool IsKept(LiveQueue queue, DeathReason reason) =>
+        state.IsFifthRelease && queue.Settings.KeepsDeadLetters && ExchangeNameOf(queue, reason) is not null;
 
     private Message Describe(Message message, LiveQueue queue, DeathReason reason)
     {

@@ -3,15 +3,20 @@ namespace Quorate.Amqp.Machine;
 /// <summary>Gives ready messages to consumers, and keeps them until they are acknowledged or returned.</summary>
 internal sealed class Dispatcher(QueueState state)
 {
-    private const int MessagesPerStep = 4000;
-    private const int MessagesPerTurn = 64;
-
     private readonly Queue<LiveQueue> _marked = new();
     private int _allowance;
+
+    /// <summary>True if this step assigns no further message.</summary>
+    public bool IsExhausted => _allowance <= 0;
 
     /// <summary>Returns the consumer that gets the next message; null if none has room.</summary>
     public static Consumer? NextConsumer(LiveQueue queue)
     {
+        if (queue.Settings is { HasSingleConsumer: true, IsQuorum: true })
+        {
+            return QuorumOrder.ActiveConsumer(queue) is { Room: > 0 } active ? active : null;
+        }
+
         if (queue.Settings.HasSingleConsumer) { return queue.Consumers is [{ Room: > 0 } first, ..] ? first : null; }
         while (queue.Candidates.Min is { } consumer)
         {
@@ -22,7 +27,10 @@ internal sealed class Dispatcher(QueueState state)
         return null;
     }
 
-    public void Begin() => _allowance = MessagesPerStep;
+    public void Begin() => _allowance = state.Budgets.MessagesPerStep;
+
+    /// <summary>Lets the step evict one more message, for which the publish of another has paid.</summary>
+    public void AllowEviction() => _allowance++;
 
     /// <summary>Notes that a queue may have a message for a consumer, or too many messages.</summary>
     public void Mark(LiveQueue queue)
@@ -38,8 +46,8 @@ internal sealed class Dispatcher(QueueState state)
         while (_marked.TryDequeue(out LiveQueue? queue))
         {
             queue.IsMarked = false;
-            if (!HasWork(queue)) { continue; }
-            if (_allowance <= 0) { state.AddTimer(state.Clock, TimerKind.Dispatch, queue.Id); }
+            if (!HasWork(queue) || state.Holdings.IsReturning(queue.Id)) { continue; }
+            if (IsExhausted) { state.AddTimer(state.Overdue, TimerKind.Dispatch, queue.Id); }
             else if (Serve(queue)) { Mark(queue); }
         }
     }
@@ -72,17 +80,22 @@ internal sealed class Dispatcher(QueueState state)
     }
 
     /// <summary>Takes the first ready message out of a queue, for a client that asks for one.</summary>
-    public Entry? ExtractFirst(LiveQueue queue)
+    /// <param name="queue">The queue.</param>
+    /// <param name="isCutShort">True if the budget has ended among expired messages, which others may follow.</param>
+    public Entry? ExtractFirst(LiveQueue queue, out bool isCutShort)
     {
-        while (queue.Counts.Ready > 0 && _allowance > 0)
+        isCutShort = false;
+        while (queue.Counts.Ready > 0 && (!IsExhausted || state.IsFifthRelease))
         {
-            if (state.Fronts.First(queue) is not { } entry) { break; }
+            if (Next(queue) is not { } entry) { break; }
             if (!state.Backlog.IsExpired(entry))
             {
                 state.Backlog.Extract(queue, entry);
                 return entry;
             }
 
+            isCutShort = IsExhausted;
+            if (isCutShort) { break; }
             _allowance--;
             Evict(queue, entry, DeathReason.Expired);
         }
@@ -93,6 +106,7 @@ internal sealed class Dispatcher(QueueState state)
     /// <summary>Records a delivery of a message that is in no row, and returns the new entry.</summary>
     public Entry Take(LiveQueue queue, in Entry entry, long owner, long channel, long deadline)
     {
+        bool hasDefault = deadline == 0 && channel != 0 && queue.Settings.IsQuorum && !entry.IsAutoAck;
         Entry taken = entry with
         {
             Owner = owner,
@@ -100,8 +114,10 @@ internal sealed class Dispatcher(QueueState state)
             Delivery = state.NextId(),
             Deliveries = entry.Deliveries + 1,
             DeliveredAt = state.IsFifthRelease ? state.Now : 0,
-            Deadline = deadline,
+            Deadline = hasDefault ? DefaultTimeouts.Start(state, owner) : deadline,
+            HasDefaultTimeout = hasDefault,
         };
+        state.Holdings.Add(taken);
         state.Put(taken.Receipt.Key, taken);
         if (deadline != 0) { state.AddTimer(deadline, TimerKind.Deadline, owner, channel, taken.Delivery); }
         state.Change(queue.Counts).Taken++;
@@ -121,15 +137,23 @@ internal sealed class Dispatcher(QueueState state)
     public void EndDeadline(Receipt receipt)
     {
         if (QueueQueries.Taken(state.Store, receipt) is not { } taken || taken.Deadline > state.Head.Due) { return; }
-        if (state.Sessions.Channel(taken.Owner, taken.Channel) is not { } channel) { Return(taken, wasSent: true); }
-        else if (channel.Timeout == 0)
+        if (state.Sessions.Channel(taken.Owner, taken.Channel) is { } channel)
         {
-            // The door closes the channel, which returns its messages.
             Consumer? consumer = channel.Consumers.GetValueOrDefault(taken.Consumer);
             long timeout = consumer?.Timeout > 0 ? consumer.Timeout
                 : state.Topology.Queue(taken.Queue)?.Settings.ConsumerTimeout ?? 0;
-            (state.Change(channel).Timeout, channel.News) = (Math.Max(1, timeout), state.NextId());
+            TimeOut(channel, Math.Max(1, timeout));
+            return;
         }
+
+        // A sweep returns the messages of a closed channel, in their order.
+        if (taken.Channel == 0 || !state.IsFifthRelease) { Return(taken, wasSent: true); }
+    }
+
+    /// <summary>Tells the door to close a channel, which returns its messages.</summary>
+    public void TimeOut(ChannelState channel, long timeout)
+    {
+        if (channel.Timeout == 0) { (state.Change(channel).Timeout, channel.News) = (timeout, state.NextId()); }
     }
 
     /// <summary>Notes how far the door has sent a channel's deliveries, and acknowledges the automatic ones.</summary>
@@ -180,7 +204,7 @@ internal sealed class Dispatcher(QueueState state)
         else { state.DeadLetters.Kill(queue, taken, DeathReason.Rejected); }
     }
 
-    /// <summary>Returns a taken message to its place. One that was not sent does not count as delivered.</summary>
+    /// <summary>Returns a taken message to its queue. One that was not sent does not count as delivered.</summary>
     public void Return(in Entry taken, bool wasSent)
     {
         if (state.Topology.Queue(taken.Queue) is not { } queue || taken.Position < queue.Counts.PurgedBefore)
@@ -196,17 +220,24 @@ internal sealed class Dispatcher(QueueState state)
             Consumer = 0,
             IsAutoAck = false,
             Deadline = 0,
+            HasDefaultTimeout = false,
         };
         DeathReason reason = state.Backlog.IsExpired(entry) ? DeathReason.Expired
             : DeadLetters.IsOverLimit(queue, entry) ? DeathReason.DeliveryLimit
             : DeathReason.None;
-        if (reason == DeathReason.None) { state.Backlog.Insert(queue, entry); }
-        else { state.DeadLetters.Kill(queue, entry, reason); }
+        if (reason != DeathReason.None) { state.DeadLetters.Kill(queue, entry, reason); }
+        else { state.Backlog.Reinsert(queue, entry, QuorumOrder.OrderOfReturn(state, queue, entry, wasSent)); }
         state.Groups.Leave(queue, entry);
     }
 
     private static bool HasWork(LiveQueue queue) =>
         queue.Counts.Ready > 0 && (queue.Overflows || NextConsumer(queue) is not null);
+
+    private Entry? Next(LiveQueue queue, long expected = 1)
+    {
+        Entry? first = state.Fronts.First(queue, expected);
+        return queue.Settings.IsQuorum && first is { } row ? QuorumOrder.Next(state, queue, row) : first;
+    }
 
     private void Wake(Consumer consumer)
     {
@@ -218,16 +249,23 @@ internal sealed class Dispatcher(QueueState state)
     // Returns true if the turn ended before the work did.
     private bool Serve(LiveQueue queue)
     {
-        for (int served = 0; served < MessagesPerTurn; served++, _allowance--)
+        for (int served = 0; served < state.Budgets.MessagesPerTurn; served++, _allowance--)
         {
             if (!HasWork(queue)) { return false; }
             Consumer? consumer = NextConsumer(queue);
-            if (state.Fronts.First(queue, expected: consumer?.Room ?? 1) is not { } entry) { return false; }
+            if (Next(queue, expected: consumer?.Room ?? 1) is not { } entry) { return false; }
             if (consumer is not null && !state.Backlog.IsExpired(entry))
             {
                 state.Backlog.Extract(queue, entry);
                 Assign(consumer, entry);
                 continue;
+            }
+
+            // The queue may be too long only because it still counts expired messages.
+            if (consumer is null && state.Lines.IsDue(queue.Id))
+            {
+                state.AddTimer(state.Overdue, TimerKind.Dispatch, queue.Id);
+                return false;
             }
 
             Evict(queue, entry, state.Backlog.IsExpired(entry) ? DeathReason.Expired : DeathReason.MaxLength);
@@ -245,7 +283,7 @@ internal sealed class Dispatcher(QueueState state)
     private LiveQueue? Untake(in Entry taken)
     {
         state.Store.Delete(taken.Receipt.Key);
-        if (taken.Deadline != 0)
+        if (taken.Deadline != 0 && !taken.HasDefaultTimeout)
         {
             state.RemoveTimer(taken.Deadline, TimerKind.Deadline, taken.Owner, taken.Channel, taken.Delivery);
         }
@@ -257,6 +295,7 @@ internal sealed class Dispatcher(QueueState state)
 
         LiveQueue? queue = state.Topology.Queue(taken.Queue);
         if (queue is not null) { state.Change(queue.Counts).Taken--; }
+        if (state.Holdings.Remove(taken) && state.IsFifthRelease && queue is not null) { Mark(queue); }
         return queue;
     }
 
@@ -273,5 +312,9 @@ internal sealed class Dispatcher(QueueState state)
         if (consumer is not null) { state.Change(consumer).Unacknowledged--; }
         if (before != (channel.IsWindowFull, channel.IsPrefetchFull)) { Wake(channel); }
         else if (consumer is not null && consumer.Unacknowledged == consumer.Prefetch - 1) { Wake(consumer); }
+        if (consumer is { Unacknowledged: 0, Source.Settings: { IsQuorum: true, HasSingleConsumer: true } })
+        {
+            Mark(consumer.Source); // A consumer with a higher priority may take over.
+        }
     }
 }

@@ -146,6 +146,12 @@ public readonly record struct Entry
     /// <summary>True if the message had other copies, so that it has a count of holders.</summary>
     internal bool IsShared { get; init; }
 
+    /// <summary>True if its deadline has no timer, because <see cref="DefaultTimeouts"/> watches it.</summary>
+    internal bool HasDefaultTimeout { get; init; }
+
+    /// <summary>The priority in its order.</summary>
+    internal int Rank => (int)(255 - (Order >> PositionBits));
+
     /// <summary>The retention period of its SQS queue from which its expiry was computed; otherwise 0.</summary>
     internal long Retention { get; init; }
 
@@ -153,7 +159,7 @@ public readonly record struct Entry
     internal DeathReason Fate { get; init; }
 
     /// <summary>True if its row has fields that earlier releases cannot read.</summary>
-    internal bool NeedsFifthRelease => ReadyAfter != 0 || DeliveredAt != 0;
+    internal bool NeedsFifthRelease => ReadyAfter != 0 || DeliveredAt != 0 || HasDefaultTimeout;
 
     internal static long OrderOf(int priority, long position) => ((255L - priority) << PositionBits) | position;
 
@@ -187,6 +193,7 @@ public readonly record struct Entry
             Group = (flags & 8) != 0 ? from.Text() : null,
             ReadyAfter = from.Remaining > 0 ? from.VarInt() : 0,
             DeliveredAt = from.Remaining > 0 ? from.VarInt() : 0,
+            HasDefaultTimeout = from.Remaining > 0 && from.Bool(),
         };
     }
 
@@ -200,5 +207,6 @@ public readonly record struct Entry
             Deadline, Retention);
         if (Group is not null) { to.Text(Group); }
         if (NeedsFifthRelease) { to.Numbers(ReadyAfter, DeliveredAt); }
+        if (HasDefaultTimeout) { to.Bool(true); }
     }
 }

@@ -97,14 +97,33 @@ internal sealed class Publisher(QueueState state)
 
     /// <summary>Routes a message that the keyspace already has, and which no queue may therefore refuse.</summary>
     /// <returns>False if no queue got it.</returns>
-    public bool Forward(Exchange exchange, scoped in Message message, long time)
+    public bool Forward(Exchange exchange, scoped in Message message, long time) =>
+        RouteOnward(exchange, message) && Distribute(message, message.Encode(), time, delay: 0, mayReject: false);
+
+    /// <summary>Routes a dead letter to the queues that have room, or only if all of them have.</summary>
+    public Arrival ForwardWithinLimits(Exchange exchange, scoped in Message letter, long time, bool needsAll)
     {
-        Router.Route(exchange, message);
-        if (message.Visited is { } visited) { Router.Targets.RemoveAll(target => visited.Contains(target.Id)); }
-        return Router.Targets.Count > 0 && Distribute(message, message.Encode(), time, delay: 0, mayReject: false);
+        if (!RouteOnward(exchange, letter)) { return Arrival.Unroutable; }
+        int size = letter.Body.Length;
+        for (int i = Router.Targets.Count - 1; i >= 0; i--)
+        {
+            if (Router.Targets[i] is not LiveQueue queue) { continue; }
+            bool isFull = queue.Settings.IsTyped && queue.Rejects(size);
+            if ((isFull || queue.Settings.MessageTtl == 0) && MayShrink(queue)) { return Arrival.Later; }
+            if (isFull && needsAll) { return Arrival.Full; }
+            if (isFull && queue.Settings.Overflow == "reject-publish") { Router.Targets.RemoveAt(i); }
+        }
+
+        return Distribute(letter, letter.Encode(), time, delay: 0, mayReject: false, keepsLimits: true)
+            ? Arrival.Done
+            : Arrival.Full;
     }
 
-    /// <summary>The same, to one queue.</summary>
+    /// <summary>True if unfinished work may take messages out of a queue, so that it only seems full.</summary>
+    public bool MayShrink(LiveQueue queue) => state.IsFifthRelease && (state.CatchUp.IsBehind(queue.Id)
+        || (queue.Counts.Ready > 0 && Dispatcher.NextConsumer(queue) is not null && !queue.Settings.IsFifo));
+
+    /// <summary>Gives one queue a message that the keyspace already has.</summary>
     public void Forward(LiveQueue queue, scoped in Message message, long time)
     {
         Router.Targets.Clear();
@@ -149,7 +168,7 @@ internal sealed class Publisher(QueueState state)
         return keys > QueueLimits.RoutingKeys ? $"CC and BCC can add at most {QueueLimits.RoutingKeys} keys" : null;
     }
 
-    private static long? TtlOf(scoped in MessageProperties properties) => properties.Has(MessageProperty.Expiration)
+    public static long? TtlOf(scoped in MessageProperties properties) => properties.Has(MessageProperty.Expiration)
         && long.TryParse(
             properties[MessageProperty.Expiration], NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture,
             out long ttl) ? ttl : null;
@@ -162,12 +181,20 @@ internal sealed class Publisher(QueueState state)
             Properties = message.Properties.With(message.Properties.Headers.Without("BCC")),
         };
 
+    private bool RouteOnward(Exchange exchange, scoped in Message message)
+    {
+        Router.Route(exchange, message);
+        if (message.Visited is { } visited) { Router.Targets.RemoveAll(target => visited.Contains(target.Id)); }
+        return Router.Targets.Count > 0;
+    }
+
     private bool IsDenied(string queue) =>
         !ServerNamedQueues.MayReply(state, state.Host.Name, queue) && !state.Rights.MayWrite(state.Host.Name, queue);
 
     // Nothing that this calls routes a message, so the router's targets stay as they are.
     private bool Distribute(
-        scoped in Message message, scoped ReadOnlySpan<byte> encoded, long time, long? delay, bool mayReject)
+        scoped in Message message, scoped ReadOnlySpan<byte> encoded, long time, long? delay, bool mayReject,
+        bool keepsLimits = false)
     {
         (List<Destination> targets, int size) = (Router.Targets, message.Body.Length);
         bool isAccepted = true;
@@ -190,13 +217,16 @@ internal sealed class Publisher(QueueState state)
             long? ttl = settings is null ? null
                 : ownTtl is null || settings.MessageTtl < ownTtl ? settings.MessageTtl
                 : ownTtl;
+            int rank = settings is { IsQuorum: true, IsFifo: false }
+                ? QuorumOrder.RankOf(priority)
+                : Math.Min(priority, settings?.MaxPriority ?? 0);
             var entry = new Entry
             {
                 Message = number,
                 Size = size,
                 IsShared = targets.Count > 1,
                 Queue = target.Id,
-                Order = Entry.OrderOf(Math.Min(priority, settings?.MaxPriority ?? 0), number),
+                Order = Entry.OrderOf(rank, number),
                 Time = time,
                 IsDeadLetter = message.Visited is not null,
                 Expiry = ttl is not { } life ? 0 : life == 0 ? Entry.AtOnce : Math.Max(2, state.Clock + life),
@@ -204,8 +234,15 @@ internal sealed class Publisher(QueueState state)
                 CountsDeliveries = settings?.CountsDeliveries == true,
                 Group = settings?.IsFifo == true ? message.Group ?? "" : null,
             };
-            if (target is not LiveQueue queue) { state.Backlog.Hold(entry, Router.DelayOf(message.Properties)); }
-            else { state.Backlog.Add(queue, entry, delay ?? settings!.Delay, mayReject && queue.Rejects(size)); }
+            if (target is not LiveQueue queue)
+            {
+                state.Backlog.Hold(entry, Router.DelayOf(message.Properties));
+                continue;
+            }
+
+            bool isOverLimit = (mayReject || (keepsLimits && queue.Settings.IsTyped)) && queue.Rejects(size);
+            state.Backlog.Add(queue, entry, delay ?? queue.Settings.Delay, isOverLimit);
+            if (mayReject && queue.Overflows && state.IsFifthRelease) { state.Dispatcher.AllowEviction(); }
         }
 
         return isAccepted;

@@ -105,6 +105,7 @@ internal sealed class SessionBook
     {
         _connections.Remove(connection.Id);
         connection.Remove(_state.Store);
+        _state.Lines.ClearSide(connection.Id);
         foreach (Consumer consumer in ConsumersOf(connection.Channels.Values)) { Cancel(consumer); }
         foreach (ChannelState channel in connection.Channels.Values.OrderBy(static one => one.Number))
         {

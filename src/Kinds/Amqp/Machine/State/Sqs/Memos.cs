@@ -20,7 +20,7 @@ internal static class Memos
         ByteWriter value = state.Scratch;
         value.Numbers(numbers);
         state.Store.Put(key, value.Written);
-        state.Agenda.Add(state.Store, state.Clock + Milliseconds, (byte)TimerKind.Memo, key.AsSpan(1));
+        state.AddTimer(state.Clock + Milliseconds, TimerKind.Memo, key.AsSpan(1));
     }
 
     public static void Expire(QueueState state, byte[] timer) => state.Store.Delete([(byte)RowKind.Memo, .. timer]);

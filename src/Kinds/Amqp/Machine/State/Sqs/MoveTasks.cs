@@ -42,9 +42,16 @@ public static class MoveTasks
     internal static void Continue(QueueState state, long queueId, long id)
     {
         if (state.Topology.Queue(queueId) is not { } queue || Running(state, queue, id) is not { } tasks) { return; }
+        if (state.CatchUp.IsBehind(queueId))
+        {
+            state.AddTimer(state.Clock + 1, TimerKind.Move, queueId, id);
+            return;
+        }
+
+        QueueRights rights = state.Rights;
         state.Rights = state.RightsOf(tasks[0].Caller);
         Continue(state, queue, tasks);
-        state.Rights = default;
+        state.Rights = rights;
     }
 
     internal static List<MoveTask> Read(ref ByteReader from)
@@ -71,12 +78,18 @@ public static class MoveTasks
         bool isAllowed = Guards.MayRead(state, state.Rights, queue.Definition)
             && (target is not null || task.Target.Length == 0);
         (long moved, MoveStatus status) = (task.Moved, isAllowed ? MoveStatus.Running : MoveStatus.Failed);
+        int floor = state.IsFifthRelease ? Math.Min(0, state.Budget - 1) : 0; // Each step moves at least one.
         while (status == MoveStatus.Running)
         {
             if (moved >= task.Total || state.Fronts.First(queue) is not { } first) { status = MoveStatus.Completed; }
-            else if (state.Budget <= 0 || (task.Rate > 0 && moved - task.Moved >= task.Rate)) { break; }
-            else if (state.DeadLetters.SendBack(queue, first, target)) { moved++; }
-            else { status = MoveStatus.Failed; }
+            else if (state.Budget <= floor || (task.Rate > 0 && moved - task.Moved >= task.Rate)) { break; }
+            else
+            {
+                Arrival arrival = state.DeadLetters.SendBack(queue, first, target);
+                if (arrival == Arrival.Later) { break; }
+                if (arrival == Arrival.Done) { moved++; }
+                else { status = MoveStatus.Failed; }
+            }
         }
 
         tasks[0] = task with { Moved = moved, Status = status };

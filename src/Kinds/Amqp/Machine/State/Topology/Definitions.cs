@@ -24,6 +24,9 @@ public enum Traits
 
     /// <summary>The door chose the queue's name, which begins with <c>amq.</c> and cannot be guessed.</summary>
     ServerNamed = 16,
+
+    /// <summary>The queue has the rules of its type. The machine sets this on new queues from level 26 on.</summary>
+    Typed = 32,
 }
 
 /// <summary>An exchange.</summary>
@@ -91,7 +94,7 @@ public sealed record QueueDefinition(
     internal long Weight => 1000 + (3 * (Name.Length + Arguments.Bytes.Length + Policy.Bytes.Length));
 
     /// <summary>Returns the settings that the arguments and the policy give together.</summary>
-    public QueueSettings Settings() => new(Arguments, Policy);
+    public QueueSettings Settings() => new(Arguments, Policy, Traits.HasFlag(Traits.Typed));
 
     internal static QueueDefinition Read(ref ByteReader from)
     {

@@ -94,6 +94,9 @@ internal sealed class LiveQueue(QueueDefinition definition, QueueCounts counts, 
     /// <summary>Where its ready messages can be.</summary>
     public ReadyRanges Ranges { get; } = new();
 
+    /// <summary>No ready message of the lowest priority has a smaller order. It differs between replicas.</summary>
+    public long NormalFrom { get; set; }
+
     /// <summary>True while the dispatcher has it in its list.</summary>
     public bool IsMarked { get; set; }
 
@@ -101,8 +104,12 @@ internal sealed class LiveQueue(QueueDefinition definition, QueueCounts counts, 
     public bool Overflows =>
         (Counts.Ready > Settings.MaxLength || Counts.ReadyBytes > Settings.MaxBytes) && !Settings.RejectsPublish;
 
-    public bool Rejects(long size, long messages = 1) => Settings.RejectsPublish
-        && (Counts.Ready + messages > Settings.MaxLength || Counts.ReadyBytes + size > Settings.MaxBytes);
+    public bool Rejects(long size, long messages = 1)
+    {
+        if (Settings.KeepsDeadLetters) { (size, messages) = (size + Counts.DyingBytes, messages + Counts.Dying); }
+        return Settings.RejectsPublish
+            && (Counts.Ready + messages > Settings.MaxLength || Counts.ReadyBytes + size > Settings.MaxBytes);
+    }
 
     public void Redefine(QueueDefinition changed) => (Definition, Settings) = (changed, changed.Settings());
 }

@@ -20,7 +20,7 @@ public sealed class QueueCounts : CachedRow
     /// <summary>The messages that were delivered and are not acknowledged.</summary>
     public long Taken { get; internal set; }
 
-    /// <summary>The messages that wait for the end of a delay.</summary>
+    /// <summary>The messages that wait for the end of a delay, or for their move as dead letters.</summary>
     public long Delayed { get; internal set; }
 
     /// <summary>The consumers.</summary>
@@ -53,6 +53,14 @@ public sealed class QueueCounts : CachedRow
     /// <summary>The time of the timer that checks <c>x-expires</c>; 0 if there is none.</summary>
     internal long ExpiryTimer { get; set; }
 
+    /// <summary>How many of the delayed messages are in the <see cref="DeadLetterLine"/>.</summary>
+    internal long Dying { get; set; }
+
+    internal long DyingBytes { get; set; }
+
+    /// <summary>The turns that high priorities have had in a quorum queue since the last normal turn.</summary>
+    internal long HighInARow { get; set; }
+
     internal override byte[] Key => Rows.Key(RowKind.Counts, Id);
 
     internal static QueueCounts Read(ref ByteReader from) => new()
@@ -73,6 +81,9 @@ public sealed class QueueCounts : CachedRow
         LastUsed = from.VarInt(),
         ExpiryTimer = from.VarInt(),
         Traffic = from.Remaining > 0 ? QueueTraffic.Read(ref from) : null,
+        Dying = from.Remaining > 0 ? from.VarInt() : 0,
+        DyingBytes = from.Remaining > 0 ? from.VarInt() : 0,
+        HighInARow = from.Remaining > 0 ? from.VarInt() : 0,
     };
 
     internal override void Write(ByteWriter to)
@@ -80,6 +91,8 @@ public sealed class QueueCounts : CachedRow
         to.Numbers(
             Id, Ready, ReadyDeadLetters, ReadyBytes, Taken, Delayed, Consumers, Published, Acknowledged, DeadLettered,
             Dropped, Shelf, PurgedBefore, LastUsed, ExpiryTimer);
-        Traffic?.Write(to);
+        if (Traffic is null) { return; }
+        Traffic.Write(to);
+        to.Numbers(Dying, DyingBytes, HighInARow);
     }
 }

@@ -12,6 +12,8 @@ public sealed class QueueSettings
     /// <summary>In a policy: the milliseconds for which new messages are delayed.</summary>
     public const string DefaultDelay = "x-sqs-delay";
 
+    private const long DefaultDeliveryLimit = 20;
+
     private static readonly (string Name, long Least, long Most)[] Numbers =
     [
         ("x-message-ttl", 0, QueueLimits.Duration), ("x-expires", 1, QueueLimits.Duration),
@@ -23,7 +25,7 @@ public sealed class QueueSettings
     private static readonly string[] Texts =
         ["x-dead-letter-exchange", "x-dead-letter-routing-key", "x-overflow", "x-queue-type"];
 
-    internal QueueSettings(FieldTable arguments, FieldTable policy)
+    internal QueueSettings(FieldTable arguments, FieldTable policy, bool isTyped)
     {
         FieldValue? Either(string name) => arguments[name] ?? policy[name];
         long? Least(string name) => new[] { arguments[name]?.Number, policy[name]?.Number }.Where(n => n >= 0).Min();
@@ -43,6 +45,11 @@ public sealed class QueueSettings
         (IsSqs, IsFifo) = (policy[Sqs]?.Flag == true, policy[Fifo]?.Flag == true);
         Delay = policy[DefaultDelay]?.Number ?? 0;
         (RejectsPublish, CountsDeliveries) = (Overflow != "drop-head", Type == "quorum" || DeliveryLimit is not null);
+        (IsTyped, IsQuorum) = (isTyped, isTyped && Type == "quorum");
+        HasDefaultLimit = IsQuorum && Either("x-delivery-limit") is null;
+        if (HasDefaultLimit) { DeliveryLimit = DefaultDeliveryLimit; }
+        FieldValue? strategy = isTyped ? Either("x-dead-letter-strategy") : policy["x-dead-letter-strategy"];
+        KeepsDeadLetters = IsSqs || strategy?.Text == "at-least-once";
     }
 
     /// <summary>The milliseconds after which a message expires; null for never.</summary>
@@ -60,7 +67,7 @@ public sealed class QueueSettings
     /// <summary>How often a message may be delivered again; null for no limit.</summary>
     public long? DeliveryLimit { get; }
 
-    /// <summary>The milliseconds within which a consumer must acknowledge; 0 for no limit.</summary>
+    /// <summary>The milliseconds within which a consumer must acknowledge; 0 for the default.</summary>
     public long ConsumerTimeout { get; }
 
     /// <summary>The highest priority.</summary>
@@ -94,15 +101,27 @@ public sealed class QueueSettings
 
     internal bool CountsDeliveries { get; }
 
+    /// <summary>See <see cref="Traits.Typed"/>.</summary>
+    internal bool IsTyped { get; }
+
+    /// <summary>True if it has the rules of quorum queues. One from an earlier release has only their type.</summary>
+    internal bool IsQuorum { get; }
+
+    internal bool HasDefaultLimit { get; }
+
+    /// <summary>True if a dead letter waits until its targets take it.</summary>
+    internal bool KeepsDeadLetters { get; }
+
+    /// <summary>True if the queue's other messages decide what becomes of a new one.</summary>
+    internal bool PublishDependsOnBacklog =>
+        MaxLength < long.MaxValue || MaxBytes < long.MaxValue || MessageTtl == 0 || IsFifo;
+
     /// <summary>Returns the first invalid argument and RabbitMQ's reason, or null.</summary>
     public static (string Name, string Reason)? FindInvalid(FieldTable arguments)
     {
         foreach ((string name, long least, long most) in Numbers)
         {
-            if (arguments[name] is not { } value) { continue; }
-            if (value.Number is not { } number) { return (name, $"{{unacceptable_type,{value.TypeName}}}"); }
-            if (number < least) { return (name, $"{{{(number < 0 ? "value_negative" : "value_zero")},{value}}}"); }
-            if (number > most) { return (name, $"{{value_too_large,{value}}}"); }
+            if (ProblemOf(arguments[name], least, most) is { } reason) { return (name, reason); }
         }
 
         foreach (string name in Texts)
@@ -120,6 +139,12 @@ public sealed class QueueSettings
             ? ("x-queue-type", $"unsupported queue type '{type}'; use a quorum queue, or a Kafka topic for a stream")
             : null;
     }
+
+    internal static string? ProblemOf(FieldValue? argument, long min, long max) => argument is not { } value ? null
+        : value.Number is not { } number ? $"{{unacceptable_type,{value.TypeName}}}"
+        : number < min ? $"{{{(number < 0 ? "value_negative" : "value_zero")},{value}}}"
+        : number > max ? $"{{value_too_large,{value}}}"
+        : null;
 
     /// <summary>Returns the arguments in which a second declare must agree, other than the type.</summary>
     internal static IEnumerable<string> Compared() => Numbers[..^2].Select(static one => one.Name).Concat(Texts[..^1])

@@ -111,7 +111,7 @@ internal sealed class TopologyBook
         queue.Redefine(definition);
         if (queue.Settings.IsSqs && queue.Settings.MessageTtl < ttl)
         {
-            _state.AddTimer(_state.Clock, TimerKind.Retention, queue.Id, 0);
+            _state.AddTimer(_state.Overdue, TimerKind.Retention, queue.Id, 0);
         }
 
         Save(definition.Key, definition.Write);
@@ -131,6 +131,7 @@ internal sealed class TopologyBook
         StopExpiryTimer(queue);
         RemoveBindings(queue.Incoming);
         _state.Backlog.Clear(queue, includesHidden: true);
+        _state.Lines.ClearSide(queue.Id);
         queue.Counts.Remove(_state.Store);
         _state.Store.Delete(Rows.Key(RowKind.Moves, queue.Id));
         _state.Store.Delete(queue.Definition.Key);
@@ -149,7 +150,8 @@ internal sealed class TopologyBook
         if (Queue(id) is not { Settings.Expires: { } expires } queue) { return; }
         StopExpiryTimer(queue);
         if (queue.Consumers.Count > 0) { return; }
-        long end = _state.DeadLetters.ArePending(queue) ? _state.Clock + 1 : queue.Counts.LastUsed + expires;
+        long pause = queue.Settings.KeepsDeadLetters && queue.Counts.Dying > 0 ? DeadLetterLine.RetryMilliseconds : 1;
+        long end = _state.DeadLetters.ArePending(queue) ? _state.Clock + pause : queue.Counts.LastUsed + expires;
         if (end <= _state.Head.Due) { Delete(queue); }
         else { StartExpiryTimer(queue, end); }
     }

@@ -1,0 +1,75 @@
+namespace Quorate.Amqp.Machine;
+
+/// <summary>
+/// Keeps a queue's dead letters that could not move at once, in the order of their deaths. They wait for budget, or for
+/// a target that takes them. A line that has any has one timer.
+/// </summary>
+internal static class DeadLetterLine
+{
+    public const int RetryMilliseconds = 1000;
+
+    // So many unroutable dead letters, or their bytes, hold up the later ones. The number is RabbitMQ's.
+    private const int MaxSkipped = 32;
+    private const int MaxSkippedBytes = 32 * 1024 * 1024;
+
+    public static byte[] PrefixOf(long queue) => Rows.Key(RowKind.Delayed, TimerLines.SideOf(queue));
+
+    /// <summary>True for the key of a row in any line.</summary>
+    public static bool Has(ReadOnlySpan<byte> key) => key is [(byte)RowKind.Delayed, >= 0x80, ..];
+
+    public static void Add(QueueState state, LiveQueue queue, in Entry entry, DeathReason reason)
+    {
+        if (entry.Expiry != 0) { state.RemoveTimer(entry.Expiry, TimerKind.MessageExpiry, entry.Queue, entry.Order); }
+        Entry letter = entry with { Order = Entry.OrderOf(0, state.NextId()), Expiry = 0, Fate = reason };
+        state.Put(KeyOf(queue, letter.Position), letter);
+        if (queue.Counts.Dying == 0)
+        {
+            state.AddTimer(state.Overdue, TimerKind.DeadLetters, queue.Id, letter.Position);
+        }
+
+        Count(state, queue, letter, +1);
+    }
+
+    /// <summary>Runs the timer, which has a position before which the line is empty.</summary>
+    public static void Continue(QueueState state, long id, long from)
+    {
+        if (state.Topology.Queue(id) is not { } queue) { return; }
+        int left = state.Budgets.RowsPerRead;
+        (int skipped, long skippedBytes, bool hasMoved, Arrival last) = (0, 0, false, Arrival.Done);
+        foreach (Entry letter in Rows.Scan(state.Store, KeyOf(queue, from), KeyOf(queue, long.MaxValue), Entry.Read)
+            .Take(left + MaxSkipped).ToList())
+        {
+            int before = state.Budget--;
+            last = state.DeadLetters.TryMove(queue, letter, letter.Fate);
+            if (last == Arrival.Done)
+            {
+                state.Store.Delete(KeyOf(queue, letter.Position));
+                Count(state, queue, letter, -1);
+                (hasMoved, left) = (true, left - (before - state.Budget));
+                if (skipped == 0) { from = letter.Position; }
+                if (left <= 0) { break; }
+                continue;
+            }
+
+            (skipped, skippedBytes) = (skipped + 1, skippedBytes + letter.Size);
+            if (last != Arrival.Unroutable || skipped == MaxSkipped || skippedBytes >= MaxSkippedBytes) { break; }
+        }
+
+        if (queue.Counts.Dying == 0) { return; }
+        long time = last == Arrival.Done ? state.Overdue
+            : Math.Max(state.Clock, state.Head.Due) + (hasMoved || last == Arrival.Later ? 1 : RetryMilliseconds);
+        state.AddTimer(time, TimerKind.DeadLetters, id, from);
+    }
+
+    private static byte[] KeyOf(LiveQueue queue, long position) =>
+        Rows.Key(RowKind.Delayed, TimerLines.SideOf(queue.Id), position);
+
+    private static void Count(QueueState state, LiveQueue queue, in Entry letter, int sign)
+    {
+        QueueCounts counts = state.Change(queue.Counts);
+        counts.Traffic ??= new(); // The row has the following counts only after its traffic.
+        counts.Delayed += sign;
+        counts.Dying += sign;
+        counts.DyingBytes += sign * letter.Size;
+    }
+}
