@@ -184,6 +184,30 @@ public sealed partial class RecoveryTests
         Assert.Null(member.Core!.Keyspaces.Find(shard));
     }
 
+    // Goal: members that may all have been removed do not keep a leadership among themselves.
+    [Fact]
+    public void Members_without_news_of_the_cluster_offer_a_leadership_to_every_voter()
+    {
+        using SimCluster cluster = Start(new() { Nodes = 7, ClusterGroup = true });
+        ShardId shard = Create(cluster, "kept", 1, 2, 3);
+        cluster.RunUntil(static c => c.ReplicasAgree(), Within);
+        cluster.LeaderOf(shard)!.Do(core => core.TransferLeadership(shard, cluster.Nodes[0].Core!.Peek(shard)!.Id));
+        cluster.RunUntil(c => c.LeaderOf(shard) == c.Nodes[0], Within);
+
+        cluster.Network.Shape(static (from, to) => Math.Min(from, to) < 2 && Math.Max(from, to) > 2);
+        cluster.RunUntil(
+            c =>
+            {
+                if (c.LeaderOf(ShardId.Cluster) is { Index: 2 } between)
+                {
+                    between.Do(core => core.TransferLeadership(ShardId.Cluster, new(4)));
+                }
+
+                return c.LeaderOf(shard) == c.Nodes[2];
+            },
+            Within);
+    }
+
     // The member holds no entry back before it has recorded its role, so it must not seem to have caught up.
     [Fact]
     public void A_new_standby_member_reports_an_unknown_lag_as_soon_as_the_map_lists_it()

@@ -79,9 +79,19 @@ internal sealed class PlacementReconciler(NodeCore node)
     {
         foreach (Replica replica in Led().Concat(LedButUnlisted()))
         {
-            if (!node.Keyspaces.RoleOf(replica.Shard).IsRedundant) { replica.TransferToBest(); }
+            if (!node.Keyspaces.RoleOf(replica.Shard).IsRedundant) { HandToNext(replica, replica.Membership.Voters); }
         }
     }
+
+    // The voters take turns, because two removed members would otherwise choose each other forever.
+    private void HandToNext(Replica replica, ImmutableArray<ReplicaId> voters)
+    {
+        ReplicaId next = voters.Where(id => id != replica.Id && replica.Peers.Hears(id))
+            .OrderBy(id => (HasLeft(replica.PlaceOf(id)), id < replica.Id, id.Value)).FirstOrDefault();
+        replica.TransferToBest(id => next.IsNone ? voters.Contains(id) : id == next);
+    }
+
+    private bool HasLeft(NodeId place) => node.Map.Members.All(member => member.Node != place);
 
     private void Compare()
     {
@@ -142,7 +152,8 @@ internal sealed class PlacementReconciler(NodeCore node)
         && replica.Peers.HearsQuorumAfter(change.Steps) ? change : null;
 
     private bool IsLost(ReplicaId replica, NodeId place, ImmutableArray<Placement> wanted) =>
-        node.Map.Members.All(member => member.Node != place) || wanted.Any(other => other.Node == place && other.Replica != replica && other.Part != ReplicaPart.None);
+        HasLeft(place)
+        || wanted.Any(other => other.Node == place && other.Replica != replica && other.Part != ReplicaPart.None);
 
     // The map knows the members, and lists nobody who has left.
     private bool IsTold(Replica replica) => node.Map.Placements?.Find(replica.Shard) is not { } known
@@ -194,15 +205,21 @@ internal sealed class PlacementReconciler(NodeCore node)
     {
         if (Successors(replica).Any())
         {
-            replica.TransferToBest(Successors(replica).Contains);
+            HandToNext(replica, [.. Successors(replica)]);
             return;
         }
 
         GroupChange? change = NextOf(replica);
         ImmutableArray<(MembershipStep, ReplicaId)> steps = [.. (change?.Steps ?? []).Where(step => step.Step == MembershipStep.AddVoter || !change!.Places.IsEmpty)];
         if (steps.Length > 0) { Propose(replica, change! with { Steps = steps }); }
-        else { replica.TransferToBest(); } // We may know of nobody who is to stay: who else votes hears who that is.
+        else if (!FillsSuccessor(replica)) { HandToNext(replica, replica.Membership.Voters); } // It may know more.
     }
+
+    // Another leader would begin the learner's snapshot again.
+    private bool FillsSuccessor(Replica replica) =>
+        node.Map.WantedOf(replica.Shard) is { IsDefault: false } wanted && wanted.Any(one =>
+            one.Part == ReplicaPart.Voter && replica.Membership.Learners.Contains(one.Replica)
+            && replica.Peers.Hears(one.Replica));
 
     private void Follow(Replica replica, GroupChange change)
     {
