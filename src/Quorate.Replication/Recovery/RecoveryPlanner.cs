@@ -120,12 +120,18 @@ internal sealed class RecoveryPlanner
 
     // Such a replica begins with the group's first membership. If the group were forced without it, it could form a
     // quorum of that membership with other late replicas.
-    private bool IsBeingCreated(SurvivingShard shard) => shard.Mapped.InitialVoters.Any(voter =>
+    private bool IsBeingCreated(SurvivingShard shard) => shard.Mapped.InitialVoters.Any(one => IsAwaited(shard, one));
+
+    private bool IsAwaited(SurvivingShard shard, ReplicaPlace voter) =>
         _survivors.Contains(voter.Node) && _members.Contains(voter.Node) &&
         !shard.All.Any(replica => replica.Id == voter.Replica || IsInClusterGroup(replica, voter.Node)) &&
         (shard.Mapped.Wanted.IsEmpty || shard.Mapped.Wanted.Any(wanted => wanted.Replica == voter.Replica)) &&
         (!_shards.TryGetValue(shard.Mapped.Parent, out SurvivingShard? parent) ||
-            (parent.Best is not null && parent.Live.Any(replica => replica.Place.Node == voter.Node))));
+            (parent.Best is not null && IsOrWillBeOn(parent, voter.Node)));
+
+    private bool IsOrWillBeOn(SurvivingShard shard, NodeId member) =>
+        shard.Live.Any(replica => replica.Place.Node == member) ||
+        shard.Mapped.InitialVoters.Any(voter => voter.Node == member && IsAwaited(shard, voter));
 
     // No survivor has data of these new shards, but this one still has their rows in the shard that was split.
     private IEnumerable<ShardId> RebuiltBy(RecoverySurvey survey) =>
