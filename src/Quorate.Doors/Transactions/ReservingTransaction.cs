@@ -95,7 +95,8 @@ internal sealed class ReservingTransaction
         ];
         _settles.Clear();
         _reserved.Clear();
-        if (!settles.IsEmpty) { await _driver.InTimeAsync(SendAsync(settles)).ConfigureAwait(false); }
+        if (settles.IsEmpty) { return; }
+        await _driver.InTimeAsync(_driver.SettleAsync(settles, SendAsync(settles))).ConfigureAwait(false);
     }
 
     /// <summary>Ends the transaction, and releases what it holds.</summary>

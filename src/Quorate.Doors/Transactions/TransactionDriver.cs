@@ -63,6 +63,7 @@ internal sealed record TransactionRequest(Func<ValueTask<TransactionPlan>> Plan)
 internal sealed class TransactionDriver(INodeClient node, DoorScheduler scheduler) : IInlineCaller
 {
     private const int MaxBriefBytes = 16 * 1024; // Encoding more takes longer than a change of threads.
+    private const int MaxSettleRepeats = 6; // Their pauses add up to 630 ms.
 
     private static readonly TimeSpan MaxSettleWait = TimeSpan.FromSeconds(1);
 
@@ -103,6 +104,27 @@ internal sealed class TransactionDriver(INodeClient node, DoorScheduler schedule
     {
         await task.WaitAsync(MaxSettleWait, scheduler).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return task.IsCompleted;
+    }
+
+    /// <summary>
+    /// Waits for a round of Settles, and repeats those that a busy shard has refused. Their locks would otherwise stay
+    /// until recovery, and the retries of other transactions would keep the shard busy.
+    /// </summary>
+    public async Task<TransactionReply[]> SettleAsync(
+        ImmutableArray<ShardCommand> settles, Task<TransactionReply[]> round)
+    {
+        TransactionReply[] replies = await round.ConfigureAwait(false);
+        for (int repeat = 0; repeat < MaxSettleRepeats && Array.Exists(replies, IsRefusal); repeat++)
+        {
+            await scheduler.DelayAsync(TimeSpan.FromMilliseconds(10 << repeat)).ConfigureAwait(false);
+            replies = await Task.WhenAll(
+                replies.Select((reply, i) => IsRefusal(reply) ? node.SendAsync(settles[i]) : Task.FromResult(reply)))
+                .ConfigureAwait(false);
+        }
+
+        return replies;
+
+        static bool IsRefusal(TransactionReply reply) => reply.Status == TransactionStatus.Unavailable;
     }
 
     private ulong NewAge() => (ulong)Math.Max(1, (scheduler.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks / 10);
@@ -170,7 +192,8 @@ internal sealed class TransactionDriver(INodeClient node, DoorScheduler schedule
         if (attempt.Commands.IsEmpty) { return attempt.Outcome; }
 
         // The next attempt would meet this one's locks. Recovery releases them if a Settle is lost.
-        Task<TransactionReply[]> settling = RoundAsync(request, attempt.Commands, trace, isBrief);
+        Task<TransactionReply[]> settling =
+            SettleAsync(attempt.Commands, RoundAsync(request, attempt.Commands, trace, isBrief));
         bool awaitsSettle = request.AwaitsRevisions && attempt.Commands.Any(settle =>
             parts.Any(part => part.Shard == settle.Shard && part.Rank != PartRank.Ordinary));
         if ((awaitsSettle || attempt.Outcome.IsTransient) && await InTimeAsync(settling).ConfigureAwait(false))
