@@ -118,6 +118,12 @@ public sealed partial class SimNode
     internal ImmutableArray<NodeId> Peers() =>
         [.. _cluster.Nodes.Select(static node => node.Id).Where(peer => peer != Id && !HasDropped(peer))];
 
+    /// <summary>
+    /// True once the healed cluster has dropped this removed member. A server has then exited, or closes its clients'
+    /// connections because it reaches no quorum.
+    /// </summary>
+    internal bool HasLeft => _cluster.IsHealed && _cluster.LeaderOf(_cluster.Keeper)?.HasDropped(Id) == true;
+
     // The record of a removal could be unreadable on a damaged disk.
     private bool HasDropped(NodeId peer) =>
         _cluster.IsHealed && !IsDamaged && _core is { } core && !core.Map.Members.Any(member => member.Node == peer)

@@ -69,6 +69,11 @@ internal static class Seeds
         ("queues", 3200114), // After the last restart, a timer without work stored its time.
         ("sleep", 3100143), // Six clients shared one random stream, and the faults failed all their requests.
         ("upgrades", 88), // The check expected punctual expiry under the rules of level 17.
+        ("groups", 71054020), // Removed members passed the leadership around, and restarted a snapshot.
+        ("kafka-shards", 71039010), // Two removed members handed a leadership to each other forever.
+        ("kafka-shards", 71042006), // A simulated consumer kept fetching from a removed member.
+        ("queues", 71052007), // A Settle that a busy shard refused left its locks until recovery.
+        ("transactions", 71030000), // A new shard seemed lost while survivors were creating its parent.
     ];
 
     /// <summary>All of these, with their scenarios.</summary>

@@ -47,7 +47,7 @@ internal abstract class SimClientLink
 
     /// <summary>True if a client, given by its number, can connect to a node now.</summary>
     public static bool CanOpen(SimCluster cluster, int client, SimNode node) =>
-        node.Core is not null && cluster.ClientLinks.Reaches?.Invoke(client, node.Index) != false;
+        node is { Core: not null, HasLeft: false } && cluster.ClientLinks.Reaches?.Invoke(client, node.Index) != false;
 
     /// <summary>Sends bytes, which may be lost or delayed.</summary>
     /// <param name="bytes">A request or a part of one.</param>
@@ -56,6 +56,12 @@ internal abstract class SimClientLink
     protected bool Transmit(byte[] bytes, long patienceMicros)
     {
         if (!IsReached) { return false; }
+        if (Node.HasLeft)
+        {
+            Here(End);
+            return false;
+        }
+
         if (_random.Below(100) < Cluster.ClientLinks.LoseRequestPercent)
         {
             Cluster.Strike("K1", "request-lost", Node.Index);

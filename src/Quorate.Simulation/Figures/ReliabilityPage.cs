@@ -83,7 +83,6 @@ public static class ReliabilityPage
             A failed run can be a bug in the product or in the simulator. `reliability.json` has the seeds and causes
             under `failed`, and the tests replay these seeds. Listed runs without a known cause: {Grouped(unexplained)}.
             The list includes failures from repeated and unrecorded sweeps, which the totals omit.
-            It lacks the [failures that are still open](guarantees.md#known-failures).
             """);
     }
 
