@@ -413,6 +413,9 @@ public sealed partial class SimCluster : IDisposable
         Changed += invariant.Heard;
     }
 
+    /// <summary>Ends the threads that the doors have left behind, when the run is over.</summary>
+    internal List<Action> Cleanups { get; } = [];
+
     /// <summary>Fails the run if it has reached another thread: then it is no function of its seed any more.</summary>
     internal void DemandThread()
     {
@@ -500,6 +503,7 @@ public sealed partial class SimCluster : IDisposable
     /// <inheritdoc/>
     public void Dispose()
     {
+        Cleanups.ForEach(static cleanup => cleanup());
         foreach (SimNode node in Nodes) { node.Core?.Dispose(); }
     }
 

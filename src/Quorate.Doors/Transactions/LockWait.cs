@@ -23,17 +23,54 @@ internal sealed class LockWait(INodeClient node, DoorScheduler scheduler, ulong 
     /// </summary>
     public static readonly TimeSpan Limit = TimeSpan.FromSeconds(7);
 
+    /// <summary>How long a request waits in all, if its time is extended.</summary>
+    public static readonly TimeSpan ExtendedLimit = TimeSpan.FromMinutes(5);
+
     private const int MaxDoublings = 5;
     private const int MinPausesBeforeGate = 3;
 
     private static readonly TimeSpan MinWaitBeforeGate = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan ProbePeriod = TimeSpan.FromSeconds(1);
 
     private readonly long _began = scheduler.GetTimestamp();
     private List<(ShardId Shard, Task Sent)>? _closed;
     private int _pauses;
+    private TimeSpan _limit = Limit;
+    private TimeSpan _probedAt;
 
-    /// <summary>True until the request has waited for <see cref="Limit"/>.</summary>
-    public bool HasTime => scheduler.GetElapsedTime(_began) < Limit;
+    /// <summary>
+    /// True if only the locks of a failed transaction use up the time. A Redis client expects to wait for a slow
+    /// command, and does not retry.
+    /// </summary>
+    public bool OutlastsLiveLocks { get; init; }
+
+    /// <summary>True until the request has waited for <see cref="Limit"/> and its extensions.</summary>
+    public bool HasTime => Elapsed < _limit && Elapsed < ExtendedLimit;
+
+    private TimeSpan Elapsed => scheduler.GetElapsedTime(_began);
+
+    /// <summary>Lets the request wait for <see cref="Limit"/> from now on.</summary>
+    public void Extend() => _limit = Elapsed + Limit;
+
+    /// <summary>Does not count a time in which the request has worked.</summary>
+    public void Exclude(TimeSpan time) => _limit += time;
+
+    /// <summary>
+    /// Asks a shard once a second whether all its locks are recent or renewed, and extends the time if so. A shard
+    /// closes its gate only then. The request renews its own gate, or closes one that lets every transaction pass.
+    /// </summary>
+    public async ValueTask ProbeAsync(ShardId shard)
+    {
+        if (!OutlastsLiveLocks || Elapsed - _probedAt < ProbePeriod) { return; }
+        ulong passes = _closed?.Exists(gate => gate.Shard == shard) == true ? age : ulong.MaxValue;
+        var close = new TransactionCommand.CloseGate(Gate.DrainOwner, GateLevel.Prepare) { Age = passes };
+        TransactionReply reply = await node.SendAsync(shard, close).ConfigureAwait(false);
+        _probedAt = Elapsed;
+
+        // The lock of a driver that has just died still counts as recent.
+        TimeSpan limit = _probedAt + Limit - TimeSpan.FromMilliseconds(TransactionLimits.StaleMilliseconds);
+        if (reply.Status == TransactionStatus.Done && limit > _limit) { _limit = limit; }
+    }
 
     /// <summary>Pauses before the request is sent again.</summary>
     /// <param name="locked">The shard whose lock the request has met; null if it waits for another reason.</param>
@@ -41,9 +78,10 @@ internal sealed class LockWait(INodeClient node, DoorScheduler scheduler, ulong 
     /// <returns>False if the request must give up.</returns>
     public async ValueTask<bool> PauseAsync(ShardId? locked, CancellationToken stop = default)
     {
+        if (locked is { } probed) { await ProbeAsync(probed).ConfigureAwait(false); }
         if (!HasTime || stop.IsCancellationRequested) { return false; }
         if (locked is { } shard && _pauses >= MinPausesBeforeGate
-            && scheduler.GetElapsedTime(_began) >= MinWaitBeforeGate
+            && Elapsed >= MinWaitBeforeGate
             && !(_closed ??= []).Exists(gate => gate.Shard == shard))
         {
             var close = new TransactionCommand.CloseGate(Gate.DrainOwner, GateLevel.Prepare) { Age = age };

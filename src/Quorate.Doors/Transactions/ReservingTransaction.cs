@@ -20,8 +20,9 @@ internal sealed class ReservingTransaction
     private readonly ulong _age;
     private readonly long _began;
     private readonly List<ShardCommand> _settles = [];
-    private readonly OrderedDictionary<ShardId, Settlement> _reserved = [];
-    private LockWait _wait;
+    private readonly LockWait _wait;
+    private HeldReservation? _reservation;
+    private ShardId? _refusedBy; // The shard whose lock or gate has ended the last attempt.
     private TransactionTrace? _trace;
     private TransactionOutcome? _last;
 
@@ -29,31 +30,38 @@ internal sealed class ReservingTransaction
     public ReservingTransaction(TransactionDriver driver, INodeClient node, DoorScheduler scheduler, ulong age)
     {
         (_driver, _node, _scheduler, _age, _began) = (driver, node, scheduler, age, scheduler.GetTimestamp());
-        _wait = new(node, scheduler, age);
+        _wait = new(node, scheduler, age) { OutlastsLiveLocks = true };
     }
 
     /// <inheritdoc cref="LockWait.HasTime"/>
     public bool HasTime => _wait.HasTime;
 
-    /// <summary>Gives it the time of <see cref="LockWait.Limit"/> again.</summary>
-    public void Extend()
-    {
-        _wait.Dispose();
-        _wait = new(_node, _scheduler, _age);
-    }
+    /// <inheritdoc cref="LockWait.Extend"/>
+    public void Extend() => _wait.Extend();
+
+    /// <inheritdoc cref="LockWait.Exclude"/>
+    public void Exclude(TimeSpan time) => _wait.Exclude(time);
 
     /// <summary>Pauses before another attempt. Returns false if the time has run out.</summary>
-    public ValueTask<bool> PauseAsync() => _wait.PauseAsync(locked: null);
+    public async ValueTask<bool> PauseAsync()
+    {
+        if (_refusedBy is { } shard) { await _wait.ProbeAsync(shard).ConfigureAwait(false); }
+        _refusedBy = null;
+        return await _wait.PauseAsync(locked: null).ConfigureAwait(false);
+    }
 
-    /// <summary>Prepares parts that only take locks. It must hold no reservation.</summary>
+    /// <summary>Prepares parts that only take locks, and keeps renewing them. It must hold no reservation.</summary>
     public async Task<TransactionOutcome> ReserveAsync(ImmutableArray<PlannedPart> parts)
     {
         AttemptId id = _driver.NextAttempt();
         var attempt = TransactionAttempt.Reserve(id, _age, parts);
-        TransactionOutcome outcome = await RunAsync(attempt, waitsForLocks: true).ConfigureAwait(false);
-        foreach (Participant one in outcome.Status == TransactionStatus.Done ? attempt.Prepared : [])
+
+        // While it waits for one shard, its locks in the others are not renewed.
+        TransactionOutcome outcome = await RunAsync(attempt, HeldReservation.Period).ConfigureAwait(false);
+        if (outcome.Status == TransactionStatus.Done)
         {
-            _reserved.Add(one.Shard, new(id, one.PreparedIn));
+            _reservation = new(_driver, _node, _scheduler, _age);
+            _reservation.Start(id, parts, attempt.Prepared);
         }
 
         return outcome;
@@ -65,18 +73,21 @@ internal sealed class ReservingTransaction
     public async Task<TransactionOutcome> CommitAsync(
         ImmutableArray<PlannedPart> parts, IReadOnlySet<ShardId> dependent)
     {
+        if (_reservation is not null) { await _reservation.StopAsync().ConfigureAwait(false); }
+        IDictionary<ShardId, Settlement>? reserved = _reservation?.Held;
+        TimeSpan maxWait = TimeSpan.FromMilliseconds(reserved is null ? 0 : TransactionLimits.StaleMilliseconds);
         var attempt = new TransactionAttempt(_driver.NextAttempt(), _age, [.. parts.Select(WithReservation)], null);
-        TransactionOutcome outcome = await RunAsync(attempt, waitsForLocks: _reserved.Count > 0).ConfigureAwait(false);
+        TransactionOutcome outcome = await RunAsync(attempt, maxWait).ConfigureAwait(false);
         foreach (PlannedPart part in outcome.Status == TransactionStatus.Done ? parts : [])
         {
-            _reserved.Remove(part.Shard);
+            reserved?.Remove(part.Shard);
         }
 
         return outcome;
 
         PlannedPart WithReservation(PlannedPart part) => dependent.Contains(part.Shard)
-            ? part with { Reservation = _reserved[part.Shard] }
-            : _reserved.TryGetValue(part.Shard, out Settlement held)
+            ? part with { Reservation = reserved![part.Shard] }
+            : reserved is not null && reserved.TryGetValue(part.Shard, out Settlement held)
                 ? part with { Reservation = held with { PreparedIn = LogIndex.Zero } }
                 : part;
     }
@@ -87,14 +98,10 @@ internal sealed class ReservingTransaction
     /// </summary>
     public async Task ReleaseAsync()
     {
-        ImmutableArray<ShardCommand> settles =
-        [
-            .. _settles,
-            .. _reserved.Select(static one => new ShardCommand(
-                one.Key, new TransactionCommand.Settle([one.Value with { PreparedIn = LogIndex.Zero }]))),
-        ];
+        if (_reservation is not null) { await _reservation.StopAsync().ConfigureAwait(false); }
+        ImmutableArray<ShardCommand> settles = [.. _settles, .. _reservation?.Releases ?? []];
         _settles.Clear();
-        _reserved.Clear();
+        _reservation = null;
         if (settles.IsEmpty) { return; }
         await _driver.InTimeAsync(_driver.SettleAsync(settles, SendAsync(settles))).ConfigureAwait(false);
     }
@@ -113,8 +120,9 @@ internal sealed class ReservingTransaction
     private Task<TransactionReply[]> SendAsync(ImmutableArray<ShardCommand> commands) =>
         _trace?.SendAsync(commands) ?? _node.SendAsync(commands);
 
-    private async Task<TransactionOutcome> RunAsync(TransactionAttempt attempt, bool waitsForLocks)
+    private async Task<TransactionOutcome> RunAsync(TransactionAttempt attempt, TimeSpan maxLockWait)
     {
+        long began = _scheduler.GetTimestamp();
         if (_last is null) { _trace = TransactionTrace.Begin(_node, _driver.Meter.Traces, null); }
         while (attempt.Outcome is null)
         {
@@ -125,9 +133,14 @@ internal sealed class ReservingTransaction
             }
 
             TransactionReply[] replies = await SendAsync(attempt.Commands).ConfigureAwait(false);
+            int refusal = Array.FindIndex(
+                replies, static reply => reply.Status is TransactionStatus.Wait or TransactionStatus.Conflict);
+            _refusedBy = refusal < 0 ? null : attempt.Commands[refusal].Shard;
+            bool waitsForLocks = _scheduler.GetElapsedTime(began) < maxLockWait;
             attempt.Advance(replies, mayWait: (waitsForLocks || resolves) && _wait.HasTime);
         }
 
+        if (attempt.Outcome.Status == TransactionStatus.Unavailable) { _refusedBy = null; }
         _settles.AddRange(attempt.Commands);
         return _last = attempt.Outcome;
     }

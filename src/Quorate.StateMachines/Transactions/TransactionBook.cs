@@ -99,7 +99,8 @@ public sealed class TransactionBook : IShardTransactions
                 ?? new(TransactionStatus.Displaced),
             Resolve resolve => ApplyResolve(resolve.Attempt, store),
             Forget forget => ApplyForget(forget, store),
-            CloseGate close when isSupported => ApplyCloseGate(close, command.Clock, command.Index),
+            CloseGate close when isSupported =>
+                ApplyCloseGate(close, command.Clock, command.Index, command.Level >= FeatureLevel.FifthRelease),
             OpenGate open => ApplyOpenGate(open.Owner),
             _ => null,
         };
@@ -150,7 +151,7 @@ public sealed class TransactionBook : IShardTransactions
     public void BeginDrain(long clock, IStoreWriter store)
     {
         TransactionHead before = _head;
-        ApplyCloseGate(new(Gate.DrainOwner, GateLevel.Prepare), clock, LogIndex.Zero);
+        ApplyCloseGate(new(Gate.DrainOwner, GateLevel.Prepare), clock, LogIndex.Zero, renews: false);
         Save(before, store);
     }
 
@@ -392,7 +393,7 @@ public sealed class TransactionBook : IShardTransactions
         return Done;
     }
 
-    private TransactionReply ApplyCloseGate(CloseGate close, long clock, LogIndex entry)
+    private TransactionReply ApplyCloseGate(CloseGate close, long clock, LogIndex entry, bool renews)
     {
         var gate = new Gate(
             close.Owner, close.Level, close.Age,
@@ -405,7 +406,11 @@ public sealed class TransactionBook : IShardTransactions
         {
             // The lock of a lost coordinator does not drain, and its waiters must not stop all other transactions.
             if (CountOlder(clock - TransactionLimits.StaleMilliseconds) > 0) { return Conflict; }
-            if (_head.Gates.Any(other => other.Owner == close.Owner && other.Age <= close.Age)) { return Done; }
+            if (_head.Gates.Any(other => other.Owner == close.Owner
+                && (other.Age < close.Age || (other.Age == close.Age && !renews))))
+            {
+                return Done;
+            }
         }
 
         if (others.Length >= MaxGates) { return Conflict; }

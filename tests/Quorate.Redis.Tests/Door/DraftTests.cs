@@ -52,13 +52,15 @@ public sealed class DraftTests
     [InlineData(2, false)]
     [InlineData(3, true)]
     [InlineData(4, true)]
-    public async Task Random_transactions_have_the_results_of_one_shard(ulong seed, bool isAway)
+    [InlineData(5, true, true)]
+    public async Task Random_transactions_have_the_results_of_one_shard(ulong seed, bool isAway, bool pauses = false)
     {
         var random = new Prng(seed);
         var whole = new FakeNode(RedisKind.Machine) { Started = _node[0].Started };
         var expected = new RespClient(
             new(whole, new ShardListeners(), whole.Keyspaces.All.Single().Name, RedisKind.Machine.Id));
         RespClient sharded = isAway ? ClientWithoutShards(out _) : _client;
+        if (pauses) { sharded.Session.Keyspace.Fibers.MaxVoidRuns = 0; }
         foreach (RespClient client in (RespClient[])[expected, sharded])
         {
             await client.Do("CONFIG SET maxmemory 1gb"); // The shards then count their bytes.

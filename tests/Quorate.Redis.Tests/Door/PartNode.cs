@@ -25,6 +25,9 @@ internal sealed class PartNode(SpreadNode all, RedisKeyspace other) : INodeClien
     /// <summary>The requests that have been answered, with their answers.</summary>
     public List<(ShardRequest Request, ProposeResult Answer)> Answered { get; } = [];
 
+    /// <summary>Delays the answer to a request.</summary>
+    public Func<ShardRequest, Task>? Delay { get; set; }
+
     public int Level { get; init; } = FeatureLevel.Newest;
 
     public IShardCalls? ShardCalls
@@ -53,6 +56,7 @@ internal sealed class PartNode(SpreadNode all, RedisKeyspace other) : INodeClien
         lock (Asked) { Asked.Add(question); }
         ProposeResult answer = await other.AnswerAsync(question.Shard, question.Body, cancellationToken);
         lock (Answered) { Answered.Add((question, answer)); }
+        if (Delay is { } delay) { await delay(question); }
         return answer;
     }
 

@@ -84,6 +84,9 @@ internal sealed class RedisKeyspace : KeyspaceHandle
     /// <summary>Runs the scripts of commands across slots.</summary>
     public InterpreterPool Interpreters { get; } = new();
 
+    /// <summary>Lets drafts wait for the rows of other members.</summary>
+    public DraftFibers Fibers { get; } = new();
+
     /// <summary>The setting <c>command-memory-limit</c>.</summary>
     public long CommandMemoryLimit { get; private set; } = Settings.ReadCommandMemoryLimit(EmptyStore.Instance);
 
@@ -217,7 +220,7 @@ internal sealed class RedisKeyspace : KeyspaceHandle
     public MemoryClient NewMemberClient() => new(this, "a client of another member", static () => { });
 
     /// <summary>Begins the wait of a command that has met the lock of a transaction.</summary>
-    public LockWait NewLockWait() => new(Node, Scheduler);
+    public LockWait NewLockWait() => new(Node, Scheduler) { OutlastsLiveLocks = true };
 
     /// <summary>An id for a new client.</summary>
     public long NextSession() => ClientIdBase + Interlocked.Increment(ref _lastSession);

@@ -141,10 +141,7 @@ internal sealed class CommandRunner(Dataset data, ulong seed, ScriptHost? script
 
         if (data.Draft is { } draft)
         {
-            int begin = reply.Bytes.Length;
-            draft.Begin(spec, words, this);
-            RunAdmitted(words, spec, reply);
-            if (reply.Bytes.Written[begin] != (byte)'-') { draft.End(spec, words); }
+            draft.Lookahead.Run(this, words, spec, reply);
             return;
         }
 
@@ -157,6 +154,17 @@ internal sealed class CommandRunner(Dataset data, ulong seed, ScriptHost? script
         Confinement?.Check(spec, words);
         if (data.ChecksLocks || MayCrossSlots) { RunAmongLocks(words, spec, reply); }
         else { RunAdmitted(words, spec, reply); }
+    }
+
+    /// <summary>Runs a command of a draft that its user may run.</summary>
+    public void RunInDraft(Arguments words, CommandSpec spec, ReplyWriter reply)
+    {
+        // A command that lacks rows makes fewer random choices, which must not change those of the next.
+        (seed, _random) = (new Prng(~seed).Next(), null);
+        int begin = reply.Bytes.Length;
+        data.Draft!.Begin(spec, words, this);
+        RunAdmitted(words, spec, reply);
+        if (reply.Bytes.Written[begin] != (byte)'-') { data.Draft.End(spec, words); }
     }
 
     private void RunAmongLocks(Arguments words, CommandSpec spec, ReplyWriter reply)

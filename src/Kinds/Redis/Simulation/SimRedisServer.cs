@@ -49,6 +49,8 @@ internal sealed class SimRedisServer(SimRedisDoor doors, SimNode node, ShardId s
         };
         _keyspace = new RedisKeyspace(door, Node.Shared<ShardListeners>(), keyspace.Name, RedisKind.Machine.Id, door);
         if (!options.PlacesCopies && !options.DoorsAsk) { return door; }
+        _keyspace.Fibers.MaxVoidRuns = 1 + (3 * (Node.Index % 3));
+        doors.Cluster.Cleanups.Add(_keyspace.Fibers.Abandon);
         door.ShardCalls = new SimShardCalls(doors.Cluster, Node, door, doors.Servers, life.Split(1));
         KeepLooking(door, _keyspace);
         return door;
@@ -65,7 +67,7 @@ internal sealed class SimRedisServer(SimRedisDoor doors, SimNode node, ShardId s
         return new(result.Outcome, result.Reply);
     }
 
-    // The longest delays outlast a reservation.
+    // During the longest delays, a reservation must be renewed.
     private static long ReadDelay(Prng random) => random.Below(300) switch
     {
         0 => random.Between(2_000_000, 4_000_000),

@@ -22,7 +22,10 @@ internal sealed class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[] jobs)
     private const int MinAttempts = 50; // A transaction that meets one lock for 7 s makes about 300.
     private const int FreeReadConflicts = 2; // A reservation costs a read two entries in each shard's log.
     private const int ConflictsBeforeWholeShards = 6; // A script may use another busy key in each draft.
+    private const int SlowConflictsBeforeWholeShards = 3;
+    private const int FewWishes = 4;
 
+    private static readonly TimeSpan SlowDraft = TimeSpan.FromMilliseconds(100);
     private static readonly CommitResult Changed = new(TransactionStatus.ConditionFailed);
     private static readonly CommitResult Locked = new(TransactionStatus.Conflict);
     private static readonly CommitResult Moved = new(TransactionStatus.Moved);
@@ -35,6 +38,8 @@ internal sealed class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[] jobs)
     private int _conflicts;
     private int _attempts;
     private bool _isExtended;
+    private bool _isSlow;
+    private DraftStatus _status;
 
     private ReservingTransaction Transaction => _transaction ??= keyspace.Driver.BeginReserving();
 
@@ -114,9 +119,11 @@ internal sealed class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[] jobs)
     {
         bool wasReserving = _reservation is not null;
         bool isConflict = status != TransactionStatus.Unavailable && _draft is not null;
-        if (isConflict && (++_conflicts > FreeReadConflicts || _mayWrite || _draft!.MustCommit))
+        if (isConflict && (++_conflicts > FreeReadConflicts || _mayWrite || _isSlow || _draft!.MustCommit))
         {
-            (_reservation ??= new()).Add(_draft!, isWhole: _conflicts > ConflictsBeforeWholeShards, _mayWrite);
+            bool isWhole = _conflicts > (_isSlow ? SlowConflictsBeforeWholeShards : ConflictsBeforeWholeShards);
+            (_reservation ??= new()).Add(_draft!, isWhole, _mayWrite);
+            _reservation.IsExclusive = _isSlow && _mayWrite;
         }
 
         // A stall of this member is no reason to give up. Only a lock that stays has had its full time.
@@ -141,20 +148,17 @@ internal sealed class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[] jobs)
             if (outcome.Status != TransactionStatus.Done) { return ResultOf(outcome); }
         }
 
-        DraftStatus status;
-        using (var sources = new ShardSources(sharded, keyspace.IsRemote, _reservation))
+        long began = keyspace.Scheduler.GetTimestamp();
+        CommitResult? failure = await DraftAsync(sharded).ConfigureAwait(false);
+        TimeSpan taken = keyspace.Scheduler.GetElapsedTime(began);
+        if (taken >= SlowDraft && failure?.Status != TransactionStatus.Unavailable)
         {
-            foreach (DraftJob job in _drafted) { sources.Want(job); }
-            do
-            {
-                if (await OpenAsync(sources.Wanted).ConfigureAwait(false) is { } failure) { return failure; }
-                if (jobs is not [{ IsBrief: true }] && keyspace.Scheduler.HasThreads) { await default(PoolThread); }
-                if (!TryDraft(sources, out status)) { return Unread(RequestOutcome.NoShard); }
-            }
-            while (status == DraftStatus.Incomplete);
+            _isSlow = true;
+            _transaction?.Exclude(taken);
         }
 
-        Draft draft = _draft!;
+        if (failure is not null) { return failure; }
+        (Draft draft, DraftStatus status) = (_draft!, _status);
         if (status == DraftStatus.TooLarge) { return new(TransactionStatus.LacksMemory, draft.Error); }
         if (status == DraftStatus.Done && (draft.MustCommit || (draft.NeedsReservation && _reservation is not null)))
         {
@@ -163,10 +167,14 @@ internal sealed class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[] jobs)
 
         // A script may have reached a limit only because its keys were read at different moments.
         CommitResult? doubt = await ConfirmAsync(draft.Checks()).ConfigureAwait(false);
-        if (status != DraftStatus.Done) { return doubt ?? new(TransactionStatus.Invalid, draft.Error); }
+        bool meetsOwnLock = doubt == Locked && _reservation is { IsExclusive: true };
+        if (status != DraftStatus.Done)
+        {
+            return doubt is null || meetsOwnLock ? new(TransactionStatus.Invalid, draft.Error) : doubt;
+        }
 
         // A shard that deletes many keys cannot confirm an absent one by a view, but it can under a lock.
-        return doubt == Changed && _reservation is not null
+        return meetsOwnLock || (doubt == Changed && _reservation is not null)
             ? await CommitAsync(draft).ConfigureAwait(false)
             : doubt ?? CommitResult.Done;
     }
@@ -183,29 +191,64 @@ internal sealed class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[] jobs)
             : ResultOf(outcome);
     }
 
-    // Returns false if a replica is damaged. The member heals it.
-    private bool TryDraft(ShardSources sources, out DraftStatus status)
+    // Runs drafts until one has had all its rows. Returns null then.
+    private async ValueTask<CommitResult?> DraftAsync(Keyspace sharded)
     {
+        // All runs make the same random choices, or each would need other rows.
         DoorScheduler clock = keyspace.Scheduler;
-        DraftScripts? scripts = Array.Exists(jobs, static job => job.HasScripts) ? keyspace.Interpreters.Rent() : null;
-        _draft = new(sources, new(
-            clock.GetUtcNow().ToUnixTimeMilliseconds(), _mayWrite ? clock.NextRandom() : (ulong)clock.GetTimestamp(),
-            keyspace.Node.Level, Allowance, keyspace.CommandMemoryLimit)
-        {
-            ConsumerPolls = keyspace.ConsumerPolls,
-        });
+        ulong seed = _mayWrite ? clock.NextRandom() : (ulong)clock.GetTimestamp();
+        using var sources = new ShardSources(sharded, keyspace.IsRemote, _reservation);
+        foreach (DraftJob job in _drafted) { sources.Want(job); }
+        ThreadFiber? fiber = null;
+        _status = DraftStatus.Incomplete;
         try
         {
-            status = _draft.Run(_drafted, scripts);
-            if (scripts is not null) { keyspace.Interpreters.Return(scripts); }
-            return true;
+            for (int runs = 0; _status == DraftStatus.Incomplete; runs += sources.Wishes <= FewWishes ? 3 : 1)
+            {
+                if (await OpenAsync(sources.Wanted).ConfigureAwait(false) is { } failure) { return failure; }
+                if (jobs is not [{ IsBrief: true }] && clock.HasThreads) { await default(PoolThread); }
+                if (fiber is null)
+                {
+                    _draft = NewDraft(sources, seed);
+                    fiber = runs >= keyspace.Fibers.MaxVoidRuns ? keyspace.Fibers.TryRent(RunDraft) : null;
+                    sources.Pause = fiber is null ? null : fiber.Suspend;
+                }
+
+                if (fiber is null) { RunDraft(); }
+                else if (fiber.Run()) { ReturnFiber(); }
+            }
+
+            return null;
         }
         catch (CorruptFileException damage)
         {
             keyspace.ReportDamage(damage, sources.LastUsed);
-            status = default;
-            return false;
+            return Unread(RequestOutcome.NoShard);
         }
+        finally
+        {
+            ReturnFiber();
+        }
+
+        void ReturnFiber()
+        {
+            if (fiber is not null) { keyspace.Fibers.Return(fiber); }
+            fiber = null;
+        }
+    }
+
+    private Draft NewDraft(ShardSources sources, ulong seed) => new(sources, new(
+        keyspace.Scheduler.GetUtcNow().ToUnixTimeMilliseconds(), seed, keyspace.Node.Level, Allowance,
+        keyspace.CommandMemoryLimit)
+    {
+        ConsumerPolls = keyspace.ConsumerPolls,
+    });
+
+    private void RunDraft()
+    {
+        DraftScripts? scripts = Array.Exists(jobs, static job => job.HasScripts) ? keyspace.Interpreters.Rent() : null;
+        _status = _draft!.Run(_drafted, scripts);
+        if (scripts is not null) { keyspace.Interpreters.Return(scripts); }
     }
 
     // Takes a view of each local shard, and asks for the rows of the others, in parallel. Returns null if all answer.

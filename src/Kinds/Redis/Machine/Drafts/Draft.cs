@@ -55,8 +55,10 @@ public sealed class Draft : IChangeListener
     public Draft(ShardSources sources, DraftOptions options)
     {
         (_sources, _options, _bytes) = (sources, options, sources.Bytes);
-        sources.BeginRun();
-        _data = new Dataset(new DraftStore(this), StateHead.ForDraft(options.Seed))
+        sources.BeginRun(this);
+        var store = new DraftStore(this);
+        Lookahead = new(sources, store);
+        _data = new Dataset(store, StateHead.ForDraft(options.Seed))
         {
             Draft = this,
             Listener = this,
@@ -77,6 +79,9 @@ public sealed class Draft : IChangeListener
 
     /// <inheritdoc/>
     bool IChangeListener.IsListening => true;
+
+    /// <summary>Runs its commands.</summary>
+    internal Lookahead Lookahead { get; }
 
     /// <summary>The shards on which the run depends, or which it changes.</summary>
     internal IEnumerable<DraftShard> Used => _shards.Where(static shard => shard.IsUsed);
@@ -203,7 +208,7 @@ public sealed class Draft : IChangeListener
     {
         ShardSource source = _sources.Of(slot);
         if (source.Drafted is { } known) { return known; }
-        if (!source.IsOpen) { throw new RowsMissingException(); }
+        if (!source.IsOpen && !_sources.TryFetch()) { throw new RowsMissingException(); }
         _shards.Add(source.Drafted = new(source));
         return source.Drafted;
     }

@@ -34,6 +34,7 @@ internal sealed class DraftShard(ShardSource source)
             Number = Part.Keys.Count + 1,
             WasDue = isDue,
             IsStream = entry.Head.Type == KeyType.Stream,
+            Elements = entry.Head.Count,
             Next = _byHash.GetValueOrDefault(entry.Hash),
         };
         _byHash[entry.Hash] = key;

@@ -60,6 +60,9 @@ internal sealed class DraftStore(Draft draft) : IStoreWriter
             ? Below.OpenCursor(lower, upper)
             : new Cursor(Below.OpenCursor(lower, upper), _written, lower.ToArray(), upper.ToArray());
 
+    /// <summary>Shows the rows of the shards again. Only a void run may do this, because the effects stay.</summary>
+    public void ForgetWrites() => (_written, _hidden) = (null, null);
+
     /// <summary>Does <see cref="IStoreReader.TryGetFirst"/> with a cursor.</summary>
     public static bool FindFirst(
         IStoreReader store, ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from, out ReadOnlySpan<byte> key,

@@ -24,6 +24,9 @@ internal enum PartNeeds : byte
 
     /// <summary>It is a reservation, which only keeps writers away from its keys.</summary>
     Reservation = 16,
+
+    /// <summary>The reservation also keeps readers away from the keys that its transaction will write.</summary>
+    Exclusive = 128,
 }
 
 /// <summary>A key that a draft has looked up.</summary>
@@ -54,6 +57,9 @@ internal sealed class PartKey(int database, ReadOnlyMemory<byte> name, ulong sta
 
     /// <summary>True if the key was a stream.</summary>
     public bool IsStream { get; init; }
+
+    /// <summary>The number of elements that the key had.</summary>
+    public long Elements { get; init; }
 
     /// <inheritdoc cref="Effect.KeyNumber"/>
     public int Number { get; init; }
@@ -173,9 +179,10 @@ internal sealed class EffectPart(int lastSlot)
     }
 
     /// <summary>Adds the locks that the part needs.</summary>
-    public void AddLocks(LockSet locks)
+    public void AddLocks(LockSet locks, int level)
     {
-        locks.IsReservation = (Needs & PartNeeds.Reservation) != 0;
+        locks.IsReservation = (Needs & PartNeeds.Reservation) != 0
+            && ((Needs & PartNeeds.Exclusive) == 0 || level < FeatureLevel.FifthRelease);
         if (UsesShard || Keys.Count + Watched.Count > MaxKeyLocks)
         {
             bool writes = (Needs & PartNeeds.WritesShard) != 0 || Keys.Exists(static key => key.IsWritten);

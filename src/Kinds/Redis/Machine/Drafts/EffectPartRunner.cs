@@ -28,7 +28,7 @@ internal sealed class EffectPartRunner(RedisMachine machine) : ITransactionParts
 
         bool isFull = (decoded.Needs & PartNeeds.Space) != 0 && !new CommandRunner(data, command.Index.Value).HasRoom();
         if (isFull && (decoded.Needs & PartNeeds.Memory) != 0) { return TransactionStatus.NoSpace; }
-        decoded.AddLocks(locks);
+        decoded.AddLocks(locks, command.Level);
         return TransactionStatus.Done;
     }
 

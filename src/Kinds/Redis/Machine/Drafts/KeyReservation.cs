@@ -12,6 +12,9 @@ public sealed class KeyReservation
     private readonly SortedDictionary<string, bool> _keys = new(StringComparer.Ordinal); // True: a draft writes it.
     private readonly List<(SlotRange Slots, bool IsWritten)> _shards = [];
 
+    /// <summary>True to keep readers away from the written keys too. Their locks could abort the commit.</summary>
+    public bool IsExclusive { get; set; }
+
     /// <summary>Adds what a draft has used.</summary>
     /// <param name="draft">The draft, which may be incomplete.</param>
     /// <param name="isWhole">True to reserve its shards as a whole.</param>
@@ -38,6 +41,7 @@ public sealed class KeyReservation
     /// <summary>Returns the parts that take the locks.</summary>
     public List<DraftPart> Parts(Keyspace keyspace)
     {
+        PartNeeds needs = PartNeeds.Reservation | (IsExclusive ? PartNeeds.Exclusive : PartNeeds.None);
         var parts = new SortedDictionary<ShardId, EffectPart>();
         foreach ((string name, bool isWritten) in _keys)
         {
@@ -58,7 +62,7 @@ public sealed class KeyReservation
 
         EffectPart PartOf(KeyspaceGroup group) => parts.TryGetValue(group.Shard, out EffectPart? part)
             ? part
-            : parts[group.Shard] = new(group.Slots.Last) { Needs = PartNeeds.Reservation };
+            : parts[group.Shard] = new(group.Slots.Last) { Needs = needs };
     }
 
     /// <summary>True if it has a shard as a whole.</summary>

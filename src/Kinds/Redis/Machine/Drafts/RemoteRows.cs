@@ -3,30 +3,39 @@ using Quorate.Core;
 namespace Quorate.Redis.Machine;
 
 /// <summary>
-/// The rows that the door has fetched from a shard on another member. A read of any other row leaves a wish, and voids
-/// the run. <see cref="RowFetch"/> has the format of the messages.
+/// The rows that the door has fetched from a shard on another member. A read of any other row leaves a wish, and either
+/// pauses the run or voids it. <see cref="RowFetch"/> has the format of the messages.
 /// </summary>
 public sealed class RemoteRows : IStoreReader
 {
-    private const int RowOverhead = 120;
-    private const int FirstPageBytes = 4 * 1024;
-    private const int MaxDoublings = 8;
+    private const int FirstPageBytes = 512;
+    private const int DefaultPageBytes = 4096;
+    private const int CheapPageBytes = 32 * 1024; // It costs about as much as a round trip.
+    private const int MaxPageBytes = 1024 * 1024;
     private const int MaxWishes = 10_000;
 
+    // Costs, in rows of a large page.
+    private const int WishCost = 16;
+    private const int PauseCost = 512;
+    private const int RowBytes = 64;
+    private const long MaxReadAheadBytes = 32 * 1024 * 1024;
+
+    private readonly ShardSources _sources;
     private readonly KeyspaceGroup _group;
     private readonly KeyReservation? _reservation;
-    private readonly RowSet _rows = new();
-    private readonly RowSet _known = new(); // Ranges that neither overlap nor touch; each value is an upper bound.
+    private readonly RowPages _pages = new();
+    private readonly Dictionary<ulong, Lookups> _lookups = []; // By collection.
     private readonly ByteWriter _wishes = new();
-    private int _wishCount;
-    private int _pages;
+    private readonly HashSet<ulong> _wished = []; // Hashes. A collision only delays a wish until the next question.
+    private (long Bytes, int Count) _wishedPages;
+    private ulong _readAhead; // The collection of which the question has a large page, or 0.
     private bool _needsSameEntry;
 
-    internal RemoteRows(KeyspaceGroup group, KeyReservation? reservation) =>
-        (_group, _reservation) = (group, reservation);
+    internal RemoteRows(ShardSources sources, KeyspaceGroup group, KeyReservation? reservation) =>
+        (_sources, _group, _reservation) = (sources, group, reservation);
 
     /// <summary>The memory of the fetched rows.</summary>
-    internal long Bytes { get; private set; }
+    internal long Bytes => _pages.Bytes;
 
     /// <summary>The shard's record in the first answer.</summary>
     internal byte[]? HeadRecord { get; private set; }
@@ -37,7 +46,7 @@ public sealed class RemoteRows : IStoreReader
     /// <summary>The key whose collection the draft reads next. Further rows count only while it is unchanged.</summary>
     internal PartKey? Owner { get; set; }
 
-    internal bool HasWishes => _wishCount > 0;
+    internal bool HasWishes => _wished.Count > 0;
 
     /// <summary>Returns the question for what the last run has lacked.</summary>
     /// <param name="allowance">The bytes that all fetched rows may take.</param>
@@ -46,7 +55,8 @@ public sealed class RemoteRows : IStoreReader
         var question = new ByteWriter(_wishes.Length + 16);
         question.VarUInt((ulong)_group.Slots.Last);
         question.VarUInt((ulong)Math.Clamp(allowance - Bytes, 1, RowFetch.MaxAnswerBytes));
-        question.VarUInt((ulong)(FirstPageBytes << Math.Min(_pages, MaxDoublings)));
+        (long bytes, int pages) = _wishedPages;
+        question.VarUInt((ulong)(pages == 0 ? DefaultPageBytes : bytes / pages));
         question.Raw(_wishes.Written);
         return question.WrittenMemory;
     }
@@ -58,7 +68,8 @@ public sealed class RemoteRows : IStoreReader
         var status = (SourceStatus)reader.U8();
         if (status != SourceStatus.Done) { return status; }
         _wishes.Clear();
-        _wishCount = 0;
+        _wished.Clear();
+        (_wishedPages, _readAhead) = (default, 0);
         (var entry, byte[] head) = (new LogIndex(reader.VarUInt()), reader.Bytes().ToArray());
         if (HeadRecord is null) { (HeadRecord, ReadAt) = (head, entry); }
         else if (entry != ReadAt
@@ -67,39 +78,26 @@ public sealed class RemoteRows : IStoreReader
             return SourceStatus.Changed;
         }
 
-        while (reader.Remaining > 0 && !reader.Failed)
-        {
-            (byte[] lower, byte[] upper) = (reader.Bytes().ToArray(), reader.Bytes().ToArray());
-            for (int left = reader.Count(reader.Remaining); left > 0; left--)
-            {
-                // The first state of a row stays, so that all runs see the same keys.
-                var row = new Row(reader.Bytes().ToArray(), reader.Bytes().ToArray());
-                if (EndOfKnown(row.Key) is not null) { continue; }
-                _rows.Add(row);
-                Bytes += row.Key.Length + row.Value!.Length + RowOverhead;
-            }
-
-            Learn(lower, upper);
-        }
-
+        _pages.Add(answer[reader.Offset..].ToArray());
         return SourceStatus.Done;
     }
 
     /// <inheritdoc/>
-    /// <remarks>An unknown key counts as absent, so that one run can collect many wishes.</remarks>
+    /// <remarks>In a void run an unknown row counts as absent, so that one command can leave many wishes.</remarks>
     bool IStoreReader.TryGet(ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
     {
-        if (EndOfKnown(key) is null)
+        value = default;
+        RowPage? page;
+        while ((page = _pages.At(key)) is null)
         {
-            if (StoreRows.RowsIn(key) is { } rows) { throw Miss(key, RowFetch.EndOf(rows), isBackward: false); }
-            if (_wishCount >= MaxWishes) { throw new RowsMissingException(); }
-            Wish(RowFetch.Wish.Record);
-            _wishes.Bytes(key);
+            WantRow(key);
+            if (!_sources.TryFetch()) { return false; }
         }
 
-        Row? row = _rows.Find(key);
-        value = row?.Value;
-        return row is not null;
+        int index = page.CountBefore(key);
+        if (index == page.Count || !page.KeyAt(index).SequenceEqual(key)) { return false; }
+        value = page.ValueAt(index);
+        return true;
     }
 
     /// <inheritdoc/>
@@ -114,68 +112,137 @@ public sealed class RemoteRows : IStoreReader
     /// <summary>Wishes for a key before the first answer, which has the secret that places it.</summary>
     internal void WantKey(int database, ReadOnlySpan<byte> key)
     {
-        Wish(RowFetch.Wish.Key);
+        int begin = BeginWish(RowFetch.Wish.Key);
         _wishes.U8((byte)database);
         _wishes.Bytes(key);
+        EndWish(begin);
     }
 
-    private void Wish(RowFetch.Wish wish)
+    // The pages of a scan grow, so it needs few questions and fetches little beyond its end.
+    private static int BytesAfter(RowPage? last) => last is null ? FirstPageBytes : (int)Math.Clamp(
+        Math.Max(2L * last.FetchedBytes, Math.Min(16L * last.FetchedBytes, CheapPageBytes)), FirstPageBytes,
+        MaxPageBytes);
+
+    private int BeginWish(RowFetch.Wish wish)
     {
         _wishes.U8((byte)wish);
-        _wishCount++;
+        return _wishes.Length - 1;
     }
 
-    private RowsMissingException Miss(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper, bool isBackward)
+    // Drops a wish that the question has already, and then returns false.
+    private bool EndWish(int begin)
     {
-        _pages++;
-        if (Owner is { } owner)
+        bool isNew = _wished.Add(MurmurHash.Compute(_wishes.Written[begin..]));
+        if (isNew) { _sources.Wishes++; }
+        else { _wishes.Truncate(begin); }
+        return isNew;
+    }
+
+    private void WantRow(ReadOnlySpan<byte> key)
+    {
+        if (_wished.Count >= MaxWishes) { throw new RowsMissingException(); }
+        if (StoreRows.RowsIn(key) is not { } rows)
         {
-            // Consumer groups change without the stamp, unless the transaction has reserved their stream.
-            _needsSameEntry |= owner.HasReadGroups
-                && !(_reservation is { } reserved && (reserved.Has(owner.Name) || reserved.Covers(_group.Slots)));
-            Wish(RowFetch.Wish.Unchanged);
-            _wishes.U8((byte)owner.Database);
-            _wishes.Bytes(owner.Name.Span);
-            _wishes.VarUInt(owner.Stamp);
-        }
-        else
-        {
-            // Without a stamp, nothing shows that these rows fit those that were fetched before.
-            _needsSameEntry |= _reservation?.Covers(_group.Slots) != true;
+            int begin = BeginWish(RowFetch.Wish.Record);
+            _wishes.Bytes(key);
+            EndWish(begin);
+            return;
         }
 
-        Wish(isBackward ? RowFetch.Wish.Backward : RowFetch.Wish.Forward);
+        if (rows == _readAhead) { throw new RowsMissingException(); }
+
+        // A row next to a page continues a scan, as the pops of a list do.
+        byte[] after = DeferredDeletes.After(key);
+        if (_pages.Before(key) is { } last) { Want(Owner, key, RowFetch.EndOf(rows), BytesAfter(last)); }
+        else if (_pages.At(after) is { } next)
+        {
+            Want(Owner, RowFetch.StartOf(rows), after, BytesAfter(next), isBackward: true);
+        }
+        else if (Want(Owner, key, after, pageBytes: 0)) { NoteLookup(Owner, rows); }
+    }
+
+    // Once single lookups have cost as much as the whole collection would, each question has a page of it too.
+    private void NoteLookup(PartKey? owner, ulong rows)
+    {
+        if (owner is null || Bytes > MaxReadAheadBytes) { return; }
+        if (!_lookups.TryGetValue(rows, out Lookups? lookups)) { _lookups[rows] = lookups = new(rows); }
+        lookups.Cost += _sources.Pause is null ? WishCost : PauseCost;
+        int bytes = (int)Math.Min(MaxPageBytes, (lookups.Cost * RowBytes) - lookups.ReadAheadBytes);
+        if (lookups.Cost < owner.Elements || bytes <= 0) { return; }
+        while (_pages.At(lookups.FirstUnknown) is { } known) { lookups.FirstUnknown = known.Upper; }
+        if (!Want(owner, lookups.FirstUnknown, RowFetch.EndOf(rows), bytes)) { return; }
+        (lookups.ReadAheadBytes, _readAhead) = (lookups.ReadAheadBytes + bytes, rows);
+    }
+
+    // Wishes for the first or last page of a range. Returns false if that adds nothing to the question.
+    private bool Want(
+        PartKey? owner, ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper, int pageBytes, bool isBackward = false)
+    {
+        if (_wished.Count >= MaxWishes) { return false; }
+        RequireUnchanged(owner);
+        int begin = BeginWish(isBackward ? RowFetch.Wish.Backward : RowFetch.Wish.Forward);
         _wishes.Bytes(lower);
         _wishes.Bytes(upper);
-        return new();
+        if (!EndWish(begin)) { return false; }
+        if (pageBytes > 0) { _wishedPages = (_wishedPages.Bytes + pageBytes, _wishedPages.Count + 1); }
+        return true;
     }
 
-    // Returns the end of the known range that has a key; null if there is none.
-    private byte[]? EndOfKnown(ReadOnlySpan<byte> key) =>
-        _known.LastBefore(DeferredDeletes.After(key)) is { Value: var end } && Row.IsBefore(key, end) ? end : null;
-
-    private void Learn(byte[] lower, byte[] upper)
+    private void RequireUnchanged(PartKey? owner)
     {
-        while (_known.LastBefore(DeferredDeletes.After(upper)) is { } other && !Row.IsBefore(other.Value, lower))
+        bool hasShard = _reservation?.Covers(_group.Slots) == true;
+        if (owner is null)
         {
-            _known.Remove(other);
-            if (Row.IsBefore(other.Key, lower)) { lower = other.Key; }
-            if (Row.IsBefore(upper, other.Value)) { upper = other.Value!; }
+            // Without a stamp, nothing shows that these rows fit those that were fetched before.
+            _needsSameEntry |= !hasShard;
+            return;
         }
 
-        _known.Add(new(lower, upper));
-        Bytes += RowOverhead;
+        // Consumer groups change without the stamp, unless the transaction has reserved their stream.
+        _needsSameEntry |= owner.HasReadGroups && !hasShard && _reservation?.Has(owner.Name) != true;
+        int begin = BeginWish(RowFetch.Wish.Unchanged);
+        _wishes.U8((byte)owner.Database);
+        _wishes.Bytes(owner.Name.Span);
+        _wishes.VarUInt(owner.Stamp);
+        EndWish(begin);
+    }
+
+    // Returns the page at which a range begins or ends.
+    private RowPage PageOf(PartKey? owner, ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper, bool isBackward)
+    {
+        while (true)
+        {
+            if ((isBackward ? _pages.Before(upper) : _pages.At(lower)) is { } page) { return page; }
+            RowPage? last = isBackward ? _pages.At(upper) : _pages.Before(lower);
+            if (Want(owner, lower, upper, BytesAfter(last), isBackward) && last is null
+                && StoreRows.RowsIn(lower) is { } rows)
+            {
+                NoteLookup(owner, rows);
+            }
+
+            if (!_sources.TryFetch()) { throw new RowsMissingException(); }
+        }
+    }
+
+    private sealed class Lookups(ulong rows)
+    {
+        public long Cost { get; set; }
+
+        public long ReadAheadBytes { get; set; }
+
+        public byte[] FirstUnknown { get; set; } = RowFetch.StartOf(rows);
     }
 
     private sealed class Cursor(RemoteRows store, byte[] lower, byte[] upper, PartKey? owner) : ICursor
     {
-        private Row? _row;
+        private RowPage? _page;
+        private int _index;
 
-        public bool IsValid => _row is not null;
+        public bool IsValid { get; private set; }
 
-        public ReadOnlySpan<byte> Key => _row!.Key;
+        public ReadOnlySpan<byte> Key => _page!.KeyAt(_index);
 
-        public ReadOnlySpan<byte> Value => _row!.Value;
+        public ReadOnlySpan<byte> Value => _page!.ValueAt(_index);
 
         public bool SeekFirst() => Seek(lower);
 
@@ -183,50 +250,32 @@ public sealed class RemoteRows : IStoreReader
 
         public bool Seek(ReadOnlySpan<byte> key)
         {
-            ReadOnlySpan<byte> from = Row.IsBefore(key, lower) ? lower : key;
-            _row = null;
-            if (!Row.IsBefore(from, upper)) { return false; }
-            byte[] end = store.EndOfKnown(from) ?? throw Miss(from, upper, isBackward: false);
-            if (store._rows.FirstFrom(from) is { } row && Row.IsBefore(row.Key, end))
+            for (key = Row.IsBefore(key, lower) ? lower : key; Row.IsBefore(key, upper); key = _page.Upper)
             {
-                _row = Row.IsBefore(row.Key, upper) ? row : null;
-                return IsValid;
+                _page = store.PageOf(owner, key, upper, isBackward: false);
+                if ((_index = _page.CountBefore(key)) < _page.Count) { return IsValid = Row.IsBefore(Key, upper); }
             }
 
-            return Row.IsBefore(end, upper) ? throw Miss(end, upper, isBackward: false) : false;
+            return IsValid = false;
         }
 
         public bool SeekBefore(ReadOnlySpan<byte> key)
         {
-            ReadOnlySpan<byte> to = Row.IsBefore(upper, key) ? upper : key;
-            _row = null;
-            if (!Row.IsBefore(lower, to)) { return false; }
-            if (store._known.LastBefore(to) is not { } known || Row.IsBefore(known.Value, to))
+            for (key = Row.IsBefore(upper, key) ? upper : key; Row.IsBefore(lower, key); key = _page.Lower)
             {
-                throw Miss(lower, to, isBackward: true);
+                _page = store.PageOf(owner, lower, key, isBackward: true);
+                if ((_index = _page.CountBefore(key) - 1) >= 0) { return IsValid = !Row.IsBefore(Key, lower); }
             }
 
-            if (store._rows.LastBefore(to) is { } row && !Row.IsBefore(row.Key, known.Key))
-            {
-                _row = Row.IsBefore(row.Key, lower) ? null : row;
-                return IsValid;
-            }
-
-            return Row.IsBefore(lower, known.Key) ? throw Miss(lower, known.Key, isBackward: true) : false;
+            return IsValid = false;
         }
 
-        public bool Next() => Seek(DeferredDeletes.After(Key));
+        public bool Next() => ++_index < _page!.Count ? IsValid = Row.IsBefore(Key, upper) : Seek(_page.Upper);
 
-        public bool Previous() => SeekBefore(Key);
+        public bool Previous() => --_index >= 0 ? IsValid = !Row.IsBefore(Key, lower) : SeekBefore(_page!.Lower);
 
         public void Dispose()
         {
-        }
-
-        private RowsMissingException Miss(ReadOnlySpan<byte> from, ReadOnlySpan<byte> to, bool isBackward)
-        {
-            store.Owner = owner;
-            return store.Miss(from, to, isBackward);
         }
     }
 }

@@ -54,7 +54,8 @@ public sealed class RowFetch
     /// <summary>The key before which all rows of a collection lie.</summary>
     internal static byte[] EndOf(ulong rows) => StartOf(rows + 1);
 
-    private static byte[] StartOf(ulong rows)
+    /// <summary>The key at which the rows of a collection begin.</summary>
+    internal static byte[] StartOf(ulong rows)
     {
         var row = new ByteWriter(16);
         StoreRows.Elements(row, rows, 0);

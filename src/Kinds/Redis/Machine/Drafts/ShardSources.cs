@@ -30,6 +30,7 @@ public sealed class ShardSources(Keyspace keyspace, Func<ShardId, bool> isAway, 
 {
     private readonly OrderedDictionary<int, ShardSource> _sources = [];
     private ShardSource? _last;
+    private Draft? _draft;
 
     /// <summary>The keyspace.</summary>
     public Keyspace Keyspace => keyspace;
@@ -39,6 +40,15 @@ public sealed class ShardSources(Keyspace keyspace, Func<ShardId, bool> isAway, 
 
     /// <summary>The shard that a draft has read last.</summary>
     public ShardId LastUsed => _last?.Group.Shard ?? keyspace.Shard;
+
+    /// <summary>Returns once the door has served <see cref="Wanted"/>. If it is null, a miss voids the run.</summary>
+    public Action? Pause { get; set; }
+
+    /// <summary>The number of wishes that the current run has left.</summary>
+    public int Wishes { get; internal set; }
+
+    /// <summary>How often the current run has lacked a row or a shard, and could not pause.</summary>
+    internal int Misses { get; private set; }
 
     /// <summary>The memory of the fetched rows.</summary>
     internal long Bytes => _sources.Values.Sum(static source => source.Remote?.Bytes ?? 0);
@@ -71,9 +81,25 @@ public sealed class ShardSources(Keyspace keyspace, Func<ShardId, bool> isAway, 
     }
 
     /// <summary>Forgets what the last run has done.</summary>
-    internal void BeginRun()
+    internal void BeginRun(Draft draft)
     {
+        (_draft, Wishes, Misses) = (draft, 0, 0);
         foreach (ShardSource source in _sources.Values) { source.Drafted = null; }
+    }
+
+    /// <summary>Waits for what is wanted. Returns false if the run cannot pause, and is now void.</summary>
+    internal bool TryFetch()
+    {
+        if (Pause is null)
+        {
+            Misses++;
+            return false;
+        }
+
+        long before = Bytes;
+        Pause();
+        _draft!.Take(Bytes - before);
+        return true;
     }
 
     /// <summary>Returns the shard that has a slot. A new one is wanted from now on.</summary>
@@ -83,7 +109,7 @@ public sealed class ShardSources(Keyspace keyspace, Func<ShardId, bool> isAway, 
         KeyspaceGroup group = keyspace.GroupOf(slot);
         if (!_sources.TryGetValue(group.Slots.First, out _last))
         {
-            _last = new(group, isAway(group.Shard) ? new(group, reservation) : null);
+            _last = new(group, isAway(group.Shard) ? new(this, group, reservation) : null);
             _sources.Add(group.Slots.First, _last);
         }
 
