@@ -148,6 +148,7 @@ public sealed class RealFileSystem : IFileSystem
 
         FileMode how = mode == OpenMode.Create ? FileMode.CreateNew : FileMode.Open;
         SafeFileHandle handle = OpenHandle(path, how, FileAccess.ReadWrite);
+        if (!path.Contains('/', StringComparison.Ordinal)) { RestrictToOwner(path); }
         return mode == OpenMode.ReadWrite && IsOfLog(path)
             ? new LogFile(path, Full(path), handle, _waits, Reserve) { Syncs = Syncs }
             : new RealFile(path, handle, _waits, Reserve) { Syncs = Syncs };
@@ -192,6 +193,9 @@ public sealed class RealFileSystem : IFileSystem
             if (!Reserve.TryRelease(refusal, releases)) { throw refusal; }
             CreateDirectory(path);
         }
+
+        // Every start comes here, so this also closes the folders of earlier releases.
+        if (path.Split('/')[0] is not ("" or ".") and var top) { RestrictToOwner(top); }
     }
 
     /// <inheritdoc/>
@@ -278,6 +282,23 @@ public sealed class RealFileSystem : IFileSystem
                 DiskException refusal = DiskExceptions.FromException(e, "open", path);
                 if (!Reserve.TryRelease(refusal, releases) && !TryGetDescriptor(refusal, isReopened)) { throw refusal; }
             }
+        }
+    }
+
+    // The root may be a mount point that all users can enter, so each of its entries protects itself.
+    private void RestrictToOwner(string name)
+    {
+        if (Platform.IsWindows) { return; }
+        const UnixFileMode Shared = UnixFileMode.GroupRead | UnixFileMode.GroupWrite | UnixFileMode.GroupExecute
+            | UnixFileMode.OtherRead | UnixFileMode.OtherWrite | UnixFileMode.OtherExecute;
+        try
+        {
+            UnixFileMode mode = File.GetUnixFileMode(Full(name));
+            if ((mode & Shared) != 0) { File.SetUnixFileMode(Full(name), mode & ~Shared); }
+        }
+        catch (Exception e) when (DiskExceptions.IsDiskError(e))
+        {
+            // Another user owns the entry and decides its mode, or the file system has no modes.
         }
     }
 

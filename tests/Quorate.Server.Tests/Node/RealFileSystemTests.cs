@@ -1,3 +1,4 @@
+using System.Runtime.Versioning;
 using Quorate.Core;
 using Quorate.Fixtures;
 using Quorate.Node.Files;
@@ -29,6 +30,22 @@ public sealed class RealFileSystemTests : IDisposable
         Assert.Equal(0, file.Read(8, buffer));
         file.SetLength(4);
         Assert.Equal(4, file.Length);
+    }
+
+    [Fact]
+    [UnsupportedOSPlatform("windows")]
+    public void Only_the_owner_can_read_new_entries_and_the_folders_of_earlier_releases()
+    {
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "Windows has no file modes.");
+        const UnixFileMode Owner = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
+        Directory.CreateDirectory(Path.Combine(_directory.Path, "wal"), Owner | UnixFileMode.OtherExecute);
+        _files.CreateDirectory("wal");
+        _files.CreateDirectory("shards/1");
+        _files.Open("peers", OpenMode.Create).Dispose();
+
+        Assert.All(
+            ["wal", "shards", "peers"],
+            name => Assert.Equal(Owner, Owner | File.GetUnixFileMode(Path.Combine(_directory.Path, name))));
     }
 
     [Fact]
