@@ -2,13 +2,38 @@ using System.ComponentModel;
 using System.Diagnostics;
 using System.Security.Cryptography;
 using System.Text;
+using Quorate.Node.Files;
 
 namespace Quorate.Node.Encryption;
 
 /// <summary>Runs a program that prints secrets. No shell takes part, and its time and output are limited.</summary>
 internal static class KeyCommand
 {
-    private const int MaxReasonLength = 300;
+    private const int MaxReasonLength = 1000;
+    private const int MaxAttempts = 4;
+
+    // The attempts must take longer than 2 s, because systemd gives up after five starts within 10 s.
+    private static readonly TimeSpan AttemptPause = TimeSpan.FromSeconds(1);
+
+    // A child that the program leaves in the background keeps its pipes open.
+    private static readonly TimeSpan OutputAfterExit = TimeSpan.FromSeconds(2);
+
+    /// <summary>Loads keys, and tries again for a few seconds while their service fails.</summary>
+    /// <exception cref="MasterKeyException">The last attempt failed, or the settings are wrong.</exception>
+    public static async Task<T> RetryAsync<T>(Func<T> load, CancellationToken stop)
+    {
+        for (int attempt = 1; ; attempt++)
+        {
+            try
+            {
+                return load();
+            }
+            catch (MasterKeyException e) when (e.IsTransient && attempt < MaxAttempts)
+            {
+                await Task.Delay(AttemptPause, stop).ConfigureAwait(false);
+            }
+        }
+    }
 
     /// <summary>Runs the command and returns its standard output.</summary>
     /// <param name="flag">The setting that names the command, for messages.</param>
@@ -31,10 +56,10 @@ internal static class KeyCommand
         try
         {
             process.StandardInput.Close();
-            Task<string> reason = ReadReasonAsync(process.StandardError.BaseStream, limit.Token);
-            int length = await process.StandardOutput.BaseStream
-                .ReadAtLeastAsync(buffer, buffer.Length, throwOnEndOfStream: false, limit.Token)
-                .AsTask().WaitAsync(limit.Token).ConfigureAwait(false);
+            Task ended = AfterExitAsync(process, limit.Token);
+            Task<string> reason = ReadReasonAsync(process.StandardError.BaseStream, ended, limit.Token);
+            int length =
+                await ReadAsync(process.StandardOutput.BaseStream, buffer, ended, limit.Token).ConfigureAwait(false);
             if (length > MasterKeys.MaxBytes)
             {
                 throw new MasterKeyException($"{source} printed more than {MasterKeys.MaxBytes} bytes.");
@@ -43,11 +68,11 @@ internal static class KeyCommand
             await process.WaitForExitAsync(limit.Token).ConfigureAwait(false);
             if (process.ExitCode == 0) { return buffer[..length]; }
             string text = await reason.WaitAsync(limit.Token).ConfigureAwait(false);
-            throw new MasterKeyException($"{source} failed with exit code {process.ExitCode}{text}");
+            throw MasterKeyException.Transient($"{source} failed with exit code {process.ExitCode}{text}");
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
-            throw new MasterKeyException($"{source} did not finish within {(int)timeout.TotalSeconds} s.");
+            throw MasterKeyException.Transient($"{source} did not finish within {(int)timeout.TotalSeconds} s.");
         }
         finally
         {
@@ -100,6 +125,7 @@ internal static class KeyCommand
         };
         try
         {
+            start.FileName = ProgramPath.Of(start.FileName);
             return Process.Start(start)!;
         }
         catch (Win32Exception e)
@@ -108,16 +134,42 @@ internal static class KeyCommand
         }
     }
 
-    // Returns the first line of standard error. The rest is discarded, so that a full pipe never blocks the program.
-    private static async Task<string> ReadReasonAsync(Stream errors, CancellationToken cancellation)
+    private static async Task AfterExitAsync(Process process, CancellationToken cancellation)
+    {
+        await process.WaitForExitAsync(cancellation).ConfigureAwait(false);
+        await Task.Delay(OutputAfterExit, cancellation).ConfigureAwait(false);
+    }
+
+    // Reads until the buffer is full, the pipe is closed, or the program has ended.
+    private static async Task<int> ReadAsync(Stream pipe, byte[] buffer, Task ended, CancellationToken cancellation)
+    {
+        int length = 0;
+        while (length < buffer.Length)
+        {
+            Task<int> read = pipe.ReadAsync(buffer.AsMemory(length), cancellation).AsTask();
+            await Task.WhenAny(read, ended).ConfigureAwait(false);
+            cancellation.ThrowIfCancellationRequested();
+            int count = read.IsCompleted ? await read.ConfigureAwait(false) : 0;
+            if (count == 0) { break; }
+            length += count;
+        }
+
+        return length;
+    }
+
+    // Returns the start of standard error as one line. The rest is discarded, so that a full pipe blocks nothing.
+    private static async Task<string> ReadReasonAsync(Stream errors, Task ended, CancellationToken cancellation)
     {
         byte[] buffer = new byte[MasterKeys.MaxBytes];
         try
         {
-            int length = await errors.ReadAtLeastAsync(buffer, buffer.Length, throwOnEndOfStream: false, cancellation)
-                .ConfigureAwait(false);
-            await errors.CopyToAsync(Stream.Null, cancellation).ConfigureAwait(false);
-            string line = Encoding.UTF8.GetString(buffer, 0, length).Trim().Split('\n')[0].Trim();
+            int length = await ReadAsync(errors, buffer, ended, cancellation).ConfigureAwait(false);
+            string line = string.Join(' ', Encoding.UTF8.GetString(buffer, 0, length)
+                .Split(default(char[]), StringSplitOptions.RemoveEmptyEntries));
+            while (length == buffer.Length)
+            {
+                length = await ReadAsync(errors, buffer, ended, cancellation).ConfigureAwait(false);
+            }
 
             // A key that is cut in two would not be recognized, so the cut is between words.
             if (line.Length > MaxReasonLength) { line = line[..Math.Max(0, line.LastIndexOf(' ', MaxReasonLength))]; }

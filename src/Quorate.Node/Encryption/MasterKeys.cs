@@ -45,6 +45,12 @@ public sealed partial class MasterKeyException : IOException
     {
     }
 
+    /// <summary>True if a key command has failed, which may succeed later with the same settings.</summary>
+    internal bool IsTransient { get; private init; }
+
+    /// <summary>Creates the exception for such a failure.</summary>
+    internal static MasterKeyException Transient(string message) => new(message) { IsTransient = true };
+
     /// <summary>Removes from a text whatever looks like a key.</summary>
     internal static string HideKeys(string text) => KeyText().Replace(text, "(key not shown)");
 
@@ -98,6 +104,10 @@ public sealed class MasterKeys
         {
             return Parse(source, text);
         }
+        catch (MasterKeyException e) when (command is not null)
+        {
+            throw MasterKeyException.Transient(e.Message); // A pipeline hides the exit code of its first program.
+        }
         finally
         {
             CryptographicOperations.ZeroMemory(text);
@@ -119,8 +129,10 @@ public sealed class MasterKeys
             if (line.Length == 0 || line[0] == '#') { continue; }
             if (!Convert.TryFromBase64String(line, bytes, out int length) || length != MasterKey.Length)
             {
+                bool isHex = line.Length == 2 * MasterKey.Length && line.All(char.IsAsciiHexDigit);
                 throw new MasterKeyException(
-                    $"{source}: line {number} is not a key of {MasterKey.Length} bytes in base64. {Advice}");
+                    $"{source}: line {number} is not a key of {MasterKey.Length} bytes in base64. "
+                    + (isHex ? "It looks like hex. Convert it with: xxd -r -p | base64" : Advice));
             }
 
             keys.Add(new MasterKey(bytes));

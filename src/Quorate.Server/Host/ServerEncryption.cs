@@ -3,6 +3,7 @@ using Quorate.Core;
 using Quorate.Node;
 using Quorate.Node.Encryption;
 using Quorate.Node.Logging;
+using Quorate.Replication;
 using Quorate.Settings;
 
 namespace Quorate.Host;
@@ -14,14 +15,29 @@ internal static class ServerEncryption
         "the cluster requires encryption at rest, because all its members encrypt. Start this member with an empty "
         + $"data directory and with {KeysFile.Flag}-file or {KeysFile.Flag}-command";
 
+    private const string ZeroKey = "the master key consists of zero bytes; create one with 'openssl rand -base64 32'";
+
     /// <summary>Reads the key file, or runs the key command. Returns null if neither is set.</summary>
     /// <exception cref="MasterKeyException">The keys cannot be read.</exception>
     public static MasterKeys? LoadKeys(ServerSettings settings)
     {
         (string file, string command) = (settings.EncryptionKeyFile, settings.EncryptionKeyCommand);
         KeyLocation.DemandOutside(KeysFile.Flag, file, settings.DataDir);
-        return MasterKeys.Load(KeysFile.Flag, file.Length > 0 ? file : null, command.Length > 0 ? command : null);
+        var keys = MasterKeys.Load(KeysFile.Flag, file.Length > 0 ? file : null, command.Length > 0 ? command : null);
+
+        // A directory that an earlier release has encrypted with such a key must still open.
+        return IsZero(keys) && !File.Exists(Path.Combine(settings.DataDir, NodeCore.KeysFileName))
+            ? throw new MasterKeyException(ZeroKey)
+            : keys;
     }
+
+    /// <summary>Lists what lets other people learn a key, each with its remedy.</summary>
+    public static IEnumerable<string> Exposures(ServerSettings settings, MasterKeys? keys) =>
+        new[] { settings.EncryptionKeyFile, settings.BackupKeyFile }
+            .Where(static file =>
+                !Platform.IsWindows && File.Exists(file) && File.GetUnixFileMode(file).HasFlag(UnixFileMode.OtherRead))
+            .Select(static file => $"all users may read the key file {file}; restrict it with 'chmod 600'")
+            .Concat(IsZero(keys) ? [ZeroKey] : []);
 
     /// <summary>The same as <see cref="LoadKeys"/>, for the keys of scheduled backups.</summary>
     /// <exception cref="MasterKeyException">The keys cannot be read.</exception>
@@ -64,4 +80,6 @@ internal static class ServerEncryption
         const string Message = "data is encrypted at rest, but not between members; use https peer URLs";
         log.Write(LogSeverity.Warning, "peers-without-tls", new LogField("message", Message));
     }
+
+    private static bool IsZero(MasterKeys? keys) => keys is not null && !keys.Current.Bytes.ContainsAnyExcept((byte)0);
 }

@@ -57,9 +57,15 @@ internal static class ServerHost
 
             locations = new(
                 settings.Name, settings.BackupLocations, surroundings.OpenBackupStore,
-                ServerEncryption.LoadBackupKeys(settings));
+                await KeyCommand.RetryAsync(() => ServerEncryption.LoadBackupKeys(settings), stop));
             if (ForeignData.Objection(settings.DataDir) is { } foreign) { throw new ClusterStartException(foreign); } // Before anything is made there.
-            MasterKeys? masterKeys = ServerEncryption.LoadKeys(settings); // Before the cluster adds this member.
+
+            // The keys must be here before the cluster adds this member.
+            MasterKeys? masterKeys = await KeyCommand.RetryAsync(() => ServerEncryption.LoadKeys(settings), stop);
+            foreach (string exposure in ServerEncryption.Exposures(settings, masterKeys))
+            {
+                log.Write(LogSeverity.Warning, "key-exposed", new LogField("message", exposure));
+            }
 
             // A pod may set its directory aside. Without its key, it would then start a member in plaintext.
             if (settings.StatefulSetReplicas > 0) { KeysFile.Read(new RealFileSystem(settings.DataDir), masterKeys); }
@@ -219,7 +225,7 @@ internal static class ServerHost
     {
         CorruptFileException => ExitCode.Integrity,
         WrongDataDirectoryException or DataDirectoryInUseException or ClusterStartException or PlatformNotSupportedException => ExitCode.Precondition,
-        MasterKeyException => ExitCode.Precondition,
+        MasterKeyException { IsTransient: false } => ExitCode.Precondition,
         ArgumentException => ExitCode.Usage,
         IOException or UnauthorizedAccessException => ExitCode.Failed,
         _ => null,

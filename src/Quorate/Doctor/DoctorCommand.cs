@@ -93,6 +93,11 @@ internal static class DoctorCommand
         try
         {
             masters = ServerEncryption.LoadKeys(settings);
+            if (ServerEncryption.Exposures(settings, masters).FirstOrDefault() is { } exposure)
+            {
+                return Finding.Warning("encryption", exposure, "other people can decrypt the data", "rotate the key");
+            }
+
             return masters is null ? null : Finding.Ok("encryption", $"the current master key is {masters.Current}");
         }
         catch (MasterKeyException e)

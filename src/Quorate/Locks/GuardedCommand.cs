@@ -3,6 +3,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Runtime.InteropServices;
 using Quorate.Cli;
+using Quorate.Node.Files;
 
 namespace Quorate.Locks;
 
@@ -70,6 +71,7 @@ internal static partial class GuardedCommand
     {
         try
         {
+            start.FileName = ProgramPath.Of(start.FileName);
             return Process.Start(start)!;
         }
         catch (Win32Exception e)

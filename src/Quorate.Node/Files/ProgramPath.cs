@@ -1,0 +1,25 @@
+using System.ComponentModel;
+
+namespace Quorate.Node.Files;
+
+/// <summary>
+/// Finds a program as a Unix shell does. .NET would first try the current directory, to which other users may write.
+/// </summary>
+internal static class ProgramPath
+{
+    private const int Execute = 1;
+    private const string DefaultPath = "/usr/local/bin:/usr/bin:/bin";
+
+    /// <summary>Returns the absolute path. A name without a directory is looked up in PATH only.</summary>
+    /// <exception cref="Win32Exception">No directory of PATH has the program.</exception>
+    public static string Of(string program)
+    {
+        if (Path.GetFileName(program) != program) { return Path.GetFullPath(program); }
+        string[] names = Platform.IsWindows ? [program + ".exe", program] : [program];
+        return (Environment.GetEnvironmentVariable("PATH") ?? DefaultPath)
+            .Split(Path.PathSeparator, StringSplitOptions.RemoveEmptyEntries)
+            .SelectMany(directory => names.Select(name => Path.GetFullPath(Path.Combine(directory, name))))
+            .FirstOrDefault(static file => File.Exists(file) && (Platform.IsWindows || Libc.Access(file, Execute) == 0))
+            ?? throw new Win32Exception("no directory of PATH has this program");
+    }
+}
