@@ -157,6 +157,12 @@ public interface IStateMachine
     {
     }
 
+    /// <summary>True if a leader must propose a <see cref="ReachNotice"/> when it may have lost a member.</summary>
+    bool WatchesMembers => false;
+
+    /// <summary>Returns the command that says that all but these members may have failed. Reads no state.</summary>
+    ReadOnlyMemory<byte> ReachNotice(IEnumerable<NodeId> reachable) => default;
+
     /// <summary>True if leaders must record outages in the log, for <see cref="NoteOutage"/>.</summary>
     bool CountsOutages => false;
 

@@ -56,6 +56,9 @@ public interface INodeClient
     /// <summary>How far this member's wall clock is ahead of <see cref="AgreedTime"/>.</summary>
     TimeSpan ClockOffset => default;
 
+    /// <summary>The election timeout.</summary>
+    int ElectionMilliseconds => 1000;
+
     /// <summary>The clock of all timers of this member.</summary>
     MemberClock Time => MemberClock.Real;
 

@@ -187,6 +187,9 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     public NodeId Node => _options.Node.Node;
 
     /// <inheritdoc/>
+    public int ElectionMilliseconds => _options.Node.Raft.ElectionTicks * _options.Node.TickMilliseconds;
+
+    /// <inheritdoc/>
     public DateTimeOffset AgreedTime
     {
         get

@@ -183,14 +183,10 @@ public sealed class ServerProcess : IDisposable
         Eventually.True(() => Log[from..].Contains(text, StringComparison.Ordinal), $"{Name} to log '{text}'");
 
     /// <summary>Memory it holds, in bytes.</summary>
-    public long ResidentBytes
-    {
-        get
-        {
-            string line = File.ReadLines($"/proc/{ProcessId}/status").First(l => l.StartsWith("VmRSS:", StringComparison.Ordinal));
-            return 1024 * long.Parse(line.Split(' ', StringSplitOptions.RemoveEmptyEntries)[1], CultureInfo.InvariantCulture);
-        }
-    }
+    public long ResidentBytes => BytesInStatus("VmRSS:");
+
+    /// <summary>The most memory that it has held, in bytes.</summary>
+    public long PeakResidentBytes => BytesInStatus("VmHWM:");
 
     /// <summary>Stops it gracefully.</summary>
     public void Stop()
@@ -257,5 +253,12 @@ public sealed class ServerProcess : IDisposable
         if (line.Data.Contains("ready to serve client requests", StringComparison.Ordinal)) { _isReady = true; }
         if (Build == Binary) { _errors.Read(line.Data); }
         Hears?.Invoke(line.Data);
+    }
+
+    private long BytesInStatus(string name)
+    {
+        string line =
+            File.ReadLines($"/proc/{ProcessId}/status").First(one => one.StartsWith(name, StringComparison.Ordinal));
+        return 1024 * long.Parse(line.AsSpan(name.Length..^"kB".Length), CultureInfo.InvariantCulture);
     }
 }

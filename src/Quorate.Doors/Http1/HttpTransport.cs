@@ -105,6 +105,9 @@ internal sealed class HttpTransport : ByteSource, IDisposable
         return isAdmitted;
     }
 
+    /// <summary>Counts a request that must not wait. Later requests pay for it.</summary>
+    public void Admit(KeyspaceThrottle throttle) => (_throttle = throttle).Count(requests: 1);
+
     /// <summary>Waits until the next piece of a long body may pass.</summary>
     public ValueTask PaceAsync() =>
         PacedBytes < int.MaxValue ? _throttle!.WaitAsync(_throttle.Pace(bytesOnly: true), Gone) : default;

@@ -72,6 +72,8 @@ internal sealed class LeaderQueue(
             if (order.Has(command)) { continue; }
             request.Copies++;
             Enqueue(command, NodeId.None);
+            if (request is not HostRequest { GoesFirst: true }) { continue; }
+            for (int i = 1; i < _small.Count; i++) { _small.Enqueue(_small.Dequeue()); }
         }
     }
 

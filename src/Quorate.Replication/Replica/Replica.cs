@@ -42,6 +42,7 @@ internal sealed partial class Replica
     private readonly StoreUpkeep _upkeep;
     private readonly ReplicaCleanup _cleanup;
     private readonly CommandSteps _steps;
+    private readonly ReachWatch? _reach;
     private readonly EngineJobs _jobs;
     private readonly HandOverQueue _handOvers;
     private readonly FirstShardWatch _firstShard;
@@ -137,6 +138,7 @@ internal sealed partial class Replica
         _reads = new(loop, this, _raft, _clock);
         _snapshots = new(loop, this, _raft, descriptor.Machine, _keys);
         _handOvers = new(this);
+        _reach = _machine.WatchesMembers ? new(loop, this) : null;
         _firstShard = new(loop, this, _raft);
         Peers = new(loop, this, _raft);
         MemberChanges = new(loop, this, _raft, _cluster, _queue, _applied, _firstShard);
@@ -392,7 +394,7 @@ internal sealed partial class Replica
             _reads.Tick();
             if (_snapshots.TryEndCatchUp()) { ForgetLog(); } // The next flush may be far away.
             _snapshots.Tick();
-            _clock.Tick(isStopped: _admission.HasNoRoom || IsHalted);
+            _clock.Tick(isStopped: _admission.HasNoRoom || IsHalted, _raft.Commit);
             _throttle.Tick();
             TickRepair();
             _handOvers.Tick();
@@ -464,6 +466,7 @@ internal sealed partial class Replica
     private void FeedCommands()
     {
         _admission.ReleaseHeld();
+        _reach?.Check();
         if (_raft.Role == Role.Leader && !IsHalted)
         {
             _queue.AddUnsent();

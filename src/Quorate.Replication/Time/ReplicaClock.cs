@@ -22,6 +22,7 @@ internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
     private long? _ledFrom;
 
     private (Term Term, long Missed) _lastProposal;
+    private (LogIndex End, long Since) _backlog; // These entries were committed by that tick.
     private LogIndex _timerIndex;
     private bool _isTimerDue;
 
@@ -142,7 +143,8 @@ internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
     /// True while the replica accepts no command that moves a deadline, for lack of room or because its state is
     /// damaged. Then no time passes and no timer is sent.
     /// </param>
-    public void Tick(bool isStopped)
+    /// <param name="commit">The last committed entry.</param>
+    public void Tick(bool isStopped, LogIndex commit)
     {
         if (isStopped)
         {
@@ -150,7 +152,10 @@ internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
             return;
         }
 
-        _ledTicks++;
+        // A client renews only after its last renewal was answered, and that answer waits for the earlier entries.
+        if (replica.Applied >= _backlog.End) { _backlog = (commit, replica.Now); }
+        bool isBehind = replica.Now - _backlog.Since > replica.Config.Raft.ElectionTicks / 2;
+        if (!isBehind || machine.CountsOutages) { _ledTicks++; }
         if (machine.NextDeadline is not { } deadline || OfLeader is not { } clock) { return; }
         if (replica.Applied < _timerIndex) { return; }
         _isTimerDue = clock - TickMilliseconds >= deadline;

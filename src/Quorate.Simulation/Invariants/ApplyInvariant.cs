@@ -195,6 +195,10 @@ internal sealed class ApplyInvariant(SimCluster cluster)
 
         public ImmutableArray<Cleanup> Cleanups => machine.Cleanups;
 
+        public bool WatchesMembers => machine.WatchesMembers;
+
+        public ReadOnlyMemory<byte> ReachNotice(IEnumerable<NodeId> reachable) => machine.ReachNotice(reachable);
+
         public bool CountsOutages => machine.CountsOutages;
 
         public void NoteOutage(long clock, long now, long maxMilliseconds, IStoreWriter store) =>

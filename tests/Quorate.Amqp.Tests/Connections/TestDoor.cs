@@ -18,6 +18,8 @@ internal sealed class TestDoor : DoorScheduler, INodeClient, IDisposable
     private CheckedStore? _published;
     private ulong _applied;
     private long _order;
+    private long _busyUntil;
+    private ulong _answered;
 
     public TestDoor(long budget = 256 * 1024 * 1024) => Keyspace = new(this, "amqp", this) { Memory = new(budget) };
 
@@ -30,6 +32,13 @@ internal sealed class TestDoor : DoorScheduler, INodeClient, IDisposable
 
     /// <summary>True to refuse the commands that need quota.</summary>
     public bool IsOverQuota { get; set; }
+
+    /// <summary>How long the machine needs for a command that publishes. Later answers wait for it.</summary>
+    public int PublishMilliseconds { get; set; }
+
+    public int ElectionMilliseconds { get; init; } = 1000;
+
+    public int Level => Queues.Level;
 
     public int Proposals { get; private set; }
 
@@ -117,7 +126,13 @@ internal sealed class TestDoor : DoorScheduler, INodeClient, IDisposable
                 : Fate?.Invoke(command) ?? (RequestOutcome.Done, true);
             byte[] reply = isApplied ? Queues.Apply(command.Span) : [];
             if (isApplied) { Publish(); }
-            Begin(() => answer.SetResult(new(outcome, outcome == RequestOutcome.Done ? reply : default)));
+            _busyUntil = Math.Max(_busyUntil, Queues.Clock)
+                + (Queues.Machine.NeedsQuota(command.Span) ? PublishMilliseconds : 0);
+            After(_busyUntil - Queues.Clock, () =>
+            {
+                _answered++;
+                answer.SetResult(new(outcome, outcome == RequestOutcome.Done ? reply : default));
+            });
         });
         return new(answer.Task);
     }
@@ -136,7 +151,9 @@ internal sealed class TestDoor : DoorScheduler, INodeClient, IDisposable
 
     public void Damaged(ShardId shard, CorruptFileException damage) => throw new NotSupportedException();
 
-    public ShardStatus? StatusOf(ShardId shard) => throw new NotSupportedException();
+    public ShardStatus? StatusOf(ShardId shard) => new(
+        shard, default, default, default, default, Node, Commit: new((ulong)Proposals), Applied: new(_answered),
+        LastIndex: default, IsLearner: false, DiskBytes: 0, Members: []);
 
     public ValueTask<bool> HandOverAsync(ShardId shard, NodeId to) => throw new NotSupportedException();
 

@@ -81,6 +81,9 @@ public sealed class ModelTests
 
         Connection connection = Any(connections);
         var batch = new BatchWriter(connection.Id);
+        Lease lease = QueueQueries.Lease(_fresh.Store, connection.Lease)!;
+        if (_random.Chance(1, 20)) { batch.SuspendLeases((ulong)_random.Below(3)); }
+        else if (lease.IsSuspended && _random.Chance(1, 3)) { batch.RenewLease(lease.Id, 0, lease.Suspension); }
         for (int count = 1 + _random.Below(4); count > 0; count--)
         {
             batch.Channel = 1 + _random.Below(2);
@@ -217,6 +220,7 @@ public sealed class ModelTests
         Assert.Equal(
             (held.Length, held.Count(entry => entry.Consumer == consumer.Number)),
             (channel.Unacknowledged, consumer.Unacknowledged));
+        if (QueueQueries.Lease(_fresh.Store, channel.Lease)!.IsSuspended) { return false; }
         return !channel.IsWindowFull && (consumer.IsAutoAck
             || ((consumer.Prefetch <= 0 || consumer.Unacknowledged < consumer.Prefetch)
                 && (channel.Prefetch <= 0 || held.Length < channel.Prefetch)));

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
+using System.Text.Json.Nodes;
 using Google.Protobuf;
 using Quorate.Client.Calls;
 using Quorate.Doors.Limits;
@@ -68,6 +69,16 @@ public sealed class KindThrottleTests
             cluster, KeyspaceThrottles.Of(cluster.NodeOf("a")).For(queues.Name),
             () => sqs.InsistAsync("POST /", [.. "{}"u8], AmqpSample.Target("ListQueues")));
         Assert.Equal(200, listed.Status);
+
+        // A worker extends and ends its job, however long other requests wait.
+        await AmqpRemovals.SqsAsync(sqs, "CreateQueue");
+        await AmqpRemovals.SqsAsync(sqs, "SendMessage", ",'MessageBody':'job'");
+        JsonNode received = await AmqpRemovals.SqsAsync(sqs, "ReceiveMessage");
+        string receipt = $",'ReceiptHandle':'{received["Messages"]![0]!["ReceiptHandle"]}'";
+        await LimitAsync(cluster, queues.Name, bytes: 160_000);
+        KeyspaceThrottles.Of(cluster.NodeOf("a")).For(queues.Name).Count(received: EndlessDebt);
+        await AmqpRemovals.SqsAsync(sqs, "ChangeMessageVisibility", receipt + ",'VisibilityTimeout':60");
+        await AmqpRemovals.SqsAsync(sqs, "DeleteMessage", receipt);
     }
 
     // The large values cross the link in the small steps of a limited keyspace.

@@ -50,6 +50,25 @@ public sealed class LongCommandTests
     }
 
     [Fact]
+    public void Leases_do_not_run_out_while_the_answers_to_renewals_wait_for_a_backlog()
+    {
+        using var node = new TestNode(new SimDisk());
+        node.Fill();
+        node.Propose("ZUNIONSTORE ranked 1 users");
+        node.RunUntil(() => node.Core.IsUnfinished(Redis));
+        Assert.InRange(Pass(ticks: 300), 400, 600);
+        node.RunUntil(() => !node.Core.IsUnfinished(Redis));
+        Assert.Equal(3000, Pass(ticks: 300));
+
+        long Pass(int ticks)
+        {
+            long before = node.Core.FindAny(Redis)!.ClockNow;
+            for (int i = 0; i < ticks; i++) { node.Core.SystemLoop.Tick(unixMilliseconds: 0, milliseconds: 0); }
+            return node.Core.FindAny(Redis)!.ClockNow - before;
+        }
+    }
+
+    [Fact]
     public void A_large_write_and_large_reads_take_turns()
     {
         using var gate = new SemaphoreSlim(1, 1);

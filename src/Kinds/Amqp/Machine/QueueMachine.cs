@@ -21,6 +21,9 @@ public sealed class QueueMachine : KindMachine, IStateMachine
     public bool CountsOutages => true;
 
     /// <inheritdoc/>
+    public bool WatchesMembers => true;
+
+    /// <inheritdoc/>
     protected override long? OwnDeadline => _state.Sweeps.IsBusy ? 0
         : Earlier(Earlier(_state.Agenda.Next, _state.Lines.Next), _state.Sessions.NextDeadline) - _state.Head.Downtime;
 
@@ -44,7 +47,16 @@ public sealed class QueueMachine : KindMachine, IStateMachine
     };
 
     /// <inheritdoc/>
-    public bool NeedsQuota(ReadOnlySpan<byte> command) => command is [(byte)BatchKind.Ordinary, ..];
+    public bool NeedsQuota(ReadOnlySpan<byte> command) =>
+        command is [(byte)BatchKind.Ordinary, ..] && !BatchRunner.OnlyMovesMessages(command);
+
+    /// <inheritdoc/>
+    public ReadOnlyMemory<byte> ReachNotice(IEnumerable<NodeId> reachable)
+    {
+        var batch = new BatchWriter(QueueQueries.DefaultHost, KvCaller.Member);
+        batch.SuspendLeases(reachable.Select(static member => member.Value));
+        return batch.Finish();
+    }
 
     /// <inheritdoc/>
     public void NoteTime(long clock, HybridTime stamp, int level, IStoreWriter store)

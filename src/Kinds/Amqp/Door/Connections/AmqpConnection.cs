@@ -117,6 +117,7 @@ internal sealed class AmqpConnection
         // A thread of the node may write the answers to a batch, but must neither parse much nor read the disk.
         if (!_client.Keyspace.Scheduler.HasThreads || DoorThread.IsLent || Thread.CurrentThread.IsThreadPoolThread)
         {
+            Session?.Deliveries.RestoreBody();
             Read();
             Session?.Deliveries.Write();
         }
@@ -201,6 +202,13 @@ internal sealed class AmqpConnection
             {
                 throw new ProtocolException(
                     ErrorCode.UnexpectedFrame, $"unexpected frame type {(int)frame.Type} on channel {frame.Channel}");
+            }
+
+            // These requests can release the message that is being sent.
+            if (method is Method.BasicCancel or Method.BasicRecover or Method.BasicRecoverAsync or Method.ChannelClose
+                or Method.ConnectionClose && !Output.TryKeepBody())
+            {
+                return false;
             }
 
             if (frame.Channel != 0)

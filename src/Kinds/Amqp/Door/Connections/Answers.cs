@@ -38,6 +38,9 @@ internal sealed class Answers(Session session)
     /// <summary>True if a step was deferred until another member's lease ends or is renewed.</summary>
     public bool MustPause { get; private set; }
 
+    /// <summary>True if the machine has left steps for later, because the batch had done much work.</summary>
+    public bool WasCutShort { get; private set; }
+
     /// <summary>True if a channel has failed, so that its waiting steps must be dropped.</summary>
     public bool HasFailure { get; private set; }
 
@@ -66,6 +69,7 @@ internal sealed class Answers(Session session)
         Held.Clear();
         Deferred.Clear();
         for (int i = 0; i < batch.Writer.Count; i++) { _results.Add(reply.Next()); }
+        WasCutShort = false;
         (_batch, _times, _next, LacksSpace, MustPause, HasFailure) = (batch, times, 0, false, false, false);
     }
 
@@ -92,7 +96,7 @@ internal sealed class Answers(Session session)
             : default;
         switch (result.Outcome)
         {
-            case Outcome.Contested when step.Number == 0 || step.Number == result.Numbers[1]:
+            case Outcome.Contested when step.Number == 0 || result.Numbers[1] == 0 || step.Number == result.Numbers[1]:
                 MustPause = true;
                 Held.Add(channel);
                 return Defer(step with { Number = result.Numbers[1] });
@@ -102,6 +106,7 @@ internal sealed class Answers(Session session)
             case Outcome.Contested or Outcome.Failed:
                 return Fail(batch, step, new((ErrorCode)result.Code, result.Text));
             case Outcome.NoSpace or Outcome.Skipped or Outcome.Later:
+                WasCutShort |= result.Outcome == Outcome.Later;
                 LacksSpace |= result.Outcome == Outcome.NoSpace;
                 if (result.Outcome == Outcome.NoSpace) { Held.Add(channel); }
                 return Defer(step);

@@ -13,6 +13,7 @@ namespace Quorate.Amqp.Door.Connections;
 internal sealed class Batches(Session session)
 {
     private const int MaxWeight = 4096;
+    private const int MaxBulkWeight = 64; // What the machine leaves for later is logged again.
     private const int MaxWaitingBytes = 1024 * 1024;
     private const int MaxFlyingBytes = 4 * 1024 * 1024; // Beside a larger batch nothing waits, so a command holds all.
     private const int StalledBytesPerPause = 4096; // A repeated batch is logged again, so it waits 1 ms for so many.
@@ -20,12 +21,15 @@ internal sealed class Batches(Session session)
     private const int BusyMilliseconds = 1000;
     private const int HoldMilliseconds = 500;
     private const int LingerMilliseconds = 100;
-    private const int TimeoutMilliseconds = 30_000;
+    private const int TimeoutLeases = 3;
 
     private readonly Client _client = session.Client;
     private readonly Answers _answers = new(session);
     private readonly Pending<ProposeResult> _proposal = new(session.Client.Turns.Wake);
     private readonly HashSet<Channel> _heldChannels = [];
+    private readonly BatchWindow _window = session.Client.Keyspace.Part(static keyspace => new BatchWindow(keyspace));
+    private Func<ValueTask<ProposeResult>>? _propose;
+    private bool _readsDisk;
     private Batch _flying = new(session.Id);
     private Batch _next = new(session.Id);
     private Batch _held = new(session.Id);
@@ -58,7 +62,7 @@ internal sealed class Batches(Session session)
 
     /// <summary>True if the next batch has room for any request.</summary>
     public bool HasRoom => _next.Weight + _held.Weight < MaxWeight && _next.Bytes + _held.Bytes < MaxWaitingBytes
-        && _flying.Bytes < MaxFlyingBytes;
+        && _flying.Bytes < MaxFlyingBytes && !(_answers.WasCutShort && _flying.Weight + _next.Weight >= MaxBulkWeight);
 
     // Publishes are held back, and the other operations must not grow.
     private bool IsShort => _shortage is not null;
@@ -145,19 +149,30 @@ internal sealed class Batches(Session session)
     {
         _flying.Writer.Finish(_number, withoutGrowth: IsShort);
         (_retryAt, _client.Memory.IsWriting) = (Turns.Never, true);
-        bool readsDisk = false;
-        foreach (Step step in _flying.Steps) { readsDisk |= step.Method == Method.BasicGet; }
+        _readsDisk = false;
+        Lane lane = Lane.Control;
+        foreach (Step step in _flying.Steps)
+        {
+            _readsDisk |= step.Method == Method.BasicGet;
+            if (step.Has(StepTraits.Publishes)) { lane = _answers.WasCutShort ? Lane.Bulk : Lane.Publish; }
+        }
+
         DoorThread.HasMore = hasMore;
         try
         {
-            _proposal.Start(_client.Keyspace.ShardClient.ProposeHereAsync(
-                session.Lease.Shard, _flying.Buffers, readsDisk ? null : _client));
+            _proposal.Start(_window.RunAsync(lane, _propose ??= ProposeAsync));
         }
         finally
         {
             DoorThread.HasMore = false;
         }
     }
+
+    // This may run outside a turn. The batch does not change while it is in flight.
+    private ValueTask<ProposeResult> ProposeAsync() => session.HasEnded
+        ? new(new ProposeResult(RequestOutcome.Stopping, default))
+        : _client.Keyspace.ShardClient.ProposeHereAsync(
+            session.Lease.Shard, _flying.Buffers, _readsDisk ? null : _client);
 
     private void Accept(in ProposeResult result)
     {
@@ -206,10 +221,14 @@ internal sealed class Batches(Session session)
         }
 
         _retryAt = _client.Turns.After(RetryMilliseconds);
-        if (waited < TimeoutMilliseconds || !session.IsAnswering) { return; }
+
+        // An overloaded member slows its clients down, and does not close them.
+        int timeout = TimeoutLeases * session.Lease.Milliseconds;
+        bool isOverloaded = outcome == RequestOutcome.TooBusy || _client.Turns.Now - session.Lease.BusyAt < timeout;
+        if (waited < timeout || isOverloaded || !session.IsAnswering) { return; }
         foreach (Step step in _flying.Steps) { _client.Record(step.Method, _flying.Begun, ErrorCode.InternalError); }
         throw new ProtocolException(
-            ErrorCode.InternalError, "a request was not confirmed within 30 s, and may still take effect");
+            ErrorCode.InternalError, $"a request was not confirmed within {timeout / 1000} s, and may still take effect");
     }
 
     private void Finish()

@@ -27,7 +27,7 @@ internal sealed class Client : IInlineCaller
             SmallBytes = ConnectionAllowance.Of(connection),
         };
         Input = new(connection.Transport.Input, Memory, keyspace.Throttle, turns.Wake, Gone);
-        Output = new(connection.Transport.Output, Memory, turns.Wake, Gone);
+        Output = new(connection.Transport.Output, Memory, turns, Gone);
         Mailbox = new(turns);
         (RequestPacer, DeliveryPacer) = (new(keyspace.Throttle, turns), new(keyspace.Throttle, turns));
     }

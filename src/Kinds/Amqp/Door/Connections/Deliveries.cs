@@ -24,8 +24,9 @@ internal sealed class Deliveries(Session session)
     private long _resumeAt;
     private bool _isStopped;
 
-    /// <summary>True if <see cref="Write"/> has something to do.</summary>
-    public bool HasWork => !_isStopped && (_client.Mailbox.HasNews || MayWrite);
+    /// <summary>True if <see cref="Write"/> or <see cref="RestoreBody"/> has something to do.</summary>
+    public bool HasWork =>
+        _client.Output.WantedBody is not null || (!_isStopped && (_client.Mailbox.HasNews || MayWrite));
 
     private bool MayWrite => _due.Count > 0 && !_client.Output.IsFull && _client.Turns.IsDue(_resumeAt)
         && (!_client.DeliveryPacer.IsWaiting || _client.DeliveryPacer.MayPass());
@@ -52,7 +53,7 @@ internal sealed class Deliveries(Session session)
     /// <summary>Writes deliveries until the output is full. Channels take turns.</summary>
     public void Write()
     {
-        if (!HasWork) { return; }
+        if (_isStopped || !HasWork) { return; }
         if (_client.Mailbox.HasNews) { ReadNews(); }
         if (_due.Count == 0 || _client.Output.IsFull) { return; }
         using IReadView? view = session.Lease.Read();
@@ -68,6 +69,26 @@ internal sealed class Deliveries(Session session)
             if (channel.IsClosing || channel.Cancels > 0 || TryWrite(view, channel)) { continue; }
             MarkDue(channel);
             return;
+        }
+    }
+
+    /// <summary>Reads a body again that has left the memory while its client did not read.</summary>
+    public void RestoreBody()
+    {
+        Output output = _client.Output;
+        if (output.WantedBody is not { } body || !output.TryGrow(body.Size)) { return; }
+        try
+        {
+            using IReadView? view = session.Lease.Read();
+            if (view is not null && QueueQueries.TryReadMessage(view, body.Message, out Message message))
+            {
+                output.Restore(message.Body);
+            }
+            else { _client.Keyspace.NoteClosed(_client.Address, "a partly sent message no longer exists"); }
+        }
+        finally
+        {
+            if (output.WantedBody is not null) { output.Close(); } // No frame can follow half a message.
         }
     }
 
@@ -93,6 +114,7 @@ internal sealed class Deliveries(Session session)
             .Short(message.Exchange).Short(message.RoutingKey).U32((uint)Math.Min(result.Numbers[1], uint.MaxValue))
             .End();
         WriteContent(channel, entry, message, hasReceipt: false);
+        if (step.Has(StepTraits.AutoAck) || channel.IsClosing || _isStopped) { _client.Output.TryKeepBody(); }
         if (step.Has(StepTraits.AutoAck))
         {
             var ack = new Step(Method.BasicAck, channel, StepTraits.Passes | StepTraits.Internal);
@@ -199,7 +221,7 @@ internal sealed class Deliveries(Session session)
         }
 
         _client.Output.Frames.Content(channel.Number, properties.Bytes, message.Body);
-        _client.Output.NoteMessage();
+        _client.Output.NoteMessage(new(channel.Number, entry.Message, entry.Size));
         _client.Keyspace.Throttle.Count(sent: properties.Bytes.Length + message.Body.Length);
     }
 

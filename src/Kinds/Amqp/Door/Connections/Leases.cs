@@ -18,6 +18,13 @@ internal sealed class Leases(QueueKeyspace keyspace) : IDisposable
     private readonly List<MemberLease> _leases = [];
     private ulong _token = keyspace.Scheduler.NextRandom();
 
+    /// <summary>The length of a lease. It outlasts the interval of renewals and two elections.</summary>
+    public int Milliseconds { get; } =
+        Math.Max(QueueLimits.LeaseMilliseconds, 5000 + (5 * keyspace.Node.ElectionMilliseconds));
+
+    /// <summary>True if all members know the operations of <see cref="FeatureLevel.FifthRelease"/>.</summary>
+    public bool IsFifthRelease => keyspace.Node.Level >= FeatureLevel.FifthRelease;
+
     /// <summary>Opens a connection. Returns null if that may succeed later.</summary>
     /// <exception cref="ProtocolException">The machine has refused the client.</exception>
     public async ValueTask<(MemberLease Lease, long Id)?> TryOpenAsync(Client client, string description)
@@ -25,7 +32,7 @@ internal sealed class Leases(QueueKeyspace keyspace) : IDisposable
         if (keyspace.Find() is not { } shard) { return null; }
         (ulong token, long begun) = (Volatile.Read(ref _token), keyspace.Scheduler.ForConnections.CoarseMilliseconds);
         var batch = new BatchWriter(client.VirtualHost, client.Caller);
-        batch.OpenConnection(keyspace.Node.Node.Value, token, description);
+        batch.OpenConnection(keyspace.Node.Node.Value, token, description, IsFifthRelease ? Milliseconds : null);
         ProposeResult result = await keyspace.ShardClient.ProposeHereAsync(shard, batch.Finish()).ConfigureAwait(false);
         if (result.Outcome != RequestOutcome.Done) { return null; }
         (long id, long leaseId) = IdsOf(result.Reply.Span, client);

@@ -11,6 +11,7 @@ namespace Quorate.Amqp.Door.Connections;
 internal sealed class MemberLease : ShardObserver
 {
     private const int RenewalMilliseconds = 3000;
+    private const int MaxLeasesPerEntry = 5; // A replica that takes longer to apply one entry is stuck.
 
     private static readonly TimeSpan TickInterval = TimeSpan.FromSeconds(1);
 
@@ -24,7 +25,10 @@ internal sealed class MemberLease : ShardObserver
     private long _news;
     private long _evictions;
     private LogIndex _seen;
-    private volatile bool _isRenewing;
+    private long _suspension;
+    private long _renewAt;
+    private long _busyAt;
+    private (LogIndex Commit, LogIndex Applied, long AppliedAt) _progress;
 
     /// <param name="owner">The keyspace's leases.</param>
     /// <param name="keyspace">The keyspace.</param>
@@ -35,6 +39,7 @@ internal sealed class MemberLease : ShardObserver
         : base(keyspace.Node, keyspace.Scheduler)
     {
         (_owner, _keyspace, Shard, Id, _renewed) = (owner, keyspace, shard, id, renewed);
+        (_renewAt, _busyAt) = (renewed + RenewalMilliseconds, renewed);
         _timer = keyspace.Scheduler.CreateTimer(_ => Tick(), null, TickInterval, Timeout.InfiniteTimeSpan);
     }
 
@@ -43,6 +48,12 @@ internal sealed class MemberLease : ShardObserver
 
     /// <summary>The lease's id.</summary>
     public long Id { get; }
+
+    /// <inheritdoc cref="Leases.Milliseconds"/>
+    public int Milliseconds => _owner.Milliseconds;
+
+    /// <summary>When the replica last had a quorum, and was behind with applying entries.</summary>
+    public long BusyAt => Volatile.Read(ref _busyAt);
 
     /// <summary>Why this member no longer serves the shard, or null if it does.</summary>
     public string? Absence =>
@@ -127,6 +138,11 @@ internal sealed class MemberLease : ShardObserver
         if (view.AppliedIndex < _seen) { return; } // Another thread has read a later view.
         _seen = view.AppliedIndex;
         Lease? lease = QueueQueries.Lease(view, Id);
+        if (lease is not null && Interlocked.Exchange(ref _suspension, lease.Suspension) < lease.Suspension)
+        {
+            _keyspace.Scheduler.Begin(() => _ = RenewAsync());
+        }
+
         if (lease is null || lease.Evictions != _evictions)
         {
             _evictions = lease?.Evictions ?? 0;
@@ -152,32 +168,48 @@ internal sealed class MemberLease : ShardObserver
         }
 
         long now = _keyspace.Scheduler.ForConnections.CoarseMilliseconds;
-        long age = now - Volatile.Read(ref _renewed);
+        NoteProgress(now);
         if (Absence is { } absence) { GiveUp(absence); }
-        else if (age >= QueueLimits.LeaseMilliseconds)
+        else if (now - Math.Max(Volatile.Read(ref _renewed), BusyAt) >= Milliseconds)
         {
-            GiveUp("this member could not reach a quorum for 10 s; connect again, or try another member");
+            GiveUp(
+                $"this member could not reach a quorum for {Milliseconds / 1000} s; connect again, or try another "
+                + "member");
         }
         else
         {
-            if (age >= RenewalMilliseconds && !_isRenewing) { _ = RenewAsync(now); }
+            if (now >= Volatile.Read(ref _renewAt)) { _ = RenewAsync(); }
             LookForAll();
         }
     }
 
-    private async Task RenewAsync(long now)
+    // A renewal counts from its place in the log, however late its answer is. New commits show that it can get there.
+    private void NoteProgress(long now)
     {
-        _isRenewing = true;
+        if (_keyspace.Node.StatusOf(Shard) is not { } status) { return; }
+        lock (_gate)
+        {
+            long appliedAt = status.Applied == _progress.Applied ? _progress.AppliedAt : now;
+            bool isBusy = status.Commit > _progress.Commit && status.Applied < _progress.Commit;
+            if (isBusy && now - appliedAt < MaxLeasesPerEntry * Milliseconds) { Volatile.Write(ref _busyAt, now); }
+            _progress = (status.Commit, status.Applied, appliedAt);
+        }
+    }
+
+    // Renewals overlap, because an answer can wait behind the work of other clients.
+    private async Task RenewAsync()
+    {
+        long now = _keyspace.Scheduler.ForConnections.CoarseMilliseconds;
+        Volatile.Write(ref _renewAt, now + RenewalMilliseconds);
         var batch = new BatchWriter(QueueQueries.DefaultHost, KvCaller.Member);
-        batch.RenewLease(Id);
+        if (_owner.IsFifthRelease) { batch.RenewLease(Id, Milliseconds, Volatile.Read(ref _suspension)); }
+        else { batch.RenewLease(Id); }
         ProposeResult result =
             await _keyspace.ShardClient.ProposeHereAsync(Shard, batch.Finish()).ConfigureAwait(false);
-        if (result.Outcome == RequestOutcome.Done
-            && new BatchReply(result.Reply.Span).Rest() is [{ Outcome: Outcome.Done }])
+        if (result.Outcome != RequestOutcome.Done) { Volatile.Write(ref _renewAt, now); }
+        else if (new BatchReply(result.Reply.Span).Rest() is [{ Outcome: Outcome.Done }])
         {
-            Volatile.Write(ref _renewed, now);
+            lock (_gate) { _renewed = Math.Max(_renewed, now); }
         }
-
-        _isRenewing = false;
     }
 }

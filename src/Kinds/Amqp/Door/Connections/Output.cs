@@ -6,17 +6,31 @@ using Quorate.Doors.Sockets;
 
 namespace Quorate.Amqp.Door.Connections;
 
+/// <summary>The body of a delivered message, which can be read from the store again.</summary>
+/// <param name="Channel">The client's number of its channel.</param>
+/// <param name="Message">The number of the stored message.</param>
+/// <param name="Size">The size of the body.</param>
+internal readonly record struct StoredBody(ushort Channel, long Message, int Size);
+
 /// <summary>The frames that a connection has yet to send, and their share of the memory budget.</summary>
 /// <param name="pipe">The connection's output.</param>
 /// <param name="memory">The connection's memory.</param>
-/// <param name="wake">Gives the connection a turn.</param>
+/// <param name="turns">Runs the connection's code.</param>
 /// <param name="gone">Cancelled when the connection has ended.</param>
-internal sealed class Output(PipeWriter pipe, MemoryClient memory, Action wake, CancellationToken gone)
+internal sealed class Output(PipeWriter pipe, MemoryClient memory, Turns turns, CancellationToken gone)
 {
-    private readonly Pending<FlushResult> _flush = new(wake);
-    private readonly Pending<bool> _growth = new(wake);
+    // For so long a client that does not read keeps a body in memory, and for the shorter time while others wait.
+    private const int KeepMilliseconds = 2000;
+    private const int ContendedMilliseconds = 100;
+
+    private readonly Pending<FlushResult> _flush = new(turns.Wake);
+    private readonly Pending<bool> _growth = new(turns.Wake);
     private long _sent;
     private long _messagesEnd; // Where the last message ends, counted from the first byte that was sent.
+    private StoredBody? _body; // The message for which the connection holds memory of the budget.
+    private long _bodyEnd;
+    private int _dropped; // The last bytes of that body's frames, which are neither sent nor in memory.
+    private long _blockedAt;
 
     /// <summary>Takes the frames.</summary>
     public FrameWriter Frames { get; } = new();
@@ -25,13 +39,17 @@ internal sealed class Output(PipeWriter pipe, MemoryClient memory, Action wake, 
     public bool IsBroken { get; private set; }
 
     /// <summary>True if the socket has taken all frames.</summary>
-    public bool IsIdle => Frames.Length == 0 && !_flush.IsActive && !IsBroken;
+    public bool IsIdle => Frames.Length + _dropped == 0 && !_flush.IsActive && !IsBroken;
+
+    /// <summary>The body that <see cref="Restore"/> must get now, because the client reads again; or null.</summary>
+    public StoredBody? WantedBody => _dropped > 0 && !_flush.IsActive && !_growth.IsActive ? _body : null;
 
     /// <summary>True if no further message can be written now.</summary>
-    public bool IsFull => IsBroken || _flush.IsActive || _growth.IsActive || Frames.Length >= memory.SmallBytes;
+    public bool IsFull =>
+        IsBroken || _flush.IsActive || _growth.IsActive || _dropped > 0 || Frames.Length >= memory.SmallBytes;
 
     /// <summary>True if the client has so many unread answers that its requests must wait.</summary>
-    public bool IsBackedUp => _sent + Frames.Length - Math.Max(_sent, _messagesEnd) > memory.SmallBytes;
+    public bool IsBackedUp => _sent + _dropped + Frames.Length - Math.Max(_sent, _messagesEnd) > memory.SmallBytes;
 
     /// <summary>Makes room for a message. If that fails, the connection gets a turn when it should try again.</summary>
     /// <param name="bytes">The size of its properties and its body.</param>
@@ -39,19 +57,52 @@ internal sealed class Output(PipeWriter pipe, MemoryClient memory, Action wake, 
     {
         if (IsFull) { return false; }
         int size = Frames.SizeOfMessage(bytes);
-        int capacity = FrameWriter.CapacityFor(Frames.Length + size);
-        if (size > memory.SmallBytes && !memory.Replies.TryGrow(capacity))
+        if (size > memory.SmallBytes)
         {
-            _growth.Start(GrowAsync(capacity));
-            return false;
+            if (!TryGrow(bytes)) { return false; }
+            _body = null;
         }
 
         Frames.Reserve(size);
         return true;
     }
 
+    /// <summary>Takes memory for a message of this size. Otherwise the connection gets a turn when it has it.</summary>
+    public bool TryGrow(int bytes)
+    {
+        int capacity = FrameWriter.CapacityFor(Frames.Length + Frames.SizeOfMessage(bytes));
+        if (memory.Replies.TryGrow(capacity)) { return true; }
+        _growth.Start(GrowAsync(capacity));
+        return false;
+    }
+
     /// <summary>Notes that the frames so far end with a message, which had room.</summary>
-    public void NoteMessage() => _messagesEnd = _sent + Frames.Length;
+    /// <param name="body">Its body, if the store keeps that until the client has read it.</param>
+    public void NoteMessage(StoredBody? body = null)
+    {
+        _messagesEnd = _sent + Frames.Length;
+        if (body is not null) { (_body, _bodyEnd) = (body, _messagesEnd); }
+    }
+
+    /// <summary>Keeps the current body in memory until it is sent. Returns false while it is not in memory.</summary>
+    public bool TryKeepBody()
+    {
+        if (_dropped == 0) { _body = null; }
+        return _dropped == 0;
+    }
+
+    /// <summary>Puts the unsent part of the <see cref="WantedBody"/> back, after <see cref="TryGrow"/>.</summary>
+    public void Restore(ReadOnlySpan<byte> body)
+    {
+        byte[] others = Frames.Written.ToArray();
+        int before = (int)(_bodyEnd - _dropped - _sent);
+        Frames.Consume(others.Length);
+        Frames.Reserve(others.Length + Frames.SizeOfMessage(body.Length));
+        Frames.Raw(others.AsSpan(0, before)).Body(_body!.Value.Channel, body);
+        Frames.Consume(Frames.Length - before - _dropped); // If a part of the body was sent, nothing precedes it.
+        Frames.Raw(others.AsSpan(before));
+        _dropped = 0;
+    }
 
     /// <summary>Takes the results of waits. The connection calls it at the start of a turn.</summary>
     public void Resume()
@@ -64,7 +115,7 @@ internal sealed class Output(PipeWriter pipe, MemoryClient memory, Action wake, 
     public void Send()
     {
         bool wasFull = IsFull;
-        while (Frames.Length > 0 && !_flush.IsActive && !IsBroken)
+        while (Frames.Length > 0 && _dropped == 0 && !_flush.IsActive && !IsBroken)
         {
             int length = (pipe as SocketWriter)?.SendNow(Frames.Written) ?? 0;
             if (length == 0)
@@ -75,6 +126,7 @@ internal sealed class Output(PipeWriter pipe, MemoryClient memory, Action wake, 
                 ValueTask<FlushResult> flush = memory.WatchAsync(pipe.FlushAsync(gone));
                 if (flush.IsCompletedSuccessfully) { IsBroken = flush.Result.IsCompleted; }
                 else { _flush.Start(flush); }
+                _blockedAt = turns.Now;
             }
 
             Frames.Consume(length);
@@ -82,20 +134,37 @@ internal sealed class Output(PipeWriter pipe, MemoryClient memory, Action wake, 
         }
 
         if (IsBroken) { Close(); }
-        if (wasFull && !IsFull) { wake(); }
+        if (wasFull && !IsFull) { turns.Wake(); }
     }
 
-    /// <summary>Returns the memory of sent messages. The connection calls it at the end of a turn.</summary>
+    /// <summary>At the end of a turn: returns the memory of messages that were sent, or are not being read.</summary>
     public void Trim()
     {
-        if (Frames.Length == 0 && !_growth.IsActive) { memory.Replies.Shrink(0); }
+        if (_growth.IsActive || _dropped > 0 || memory.Replies.Bytes == 0) { return; }
+        if (Frames.Length == 0) { memory.Replies.Shrink(0); }
+        else if (_flush.IsActive && _body is { } body)
+        {
+            int patience = memory.Replies.IsContended ? ContendedMilliseconds : KeepMilliseconds;
+            if (turns.IsDue(_blockedAt + patience)) { Drop(body); }
+            else { turns.After(ContendedMilliseconds); }
+        }
     }
 
     /// <summary>Discards the unsent frames, and all later ones.</summary>
     public void Close()
     {
-        IsBroken = true;
+        (IsBroken, _dropped) = (true, 0);
         Frames.Consume(Frames.Length);
+    }
+
+    private void Drop(StoredBody body)
+    {
+        int end = (int)Math.Max(0, _bodyEnd - _sent);
+        _dropped = Math.Min(end, Frames.SizeOfBody(body.Size));
+        byte[] others = [.. Frames.Written[..(end - _dropped)], .. Frames.Written[end..]];
+        Frames.Consume(Frames.Length);
+        Frames.Raw(others);
+        memory.Replies.Shrink(0);
     }
 
     private async ValueTask<bool> GrowAsync(int bytes)

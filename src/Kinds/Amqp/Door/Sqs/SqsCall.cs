@@ -123,7 +123,7 @@ internal sealed class SqsCall(QueueHttpSession session, string id, SqsOutput out
         return ErrorOf(result) is { } error ? throw error : result;
     }
 
-    /// <summary>Creates or changes a queue. For an existing queue, that works without free space too.</summary>
+    /// <summary>Creates or changes a queue. That works without free space too.</summary>
     public async ValueTask DefineAsync(Action<BatchWriter> add)
     {
         try

@@ -87,6 +87,11 @@ internal sealed class SqsConnection(QueueHttpSession session, string scheme) : I
         _ => null,
     };
 
+    // If these requests waited behind a flood of sends, their messages would become visible again.
+    private bool IsAboutReceipts(SqsCall call) => !session.IsOfConsole && session.Keyspace.Throttle.IsLimited
+        && (call.Action?.Name ?? FormParameters.Parse(call.Head, call.Body.Span).Text("Action"))
+            is "DeleteMessage" or "DeleteMessageBatch" or "ChangeMessageVisibility" or "ChangeMessageVisibilityBatch";
+
     private async ValueTask RunAsync(SqsCall call, HttpBody body)
     {
         // A web page can send a GET request without an Origin header, but not with a signature.
@@ -101,15 +106,19 @@ internal sealed class SqsConnection(QueueHttpSession session, string scheme) : I
             call.Action = SqsActions.Find(isOfSqs ? target[TargetPrefix.Length..] : $"'{target}'");
         }
 
-        await session.ThrottleAsync().ConfigureAwait(false);
+        // A form names its action in the body, so a small one is read before it waits.
+        bool isLarge = !(call.Head.ContentLength <= session.Memory.SmallBytes);
+        if (isLarge) { await session.ThrottleAsync().ConfigureAwait(false); }
 
         // The signature covers the body. A client without a known key must not get the memory for a large one.
-        if (call.Head.ContentLength is not { } length || length > session.Memory.SmallBytes)
+        if (isLarge)
         {
             await _authenticator.IdentifyAsync(call, hasBody: false).ConfigureAwait(false);
         }
 
         call.Body = await _request.ReceiveAsync(body, call.Head.ContentLength).ConfigureAwait(false);
+        if (!isLarge && IsAboutReceipts(call)) { session.Transport.Admit(session.Keyspace.Throttle); }
+        else if (!isLarge) { await session.ThrottleAsync().ConfigureAwait(false); }
         await call.LeaveThread();
         await _authenticator.IdentifyAsync(call, hasBody: true).ConfigureAwait(false);
         call.Input = call.Action is null

@@ -39,6 +39,10 @@ internal sealed class FrameWriter
     public int SizeOfMessage(int bytes) =>
         MaxMethodBytes + bytes + (((bytes / (FrameBytes - Frame.Overhead)) + 2) * Frame.Overhead);
 
+    /// <summary>Returns the size of the frames of a body.</summary>
+    public int SizeOfBody(int bytes) =>
+        bytes + ((bytes + FrameBytes - Frame.Overhead - 1) / (FrameBytes - Frame.Overhead) * Frame.Overhead);
+
     /// <summary>Removes bytes that were sent.</summary>
     public void Consume(int length)
     {
@@ -89,6 +93,12 @@ internal sealed class FrameWriter
     {
         Reserve(HeaderFieldBytes + properties.Length + body.Length);
         Begin(FrameType.Header, channel).U16(BasicClass).U16(0).U64((ulong)body.Length).Raw(properties).End();
+        Body(channel, body);
+    }
+
+    /// <summary>Writes the body frames of a message.</summary>
+    public void Body(ushort channel, ReadOnlySpan<byte> body)
+    {
         while (!body.IsEmpty)
         {
             int length = Math.Min(body.Length, FrameBytes - Frame.Overhead);

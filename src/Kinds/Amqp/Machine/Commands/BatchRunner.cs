@@ -47,6 +47,17 @@ internal static class BatchRunner
         return [.. command[..header], .. command[^from.Remaining..]];
     }
 
+    /// <summary>True for a redrive, which takes dead letters to their workers and adds no message.</summary>
+    public static bool OnlyMovesMessages(ReadOnlySpan<byte> command)
+    {
+        var from = new ByteReader(command);
+        if ((from.U8(), from.U64(), from.U64()) is not (_, 0, _)) { return false; }
+        from.Text();
+        Connection.ReadCaller(ref from);
+        Next(ref from, out Op operation, out _);
+        return from.AtEnd && operation is Op.Redrive or Op.StartMove;
+    }
+
     private static bool IsFramed(ByteReader from)
     {
         while (from.Remaining > 0) { Next(ref from, out _, out _); }
@@ -70,6 +81,7 @@ internal static class BatchRunner
         Dictionary<long, Outcome>? stopped = null;
         (bool isLater, long transacting) = (false, -1);
         bool isChecking = false;
+        int maxCopies = state.IsFifthRelease ? state.Budgets.CopiesPerCommand : QueueLimits.CopiesPerCommand;
         while (from.Remaining > 0)
         {
             var arguments = new ByteReader(Next(ref from, out Op operation, out long channel));
@@ -77,7 +89,7 @@ internal static class BatchRunner
 
             // The operations that follow the checks of a channel's transaction are never split.
             isLater |= state.Connection is not null && channel != transacting
-                && state.Publisher.Copies >= state.Budgets.CopiesPerCommand;
+                && state.Publisher.Copies >= maxCopies;
             if (operation == Op.CheckPublish) { transacting = channel; }
             else { state.Publisher.Checked.Clear(); }
             state.Publisher.IsCommitting = channel == transacting;

@@ -93,8 +93,8 @@ public sealed class BatchWriter
     /// <summary>Returns the command, which is valid until this batch is changed or finished again.</summary>
     /// <param name="number">For a connection: 1 for its first batch, and then one more than the last applied.</param>
     /// <param name="withoutGrowth">
-    /// True to have the command accepted on a full disk and over the quota. An operation that would then take more
-    /// space has the outcome <see cref="Outcome.NoSpace"/>, while an equal declare succeeds.
+    /// True to have the command accepted on a full disk and over the quota. A publish then has the outcome
+    /// <see cref="Outcome.NoSpace"/>, while a declare succeeds; below feature level 26 only an equal one.
     /// </param>
     public ReadOnlyMemory<byte> Finish(long number = 0, bool withoutGrowth = false)
     {

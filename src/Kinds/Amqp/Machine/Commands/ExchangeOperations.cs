@@ -109,7 +109,7 @@ public static class ExchangeOperations
         OpResult? refusal = Guards.CheckExchange(state, name, Need.Manage)
             ?? (alternate is null ? null : Guards.CheckExchange(state, alternate, Need.Write))
             ?? (alternate is null ? null : Guards.CheckExchange(state, name, Need.Divert))
-            ?? Guards.CheckSpace(state, wanted.Weight - (exchange?.Definition.Weight ?? 0));
+            ?? Guards.CheckDeclare(state, wanted.Weight - (exchange?.Definition.Weight ?? 0));
         if (refusal is not null) { return refusal.Value; }
         if (exchange is null) { state.Topology.Add(wanted with { Id = state.NextId() }); }
         else { state.Topology.Redefine(exchange, wanted); }
@@ -173,7 +173,8 @@ public static class ExchangeOperations
                 + "expected all, any, all-with-x, or any-with-x");
         }
 
-        if (Guards.CheckSpace(state, wanted.Weight) is { } shortage) { return shortage; }
+        Traits traits = isToExchange ? Traits.None : state.Host.Queues[name].Definition.Traits;
+        if (Guards.CheckDeclare(state, wanted.Weight, traits) is { } shortage) { return shortage; }
         state.Topology.Add(wanted with { Id = state.NextId(), VirtualHost = state.Host.Name });
         return default;
 

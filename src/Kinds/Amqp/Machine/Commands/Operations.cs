@@ -23,6 +23,7 @@ internal enum Op : byte
     LimitChannel = 24,
     Consume = 25,
     Cancel = 26,
+    SuspendLeases = 27,
     Publish = 30,
     CheckPublish = 31,
     Get = 32,
@@ -50,7 +51,8 @@ internal static class Operations
         or Op.DeclareExchange or Op.DeclareQueue or Op.Bind or Op.Redrive
         or Op.CreateQueue or Op.ChangeQueue or Op.Send or Op.StartMove;
 
-    public static bool MovesDeadline(Op operation) => operation is Op.RenewLease or Op.ChangeDeadline;
+    public static bool MovesDeadline(Op operation) =>
+        operation is Op.OpenConnection or Op.RenewLease or Op.SuspendLeases or Op.ChangeDeadline;
 
     public static OpResult Run(QueueState state, Op operation, ref ByteReader from) => operation switch
     {
@@ -66,6 +68,7 @@ internal static class Operations
         Op.Purge => QueueOperations.Purge(state, ref from),
         Op.OpenConnection => SessionOperations.OpenConnection(state, ref from),
         Op.RenewLease => SessionOperations.RenewLease(state, ref from),
+        Op.SuspendLeases => SessionOperations.SuspendLeases(state, ref from),
         Op.Publish => MessageOperations.Publish(state, ref from),
         Op.CheckPublish => MessageOperations.CheckPublish(state, ref from),
         Op.Redrive => MessageOperations.Redrive(state, ref from),

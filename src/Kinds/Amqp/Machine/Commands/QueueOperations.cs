@@ -87,14 +87,12 @@ public static class QueueOperations
             wanted = wanted with { Declarer = state.Rights.User };
         }
 
-        // A shorter retention period frees space, and the limit of the topology bounds what other changes add.
         long growth = wanted.Weight - (queue?.Definition.Weight ?? 0);
-        bool needsSpace = queue is null || !state.IsFifthRelease;
         OpResult? refusal = Guards.CheckQueue(state, name, Need.Manage)
             ?? QueueTypeRules.CheckDefinition(state, wanted)
             ?? CheckDeadLetterRight(state, wanted.Settings())
             ?? (wanted.Settings().DeadLetterExchange is null ? null : Guards.CheckQueue(state, name, Need.Divert))
-            ?? (needsSpace ? Guards.CheckSpace(state, growth) : Guards.CheckMemory(state, growth));
+            ?? Guards.CheckDeclare(state, growth, wanted.Traits);
         if (refusal is not null) { return refusal.Value; }
         if (queue is null) { queue = state.Topology.Add(wanted with { Id = state.NextId() }); }
         else { state.Topology.Redefine(queue, wanted); }

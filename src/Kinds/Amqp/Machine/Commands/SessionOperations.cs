@@ -14,12 +14,15 @@ public static class SessionOperations
     /// <param name="member">The door's member.</param>
     /// <param name="token">A random number for each run of the door. A lease with another one ends.</param>
     /// <param name="description">Describes the connection to operators, in at most 255 bytes.</param>
-    public static void OpenConnection(this BatchWriter batch, ulong member, ulong token, string description)
+    /// <param name="milliseconds">The length of the lease, which needs feature level 26; null for the default.</param>
+    public static void OpenConnection(
+        this BatchWriter batch, ulong member, ulong token, string description, int? milliseconds = null)
     {
         ByteWriter to = batch.Add(Op.OpenConnection);
         to.U64(member);
         to.U64(token);
         to.Text(description);
+        if (milliseconds is { } length) { to.VarInt(length); }
     }
 
     /// <summary>
@@ -33,6 +36,17 @@ public static class SessionOperations
     /// lease has ended.
     /// </summary>
     public static void RenewLease(this BatchWriter batch, long lease) => batch.Add(Op.RenewLease).VarInt(lease);
+
+    /// <summary>From feature level 26: renews a lease for a time, and ends the suspension with this number.</summary>
+    public static void RenewLease(this BatchWriter batch, long lease, int milliseconds, long suspension) =>
+        batch.Add(Op.RenewLease).Numbers(lease, milliseconds, suspension);
+
+    /// <summary>From feature level 26: suspends the leases of all members but these.</summary>
+    public static void SuspendLeases(this BatchWriter batch, params IEnumerable<ulong> reachable)
+    {
+        ByteWriter to = batch.Add(Op.SuspendLeases);
+        foreach (ulong member in reachable) { to.U64(member); }
+    }
 
     /// <summary>Closes the channel and returns its messages. Those after the delivery number were not sent.</summary>
     public static void CloseChannel(this BatchWriter batch, long sentThrough) =>
@@ -74,8 +88,9 @@ public static class SessionOperations
     internal static OpResult OpenConnection(QueueState state, ref ByteReader from)
     {
         (ulong member, ulong token, string description) = (from.U64(), from.U64(), from.Name());
+        int length = ReadLeaseLength(ref from);
         if (!from.AtEnd) { return Refusals.Malformed; }
-        Connection connection = state.Sessions.Open(member, token, description);
+        Connection connection = state.Sessions.Open(member, token, description, length);
         return OpResult.Done(connection.Id, connection.Lease);
     }
 
@@ -87,10 +102,21 @@ public static class SessionOperations
 
     internal static OpResult RenewLease(QueueState state, ref ByteReader from)
     {
-        long id = from.VarInt();
+        (long id, int length) = (from.VarInt(), ReadLeaseLength(ref from));
+        long suspension = from.Remaining > 0 ? from.VarInt() : 0;
         if (!from.AtEnd) { return Refusals.Malformed; }
         if (state.Sessions.Lease(id) is not { } lease) { return new(Outcome.Nothing); }
-        state.Sessions.Renew(lease);
+        state.Sessions.Renew(lease, length);
+        if (lease.IsSuspended && lease.Suspension == suspension) { state.Sessions.Resume(lease); }
+        return default;
+    }
+
+    internal static OpResult SuspendLeases(QueueState state, ref ByteReader from)
+    {
+        var reachable = new List<ulong>();
+        while (from.Remaining >= sizeof(ulong)) { reachable.Add(from.U64()); }
+        if (!from.AtEnd) { return Refusals.Malformed; }
+        state.Sessions.SuspendAllBut(reachable);
         return default;
     }
 
@@ -143,7 +169,7 @@ public static class SessionOperations
                 new(ReplyCode.AccessRefused, $"{Refusals.Queue(state, name)} in exclusive use"));
         }
 
-        if (Guards.CheckMemory(state, Consumer.Weight) is { } shortage) { return shortage; }
+        if (Guards.CheckMemory(state, Consumer.Weight, QueueLimits.ConsumerReserve) is { } full) { return full; }
         long id = state.NextId();
         state.Sessions.Add(new Consumer
         {
@@ -177,4 +203,7 @@ public static class SessionOperations
 
         return default;
     }
+
+    private static int ReadLeaseLength(ref ByteReader from) =>
+        Math.Max(from.Remaining > 0 ? from.VarInt32() : 0, QueueLimits.LeaseMilliseconds);
 }

@@ -38,6 +38,7 @@ internal static class DumpedRows
     private static bool NeedsFifthRelease(RowKind kind, ReadOnlySpan<byte> value) => kind switch
     {
         RowKind.Head => Rows.Decode(value, Head.Read).DateLead is not null,
+        RowKind.Lease => Rows.Decode(value, Lease.Read).IsSuspended,
         RowKind.Counts => Rows.Decode(value, QueueCounts.Read).Traffic is not null,
         RowKind.Ready or RowKind.Blocked or RowKind.Taken or RowKind.Delayed =>
             Rows.Decode(value, Entry.Read).NeedsFifthRelease,

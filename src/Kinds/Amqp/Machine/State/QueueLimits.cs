@@ -18,7 +18,7 @@ public static class QueueLimits
     /// <summary>How many routing keys the headers <c>CC</c> and <c>BCC</c> can add.</summary>
     public const int RoutingKeys = 1000;
 
-    /// <summary>How many copies one command makes before it leaves the rest of a batch for later.</summary>
+    /// <summary>How many copies a transaction can make, and below feature level 26 any other command.</summary>
     public const int CopiesPerCommand = 100_000;
 
     /// <summary>The longest TTL, delay or timeout, in milliseconds: ten years.</summary>
@@ -27,12 +27,18 @@ public static class QueueLimits
     /// <summary>The memory for virtual hosts, exchanges, queues, bindings and consumers, by a fixed estimate.</summary>
     public const long TopologyBytes = 128 * 1024 * 1024;
 
+    /// <summary>By how much consumers may exceed that, so that leaked queues do not keep workers out.</summary>
+    public const long ConsumerReserve = 32 * 1024 * 1024;
+
+    /// <summary>The same for exclusive queues and their bindings. Auto-delete queues can leak, and get half.</summary>
+    public const long TemporaryReserve = 16 * 1024 * 1024;
+
     /// <summary>How many messages a channel can have that its door has not reported as sent.</summary>
     public const int UnsentMessages = 1000;
 
     /// <summary>How many bytes of such messages stop further deliveries to a channel.</summary>
     public const int UnsentBytes = 4 * 1024 * 1024;
 
-    /// <summary>How long a lease lasts after its renewal, in milliseconds of the shard's clock.</summary>
+    /// <summary>The minimum length of a lease, in milliseconds of the shard's clock.</summary>
     public const int LeaseMilliseconds = 10_000;
 }

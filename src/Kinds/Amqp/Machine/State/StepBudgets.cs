@@ -33,7 +33,7 @@ public sealed record StepBudgets
     internal int MessagesPerTurn { get; init; } = 64;
 
     /// <summary>The copies after which a command leaves the rest of its batch for later.</summary>
-    internal int CopiesPerCommand { get; init; } = QueueLimits.CopiesPerCommand;
+    internal int CopiesPerCommand { get; init; } = 5000;
 
     /// <summary>Returns budgets that end after about so many rows, and so many assignments or copies.</summary>
     public static StepBudgets Of(int rows, int messages) => new()

@@ -12,12 +12,14 @@ internal sealed class RowAudit(SimCluster cluster, IReadView view)
     private readonly List<Consumer> _consumers = [.. QueueQueries.Consumers(view)];
     private readonly long _due = Rows.Find(view, Rows.Key(RowKind.Head), Head.Read)?.Due ?? 0;
 
-    /// <summary>Names a message that a client holds or a timer awaits; null if there is none.</summary>
+    /// <summary>Names a message that a client holds or a timer awaits, or a suspended lease; otherwise null.</summary>
     /// <remarks>The messages of a FIFO queue expire only after days.</remarks>
     public static string? FindUnsettled(IReadView view) => QueueQueries.AllEntries(view)
         .Where(static row => row.Place is EntryPlace.Taken or EntryPlace.Delayed
             || row.Entry is { Expiry: not 0, Group: null })
-        .Select(static row => $"a message is still {row.Place}: {row.Entry}").FirstOrDefault();
+        .Select(static row => $"a message is still {row.Place}: {row.Entry}")
+        .Concat(Rows.Scan(view, Rows.Key(RowKind.Lease), Lease.Read).Where(static lease => lease.IsSuspended)
+            .Select(static lease => $"the lease {lease.Id} is still suspended")).FirstOrDefault();
 
     /// <summary>Names a sort of row that must go by itself once all clients have gone; null if there is none.</summary>
     public static string? FindTemporary(IReadView view) =>
@@ -135,8 +137,12 @@ internal sealed class RowAudit(SimCluster cluster, IReadView view)
                 Room(consumer.Prefetch, held.Count(entry => entry.Consumer == consumer.Number)),
                 Room(channel.Prefetch, held.Length));
             Demand(room >= 0, $"the consumer {consumer.Id} of {queue.Name} exceeds its prefetch limit");
+            Lease lease = QueueQueries.Lease(view, channel.Lease)!;
             Demand(
-                counts.Ready == 0 || isBehind || room == 0 || channel.IsWindowFull || !isEligible,
+                !lease.IsSuspended || held.All(entry => entry.Delivery < lease.Suspension),
+                $"the consumer {consumer.Id} of {queue.Name} got a message while its lease was suspended");
+            Demand(
+                counts.Ready == 0 || isBehind || room == 0 || channel.IsWindowFull || lease.IsSuspended || !isEligible,
                 $"{queue.Name} has ready messages while the consumer {consumer.Id} has room");
             isEligible = !queue.Settings().HasSingleConsumer;
         }

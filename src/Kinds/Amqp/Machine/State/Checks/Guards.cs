@@ -44,8 +44,19 @@ internal static class Guards
     public static OpResult? CheckSpace(QueueState state, long weight) =>
         state.IsShort ? new OpResult(Outcome.NoSpace) : CheckMemory(state, weight);
 
-    public static OpResult? CheckMemory(QueueState state, long weight) =>
-        weight <= 0 || state.Topology.Weight + weight <= QueueLimits.TopologyBytes ? null : new OpResult(
+    /// <summary>Checks the room for an exchange, or for a queue with these traits or its binding.</summary>
+    /// <remarks>A worker declares them before it consumes, so only the limit of the topology applies.</remarks>
+    public static OpResult? CheckDeclare(QueueState state, long weight, Traits queue = Traits.None) =>
+        !state.IsFifthRelease ? CheckSpace(state, weight) : CheckMemory(
+            state, weight,
+            queue.HasFlag(Traits.Exclusive) ? QueueLimits.TemporaryReserve
+            : queue.HasFlag(Traits.AutoDelete) ? QueueLimits.TemporaryReserve / 2
+            : 0);
+
+    public static OpResult? CheckMemory(QueueState state, long weight, long reserve = 0) => weight <= 0
+        || state.Topology.Weight + weight <= QueueLimits.TopologyBytes + (state.IsFifthRelease ? reserve : 0)
+        ? null
+        : new OpResult(
             ReplyCode.PreconditionFailed,
             "the keyspace has reached its limit of queues, exchanges, bindings and consumers; delete some, or use a "
             + "second keyspace");

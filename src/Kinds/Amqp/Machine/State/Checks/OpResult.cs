@@ -39,7 +39,7 @@ public enum Outcome : byte
     /// <summary>
     /// A connection of another member has exclusive use. The numbers are that member's lease and its deadline. If the
     /// lease ends, send the operation again. If it is renewed, the operation has failed with the code and the text.
-    /// The channel's later operations are skipped.
+    /// The channel's later operations are skipped. The deadline of a suspended lease is given as 0.
     /// </summary>
     Contested = 8,
 }

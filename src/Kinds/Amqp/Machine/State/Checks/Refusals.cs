@@ -36,10 +36,11 @@ internal static class Refusals
     /// <summary>Lets the door wait if the holder is on another member, which may have failed.</summary>
     public static OpResult Contest(QueueState state, long holder, OpResult failure) =>
         state.Connection is { } own && state.Sessions.Connection(holder) is { } other && other.Lease != own.Lease
+        && state.Sessions.Lease(other.Lease) is { } lease
             ? failure with
             {
                 Outcome = Outcome.Contested,
-                Numbers = [other.Lease, state.Sessions.Lease(other.Lease)!.Deadline],
+                Numbers = [lease.Id, lease.IsSuspended ? 0 : lease.Deadline],
             }
             : failure;
 

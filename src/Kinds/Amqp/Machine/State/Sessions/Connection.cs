@@ -18,10 +18,19 @@ public sealed class Lease : CachedRow
     /// <summary>How many of its connections the machine has ended by itself. A door then looks for them.</summary>
     public long Evictions { get; internal set; }
 
+    /// <summary>The number that a renewal must name to end the lease's suspension; 0 if there is none.</summary>
+    public long Suspension { get; internal set; }
+
+    /// <summary>True while its consumers get no message, because its member may have failed.</summary>
+    public bool IsSuspended => Suspension != 0;
+
     /// <summary>Tells the runs of the member apart.</summary>
     internal ulong Token { get; init; }
 
     internal int Connections { get; set; }
+
+    /// <summary>True within the step that ends it, if its member has failed.</summary>
+    internal bool IsLost { get; set; }
 
     internal override byte[] Key => Rows.Key(RowKind.Lease, Id);
 
@@ -32,6 +41,7 @@ public sealed class Lease : CachedRow
         Evictions = from.VarInt(),
         Member = from.U64(),
         Token = from.U64(),
+        Suspension = from.Remaining > 0 ? from.VarInt() : 0,
     };
 
     internal override void Write(ByteWriter to)
@@ -39,6 +49,7 @@ public sealed class Lease : CachedRow
         to.Numbers(Id, Deadline, Evictions);
         to.U64(Member);
         to.U64(Token);
+        if (IsSuspended) { to.VarInt(Suspension); }
     }
 }
 

@@ -16,8 +16,8 @@ public sealed class Consumer : CachedRow
     /// <summary>The door's number of the consumer, which the channel never uses again. It is not 0.</summary>
     public long Number { get; internal init; }
 
-    /// <summary>Its id, which gives the order in which consumers began.</summary>
-    public long Id { get; internal init; }
+    /// <summary>Its id, which gives the order in which consumers become active.</summary>
+    public long Id { get; internal set; }
 
     /// <summary>The queue's id.</summary>
     public long Queue { get; internal init; }
@@ -52,10 +52,12 @@ public sealed class Consumer : CachedRow
 
     internal ChannelState Owner { get; set; } = null!;
 
+    internal Lease Lease { get; set; } = null!;
+
     internal LiveQueue Source { get; set; } = null!;
 
     /// <summary>How many messages it can take now, if they are small.</summary>
-    internal long Room => Owner.IsWindowFull ? 0 : Math.Min(
+    internal long Room => Owner.IsWindowFull || Lease.IsSuspended ? 0 : Math.Min(
         QueueLimits.UnsentMessages - Owner.Unsent,
         IsAutoAck
             ? long.MaxValue

@@ -33,7 +33,7 @@ internal sealed class SessionBook
         Connection(connection)?.Channels.GetValueOrDefault(number);
 
     /// <summary>Adds a connection for the command's caller. A lease of an earlier run of the member ends.</summary>
-    public Connection Open(ulong member, ulong token, string description)
+    public Connection Open(ulong member, ulong token, string description, int leaseLength)
     {
         if (_leases.Find(one => one.Member == member && one.Token != token) is { } earlier) { End(earlier); }
         if (_leases.Find(one => one.Member == member) is not { } lease)
@@ -41,7 +41,7 @@ internal sealed class SessionBook
             _leases.Add(lease = new() { Id = _state.NextId(), Member = member, Token = token });
         }
 
-        Renew(lease);
+        Renew(lease, leaseLength);
         var connection = new Connection
         {
             Id = _state.NextId(),
@@ -55,7 +55,34 @@ internal sealed class SessionBook
         return connection;
     }
 
-    public void Renew(Lease lease) => _state.Change(lease).Deadline = _state.Clock + QueueLimits.LeaseMilliseconds;
+    public void Renew(Lease lease, int length) => _state.Change(lease).Deadline = _state.Clock + length;
+
+    /// <summary>Stops the deliveries to other members. No renewal that is already under way can resume them.</summary>
+    public void SuspendAllBut(List<ulong> reachable)
+    {
+        foreach (Lease lease in _leases.FindAll(one => !reachable.Contains(one.Member)))
+        {
+            _state.Change(lease).Suspension = _state.NextId();
+        }
+
+        List<Connection> lost = Sorted(one => Lease(one.Lease)!.IsSuspended);
+        foreach (Consumer consumer in ConsumersOf(lost.SelectMany(static one => one.Channels.Values)))
+        {
+            if (consumer.Source.Settings.HasSingleConsumer) { StandBack(consumer); }
+        }
+    }
+
+    public void Resume(Lease lease)
+    {
+        _state.Change(lease).Suspension = 0;
+        foreach (Connection connection in Sorted(one => one.Lease == lease.Id))
+        {
+            foreach (ChannelState channel in connection.Channels.Values.OrderBy(static one => one.Number))
+            {
+                _state.Dispatcher.Wake(channel);
+            }
+        }
+    }
 
     public void ExtendLeases(long milliseconds)
     {
@@ -166,8 +193,9 @@ internal sealed class SessionBook
         consumer.Remove(_state.Store);
         _state.Topology.Weight -= Consumer.Weight;
         _state.Change(queue.Counts).Consumers--;
+        bool survives = consumer.Lease.IsLost && queue.Definition.Traits.HasFlag(Traits.Durable);
         if (queue.Consumers.Count > 0) { _state.Dispatcher.Mark(queue); }
-        else if (queue.Definition.Traits.HasFlag(Traits.AutoDelete)) { _state.Topology.Delete(queue); }
+        else if (queue.Definition.Traits.HasFlag(Traits.AutoDelete) && !survives) { _state.Topology.Delete(queue); }
         else { _state.Topology.Use(queue); }
     }
 
@@ -185,7 +213,23 @@ internal sealed class SessionBook
     private List<Connection> Sorted(Func<Connection, bool> which) =>
         [.. _connections.Values.OrderBy(static one => one.Id).Where(which)];
 
-    private void End(Lease lease) => Evict(connection => connection.Lease == lease.Id);
+    // A successor must not pass the messages that the active consumer holds, so it then waits for the lease to end.
+    private void StandBack(Consumer consumer)
+    {
+        List<Consumer> line = consumer.Source.Consumers;
+        long held = consumer.IsAutoAck ? consumer.Owner.Unsent : consumer.Unacknowledged;
+        if (held > 0 || line.TrueForAll(static one => one.Lease.IsSuspended)) { return; }
+        line.Remove(consumer);
+        line.Add(consumer);
+        _state.Change(consumer).Id = _state.NextId();
+        _state.Dispatcher.Mark(consumer.Source);
+    }
+
+    private void End(Lease lease)
+    {
+        lease.IsLost = _state.IsFifthRelease;
+        Evict(connection => connection.Lease == lease.Id);
+    }
 
     private void Link(Connection connection)
     {
@@ -197,6 +241,7 @@ internal sealed class SessionBook
     {
         consumer.Owner = Channel(consumer.Connection, consumer.Channel) ?? throw Rows.Malformed();
         consumer.Source = _state.Topology.Queue(consumer.Queue) ?? throw Rows.Malformed();
+        consumer.Lease = Lease(consumer.Owner.Lease) ?? throw Rows.Malformed();
         consumer.Owner.Consumers.Add(consumer.Number, consumer);
         consumer.Source.Consumers.Add(consumer);
         consumer.Source.Candidates.Add(consumer);

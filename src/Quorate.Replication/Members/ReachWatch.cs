@@ -1,0 +1,62 @@
+using Quorate.Core;
+using Quorate.Raft;
+
+namespace Quorate.Replication;
+
+/// <summary>
+/// Proposes the machine's <see cref="IStateMachine.ReachNotice"/> when this replica begins to lead, and whenever it
+/// stops hearing a member. A member that was left out tells the machine itself that it is back.
+/// </summary>
+internal sealed class ReachWatch(ShardLoop loop, Replica replica)
+{
+    private (Term Term, long Tick, object? Heard) _checked;
+    private ReplicaId _lastLeader;
+    private long _lastLedAt;
+    private long _leadsSince;
+    private NodeId[] _reachable = [];
+    private NodeId[]? _unreported;
+
+    /// <summary>Runs before the leader fills its next entry.</summary>
+    public void Check()
+    {
+        if (replica.Role != Role.Leader || replica.IsHalted || loop.Level < FeatureLevel.FifthRelease)
+        {
+            if (!replica.Leader.IsNone) { (_lastLeader, _lastLedAt) = (replica.Leader, loop.Now); }
+            return;
+        }
+
+        (Term, long, object?) now = (replica.Term, loop.Now, loop.Hearing.Heard);
+        if (now == _checked) { return; }
+        bool isNewTerm = replica.Term != _checked.Term;
+        (_checked, _leadsSince) = (now, isNewTerm ? loop.Now : _leadsSince);
+        NodeId[] reachable =
+            [.. replica.Members.Places.Where(place => Hears(place.Key)).Select(static place => place.Value)];
+        if (isNewTerm) { _unreported = Array.FindAll(reachable, member => !MayHaveRestarted(member)); }
+        else if (!Array.TrueForAll(_reachable, member => reachable.Contains(member))) { Report(reachable); }
+        (_reachable, _lastLeader, _lastLedAt) = (reachable, replica.Id, loop.Now);
+        if (_unreported is not { } members) { return; }
+        _unreported = null;
+        replica.Propose(new HostRequest(Completed)
+        {
+            Shard = replica.Shard,
+            Command = replica.Machine.ReachNotice(members),
+            GoesFirst = true,
+        });
+
+        void Completed(RequestOutcome outcome)
+        {
+            if (outcome == RequestOutcome.TooBusy) { Report(members); }
+        }
+    }
+
+    private void Report(NodeId[] reachable) => _unreported = [.. reachable.Intersect(_unreported ?? reachable)];
+
+    // Followers send each other nothing, so a new leader can at first judge only their nodes.
+    private bool Hears(ReplicaId other) => other == replica.Id || (replica.Peers.HearsNodeOf(other)
+        && (replica.Peers.Hears(other)
+            || (other != _lastLeader && loop.Now - _leadsSince <= loop.Config.Raft.ElectionTicks)));
+
+    // No leader may have seen it. A follower believes in a dead leader for up to two election timeouts.
+    private bool MayHaveRestarted(NodeId member) =>
+        _lastLeader.IsNone || loop.Hearing.IsBackSince(member, _lastLedAt - (2 * loop.Config.Raft.ElectionTicks));
+}

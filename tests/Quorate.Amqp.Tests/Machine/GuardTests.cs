@@ -1,0 +1,46 @@
+using Quorate.Amqp.Machine;
+using Quorate.StateMachines.Common;
+using Xunit;
+using static Quorate.Amqp.Tests.TestQueues;
+
+namespace Quorate.Amqp.Tests;
+
+/// <summary>The limits of a keyspace let its backlog be drained.</summary>
+public sealed class GuardTests
+{
+    private readonly TestQueues _queues = new();
+
+    [Fact]
+    public void A_worker_starts_at_the_limit_of_the_topology()
+    {
+        _queues.Declare("q");
+        _queues.Send("q", "job");
+        int key = 0;
+        for (int size = 1 << 20; size > 0; size /= 4)
+        {
+            FieldTable arguments = Table(("a", new string('x', size)));
+            while (_queues.Run(batch => batch.Bind("amq.direct", "q", $"{key}", arguments)).Text.Length == 0) { key++; }
+        }
+
+        TestClient worker = _queues.Connect();
+        Assert.Contains("reached its limit", worker.Run(static batch => batch.DeclareQueue("r", Traits.Durable)).Text);
+        worker.Run(static batch =>
+        {
+            batch.DeclareQueue("events", Traits.AutoDelete);
+            batch.DeclareQueue("replies", Traits.Exclusive);
+            batch.Bind("amq.fanout", "events", "");
+            batch.Consume(1, "tag", "q");
+        });
+        Assert.Equal("job", worker.Bodies);
+    }
+
+    [Fact]
+    public void A_redrive_needs_no_quota()
+    {
+        var batch = new BatchWriter("/", KvCaller.Nobody);
+        batch.Redrive("dead");
+        Assert.False(_queues.Machine.NeedsQuota(batch.Finish().Span));
+        Publish(batch, "", "q", "m");
+        Assert.True(_queues.Machine.NeedsQuota(batch.Finish().Span));
+    }
+}
