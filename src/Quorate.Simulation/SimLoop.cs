@@ -35,6 +35,9 @@ internal sealed class SimLoop(SimCluster cluster, SimNode node, int index, Prng?
     public long Microseconds =>
         _commandMicros + (random is null ? 0 : _microseconds += random.Between(0, _maxStepMicros));
 
+    /// <inheritdoc/>
+    public long Milliseconds => node.Clock.SteadyMillis;
+
     /// <summary>True while its last turn, or a stall, still takes simulated time.</summary>
     public bool IsBusy => cluster.Now < _busyUntil;
 

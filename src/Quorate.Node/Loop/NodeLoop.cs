@@ -67,6 +67,8 @@ internal sealed class NodeLoop : INodeHost
 
     long INodeHost.Microseconds => Stopwatch.GetElapsedTime(0).Ticks / TimeSpan.TicksPerMicrosecond;
 
+    long INodeHost.Milliseconds => Libc.MillisecondsSinceStart();
+
     long INodeHost.SkippedMilliseconds => _loops.SkippedMilliseconds;
 
     private bool MayPostpone => _jobTicks == 0 && _loop.IsDormant;

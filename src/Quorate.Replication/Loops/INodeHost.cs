@@ -13,6 +13,9 @@ public interface INodeHost
     /// </summary>
     long Microseconds => 0;
 
+    /// <summary>The clock that ticks carry. Unlike the ticks, it runs on while the machine is suspended.</summary>
+    long Milliseconds => 0;
+
     /// <summary>The time that a test has skipped since the node started.</summary>
     long SkippedMilliseconds => 0;
 

@@ -77,6 +77,9 @@ public sealed partial class ShardLoop
     /// <summary>The node's monotonic clock as of the last tick.</summary>
     internal long Milliseconds { get; private set; }
 
+    /// <summary>The same clock at the start of this turn.</summary>
+    internal long TurnMilliseconds { get; private set; }
+
     /// <summary>Its replicas, including tombstones, ordered by shard.</summary>
     internal IEnumerable<Replica> Replicas => _member.Replicas.Where(replica => replica.Loop == this);
 
@@ -119,6 +122,7 @@ public sealed partial class ShardLoop
     public void BeginTurn()
     {
         _isInTurn = true;
+        TurnMilliseconds = Host.Milliseconds;
         Adopt(_member.View);
     }
 

@@ -128,7 +128,7 @@ internal sealed class LeaderQueue(
     /// <summary>Appends as many entries to the log as Raft, the throttle and the keyspace's window allow.</summary>
     public void Propose()
     {
-        if (loop.AwaitsTime) { return; }
+        if (loop.AwaitsTime || clock.AwaitsTick) { return; }
         long share = loop.Windows.ShareOf(replica, Bytes + raft.UncommittedBytes);
         bool hasRoom = raft.UncommittedBytes < share;
 

@@ -51,6 +51,10 @@ internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
         : Missed - _lastProposal.Missed is > MinPause and long pause ? pause
         : 0;
 
+    /// <summary>True if a suspension has left no tick due. An entry would then precede the outage's mark.</summary>
+    public bool AwaitsTick => machine.CountsOutages
+        && replica.Loop.TurnMilliseconds - replica.Loop.Milliseconds > MinPause + TickMilliseconds;
+
     private int TickMilliseconds => replica.Config.TickMilliseconds;
 
     // It grows by the monotonic time in which the loop gets no ticks.
