@@ -26,7 +26,8 @@ public sealed class QueueBacklogTests
     public async Task Consumers_drain_a_backlog_within_the_memory(int messageBytes, ushort prefetch)
     {
         int port = ServerProcess.FreePorts(1)[0];
-        using var cluster = new ClusterProcesses(1, $"--amqp-listen=amqp://127.0.0.1:{port}");
+        string directory = Directory.CreateTempSubdirectory("quorate-backlog-").FullName;
+        using var cluster = new ClusterProcesses(1, "start", directory, "--amqp-listen", $"127.0.0.1:{port}");
         ServerProcess server = cluster.Servers[0];
         server.Launch = static start => LimitedServer.Limited(start, MemoryBytes / 4 * 3); // As in a container.
         cluster.StartAll();
