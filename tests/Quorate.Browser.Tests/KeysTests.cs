@@ -102,6 +102,10 @@ public sealed class KeysTests(Site site)
         await Expect(page.Locator(".key")).ToContainTextAsync("4.1 KB of 5 KB");
         await ClickAsync(page, "Edit value");
         await Expect(Field(page, "Value")).ToHaveValueAsync(value);
+        await page.GetByLabel("Key prefix").FillAsync("none");
+        await Expect(page.Locator("tbody a[aria-expanded]")).ToHaveCountAsync(0);
+        await page.GetByLabel("Key prefix").FillAsync("long*");
+        await Expect(page.Locator("tbody a[aria-expanded]")).ToHaveTextAsync("long");
     });
 
     private static ILocator Field(IPage page, string label) =>

@@ -53,13 +53,14 @@ internal sealed class ConnectionBudget
     /// <summary>Counts a new connection.</summary>
     /// <param name="port">Its port.</param>
     /// <param name="isLocal">True if the client has a loopback address.</param>
+    /// <param name="raisedLimit">Replaces the limit for one port, if it is higher.</param>
     /// <returns>What to call when the connection has ended; null if there is no room for it.</returns>
-    public Action? TryEnter(DoorPort port, bool isLocal)
+    public Action? TryEnter(DoorPort port, bool isLocal, int raisedLimit = 0)
     {
         (Account reserve, Account pooled) = _ports[port];
         lock (_gate)
         {
-            bool hasRoom = port.Connections < _maxPerPort;
+            bool hasRoom = port.Connections < Math.Max(_maxPerPort, raisedLimit);
             Account? account = hasRoom && reserve.Held < reserve.Limit ? reserve
                 : hasRoom && pooled.Held < PoolFactor * _free ? pooled
                 : isLocal && port.IsDefault && _operator.Held < _operator.Limit ? _operator

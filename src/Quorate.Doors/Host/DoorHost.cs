@@ -275,7 +275,7 @@ public sealed class DoorHost : IAsyncDisposable
         ConnectionContext connection, IFrontDoor door, DoorPort port, ConnectionBudget budget, ConnectionDelegate next)
     {
         bool isLocal = connection.RemoteEndPoint is IPEndPoint { Address: var from } && IPAddress.IsLoopback(from);
-        if (budget.TryEnter(port, isLocal) is not { } leave)
+        if (budget.TryEnter(port, isLocal, door.RaisedConnectionLimit(port)) is not { } leave)
         {
             await ServeAsync(() => RefuseAsync(connection, door, port, budget.Total)).ConfigureAwait(false);
             return;
@@ -302,10 +302,11 @@ public sealed class DoorHost : IAsyncDisposable
     {
         if (_limiter.MayWrite("connections-full", out long suppressed))
         {
+            int limit = Math.Max(Options.MaxConnections, door.RaisedConnectionLimit(port));
             _log.Write(
                 LogSeverity.Warning, "connections-full", new("port", port.Url), new("connections", port.Connections), new("suppressed", suppressed),
-                new("reason", port.Connections >= Options.MaxConnections
-                    ? $"the limit is {Options.MaxConnections} connections per port"
+                new("reason", port.Connections >= limit
+                    ? $"the limit is {limit} connections per port"
                     : $"the port has used its share of the member's {total} connections; raise the open file limit "
                         + "(ulimit -n), of which they may use half, or the memory limit, of which each needs 32 KiB"));
         }

@@ -23,6 +23,9 @@ public interface IFrontDoor : IAsyncDisposable
     /// <summary>True if its HTTP/1.1 requests can take long. A shutdown then waits longer for them.</summary>
     bool HasTransfers => false;
 
+    /// <summary>Returns the connections that a setting of a port's keyspace allows beyond the default, or 0.</summary>
+    int RaisedConnectionLimit(DoorPort port) => 0;
+
     /// <summary>Begins what it does by itself. Called once, when all ports are listened on; connections may have come before.</summary>
     void Start()
     {

@@ -27,6 +27,9 @@ internal sealed class ShardClient(INodeClient node, string door)
     /// <summary>Recognizes commands that change nothing, and so may be sent again. Default: there are none.</summary>
     public Func<ReadOnlyMemory<byte>, bool>? IsRepeatable { get; init; }
 
+    /// <summary>Follows the commands that <c>ProposeAsync</c> gives to a local shard other than the first.</summary>
+    public ICommandFollowUp? FollowUp { get; set; }
+
     /// <summary>
     /// Creates a client for work that runs on any member, and that repeats refused commands itself. It forwards even to
     /// the first shard of a keyspace. It does not wait for a split, and its commands do not follow a shard that leaves.
@@ -191,9 +194,16 @@ internal sealed class ShardClient(INodeClient node, string door)
         {
             if (!IsAway(shard))
             {
+                ulong position = FollowUp?.PositionOf(shard) ?? 0;
                 ProposeResult result = buffers is null
                     ? await ProposeHereAsync(shard, command, caller, stop).ConfigureAwait(false)
                     : await ProposeHereAsync(shard, buffers, caller, stop).ConfigureAwait(false);
+                if (result.Outcome == RequestOutcome.Done && FollowUp is { } work
+                    && !await work.TryCompleteAsync(shard, position).ConfigureAwait(false))
+                {
+                    return new(RequestOutcome.Unknown, default);
+                }
+
                 if (result.Outcome != RequestOutcome.NoShard || _isForAnyMember || !IsAway(shard)) { return result; }
             }
 

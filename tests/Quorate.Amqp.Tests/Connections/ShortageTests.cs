@@ -51,6 +51,28 @@ public sealed class ShortageTests : IDisposable
         Assert.Empty(QueueQueries.Connections(_door.Queues.Store));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_client_that_has_closed_behind_a_limit_takes_no_message(bool isConsumer)
+    {
+        using var closed = new CancellationTokenSource();
+        var client = WireClient.Open(_door, closed: closed.Token);
+        if (isConsumer) { client.Consume("q", isAutoAck: true).Expect(Method.BasicConsumeOk); }
+        _door.Keyspaces = _door.Keyspaces.WithLimits(
+            _door.Keyspaces.Limits.SetItem("amqp", new(0, 1, 0, KeyspaceLimits.DefaultWeight)));
+        _door.Keyspace.Throttle.Count(requests: 3);
+        client.Declare("q").Declare("q").Send(Method.BasicGet, static to => to.U16(0).Short("q").U8(1)).Flush();
+
+        // A socket still takes bytes after its client has closed.
+        closed.Cancel();
+        _door.Change(static queues => queues.Send("q", "job"));
+        _door.Run(10_000);
+        client.HangUp();
+        _door.Run(2000);
+        Assert.Equal(1, _door.Queues.Counts("q").Ready);
+    }
+
     [Fact]
     public void A_consumer_that_does_not_read_takes_only_its_window()
     {

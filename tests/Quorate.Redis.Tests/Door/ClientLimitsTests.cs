@@ -20,7 +20,9 @@ public sealed class ClientLimitsTests
     public async Task A_client_above_maxclients_is_refused_until_another_leaves()
     {
         RespClient admin = _cluster.Connect(0);
-        Assert.Contains("between 1 and 10000", await admin.Do("CONFIG SET maxclients 0"));
+        Assert.Contains("between 1 and 2147483647", await admin.Do("CONFIG SET maxclients 0"));
+        Assert.Equal("+OK", await admin.Do("CONFIG SET maxclients 20000"));
+        Assert.Equal(20000, Door.Clients.MaxClients);
         Assert.Equal("+OK", await admin.Do("CONFIG SET maxclients 1"));
         Client first = await ConnectAsync("PING");
         Assert.Equal("+PONG", await first.ReadAsync());

@@ -107,8 +107,9 @@ public sealed class ClusterWidePubSubTests
     }
 
     [Fact]
-    public async Task A_member_without_the_shard_gets_its_messages_from_one_holder()
+    public async Task During_an_upgrade_one_holder_sends_the_messages_of_a_shard_and_its_loss_disconnects()
     {
+        _cluster.Level = FeatureLevel.FifthRelease - 1;
         _cluster.Members[2].LacksSecondShard = true;
         RespClient subscriber = _cluster.Connect(2);
         await subscriber.Do("SSUBSCRIBE a");
@@ -119,6 +120,10 @@ public sealed class ClusterWidePubSubTests
 
         _cluster.Members[0].IsDead = true;
         _cluster.Pass(seconds: 1);
+        _cluster.Members[2].Door.Deliver();
+        Assert.True(subscriber.IsCut);
+        subscriber = _cluster.Connect(2);
+        await subscriber.Do("SSUBSCRIBE a");
         _cluster.Members[1].Listeners.Of(second).Published("a"u8, "3"u8, isSharded: true);
         Assert.Equal("*3 $8 smessage $1 a $1 3", await subscriber.DoTogether());
     }

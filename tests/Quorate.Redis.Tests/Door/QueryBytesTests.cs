@@ -77,6 +77,7 @@ public sealed class QueryBytesTests
     {
         var calls = new ConcurrentQueue<(ShardRequest Request, ProposeResult Answer)>();
         var cluster = new DoorCluster { Answered = (request, answer) => calls.Enqueue((request, answer)) };
+        cluster.Level = 25;
         (cluster.Members[0].LacksSecondShard, cluster.Members[2].IsDead) = (true, true);
         RedisKeyspace door = cluster.Members[0].Door;
         cluster.Connect(1);
@@ -104,6 +105,23 @@ public sealed class QueryBytesTests
                 "once 44030E020161", "Done 0E",
             ],
             sent);
+    }
+
+    [Fact]
+    public async Task Queries_for_messages_and_changes_keep_their_bytes()
+    {
+        var calls = new List<(ShardRequest, ProposeResult)>();
+        var cluster = new DoorCluster { Answered = (request, answer) => calls.Add((request, answer)) };
+        await cluster.Connect(1).Do("SPUBLISH a x");
+        cluster.Members[0].LacksSecondShard = true;
+        await cluster.Connect(0).Do("CLIENT TRACKING on BCAST");
+        await cluster.Members[0].Door.Messages.TryCompleteAsync(new(3), position: 0);
+        Assert.Equal(
+            [
+                "once 4601000000000000000103", "Done 00",
+                "repeatable 200000", "Done 0700000100000000010B2E010300000501016101788040",
+            ],
+            calls.SelectMany(Describe));
     }
 
     [Theory]

@@ -110,7 +110,12 @@ public sealed class SettingsDocumentTests
             await client.Do("SLOWLOG GET 1"));
     }
 
-    private static RespClient Connect() => new(new(new FakeNode(RedisKind.Machine), new(), "cache", RedisKind.Machine.Id));
+    private static RespClient Connect()
+    {
+        var listeners = new ShardListeners();
+        var node = new FakeNode(RedisKind.WithListeners(_ => listeners.Of(FakeNode.Shard)));
+        return new(new(node, listeners, "cache", RedisKind.Machine.Id));
+    }
 
     // Otherwise a command that happens to be slow would pass for the effect of a setting.
     private static async Task<RespClient> ConnectWithoutSlowLogAsync()
@@ -141,7 +146,7 @@ public sealed class SettingsDocumentTests
     private static async Task<bool> PublishesEventsAsync(RespClient client)
     {
         await client.Do("SUBSCRIBE __keyevent@0__:del");
-        client.Session.Keyspace.Changed(0, "a"u8, EventKind.Generic, "del"u8);
+        await new RespClient(client.Session.Keyspace).DoTogether("SET a 1", "DEL a");
         return await Shows("PING", "message")(client);
     }
 

@@ -21,6 +21,15 @@ public sealed class ConnectionBudgetTests
         Assert.Equal(connections, ConnectionBudget.OfFiles((open, limit)));
 
     [Fact]
+    public void A_setting_of_the_keyspace_raises_the_limit_of_its_port()
+    {
+        var budget = new ConnectionBudget(_others, Total, maxPerPort: 10);
+        Assert.Equal(10, Fill(budget, _others[0]).Count);
+        Assert.NotNull(budget.TryEnter(_others[0], isLocal: false, raisedLimit: 11));
+        Assert.Null(budget.TryEnter(_others[0], isLocal: false, raisedLimit: 11));
+    }
+
+    [Fact]
     public void One_port_gets_nearly_all_and_leaks_everywhere_leave_the_reserves()
     {
         var budget = new ConnectionBudget([_clients, _pages, .. _others], Total, maxPerPort: 10_000);

@@ -81,6 +81,24 @@ public sealed class KindThrottleTests
         await AmqpRemovals.SqsAsync(sqs, "DeleteMessage", receipt);
     }
 
+    [Fact]
+    public async Task An_SQS_client_that_has_closed_behind_a_limit_takes_no_message()
+    {
+        KindSample kind = KindSample.All.OfType<AmqpSample>().Single();
+        await using var cluster = new KindCluster([kind], "a") { IsSteady = true };
+        await cluster.CreateAsync();
+        using KindConnection client = cluster.Connect(kind, "a");
+        await AmqpRemovals.SqsAsync(client, "CreateQueue");
+        await AmqpRemovals.SqsAsync(client, "SendMessage", ",'MessageBody':'job'");
+        byte[] body = [.. """{"QueueUrl":"http://q/000000000000/jobs","VisibilityTimeout":600}"""u8];
+        await WhileInDebtAsync(cluster, KeyspaceThrottles.Of(cluster.NodeOf("a")).For(kind.Name), async () =>
+        {
+            await client.SendLastAsync(RawS3.Request("POST /", body, null, AmqpSample.Target("ReceiveMessage")));
+            return true;
+        });
+        Assert.NotNull((await AmqpRemovals.SqsAsync(client, "ReceiveMessage"))["Messages"]);
+    }
+
     // The large values cross the link in the small steps of a limited keyspace.
     [Fact]
     [Trait("Category", "Long")]

@@ -131,6 +131,10 @@ internal static partial class PlantedBugs
                 + "A_part_that_depends_on_its_reservation_aborts_if_that_was_released_meanwhile",
                 "recovery rarely ends a reservation whose transaction goes on"),
         },
+        new("a-subscriber-outlives-a-snapshot", 0, "RedisMachine.OpenOwn",
+            "if (!_hasSplit) {", "if (_hasSplit) {") { Scenario = "slots" },
+        new("a-reply-overtakes-its-messages", 0, "MessageOrder.TryCompleteAsync",
+            "PositionOf(shard) != position", "PositionOf(shard) < position") { Scenario = "slots" },
         new("nobody-calls-who-waits-for-a-key", 0, "RedisKeyspace.Changed",
             "if (Blocked.HasAny) { Blocked.Wake(database, key, name); }", "") { Scenario = "redis" },
     ];

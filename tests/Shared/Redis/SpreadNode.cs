@@ -39,6 +39,10 @@ internal sealed class SpreadNode : INodeClient
         }
     }
 
+    /// <summary>Limits the keyspace's requests and bytes per second.</summary>
+    public void Limit(int requests = 0, long bytes = 0) => Keyspaces = Keyspaces.WithLimits(
+        Keyspaces.Limits.SetItem("cache", new(0, requests, bytes, KeyspaceLimits.DefaultWeight)));
+
     /// <summary>Deletes the keyspace.</summary>
     public void Delete() => Keyspaces = new(Keyspaces.Next, []);
 

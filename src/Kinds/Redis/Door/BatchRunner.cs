@@ -281,6 +281,12 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
 
             while (!IsElsewhere)
             {
+                if (!_firstWrite.HasValue && session.HasAbandoned(Batch))
+                {
+                    RefuseAll(RedisSession.LeftError, Batch.Count);
+                    return true;
+                }
+
                 if (!_firstWrite.HasValue) { WriteCommand(Batch, isTransaction: false); }
                 ProposeResult result = _firstWrite ?? await ProposeAsync(shard).ConfigureAwait(false);
                 _firstWrite = null;

@@ -9,7 +9,7 @@ namespace Quorate.Redis.Door;
 /// <param name="keyspace">The keyspace.</param>
 internal sealed class ClientLimits(RedisKeyspace keyspace)
 {
-    private volatile int _maxClients = Settings.MaxClientsLimit;
+    private volatile int _maxClients = Settings.DefaultMaxClients;
     private volatile int _timeoutSeconds;
     private int _clients;
 

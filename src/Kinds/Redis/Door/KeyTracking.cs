@@ -42,9 +42,12 @@ internal sealed class TrackingMode
 /// CLIENT TRACKING: clients that keep what they read in a cache of their own are told when it changes. A key is remembered before it is read, so no change is missed; one too many may
 /// be told.
 /// </summary>
-/// <param name="sessions">All clients of the keyspace, by their ids.</param>
-internal sealed class KeyTracking(ConcurrentDictionary<long, RedisSession> sessions)
+/// <param name="keyspace">The keyspace.</param>
+internal sealed class KeyTracking(RedisKeyspace keyspace)
 {
+    private const int BytesPerReader = 320; // For its entries in both tables, and the key's set of readers.
+    private const int MinTrimmedCapacity = 64;
+
     private readonly Lock _gate = new();
     private readonly Dictionary<string, HashSet<RedisSession>> _readers = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, List<RedisSession>> _prefixes = new(StringComparer.Ordinal);
@@ -57,18 +60,50 @@ internal sealed class KeyTracking(ConcurrentDictionary<long, RedisSession> sessi
     /// <summary>True if anybody wants to know.</summary>
     public bool HasAny => _count > 0;
 
+    /// <summary>True if a client tracks prefixes.</summary>
+    public bool HasPrefixes
+    {
+        get { lock (_gate) { return _prefixes.Count > 0; } }
+    }
+
     /// <summary>For INFO: clients, keys that are remembered, for how many readers, prefixes.</summary>
     public (int Clients, int Keys, int Readers, int Prefixes) Counts
     {
         get { lock (_gate) { return (_clients.Count, _readers.Count, _readers.Values.Sum(static readers => readers.Count), _prefixes.Count); } }
     }
 
+    private TrackingMemory Memory => field ??= TrackingMemory.Of(keyspace.Memory);
+
     /// <summary>Takes the setting: beyond so many keys some are forgotten, as if they had changed.</summary>
     public void Configure(int most)
     {
         _most = most <= 0 ? int.MaxValue : most;
+        Shrink(bytes: 0);
+    }
+
+    /// <summary>Invalidates keys until this many bytes are released and the number of keys is allowed.</summary>
+    public void Shrink(long bytes)
+    {
         List<(RedisSession, string)> forgotten;
-        lock (_gate) { forgotten = Shrink(); }
+        lock (_gate)
+        {
+            if (bytes == 0 && _readers.Count <= _most) { return; }
+            forgotten = [];
+            foreach ((string key, HashSet<RedisSession> readers) in _readers)
+            {
+                if (bytes <= 0 && _readers.Count <= _most) { break; }
+                _readers.Remove(key);
+                foreach (RedisSession reader in readers)
+                {
+                    TryRelease(reader, key);
+                    forgotten.Add((reader, key));
+                    bytes -= CostOf(key);
+                }
+            }
+
+            Trim();
+        }
+
         foreach ((RedisSession reader, string key) in forgotten) { reader.Tracking.Invalidate([key]); }
     }
 
@@ -102,6 +137,8 @@ internal sealed class KeyTracking(ConcurrentDictionary<long, RedisSession> sessi
             }
 
             foreach (string key in keys) { RemoveReader(session, key); }
+            Memory.Add(this, -keys.Sum(CostOf));
+            Trim();
         }
     }
 
@@ -110,10 +147,10 @@ internal sealed class KeyTracking(ConcurrentDictionary<long, RedisSession> sessi
     {
         lock (_gate)
         {
-            if (!_clients.TryGetValue(session, out HashSet<string>? known)) { return; }
+            if (!_clients.ContainsKey(session)) { return; }
             foreach (string key in keys)
             {
-                if (known.Remove(key)) { RemoveReader(session, key); }
+                if (TryRelease(session, key)) { RemoveReader(session, key); }
             }
         }
     }
@@ -123,15 +160,13 @@ internal sealed class KeyTracking(ConcurrentDictionary<long, RedisSession> sessi
     public bool Remember(RedisSession session, List<string> keys)
     {
         bool isNew = false;
-        List<(RedisSession, string)> forgotten;
         lock (_gate)
         {
             if (!_clients.ContainsKey(session)) { return false; }
             foreach (string key in keys) { isNew |= AddReader(session, key); }
-            forgotten = Shrink();
         }
 
-        foreach ((RedisSession reader, string key) in forgotten) { reader.Tracking.Invalidate([key]); }
+        KeepLimits();
         return isNew;
     }
 
@@ -164,7 +199,9 @@ internal sealed class KeyTracking(ConcurrentDictionary<long, RedisSession> sessi
                     _readers.Clear();
                     foreach ((RedisSession client, HashSet<string> keys) in _clients)
                     {
+                        Memory.Add(this, -keys.Sum(CostOf));
                         keys.Clear();
+                        keys.TrimExcess();
                         told.Add((client, null));
                     }
                 }
@@ -172,11 +209,12 @@ internal sealed class KeyTracking(ConcurrentDictionary<long, RedisSession> sessi
                 else if (_byNumber.GetValueOrDefault(change.Origin) is { Tracking.TracksScripts: true } reader)
                 {
                     AddReader(reader, change.Key);
-                    foreach ((RedisSession other, string key) in Shrink()) { told.Add((other, [key])); }
                 }
 
                 _changes.TryDequeue(out _); // Only now: who finds none may be sure that all is told, or will be before the gate opens.
             }
+
+            Trim();
         }
 
         foreach ((RedisSession session, List<string>? keys) in told) { session.Tracking.Invalidate(keys); }
@@ -184,10 +222,12 @@ internal sealed class KeyTracking(ConcurrentDictionary<long, RedisSession> sessi
         {
             session.Tracking.Invalidate([.. keys]);
         }
+
+        KeepLimits();
     }
 
     /// <summary>The client that gets another's messages; null if he is gone.</summary>
-    public RedisSession? Find(long id) => sessions.GetValueOrDefault(id);
+    public RedisSession? Find(long id) => keyspace.Sessions.GetValueOrDefault(id);
 
     // A reader hears of a key once, until he reads it again; of a prefix all keys come together.
     private void Collect(string key, ulong origin, List<(RedisSession Session, List<string>? Keys)> told, Dictionary<(RedisSession Session, string Prefix), HashSet<string>> broadcast)
@@ -202,7 +242,7 @@ internal sealed class KeyTracking(ConcurrentDictionary<long, RedisSession> sessi
                     continue;
                 }
 
-                _clients[reader].Remove(key);
+                TryRelease(reader, key);
                 told.Add((reader, [key]));
             }
         }
@@ -224,6 +264,7 @@ internal sealed class KeyTracking(ConcurrentDictionary<long, RedisSession> sessi
         if (!_clients[session].Add(key)) { return false; }
         if (!_readers.TryGetValue(key, out HashSet<RedisSession>? readers)) { _readers[key] = readers = []; }
         readers.Add(session);
+        Memory.Add(this, CostOf(key));
         return true;
     }
 
@@ -235,20 +276,26 @@ internal sealed class KeyTracking(ConcurrentDictionary<long, RedisSession> sessi
     private static bool IsOwn(RedisSession session, ulong origin) =>
         session.Tracking.Mode is { IsNoLoop: true } && session.Tracking.Number == origin;
 
-    private List<(RedisSession, string)> Shrink()
-    {
-        var forgotten = new List<(RedisSession, string)>();
-        while (_readers.Count > _most)
-        {
-            (string key, HashSet<RedisSession> readers) = _readers.First();
-            _readers.Remove(key);
-            foreach (RedisSession reader in readers)
-            {
-                _clients[reader].Remove(key);
-                forgotten.Add((reader, key));
-            }
-        }
+    // The table of readers may still hold the string of a reader that has left.
+    private static long CostOf(string key) => BytesPerReader + (4L * key.Length);
 
-        return forgotten;
+    private bool TryRelease(RedisSession reader, string key)
+    {
+        HashSet<string> keys = _clients[reader];
+        if (!keys.Remove(key)) { return false; }
+        if (keys.Capacity > MinTrimmedCapacity + (4L * keys.Count)) { keys.TrimExcess(); }
+        Memory.Add(this, -CostOf(key));
+        return true;
+    }
+
+    private void Trim()
+    {
+        if (_readers.Capacity > MinTrimmedCapacity + (4L * _readers.Count)) { _readers.TrimExcess(); }
+    }
+
+    private void KeepLimits()
+    {
+        Shrink(bytes: 0);
+        Memory.Enforce();
     }
 }

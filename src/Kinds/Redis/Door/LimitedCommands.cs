@@ -30,6 +30,7 @@ internal static class LimitedCommands
             if (turn.MustWait)
             {
                 if (!await TryFinishAsync(session, words).ConfigureAwait(false)) { return; }
+                session.WasDelayed = true;
                 await throttle.WaitAsync(turn, stops).ConfigureAwait(false);
             }
         }

@@ -31,6 +31,7 @@ internal static class RedisConnection
         ReadOnlyMemory<byte> known, CancellationToken stops)
     {
         await keyspace.LookAsync().ConfigureAwait(false);
+        if (isCluster) { keyspace.HasClusterClients = true; }
         using var ends = CancellationTokenSource.CreateLinkedTokenSource(stops);
         using var gone = CancellationTokenSource.CreateLinkedTokenSource(connection.ConnectionClosed, ends.Token);
         IInlineSocket? socket = connection.Features.Get<IInlineSocket>();
@@ -198,6 +199,8 @@ internal static class RedisConnection
             }
 
             session.IdleSince = long.MaxValue;
+            bool isOpen = !session.Gone.IsCancellationRequested;
+            if (isOpen || session.ReceivedAt is null) { session.ReceivedAt = scheduler.CoarseMilliseconds; }
             if (buffer.Length > 0 && session.TryLeave()) { break; }
             (int received, int settled, int commands) = (0, 0, 0);
             bool isLimited = throttle.IsLimited && !session.IsSentinel;

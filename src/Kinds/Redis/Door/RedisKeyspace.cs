@@ -14,6 +14,7 @@ namespace Quorate.Redis.Door;
 internal sealed class RedisKeyspace : KeyspaceHandle
 {
     private const int MostRefreshes = 60;
+    private const int LooksAfterRenewal = 10;
     private const int MaxQueuedMessageBytes = 1024 * 1024; // A larger message is sent at once, which saves a copy.
     private static readonly TimeSpan BetweenRefreshes = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan BetweenLooks = TimeSpan.FromMilliseconds(20);
@@ -29,12 +30,14 @@ internal sealed class RedisKeyspace : KeyspaceHandle
     private readonly Lock _delivery = new();
     private Action? _deliverAside;
     private int _isScheduled;
-    private volatile EventChoice _events = new(EventKind.None, ByKey: false, ByEvent: false);
+    private volatile EventChoice _events = EventChoice.None;
     private long _lastSession;
     private HashSet<ShardId> _away = []; // Groups, when it was looked last.
     private volatile Task<PlacementReport?> _placements = Task.FromResult<PlacementReport?>(null);
     private long _placementsAsked = -1000;
     private volatile bool _hasLooked;
+    private volatile bool _wasMissing;
+    private volatile int _looksAfterRenewal;
 
     /// <param name="node">The node.</param>
     /// <param name="listeners">By which it hears what is applied.</param>
@@ -51,7 +54,10 @@ internal sealed class RedisKeyspace : KeyspaceHandle
         CrossSlotQueue = new CrossSlotQueue(this);
         Blocked = new BlockedClients(Scheduler);
         ConsumerPolls = new ConsumerPolls(Scheduler);
-        Tracking = new KeyTracking(Sessions);
+        Tracking = new KeyTracking(this);
+        Flushes = new ShardFlushes(this);
+        ShardClient.FollowUp = Messages = new MessageOrder(this);
+        (ChangeSenders, RemoteChanges) = (new(this), new(this));
         Evictor = new CacheEvictor(this);
         Access = new AccessGate(this);
         Clients = new ClientLimits(this);
@@ -111,6 +117,21 @@ internal sealed class RedisKeyspace : KeyspaceHandle
     /// <summary>Sends other members what their clients listen to.</summary>
     public MemberFeeds Feeds { get; }
 
+    /// <summary>Sends other members the changed keys of the shards that they lack.</summary>
+    public ChangeSenders ChangeSenders { get; }
+
+    /// <summary>Gets the changed keys of the shards that this member lacks.</summary>
+    public RemoteChanges RemoteChanges { get; }
+
+    /// <summary>Orders the messages of all shards.</summary>
+    public MessageOrder Messages { get; }
+
+    /// <summary>The setting <c>notify-keyspace-events</c>.</summary>
+    public EventChoice Events => _events;
+
+    /// <summary>True once this member has served a client at a cluster port.</summary>
+    public bool HasClusterClients { get; set; }
+
     /// <summary>Returns the advertised address of this member's first port with a scheme, if it has one.</summary>
     public Func<string, (string Host, int Port)?> AddressOf { get; init; } = static _ => null;
 
@@ -125,6 +146,9 @@ internal sealed class RedisKeyspace : KeyspaceHandle
 
     /// <summary>Who keeps what he reads in a cache of his own.</summary>
     public KeyTracking Tracking { get; }
+
+    /// <summary>Reports flushes to <see cref="Tracking"/>.</summary>
+    public ShardFlushes Flushes { get; }
 
     /// <summary>Use of keys, if this is a cache; else null.</summary>
     public KeyUses? Uses { get; private set; }
@@ -163,7 +187,8 @@ internal sealed class RedisKeyspace : KeyspaceHandle
     public TimeSpan SplitPatience { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <inheritdoc cref="IChangeListener.IsListening"/>
-    public bool IsListening => Blocked.HasAny || HasSubscribers || Tracking.HasAny || Uses is not null;
+    public bool IsListening =>
+        Blocked.HasAny || HasSubscribers || Tracking.HasAny || Uses is not null || ChangeSenders.HasAny;
 
     /// <inheritdoc cref="IChangeListener.WantsNewKeys"/>
     public bool WantsNewKeys => (_events.Kinds & EventKind.New) != 0 && HasSubscribers;
@@ -177,7 +202,8 @@ internal sealed class RedisKeyspace : KeyspaceHandle
     /// <summary>Its shards; none if it is not there.</summary>
     public IEnumerable<ShardId> Shards => !TryFind(out ShardId shard, out _) ? [] : Sharded?.Shards ?? [shard];
 
-    private bool HasSubscribers => Channels.HasAny || Feeds.HasSubscribers;
+    /// <summary>True if messages have receivers here, or must be sent to another member.</summary>
+    public bool HasSubscribers => Channels.HasAny || Feeds.HasSubscribers;
 
     /// <summary>True if the requests for a shard go to other members.</summary>
     public bool IsRemote(ShardId shard) => _sharded is not null && ShardClient.IsAway(shard);
@@ -201,6 +227,9 @@ internal sealed class RedisKeyspace : KeyspaceHandle
 
     /// <summary>Says where this member's replica of a shard may have deleted keys.</summary>
     public DeletionTest DeletionsOf(ShardId shard) => _listeners.DeletionsOf(shard);
+
+    /// <inheritdoc cref="ShardListeners.OutboxOf"/>
+    public OutboxHead OutboxOf(ShardId shard) => _listeners.OutboxOf(shard);
 
     /// <summary>Where copies are, as of the last second: every client who asks a wrong node wants to know.</summary>
     public Task<PlacementReport?> PlacementsAsync()
@@ -243,7 +272,12 @@ internal sealed class RedisKeyspace : KeyspaceHandle
                 ? $"ERR the keyspace '{Name}' is not a Redis keyspace; create one with quorate keyspace create NAME "
                     + "--kind redis, and assign it with --keyspace-listen NAME=redis://..."
                 : "";
-        if (keyspace is null) { return false; }
+        if (keyspace is null)
+        {
+            _wasMissing = true;
+            return false;
+        }
+
         if (!ReferenceEquals(_known, keyspace))
         {
             Use(keyspace);
@@ -294,11 +328,18 @@ internal sealed class RedisKeyspace : KeyspaceHandle
 
         if (_sharded is not { } sharded) { return; }
         HashSet<ShardId> away = [.. sharded.Shards.Where(ShardClient.IsAway)];
-        if (away.Count > 0 && Blocked.HasAny) { Blocked.WakeAll(key => away.Contains(sharded.ShardOf(KeySlot.Of(Encoding.Latin1.GetBytes(key))))); }
         bool hasLost = !away.IsSubsetOf(_away);
+
+        // A replica that was opened lately may have come and gone between two looks.
+        _looksAfterRenewal = Math.Max(0, _looksAfterRenewal - 1);
+        if (away.Count > 0 && Blocked.HasAny && (hasLost || _looksAfterRenewal > 0))
+        {
+            Blocked.WakeAll(key => away.Contains(sharded.ShardOf(KeySlot.Of(Encoding.Latin1.GetBytes(key)))));
+        }
+
         if (sharded.Splitting is { } split && Node.HoldersOf(split.Child.Shard).Contains(Node.Node)) { away.Remove(split.Child.Shard); } // It may come and go between two looks.
         _away = away;
-        if (hasLost) { ForgetAll(); }
+        if (hasLost) { InvalidateAll(); }
     }
 
     // Whoever waits for a key must hear of a new group's before he looks there.
@@ -307,7 +348,12 @@ internal sealed class RedisKeyspace : KeyspaceHandle
         bool areOthers = _sharded is { } before && before.Groups != keyspace.Groups;
         foreach (ShardId shard in keyspace.AllShards) { _listeners.Attach(shard, this); }
         _sharded = keyspace.IsSpread ? keyspace : null;
-        if (areOthers) { ForgetAll(); } // Of keys that a new group has nothing was heard so far.
+        if (!areOthers) { return; }
+
+        // The new shard may have applied entries before this member knew of it.
+        InvalidateAll();
+        ChangeSenders.BreakAll();
+        if (!Messages.IsOn) { DisconnectSubscribers(); }
     }
 
     // After a deletion the name may be given to another shard.
@@ -317,6 +363,12 @@ internal sealed class RedisKeyspace : KeyspaceHandle
         {
             if (shard == _attached) { return; } // Another client was first.
             if (_attached != default) { Access.Forget(); }
+            if (_attached != default || _wasMissing)
+            {
+                DisconnectSubscribers();
+                InvalidateAll();
+            }
+
             _attached = shard;
         }
 
@@ -339,6 +391,9 @@ internal sealed class RedisKeyspace : KeyspaceHandle
     {
         Subscriptions.Renew();
         Feeds.Renew();
+        ChangeSenders.Tick();
+        RemoteChanges.Tick();
+        Messages.Tick();
     }
 
     /// <summary>Reads them as this node has them, which takes no time, if they were never read before.</summary>
@@ -347,7 +402,8 @@ internal sealed class RedisKeyspace : KeyspaceHandle
         if (!_hasLooked && TryFind(out _, out _)) { _hasLooked = await TryRefreshAsync(ReadLevel.Local).ConfigureAwait(false); }
     }
 
-    private async Task<bool> TryRefreshAsync(ReadLevel level)
+    /// <summary>Reads the settings and users. Returns false if the first shard gives no view.</summary>
+    public async Task<bool> TryRefreshAsync(ReadLevel level)
     {
         if (!TryFind(out ShardId shard, out _)) { return true; }
         ReadResult read = await Node.ReadAsync(shard, level).ConfigureAwait(false);
@@ -368,8 +424,7 @@ internal sealed class RedisKeyspace : KeyspaceHandle
         {
             if (shard == _configured.Shard && view.AppliedIndex.Value < _configured.Index) { return; }
             _configured = (shard, view.AppliedIndex.Value);
-            (EventKind kinds, bool byKey, bool byEvent) = Settings.ReadEvents(view);
-            _events = new EventChoice(kinds, byKey, byEvent);
+            _events = Settings.ReadEvents(view);
             Tracking.Configure((int)Math.Min(int.MaxValue, long.Parse(Settings.Read(view, Settings.TrackedKeys), System.Globalization.CultureInfo.InvariantCulture)));
             Uses = MemoryLimit.Read(view) is null ? null : Uses ?? new KeyUses(Scheduler);
             Evicts = MemoryLimit.Read(view) is { Bytes: > 0, Policy: not EvictionPolicy.NoEviction };
@@ -390,7 +445,8 @@ internal sealed class RedisKeyspace : KeyspaceHandle
             Tracking.Tell();
             while (_messages.TryPeek(out Message message))
             {
-                Channels.Deliver(message.Channel, message.Text, message.IsSharded);
+                if (message.Missed is { } clients) { clients.ForEach(static client => client.Cut()); }
+                else { Channels.Deliver(message.Channel, message.Text, message.IsSharded); }
                 _messages.TryDequeue(out _); // Only now: who finds the queue empty may be sure that all is sent.
             }
         }
@@ -405,23 +461,49 @@ internal sealed class RedisKeyspace : KeyspaceHandle
         if (kind == EventKind.Expired) { Counters.CountExpired(); }
         if (kind == EventKind.Evicted) { Counters.CountEvicted(); }
         else { Uses?.Note(database, key); }
-        if (Tracking.HasAny)
-        {
-            Tracking.Note(key, origin);
-            Schedule();
-        }
+        Invalidate(key, origin);
+        ChangeSenders.Send(shard, database, key, kind, name, origin);
+    }
 
-        EventChoice events = _events;
-        if (!HasSubscribers || (events.Kinds & kind) == 0) { return; }
-        if (events.ByKey) { Post(shard, ChannelOf("keyspace", database, key), name.ToArray(), isSharded: false); }
-        if (events.ByEvent) { Post(shard, ChannelOf("keyevent", database, name), key.ToArray(), isSharded: false); }
+    /// <summary>Tells the tracking clients that a key has changed.</summary>
+    public void Invalidate(ReadOnlySpan<byte> key, ulong origin)
+    {
+        if (!Tracking.HasAny) { return; }
+        Tracking.Note(key, origin);
+        Schedule();
+    }
+
+    /// <summary>Tells the tracking clients to drop their caches.</summary>
+    public void InvalidateAll()
+    {
+        if (!Tracking.HasAny) { return; }
+        Tracking.NoteAll();
+        Schedule();
     }
 
     /// <inheritdoc cref="IChangeListener.Flushed"/>
-    public void Flushed(int database)
+    public void Flushed(int database, ShardId shard = default)
     {
-        if (Blocked.HasAny) { Blocked.WakeDatabase(database); } // A consumer must learn that its stream is gone.
-        ForgetAll();
+        // A consumer must learn that its stream is gone.
+        if (database == IChangeListener.AllDatabases) { Blocked.WakeAll(); }
+        else if (Blocked.HasAny) { Blocked.WakeDatabase(database); }
+        Flushes.Note(shard);
+        ChangeSenders.Send(shard, database, key: default, EventKind.Generic, name: default, origin: 0);
+    }
+
+    /// <inheritdoc cref="IChangeListener.Missed"/>
+    public void Missed(ShardId shard)
+    {
+        if (shard == _attached || !Messages.IsOn) { DisconnectSubscribers(); }
+        Feeds.BreakMessages(static _ => true);
+    }
+
+    /// <summary>Disconnects the current subscribers before they get any later message.</summary>
+    public void DisconnectSubscribers()
+    {
+        if (!Channels.HasAny) { return; }
+        _messages.Enqueue(new([], [], IsSharded: false, Channels.Find(static (_, _, _) => true)));
+        Schedule();
     }
 
     /// <summary>Takes a message that a shard has published.</summary>
@@ -443,7 +525,9 @@ internal sealed class RedisKeyspace : KeyspaceHandle
     public void Renewed()
     {
         if (Blocked.HasAny) { Blocked.WakeAll(); }
-        ForgetAll();
+        _looksAfterRenewal = LooksAfterRenewal;
+        ChangeSenders.BreakAll();
+        InvalidateAll();
         Configured();
     }
 
@@ -470,20 +554,10 @@ internal sealed class RedisKeyspace : KeyspaceHandle
         }
     }
 
-    private static byte[] ChannelOf(string sort, int database, ReadOnlySpan<byte> suffix) =>
-        [.. Encoding.ASCII.GetBytes($"__{sort}@{database}__:"), .. suffix];
-
     private void Post(ShardId shard, byte[] channel, byte[] text, bool isSharded)
     {
         if (Channels.HasAny) { Enqueue(channel, text, isSharded); }
         Feeds.Publish(shard, channel, text, isSharded);
-    }
-
-    private void ForgetAll()
-    {
-        if (!Tracking.HasAny) { return; }
-        Tracking.NoteAll();
-        Schedule();
     }
 
     private void Schedule()
@@ -497,7 +571,7 @@ internal sealed class RedisKeyspace : KeyspaceHandle
         Deliver();
     }
 
-    private readonly record struct Message(byte[] Channel, byte[] Text, bool IsSharded);
-
-    private sealed record EventChoice(EventKind Kinds, bool ByKey, bool ByEvent);
+    // An item with Missed is a gap, at which those clients are disconnected.
+    private readonly record struct Message(
+        byte[] Channel, byte[] Text, bool IsSharded, List<RedisSession>? Missed = null);
 }

@@ -32,7 +32,8 @@ public sealed record RedisServerOptions : ConnectionDoorOptions
 
 /// <summary>The Redis door: RESP2 and RESP3, for unchanged clients of one Redis server.</summary>
 /// <param name="options">The options.</param>
-internal sealed class RedisServer(RedisServerOptions options) : ConnectionDoor<RedisKeyspace>(options), IShardDoor
+internal sealed class RedisServer(RedisServerOptions options)
+    : ConnectionDoor<RedisKeyspace>(options), IFrontDoor, IShardDoor
 {
     internal const string DoorName = "redis";
 
@@ -59,6 +60,10 @@ internal sealed class RedisServer(RedisServerOptions options) : ConnectionDoor<R
         return RedisConnection.ServeAsync(
             connection, KeyspaceOf(port.Keyspace!), IsCluster(port), limits, _backlogs, known, Stops);
     }
+
+    /// <inheritdoc/>
+    int IFrontDoor.RaisedConnectionLimit(DoorPort port) =>
+        KeyspaceOf(port.Keyspace!).Clients.MaxClients is > Settings.DefaultMaxClients and var limit ? limit : 0;
 
     /// <summary>Returns the state that the clients of a keyspace share, for the dashboard's own client.</summary>
     public RedisKeyspace Served(string name) => KeyspaceOf(name);
@@ -159,6 +164,12 @@ internal sealed class RedisServer(RedisServerOptions options) : ConnectionDoor<R
         using var timer = new PeriodicTimer(Interval, _options.Node.Time.Upkeep);
         while (await timer.WaitForNextTickAsync(Stops).ConfigureAwait(false))
         {
+            // The leader of a shard relays its messages, even if it has no port for the keyspace.
+            foreach (Keyspace known in _options.Node.Keyspaces.All)
+            {
+                if (known.IsSpread && known.Machine == RedisKind.Machine.Id) { KeyspaceOf(known.Name); }
+            }
+
             foreach (RedisKeyspace keyspace in Keyspaces)
             {
                 keyspace.LookForLeft();

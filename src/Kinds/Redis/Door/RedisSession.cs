@@ -20,6 +20,11 @@ internal sealed class RedisSession
     /// <summary>Once a batch has this many bytes of replies, they are sent before its other commands run.</summary>
     public const int MostUnsent = 4 * 1024 * 1024;
 
+    /// <summary>The reply to a pop of a client that <see cref="HasLeft"/>.</summary>
+    public const string LeftError = "ERR the client closed its connection while this command waited; nothing was done";
+
+    private const int HalfCloseMilliseconds = 250;
+
     // While subscribers are behind, a publisher pauses once, and once more for each of these bytes of its message.
     private const int BytesPerPause = 64 * 1024;
 
@@ -29,6 +34,7 @@ internal sealed class RedisSession
     private readonly ReplyWriter _reply;
     private readonly SessionBlocking _blocking;
     private bool _isChangingUsers;
+    private bool _isChoosingEvents;
     private int _protocol = 2;
     private CommandSpec? _last; // Its last command, and how it wrote that.
     private readonly byte[] _lastName = new byte[32]; // No command is longer.
@@ -95,6 +101,19 @@ internal sealed class RedisSession
 
     /// <summary>Cancelled when nobody waits for answers any more.</summary>
     public CancellationToken Gone { get; }
+
+    /// <summary>True once a command has waited for the keyspace's limits or for a key.</summary>
+    public bool WasDelayed { get; set; }
+
+    /// <summary>When input last came before the close, by <see cref="DoorScheduler.CoarseMilliseconds"/>.</summary>
+    public long? ReceivedAt { get; set; }
+
+    /// <summary>
+    /// True if nothing may be popped for the client, because it has closed. A client that only stops sending looks the
+    /// same, so commands that run at once are exempt.
+    /// </summary>
+    public bool HasLeft => Gone.IsCancellationRequested
+        && (WasDelayed || Keyspace.Scheduler.CoarseMilliseconds - ReceivedAt > HalfCloseMilliseconds);
 
     /// <summary>Ends a wait for memory. A client that has only stopped sending still gets its replies.</summary>
     public CancellationToken Stops { get; init; }
@@ -212,6 +231,13 @@ internal sealed class RedisSession
         (spec.HasAny(CommandTraits.Scripting) && !spec.IsReadOnly &&
             (view is null || new StructureReader(view, 0, unixTime: 0, seed: 0).MayWrite(spec, words)));
 
+    /// <summary>True if commands must not run, because one pops and the client <see cref="HasLeft"/>.</summary>
+    public bool HasAbandoned(CommandBatch batch) => HasLeft && HasAbandoned(batch.First(batch.Count));
+
+    /// <inheritdoc cref="HasAbandoned(CommandBatch)"/>
+    public bool HasAbandoned(IEnumerable<Arguments> commands) =>
+        HasLeft && commands.Any(static words => CommandTable.Resolve(words) is { IsPoll: true });
+
     /// <summary>What the client may send.</summary>
     public RespLimits LimitsOf(RespLimits limits) => User is null ? RespLimits.Unauthenticated : limits;
 
@@ -305,7 +331,7 @@ internal sealed class RedisSession
     {
         Keyspace.Sessions.TryRemove(Id, out _);
         Keyspace.Monitors.Remove(this);
-        Keyspace.Tracking.Remove(this);
+        Tracking.TryTrack(null);
         Subscriptions.UnsubscribeAll();
         if (Subscriptions.IsRegistering) { _ = Keyspace.Subscriptions.RegisterAsync(); }
     }
@@ -402,6 +428,7 @@ internal sealed class RedisSession
         string? error = Protocol == 2 && IsSubscribed && !spec.HasAny(CommandTraits.AllowedWhileSubscribed)
             ? $"ERR Can't execute '{spec.Name}': " +
                 "only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context"
+            : HasLeft && (spec.IsPoll || (spec.Name == "exec" && Transaction.TryAbandon())) ? LeftError
             : Access.Objection(spec, words);
         if (error is null) { return false; }
         _reply.Error(error);
@@ -454,6 +481,7 @@ internal sealed class RedisSession
         }
 
         Runner.Add(spec, words, isWriting: !spec.IsReadOnly || spec.HasAny(CommandTraits.Scripting));
+        _isChoosingEvents = spec.HasAny(CommandTraits.ChangesSettings) && words.Has("notify-keyspace-events"u8);
         if (AuditedCommands.Describe(this, spec, words) is { } audited)
         {
             await FinishAuditedAsync(audited).ConfigureAwait(false);
@@ -515,6 +543,14 @@ internal sealed class RedisSession
         return true;
     }
 
+    // Without a reply, the client cannot rely on the events of a shard that has not got the setting yet.
+    private async ValueTask<bool> TryChooseEventsAsync()
+    {
+        _isChoosingEvents = false;
+        return _bytes.Written.StartsWith("-"u8) || await Keyspace.Messages.TryConfigureAsync().ConfigureAwait(false)
+            || Runner.Fail(RequestOutcome.Unknown, replies: 0);
+    }
+
     private void BeginBatch()
     {
         Runner.HasWritten = Runner.IsWriting;
@@ -545,6 +581,7 @@ internal sealed class RedisSession
         if (!isDone) { return; }
         Keyspace.Access.Log.Take(this);
         if (before is not null) { await before().ConfigureAwait(false); }
+        if (_isChoosingEvents && !await TryChooseEventsAsync().ConfigureAwait(false)) { return; }
         Send();
         if (Output.MustFlush) { await Output.FlushAsync().ConfigureAwait(false); }
     }

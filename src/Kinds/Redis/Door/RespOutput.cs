@@ -28,6 +28,7 @@ internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTa
     private bool _isFlushing;
     private bool _isEnded;
     private bool _isHeld;
+    private bool _hasTurn;
     private bool _lastHasMessage;
     private int _sentOfFirst;
     private long _chunkBytes;
@@ -205,6 +206,12 @@ internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTa
         }
     }
 
+    private async ValueTask<FlushResult> WaitForTurnAsync(ThrottleTurn turn)
+    {
+        await Throttle!.WaitAsync(turn, CancellationToken.None).ConfigureAwait(false);
+        return default;
+    }
+
     // The caller holds the lock, here and below.
     private void Flush()
     {
@@ -219,7 +226,21 @@ internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTa
         flush = default;
         while (!_isHeld && (_chunks.Count > 0 || _last.Length > 0))
         {
-            if (!WritePiece()) { break; }
+            // A large reply waits for the keyspace's limit piece by piece, so other clients get their turns between.
+            bool isPaced = _chunks.TryPeek(out var first) && first.Message is null && Throttle is { IsLimited: true };
+            if (isPaced && !_hasTurn && Throttle!.Pace(bytesOnly: true) is { MustWait: true } turn)
+            {
+                _hasTurn = true;
+                flush = WaitForTurnAsync(turn);
+                return false;
+            }
+
+            _hasTurn = false;
+            if (!WritePiece(Math.Min(RequestMemory.PieceBytes, isPaced ? Throttle!.PieceBytes : int.MaxValue)))
+            {
+                break;
+            }
+
             flush = pipe.FlushAsync();
             if (!flush.IsCompletedSuccessfully) { return false; }
             if (flush.Result.IsCompleted) { End(); }
@@ -229,9 +250,9 @@ internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTa
     }
 
     // Returns false if the socket has taken everything, so that the pipe needs no flush.
-    private bool WritePiece()
+    private bool WritePiece(int size)
     {
-        int room = RequestMemory.PieceBytes;
+        int room = size;
         while (room > 0 && _chunks.TryPeek(out (ReadOnlyMemory<byte> Bytes, PushMessage? Message) first))
         {
             int length = Math.Min(first.Bytes.Length - _sentOfFirst, room);
@@ -241,7 +262,7 @@ internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTa
             if ((_sentOfFirst += length) == first.Bytes.Length) { Dequeue(); }
         }
 
-        int bytes = RequestMemory.PieceBytes - room + (room == 0 ? 0 : _last.Length);
+        int bytes = size - room + (room == 0 ? 0 : _last.Length);
         Counters?.CountOutput(bytes);
         Throttle?.Count(sent: bytes);
         if (room == 0) { return true; }

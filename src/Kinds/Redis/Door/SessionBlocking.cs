@@ -13,7 +13,7 @@ namespace Quorate.Redis.Door;
 /// <param name="reply">Gets the replies.</param>
 internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
 {
-    // This member hears nothing of a shard that it lacks, so a client that waits for several shards polls.
+    // A client that waits for several shards polls while this member gets no changes of one of them.
     private const int AwayPollMilliseconds = 50;
 
     private readonly RedisKeyspace _keyspace = session.Keyspace;
@@ -44,6 +44,13 @@ internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
 
         for (bool isFirst = true; ; isFirst = false)
         {
+            if (spec.IsPoll && session.HasLeft)
+            {
+                _bytes.Clear();
+                reply.Error(RedisSession.LeftError);
+                break;
+            }
+
             if (session.TryLeave())
             {
                 // The client waits at the next member for the rest of its time.
@@ -81,13 +88,14 @@ internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
             // What was answered so far must not wait for this.
             session.Tracking.End();
             session.Output.Begin();
-            IsWaiting = true;
+            (IsWaiting, session.WasDelayed) = (true, true);
             _keyspace.Blocked.Name(waiter, session.Id);
             bool isCalled;
             using (session.Output.Input?.ReadAhead())
             {
+                bool polls = HasRemoteKey(spec, words) && !_keyspace.RemoteChanges.TryFollow();
                 TimeSpan timeout = TimeSpan.FromMilliseconds(
-                    Math.Min(left, HasRemoteKey(spec, words) ? AwayPollMilliseconds : int.MaxValue));
+                    Math.Min(left, polls ? AwayPollMilliseconds : int.MaxValue));
                 isCalled = await waiter.WaitAsync(timeout, session.Gone).ConfigureAwait(false);
             }
 

@@ -85,7 +85,8 @@ internal sealed class SessionSubscriptions(RedisSession session)
         IsRegistering = false;
         while (!await _keyspace.Subscriptions.RegisterAsync().ConfigureAwait(false) && HasAny)
         {
-            await Task.Delay(SubscriptionRegistry.RetryDelay, _keyspace.Scheduler, session.Gone).ConfigureAwait(false);
+            await _keyspace.Scheduler.DelayAsync(SubscriptionRegistry.RetryDelay).ConfigureAwait(false);
+            session.Gone.ThrowIfCancellationRequested();
         }
 
         session.Output.Release();

@@ -35,18 +35,20 @@ internal sealed class SessionTracking(RedisSession session)
     /// <summary>The <see cref="CommandBatch.Origin"/> of the current batch.</summary>
     public ulong Origin => TracksScripts || Mode is { IsNoLoop: true } ? Number : 0;
 
-    /// <summary>Begins, changes or ends it.</summary>
-    public void Track(TrackingMode? mode)
+    /// <summary>Begins, changes or ends it. Returns false if there is no memory for the prefixes.</summary>
+    public bool TryTrack(TrackingMode? mode)
     {
+        if (!_keyspace.Memory.TryRegister(CostOf(mode) - CostOf(Mode))) { return false; }
         if (mode is null || Mode is { } before && before.IsBroadcast != mode.IsBroadcast)
         {
             _keyspace.Tracking.Remove(session);
         }
 
         Mode = mode;
-        if (mode is null) { return; }
+        if (mode is null) { return true; }
         if (Number == 0) { Number = (ulong)Random.Shared.NextInt64(1, long.MaxValue); }
         _keyspace.Tracking.Add(session, mode);
+        return true;
     }
 
     /// <summary>Tells that keys have changed. Any thread.</summary>
@@ -122,6 +124,8 @@ internal sealed class SessionTracking(RedisSession session)
         }
     }
 
+    private static long CostOf(TrackingMode? mode) => mode?.Prefixes.Sum(static one => 256 + (2L * one.Length)) ?? 0;
+
     private void Tell(byte[] message)
     {
         bool isHeld;
@@ -145,11 +149,12 @@ internal sealed class SessionTracking(RedisSession session)
         var keys = new List<string>();
         var places = new List<int>();
         bool isFirst = true;
+        bool missesPrefixes = mode.IsBroadcast && _keyspace.Sharded is not null && !_keyspace.RemoteChanges.HasAll;
         batch.ForEach(words =>
         {
             if (CommandTable.Find(words[0]) is { } spec &&
                 (spec.IsReadOnly || spec.HasAny(CommandTraits.Scripting)) &&
-                (mode.Counts(isFirst || isTransaction) || (mode.IsBroadcast && _keyspace.Sharded is not null)))
+                (mode.Counts(isFirst || isTransaction) || missesPrefixes))
             {
                 places.Clear();
                 foreach (KeyPlaces keyPlaces in spec.Keys) { keyPlaces.Find(words, places); }

@@ -128,6 +128,14 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
         Unwatch();
     }
 
+    /// <summary>Discards the open transaction if it would pop for a client that has closed.</summary>
+    public bool TryAbandon()
+    {
+        if (_open is null || !session.HasAbandoned(_open.Batch)) { return false; }
+        Forget();
+        return true;
+    }
+
     /// <summary>Makes EXEC fail, if a transaction is open, because one of its commands was refused.</summary>
     public void Spoil() => _open?.IsSpoiled = true;
 
@@ -196,7 +204,9 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
 
         if (spec.IsOfMachine && _keyspace.TryFind(out _, out _) && _keyspace.Sharded is not null)
         {
-            int slot = CommandSlot.Of(spec, words);
+            // Only the first shard can count the receivers of a message.
+            bool needsFirst = spec.Name == "publish" && !session.IsCluster && _keyspace.Messages.IsOn;
+            int slot = needsFirst ? 0 : CommandSlot.Of(spec, words);
             int all = CommandSlot.Join(transaction.Slot, slot);
             bool isAboutAll = slot == CommandSlot.None && spec.Spread != SpreadForm.Whole;
             if (isAboutAll && CrossSlotRunner.Drafts(session) && Draft.Takes(spec)) { all = CommandSlot.Several; }

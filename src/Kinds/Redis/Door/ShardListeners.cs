@@ -18,13 +18,18 @@ public sealed class ShardListeners
     /// <summary>Says where this member's replica of a shard may have deleted keys.</summary>
     internal DeletionTest DeletionsOf(ShardId shard) => RelayOf(shard).Deletions.MayHaveDeleted;
 
+    /// <summary>Returns the state of a shard's outbox, as this member's replica has last reported it.</summary>
+    internal OutboxHead OutboxOf(ShardId shard) => RelayOf(shard).Outbox;
+
     private Relay RelayOf(ShardId shard) => _relays.GetOrAdd(shard, static id => new Relay(id));
 
     // The shards of a keyspace are applied in parallel, so the state of the command in progress is kept here.
     private sealed class Relay(ShardId shard) : IChangeListener
     {
         private volatile RedisKeyspace? _to;
+        private volatile OutboxHead _outbox = OutboxHead.Empty;
         private ulong _origin;
+        private bool _wasOpened;
 
         public RedisKeyspace? To
         {
@@ -32,6 +37,8 @@ public sealed class ShardListeners
         }
 
         public RecentDeletions Deletions { get; } = new();
+
+        public OutboxHead Outbox => _outbox;
 
         public bool IsListening => _to is { IsListening: true };
 
@@ -41,14 +48,31 @@ public sealed class ShardListeners
 
         public void Begins(ulong origin) => _origin = origin;
 
-        public void Changed(int database, ReadOnlySpan<byte> key, EventKind kind, ReadOnlySpan<byte> name) =>
-            _to?.Changed(database, key, kind, name, shard, _origin);
+        public void Changed(int database, ReadOnlySpan<byte> key, EventKind kind, ReadOnlySpan<byte> name)
+        {
+            if (_to is not { } keyspace) { return; }
+            keyspace.Changed(database, key, kind, name, shard, _origin);
+            if (_outbox.Version > 0 || !keyspace.HasSubscribers) { return; }
+            keyspace.Events.Publish(this, database, key, kind, name);
+        }
+
+        public void OutboxChanged(OutboxHead head)
+        {
+            _outbox = head;
+            if (head.Last > head.Trimmed) { _to?.Messages.NoteStored(shard); }
+        }
+
+        public void Missed()
+        {
+            if (_wasOpened) { _to?.Missed(shard); }
+            _wasOpened = true;
+        }
 
         public void Deleted(ulong hash, LogIndex entry) => Deletions.Add(hash, entry);
 
         public void DeletedAny(LogIndex entry) => Deletions.AddAny(entry);
 
-        public void Flushed(int database) => _to?.Flushed(database);
+        public void Flushed(int database) => _to?.Flushed(database, shard);
 
         public void Published(ReadOnlySpan<byte> channel, ReadOnlySpan<byte> message, bool isSharded) =>
             _to?.Published(channel, message, isSharded, shard);

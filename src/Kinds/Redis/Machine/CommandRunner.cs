@@ -59,6 +59,9 @@ internal sealed class CommandRunner(Dataset data, ulong seed, ScriptHost? script
     /// <summary>True if a script has stopped as at a lock, because it needs another slot.</summary>
     public bool CrossesSlots { get; private set; }
 
+    /// <summary>True if a script discards the reply of its current command.</summary>
+    public bool IsReplyUnused { get; set; }
+
     /// <summary>Where the commands stand.</summary>
     public CommandContext Context { get; set; }
 
@@ -284,13 +287,18 @@ internal sealed class CommandRunner(Dataset data, ulong seed, ScriptHost? script
         return _call = new Call(data, reply) { Words = words, Spec = spec, Runner = this };
     }
 
+    // Only the first shard knows all subscriptions.
+    private bool NeedsSubscribers(CommandSpec spec) => !IsReplyUnused && spec is { Group: "pubsub", Keys.IsEmpty: true }
+        && data.Head.Slots.First > 0 && data.Level >= FeatureLevel.FifthRelease;
+
     // A door may have an old idea of who has which keys. Here, in the log's turn, there is but one.
     private string? SlotObjection(Arguments words, CommandSpec spec)
     {
         int slot = CommandSlot.Of(spec, words);
         bool isAboutAll = slot == CommandSlot.None && IsNested && spec.Spread != SpreadForm.Whole;
         if (MayCrossSlots && Context == CommandContext.Script
-            && (isAboutAll || (slot != CommandSlot.None && (slot != _slot || slot == CommandSlot.Several))))
+            && (isAboutAll || NeedsSubscribers(spec)
+                || (slot != CommandSlot.None && (slot != _slot || slot == CommandSlot.Several))))
         {
             CrossesSlots = true;
             throw new KeyLockedException();

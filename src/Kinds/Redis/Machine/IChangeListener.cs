@@ -9,6 +9,9 @@ namespace Quorate.Redis.Machine;
 /// </remarks>
 public interface IChangeListener
 {
+    /// <summary>The database that <see cref="Flushed"/> gets for FLUSHALL.</summary>
+    const int AllDatabases = -1;
+
     /// <summary>False if nobody wants to know; then nothing is told but of keys that have ended or had to make room, which are counted.</summary>
     bool IsListening { get; }
 
@@ -45,6 +48,16 @@ public interface IChangeListener
     /// <param name="message">The message.</param>
     /// <param name="isSharded">True for SPUBLISH.</param>
     void Published(ReadOnlySpan<byte> channel, ReadOnlySpan<byte> message, bool isSharded);
+
+    /// <summary>Messages may have been skipped or may be repeated, because the state was replaced.</summary>
+    void Missed()
+    {
+    }
+
+    /// <summary>The shard's outbox was opened or has changed.</summary>
+    void OutboxChanged(OutboxHead head)
+    {
+    }
 
     /// <summary>True while a client runs MONITOR, which shows the commands of scripts too.</summary>
     bool IsMonitoring => false;

@@ -23,6 +23,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     private const int MostScriptBytes = 1024 * 1024; // Of those that were sent once; who asks for another one sends it again.
 
     private readonly KeyCache _cache = new(memory);
+    private readonly MessageOutbox _outbox = new(listener);
     private readonly Dictionary<string, AccessUser> _users = new(StringComparer.Ordinal); // As read last, each as of its version.
     private readonly Dictionary<string, AccessUser> _told = new(StringComparer.Ordinal); // By names and rules.
     private ScriptHost? _scripts; // Most keyspaces have none.
@@ -38,6 +39,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     private long? _subscribersDue;
     private int _level; // Of the last entry.
     private bool _isNewlyOpen;
+    private bool _hasSplit; // The host opens the machine again, but no entry is skipped.
     private long? _dateLead; // The last entry's stamp less its time of the shard's clock.
 
     /// <inheritdoc/>
@@ -54,6 +56,9 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
 
     /// <inheritdoc/>
     protected override ITransactionParts Parts => _parts ??= new RedisPartRunner(this, listener);
+
+    /// <summary>Takes the changes and messages of commands.</summary>
+    internal MessageOutbox Outbox => _outbox;
 
     /// <summary>The slots that the shard has now.</summary>
     internal SlotRange Slots => _head?.Slots ?? _slots;
@@ -74,6 +79,9 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     protected override void OpenOwn(IStoreReader store)
     {
         _cache.Clear();
+        if (!_hasSplit) { listener?.Missed(); }
+        _hasSplit = false;
+        _outbox.Open(store, isFirstShard: _slots.First == 0);
         listener?.Renewed();
         listener?.DeletedAny(new(ulong.MaxValue)); // The entry of this state is unknown here.
         _isNewlyOpen = true;
@@ -97,7 +105,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     /// <remarks>The head, the members' addresses and subscriptions, and the user that a lock writes.</remarks>
     protected override bool IsHousekeeping(ReadOnlySpan<byte> row, ReadOnlySpan<byte> value) =>
         row.SequenceEqual(StoreRows.Head) || row is [0x03, (byte)'n' or (byte)'p' or (byte)'P', ..]
-        || AccessBook.IsOpenDefault(row, value);
+        || OutboxFormat.IsRow(row) || AccessBook.IsOpenDefault(row, value);
 
     /// <inheritdoc/>
     protected override void ApplyOwn(in CommittedCommand command, IStoreWriter store, ByteWriter reply)
@@ -125,6 +133,12 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
             var subscribers = new SubscriberTable(store);
             reply.Bool(subscribers.TryApply(payload.Span, command.Clock, store));
             _subscribersDue = subscribers.NextExpiry;
+            return;
+        }
+
+        if (payload.Span is [OutboxFormat.Format, var operation, ..] && command.Level >= FeatureLevel.FifthRelease)
+        {
+            reply.Bool(_outbox.TryApply(operation, payload.Span[2..], store));
             return;
         }
 
@@ -241,6 +255,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     public void Finish(IStoreWriter store)
     {
         Pacer.Yielded();
+        _outbox.Write(store);
         if (_data is not { } data) { return; }
         if (data.Limit is { IsChanged: true } limit)
         {
@@ -297,11 +312,13 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
         Invariant.Holds(CanSplit(slot), $"a split before slot {slot} was not prepared");
         (StateHead below, StateHead above) = _head!.Split();
         below.Write(store);
+        _hasSplit = true;
         MemoryLimit.Remove(store);
         return
         [
             (StoreRows.Head.ToArray(), above.Encode()),
             .. Settings.RowsOfEveryShard(store),
+            .. _outbox.RowsOfNewShard(),
             .. FunctionBook.Rows(store),
             .. ScriptBook.Rows(store, MostScriptBytes),
             .. WatchBook.RowsFrom(store, slot),
@@ -317,7 +334,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     public CommandUrgency UrgencyOf(ReadOnlySpan<byte> command) =>
         command is [SubscriberTable.Format, ..] && command.Length < 2 * SubscriberTable.FullCommandBytes
             ? CommandUrgency.MovesDeadline :
-        IsAboutUsers(command) ? CommandUrgency.FreesSpace :
+        IsAboutUsers(command) || command is [OutboxFormat.Format, ..] ? CommandUrgency.FreesSpace :
         command is [Eviction.Format, ..] || !CommandBatch.TakesSpace(command) ? CommandUrgency.FreesSpace : CommandUrgency.Ordinary;
 
     /// <inheritdoc/>
@@ -524,6 +541,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
         NoteTime(command.Clock, command.StampedAt, command.Level, store);
         Dataset data = DataOf(store);
         data.Index = command.Index;
+        _outbox.Level = command.Level;
         if (_isNewlyOpen)
         {
             listener?.DeletedAny(command.Index);
@@ -558,7 +576,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
             Journal = journal,
             History = HistoryEpoch.Read(store),
             Cache = _cache,
-            Listener = listener,
+            Listener = _outbox,
             Deletions = _head!.IsSpread ? listener : null,
             IsHeadChanged = isHeadChanged,
             Watches = new WatchBook(store),

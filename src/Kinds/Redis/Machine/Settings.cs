@@ -48,8 +48,8 @@ public static class Settings
     /// <summary>Clients that each member serves at once.</summary>
     public const string MaxClients = "maxclients";
 
-    /// <summary>The default and the maximum of <see cref="MaxClients"/>. A port accepts no more.</summary>
-    public const int MaxClientsLimit = 10_000;
+    /// <summary>The default of <see cref="MaxClients"/>.</summary>
+    public const int DefaultMaxClients = 10_000;
 
     /// <summary>Seconds after which an idle client is disconnected; 0: never.</summary>
     public const string IdleTimeout = "timeout";
@@ -143,7 +143,7 @@ public static class Settings
         long.Parse(Read(store, CommandMemoryLimit), CultureInfo.InvariantCulture);
 
     /// <summary>Which events are published, and under which of the two names for each.</summary>
-    public static (EventKind Kinds, bool ByKey, bool ByEvent) ReadEvents(IStoreReader store)
+    public static EventChoice ReadEvents(IStoreReader store)
     {
         string letters = Read(store, KeyspaceEvents);
         EventKind kinds = EventKind.None;
@@ -152,7 +152,8 @@ public static class Settings
             if (letters.Contains(letter, StringComparison.Ordinal) || (letters.Contains('A', StringComparison.Ordinal) && kind is not (EventKind.New or EventKind.Miss))) { kinds |= kind; }
         }
 
-        return (kinds, letters.Contains('K', StringComparison.Ordinal), letters.Contains('E', StringComparison.Ordinal));
+        return new(
+            kinds, letters.Contains('K', StringComparison.Ordinal), letters.Contains('E', StringComparison.Ordinal));
     }
 
     internal static void Get(Call call)
@@ -296,8 +297,8 @@ public static class Settings
         long maximum = setting.Name switch
         {
             CommandMemoryLimit => CommandMemory.MaxLimit,
-            MaxClients => MaxClientsLimit,
-            IdleTimeout => int.MaxValue,
+            MaxClients when level < FeatureLevel.FifthRelease => DefaultMaxClients,
+            MaxClients or IdleTimeout => int.MaxValue,
             _ => long.MaxValue,
         };
         long number = long.Parse(value, CultureInfo.InvariantCulture);

@@ -42,6 +42,15 @@ internal static class RedisScenario
     public static SimPlan Spread(ulong seed)
     {
         SimPlan plan = seed % 3 == 2 ? Placed(seed) : SpreadEverywhere(seed);
+        if (seed % 4 == 2)
+        {
+            plan = plan with
+            {
+                Options = plan.Options with { Transactions = true, DoorsAsk = true, OldMapPercent = 0 },
+                Workloads = [.. plan.Workloads, new RedisMessageWorkload { Clients = 4, ThinkMillis = 150 }],
+            };
+        }
+
         return seed % 2 == 1 ? AcrossSlots(plan, new Prng(seed ^ 0xC2055), isUpgrading: seed % 16 == 11) : plan;
     }
 

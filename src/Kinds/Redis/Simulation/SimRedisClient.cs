@@ -19,6 +19,9 @@ internal sealed class SimRedisClient(SimRedisDoor door, Prng random, int? endpoi
     /// <summary>True if it has a connection that it has used already.</summary>
     public bool IsConnected => _link is { IsOver: false };
 
+    /// <summary>Takes the text of each message. Default: the client does not subscribe.</summary>
+    public Action<string>? Received { get; init; }
+
     /// <summary>Sends commands, together. One call at a time.</summary>
     /// <param name="commands">The words of each.</param>
     /// <param name="patienceMicros">How long it waits for the replies.</param>
@@ -132,6 +135,7 @@ internal sealed class SimRedisClient(SimRedisDoor door, Prng random, int? endpoi
         {
             if (_isCut) { return; }
             _isCut = !_client.Reaches(_server.Node.Index);
+            if (_isCut && _client.Received is not null) { Here(End); } // A subscriber has no timeout.
             if (!_isCut && _client.Random.Below(100) < _cluster.ClientLinks.LoseAnswerPercent)
             {
                 _cluster.Strike("K1", "answer-lost", _server.Node.Index);
@@ -147,7 +151,15 @@ internal sealed class SimRedisClient(SimRedisDoor door, Prng random, int? endpoi
             _came.AddRange(bytes);
             byte[] all = [.. _came];
             int at = 0;
-            while (at < all.Length && SimReply.TryRead(all, ref at, out object? reply)) { _replies.Add(reply); }
+            while (at < all.Length && SimReply.TryRead(all, ref at, out object? reply))
+            {
+                if (reply is object?[] and ["message" or "pmessage" or "smessage", .., string text])
+                {
+                    _client.Received!(text);
+                }
+                else { _replies.Add(reply); }
+            }
+
             _came.RemoveRange(0, at);
             _cluster.Demand(_replies.Count <= _awaited, SimCheck.Answers, $"{_replies.Count} replies to {_awaited} commands");
             if (_replies.Count == _awaited && _done is not null) { Finish(); }

@@ -79,6 +79,7 @@ internal sealed class SimRedisServer(SimRedisDoor doors, SimNode node, ShardId s
         _ =>
         {
             keyspace.LookForLeft();
+            keyspace.RenewLeases();
             KeepLooking(door, keyspace);
         },
         null, BetweenLooks, Timeout.InfiniteTimeSpan);

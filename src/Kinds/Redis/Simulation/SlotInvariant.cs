@@ -108,6 +108,10 @@ internal sealed class SlotInvariant(SimCluster cluster) : IKindInvariant
 
         public void Runs(int database, CommandSpec spec, Arguments words) => door.Runs(database, spec, words);
 
+        public void Missed() => door.Missed();
+
+        public void OutboxChanged(OutboxHead head) => door.OutboxChanged(head);
+
         public void Fills() => door.Fills();
 
         public void Renewed() => door.Renewed();

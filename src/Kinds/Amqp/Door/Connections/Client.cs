@@ -62,6 +62,9 @@ internal sealed class Client : IInlineCaller
     /// <summary>Cancelled by <see cref="Release"/>.</summary>
     public CancellationToken Gone { get; }
 
+    /// <summary>True if the client has closed. Its waiting requests still run, but it gets no message.</summary>
+    public bool HasHungUp => _connection.ConnectionClosed.IsCancellationRequested;
+
     /// <summary>The name with which the client has logged in.</summary>
     public string User { get; set; } = "";
 

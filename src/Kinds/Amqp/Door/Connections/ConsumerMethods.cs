@@ -15,6 +15,8 @@ internal static class ConsumerMethods
             case Method.BasicQos:
                 Limit(session, channel, fields.U32(), fields.U16(), isGlobal: (fields.U8() & 1) != 0);
                 break;
+            case Method.BasicConsume or Method.BasicGet when session.Client.HasHungUp:
+                break;
             case Method.BasicConsume:
                 fields.U16();
                 Consume(session, channel, fields.Text(), fields.Text(), fields.U8(), fields.Table());

@@ -25,8 +25,8 @@ internal sealed class Deliveries(Session session)
     private bool _isStopped;
 
     /// <summary>True if <see cref="Write"/> or <see cref="RestoreBody"/> has something to do.</summary>
-    public bool HasWork =>
-        _client.Output.WantedBody is not null || (!_isStopped && (_client.Mailbox.HasNews || MayWrite));
+    public bool HasWork => _client.Output.WantedBody is not null
+        || (!_isStopped && !_client.HasHungUp && (_client.Mailbox.HasNews || MayWrite));
 
     private bool MayWrite => _due.Count > 0 && !_client.Output.IsFull && _client.Turns.IsDue(_resumeAt)
         && (!_client.DeliveryPacer.IsWaiting || _client.DeliveryPacer.MayPass());
@@ -53,7 +53,7 @@ internal sealed class Deliveries(Session session)
     /// <summary>Writes deliveries until the output is full. Channels take turns.</summary>
     public void Write()
     {
-        if (_isStopped || !HasWork) { return; }
+        if (_isStopped || _client.HasHungUp || !HasWork) { return; }
         if (_client.Mailbox.HasNews) { ReadNews(); }
         if (_due.Count == 0 || _client.Output.IsFull) { return; }
         using IReadView? view = session.Lease.Read();
@@ -102,7 +102,7 @@ internal sealed class Deliveries(Session session)
         // The message has returned to its queue if a close of the channel was in the same batch.
         Entry? taken =
             view is null ? null : QueueQueries.Taken(view, new(session.Id, channel.Id, result.Numbers[0], 0));
-        if (view is null || taken is not { } entry)
+        if (view is null || taken is not { } entry || _client.HasHungUp)
         {
             frames.Begin(channel.Number, Method.BasicGetEmpty).Short(""u8).End();
             return true;

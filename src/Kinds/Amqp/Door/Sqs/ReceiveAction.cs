@@ -74,6 +74,8 @@ internal static class ReceiveAction
                 await call.Authenticator.IdentifyAsync(call, hasBody: true).ConfigureAwait(false);
             }
 
+            // The client may have closed while the request waited for the keyspace's limits, or for a view.
+            if (call.Session.Connection.ConnectionClosed.IsCancellationRequested) { return []; }
             return await TakeAsync(call, request).ConfigureAwait(false);
         }
     }

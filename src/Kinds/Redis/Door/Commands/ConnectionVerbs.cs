@@ -63,7 +63,7 @@ internal static class ConnectionVerbs
         session.IsMute = false;
         session.ReadsHere = false;
         session.IsNoTouch = false;
-        session.Tracking.Track(null);
+        session.Tracking.TryTrack(null);
         session.Keyspace.Monitors.Remove(session);
         session.Access.Logout();
         reply.Simple("RESET"u8);

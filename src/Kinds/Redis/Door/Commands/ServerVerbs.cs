@@ -24,7 +24,8 @@ internal static class ServerVerbs
         ("module|list", DoorVerbs.Now(static (_, _, reply) => reply.Array(0))),
         ("monitor", static async (session, words, reply) =>
         {
-            await DoorVerbs.EverywhereAsync(session, words, reply).ConfigureAwait(false);
+            await session.Keyspace.Feeds.RequestCommandsAsync(session, words).ConfigureAwait(false);
+            reply.Ok();
             session.Keyspace.Monitors.Add(session);
         }),
         ("role", SentinelVerbs.WriteRoleAsync),

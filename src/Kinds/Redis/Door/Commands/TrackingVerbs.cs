@@ -33,8 +33,16 @@ internal static class TrackingVerbs
             return;
         }
 
-        session.Tracking.Track(mode);
-        reply.Ok();
+        if (mode is { IsBroadcast: true })
+        {
+            await session.Keyspace.RemoteChanges.FollowAllAsync().ConfigureAwait(false);
+        }
+
+        if (session.Tracking.TryTrack(mode)) { reply.Ok(); }
+        else
+        {
+            reply.Error("ERR the tracked prefixes need too much memory: use fewer, or raise --request-memory-bytes");
+        }
     }
 
     // Null: it is right.

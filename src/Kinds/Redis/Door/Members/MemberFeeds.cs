@@ -9,8 +9,8 @@ namespace Quorate.Redis.Door;
 
 /// <summary>
 /// Carries to other members what their clients listen to and their own replicas do not show: commands for MONITOR,
-/// redirected invalidations, and the messages of shards that they do not hold. A member repeats its request for
-/// commands or messages every second, and a request that is not repeated expires.
+/// redirected invalidations, changed keys, and during an upgrade the messages of shards that they do not hold. A member
+/// repeats its request every second, learns of gaps from the answer, and then disconnects the clients concerned.
 /// </summary>
 internal sealed class MemberFeeds(RedisKeyspace keyspace)
 {
@@ -19,6 +19,7 @@ internal sealed class MemberFeeds(RedisKeyspace keyspace)
     private readonly ConcurrentDictionary<NodeId, MemberOutbox> _outboxes = new();
     private ImmutableDictionary<NodeId, long> _monitors = []; // With the second at which each request expires.
     private ImmutableDictionary<NodeId, (long Expiry, HashSet<ShardId> Shards)> _subscribers = [];
+    private ImmutableHashSet<NodeId> _unaware = []; // Members that have missed messages and do not know it yet.
     private long _seconds;
 
     // What this member has asked for.
@@ -26,6 +27,7 @@ internal sealed class MemberFeeds(RedisKeyspace keyspace)
     private HashSet<NodeId> _reachable = []; // The members that answered the last request for messages.
     private Dictionary<ShardId, NodeId> _sources = [];
     private Task? _subscribing;
+    private int _monitored; // How many members answered the last request for commands.
     private Task _monitoring = Task.CompletedTask;
 
     private enum Item : byte
@@ -33,6 +35,7 @@ internal sealed class MemberFeeds(RedisKeyspace keyspace)
         Command = 1, // line bytes
         Message = 2, // shard varuint | sharded u8 | channel bytes | text bytes
         Invalidation = 3, // client id varint | keys + 1 varuint, 0 for all keys | keys, bytes each
+        Change = 4, // change bytes
     }
 
     /// <summary>True if another member has a client in MONITOR.</summary>
@@ -42,19 +45,57 @@ internal sealed class MemberFeeds(RedisKeyspace keyspace)
     public bool HasSubscribers => !_subscribers.IsEmpty;
 
     /// <summary>Starts or continues to send this member's commands to another one.</summary>
-    public void AddMonitor(NodeId member) =>
-        ImmutableInterlocked.Update(ref _monitors, all => all.SetItem(member, _seconds + LeaseSeconds));
+    /// <returns>True if it has got every command since its last request.</returns>
+    public bool AddMonitor(NodeId member)
+    {
+        bool continues = false;
+        ImmutableInterlocked.Update(ref _monitors, all =>
+        {
+            continues = all.ContainsKey(member);
+            return all.SetItem(member, _seconds + LeaseSeconds);
+        });
+        return continues;
+    }
 
-    /// <summary>Takes a <see cref="QueryCode.Subscribe"/>, which replaces the member's previous one.</summary>
-    public void AddSubscriber(ReadOnlySpan<byte> request)
+    /// <summary>Asks all members for their commands, and disconnects the monitors that may have missed some.</summary>
+    public async Task RequestCommandsAsync(RedisSession session, Arguments words)
+    {
+        if (!session.AnswersForCluster) { return; }
+        RedisSession[] monitors = [.. keyspace.Monitors.ClusterWide];
+        List<ReadOnlyMemory<byte>> answers = await keyspace.Members.GatherAsync(session, words).ConfigureAwait(false);
+        bool hasGap = Interlocked.Exchange(ref _monitored, answers.Count) != answers.Count
+            || answers.Exists(static answer => answer.Span is [0]);
+        if (hasGap) { Array.ForEach(monitors, static monitor => monitor.Cut()); }
+    }
+
+    /// <summary>Takes a <see cref="QueryCode.Subscribe"/>. It refuses one after the member has had a gap.</summary>
+    public bool TryAddSubscriber(ReadOnlySpan<byte> request)
     {
         var reader = new ByteReader(request);
         var member = new NodeId(reader.U64());
+        if (ImmutableInterlocked.Update(ref _unaware, all => all.Remove(member))) { return false; }
         var shards = new HashSet<ShardId>();
         while (reader.Remaining > 0) { shards.Add(new(reader.VarUInt())); }
         ImmutableInterlocked.Update(
             ref _subscribers,
             all => shards.Count == 0 ? all.Remove(member) : all.SetItem(member, (_seconds + LeaseSeconds, shards)));
+        return true;
+    }
+
+    /// <summary>Stops sending messages to the members that have missed some.</summary>
+    public void BreakMessages(Func<NodeId, bool> hasMissed)
+    {
+        NodeId[] members = [.. _subscribers.Keys.Where(hasMissed)];
+        ImmutableInterlocked.Update(ref _unaware, all => all.Union(members));
+        ImmutableInterlocked.Update(ref _subscribers, all => all.RemoveRange(members));
+    }
+
+    /// <summary>Sends a change to the <see cref="RemoteChanges"/> of another member.</summary>
+    public void SendChange(NodeId member, ReadOnlySpan<byte> change)
+    {
+        ByteWriter item = Begin(Item.Change);
+        item.Bytes(change);
+        Send(member, item);
     }
 
     /// <summary>Sends a line of MONITOR to the members that have asked for commands.</summary>
@@ -125,6 +166,7 @@ internal sealed class MemberFeeds(RedisKeyspace keyspace)
                 if (keyspace.Tracking.Find(clientId) is { } client) { client.Tracking.TakeRedirected(keys); }
                 else { gone.VarInt(clientId); }
             }
+            else if (kind == Item.Change) { keyspace.RemoteChanges.Receive(reader.Bytes()); }
             else { break; }
         }
 
@@ -143,8 +185,7 @@ internal sealed class MemberFeeds(RedisKeyspace keyspace)
         long now = Interlocked.Increment(ref _seconds);
         ImmutableInterlocked.Update(
             ref _monitors, all => all.RemoveRange(all.Keys.Where(member => all[member] < now)));
-        ImmutableInterlocked.Update(
-            ref _subscribers, all => all.RemoveRange(all.Keys.Where(member => all[member].Expiry < now)));
+        BreakMessages(member => _subscribers.GetValueOrDefault(member).Expiry < now);
         if ((_monitoring.Exception ?? _subscribing?.Exception) is { } failure)
         {
             keyspace.Node.Supervisor.Report("redis-feeds", failure.GetBaseException(), keyspace.Name);
@@ -155,7 +196,7 @@ internal sealed class MemberFeeds(RedisKeyspace keyspace)
         {
             var words = new Arguments();
             words.Set("monitor"u8.ToArray());
-            _monitoring = keyspace.Members.GatherAsync(monitor, words).AsTask();
+            _monitoring = RequestCommandsAsync(monitor, words);
         }
 
         lock (_gate)
@@ -175,8 +216,11 @@ internal sealed class MemberFeeds(RedisKeyspace keyspace)
     // Each shard has one source, so that no message arrives twice. The first round finds the candidates.
     private async Task RequestMessagesAsync()
     {
-        ShardId[] away = keyspace.Members.AreOneRedis ? [.. keyspace.Shards.Where(keyspace.IsRemote)] : [];
-        for (int round = 0; round < 2 && away.Length > 0; round++)
+        if (!keyspace.Members.AreOneRedis || keyspace.Messages.IsOn) { return; }
+        ShardId[] away = [.. keyspace.Shards.Where(keyspace.IsRemote)];
+        Dictionary<ShardId, NodeId>? before = _subscribing is null ? null : _sources;
+        if (away.Length == 0) { _sources = []; }
+        for (int round = 0; round < 3 && away.Length > 0; round++)
         {
             HashSet<NodeId> reachable = _reachable;
             _sources = away.ToDictionary(static shard => shard, SourceOf);
@@ -189,6 +233,7 @@ internal sealed class MemberFeeds(RedisKeyspace keyspace)
                 return new(keyspace, QueryCode.Subscribe, request.WrittenMemory);
             }).ConfigureAwait(false);
             _reachable = [.. answers.Select(static answer => answer.Member)];
+            if (before is not null && _sources.Except(before).Any()) { keyspace.DisconnectSubscribers(); }
             if (_reachable.SetEquals(reachable)) { return; }
         }
     }
@@ -206,6 +251,13 @@ internal sealed class MemberFeeds(RedisKeyspace keyspace)
     private void TakeReply(NodeId member, ReadOnlyMemory<byte>? reply)
     {
         if (reply is { IsEmpty: true }) { return; }
+        if (reply is null)
+        {
+            ImmutableInterlocked.TryRemove(ref _monitors, member, out _);
+            BreakMessages(other => other == member);
+            keyspace.ChangeSenders.Break(member);
+        }
+
         var gone = new HashSet<long>();
         for (var reader = new ByteReader(reply.GetValueOrDefault().Span); reader.Remaining > 0;)
         {

@@ -41,7 +41,8 @@ internal static class MemberParts
                 keyspace.Pause.End();
                 break;
             case "monitor" when asker != keyspace.Node.Node:
-                keyspace.Feeds.AddMonitor(asker);
+                bool continues = keyspace.Feeds.AddMonitor(asker);
+                if (keyspace.Node.Level >= FeatureLevel.FifthRelease) { part.Bool(continues); }
                 break;
             case "info" or "latency|histogram":
                 ClusterFigures.WritePart(keyspace, part);

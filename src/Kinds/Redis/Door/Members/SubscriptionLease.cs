@@ -1,3 +1,4 @@
+using System.Text;
 using Quorate.Core;
 using Quorate.Node;
 using Quorate.Redis.Machine;
@@ -18,20 +19,25 @@ internal sealed class SubscriptionLease(RedisKeyspace keyspace, ShardId shard, i
 
     private readonly Lock _gate = new();
     private readonly HashSet<(ChannelKind Kind, string Name)> _changed = [];
-    private ulong _sequence = (ulong)Random.Shared.NextInt64(); // Distinct from that of an earlier process.
+    private ulong _sequence = keyspace.Scheduler.NextRandom() >> 1; // Distinct from that of an earlier process.
     private bool _isRegistered; // If not, the next command replaces all rows of this member.
     private bool _isRenewalDue;
     private int _seconds;
     private ReadOnlyMemory<byte> _unconfirmed; // A command that has to be sent again, unchanged.
-    private TaskCompletionSource<bool>? _next; // Completes when the changes that are not sent yet are registered.
-    private bool _isSending;
+    private SharedWork? _sending;
+    private bool _hasAllNames;
 
     /// <summary>The shard.</summary>
     public ShardId Shard => shard;
 
+    // A script or transaction at a cluster port counts its receivers in the shard of its keys.
+    private bool NeedsAllNames =>
+        keyspace.Sharded?.Shard == shard || keyspace.HasClusterClients || !keyspace.Messages.IsOn;
+
     /// <summary>Notes that the number of subscribers of a name has changed.</summary>
     public void NoteChange(ChannelKind kind, string name)
     {
+        if (!Needs(kind, name)) { return; }
         lock (_gate) { _changed.Add((kind, name)); }
     }
 
@@ -45,37 +51,12 @@ internal sealed class SubscriptionLease(RedisKeyspace keyspace, ShardId shard, i
     /// <summary>Registers all changes so far. Returns false if the shard could not be reached.</summary>
     public Task<bool> RegisterAsync()
     {
-        Task<bool> registered;
-        TaskCreationOptions options =
-            keyspace.Scheduler.HasThreads ? TaskCreationOptions.RunContinuationsAsynchronously : default;
-        lock (_gate)
-        {
-            registered = (_next ??= new(options)).Task;
-            if (_isSending) { return registered; }
-            _isSending = true;
-        }
-
-        _ = keyspace.Node.Supervisor.RunAsync("redis-subscriptions", SendAsync);
-        return registered;
+        lock (_gate) { _sending ??= new(keyspace, "redis-subscriptions", SendChangesAsync); }
+        return _sending.RunAsync();
     }
 
-    private async Task SendAsync()
-    {
-        while (true)
-        {
-            TaskCompletionSource<bool>? waiting;
-            lock (_gate)
-            {
-                (waiting, _next) = (_next, null);
-                _isSending = waiting is not null;
-            }
-
-            if (waiting is null) { return; }
-            bool isRegistered = false;
-            try { isRegistered = await SendChangesAsync().ConfigureAwait(false); }
-            finally { waiting.SetResult(isRegistered); }
-        }
-    }
+    private bool Needs(ChannelKind kind, string name) => keyspace.Sharded is not { } sharded || NeedsAllNames
+        || (kind == ChannelKind.Sharded && sharded.ShardOf(KeySlot.Of(Encoding.Latin1.GetBytes(name))) == shard);
 
     private async Task<bool> SendChangesAsync()
     {
@@ -100,13 +81,16 @@ internal sealed class SubscriptionLease(RedisKeyspace keyspace, ShardId shard, i
         lock (_gate)
         {
             isLast = true;
+            if (_hasAllNames != NeedsAllNames) { (_hasAllNames, _isRegistered) = (!_hasAllNames, false); }
             if (!_isRegistered)
             {
                 // All names are sent, and only those that still have subscribers.
                 _changed.Clear();
                 foreach (ChannelKind kind in Enum.GetValues<ChannelKind>())
                 {
-                    _changed.UnionWith(keyspace.Channels.Names(kind).Select(name => (kind, name)));
+                    if (kind != ChannelKind.Sharded && !Needs(kind, "")) { continue; }
+                    _changed.UnionWith(
+                        keyspace.Channels.Names(kind).Where(name => Needs(kind, name)).Select(name => (kind, name)));
                 }
             }
 

@@ -7,8 +7,7 @@ using Quorate.Replication;
 namespace Quorate.Redis.Door;
 
 /// <summary>
-/// Keeps this member's subscriptions in the <see cref="SubscriberTable"/> of each shard of the keyspace. Every shard
-/// needs them, since a script or a transaction publishes in the shard of its keys.
+/// Keeps this member's subscriptions in the <see cref="SubscriberTable"/> of each shard that needs them.
 /// </summary>
 internal sealed class SubscriptionRegistry(RedisKeyspace keyspace)
 {

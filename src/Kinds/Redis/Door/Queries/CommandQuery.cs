@@ -40,10 +40,15 @@ internal sealed class CommandQuery(RedisKeyspace keyspace, ReadOnlyMemory<byte> 
             (reads.Room, reads.ConsumerPolls) = (new ShardReplyRoom(member.Replies, reply), keyspace.ConsumerPolls);
             (long now, ulong seed) = (keyspace.UnixMilliseconds, (ulong)keyspace.Scheduler.GetTimestamp());
             if (reads.TryRun(view, read.Clock, now, seed, MaxReplyBytes, reply)) { return Done(reply.WrittenMemory); }
+            source.Stop.ThrowIfCancellationRequested(); // The client of a pop may have closed during the read.
             if (reads.LacksRoom) { return new(RequestOutcome.TooBusy, default); }
         }
 
-        return ResultOf(await keyspace.ShardClient.ProposeHereOrWaitAsync(shard, command).ConfigureAwait(false));
+        ulong position = keyspace.Messages.PositionOf(shard);
+        ProposeResult result = await keyspace.ShardClient.ProposeHereOrWaitAsync(shard, command).ConfigureAwait(false);
+        bool isKnown = result.Outcome != RequestOutcome.Done
+            || await keyspace.Messages.TryCompleteAsync(shard, position).ConfigureAwait(false);
+        return isKnown ? ResultOf(result) : new(RequestOutcome.Unknown, default);
     }
 
     protected override void Write(ByteWriter to) => to.Raw(command.Span);

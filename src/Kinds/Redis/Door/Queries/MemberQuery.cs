@@ -28,8 +28,9 @@ internal sealed class MemberQuery(RedisKeyspace keyspace, QueryCode code, ReadOn
                 await keyspace.RefreshAsync().ConfigureAwait(false);
                 return Done(default);
             case QueryCode.Subscribe:
-                keyspace.Feeds.AddSubscriber(body.Span);
-                return Done(default);
+                return keyspace.Feeds.TryAddSubscriber(body.Span) ? Done(default) : Declined;
+            case QueryCode.Changes:
+                return keyspace.ChangeSenders.Answer(body.Span) is { } answer ? Done(answer) : Declined;
             case QueryCode.Addresses:
                 string scheme = Encoding.ASCII.GetString(body.Span);
                 return Done(SentinelMember.Own(keyspace, scheme).Encode());

@@ -33,6 +33,9 @@ internal enum QueryCode : byte
     /// <summary>Checks whether what a draft has read still holds; see <see cref="ReadCheck"/>.</summary>
     Confirm = 9,
 
+    /// <summary>Reads the messages that wait in a shard; see <see cref="OutboxQuery"/>.</summary>
+    Outbox = 32,
+
     /// <summary>
     /// Runs a member's part of a client's command: member u64 | client id varint | user text | the user's
     /// <see cref="AccessUser.Made"/> varuint | <see cref="SessionAccess.IsNew"/> u8 | words.
@@ -53,4 +56,7 @@ internal enum QueryCode : byte
 
     /// <summary>Asks for the member's <see cref="SentinelMember"/>. The body is a URL scheme.</summary>
     Addresses = 69,
+
+    /// <summary>Asks for the changed keys of shards; see <see cref="ChangeSenders"/>.</summary>
+    Changes = 70,
 }

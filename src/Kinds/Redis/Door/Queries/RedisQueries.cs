@@ -27,7 +27,7 @@ internal static class RedisQueries
         QueryCode.Confirm, check.Question,
         source => new[] { (byte)check.Check(source.View, keyspace.DeletionsOf(source.Shard)) });
 
-    private static BytesQuery? Decode(RedisKeyspace keyspace, QueryCode code, ReadOnlyMemory<byte> body) => code switch
+    private static ShardQuery? Decode(RedisKeyspace keyspace, QueryCode code, ReadOnlyMemory<byte> body) => code switch
     {
         QueryCode.Run => new CommandQuery(keyspace, body),
         QueryCode.Wait or QueryCode.WaitAsClient => WaitQuery.Decode(keyspace, code, body),
@@ -36,6 +36,7 @@ internal static class RedisQueries
         QueryCode.Export => Export(keyspace, body),
         QueryCode.Rows => Rows(body),
         QueryCode.Confirm => ReadCheck.Decode(body) is { } check ? Confirm(keyspace, check) : null,
+        QueryCode.Outbox => OutboxQuery.Decode(keyspace, body.Span),
         >= QueryCode.Command => new MemberQuery(keyspace, code, body),
         _ => null,
     };

@@ -41,6 +41,7 @@ internal sealed class WaitQuery(
         using BlockedClients.Waiter waiter = keyspace.Blocked.Add(database, spec, words);
         for (bool isFirst = true; ; isFirst = false)
         {
+            source.Stop.ThrowIfCancellationRequested();
             QueryResult<ReadOnlyMemory<byte>> result = await RefusalAsync(spec).ConfigureAwait(false)
                 ?? await new CommandQuery(keyspace, command, waiter.ExpectsWork).RunAsync(source).ConfigureAwait(false);
             if (!result.IsDone || result.Value.Length < 2) { return result; }

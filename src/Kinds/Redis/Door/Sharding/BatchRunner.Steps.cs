@@ -12,8 +12,9 @@ internal sealed partial class BatchRunner
 
     private async ValueTask<bool> RunInOrderAsync(Keyspace keyspace)
     {
-        // The shards of a draft report their keyspace events independently of each other.
-        bool mayDraft = CrossSlotRunner.Drafts(session) && !(IsWriting && _keyspace.ReportsWrites());
+        // During an upgrade, the shards of a draft report their keyspace events independently of each other.
+        bool mayDraft = CrossSlotRunner.Drafts(session)
+            && (_keyspace.Messages.IsOn || !IsWriting || !_keyspace.ReportsWrites());
         var plan = new PipelinePlan(Router.Divide(keyspace, Batch), mayDraft ? _keyspace.Budgets.DraftedCommands : 0);
         (CommandBatch whole, List<CommandSpec> specs, bool writes, bool wasStep) = (Batch, _specs, IsWriting, _isStep);
         List<Arguments> commands = whole.First(whole.Count);

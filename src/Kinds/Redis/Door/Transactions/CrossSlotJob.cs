@@ -32,6 +32,9 @@ internal sealed class CrossSlotJob
     /// <summary>See <see cref="DraftOptions.Allowance"/>.</summary>
     public long Allowance { get; }
 
+    /// <summary>Returns true if it would pop for a client that has closed. Default: null, it never does.</summary>
+    public Func<bool>? IsAbandoned { get; init; }
+
     /// <summary>True if a command runs or manages scripts.</summary>
     public bool HasScripts { get; }
 

@@ -182,7 +182,17 @@ internal sealed class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[] jobs)
     private async ValueTask<CommitResult> CommitAsync(Draft draft)
     {
         if (draft.NeedsReservation && _reservation?.Covers(draft) != true) { return Changed; }
+        if (Array.Exists(jobs, static job => job.IsAbandoned?.Invoke() == true))
+        {
+            return new(TransactionStatus.Invalid, RedisSession.LeftError); // Jobs that share the draft now run singly.
+        }
+
         List<DraftPart> parts = draft.Parts();
+        if (draft.Publishes && !await keyspace.Messages.TryPrepareAsync(parts).ConfigureAwait(false))
+        {
+            return new(TransactionStatus.Unavailable);
+        }
+
         HashSet<ShardId> dependent =
             [.. parts.Where(static part => part.NeedsReservation).Select(static part => part.Shard)];
         TransactionOutcome outcome = await Transaction.CommitAsync(Plan(parts), dependent).ConfigureAwait(false);
@@ -242,6 +252,7 @@ internal sealed class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[] jobs)
         keyspace.CommandMemoryLimit)
     {
         ConsumerPolls = keyspace.ConsumerPolls,
+        Events = keyspace.Messages.Events,
     });
 
     private void RunDraft()

@@ -115,6 +115,7 @@ internal sealed class CrossSlotRunner(RedisSession session)
             Database = session.Database,
             Origin = session.Tracking.Origin,
             IsUsedLater = isUsedLater,
+            ScriptCalls = _keyspace.Monitors.HasAny ? [] : null,
             ScriptReads = session.Tracking.TracksScripts ? new(StringComparer.Ordinal) : null,
         };
         MemoryShare memory = session.Output.Client.Replies;
@@ -127,7 +128,7 @@ internal sealed class CrossSlotRunner(RedisSession session)
                 await memory.GrowAsync(Copies * allowance, session.Stops).ConfigureAwait(false);
             }
 
-            var job = new CrossSlotJob(draft, allowance);
+            var job = new CrossSlotJob(draft, allowance) { IsAbandoned = () => session.HasAbandoned(commands) };
             CommitResult result = await _keyspace.CrossSlotQueue.RunAsync(job).ConfigureAwait(false);
             _settled = job.Settled;
             if (result.Status == TransactionStatus.Done) { Report(draft); }
@@ -145,6 +146,7 @@ internal sealed class CrossSlotRunner(RedisSession session)
     {
         session.Select(job.DatabaseAfter);
         _keyspace.Counters.CountLooks(job.Looks);
+        job.ScriptCalls?.ForEach(call => _keyspace.Monitors.Tell($"{call.Database} lua", call.Words));
         if (job.HasScriptRead) { session.Tracking.NoteScriptRead(); }
         if (job.ScriptReads is { } keys) { session.Tracking.NoteDraftedReads(keys); }
         foreach (AccessDenial denial in job.Denials) { _keyspace.Access.Log.Add(session.UserName, denial, session); }

@@ -83,7 +83,7 @@ internal static class DatabaseCommands
     public static void Publish(Call call)
     {
         call.Data.NoteHeld(call[1].Length + call[2].Length);
-        if (call.Data.Listener is { IsListening: true } listener) { listener.Published(call[1], call[2], call.Spec.Name == "spublish"); }
+        call.Data.Listener?.Published(call[1], call[2], call.Spec.Name == "spublish");
         var subscribers = new SubscriberTable(call.Data.Store);
         long receivers = subscribers.CountReceivers(call[1], call.Spec.Name == "spublish");
         call.Reply.Integer(call.Runner.Confinement?.Published(receivers) ?? receivers);
@@ -105,6 +105,11 @@ internal static class DatabaseCommands
         for (int i = 0; i < StateHead.Databases; i++)
         {
             if (isAll || i == call.Data.Database) { call.Data.Flush(i); }
+        }
+
+        if (call.Data.Listener is { IsListening: true } listener)
+        {
+            listener.Flushed(isAll ? IChangeListener.AllDatabases : call.Data.Database);
         }
 
         call.Reply.Ok();

@@ -77,11 +77,17 @@ public sealed class Draft : IChangeListener
     /// <summary>True if the stamps of its keys do not show every change that matters to the run.</summary>
     public bool NeedsReservation => _shards.Exists(static shard => shard.Part.NeedsReservation);
 
+    /// <summary>True if the run has messages for the first shard.</summary>
+    public bool Publishes { get; private set; }
+
     /// <inheritdoc/>
     bool IChangeListener.IsListening => true;
 
     /// <summary>Runs its commands.</summary>
     internal Lookahead Lookahead { get; }
+
+    /// <inheritdoc/>
+    bool IChangeListener.WantsNewKeys => _options.Events.Has(EventKind.New);
 
     /// <summary>The shards on which the run depends, or which it changes.</summary>
     internal IEnumerable<DraftShard> Used => _shards.Where(static shard => shard.IsUsed);
@@ -161,13 +167,15 @@ public sealed class Draft : IChangeListener
 
     /// <inheritdoc/>
     void IChangeListener.Changed(int database, ReadOnlySpan<byte> key, EventKind kind, ReadOnlySpan<byte> name) =>
-        throw new InvariantException("an event has bypassed RecordEvent");
+        _options.Events.Publish(this, database, key, kind, name); // Only new keys bypass RecordEvent.
 
     /// <inheritdoc/>
     void IChangeListener.Published(ReadOnlySpan<byte> channel, ReadOnlySpan<byte> message, bool isSharded)
     {
         Take(channel.Length + message.Length + DraftShard.KeyOverhead);
-        DraftShard shard = ShardOf(isSharded ? KeySlot.Of(channel) : 0);
+        bool isOfSlot = isSharded && _options.Level < FeatureLevel.FifthRelease;
+        DraftShard shard = ShardOf(isOfSlot ? KeySlot.Of(channel) : 0);
+        Publishes |= !isOfSlot;
         shard.Part.Effects.Add(new(EffectKind.Publish)
         {
             Number = isSharded ? 1UL : 0,
@@ -275,7 +283,8 @@ public sealed class Draft : IChangeListener
         Take(EventOverhead + (shard.Part.UsesShard ? entry.Key.Length : 0));
         if (!name.SequenceEqual(_eventName)) { _eventName = name.ToArray(); }
         shard.SetOrigin(_job!.Origin);
-        shard.AddEvent(entry, kind, _eventName);
+        shard.AddEvent(entry, kind, _eventName, isPublished: _options.Events.Kinds != EventKind.None);
+        _options.Events.Publish(this, entry.Database, entry.Key, kind, name);
     }
 
     /// <summary>Records that a range of rows is deleted.</summary>
@@ -299,6 +308,16 @@ public sealed class Draft : IChangeListener
             {
                 string key = Encoding.Latin1.GetString(words[place]);
                 if (reads.Add(key)) { Take((2 * key.Length) + DraftShard.KeyOverhead); }
+            }
+        }
+
+        if (runner.Context == CommandContext.Script)
+        {
+            if (spec.Group == "pubsub" && !runner.IsReplyUnused) { _job.Slot = CommandSlot.Several; }
+            if (_job.ScriptCalls is { } calls)
+            {
+                Take(words.Length + DraftShard.KeyOverhead);
+                calls.Add((_data.Database, words.Clone()));
             }
         }
 

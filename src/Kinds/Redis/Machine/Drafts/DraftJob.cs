@@ -26,6 +26,9 @@ public sealed class DraftJob(IReadOnlyList<Arguments> commands, ReplyWriter repl
     /// <summary>Gets the keys that scripts read, for client-side caching; null if the client does not ask.</summary>
     public HashSet<string>? ScriptReads { get; init; }
 
+    /// <summary>Gets the commands that scripts call; null if no client runs MONITOR.</summary>
+    public List<(int Database, Arguments Words)>? ScriptCalls { get; init; }
+
     /// <summary>The client's database after the commands.</summary>
     public int DatabaseAfter { get; internal set; }
 
@@ -53,5 +56,6 @@ public sealed class DraftJob(IReadOnlyList<Arguments> commands, ReplyWriter repl
         (Slot, HasScriptRead, Looks) = (CommandSlot.None, false, default);
         Denials.Clear();
         ScriptReads?.Clear();
+        ScriptCalls?.Clear();
     }
 }

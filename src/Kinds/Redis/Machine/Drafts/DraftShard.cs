@@ -80,13 +80,13 @@ internal sealed class DraftShard(ShardSource source)
     }
 
     /// <summary>Adds a keyspace event.</summary>
-    public void AddEvent(Entry entry, EventKind kind, byte[] name)
+    public void AddEvent(Entry entry, EventKind kind, byte[] name, bool isPublished)
     {
         PartKey? key = Find(entry.Database, entry.Hash, entry.Key);
         Part.Effects.Add(new(EffectKind.Event)
         {
             Database = entry.Database,
-            Number = (ulong)kind,
+            Number = (ulong)kind | (isPublished ? Effect.PublishedEvent : 0),
             KeyNumber = key?.Number ?? 0,
             Key = key?.Name ?? entry.Key.ToArray(),
             Value = name,
@@ -128,6 +128,9 @@ public readonly record struct DraftOptions(long UnixTime, ulong Seed, int Level,
 {
     /// <inheritdoc cref="StructureReader.ConsumerPolls"/>
     public IConsumerPolls? ConsumerPolls { get; init; }
+
+    /// <summary>The keyspace events that the draft publishes itself, in the order of its commands.</summary>
+    public EventChoice Events { get; init; } = EventChoice.None;
 }
 
 /// <summary>A part of a transaction, for its shard.</summary>

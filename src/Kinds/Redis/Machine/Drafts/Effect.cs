@@ -43,6 +43,9 @@ internal enum EffectKind : byte
 /// <param name="kind">What it does.</param>
 internal sealed class Effect(EffectKind kind)
 {
+    /// <summary>A bit in the number of an event, which says that the draft has published its events.</summary>
+    public const ulong PublishedEvent = 1 << 30;
+
     private const int Overhead = 10;
 
     /// <summary>What it does.</summary>

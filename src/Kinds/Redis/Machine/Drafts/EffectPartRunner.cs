@@ -74,7 +74,7 @@ internal sealed class EffectPartRunner(RedisMachine machine) : ITransactionParts
 
     private static void Report(Effect effect, IChangeListener listener)
     {
-        var kind = (EventKind)(int)effect.Number;
+        var kind = (EventKind)(int)(effect.Number & ~Effect.PublishedEvent);
         if (kind == EventKind.Expired || listener.IsListening)
         {
             listener.Changed(effect.Database, effect.Key.Span, kind, effect.Value.Span);
@@ -104,6 +104,8 @@ internal sealed class EffectPartRunner(RedisMachine machine) : ITransactionParts
         var numbers = new Dictionary<ulong, ulong>();
         var row = new ByteWriter(64);
         IChangeListener? listener = data.Listener;
+        machine.Outbox.SkipsEvents =
+            part.Effects.Exists(static one => one is { Kind: EffectKind.Event, Number: >= Effect.PublishedEvent });
         foreach (Effect effect in part.Effects)
         {
             switch (effect.Kind)
@@ -130,7 +132,7 @@ internal sealed class EffectPartRunner(RedisMachine machine) : ITransactionParts
                 case EffectKind.Origin:
                     listener?.Begins(effect.Number);
                     break;
-                case EffectKind.Publish when listener is { IsListening: true }:
+                case EffectKind.Publish when listener is not null:
                     listener.Published(effect.Key.Span, effect.Value.Span, isSharded: effect.Number != 0);
                     break;
                 case EffectKind.Command:
@@ -143,6 +145,7 @@ internal sealed class EffectPartRunner(RedisMachine machine) : ITransactionParts
         }
 
         listener?.Begins(0);
+        machine.Outbox.SkipsEvents = false;
 
         // Only the shard can number a new collection.
         ulong RowsOf(ulong drafted)

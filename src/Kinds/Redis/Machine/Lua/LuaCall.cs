@@ -18,6 +18,9 @@ public readonly ref struct LuaCall
     /// <summary>How many arguments there are.</summary>
     public int Count { get; }
 
+    /// <summary>True if the call is a statement, which discards the results.</summary>
+    public bool IsStatement { get; internal init; }
+
     /// <summary>Where strings and tables are made.</summary>
     public LuaRuntime Runtime => Thread.Runtime;
 

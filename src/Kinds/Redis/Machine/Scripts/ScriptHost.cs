@@ -371,6 +371,7 @@ internal sealed class ScriptHost
         _runner.HasRead |= spec!.IsReadOnly;
         CommandMemory memory = _runner.Data.Memory;
         memory.Script = _runtime.AllocatedBytes;
+        _runner.IsReplyUnused = call.IsStatement;
         _runner.Run(_words, spec, _reply);
         if (memory.IsBounded) { CheckLimits(_runner.Data, memory); }
         call.Runtime.TakeSteps((_runner.Data.Cost - cost) / 16);

@@ -423,7 +423,6 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
         }
 
         IsHeadChanged = true;
-        if (Listener is { IsListening: true } listener) { listener.Flushed(database); }
     }
 
     // Which of the databases that clients can choose has a number; -1: none any more.

@@ -54,7 +54,7 @@ function List({ state, route }) {
   };
   const load = async (before, opened = key) => {
     const number = ++asked.current;
-    const bytes = bytesFrom(prefix);
+    const bytes = bytesFrom(isEtcd ? prefix : prefix.replace(/\*$/, "")); // Redis users type cart:*.
     const next = bytes === null ? { problem: "A prefix that starts with 0x needs two hex digits for each byte." }
       : await fetchPage(before, base64Of(bytes)).then((found) => withOpened(found, opened))
         .catch((error) => ({ problem: error.message, login: error.login }));
@@ -82,7 +82,8 @@ function List({ state, route }) {
     aria-expanded=${String(idOf(row) === key)}><${Bytes} of=${row.key64} most=${256} /></a>`;
   const mayChange = state.can?.actions;
   const nothing = page?.next ? "No match so far. Load more to continue the scan."
-    : prefix.endsWith("*") ? "No key has this prefix. The field takes no pattern, so leave out the *."
+    : prefix.slice(0, isEtcd ? undefined : -1).includes("*")
+      ? "No key has this prefix. The field takes no pattern, so leave out the *."
     : prefix ? "No key has this prefix." : "This keyspace has no keys.";
   return html`
     <div class="head"><h1>Keys</h1>

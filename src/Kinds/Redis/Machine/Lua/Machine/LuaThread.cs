@@ -229,7 +229,7 @@ internal sealed partial class LuaThread : LuaObject
         frame.Slot = slot;
         frame.Base = slot + 1;
         frame.TailCalls = 0;
-        int results = builtin.Body(new LuaCall(this, slot + 1, count));
+        int results = builtin.Body(new LuaCall(this, slot + 1, count) { IsStatement = wanted == 0 });
         _depth--;
         if (results == Yields)
         {

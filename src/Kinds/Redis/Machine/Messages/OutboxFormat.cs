@@ -1,0 +1,68 @@
+using System.Buffers.Binary;
+using Quorate.Core;
+
+namespace Quorate.Redis.Machine;
+
+/// <summary>The rows and commands of <see cref="MessageOutbox"/>. Messages.md lists their fields.</summary>
+public static class OutboxFormat
+{
+    internal const byte Format = 0x2E;
+    internal const byte Deliver = 1;
+    internal const byte Trim = 2;
+    internal const byte Configure = 3;
+
+    private const int FullCommandBytes = 256 * 1024;
+
+    /// <summary>Returns the command that deletes the messages up to the last one of a head.</summary>
+    public static byte[] TrimCommand(OutboxHead head) => [Format, Trim, .. head.Encode()];
+
+    /// <summary>Returns the command that sets the events, unless they were set since the head was read.</summary>
+    public static byte[] ConfigureCommand(OutboxHead head, EventChoice events) =>
+        [Format, Configure, .. (head with { Events = events }).Encode()];
+
+    /// <summary>Writes the command that brings a shard's next messages to the first shard.</summary>
+    /// <returns>The number of its last message.</returns>
+    public static ulong WriteDelivery(ByteWriter to, IStoreReader store, ShardId shard, OutboxHead head, ulong after)
+    {
+        to.Raw([Format, Deliver]);
+        to.VarUInt(shard.Value);
+        to.VarUInt(head.Epoch);
+        to.VarUInt(after);
+        for (int header = to.Length; after < head.Last; after++)
+        {
+            store.TryGet(MessageRow(after + 1), out ReadOnlySpan<byte> message);
+            if (to.Length > header && to.Length + message.Length > FullCommandBytes) { break; }
+            to.Bytes(message);
+        }
+
+        return after;
+    }
+
+    /// <summary>Reads the last message of a shard that the first shard has delivered.</summary>
+    public static (ulong Epoch, ulong Number) ReadCursor(IStoreReader first, ShardId shard)
+    {
+        if (!first.TryGet(Row('y', shard.Value), out ReadOnlySpan<byte> value)) { return default; }
+        var from = new ByteReader(value);
+        return (from.VarUInt(), from.VarUInt());
+    }
+
+    internal static void WriteCursor(IStoreWriter first, ShardId shard, ulong epoch, ulong number)
+    {
+        var value = new ByteWriter(20);
+        value.VarUInt(epoch);
+        value.VarUInt(number);
+        first.Put(Row('y', shard.Value), value.Written);
+    }
+
+    internal static bool IsRow(ReadOnlySpan<byte> row) => row is [0x03, (byte)'Q' or (byte)'q' or (byte)'y', ..];
+
+    internal static byte[] MessageRow(ulong number) => Row('q', number);
+
+    private static byte[] Row(char kind, ulong number)
+    {
+        byte[] row = new byte[10];
+        (row[0], row[1]) = (0x03, (byte)kind);
+        BinaryPrimitives.WriteUInt64BigEndian(row.AsSpan(2), number);
+        return row;
+    }
+}

@@ -1,0 +1,177 @@
+using Quorate.Core;
+using Quorate.Simulation;
+
+namespace Quorate.Redis.Simulation;
+
+/// <summary>
+/// Clients cause numbered messages in every way that Redis offers, and each node has a subscriber to all of them. As
+/// with one Redis, the subscribers must see one order that respects real time, and no gap on an open connection.
+/// </summary>
+public sealed record RedisMessageWorkload() : RedisWorkload("log")
+{
+    private const string Publish = "redis.call('publish', ARGV[1], ARGV[2])";
+
+    private static readonly string[][] Subscriptions =
+    [
+        ["SUBSCRIBE", "news"], ["PSUBSCRIBE", "sport*"], ["PSUBSCRIBE", "__keyevent@0__:*"], ["SSUBSCRIBE", "a"],
+        ["SSUBSCRIBE", "b"],
+    ];
+
+    private readonly List<Message> _messages = [];
+    private readonly List<Subscriber> _subscribers = [];
+    private bool _hasEvents;
+
+    /// <inheritdoc/>
+    public override string Name => "redis-messages";
+
+    /// <inheritdoc/>
+    public override int Operations => _messages.Count(static one => one.Fate != Fate.Refused);
+
+    /// <inheritdoc/>
+    public override int Acknowledged => _messages.Count(static one => one.Fate == Fate.Done);
+
+    /// <inheritdoc/>
+    public override void Start(SimCluster cluster, long end)
+    {
+        Prng random = cluster.StreamFor($"subscribers at {cluster.Now}");
+        foreach (SimNode node in cluster.Nodes) { KeepSubscribed(cluster, node, last: null, random, end); }
+        base.Start(cluster, end);
+    }
+
+    /// <inheritdoc/>
+    public override void Settle(SimCluster cluster)
+    {
+        long end = cluster.Now + 3_000_000; // The leaders relay and delete what the outboxes still have.
+        cluster.RunUntil(_ => cluster.Now >= end, TimeSpan.FromSeconds(10));
+        cluster.Transactions?.Drain(TimeSpan.FromSeconds(20));
+    }
+
+    /// <inheritdoc/>
+    public override void Finish(SimCluster cluster)
+    {
+        foreach (Subscriber one in _subscribers)
+        {
+            one.IsComplete = one.Client.IsConnected && MembersOf(cluster, Shard).Contains(one.Node);
+        }
+    }
+
+    /// <inheritdoc/>
+    public override void Check()
+    {
+        var successors = new Dictionary<int, int>();
+        foreach (Subscriber subscriber in _subscribers)
+        {
+            List<Message> owed = _messages.FindAll(one => one.Sent > subscriber.Confirmed && one.Fate == Fate.Done);
+            var got = new List<Message>();
+            bool hasAll = false; // Earlier messages may have met only some of its subscriptions.
+            foreach (Message message in subscriber.Numbers.Select(number => _messages[number]))
+            {
+                if (message.Fate == Fate.Refused) { Fail($"got {message}, which was refused"); }
+                if (got.Contains(message)) { Fail($"got {message} twice"); }
+                if (got.Find(message.Precedes) is { } later) { Fail($"got {message} after {later}"); }
+                if (owed.Find(one => one.Precedes(message)) is { } lost) { Fail($"got {message}, but not {lost}"); }
+                if (hasAll && !successors.TryAdd(got[^1].Number, message.Number)
+                    && successors[got[^1].Number] != message.Number)
+                {
+                    Fail($"got {message} after {got[^1]}, where another got {successors[got[^1].Number]}");
+                }
+
+                hasAll |= message.Sent > subscriber.Confirmed;
+                owed.Remove(message);
+                got.Add(message);
+            }
+
+            if (subscriber.IsComplete && owed.Count > 0) { Fail($"is still connected, and lacks {owed[0]}"); }
+
+            void Fail(string what) => throw new SimulationException(
+                SimCheck.Histories, $"{Name}: a subscriber at {subscriber.Node.Id} {what}");
+        }
+    }
+
+    private protected override void Ask(Session session)
+    {
+        (var commands, int first) = (new List<string[]>(), _messages.Count);
+        bool configures = !_hasEvents && session.Random.Chance(1, 4);
+        if (configures) { commands.Add(["CONFIG", "SET", "notify-keyspace-events", "Eh"]); }
+        var replies = new List<int>(); // For each message, the command whose reply shows its fate.
+        for (int left = 1 + session.Random.Below(3); left > 0; left--)
+        {
+            (string key, string channel) = ($"m{session.Random.Below(8)}", Either("news", "sports"));
+            int form = session.Random.Below(_hasEvents ? 8 : 5);
+            commands.AddRange(form switch
+            {
+                0 => [["PUBLISH", channel, Next()]],
+                1 => [["SPUBLISH", Either("a", "b"), Next()]],
+                2 => [["MULTI"], ["INCR", key], ["PUBLISH", channel, Next()], ["EXEC"]],
+                3 => [["EVAL", Publish, "1", key, channel, Next()]],
+                4 => [["EVAL", "return " + Publish, "1", key, channel, Next()]],
+                5 => [["MULTI"], Event(), ["PUBLISH", channel, Next()], Event(), ["EXEC"]],
+                _ => new[] { Event() },
+            });
+            while (first + replies.Count < _messages.Count) { replies.Add(commands.Count - 1); }
+
+            string[] Event() => ["HSET", Next(), "field", "value"];
+
+            string Next()
+            {
+                _messages.Add(new(_messages.Count, first, form, session.Cluster.Now));
+                return Text(_messages.Count - 1);
+            }
+        }
+
+        session.Send(
+            answers =>
+            {
+                _hasEvents |= configures && answers[0].Fate == Fate.Done;
+                for (int i = 0; i < replies.Count; i++)
+                {
+                    Message message = _messages[first + i];
+                    (message.Fate, message.Answered) = (answers[replies[i]].Fate, session.Cluster.Now);
+                }
+
+                session.Idle();
+            },
+            [.. commands]);
+
+        string Either(string one, string other) => session.Random.Chance(1, 2) ? one : other;
+    }
+
+    private void KeepSubscribed(SimCluster cluster, SimNode node, Subscriber? last, Prng random, long end)
+    {
+        if (cluster.Now >= end) { return; }
+        if (last is not { Client.IsConnected: true })
+        {
+            var numbers = new List<int>();
+            var client = new SimRedisClient(cluster.RedisOf(Shard), random.Split(1), node.Index)
+            {
+                Received = text => numbers.Add(Number(text)),
+            };
+            Subscriber added = last = new(node, client, numbers);
+            client.Send(Subscriptions, patienceMicros: 5_000_000, replies =>
+            {
+                if (replies?.Count(static reply => reply is object?[]) != Subscriptions.Length) { return; }
+                added.Confirmed = cluster.Now;
+                _subscribers.Add(added);
+            });
+        }
+
+        cluster.After(random.Between(100_000, 500_000), () => KeepSubscribed(cluster, node, last, random, end));
+    }
+
+    private sealed record Subscriber(SimNode Node, SimRedisClient Client, List<int> Numbers)
+    {
+        public long Confirmed { get; set; }
+
+        public bool IsComplete { get; set; }
+    }
+
+    private sealed record Message(int Number, int Pipeline, int Form, long Sent)
+    {
+        public Fate Fate { get; set; } = Fate.Unknown;
+
+        public long Answered { get; set; }
+
+        public bool Precedes(Message other) =>
+            Pipeline == other.Pipeline ? Number < other.Number : Fate == Fate.Done && Answered < other.Sent;
+    }
+}

@@ -1,0 +1,201 @@
+using System.IO.Pipelines;
+using System.Text.RegularExpressions;
+using Quorate.Core;
+using Quorate.Doors.Common;
+using Quorate.Doors.Limits;
+using Quorate.Fixtures;
+using Quorate.Redis.Door;
+using Quorate.Redis.Machine;
+using Quorate.Replication;
+using Xunit;
+
+namespace Quorate.Redis.Tests.Door;
+
+/// <summary>Messages, invalidations and popped elements. The key "b" is in the first shard, "a" in the last.</summary>
+public sealed class DeliveryTests
+{
+    private const string DropAll = ">2 $10 invalidate _";
+
+    private readonly ShardListeners _listeners = new();
+    private readonly SpreadNode _node;
+    private readonly RedisKeyspace _door;
+
+    public DeliveryTests()
+    {
+        _node = new(2, _listeners);
+        _door = new(_node, _listeners, "cache", RedisKind.Machine.Id);
+    }
+
+    [Theory]
+    [InlineData(2, FeatureLevel.Newest, true)]
+    [InlineData(3, FeatureLevel.Newest, false)]
+    [InlineData(3, FeatureLevel.FifthRelease - 1, true)]
+    public async Task A_snapshot_disconnects_the_subscribers_that_it_deprives(ulong shard, int level, bool isCut)
+    {
+        _node.Level = level;
+        var subscriber = new RespClient(_door);
+        await subscriber.Do("SUBSCRIBE news");
+        _ = new FakeNode(RedisKind.WithListeners(_ => _listeners.Of(new(shard)))); // It opens a machine.
+        _door.Deliver();
+        Assert.Equal(isCut, subscriber.IsCut);
+    }
+
+    [Fact]
+    public async Task The_messages_and_events_of_all_shards_have_the_order_of_their_commands()
+    {
+        (var subscriber, var client) = (new RespClient(_door), new RespClient(_door));
+        await subscriber.Do("PSUBSCRIBE *");
+        await client.Do("CONFIG SET notify-keyspace-events E$");
+        await client.DoTogether(
+            "SET {a}1 x", "PUBLISH c {c}2", "EVAL redis.call('publish','c','{c}3') 1 a", "MSET {a}4 x {b}5 x {a}6 x",
+            "MULTI", "SET {a}7 x", "PUBLISH c {c}8", "SET {a}9 x", "EXEC");
+        Assert.Equal("123456789", string.Concat((await subscriber.Do("PING")).Split('}')[1..].Select(one => one[0])));
+    }
+
+    [Fact]
+    public async Task An_expiry_waits_in_its_shard_until_the_first_shard_takes_it_once()
+    {
+        var subscriber = new RespClient(_door);
+        await subscriber.DoTogether("CONFIG SET notify-keyspace-events Ex", "SET a 1 PX 10", "PSUBSCRIBE *");
+        _node[0].Outcome = RequestOutcome.NoLeader;
+        _node[1].Pass(100);
+        await Eventually.TrueAsync(() => _node[0].Refusals > 0);
+        _node[0].Outcome = RequestOutcome.Done;
+        await Eventually.TrueAsync(() =>
+        {
+            _door.Messages.Tick();
+            return _door.OutboxOf(new(3)).Trimmed == 1;
+        });
+        Assert.Equal(1, Regex.Count(await subscriber.Do("PING"), ":expired"));
+    }
+
+    [Fact]
+    public async Task A_subscription_writes_only_to_the_first_shard()
+    {
+        await new RespClient(_door).DoTogether("SUBSCRIBE news", "PSUBSCRIBE n*", "PING", "UNSUBSCRIBE");
+        _door.RenewLeases();
+        Assert.Equal(0, _node[1].Proposals);
+    }
+
+    [Theory]
+    [InlineData("FLUSHDB")]
+    [InlineData("FLUSHALL")]
+    public async Task A_flush_is_one_invalidation(string flush)
+    {
+        var client = new RespClient(_door);
+        await client.DoTogether("HELLO 3", "CLIENT TRACKING on", "GET a");
+        await new RespClient(_door).DoTogether(flush, "DBSIZE");
+        Assert.Equal(DropAll, await client.DoTogether());
+        Assert.Equal("+PONG", await client.Do("PING"));
+    }
+
+    [Fact]
+    public async Task Keyspaces_share_the_memory_for_tracked_keys_equally()
+    {
+        var memory = new RequestMemory(1024 * 1024);
+        RespClient[] clients = [Connect(), Connect()];
+        foreach (RespClient client in clients)
+        {
+            await client.DoTogether("HELLO 3", "CLIENT TRACKING on");
+            string replies = await client.DoTogether([.. Enumerable.Range(1000, 1000).Select(i => $"GET {{a}}{i}")]);
+            Assert.Equal(1000, Regex.Count(replies, "invalidate") + client.Session.Keyspace.Tracking.Counts.Keys);
+            Assert.InRange(memory.Taken, memory.Bytes / 5, memory.Bytes / 4);
+        }
+
+        Assert.All(clients, client => Assert.InRange(client.Session.Keyspace.Tracking.Counts.Keys, 320, 420));
+        Array.ForEach(clients, client => client.Session.End());
+        Assert.Equal(0, memory.Taken);
+
+        RespClient Connect() => new(new(new SpreadNode(2), new(), "cache", RedisKind.Machine.Id) { Memory = memory });
+    }
+
+    [Fact]
+    public async Task A_prefix_covers_a_remote_shard_and_a_gap_drops_the_cache()
+    {
+        var cluster = new DoorCluster();
+        cluster.Members[2].LacksSecondShard = true;
+        RespClient client = cluster.Connect(2);
+        await client.DoTogether("HELLO 3", "CLIENT TRACKING on BCAST");
+        cluster.Pass(seconds: 2);
+        cluster.Members[0].Listeners.Of(new(3)).Changed(0, "a"u8, EventKind.String, "set"u8);
+        Assert.Equal(">2 $10 invalidate *1 $1 a", await client.DoTogether());
+        cluster.Members[0].IsDead = true;
+        cluster.Pass(seconds: 1);
+        Assert.Equal(DropAll, await client.DoTogether());
+    }
+
+    [Fact]
+    public async Task A_client_that_blocks_on_a_remote_shard_is_woken_and_does_not_poll()
+    {
+        var cluster = new DoorCluster();
+        cluster.Members[2].LacksSecondShard = true;
+        RespClient worker = cluster.Connect(2);
+        Task<string> job = worker.Do("BRPOP a b 0");
+        await Eventually.TrueAsync(() => cluster.Members[0].Door.ChangeSenders.HasAny);
+        await cluster.Members[2].Door.Blocked.SettleAsync();
+        await cluster.Connect(0).Do("LPUSH a job");
+        cluster.Members[0].Listeners.Of(new(3)).Changed(0, "a"u8, EventKind.List, "lpush"u8);
+        Assert.Equal("*2 $1 a $3 job", await job);
+        Assert.InRange(cluster.Calls, 1, 20);
+    }
+
+    [Fact]
+    public async Task A_monitor_sees_scripts_across_slots_and_is_disconnected_after_a_gap()
+    {
+        var cluster = new DoorCluster();
+        RespClient monitor = cluster.Connect(0);
+        await monitor.Do("MONITOR");
+        await cluster.Connect(0).Do("EVAL redis.call('mget','a','b') 2 a b");
+        Assert.Contains("lua] \"mget\"", await monitor.DoTogether());
+        await monitor.Session.Keyspace.Feeds.RequestCommandsAsync(monitor.Session, RespClient.Words("monitor"));
+        Assert.False(monitor.IsCut);
+
+        // The request expires at the second member while the first one stands still.
+        for (int second = 0; second < 12; second++) { cluster.Members[1].Door.RenewLeases(); }
+        cluster.Pass(seconds: 1);
+        await Eventually.TrueAsync(() => monitor.IsCut);
+    }
+
+    [Theory]
+    [InlineData("BRPOP a 0")]
+    [InlineData("RPOP a")]
+    [InlineData("MULTI;LPOP a;EXEC")]
+    [InlineData("MULTI;LMOVE a b LEFT LEFT;EXEC")]
+    public async Task Nothing_is_popped_for_a_client_that_has_closed_behind_a_limit(string lines)
+    {
+        using var gone = new CancellationTokenSource();
+        (var worker, var producer) = (new RespClient(_door, gone: gone.Token), new RespClient(_door));
+        string[] commands = lines.Split(';');
+        foreach (string line in commands[..^1]) { await worker.Do(line); }
+        _node.Limit(requests: 1);
+        _door.Throttle.Count(requests: 2);
+        ValueTask pop = LimitedCommands.TakeAsync(
+            worker.Session, RespClient.Words(commands[^1]), mayWait: true, TestContext.Current.CancellationToken);
+        await gone.CancelAsync();
+        await producer.Do("LPUSH a job");
+        _node.Limit();
+        _node.Clock.Pass(TimeSpan.FromSeconds(1));
+        await pop;
+        Assert.Contains(RedisSession.LeftError, await worker.DoTogether());
+        Assert.Equal(":1", await producer.Do("LLEN a"));
+    }
+
+    [Fact]
+    public async Task A_large_reply_is_paced_so_that_other_clients_wait_for_one_piece()
+    {
+        var time = new FakeTime();
+        _node.Limit(bytes: 200_000);
+        var throttle = new KeyspaceThrottle("cache", () => _node.Keyspaces, time);
+        using var client = new MemoryClient(_door, "client", static () => { });
+        var output = new RespOutput(PipeWriter.Create(Stream.Null), client) { Throttle = throttle };
+        var reply = new ByteWriter();
+        reply.Raw(new byte[4_000_000]);
+        output.Take(reply);
+        ValueTask sent = output.FlushAsync();
+        Assert.InRange(throttle.Delay.TotalMilliseconds, 1, 100);
+        _node.Limit();
+        time.Advance(TimeSpan.FromSeconds(1));
+        await sent;
+        Assert.Equal(4_000_000, throttle.Usage.SentBytes);
+    }
+}
