@@ -56,7 +56,9 @@ public sealed class PollTests
         foreach (RedisKeyspace member in (RedisKeyspace[])[holder, away])
         {
             var client = new RespClient(member);
-            await client.DoTogether("FLUSHALL", "MSET a 1 b 2 c 3 d 4", "RPUSH full x");
+            await client.Do("FLUSHALL");
+            _scheduler.Run();
+            await client.DoTogether("MSET a 1 b 2 c 3 d 4", "RPUSH full x");
             _scheduler.Run(); // It ends the turn of those writes.
             await AssertWritesNothingAsync(client, Proposals, poll, reply);
             int before = Proposals();
