@@ -435,3 +435,44 @@ tests:
             exp_annotations:
               summary: "quorate has 2 leaders, which accept different writes"
               description: A region that was only cut off still serves after a takeover. Stop the members that quorate recover has given up.
+  # The queue retry has many dead letters, which leave it in time.
+  - interval: 1m
+    input_series:
+      - {series: 'quorate_queue_ready_age_seconds{job="quorate", instance="a", keyspace="amqp", vhost="/", queue="jobs"}', values: '1200x10'}
+      - {series: 'quorate_queue_messages_ready{job="quorate", instance="a", keyspace="amqp", vhost="/", queue="jobs"}', values: '5x10'}
+      - {series: 'quorate_queue_dead_letters{job="quorate", instance="a", keyspace="amqp", vhost="/", queue="jobs"}', values: '0x10'}
+      - {series: 'quorate_queue_ready_age_seconds{job="quorate", instance="a", keyspace="amqp", vhost="/", queue="dead"}', values: '1200x10'}
+      - {series: 'quorate_queue_messages_ready{job="quorate", instance="a", keyspace="amqp", vhost="/", queue="dead"}', values: '3x10'}
+      - {series: 'quorate_queue_dead_letters{job="quorate", instance="a", keyspace="amqp", vhost="/", queue="dead"}', values: '3x10'}
+      - {series: 'quorate_queue_ready_age_seconds{job="quorate", instance="a", keyspace="amqp", vhost="/", queue="retry"}', values: '30x10'}
+      - {series: 'quorate_queue_messages_ready{job="quorate", instance="a", keyspace="amqp", vhost="/", queue="retry"}', values: '900x10'}
+      - {series: 'quorate_queue_dead_letters{job="quorate", instance="a", keyspace="amqp", vhost="/", queue="retry"}', values: '800x10'}
+      # The leader changes after three minutes.
+      - {series: 'quorate_queue_unacknowledged_age_seconds{job="quorate", instance="a", keyspace="amqp", vhost="/", queue="jobs"}', values: '1200x2 stale'}
+      - {series: 'quorate_queue_unacknowledged_age_seconds{job="quorate", instance="b", keyspace="amqp", vhost="/", queue="jobs"}', values: '_x3 1200x7'}
+      - {series: 'quorate_queue_unacknowledged_age_seconds{job="quorate", instance="a", keyspace="amqp", vhost="/", queue="retry"}', values: '60x10'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: QuorateQueueBacklog}
+      - eval_time: 6m
+        alertname: QuorateQueueBacklog
+        exp_alerts:
+          - exp_labels: {severity: warning, job: quorate, keyspace: amqp, vhost: /, queue: jobs}
+            exp_annotations:
+              summary: a message has waited 20m 0s in jobs of the keyspace amqp
+              description: Its consumers are missing, stuck or too slow. quorate queue describe lists them.
+      - {eval_time: 4m, alertname: QuorateQueueDeadLetters}
+      - eval_time: 6m
+        alertname: QuorateQueueDeadLetters
+        exp_alerts:
+          - exp_labels: {severity: warning, job: quorate, keyspace: amqp, vhost: /, queue: dead}
+            exp_annotations:
+              summary: 3 dead letters wait in dead of the keyspace amqp
+              description: quorate queue peek shows why they failed. Remove the cause, and run quorate queue redrive.
+      - {eval_time: 4m, alertname: QuorateQueueConsumerStuck}
+      - eval_time: 6m
+        alertname: QuorateQueueConsumerStuck
+        exp_alerts:
+          - exp_labels: {severity: warning, job: quorate, keyspace: amqp, vhost: /, queue: jobs}
+            exp_annotations:
+              summary: a consumer has held a message for 20m 0s in jobs of the keyspace amqp
+              description: quorate queue describe names the consumer. Its messages return when it disconnects.

@@ -255,6 +255,28 @@ groups:
         annotations:
           summary: "a backup of {{ $labels.job }} is not as of one moment, and may have half a transaction"
           description: quorate backup list prints the reason. Remove the cause, and take another backup.
+      # Only the leader reports a queue, so these rules drop the instance. Dead letters in a retry queue stay young.
+      - alert: QuorateQueueBacklog
+        expr: max by (job, keyspace, vhost, queue) (quorate_queue_ready_age_seconds > 900 and quorate_queue_messages_ready > quorate_queue_dead_letters)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'a message has waited {{ $value | humanizeDuration }} in {{ or $labels.queue "a queue" }} of the keyspace {{ $labels.keyspace }}'
+          description: Its consumers are missing, stuck or too slow. quorate queue describe lists them.
+      - alert: QuorateQueueDeadLetters
+        expr: max by (job, keyspace, vhost, queue) (quorate_queue_dead_letters > 0 and quorate_queue_ready_age_seconds > 900)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $value }} dead letters wait in {{ or $labels.queue "a queue" }} of the keyspace {{ $labels.keyspace }}'
+          description: quorate queue peek shows why they failed. Remove the cause, and run quorate queue redrive.
+      - alert: QuorateQueueConsumerStuck
+        expr: max by (job, keyspace, vhost, queue) (quorate_queue_unacknowledged_age_seconds > 900)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'a consumer has held a message for {{ $value | humanizeDuration }} in {{ or $labels.queue "a queue" }} of the keyspace {{ $labels.keyspace }}'
+          description: quorate queue describe names the consumer. Its messages return when it disconnects.
       - alert: QuorateFileDescriptors
         expr: process_open_fds{job=~".*quorate.*"} / process_max_fds{job=~".*quorate.*"} > 0.8
         for: 5m

@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Microsoft.Playwright;
 using RabbitMQ.Client;
 using Xunit;
@@ -36,11 +37,21 @@ public sealed class QueuesTests(Site site)
         await channel.BasicRejectAsync((await channel.BasicGetAsync(Queue, false))!.DeliveryTag, requeue: false);
         await channel.BasicQosAsync(0, 1, false);
         await channel.BasicConsumeAsync(Queue, false, "<em>sender</em>", new AsyncDefaultBasicConsumer(channel));
-        await Expect(Named(AriaRole.Table, "Queues").Locator("td.number:not([data-title='Size'])"))
-            .ToHaveTextAsync(["2", "1", "1", "0", "1", "0", "0", "1"]);
+        await channel.QueueBindAsync(Queue, "amq.topic", "<i>mail</i>.#");
+        var time = new Regex(@"\d (ms|s|min)$");
+        await Expect(Column("Queues", "Ready")).ToHaveTextAsync(["2", "1"]);
+        await Expect(Column("Queues", "Unacknowledged")).ToHaveTextAsync(["1", "0"]);
+        await Expect(Column("Queues", "Consumers")).ToHaveTextAsync(["1", "0"]);
+        await Expect(Column("Queues", "Dead letters")).ToHaveTextAsync(["0", "1"]);
+        await Expect(Column("Queues", "Oldest")).ToHaveTextAsync([time, time]);
 
+        await Named(AriaRole.Link, "Exchanges and bindings").ClickAsync();
+        await Expect(Column("Bindings", "Routing key")).ToContainTextAsync(["<i>mail</i>.#"]);
         await Named(AriaRole.Link, Queue).ClickAsync();
         await Expect(Column("Consumers", "Consumer tag")).ToHaveTextAsync(["<em>sender</em>"]);
+        await Expect(Column("Consumers", "Held for")).ToHaveTextAsync([time]);
+        await ClickAsync("Peek at unacknowledged");
+        await Expect(Column("Messages", "Held for")).ToHaveTextAsync([time]);
         await Named(AriaRole.Link, "mail.dead").ClickAsync();
         await Expect(Named(AriaRole.Heading, "mail.dead")).ToBeVisibleAsync();
         await ClickAsync("Peek");
@@ -51,6 +62,7 @@ public sealed class QueuesTests(Site site)
         await ClickAsync("Redrive dead letters");
         await ClickAsync("Move them back");
         await Expect(page.Locator("main")).ToContainTextAsync("Moved 1 message back.");
+        Assert.Equal("0", await page.Locator("dt:text-is('Ready') + dd").TextContentAsync());
 
         await Named(AriaRole.Link, "All queues").ClickAsync();
         await Named(AriaRole.Link, Queue).ClickAsync();

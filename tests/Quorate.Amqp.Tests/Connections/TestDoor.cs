@@ -51,6 +51,10 @@ internal sealed class TestDoor : DoorScheduler, INodeClient, IDisposable
 
     public NodeId Node => new(1);
 
+    public DateTimeOffset AgreedTime => Queues.Now;
+
+    public bool RequiresEncryption { get; set; }
+
     public KeyspaceList Keyspaces { get; set; } =
         new(new ShardId(2), [new("amqp", ShardId.First, AmqpKind.Machine.Id, [], QuotaBytes: 0)]);
 

@@ -27,6 +27,8 @@ internal sealed class TestQueues
 
     public long Clock { get; private set; } = 1000;
 
+    public DateTimeOffset Now => DateTimeOffset.FromUnixTimeMilliseconds(Origin + Clock);
+
     /// <summary>False to let the leases run out while time passes.</summary>
     public bool RenewsLeases { get; set; } = true;
 

@@ -158,6 +158,8 @@ internal static class DataRoutes
         ["queues/list"] = Need.Rights,
         ["queues/show"] = Need.Rights,
         ["queues/peek"] = Need.Rights,
+        ["queues/peek-held"] = Need.Rights,
+        ["queues/exchanges"] = Need.Rights,
         ["queues/purge"] = Need.Rights,
         ["queues/redrive"] = Need.Rights,
         ["security"] = Need.Nothing, // It needs a session of root, and returns no data.

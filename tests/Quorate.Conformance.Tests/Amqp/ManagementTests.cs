@@ -33,8 +33,8 @@ public sealed class ManagedQueues : IDisposable
 
     public void Dispose() => _cluster.Dispose();
 
-    internal Task<IConnection> ConnectAsync(string virtualHost) =>
-        new ConnectionFactory { HostName = "127.0.0.1", Port = _ports[0], VirtualHost = virtualHost }
+    internal Task<IConnection> ConnectAsync(string virtualHost, string user = "guest") =>
+        new ConnectionFactory { Uri = new($"amqp://{user}:pw@127.0.0.1:{_ports[0]}"), VirtualHost = virtualHost }
             .CreateConnectionAsync();
 
     /// <summary>Runs a command line, whose words are separated by spaces.</summary>
@@ -48,6 +48,12 @@ public sealed class ManagedQueues : IDisposable
 
     internal async Task<JsonNode> JsonAsync(string line) =>
         JsonNode.Parse((await RunAsync($"{line} --format json")).Succeeded())!;
+
+    internal async Task<string> MetricsAsync()
+    {
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        return await http.GetStringAsync(new Uri(_cluster.Servers[0].Endpoint, "/metrics"));
+    }
 
     /// <summary>Writes a file, with ' for ", and returns its path.</summary>
     internal string Save(string json)
@@ -138,8 +144,43 @@ public sealed class ManagementTests(ManagedQueues server) : IClassFixture<Manage
         Assert.Empty(await NamesAsync("queues/a%2Fb"));
         Assert.Equal(HttpStatusCode.NotFound, (await server.ApiAsync("GET", "queues/a%2Fb/in%2Fout")).Status);
         Assert.Equal(HttpStatusCode.NotFound, (await server.ApiAsync("GET", "queues/none")).Status);
-        Assert.Equal(HttpStatusCode.NotImplemented, (await server.ApiAsync("PUT", "policies/%2F/p", "{}")).Status);
+        Assert.Equal(HttpStatusCode.BadRequest, (await server.ApiAsync("PUT", "policies/%2F/p", "{}")).Status);
     }
+
+    [Fact]
+    public async Task The_commands_and_the_metrics_show_held_and_delayed_messages()
+    {
+        const string Create = "queue create slow --argument x-max-length=9";
+        Assert.True((bool)(await server.JsonAsync(Create))["created"]!);
+        Assert.False((bool)(await server.JsonAsync(Create))["created"]!);
+        Assert.Equal(3, (await server.RunAsync("queue create slow")).ExitCode);
+        Assert.Equal(2, (await server.RunAsync("queue create slow --argument max-length=9")).ExitCode);
+        await using IConnection connection = await server.ConnectAsync("/");
+        await using IChannel channel = await connection.CreateChannelAsync(new(true, true));
+        await channel.ExchangeDeclareAsync(
+            "slower", "x-delayed-message", arguments: new Dictionary<string, object?> { ["x-delayed-type"] = "topic" });
+        var later = new BasicProperties { Headers = new Dictionary<string, object?> { ["x-delay"] = 3_600_000 } };
+        await channel.BasicPublishAsync("slower", "", false, later, "later"u8.ToArray());
+        await channel.BasicPublishAsync("", "slow", "held"u8.ToArray());
+        await channel.BasicGetAsync("slow", autoAck: false);
+
+        Assert.Matches(
+            @"(?s)slow +0 +1 +0 +0 +0 +- +\d+s.*slower +1",
+            (await server.RunAsync("queue list --find slow")).Succeeded());
+        Assert.Matches("4 B +held", (await server.RunAsync("queue peek slow --unacknowledged")).Succeeded());
+        string metrics = await server.MetricsAsync();
+        Assert.Matches("""quorate_queue_messages_delayed\{.*exchange="slower".*\} 1\n""", metrics);
+        Assert.Matches("""quorate_queue_unacknowledged_age_seconds\{.*queue="slow".*\} [0.]*[1-9]""", metrics);
+    }
+
+    [Theory]
+    [InlineData("alarms", HttpStatusCode.OK)]
+    [InlineData("node-is-quorum-critical", HttpStatusCode.OK)]
+    [InlineData("protocol-listener/amqp", HttpStatusCode.OK)]
+    [InlineData("protocol-listener/amqp,mqtt", HttpStatusCode.ServiceUnavailable)]
+    [InlineData("port-listener/1", HttpStatusCode.ServiceUnavailable)]
+    public async Task Health_checks_describe_the_member(string check, HttpStatusCode expected) =>
+        Assert.Equal(expected, (await server.ApiAsync("GET", $"health/checks/{check}")).Status);
 
     [Fact]
     public async Task An_imported_policy_makes_dead_letters_which_can_be_peeked_redriven_and_purged()
@@ -159,13 +200,15 @@ public sealed class ManagementTests(ManagedQueues server) : IClassFixture<Manage
 
         await channel.BasicPublishAsync("", "orders.dead", new byte[] { 0xFF });
         Assert.Matches(
-            @"shop +orders +0 +0 +0 +0\s+shop +orders.dead +4 +0 +0 +3",
+            @"shop +orders +0 +0 +0 +0 .*\s+shop +orders.dead +4 +0 +0 +3",
             (await server.RunAsync("queue list --vhost shop")).Succeeded());
         Assert.Matches(@"orders\.dead +4", (await server.RunAsync("queue describe orders --vhost shop")).Succeeded());
         Assert.Matches(
             @"(?s)orders \(rejected\) +7 B +one\.\[2J.*two.*three.*0xff",
             (await server.RunAsync("queue peek orders.dead --vhost shop")).Succeeded());
 
+        Assert.Matches(
+            "'orders.dead', which has 3", (await server.RunAsync("queue redrive orders --vhost shop")).Error);
         const string Redrive = "queue redrive orders.dead --vhost shop";
         Assert.Equal("""{"moved":1,"skipped":0}""", (await server.JsonAsync($"{Redrive} --count 1")).ToJsonString());
         Assert.Equal("""{"moved":2,"skipped":1}""", (await server.JsonAsync(Redrive)).ToJsonString());
@@ -303,6 +346,7 @@ public sealed class ManagementTests(ManagedQueues server) : IClassFixture<Manage
             Assert.Equal(isAllowed ? 0 : 1, (await locked.RunAsync(line)).ExitCode);
         }
 
+        await CheckApiRightsAsync(locked);
         Assert.Equal(HttpStatusCode.Forbidden, (await locked.ApiAsync("PUT", "vhosts/x", "{}", "writer:pw")).Status);
         Assert.Equal(
             HttpStatusCode.Forbidden, (await locked.ApiAsync("POST", "definitions/shop", Shop, "writer:pw")).Status);
@@ -310,6 +354,50 @@ public sealed class ManagementTests(ManagedQueues server) : IClassFixture<Manage
         string file = locked.Save(Shop);
         Assert.Equal(1, (await locked.RunAsync($"queue import {file} --vhost shop --user writer:pw")).ExitCode);
         (await locked.RunAsync("queue vhost delete shop --yes --user root:pw")).Succeeded();
+    }
+
+    private static async Task CheckApiRightsAsync(ManagedQueues locked)
+    {
+        const string Get = "{'ackmode':'ack_requeue_true'}";
+        const string Publish = "POST exchanges/shop/amq.default/publish";
+        const string Message = "{'payload':'','payload_encoding':'string','routing_key':";
+        await using IConnection connection = await locked.ConnectAsync("shop", "writer");
+        await using IChannel channel = await connection.CreateChannelAsync();
+        await channel.BasicConsumeAsync("mine", true, new AsyncDefaultBasicConsumer(channel));
+        string name = (string)(await locked.ApiAsync("GET", "connections", login: "writer:pw")).Body![0]!["name"]!;
+        foreach ((string user, string call, string? body, int status) in ((string, string, string?, int)[])
+        [
+            ("reader", "POST queues/shop/mine/get", Get, 200), ("reader", "POST queues/shop/theirs/get", Get, 403),
+            ("reader", "PUT queues/shop/mine2", "{}", 403), ("writer", "PUT queues/shop/mine2", "{}", 201),
+            ("reader", "DELETE queues/shop/mine2", null, 403), ("writer", "DELETE queues/shop/mine2", null, 204),
+            ("reader", Publish, Message + "'mine'}", 403), ("writer", Publish, Message + "'mine'}", 200),
+            ("writer", Publish, Message + "'theirs'}", 403), ("writer", "GET exchanges/shop/none", null, 403),
+            ("writer", Publish, Message + "'mine','properties':{'user_id':'root'}}", 400),
+            ("writer", "POST bindings/shop/e/amq.topic/q/mine", "{}", 403),
+            ("root", "POST bindings/shop/e/amq.topic/q/mine", "{}", 201),
+            ("reader", "GET aliveness-test/shop", null, 200), ("reader", "GET aliveness-test/other", null, 403),
+            ("writer", "GET nodes", null, 403), ("root", "GET nodes", null, 200),
+            ("nobody", "GET health/checks/alarms", null, 401),
+            ("reader", $"DELETE connections/{Uri.EscapeDataString(name)}", null, 404),
+            ("reader", "DELETE connections/username/writer", null, 403),
+        ])
+        {
+            string[] words = call.Split(' ');
+            int got = (int)(await locked.ApiAsync(words[0], words[1], body, $"{user}:pw")).Status;
+            Assert.Equal((user, call, status), (user, call, got));
+        }
+
+        foreach ((string path, int own, int all) in
+            ((string, int, int)[])[("connections", 0, 1), ("consumers", 0, 1), ("bindings", 1, 3)])
+        {
+            Assert.Equal(own, (await locked.ApiAsync("GET", path, login: "reader:pw")).Body!.AsArray().Count);
+            Assert.Equal(all, (await locked.ApiAsync("GET", path, login: "root:pw")).Body!.AsArray().Count);
+        }
+
+        Assert.Empty((await locked.ConsoleAsync("reader", "exchanges", "{}")).Body!["bindings"]!.AsArray());
+        Assert.Equal(
+            HttpStatusCode.Forbidden,
+            (await locked.ConsoleAsync("reader", "peek-held", "{'vhost':'shop','queue':'theirs'}")).Status);
     }
 
     private async Task<string[]> NamesAsync(string path) =>

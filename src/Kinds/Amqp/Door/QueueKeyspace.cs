@@ -3,6 +3,7 @@ using System.Collections.Immutable;
 using Quorate.Amqp.Machine;
 using Quorate.Core;
 using Quorate.Doors.Common;
+using Quorate.Doors.Host;
 using Quorate.Node;
 using Quorate.Node.Logging;
 using Quorate.Replication;
@@ -38,6 +39,9 @@ internal sealed class QueueKeyspace : KeyspaceHandle, IDisposable
 
     /// <summary>The host names that unencrypted HTTP requests may use. An empty list allows all.</summary>
     public ImmutableArray<string> AllowedHosts { get; init; } = [];
+
+    /// <summary>Its ports on this member.</summary>
+    public ImmutableArray<DoorPort> Ports { get; init; } = [];
 
     /// <summary>Authenticates clients, and finds their rights.</summary>
     public QueueLogins Logins { get; }

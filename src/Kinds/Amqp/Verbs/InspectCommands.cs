@@ -16,7 +16,8 @@ internal static class InspectCommands
     private static readonly (string Title, string Field)[] Columns =
     [
         ("VHOST", "vhost"), ("QUEUE", "name"), ("READY", "ready"), ("UNACKNOWLEDGED", "unacknowledged"),
-        ("CONSUMERS", "consumers"), ("DEAD-LETTERS", "deadLetters"),
+        ("CONSUMERS", "consumers"), ("DEAD-LETTERS", "deadLetters"), ("DELAYED", "delayed"), ("OLDEST", "oldestMs"),
+        ("HELD", "heldMs"),
     ];
 
     /// <summary>Creates the argument that names a queue.</summary>
@@ -41,8 +42,13 @@ internal static class InspectCommands
         {
             var fields = new JsonObject { ["find"] = run.Parsed.GetValue(find) };
             var target = new Target(run.Parsed.GetValue(host));
-            JsonArray queues = await ReadPagesAsync(run, AdminOperations.List, target, fields, "queues", int.MaxValue);
-            run.Print(new JsonObject { ["queues"] = queues }, () => run.PrintTable(queues, Columns));
+            JsonNode list = await ReadPagesAsync(run, AdminOperations.List, target, fields, "queues", int.MaxValue);
+            run.Print(list, () =>
+            {
+                run.PrintTable(list["queues"], Columns);
+                Section(
+                    run, list["delayedExchanges"], ("VHOST", "vhost"), ("EXCHANGE", "name"), ("DELAYED", "delayed"));
+            });
         });
     }
 
@@ -76,12 +82,13 @@ internal static class InspectCommands
             HelpName = "number",
             DefaultValueFactory = _ => 10,
         };
+        var held = new Option<bool>("--unacknowledged") { Description = "Show the messages that consumers hold." };
         var verb = new Verb(
             "peek",
             "Show the first ready messages of a queue, and leave them there. Bodies are cut to 64 KiB.",
             "quorate queue peek orders.dead", "quorate queue peek orders --count 1 --format json")
         {
-            queue, host, count,
+            queue, host, count, held,
         };
         return Runs(verb, async run =>
         {
@@ -92,28 +99,34 @@ internal static class InspectCommands
             }
 
             var target = new Target(run.Parsed.GetValue(host), run.Parsed.GetValue(queue));
-            JsonArray messages = await ReadPagesAsync(run, AdminOperations.Peek, target, [], "messages", wanted);
-            run.Print(new JsonObject { ["messages"] = messages }, () => Table.Write(run.Output,
+            AdminOperation peek = run.Parsed.GetValue(held) ? AdminOperations.PeekHeld : AdminOperations.Peek;
+            JsonNode list = await ReadPagesAsync(run, peek, target, [], "messages", wanted);
+            run.Print(list, () => Table.Write(run.Output,
             [
                 ["EXCHANGE", "ROUTING-KEY", "DEAD-LETTER-OF", "SIZE", "BODY"],
-                .. messages.Select(static message => MessageRow(message!)),
+                .. list["messages"]!.AsArray().Select(static message => MessageRow(message!)),
             ]));
         });
     }
 
-    private static async Task<JsonArray> ReadPagesAsync(
+    // Returns the first page with the items of all pages.
+    private static async Task<JsonNode> ReadPagesAsync(
         QueueVerb run, AdminOperation operation, Target target, JsonObject fields, string list, int count)
     {
         var all = new JsonArray();
+        JsonObject? first = null;
         do
         {
             fields["count"] = count - all.Count;
             JsonNode page = await run.CallAsync(operation, target, fields);
+            first ??= page.AsObject();
             foreach (JsonNode? item in page[list]!.AsArray()) { all.Add(item!.DeepClone()); }
             fields["next"] = (string?)page["next"];
         }
         while (fields["next"] is not null && all.Count < count);
-        return all;
+        first.Remove("next");
+        first[list] = all;
+        return first;
     }
 
     private static void PrintQueue(QueueVerb run, JsonNode queue)
@@ -130,17 +143,19 @@ internal static class InspectCommands
             Table.Write(run.Output, [["ARGUMENT", "VALUE", "FROM"], .. arguments]);
         }
 
-        Section("deadLetterQueues", ("DEAD-LETTER-QUEUE", "name"), ("READY", "ready"));
+        Section(run, queue["deadLetterQueues"], ("DEAD-LETTER-QUEUE", "name"), ("READY", "ready"));
         Section(
-            "consumerDetails", ("CONSUMER", "tag"), ("CONNECTION", "connection"), ("USER", "user"),
-            ("PREFETCH", "prefetch"), ("UNACKNOWLEDGED", "unacknowledged"), ("AUTO-ACK", "autoAck"));
+            run, queue["consumerDetails"], ("CONSUMER", "tag"), ("CONNECTION", "connection"), ("USER", "user"),
+            ("PREFETCH", "prefetch"), ("UNACKNOWLEDGED", "unacknowledged"), ("AUTO-ACK", "autoAck"),
+            ("HELD", "heldMs"));
+        Section(run, queue["bindings"], ("BOUND-TO", "source"), ("ROUTING-KEY", "routing_key"));
+    }
 
-        void Section(string list, params (string Title, string Field)[] columns)
-        {
-            if (queue[list]!.AsArray().Count == 0) { return; }
-            run.Output.WriteLine();
-            run.PrintTable(queue[list], columns);
-        }
+    private static void Section(QueueVerb run, JsonNode? rows, params (string Title, string Field)[] columns)
+    {
+        if (rows is not JsonArray { Count: > 0 }) { return; }
+        run.Output.WriteLine();
+        run.PrintTable(rows, columns);
     }
 
     private static string[] MessageRow(JsonNode message)

@@ -63,7 +63,19 @@ internal static class MessageCommands
                 new JsonObject { ["moved"] = moved, ["skipped"] = skipped },
                 $"Messages moved back: {moved}" + (skipped == 0 ? "" : $"; left in place: {skipped} (they are not "
                     + "dead letters, or their queue is deleted, full or not writable for you)"));
+            if (moved == 0) { await NameDeadLetterQueuesAsync(run, target); }
         });
+    }
+
+    private static async Task NameDeadLetterQueuesAsync(QueueVerb run, Target target)
+    {
+        JsonNode queue = await run.CallAsync(AdminOperations.Show, target);
+        foreach (JsonNode? other in queue["deadLetterQueues"]!.AsArray())
+        {
+            await run.Parsed.InvocationConfiguration.Error.WriteLineAsync(
+                $"The dead letters of '{Text(queue["name"])}' go to '{Text(other!["name"])}', which has "
+                + $"{other["deadLetters"]}. To move them back, redrive that queue.");
+        }
     }
 
     private static async Task<(long Moved, long Skipped)> RedriveAsync(QueueVerb run, Target target, long wanted)

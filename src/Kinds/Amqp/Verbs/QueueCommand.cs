@@ -11,6 +11,7 @@ internal static class QueueCommand
         "queue", "Inspect and operate message queues. Without --keyspace, the commands use the keyspace amqp.",
         "quorate queue list", "quorate queue peek orders.dead", "quorate queue import definitions.json")
     {
+        CreateCommand.Create(),
         InspectCommands.List(),
         InspectCommands.Describe(),
         InspectCommands.Peek(),

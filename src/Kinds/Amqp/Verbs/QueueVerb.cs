@@ -66,6 +66,11 @@ internal sealed class QueueVerb(KindCalls calls, ParseResult parsed, Cancellatio
     public void PrintTable(JsonNode? rows, params (string Title, string Field)[] columns) => Table.Write(Output,
     [
         [.. columns.Select(static column => column.Title)],
-        .. rows!.AsArray().Select(row => columns.Select(column => Text(row![column.Field])).ToArray()),
+        .. rows!.AsArray().Select(row => columns.Select(column => Cell(row!, column.Field)).ToArray()),
     ]);
+
+    private static string Cell(JsonNode row, string field) =>
+        !field.EndsWith("Ms", StringComparison.Ordinal) ? Text(row[field])
+        : (long?)row[field] is { } milliseconds ? $"{milliseconds / 1000}s"
+        : "-";
 }

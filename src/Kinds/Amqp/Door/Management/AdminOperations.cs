@@ -29,6 +29,12 @@ internal static class AdminOperations
 
     public static AdminOperation Peek { get; } = new("peek", QueueMessages.Peek);
 
+    public static AdminOperation PeekHeld { get; } = new("peek-held", QueueMessages.PeekHeld);
+
+    public static AdminOperation Exchanges { get; } = new("exchanges", ExchangeReports.List);
+
+    public static AdminOperation Create { get; } = new("create", TopologyCalls.DeclareQueueAsync, Changes: true);
+
     public static AdminOperation Purge { get; } = new("purge", QueueMessages.PurgeAsync, Changes: true);
 
     public static AdminOperation Redrive { get; } = new("redrive", QueueMessages.RedriveAsync, Changes: true);
@@ -49,12 +55,13 @@ internal static class AdminOperations
         new("import-check", DefinitionsImport.CheckAsync) { TakesFile = true };
 
     /// <summary>Those that the Queues page calls.</summary>
-    public static ImmutableArray<AdminOperation> OfConsole { get; } = [List, Show, Peek, Purge, Redrive];
+    public static ImmutableArray<AdminOperation> OfConsole { get; } =
+        [List, Show, Exchanges, Peek, PeekHeld, Purge, Redrive];
 
     /// <summary>All of them, as <c>quorate queue</c> sends them to the client port.</summary>
     public static IEnumerable<KindCommand> Commands =>
-        OfConsole.AddRange(ListVirtualHosts, AddVirtualHost, DeleteVirtualHost, Export, Import, CheckImport).Select(
-            static operation => new KindCommand(operation.Name, request => ServeAsync(operation, request))
+        OfConsole.AddRange(Create, ListVirtualHosts, AddVirtualHost, DeleteVirtualHost, Export, Import, CheckImport)
+            .Select(static operation => new KindCommand(operation.Name, request => ServeAsync(operation, request))
             {
                 IsForEveryUser = !operation.TakesFile,
             });

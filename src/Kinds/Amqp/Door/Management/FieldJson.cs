@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Quorate.Amqp.Machine;
@@ -27,6 +28,23 @@ internal static class FieldJson
     public static FieldTable ToTable(IEnumerable<KeyValuePair<string, JsonElement>> fields) => FieldTable.Of(
         fields.OrderBy(static one => one.Key, StringComparer.Ordinal)
             .Select(static one => (one.Key, ToValue(one.Value))));
+
+    /// <summary>Returns a field of a request as a table. Some tools write an empty one as <c>[]</c>.</summary>
+    public static FieldTable ToTable(string name, JsonElement value)
+    {
+        if (value.ValueKind == JsonValueKind.Array && value.GetArrayLength() == 0) { return default; }
+        try
+        {
+            return JsonMarshal.GetRawUtf8Value(value).Length <= QueueLimits.PropertyBytes
+                && ToValue(value).Table is { Bytes.Length: <= QueueLimits.PropertyBytes } table
+                    ? table
+                    : throw ManagementException.Invalid($"'{name}' must be an object of at most 128 KiB.");
+        }
+        catch (OverflowException)
+        {
+            throw ManagementException.Invalid($"A name in '{name}' exceeds {QueueLimits.NameBytes} bytes.");
+        }
+    }
 
     private static JsonNode? Of(FieldValue value, int depth) => value switch
     {

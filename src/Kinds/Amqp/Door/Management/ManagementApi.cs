@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Quorate.Amqp.Door.Management.Definitions;
@@ -21,7 +20,6 @@ internal sealed class ManagementApi(QueueHttpSession session, HttpRequest head, 
     public const string ConsolePath = "console";
 
     private const string Challenge = "Basic realm=\"RabbitMQ Management\"";
-    private const int MaxPageSize = 500;
 
     private readonly RequestDocument _request = new(session.Memory, session.Transport.Gone);
     private readonly ResponseDocument _response = new(session.Memory);
@@ -55,11 +53,12 @@ internal sealed class ManagementApi(QueueHttpSession session, HttpRequest head, 
         _response.Dispose();
     }
 
-    private static ManagementException? Translate(Exception failure) => failure switch
+    private ManagementException? Translate(Exception failure) => failure switch
     {
         ManagementException own => own,
-        AwsException { Status: 413 } => new(413, DefinitionsFile.TooLarge),
-        HttpException => ManagementException.Invalid(failure.Message),
+        AwsException { Status: 413 } => new(
+            413, IsBelow("/api/definitions") ? DefinitionsFile.TooLarge : failure.Message),
+        HttpException or AwsException => ManagementException.Invalid(failure.Message),
         CorruptFileException => new(503, "This member is repairing a damaged file. Try again."),
         _ => null,
     };
@@ -92,7 +91,9 @@ internal sealed class ManagementApi(QueueHttpSession session, HttpRequest head, 
             if (refusal.Status == 401) { session.Response.Header("WWW-Authenticate", Challenge); }
             session.Response.Closes |= e is HttpException;
             ClearResponse();
-            new JsonObject { ["error"] = NameOf(refusal.Status), ["reason"] = refusal.Message }.WriteTo(_response.Json);
+            var json = new JsonObject { ["error"] = NameOf(refusal.Status), ["reason"] = refusal.Message };
+            if (IsBelow("/api/health") || IsBelow("/api/aliveness-test")) { json["status"] = "failed"; }
+            json.WriteTo(_response.Json);
             return refusal.Status;
         }
     }
@@ -128,85 +129,36 @@ internal sealed class ManagementApi(QueueHttpSession session, HttpRequest head, 
                 }
 
                 return 200;
-            case ("PUT", ["vhosts", _]):
-                bool isNew = false;
-                await CallAsync(
-                    shard, target, async call => isNew = await VirtualHosts.TryAddAsync(call).ConfigureAwait(false))
-                    .ConfigureAwait(false);
-                return isNew ? 201 : 204;
-            case ("DELETE", ["vhosts", _]):
-                await CallAsync(shard, target, VirtualHosts.DeleteAsync).ConfigureAwait(false);
-                ClearResponse();
-                return 204;
             default:
-                bool reads = head.Method is "GET" or "HEAD";
-                await CallAsync(shard, target, ReaderOf(reads ? path : [])).ConfigureAwait(false);
-                return 200;
+                return await CallRouteAsync(shard, target, path).ConfigureAwait(false);
         }
     }
 
-    private Func<AdminCall, ValueTask> ReaderOf(string[] path) => path switch
+    private async ValueTask<int> CallRouteAsync(ShardId shard, Target target, string[] path)
     {
-        ["overview"] => static call => call.Reply(RabbitReports.Overview(call)),
-        ["feature-flags"] => call =>
-            WriteList(call, RabbitReports.FeatureFlags(), static flag => $"{flag["name"]}", static flag => flag),
-        ["vhosts"] => call => WriteList(
-            call, call.VirtualHosts(), static name => name, static name => new JsonObject { ["name"] = name }),
-        ["vhosts", _] => static call => call.Reply(new JsonObject { ["name"] = call.VirtualHosts().Single() }),
-        ["queues"] or ["queues", _] => call => WriteList(
-            call, call.VirtualHosts().SelectMany(host => call.QueuesOf(host)), static one => one.Name,
-            one => RabbitReports.Queue(call, one)),
-        ["queues", _, _] => static call => call.Reply(RabbitReports.Queue(call, call.Queue())),
-        ["exchanges"] or ["exchanges", _] => call => WriteList(
-            call, call.VirtualHosts().SelectMany(call.ExchangesOf), static one => one.Name, RabbitReports.Exchange),
-        ["definitions"] or ["definitions", _] => DefinitionsExport.Write,
-        _ => throw new ManagementException(
-            501, "Quorate does not serve this call of the management API. Use AMQP, or 'quorate queue'."),
-    };
+        ReadOnlyMemory<byte> text =
+            head.Method is "PUT" or "POST" ? await ReceiveAsync().ConfigureAwait(false) : default;
+        JsonElement fields = text.IsEmpty ? default : await _request.ParseAsync(text).ConfigureAwait(false);
+        var routes = new ManagementRoutes(session.Keyspace, head, path);
+        AdminCall call = await CallAsync(shard, target, routes.ServeAsync, fields).ConfigureAwait(false);
+        if (!call.HasCreated && head.Method is not ("PUT" or "DELETE")) { return call.IsUnhealthy ? 503 : 200; }
 
-    // As in RabbitMQ, the parameter page turns the array into an object, and only pages are filtered by name.
-    private ValueTask WriteList<T>(
-        AdminCall call, IEnumerable<T> items, Func<T, string> nameOf, Func<T, JsonNode> describe)
-    {
-        if (head.Query("page") is not { } number)
-        {
-            call.WriteArray(null, items.Select(describe));
-            return default;
-        }
-
-        if (!int.TryParse(number, CultureInfo.InvariantCulture, out int page) || page < 1
-            || !int.TryParse(head.Query("page_size") ?? "100", CultureInfo.InvariantCulture, out int size)
-            || size is < 1 or > MaxPageSize)
-        {
-            throw ManagementException.Invalid($"'page' must be positive, and 'page_size' must be 1 to {MaxPageSize}.");
-        }
-
-        T[] all = [.. items];
-        var filter = new NameFilter(head.Query("name") ?? "", head.Query("use_regex") == "true");
-        List<T> matching = filter.Apply(all, nameOf, session.Keyspace.Scheduler);
-        T[][] pages = [.. matching.Chunk(size)];
-        T[] shown = pages.ElementAtOrDefault(page - 1) ?? [];
-        return call.Reply(new JsonObject
-        {
-            ["items"] = new JsonArray([.. shown.Select(describe)]),
-            ["item_count"] = shown.Length,
-            ["filtered_count"] = matching.Count,
-            ["total_count"] = all.Length,
-            ["page"] = page,
-            ["page_count"] = pages.Length,
-            ["page_size"] = size,
-        });
+        // RabbitMQ answers a change without a body.
+        ClearResponse();
+        if (call.Location is { } location) { session.Response.Header("Location", location); }
+        return call.HasCreated ? 201 : 204;
     }
 
-    private async ValueTask CallAsync(
+    private async ValueTask<AdminCall> CallAsync(
         ShardId shard, Target target, Func<AdminCall, ValueTask> serve, JsonElement fields = default)
     {
         (INodeClient node, CancellationToken gone) = (session.Keyspace.Node, session.Transport.Gone);
         ReadResult read = await node.ReadAsync(shard, ReadLevel.Linearizable, gone).ConfigureAwait(false);
         using IReadView view = read.View ?? throw ManagementException.Of(read.Outcome);
         await new ThreadChange(session.Keyspace.Scheduler.HasThreads);
-        await serve(new(node, shard, view, _caller, _response.Json, gone) { Target = target, Fields = fields })
-            .ConfigureAwait(false);
+        var call = new AdminCall(node, shard, view, _caller, _response.Json, gone) { Target = target, Fields = fields };
+        await serve(call).ConfigureAwait(false);
+        return call;
     }
 
     private async ValueTask<ReadOnlyMemory<byte>> ReceiveAsync()
@@ -215,6 +167,8 @@ internal sealed class ManagementApi(QueueHttpSession session, HttpRequest head, 
         await new ThreadChange(session.Keyspace.Scheduler.HasThreads);
         return bytes;
     }
+
+    private bool IsBelow(string prefix) => head.Path.StartsWith(prefix, StringComparison.Ordinal);
 
     private void ClearResponse() => _response.SetText("", "application/json");
 }

@@ -25,6 +25,10 @@ internal sealed class ManagementException(int status, string message) : Exceptio
     /// <summary>Refuses a request for something that does not exist.</summary>
     public static ManagementException NotFound(string message) => new(404, message);
 
+    /// <summary>Refuses a call of RabbitMQ that has no equivalent.</summary>
+    public static ManagementException NotServed() =>
+        new(501, "Quorate does not serve this call of the management API. Use AMQP, or 'quorate queue'.");
+
     /// <summary>Reports an operation that the machine has refused.</summary>
     public static ManagementException Of(OpResult result) => result.Outcome == Machine.Outcome.NoSpace
         ? Of(RequestOutcome.NoSpace)

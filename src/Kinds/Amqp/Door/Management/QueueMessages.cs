@@ -1,13 +1,11 @@
-using System.Buffers.Binary;
 using System.Globalization;
 using System.Text;
-using System.Text.Json;
 using System.Text.Json.Nodes;
 using Quorate.Amqp.Machine;
 
 namespace Quorate.Amqp.Door.Management;
 
-/// <summary>Peeks at ready messages, purges them and redrives them. Each call does bounded work.</summary>
+/// <summary>Peeks at messages, purges them and redrives them. Each call does bounded work.</summary>
 internal static class QueueMessages
 {
     private const int MaxBodyBytes = 64 * 1024;
@@ -15,27 +13,14 @@ internal static class QueueMessages
     private const int MaxCount = 1000;
 
     /// <summary>Returns a page of messages in the order of their delivery. It changes nothing.</summary>
-    public static ValueTask Peek(AdminCall call)
-    {
-        QueueDefinition queue = call.Queue();
-        if (!call.Rights.MayRead(queue.VirtualHost, queue.Name)) { throw call.Denied("reading this queue"); }
-        (int left, long bytes, long after) = (call.Count(MaxCount), 0, Cursor(call).After);
-        bool hasMore = false;
-        call.Json.WriteStartObject();
-        call.Json.WriteStartArray("messages");
-        foreach (Entry entry in QueueQueries.Ready(call.View, call.CountsOf(queue), after))
-        {
-            hasMore = left-- == 0 || bytes >= MaxPageBytes;
-            if (hasMore) { break; }
-            if (!QueueQueries.TryReadMessage(call.View, entry.Message, out Message message)) { continue; }
-            Describe(entry, message).WriteTo(call.Json);
-            (bytes, after) = (bytes + message.Body.Length + message.Properties.Bytes.Length, entry.Order);
-        }
+    public static ValueTask Peek(AdminCall call) => WritePage(
+        call, QueueQueries.Ready(call.View, call.CountsOf(call.ReadableQueue()), Cursor(call).After), areHeld: false);
 
-        call.Json.WriteEndArray();
-        if (hasMore) { call.Json.WriteString("next", Next(after, 0)); }
-        call.Json.WriteEndObject();
-        return default;
+    /// <summary>Returns a page of unacknowledged messages, the oldest delivery first.</summary>
+    public static ValueTask PeekHeld(AdminCall call)
+    {
+        long queue = call.ReadableQueue().Id;
+        return WritePage(call, call.Held.Of(queue, Cursor(call).After, call.Count(MaxCount) + 1), areHeld: true);
     }
 
     /// <summary>Deletes the ready messages, and returns their number.</summary>
@@ -59,6 +44,31 @@ internal static class QueueMessages
         json.WriteTo(call.Json);
     }
 
+    private static ValueTask WritePage(AdminCall call, IEnumerable<Entry> entries, bool areHeld)
+    {
+        (int left, long bytes, long after) = (call.Count(MaxCount), 0, Cursor(call).After);
+        bool hasMore = false;
+        call.Json.WriteStartObject();
+        call.Json.WriteStartArray("messages");
+        foreach (Entry entry in entries)
+        {
+            hasMore = left-- == 0 || bytes >= MaxPageBytes;
+            if (hasMore) { break; }
+            if (!QueueQueries.TryReadMessage(call.View, entry.Message, out Message message)) { continue; }
+            JsonObject json = Describe(entry, message);
+            if (areHeld) { json["redelivered"] = entry.IsRedelivered; }
+            if (areHeld && entry.DeliveredAt != 0) { json["heldMs"] = call.AgeOf(entry.DeliveredAt); }
+            json.WriteTo(call.Json);
+            bytes += message.Body.Length + message.Properties.Bytes.Length;
+            after = areHeld ? entry.Delivery : entry.Order;
+        }
+
+        call.Json.WriteEndArray();
+        if (hasMore) { call.Json.WriteString("next", Next(after, 0)); }
+        call.Json.WriteEndObject();
+        return default;
+    }
+
     // A string, because JavaScript would round these numbers.
     private static string Next(long after, long before) =>
         string.Create(CultureInfo.InvariantCulture, $"{after}-{before}");
@@ -79,7 +89,7 @@ internal static class QueueMessages
             ["routingKey"] = Encoding.UTF8.GetString(message.RoutingKey),
             ["published"] = entry.Time,
             ["redelivered"] = entry.Deliveries > 0,
-            ["properties"] = Describe(message.Properties),
+            ["properties"] = PropertyJson.Of(message.Properties),
             ["headers"] = FieldJson.Of(headers),
             ["body64"] = Convert.ToBase64String(message.Body[..Math.Min(message.Body.Length, MaxBodyBytes)]),
             ["bodyBytes"] = message.Body.Length,
@@ -87,24 +97,6 @@ internal static class QueueMessages
         if (entry.IsDeadLetter && headers["x-death"]?.Items() is [{ Table: { } death }, ..])
         {
             json["death"] = FieldJson.Of(death);
-        }
-
-        return json;
-    }
-
-    private static JsonObject Describe(MessageProperties properties)
-    {
-        var json = new JsonObject();
-        foreach (MessageProperty property in Enum.GetValues<MessageProperty>())
-        {
-            if (property == MessageProperty.Headers || !properties.Has(property)) { continue; }
-            ReadOnlySpan<byte> value = properties[property];
-            json[JsonNamingPolicy.SnakeCaseLower.ConvertName(property.ToString())] = property switch
-            {
-                MessageProperty.DeliveryMode or MessageProperty.Priority => value[0],
-                MessageProperty.Timestamp => BinaryPrimitives.ReadUInt64BigEndian(value),
-                _ => Encoding.UTF8.GetString(value),
-            };
         }
 
         return json;

@@ -4,7 +4,7 @@ using Quorate.StateMachines.Common;
 
 namespace Quorate.Amqp.Door.Management;
 
-/// <summary>Describes queues from their counts. It reads no message, so a backlog costs nothing.</summary>
+/// <summary>Describes queues from their counts and their first messages, so a backlog costs nothing.</summary>
 internal static class QueueReports
 {
     private const int MaxRows = 2000;
@@ -27,10 +27,13 @@ internal static class QueueReports
             "name" => [.. found],
             "messages" => [.. found.OrderByDescending(static row => row.Counts.Ready + row.Counts.Taken)],
             "deadLetters" => [.. found.OrderByDescending(static row => row.Counts.ReadyDeadLetters)],
-            _ => throw ManagementException.Invalid("'sort' must be name, messages or deadLetters."),
+            "age" => [.. found.OrderByDescending(row =>
+                Math.Max(OldestAge(call, row.Counts) ?? -1, HeldAge(call, row.Counts) ?? -1))],
+            _ => throw ManagementException.Invalid("'sort' must be name, messages, age or deadLetters."),
         };
         call.Json.WriteStartObject();
-        call.WriteArray("queues", rows.Take(count).Select(static row => Summary(row.Queue, row.Counts)));
+        call.WriteArray("queues", rows.Take(count).Select(row => Summary(call, row.Queue, row.Counts)));
+        if (from == default) { call.WriteArray("delayedExchanges", ExchangeReports.Delaying(call, find)); }
         if (sort is not null) { call.Json.WriteNumber("matching", rows.Length); }
         else if (rows.Length > count)
         {
@@ -41,26 +44,40 @@ internal static class QueueReports
         return default;
     }
 
-    /// <summary>Returns one queue with its arguments, its first consumers and its dead-letter queues.</summary>
+    /// <summary>Returns a queue with its arguments, first consumers and bindings, and its dead-letter queues.</summary>
     public static ValueTask Show(AdminCall call)
     {
         QueueDefinition queue = call.Queue();
         QueueCounts counts = call.CountsOf(queue);
-        JsonObject json = Summary(queue, counts);
+        JsonObject json = Summary(call, queue, counts);
         json["exclusive"] = queue.Traits.HasFlag(Traits.Exclusive);
         json["autoDelete"] = queue.Traits.HasFlag(Traits.AutoDelete);
         (json["deadLettered"], json["dropped"]) = (counts.DeadLettered, counts.Dropped);
         (json["arguments"], json["policy"]) = (FieldJson.Of(queue.Arguments), FieldJson.Of(queue.Policy));
         json["consumerDetails"] = new JsonArray([.. QueueQueries.Consumers(call.View)
-            .Where(consumer => consumer.Queue == queue.Id).Take(MaxDetails).Select(one => Describe(call, one))]);
+            .Where(consumer => consumer.Queue == queue.Id).OrderBy(one => call.Held.Since(one) ?? long.MaxValue)
+            .Take(MaxDetails).Select(one => Describe(call, one))]);
+        BindingDefinition[] bindings =
+            [.. call.BindingsOf(queue.VirtualHost).Where(one => !one.IsToExchange && one.Destination == queue.Name)];
+        json["bindings"] = new JsonArray([.. bindings.Take(MaxDetails).Select(RabbitReports.Binding)]);
+        json["bindingCount"] = bindings.Length;
         json["deadLetterQueues"] = new JsonArray([.. DeadLetterQueues(call, queue)
             .Where(name => call.Rights.MaySee(queue.VirtualHost, name))
             .Select(name => QueueQueries.Queue(call.View, queue.VirtualHost, name)).OfType<QueueDefinition>()
-            .Take(MaxDetails).Select(one => Summary(one, call.CountsOf(one)))]);
+            .Take(MaxDetails).Select(one => Summary(call, one, call.CountsOf(one)))]);
         return call.Reply(json);
     }
 
-    private static JsonObject Summary(QueueDefinition queue, QueueCounts counts) => new()
+    private static long? OldestAge(AdminCall call, QueueCounts counts) =>
+        call.AgeOf(QueueQueries.ReadySince(call.View, counts));
+
+    private static long? HeldAge(AdminCall call, QueueCounts counts) =>
+        counts.Taken == 0 ? null : call.AgeOf(call.Held.Since(counts.Id));
+
+    private static double? Rate(AdminCall call, QueueCounts counts, Flow flow) =>
+        counts.Traffic?.Rate(flow, call.Now) ?? (call.HasRates ? 0 : null);
+
+    private static JsonObject Summary(AdminCall call, QueueDefinition queue, QueueCounts counts) => new()
     {
         ["vhost"] = queue.VirtualHost,
         ["name"] = queue.Name,
@@ -70,14 +87,18 @@ internal static class QueueReports
         ["consumers"] = counts.Consumers,
         ["deadLetters"] = counts.ReadyDeadLetters,
         ["bytes"] = counts.ReadyBytes,
+        ["oldestMs"] = OldestAge(call, counts),
+        ["heldMs"] = HeldAge(call, counts),
+        ["publishRate"] = Rate(call, counts, Flow.Published),
+        ["deliverRate"] = Rate(call, counts, Flow.Delivered),
+        ["redeliverRate"] = Rate(call, counts, Flow.Redelivered),
+        ["ackRate"] = Rate(call, counts, Flow.Acknowledged),
     };
 
     private static JsonObject Describe(AdminCall call, Consumer consumer)
     {
         Connection? connection = QueueQueries.Connection(call.View, consumer.Connection);
-
-        // As in RabbitMQ, only an administrator learns about the connections of other users.
-        bool isShown = call.Rights.IsRoot || connection?.Caller.User == call.Caller.User;
+        bool isShown = call.MaySee(connection);
         return new()
         {
             ["tag"] = isShown ? consumer.Tag : "(another user's)",
@@ -86,6 +107,7 @@ internal static class QueueReports
             ["prefetch"] = consumer.Prefetch,
             ["unacknowledged"] = consumer.Unacknowledged,
             ["autoAck"] = consumer.IsAutoAck,
+            ["heldMs"] = call.AgeOf(call.Held.Since(consumer)),
         };
     }
 

@@ -19,18 +19,19 @@ internal static class VirtualHosts
     /// <summary>Adds the target, and reports whether it is new.</summary>
     public static async ValueTask AddAsync(AdminCall call)
     {
-        bool isNew = await TryAddAsync(call).ConfigureAwait(false);
-        new JsonObject { ["name"] = call.Target.VirtualHost, ["created"] = isNew }.WriteTo(call.Json);
-    }
-
-    /// <summary>Adds the target. Returns false if it exists.</summary>
-    public static async ValueTask<bool> TryAddAsync(AdminCall call)
-    {
         string name = NameOf(call);
         OpResult result =
             await call.RunAsync(QueueQueries.DefaultHost, batch => batch.AddVirtualHost(name)).ConfigureAwait(false);
-        return result.Numbers[0] == 1;
+        call.HasCreated = result.Numbers[0] == 1;
+        new JsonObject { ["name"] = name, ["created"] = call.HasCreated }.WriteTo(call.Json);
     }
+
+    /// <summary>Adds the target, unless the request has a setting of RabbitMQ that would have no effect.</summary>
+    public static ValueTask PutAsync(AdminCall call) =>
+        call.Flag("tracing") || call.Text("default_queue_type") is not (null or "" or "classic" or "undefined")
+            ? throw ManagementException.Invalid(
+                "A virtual host has no tracing and no default queue type. Declare each queue with x-queue-type.")
+            : AddAsync(call);
 
     /// <summary>Deletes the target with all that it holds.</summary>
     public static async ValueTask DeleteAsync(AdminCall call)

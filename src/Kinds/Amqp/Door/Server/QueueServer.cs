@@ -52,6 +52,7 @@ internal sealed class QueueServer(QueueOptions options) : ConnectionDoor<QueueKe
         Audit = _options.Audit,
         Memory = _options.Memory,
         AllowedHosts = _options.AllowedHosts,
+        Ports = [.. _options.Ports.Where(port => port.Keyspace == name)],
     };
 
     /// <inheritdoc/>

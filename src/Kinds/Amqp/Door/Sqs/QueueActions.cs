@@ -18,7 +18,7 @@ internal static class QueueActions
     public static async ValueTask CreateAsync(SqsCall call)
     {
         string name = call.Input.Text("QueueName") ?? throw SqsErrors.Missing("QueueName");
-        FieldTable attributes = QueueAttributes.Read(call.Input);
+        FieldTable attributes = QueueAttributes.Read(call);
         bool isFifo = attributes[SqsAttributes.FifoQueue]?.Text == "true";
         if (isFifo && !(name.Length <= 80 && name.EndsWith(FifoSuffix, StringComparison.Ordinal)
             && SqsText.IsWord(name.AsSpan()[..^FifoSuffix.Length])))

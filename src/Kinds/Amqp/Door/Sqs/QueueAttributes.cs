@@ -4,6 +4,7 @@ using System.Text.Json;
 using Quorate.Amqp.Machine;
 using Quorate.Core;
 using Quorate.Doors.Aws;
+using Quorate.Node;
 using Quorate.Replication;
 
 namespace Quorate.Amqp.Door.Sqs;
@@ -50,14 +51,32 @@ internal static class QueueAttributes
 
     public static async ValueTask SetAsync(SqsCall call)
     {
-        FieldTable attributes = Read(call.Input);
+        FieldTable attributes = Read(call);
         if (attributes.IsEmpty) { throw SqsErrors.Missing("Attributes"); }
         await call.DefineAsync(batch => batch.ChangeQueue(call.QueueName(), attributes)).ConfigureAwait(false);
     }
 
     /// <summary>Validates the attributes of a request, and returns them in the form in which they are stored.</summary>
-    public static FieldTable Read(Parameters input) => SqsAttributes.Table(
-        input.Pairs("Attributes").Select(static pair => (pair.Name, Store(pair.Name, pair.Value.Value))));
+    public static FieldTable Read(Parameters input, bool isEncrypted = false) => SqsAttributes.Table(
+        input.Pairs("Attributes").Select(pair => (pair.Name, Store(pair.Name, pair.Value.Value, isEncrypted))));
+
+    /// <summary>The same, with the ARNs of redrive policies, which tools compare with what they have set.</summary>
+    public static FieldTable Read(SqsCall call)
+    {
+        INodeClient node = call.Session.Keyspace.Node;
+        FieldTable attributes = Read(call.Input, node.RequiresEncryption);
+        if (node.Level < FeatureLevel.FifthRelease) { return attributes; }
+        foreach ((string name, Parameters value) in call.Input.Pairs("Attributes"))
+        {
+            if (name is not (SqsAttributes.RedrivePolicy or SqsAttributes.RedriveAllowPolicy)) { continue; }
+            string arns = FromJson(name, value.Value, json => name == SqsAttributes.RedrivePolicy
+                ? new JsonParameters(json).Required("deadLetterTargetArn")
+                : string.Join('\n', new JsonParameters(json).Texts("sourceQueueArns")));
+            attributes = attributes.With(name + SqsAttributes.Arns, FieldValue.Of(arns));
+        }
+
+        return attributes;
+    }
 
     private static string Show(SqsCall call, QueueDefinition queue, QueueCounts counts, string name)
     {
@@ -74,14 +93,21 @@ internal static class QueueAttributes
             (SqsAttributes.RedriveAllowPolicy, ["byQueue", .. var sources]) =>
                 $$"""{"redrivePermission":"byQueue","sourceQueueArns":[{{string.Join(',', sources.Select(Arn))}}]}""",
             (SqsAttributes.RedriveAllowPolicy, [not ""]) => $$"""{"redrivePermission":"{{stored}}"}""",
+
+            // The queue may have been restored into a cluster that does not encrypt.
+            ("SqsManagedSseEnabled", _) when !call.Session.Keyspace.Node.RequiresEncryption => "false",
             _ => stored,
         };
 
-        string Arn(string other) =>
-            $"\"{JsonEncodedText.Encode(call.ArnOf(other), JavaScriptEncoder.UnsafeRelaxedJsonEscaping)}\"";
+        string Arn(string other)
+        {
+            string arn = new SqsAttributes(queue)[name + SqsAttributes.Arns].Split('\n')
+                .FirstOrDefault(one => one.Split(':', 6).ElementAtOrDefault(5) == other) ?? call.ArnOf(other);
+            return $"\"{JsonEncodedText.Encode(arn, JavaScriptEncoder.UnsafeRelaxedJsonEscaping)}\"";
+        }
     }
 
-    private static string Store(string name, string value) => name switch
+    private static string Store(string name, string value, bool isEncrypted) => name switch
     {
         "VisibilityTimeout" => Number(name, value, 0, MaxVisibility),
         "MaximumMessageSize" => Number(name, value, 1024, SqsAttributes.MaxMessageBytes),
@@ -94,9 +120,10 @@ internal static class QueueAttributes
         "DeduplicationScope" => OneOf(name, value, "queue", "messageGroup"),
         "FifoThroughputLimit" => OneOf(name, value, "perQueue", "perMessageGroupId"),
         "KmsMasterKeyId" when value.Length == 0 => "",
-        "SqsManagedSseEnabled" when OneOf(name, value, "true", "false") == "false" => "false",
-        "KmsMasterKeyId" or "SqsManagedSseEnabled" =>
-            throw Invalid(name, "The server does not encrypt messages. Encrypt the disks instead."),
+        "KmsMasterKeyId" => throw Invalid(name, "The server has no KMS keys. Use SqsManagedSseEnabled instead."),
+        "SqsManagedSseEnabled" => OneOf(name, value, "true", "false") is var flag && (isEncrypted || flag == "false")
+            ? flag
+            : throw Invalid(name, "It needs a cluster in which all members encrypt at rest."),
         "Policy" => FromJson(name, value, policy => Denies(policy)
             ? throw Invalid(name, "The server does not enforce policies, so they cannot deny. Use roles instead.")
             : value),

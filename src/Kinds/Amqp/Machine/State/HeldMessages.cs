@@ -11,20 +11,23 @@ public sealed class HeldMessages
 
     private readonly IStoreReader _view;
     private readonly ILookup<long, Entry> _firstByQueue;
+    private readonly ILookup<(long, long, long), Entry> _firstByConsumer;
 
     /// <summary>Reads the view, which must stay open.</summary>
     public HeldMessages(IStoreReader view)
     {
         _view = view;
-        _firstByQueue = FirstDeliveries(view).ToLookup(static entry => entry.Queue);
+        Entry[] firsts = [.. FirstDeliveries(view)];
+        _firstByQueue = firsts.ToLookup(static entry => entry.Queue);
+        _firstByConsumer = firsts.ToLookup(static entry => (entry.Owner, entry.Channel, entry.Consumer));
     }
 
     /// <summary>Returns the Unix time of a queue's oldest unacknowledged delivery, or null.</summary>
     public long? Since(long queue) => Oldest(_firstByQueue[queue]);
 
     /// <summary>Returns the Unix time of a consumer's oldest unacknowledged delivery, or null.</summary>
-    public long? Since(Consumer consumer) => Oldest(_firstByQueue[consumer.Queue].Where(entry =>
-        (entry.Owner, entry.Channel, entry.Consumer) == (consumer.Connection, consumer.Channel, consumer.Number)));
+    public long? Since(Consumer consumer) =>
+        Oldest(_firstByConsumer[(consumer.Connection, consumer.Channel, consumer.Number)]);
 
     /// <summary>Returns a queue's first unacknowledged messages after a delivery number, the oldest first.</summary>
     public IEnumerable<Entry> Of(long queue, long after, int count)

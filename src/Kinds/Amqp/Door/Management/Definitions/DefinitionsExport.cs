@@ -12,11 +12,7 @@ internal static class DefinitionsExport
     {
         string[] hosts = [.. call.VirtualHosts()];
         ExchangeDefinition[] exchanges = [.. hosts.SelectMany(call.ExchangesOf)];
-        QueueDefinition[] queues =
-        [
-            .. hosts.SelectMany(host => call.QueuesOf(host)).Where(static queue => queue.Owner == 0
-                && !queue.Traits.HasFlag(Traits.ServerNamed) && queue.Policy[QueueSettings.Sqs] is null),
-        ];
+        QueueDefinition[] queues = [.. Queues(call)];
         HashSet<(string Host, string Name, bool IsExchange)> shown =
         [
             .. exchanges.Select(static one => (one.VirtualHost, one.Name, true)),
@@ -32,11 +28,7 @@ internal static class DefinitionsExport
             ["name"] = name,
             ["metadata"] = new JsonObject { ["default_queue_type"] = quorum.Contains(name) ? "quorum" : "classic" },
         }));
-        call.WriteArray("policies",
-        [
-            .. PoliciesOf("exchanges", exchanges.Select(static one => (one.VirtualHost, one.Name, one.Policy))),
-            .. PoliciesOf("queues", queues.Select(static one => (one.VirtualHost, one.Name, one.Policy))),
-        ]);
+        call.WriteArray("policies", Policies(call));
         call.WriteArray("exchanges", exchanges.Where(static one => one.Id != 0).Select(RabbitReports.Exchange));
         call.WriteArray("queues", queues.Select(Describe));
         call.WriteArray("bindings", hosts.SelectMany(host => QueueQueries.Bindings(call.View, host))
@@ -47,6 +39,20 @@ internal static class DefinitionsExport
         return default;
     }
 
+    /// <summary>Returns the imported policies that are in effect.</summary>
+    public static IEnumerable<JsonObject> Policies(AdminCall call) =>
+    [
+        .. PoliciesOf(
+            "exchanges",
+            call.VirtualHosts().SelectMany(call.ExchangesOf)
+                .Select(static one => (one.VirtualHost, one.Name, one.Policy))),
+        .. PoliciesOf("queues", Queues(call).Select(static one => (one.VirtualHost, one.Name, one.Policy))),
+    ];
+
+    private static IEnumerable<QueueDefinition> Queues(AdminCall call) =>
+        call.VirtualHosts().SelectMany(host => call.QueuesOf(host)).Where(static queue =>
+            queue.Owner == 0 && !queue.Traits.HasFlag(Traits.ServerNamed) && queue.Policy[QueueSettings.Sqs] is null);
+
     private static JsonObject Describe(QueueDefinition queue)
     {
         string type = queue.Settings().Type;
@@ -55,7 +61,7 @@ internal static class DefinitionsExport
     }
 
     // The patterns of the imported policies are not stored, so each distinct definition lists its names.
-    private static IEnumerable<JsonNode> PoliciesOf(
+    private static IEnumerable<JsonObject> PoliciesOf(
         string applyTo, IEnumerable<(string Host, string Name, FieldTable Policy)> resources) => resources
         .GroupBy(static one => (one.Host, Definition: RabbitReports.PolicyOf(one.Policy).ToJsonString()))
         .Where(static group => group.Key.Definition != "{}")

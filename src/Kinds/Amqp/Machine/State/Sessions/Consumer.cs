@@ -45,7 +45,7 @@ public sealed class Consumer : CachedRow
         one.Priority != other.Priority ? other.Priority.CompareTo(one.Priority) : one.Turn.CompareTo(other.Turn));
 
     /// <summary>The milliseconds within which it must acknowledge; 0 for the queue's setting.</summary>
-    internal long Timeout { get; init; }
+    public long Timeout { get; internal init; }
 
     /// <summary>The number of its last delivery, or its id before the first.</summary>
     internal long Turn { get; set; }

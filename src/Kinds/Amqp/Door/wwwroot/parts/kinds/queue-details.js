@@ -1,12 +1,17 @@
 // An opened queue: its counts, arguments, consumers and first messages, and the forms that purge and redrive it.
 import { html, useEffect, useRef, useState } from "../../view.js";
 import { visible } from "../bytes.js";
-import { clock, count, size } from "../format.js";
+import { clock, count, size, span } from "../format.js";
 import { Form, TextField } from "../keys/editor.js";
 import { Field, Preview } from "../payload.js";
 import { Facts, Table } from "../table.js";
+import { Bindings } from "./queue-exchanges.js";
 
 const PageSize = 20;
+const LongWait = 60_000; // ms
+
+export const age = (millis) =>
+  (millis >= LongWait ? html`<strong class="warn">${span(millis)}</strong>` : span(millis));
 
 const shown = (value) => visible(typeof value === "string" ? value : JSON.stringify(value));
 const messages = (number) => `${count(number)} ${number === 1 ? "message" : "messages"}`;
@@ -35,7 +40,13 @@ export function Queue({ of, place }) {
       <${Facts} of=${{
         "Virtual host": visible(of.vhost),
         Ready: count(of.ready),
+        "Oldest ready message": age(of.oldestMs),
         Unacknowledged: count(of.unacknowledged),
+        "Held for": age(of.heldMs),
+        "Published per second": count(of.publishRate),
+        "Delivered per second": count(of.deliverRate),
+        "Redelivered per second": of.redeliverRate > 0 && count(of.redeliverRate),
+        "Acknowledged per second": count(of.ackRate),
         Delayed: of.delayed > 0 && count(of.delayed),
         "Dead letters": count(of.deadLetters),
         Size: size(of.bytes),
@@ -46,13 +57,14 @@ export function Queue({ of, place }) {
       }} />
       <${Pairs} label="Arguments" title="Argument" of=${of.arguments} />
       <${Pairs} label="Policy" title="Policy" of=${of.policy} />
-      ${notice && html`<p class="good" role="status">${notice}</p>`}
+      ${notice && !place.isReloading && html`<p class="good" role="status">${notice}</p>`}
       ${form ? html`<${form.view} of=${of} place=${place} done=${done} cancel=${() => setForm(null)} />`
         : place.mayChange && html`<p class="key-buttons">
           <button disabled=${of.ready === 0} onClick=${open(Redrive)}>Redrive dead letters</button>
           <button disabled=${of.ready === 0} onClick=${open(Purge)}>Purge</button></p>`}
     </section>
     <${Consumers} of=${of} />
+    <${Bindings} of=${of} place=${place} />
     <${Messages} key=${notice} place=${place} />`;
 }
 
@@ -96,6 +108,7 @@ function Consumers({ of }) {
     { title: "User", cell: (row) => visible(row.user ?? "") },
     { title: "Prefetch", cell: (row) => (row.prefetch ? count(row.prefetch) : "No limit"), isNumber: true },
     { title: "Unacknowledged", cell: (row) => count(row.unacknowledged), isNumber: true },
+    { title: "Held for", cell: (row) => age(row.heldMs), isNumber: true },
     { title: "Acknowledgement", cell: (row) => (row.autoAck ? "Automatic" : "Manual") },
   ];
   const left = of.consumers - of.consumerDetails.length;
@@ -111,8 +124,8 @@ function Messages({ place }) {
   const [page, setPage] = useState(null);
   const [problem, setProblem] = useState("");
   const [opened, setOpened] = useState(null);
-  const peek = (next, first) => place.ask("peek", { count: PageSize, next }).then((answer) => {
-    setPage({ next: answer.next, rows: answer.messages.map((one, i) => ({ ...one, number: first + i })) });
+  const peek = (call, next, first = 1) => place.ask(call, { count: PageSize, next }).then((answer) => {
+    setPage({ call, next: answer.next, rows: answer.messages.map((one, i) => ({ ...one, number: first + i })) });
     setOpened(null);
     setProblem("");
   }, (error) => setProblem(error.message));
@@ -124,6 +137,7 @@ function Messages({ place }) {
     },
     { title: "Routing key", cell: (row) => visible(row.routingKey) },
     { title: "Dead letter of", cell: (row) => row.death && visible(`${row.death.queue} (${row.death.reason})`) },
+    { title: "Held for", cell: (row) => age(row.heldMs) },
     { title: "Body", cell: (row) => html`<${Preview} of=${row} field="body" />`, isWide: true },
   ];
   const details = (row) => row === opened && html`<div class="key">
@@ -135,11 +149,13 @@ function Messages({ place }) {
     <${Pairs} label="Headers" title="Header" of=${row.headers} /></div>`;
   return html`<section class="card"><h2>Messages</h2>
     ${problem && html`<p class="bad" role="alert">${visible(problem)}</p>`}
-    ${page && (page.rows.length === 0 ? html`<p class="quiet">There are no ready messages.</p>` : html`
+    ${page && (page.rows.length === 0 ? html`<p class="quiet">There are no such messages.</p>` : html`
       <${Table} label="Messages" rows=${page.rows} keyOf=${(row) => row.number} columns=${columns}
         opened=${details} />`)}
-    <p class="key-buttons"><button onClick=${() => peek(undefined, 1)}>Peek</button>
-      ${page?.next && html`<button onClick=${() => peek(page.next, page.rows.at(-1).number + 1)}>Next page</button>`}
-      <span class="quiet">Peeking shows the first ready messages, and leaves them in the queue.</span></p>
+    <p class="key-buttons"><button onClick=${() => peek("peek")}>Peek</button>
+      <button onClick=${() => peek("peek-held")}>Peek at unacknowledged</button>
+      ${page?.next && html`
+        <button onClick=${() => peek(page.call, page.next, page.rows.at(-1).number + 1)}>Next page</button>`}
+      <span class="quiet">Peeking shows the first messages, and leaves them where they are.</span></p>
   </section>`;
 }
