@@ -476,3 +476,16 @@ tests:
             exp_annotations:
               summary: a consumer has held a message for 20m 0s in jobs of the keyspace amqp
               description: quorate queue describe names the consumer. Its messages return when it disconnects.
+  # A locked cluster names no queues.
+  - interval: 1m
+    input_series:
+      - {series: 'quorate_queue_dead_letters_pending{job="quorate", instance="a", keyspace="amqp"}', values: '9 0 2x25'}
+    alert_rule_test:
+      - {eval_time: 21m, alertname: QuorateQueueDeadLettersBlocked}
+      - eval_time: 23m
+        alertname: QuorateQueueDeadLettersBlocked
+        exp_alerts:
+          - exp_labels: {severity: warning, job: quorate, keyspace: amqp}
+            exp_annotations:
+              summary: 2 dead letters cannot leave a queue of the keyspace amqp
+              description: Create or bind its dead-letter queue, or make room there.

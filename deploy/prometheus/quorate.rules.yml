@@ -270,6 +270,13 @@ groups:
         annotations:
           summary: '{{ $value }} dead letters wait in {{ or $labels.queue "a queue" }} of the keyspace {{ $labels.keyspace }}'
           description: quorate queue peek shows why they failed. Remove the cause, and run quorate queue redrive.
+      - alert: QuorateQueueDeadLettersBlocked
+        expr: max by (job, keyspace, vhost, queue) (quorate_queue_dead_letters_pending > 0)
+        for: 20m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $value }} dead letters cannot leave {{ or $labels.queue "a queue" }} of the keyspace {{ $labels.keyspace }}'
+          description: Create or bind its dead-letter queue, or make room there.
       - alert: QuorateQueueConsumerStuck
         expr: max by (job, keyspace, vhost, queue) (quorate_queue_unacknowledged_age_seconds > 900)
         for: 5m

@@ -176,6 +176,33 @@ public sealed class SqsMachineTests
         Assert.Equal("a", _queues.Ready("friend"));
     }
 
+    [Theory]
+    [InlineData("", FeatureLevel.FifthRelease, "a c")]
+    [InlineData("true", FeatureLevel.FifthRelease, "a c")]
+    [InlineData("", FeatureLevel.FifthRelease - 1, "a b c")]
+    public void The_last_receipt_deletes_a_dead_letter_until_that_is_received(string fifo, int level, string left)
+    {
+        _queues.Level = level;
+        Create("dead", (SqsAttributes.FifoQueue, fifo));
+        Create("q", (SqsAttributes.FifoQueue, fifo), (SqsAttributes.RedrivePolicy, "2\ndead"));
+        foreach (char body in "abc") { Send("q", $"{body}", "group", fifo.Length > 0 ? $"{body}" : ""); }
+        List<Entry> first = Receive("q");
+        _queues.Pass(30_000);
+        List<Entry> last = Receive("q");
+        _queues.Pass(3_600_000);
+        _queues.Reopen();
+
+        Assert.Equal(Outcome.Nothing, Delete(first[0]));
+        Delete(last[1]);
+        Assert.Equal(left, _queues.Bodies(Receive("dead")));
+        _queues.Pass(30_000);
+        Assert.Equal(Outcome.Nothing, Delete(last[0]));
+        _queues.Run(static batch => batch.Purge("dead"));
+        Assert.DoesNotContain(_queues.Store.Records, static row => row.Key[0] == (byte)RowKind.LateReceipt);
+
+        Outcome Delete(Entry entry) => _queues.Run(batch => batch.DeleteReceived("q", entry.Receipt)).Outcome;
+    }
+
     [Fact]
     public void A_move_task_keeps_its_rate_across_a_restart_until_it_is_cancelled()
     {

@@ -126,7 +126,7 @@ internal sealed class Session
             ? $"vhost '{Client.VirtualHost}' is deleted"
         : view is not null && !QueueRights.Of(view, Client.Caller, new()).MayEnter(Client.VirtualHost)
             ? $"the login of user '{Client.User}' is no longer valid for vhost '{Client.VirtualHost}'"
-        : "the member's lease has ended, or the vhost was deleted; connect again";
+        : "the member's lease has ended, or an operator closed the connection or deleted the vhost; connect again";
 
     private void Leave()
     {

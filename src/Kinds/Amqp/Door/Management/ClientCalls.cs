@@ -52,7 +52,8 @@ internal static class ClientCalls
         foreach (QueueDefinition queue in queues.Where(one => consumers.Contains(one.Id)))
         {
             QueueSettings settings = queue.Settings();
-            Consumer? single = settings.HasSingleConsumer ? consumers[queue.Id].MinBy(static one => one.Id) : null;
+            Consumer? single = !settings.HasSingleConsumer ? null
+                : consumers[queue.Id].MaxBy(one => (settings.IsQuorum ? one.Priority : 0, -one.Id));
             foreach (Consumer consumer in consumers[queue.Id])
             {
                 if (QueueQueries.Connection(call.View, consumer.Connection) is not { } connection
@@ -70,7 +71,7 @@ internal static class ClientCalls
                     ["ack_required"] = !consumer.IsAutoAck,
                     ["exclusive"] = consumer.IsExclusive,
                     ["prefetch_count"] = consumer.Prefetch,
-                    ["consumer_timeout"] = consumer.Timeout > 0 ? consumer.Timeout : settings.ConsumerTimeout,
+                    ["consumer_timeout"] = consumer.Timeout > 0 ? consumer.Timeout : settings.EffectiveConsumerTimeout,
                     ["arguments"] = consumer.Priority == 0 ? [] : new JsonObject { ["x-priority"] = consumer.Priority },
                 };
             }

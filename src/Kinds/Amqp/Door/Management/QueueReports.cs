@@ -53,6 +53,7 @@ internal static class QueueReports
         json["exclusive"] = queue.Traits.HasFlag(Traits.Exclusive);
         json["autoDelete"] = queue.Traits.HasFlag(Traits.AutoDelete);
         (json["deadLettered"], json["dropped"]) = (counts.DeadLettered, counts.Dropped);
+        json["pendingDeadLetters"] = counts.Dying;
         (json["arguments"], json["policy"]) = (FieldJson.Of(queue.Arguments), FieldJson.Of(queue.Policy));
         json["consumerDetails"] = new JsonArray([.. QueueQueries.Consumers(call.View)
             .Where(consumer => consumer.Queue == queue.Id).OrderBy(one => call.Held.Since(one) ?? long.MaxValue)

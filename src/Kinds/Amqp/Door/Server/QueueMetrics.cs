@@ -21,6 +21,8 @@ internal static class QueueMetrics
         new("quorate_queue_consumers", "AMQP consumers of a queue.", static one => one.Counts.Consumers),
         new("quorate_queue_dead_letters", "Ready messages that came as dead letters.",
             static one => one.Counts.ReadyDeadLetters),
+        new("quorate_queue_dead_letters_pending", "Dead letters that no target has accepted yet.",
+            static one => one.Counts.Dying),
         new("quorate_queue_ready_age_seconds", "How long the oldest ready message has waited.",
             static one => one.SecondsSince(one.ReadySince), IsMaximum: true),
         new("quorate_queue_unacknowledged_age_seconds", "How long the oldest delivery has lacked its ack.",

@@ -23,7 +23,7 @@ internal static class DumpedRows
         RowKind.Ready or RowKind.Blocked or RowKind.Taken or RowKind.Delayed => Decodes(value, Entry.Read),
         RowKind.Group => Decodes(value, GroupState.Read),
         RowKind.Sweep => Decodes(value, Sweep.Read),
-        RowKind.Memo => Decodes(value, Memos.Read),
+        RowKind.Memo or RowKind.LateReceipt => Decodes(value, Memos.Read),
         RowKind.Moves => Decodes(value, MoveTasks.Read),
         RowKind.ExchangeDelays => Decodes(value, ExchangeDelays.Read),
         RowKind.AccessKey => QueueQueries.AccessKeys.IsWellFormed(key, value),
@@ -46,7 +46,7 @@ internal static class DumpedRows
         RowKind.Queue => Rows.Decode(value, QueueDefinition.Read).Traits.HasFlag(Traits.Typed),
         RowKind.Sweep => Rows.Decode(value, Sweep.Read) is { Deleted: not null } sweep
             && (sweep.SentThrough != 0 || DeadLetterLine.Has(sweep.Lower)),
-        RowKind.ExchangeDelays or RowKind.Timer or RowKind.TimerTurn => true,
+        RowKind.ExchangeDelays or RowKind.LateReceipt or RowKind.Timer or RowKind.TimerTurn => true,
         _ => false,
     };
 

@@ -33,6 +33,7 @@ internal enum RowKind : byte
     Moves = 0x61,
     AccessKey = 0x62,
     ExchangeDelays = 0x68,
+    LateReceipt = 0x69,
 }
 
 /// <summary>Decodes the value of a row.</summary>

@@ -98,8 +98,9 @@ internal sealed class QueuePartRunner(QueuePartRunner.Beginning begin) : ITransa
         }
 
         // A queue that the server named needs no grant. Receipts can be guessed, so the delivery must be the user's.
-        if (Delivered(((AckStep)step).Receipt) is not { } taken) { return null; }
-        QueueDefinition queue = _state.Topology.Queue(taken.Queue)!.Definition;
+        Receipt receipt = ((AckStep)step).Receipt;
+        if (Delivered(receipt) is not { } taken) { return null; }
+        QueueDefinition queue = _state.Topology.Queue(receipt.Channel == 0 ? receipt.Owner : taken.Queue)!.Definition;
         return _state.Rights.MayRead(queue.VirtualHost, queue.Name)
             || (Guards.IsReserved(queue.Name)
                 && _state.Sessions.Connection(taken.Owner)?.Caller.User == _state.Caller.User)

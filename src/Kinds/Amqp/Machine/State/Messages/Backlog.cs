@@ -85,18 +85,20 @@ internal sealed class Backlog(QueueState state)
 
     /// <summary>Returns the ready or blocked message that was last received with this SQS receipt, or null.</summary>
     public Entry? FindReturned(Receipt receipt) =>
-        state.Topology.Queue(receipt.Owner) is { } queue
-        && (Entry.Find(state.Store, Rows.Key(RowKind.Ready, queue.Counts.Shelf, receipt.Order))
-            ?? state.Groups.FindBlocked(queue, receipt.Order)) is { } entry
-        && entry.Deliveries > 0 && entry.Receipt == receipt
+        FindWaiting(receipt.Owner, receipt.Order) is { Deliveries: > 0 } entry && entry.Receipt == receipt
             ? entry
-            : null;
+            : LateReceipts.Find(state, receipt);
+
+    /// <summary>Returns a queue's ready or blocked message with this order, or null.</summary>
+    public Entry? FindWaiting(long queueId, long order) => state.Topology.Queue(queueId) is not { } queue ? null
+        : Entry.Find(state.Store, Rows.Key(RowKind.Ready, queue.Counts.Shelf, order))
+        ?? state.Groups.FindBlocked(queue, order);
 
     /// <summary>Acknowledges the message that <see cref="FindReturned"/> finds. False if there is none.</summary>
     public bool DeleteReturned(Receipt receipt)
     {
         if (FindReturned(receipt) is not { } entry) { return false; }
-        LiveQueue queue = state.Topology.Queue(receipt.Owner)!;
+        LiveQueue queue = state.Topology.Queue(entry.Queue)!;
         if (!state.Groups.RemoveBlocked(queue, entry)) { Remove(queue, entry); }
         Drop(entry);
         queue.Counts.Acknowledged++;
@@ -115,6 +117,7 @@ internal sealed class Backlog(QueueState state)
     public void Drop(in Entry entry)
     {
         if (entry.Expiry != 0) { state.RemoveTimer(entry.Expiry, TimerKind.MessageExpiry, entry.Queue, entry.Order); }
+        if (entry.IsDeadLetter) { LateReceipts.Forget(state, entry); }
         Bodies.Release(state, entry);
     }
 

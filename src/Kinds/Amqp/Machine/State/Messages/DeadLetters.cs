@@ -49,6 +49,7 @@ internal sealed class DeadLetters(QueueState state)
         if (arrival == Arrival.Done) { state.Change(queue.Counts).DeadLettered++; }
         else if (isKept || arrival == Arrival.Later) { return arrival; }
         else { state.Change(queue.Counts).Dropped++; }
+        if (arrival == Arrival.Done && reason == DeathReason.DeliveryLimit) { LateReceipts.Add(state, queue, entry); }
         state.Backlog.Drop(entry);
         return Arrival.Done;
     }

@@ -54,7 +54,7 @@ public sealed class QueueCounts : CachedRow
     internal long ExpiryTimer { get; set; }
 
     /// <summary>How many of the delayed messages are in the <see cref="DeadLetterLine"/>.</summary>
-    internal long Dying { get; set; }
+    public long Dying { get; internal set; }
 
     internal long DyingBytes { get; set; }
 

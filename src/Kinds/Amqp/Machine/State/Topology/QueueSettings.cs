@@ -70,6 +70,10 @@ public sealed class QueueSettings
     /// <summary>The milliseconds within which a consumer must acknowledge; 0 for the default.</summary>
     public long ConsumerTimeout { get; }
 
+    /// <summary>The same, or the default of a quorum queue.</summary>
+    public long EffectiveConsumerTimeout =>
+        IsQuorum && ConsumerTimeout == 0 ? DefaultTimeouts.Milliseconds : ConsumerTimeout;
+
     /// <summary>The highest priority.</summary>
     public int MaxPriority { get; }
 
@@ -105,7 +109,7 @@ public sealed class QueueSettings
     internal bool IsTyped { get; }
 
     /// <summary>True if it has the rules of quorum queues. One from an earlier release has only their type.</summary>
-    internal bool IsQuorum { get; }
+    public bool IsQuorum { get; }
 
     internal bool HasDefaultLimit { get; }
 

@@ -49,6 +49,7 @@ export function Queue({ of, place }) {
         "Acknowledged per second": count(of.ackRate),
         Delayed: of.delayed > 0 && count(of.delayed),
         "Dead letters": count(of.deadLetters),
+        "Waiting for a dead-letter queue": of.pendingDeadLetters > 0 && count(of.pendingDeadLetters),
         Size: size(of.bytes),
         Lifetime: of.exclusive ? "Exclusive" : of.autoDelete && "Auto-delete",
         "Dead-lettered so far": of.deadLettered > 0 && count(of.deadLettered),
