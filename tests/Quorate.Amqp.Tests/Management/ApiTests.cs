@@ -136,6 +136,22 @@ public sealed class ApiTests : IDisposable
         Assert.Equal(204, Call("PUT", "queues/%2F/q", "{}").Status);
     }
 
+    [Fact]
+    public void NServiceBus_lifts_the_default_delivery_limit_of_its_queue()
+    {
+        const string Policy = "{'pattern':'a.b','apply-to':'quorum_queues','definition':{'delivery-limit':-1}}";
+        Call("PUT", "queues/%2F/a.b", "{'arguments':{'x-queue-type':'quorum'}}");
+        Assert.Equal(400, Call("PUT", "policies/%2F/other", Policy).Status);
+        Assert.Equal("20", Text(Get("queues/%2F/a.b")["delivery_limit"]));
+
+        Assert.Equal(201, Call("PUT", "policies/%2F/nsb.a.b.delivery-limit", Policy).Status);
+
+        _door.Change(static queues => queues.Declare("a.b", ("x-queue-type", "quorum")));
+        Assert.Equal(
+            "{'effective_policy_definition':{'delivery-limit':-1}}",
+            Text(Get("queues/%2F/a.b?columns=effective_policy_definition,delivery_limit")));
+    }
+
     [Theory]
     [InlineData("PUT", "policies/%2F/p", "{'pattern':'','definition':{'max-length':1}}")]
     [InlineData("PUT", "vhosts/v", "{'default_queue_type':'quorum'}")]

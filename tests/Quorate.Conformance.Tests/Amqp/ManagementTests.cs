@@ -133,7 +133,7 @@ public sealed class ManagementTests(ManagedQueues server) : IClassFixture<Manage
         Assert.Equal(
             "quorum 1 1 {}",
             $"{queue["type"]} {queue["messages"]} {queue["messages_ready"]} {queue["effective_policy_definition"]}");
-        Assert.Null(queue["delivery_limit"]);
+        Assert.Equal(20, (int)queue["delivery_limit"]!);
 
         // MassTransit's harness deletes what these calls list, except for the built-in exchanges.
         string[] exchanges = await NamesAsync("exchanges/a%2Fb");

@@ -34,9 +34,8 @@ internal sealed class ManagementRoutes(QueueKeyspace keyspace, HttpRequest head,
         ("DELETE", ["connections", var name]) => ClientCalls.CloseAsync(call, [ClientCalls.Find(call, name)]),
         ("DELETE", ["connections", "username", var user]) =>
             ClientCalls.CloseAsync(call, ClientCalls.OfUser(call, user)),
-        ("PUT" or "DELETE", ["policies" or "operator-policies", _, _]) => throw ManagementException.Invalid(
-            "Quorate has no policies that apply to later queues, so nothing was changed. Declare the queues with "
-            + "arguments, or add the policy to the output of 'quorate queue export' and run 'quorate queue import'."),
+        ("PUT", ["policies", _, var name]) => PolicyCalls.PutAsync(call, name),
+        ("PUT" or "DELETE", ["policies" or "operator-policies", _, _]) => throw PolicyCalls.Refusal(),
         _ => throw ManagementException.NotServed(),
     };
 
