@@ -6,6 +6,7 @@ internal sealed class MemoryClient : IDisposable
     private readonly string _address;
     private readonly Action _disconnect;
     private long _blockedSince;
+    private bool _isUnreserved;
     private volatile bool _isBlocked;
     private volatile bool _isQueued;
     private volatile bool _isWriting;
@@ -83,6 +84,18 @@ internal sealed class MemoryClient : IDisposable
     /// <summary>Waits for a flush of the output, and notes for how long the client does not read.</summary>
     public ValueTask<T> WatchAsync<T>(ValueTask<T> flush) => flush.IsCompleted ? flush : WatchBlockedAsync(flush);
 
+    /// <summary>
+    /// True if a request may run without memory for its unknown reply. Only so many do at a time that all their replies
+    /// can overdraw.
+    /// </summary>
+    public bool TryBeginUnreserved() => _isUnreserved || (_isUnreserved = Memory.TryBeginUnreserved());
+
+    /// <summary>Ends the request that <see cref="TryBeginUnreserved"/> has admitted, if there is one.</summary>
+    public void EndUnreserved()
+    {
+        if (_isUnreserved && Interlocked.Exchange(ref _isUnreserved, false)) { Memory.EndUnreserved(); }
+    }
+
     /// <summary>Logs that the connection ends for lack of memory.</summary>
     public void Report(string reason) => Memory.ReportDisconnect(_address, reason);
 
@@ -103,6 +116,7 @@ internal sealed class MemoryClient : IDisposable
     /// <summary>Returns all memory.</summary>
     public void Dispose()
     {
+        EndUnreserved();
         Requests.Dispose();
         Replies.Dispose();
         Scratch.Dispose();

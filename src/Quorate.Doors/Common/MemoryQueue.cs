@@ -19,14 +19,17 @@ internal sealed class MemoryQueue(RequestMemory memory, long maxBytes, bool hold
     /// <summary>How long a connection may hold memory without progress while others wait.</summary>
     public static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(10);
 
+    private const int ChecksPerInterval = 16; // However many connections wait.
+
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
     private readonly List<(MemoryShare Share, long Bytes, Signal Granted, long Turn)> _queue = [];
     private readonly HashSet<MemoryShare> _holders = [];
+    private readonly FairLimit _charged = new(maxBytes);
     private MemoryShare? _overdraft;
-    private long _charged;
     private long _overdrawn;
+    private int _skippedChecks;
     private bool _hasOrdinaryWaiter;
     private volatile bool _hasQueue;
 
@@ -37,11 +40,12 @@ internal sealed class MemoryQueue(RequestMemory memory, long maxBytes, bool hold
     public long Overdrawn => Volatile.Read(ref _overdrawn);
 
     /// <inheritdoc cref="MemoryShare.TryGrow"/>
-    public bool TryGrow(MemoryShare share, long bytes)
+    public bool TryGrow(MemoryShare share, long bytes, bool isAhead = false)
     {
         lock (_gate)
         {
-            bool isBehindOthers = bytes > OrdinaryBytes ? _hasQueue : _hasOrdinaryWaiter;
+            bool isBehindOthers = !isAhead && (bytes > OrdinaryBytes ? _hasQueue : _hasOrdinaryWaiter)
+                && !HasReserve(share, bytes);
             if (share.IsClosed || isBehindOthers || !TryCharge(share, bytes)) { return false; }
             Grant();
             return true;
@@ -56,7 +60,7 @@ internal sealed class MemoryQueue(RequestMemory memory, long maxBytes, bool hold
         lock (_gate)
         {
             ObjectDisposedException.ThrowIf(share.IsClosed, share);
-            Enqueue(share, bytes, granted);
+            if (!HasReserve(share, bytes) || !TryCharge(share, bytes)) { Enqueue(share, bytes, granted); }
             Grant();
             if (share.Bytes >= bytes) { return; }
         }
@@ -108,6 +112,8 @@ internal sealed class MemoryQueue(RequestMemory memory, long maxBytes, bool hold
         List<MemoryShare> stalled;
         lock (_gate)
         {
+            if (++_skippedChecks < _queue.Count / ChecksPerInterval) { return; }
+            _skippedChecks = 0;
             stalled = [.. _holders.Where(static holder => holder.IsStalled)];
 
             // A command that blocks keeps its memory, but must not hold up the queue. Few may do so beyond the budget.
@@ -165,13 +171,16 @@ internal sealed class MemoryQueue(RequestMemory memory, long maxBytes, bool hold
         _hasQueue = _queue.Count > 0;
     }
 
+    private bool HasReserve(MemoryShare share, long bytes) =>
+        _charged.HasReserve(share.Client.Keyspace, bytes - share.Charged);
+
     private bool TryCharge(MemoryShare share, long bytes)
     {
         long more = bytes - share.Charged;
         int quarters = bytes > OrdinaryBytes ? 3 : 4;
-        bool fits = _charged + more <= maxBytes / 4 * quarters
+        bool fits = _charged.Total + more <= maxBytes / 4 * quarters
             && memory.Taken + more <= memory.QueuedBytes / 4 * quarters;
-        if (!fits || !memory.TryTake(more)) { return false; }
+        if (!(fits || HasReserve(share, bytes)) || !memory.TryTake(more)) { return false; }
         Set(share, bytes, bytes);
         return true;
     }
@@ -191,7 +200,7 @@ internal sealed class MemoryQueue(RequestMemory memory, long maxBytes, bool hold
             _holders.Add(share);
         }
 
-        _charged += charged - share.Charged;
+        _charged.Add(share.Client.Keyspace, charged - share.Charged);
         _overdrawn += bytes - charged - share.Overdrawn;
         (share.Bytes, share.Charged) = (bytes, charged);
         if (bytes == 0) { _holders.Remove(share); }

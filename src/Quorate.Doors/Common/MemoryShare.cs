@@ -46,6 +46,9 @@ internal sealed class MemoryShare(MemoryQueue queue, MemoryClient client) : IDis
         client.IsQueued = false;
     }
 
+    /// <summary>The same as <see cref="TryGrow"/>, ahead of those that wait. It is for work that has begun.</summary>
+    public bool TryGrowAhead(long bytes) => bytes <= Bytes || queue.TryGrow(this, bytes, isAhead: true);
+
     /// <summary>
     /// Raises the share at once, even beyond the budget, for a reply that cannot wait because its request has run.
     /// Returns false if the other replies of this sort already exceed the budget too far (DESIGN.md).

@@ -3,6 +3,9 @@ namespace Quorate.Doors.Common;
 /// <summary>A connection that gets messages which its client has not asked for one by one.</summary>
 internal interface IPushTarget
 {
+    /// <summary>The connection's memory.</summary>
+    MemoryClient Client { get; }
+
     /// <summary>The bytes of the messages that wait for the client.</summary>
     long PushedBytes { get; }
 
@@ -10,7 +13,7 @@ internal interface IPushTarget
     void Drop(string reason);
 }
 
-/// <summary>A message for any number of connections. It counts once, while any of them holds it.</summary>
+/// <summary>A message for connections of one keyspace. It counts once, while any of them holds it.</summary>
 /// <param name="bytes">The message, as it is sent.</param>
 internal sealed class PushMessage(ReadOnlyMemory<byte> bytes)
 {
@@ -22,21 +25,21 @@ internal sealed class PushMessage(ReadOnlyMemory<byte> bytes)
     public ReadOnlyMemory<byte> Bytes => bytes;
 
     /// <summary>Notes that one more connection has queued the message.</summary>
-    public void Hold(PushMemory memory)
+    public void Hold(PushMemory memory, string keyspace)
     {
-        if (Interlocked.Increment(ref _holders) == 1) { memory.Add(bytes.Length + OverheadBytes); }
+        if (Interlocked.Increment(ref _holders) == 1) { memory.Add(keyspace, bytes.Length + OverheadBytes); }
     }
 
     /// <summary>Notes that a connection has sent or dropped the message.</summary>
-    public void Release(PushMemory memory)
+    public void Release(PushMemory memory, string keyspace)
     {
-        if (Interlocked.Decrement(ref _holders) == 0) { memory.Add(-bytes.Length - OverheadBytes); }
+        if (Interlocked.Decrement(ref _holders) == 0) { memory.Add(keyspace, -bytes.Length - OverheadBytes); }
     }
 }
 
 /// <summary>
 /// Counts the messages that wait for subscribers. A message cannot wait for memory, since the log has delivered it. So
-/// at the limit, the subscribers that are furthest behind are disconnected. Thread-safe.
+/// at the limit, the keyspace that holds the most loses its slowest subscribers. Thread-safe.
 /// </summary>
 /// <param name="memory">The budget of all doors.</param>
 /// <param name="maxBytes">The limit for all messages together.</param>
@@ -44,15 +47,15 @@ internal sealed class PushMemory(RequestMemory memory, long maxBytes)
 {
     private readonly Lock _gate = new();
     private readonly HashSet<IPushTarget> _behind = [];
-    private long _bytes;
+    private readonly FairLimit _held = new(maxBytes);
 
-    /// <summary>True if publishers should slow down, so that subscribers can catch up.</summary>
-    public bool IsCrowded => Volatile.Read(ref _bytes) > maxBytes / 2;
+    /// <summary>True if a keyspace's publishers should slow down, so that subscribers can catch up.</summary>
+    public bool IsCrowdedBy(string keyspace) => _held.Total > maxBytes / 2 && _held.HeldBy(keyspace) > maxBytes / 16;
 
     /// <summary>Counts bytes that were queued, or with a negative number released.</summary>
-    public void Add(long bytes)
+    public void Add(string keyspace, long bytes)
     {
-        Interlocked.Add(ref _bytes, bytes);
+        _held.Add(keyspace, bytes);
         memory.Add(bytes);
     }
 
@@ -66,10 +69,10 @@ internal sealed class PushMemory(RequestMemory memory, long maxBytes)
     /// <param name="newestBytes">The size of the newest message, which may exceed the limit.</param>
     public void Enforce(int newestBytes)
     {
-        while (Volatile.Read(ref _bytes) - newestBytes > maxBytes)
+        while (_held.Total - newestBytes > maxBytes)
         {
             IPushTarget? slowest;
-            lock (_gate) { slowest = _behind.MaxBy(static target => target.PushedBytes); }
+            lock (_gate) { slowest = _behind.MaxBy(one => (_held.HeldBy(one.Client.Keyspace), one.PushedBytes)); }
             if (slowest is null) { return; }
             slowest.Drop($"it was the slowest subscriber when unread messages exceeded {maxBytes} bytes");
         }

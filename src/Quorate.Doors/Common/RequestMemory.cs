@@ -15,10 +15,12 @@ public sealed class RequestMemory
     private const int HeapPartOfRequests = 12;
 
     private const int LargeUnreadBytes = 2 * 1024 * 1024; // More than etcd's largest request.
+    private const int BytesPerUnreserved = 16 * 1024 * 1024; // About the largest reply of a write.
 
     private readonly LineLimiter _limiter = new(TimeSpan.FromSeconds(10));
+    private readonly FairLimit _registered;
     private long _taken;
-    private long _registered;
+    private long _unreserved;
     private long _unread;
     private long _ofDefault;
 
@@ -31,6 +33,7 @@ public sealed class RequestMemory
         Replies = new MemoryQueue(this, bytes / 2);
         Scratch = new MemoryQueue(this, bytes / 8);
         Pushes = new PushMemory(this, bytes - QueuedBytes);
+        _registered = new FairLimit(MaxRegisteredBytes);
     }
 
     /// <summary>What there is.</summary>
@@ -97,13 +100,29 @@ public sealed class RequestMemory
     internal void Add(long amount) => Interlocked.Add(ref _taken, amount);
 
     /// <summary>Counts a registration, or with a negative number releases it. False if it does not fit.</summary>
-    internal bool TryRegister(long amount) => TryCount(ref _registered, amount, MaxRegisteredBytes);
+    internal bool TryRegister(string keyspace, long amount)
+    {
+        if (!_registered.TryAdd(keyspace, amount)) { return false; }
+        Add(amount);
+        return true;
+    }
 
     /// <summary>The same for unread requests of streaming calls.</summary>
     /// <param name="amount">The bytes to count or to release.</param>
     /// <param name="held">What the connection holds. Large holders leave half of the limit to the others.</param>
     internal bool TryCountUnread(long amount, long held) =>
         TryCount(ref _unread, amount, held > LargeUnreadBytes ? MaxRegisteredBytes / 2 : MaxRegisteredBytes);
+
+    /// <inheritdoc cref="MemoryClient.TryBeginUnreserved"/>
+    internal bool TryBeginUnreserved()
+    {
+        if (Interlocked.Increment(ref _unreserved) <= Bytes / BytesPerUnreserved) { return true; }
+        EndUnreserved();
+        return false;
+    }
+
+    /// <summary>Ends a request that <see cref="TryBeginUnreserved"/> has admitted.</summary>
+    internal void EndUnreserved() => Interlocked.Decrement(ref _unreserved);
 
     /// <summary>Logs that a connection ends for lack of memory.</summary>
     internal void ReportDisconnect(string client, string reason)

@@ -14,12 +14,25 @@ namespace Quorate.Doors.Transactions;
 internal sealed class ResultMemory(MemoryShare share, CancellationToken stop)
 {
     private const int FreeBytes = 256 * 1024; // For all parts together.
+    private const int BusyBytes = 32 * 1024; // The same while many requests run. These are taken from the budget.
     private const int Copies = 6; // In the stored part, in the vote, decoded, and in the door's buffers.
 
+    private int _firstBytes = FreeBytes;
     private int _partBytes;
 
+    /// <summary>Waits for the memory of the first attempt, unless only a few requests run.</summary>
+    public ValueTask BeginAsync()
+    {
+        if (share.Bytes >= FreeBytes || share.Client.TryBeginUnreserved()) { return default; }
+        _firstBytes = BusyBytes;
+        return share.GrowAsync(Copies * BusyBytes, stop);
+    }
+
+    /// <summary>Notes that the transaction has ended.</summary>
+    public void End() => share.Client.EndUnreserved();
+
     /// <summary>The <see cref="TransactionCommand.Prepare.ResultLimit"/> of the next attempt.</summary>
-    public int LimitOfEach(int parts) => Math.Max(_partBytes, FreeBytes / parts);
+    public int LimitOfEach(int parts) => Math.Max(_partBytes, _firstBytes / parts);
 
     /// <summary>Takes memory for the coordinator's reply, which cannot wait because its part has run.</summary>
     public bool AdmitsReply(int bytes) => share.TryOverdraw((long)Copies * bytes);
@@ -42,7 +55,10 @@ internal sealed class ResultMemory(MemoryShare share, CancellationToken stop)
         }
 
         _partBytes = sizes.Max() / 4 * 5; // The values may grow meanwhile.
-        await share.GrowAsync(Copies * (total + _partBytes), stop).ConfigureAwait(false);
+        long bytes = Copies * (total + _partBytes);
+        if (share.TryGrowAhead(bytes)) { return null; }
+        share.Shrink(0); // Transactions that wait for more while they hold some would wait for each other.
+        await share.GrowAsync(bytes, stop).ConfigureAwait(false);
         return null;
     }
 }

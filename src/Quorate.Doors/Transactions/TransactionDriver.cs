@@ -81,9 +81,11 @@ internal sealed class TransactionDriver(INodeClient node, DoorScheduler schedule
     public async Task<TransactionOutcome> RunAsync(TransactionRequest request)
     {
         long began = scheduler.GetTimestamp();
+        if (request.Memory is { } memory) { await memory.BeginAsync().ConfigureAwait(false); }
         var trace = TransactionTrace.Begin(node, Meter.Traces, request.TraceParent);
         if (trace is not null) { request.OnTraced?.Invoke(trace.Span); }
         TransactionOutcome outcome = await RunAttemptsAsync(request, trace).ConfigureAwait(false);
+        request.Memory?.End();
         Meter.NoteOutcome(outcome, scheduler.GetElapsedTime(began));
         _ = trace?.EndAsync(outcome);
         return outcome;

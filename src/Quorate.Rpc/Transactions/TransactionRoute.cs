@@ -41,6 +41,7 @@ internal sealed class TransactionRoute(ServedKeyspace served)
     {
         using var memory = new MemoryClient(
             served.Member.Memory, served.Member.Scheduler, $"{context.Connection.RemoteIpAddress}", context.Abort);
+        memory.SmallBytes = context.Features.Get<ConnectionAllowance>()?.Bytes ?? RequestMemory.SmallBytes;
         try
         {
             TransactionAnswer answer = await AnswerAsync(context, memory);
@@ -90,7 +91,7 @@ internal sealed class TransactionRoute(ServedKeyspace served)
                 return null;
             }
 
-            if (read.Buffer.Length - progress > RequestMemory.SmallBytes)
+            if (read.Buffer.Length - progress > (progress == 0 ? memory.Client.SmallBytes : RequestMemory.SmallBytes))
             {
                 progress = read.Buffer.Length; // The stall timeout restarts only after so many bytes.
                 await memory.GrowAsync(BodyCopies * (request.ContentLength ?? RequestedTransaction.MaxBodyBytes), stop);
@@ -143,7 +144,7 @@ internal sealed class TransactionRoute(ServedKeyspace served)
             TraceParent = request.Headers.TraceParent,
             TraceState = request.Headers.TraceState,
             OnlyKeyspace = context.Features.Get<SoughtKeyspace>()?.Name,
-            AdmitsResults = bytes => bytes <= RequestMemory.SmallBytes
+            AdmitsResults = bytes => bytes <= memory.SmallBytes
                 || (bytes <= TransactionLimits.MaxResultBytes && memory.Replies.TryOverdraw(ResultCopies * bytes)),
             Connection = context.Features.Get<ConnectionKeyspaces>(),
             BodyMemory = memory.Requests,

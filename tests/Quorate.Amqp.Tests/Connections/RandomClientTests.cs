@@ -110,7 +110,7 @@ public sealed class RandomClientTests
         var random = new Prng((ulong)seed);
         var memory = new RequestMemory();
         var model = new SortedDictionary<ulong, long>();
-        using (var tags = new Unacknowledged(memory))
+        using (var tags = new Unacknowledged(memory, "queues"))
         {
             for (ulong last = 1; last < 3000; last++)
             {

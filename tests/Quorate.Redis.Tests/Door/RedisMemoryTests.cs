@@ -72,6 +72,7 @@ public sealed class RedisMemoryTests
     [Fact]
     public async Task Replies_that_cannot_wait_exceed_the_budget_only_so_far()
     {
+        _node.Level = FeatureLevel.FifthRelease - 1;
         await _client.Do($"SET large {Value}");
         string[] transaction = ["MULTI", .. Enumerable.Repeat("GET large", 5), "EXEC"];
         using var other = new MemoryClient(_memory, _keyspace.Scheduler, "other", static () => { });

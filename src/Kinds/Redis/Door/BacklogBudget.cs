@@ -13,7 +13,7 @@ internal sealed class BacklogBudget(RequestMemory memory, long mostBytes, TimeSp
 
     private const long DefaultBytes = 1024 * 1024 * 1024; // Redis' client-query-buffer-limit.
 
-    private long _used;
+    private readonly FairLimit _held = new(mostBytes);
 
     /// <summary>Makes the limit of a real member: 1 GiB, or half of the budget if that is less.</summary>
     public BacklogBudget(RequestMemory memory)
@@ -28,15 +28,16 @@ internal sealed class BacklogBudget(RequestMemory memory, long mostBytes, TimeSp
     public TimeSpan StallTimeout => stallTimeout;
 
     /// <summary>The bytes that connections hold now.</summary>
-    public long Used => Volatile.Read(ref _used);
+    public long Used => _held.Total;
 
     /// <summary>True if a connection may hold more than the guaranteed bytes.</summary>
-    public bool HasRoom => Used < mostBytes && memory.Taken < memory.Bytes;
+    public bool HasRoom(string keyspace) =>
+        (Used < mostBytes && memory.Taken < memory.Bytes) || _held.HasReserve(keyspace, GuaranteedBytes);
 
     /// <summary>Counts bytes that a connection has taken, or with a negative number released.</summary>
-    public void Add(long bytes)
+    public void Add(string keyspace, long bytes)
     {
-        Interlocked.Add(ref _used, bytes);
+        _held.Add(keyspace, bytes);
         memory.Add(bytes);
     }
 }

@@ -32,6 +32,7 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
     private readonly ByteWriter _bytes = reply.Bytes;
     private readonly ProposalBuffers _buffers = new() { AdmitsReply = bytes => Admits(session, bytes) };
     private readonly ReplyRoom _room = new(session.Output.Client.Replies, reply.Bytes);
+    private readonly LogReplyRoom _logRoom = new(session);
     private List<CommandSpec> _specs = [];
     private LocalReceivers? _receivers;
     private StructureReader? _reader;
@@ -41,6 +42,7 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
     private bool _hasScripts;
     private bool _hasTransactions;
     private bool _callsUnloadedScript; // Whether only EVAL has sent a script of the batch, so that a shard may lack it.
+    private bool _returnsData; // Whether a reply may have any size.
     private bool _crossesSlots; // Whether the next command, or the transaction, has a script that needs another slot.
     private LockWait? _lockWait; // Of the command that has met a lock.
     private int _riding; // Reads among the batch's writes.
@@ -82,6 +84,10 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
 
     /// <summary>True if <see cref="RunAsync"/> will continue from the answer to the batch's first request.</summary>
     public bool HasFirstAnswer => _firstRead.HasValue || _firstWrite.HasValue;
+
+    /// <summary>Ends a wait for memory. A blocking command must not take an element for a closed client.</summary>
+    public CancellationToken EndOfWaits =>
+        _specs is [var only] && (only.Flags & CommandFlags.Blocking) != 0 ? session.Gone : session.Stops;
 
     private CrossSlotRunner CrossSlot => _crossSlot ??= new(session);
 
@@ -143,6 +149,7 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
             (_receivers ??= new()).Add(_specs.Count, _keyspace.Channels.CountReceivers(words[1], isSharded));
         }
 
+        _returnsData = _returnsData || ReplyLimit.Concerns(spec, words);
         _isPolling = spec.IsPoll
             ? _isPolling || _specs.Count == 0
             : _isPolling && spec.IsReadOnly && !spec.HasAny(CommandTraits.Scripting);
@@ -342,6 +349,15 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
     /// <summary>Pauses after a reply with <see cref="IsLocked"/>. False: the command has waited long enough.</summary>
     public async ValueTask<bool> WaitForLockAsync(ShardId shard)
     {
+        if (_logRoom.IsLacking)
+        {
+            EndLockWait();
+            await _logRoom.WaitAsync().ConfigureAwait(false);
+            ReplyLimit.Change(_buffers.Command, _logRoom.Bytes);
+            return true;
+        }
+
+        ReplyLimit.Change(_buffers.Command, _logRoom.Bytes);
         _lockWait ??= _keyspace.NewLockWait();
         if (await _lockWait.PauseAsync(shard, session.Stops).ConfigureAwait(false)) { return true; }
         EndLockWait();
@@ -396,6 +412,7 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
     {
         (part, IsElsewhere, IsLocked) = (0, false, false);
         _hasUnseen = true;
+        _logRoom.End(answer);
         if ((answer[0] & CommandBatch.IsNobody) == 0) { session.Access.Confirm(); }
         if ((answer[0] & CommandBatch.Cut) != 0) { return Fail(RequestOutcome.Unknown, replies: 0); }
         session.Select(answer[0] & CommandBatch.DatabaseBits);
@@ -434,7 +451,7 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
         return false;
     }
 
-    // The size of a reply is known only after its command has run, so the connection cannot wait for the memory.
+    // A command without a reply limit has run by now, so the connection cannot wait for the memory.
     private static bool Admits(RedisSession session, int bytes)
     {
         MemoryClient client = session.Output.Client;
@@ -486,7 +503,7 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
         ReleaseCommand();
         EndLockWait();
         _specs.Clear();
-        _riding = 0;
+        (_riding, _returnsData) = (0, false);
         (_isBrief, _isPolling, _hasScripts) = (true, false, false);
     }
 
@@ -506,6 +523,7 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
     {
         _buffers.Command.Clear(mostKept: session.Output.SmallBytes);
         session.Output.Client.IsWriting = false;
+        session.Output.Client.EndUnreserved();
     }
 
     // Scripts and expiry times can free space, but only the machine sees whether they do.
@@ -532,6 +550,7 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
         SessionAccess access = session.Access;
         _buffers.Command.Clear(mostKept: session.Output.SmallBytes);
         batch.Origin = session.Tracking.Origin;
+        batch.MaxReplyBytes = isTransaction || _returnsData ? _logRoom.Begin() : null;
         batch.Write(_buffers.Command, session.Database, session.Protocol, isTransaction, access.Caller, access.IsNew);
 
         // A busy replica holds an ordered command until it has room, and would refuse any other.

@@ -39,6 +39,7 @@ internal static class RedisConnection
         RedisSession? session = null;
         var input = new RespInput(connection.Transport.Input, budget, keyspace.Scheduler)
         {
+            Keyspace = keyspace.Name,
             IsTrusted = () => session!.LimitsOf(limits) != RespLimits.Unauthenticated,
             Overflowed = () => EndWaits(gone),
             Abort = Reset,

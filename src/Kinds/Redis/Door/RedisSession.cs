@@ -290,7 +290,8 @@ internal sealed class RedisSession
         if ((spec.Flags & CommandFlags.Blocking) != 0) { return _blocking.RunAsync(spec, words); }
         if (spec.HasAny(CommandTraits.ChangesUsers)) { return ChangeUsersAsync(spec, words); }
         if (Skipped > 0 || Keyspace.Pause.IsOn || spec.HasAny(CommandTraits.ChangesSettings)
-            || (spec.HasAny(CommandTraits.Publishes) && Keyspace.Memory.Pushes.IsCrowded))
+            || (spec.HasAny(CommandTraits.Publishes)
+                && Keyspace.Memory.Pushes.IsCrowdedBy(Keyspace.Name)))
         {
             return TakeAloneAsync(spec, words);
         }
@@ -509,7 +510,7 @@ internal sealed class RedisSession
     {
         for (int left = RequestBytes; left >= 0; left -= BytesPerPause)
         {
-            if (!Keyspace.Memory.Pushes.IsCrowded || !Keyspace.Channels.HasAny) { return; }
+            if (!Keyspace.Memory.Pushes.IsCrowdedBy(Keyspace.Name) || !Keyspace.Channels.HasAny) { return; }
             await Task.Delay(PublisherPause, Keyspace.Scheduler, Stops).ConfigureAwait(false);
         }
     }

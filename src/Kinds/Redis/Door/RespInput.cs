@@ -37,6 +37,9 @@ internal sealed class RespInput(PipeReader pipe, BacklogBudget budget, TimeProvi
     private bool _isStopped;
     private volatile bool _hasOverflowed;
 
+    /// <summary>The keyspace against whose share the requests count.</summary>
+    public string Keyspace { get; init; } = "";
+
     /// <summary>Returns true if the client is authenticated. Other clients get only the guaranteed room.</summary>
     public required Func<bool> IsTrusted { get; init; }
 
@@ -116,7 +119,7 @@ internal sealed class RespInput(PipeReader pipe, BacklogBudget budget, TimeProvi
     private void Hold(int bytes)
     {
         _held += bytes;
-        budget.Add(bytes);
+        budget.Add(Keyspace, bytes);
     }
 
     // Under the lock. After a failed read the connection is broken, and TakeAsync reports that.
@@ -174,7 +177,7 @@ internal sealed class RespInput(PipeReader pipe, BacklogBudget budget, TimeProvi
         return isWanted && !isFull && !read.IsCompleted;
     }
 
-    private bool HasRoom() => _held < BacklogBudget.GuaranteedBytes || (budget.HasRoom && IsTrusted());
+    private bool HasRoom() => _held < BacklogBudget.GuaranteedBytes || (budget.HasRoom(Keyspace) && IsTrusted());
 
     private void OnStall(object? wait)
     {
@@ -186,7 +189,7 @@ internal sealed class RespInput(PipeReader pipe, BacklogBudget budget, TimeProvi
             {
                 _hasOverflowed = true;
                 _backlog.Clear();
-                budget.Add(-_held);
+                budget.Add(Keyspace, -_held);
                 _held = 0;
             }
 

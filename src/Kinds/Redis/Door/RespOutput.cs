@@ -302,7 +302,7 @@ internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTa
         _chunks.Enqueue((bytes, message));
         _chunkBytes += bytes.Length;
         if (message is null) { return; }
-        message.Hold(_pushes);
+        message.Hold(_pushes, client.Keyspace);
         if (_pushedBytes == 0) { _pushes.SetBehind(this, isBehind: true); }
         _pushedBytes += bytes.Length;
     }
@@ -312,7 +312,7 @@ internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTa
         (ReadOnlyMemory<byte> bytes, PushMessage? message) = _chunks.Dequeue();
         (_chunkBytes, _sentOfFirst) = (_chunkBytes - bytes.Length, 0);
         if (message is null) { return; }
-        message.Release(_pushes);
+        message.Release(_pushes, client.Keyspace);
         if ((_pushedBytes -= bytes.Length) == 0) { _pushes.SetBehind(this, isBehind: false); }
     }
 }

@@ -34,7 +34,7 @@ internal sealed class SessionSubscriptions(RedisSession session)
     /// <summary>Begins to listen, and confirms each name.</summary>
     public void Subscribe(ChannelKind kind, Arguments words, ReplyWriter reply)
     {
-        if (!_keyspace.Memory.TryRegister(CostOf(words.Count - 1, words.Length - words[0].Length)))
+        if (!_keyspace.Memory.TryRegister(_keyspace.Name, CostOf(words.Count - 1, words.Length - words[0].Length)))
         {
             reply.Error(
                 $"ERR the subscriptions of this member exceed the limit of {_keyspace.Memory.MaxRegisteredBytes} " +
@@ -102,7 +102,7 @@ internal sealed class SessionSubscriptions(RedisSession session)
     // The name is a string here, and bytes in the log. It has entries in the session, the channels and the registry.
     private static long CostOf(int names, long bytes) => (320L * names) + (3 * bytes);
 
-    private void ReleaseMemory(string name) => _keyspace.Memory.TryRegister(-CostOf(1, name.Length));
+    private void ReleaseMemory(string name) => _keyspace.Memory.TryRegister(_keyspace.Name, -CostOf(1, name.Length));
 
     private void Remove(ChannelKind kind, string name)
     {

@@ -38,7 +38,7 @@ internal sealed class SessionTracking(RedisSession session)
     /// <summary>Begins, changes or ends it. Returns false if there is no memory for the prefixes.</summary>
     public bool TryTrack(TrackingMode? mode)
     {
-        if (!_keyspace.Memory.TryRegister(CostOf(mode) - CostOf(Mode))) { return false; }
+        if (!_keyspace.Memory.TryRegister(_keyspace.Name, CostOf(mode) - CostOf(Mode))) { return false; }
         if (mode is null || Mode is { } before && before.IsBroadcast != mode.IsBroadcast)
         {
             _keyspace.Tracking.Remove(session);

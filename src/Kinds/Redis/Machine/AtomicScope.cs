@@ -59,6 +59,7 @@ internal sealed class AtomicScope
     /// <summary>Keeps all changes, and reports them to the listener.</summary>
     public void Commit()
     {
+        _runner.CheckReplyRoom();
         _runner.Scope = null;
         _runner.Data.EndUndo(isKept: true);
 

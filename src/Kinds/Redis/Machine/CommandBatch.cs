@@ -80,6 +80,9 @@ public sealed class CommandBatch
     /// </summary>
     public bool MayCrossSlots { get; set; }
 
+    /// <summary>Its <see cref="ReplyLimit"/>; null if it has none.</summary>
+    public long? MaxReplyBytes { get; set; }
+
     /// <summary>Bytes that it has about.</summary>
     public int Length => _commands.Length + _watched.Length;
 
@@ -92,7 +95,7 @@ public sealed class CommandBatch
     {
         uint count = BinaryPrimitives.ReadUInt32LittleEndian(reply[^sizeof(uint)..]);
         isLocked = (count & Locked) != 0;
-        return (int)(count & ~(Locked | Crosses));
+        return (int)(count & ~(Locked | Crosses | ReplyLimit.NeededBits));
     }
 
     /// <summary>True if a reply says that the next command, or the transaction, must run across slots.</summary>
@@ -195,7 +198,8 @@ public sealed class CommandBatch
         bool isOwn = user is null || (TellsUser && !isTold);
         to.U8(Format);
         to.U8((byte)((protocol == 3 ? Resp3 : 0) | (isTransaction ? Transaction : 0) | (isNamed ? Named : 0) | (isOwn ? Own : 0) | (isNew ? Newcomer : 0) | (Origin != 0 ? HasOrigin : 0) | (isTold ? Told : 0) | (LastSlot is null ? 0 : HasLast)));
-        to.U8((byte)(database | (MayCrossSlots ? MayCross : 0)));
+        to.U8((byte)(database | (MayCrossSlots ? MayCross : 0) | (MaxReplyBytes is null ? 0 : ReplyLimit.Flag)));
+        if (MaxReplyBytes is { } limit) { to.U8(ReplyLimit.Encode(limit)); }
         if (Origin != 0) { to.VarUInt(Origin); }
         if (LastSlot is { } last) { to.VarUInt((ulong)last); }
         if (isNamed)
@@ -218,7 +222,7 @@ public sealed class CommandBatch
         reader.U8();
         int flags = reader.U8();
         if ((flags & Named) == 0) { return (AccessUser.Default, 0); }
-        reader.U8();
+        ReplyLimit.Read(reader.U8(), ref reader);
         if ((flags & HasOrigin) != 0) { reader.VarUInt(); }
         if ((flags & HasLast) != 0) { reader.VarUInt(); }
         return (Encoding.Latin1.GetString(reader.Bytes()), reader.VarUInt());
@@ -230,7 +234,9 @@ public sealed class CommandBatch
         database = 0;
         if (reader.U8() != Format) { return false; }
         int flags = reader.U8();
-        database = reader.U8() & DatabaseBits;
+        database = reader.U8();
+        ReplyLimit.Read(database, ref reader);
+        database &= DatabaseBits;
         if ((flags & HasOrigin) != 0) { reader.VarUInt(); }
         if ((flags & HasLast) != 0) { reader.VarUInt(); }
         if ((flags & Named) != 0)

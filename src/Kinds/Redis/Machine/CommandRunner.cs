@@ -44,6 +44,12 @@ internal sealed class CommandRunner(Dataset data, ulong seed, ScriptHost? script
     /// <summary>The bytes of the replies for the client so far. Every replica counts the same number.</summary>
     public long ReplySize { get; private set; }
 
+    /// <summary>The <see cref="ReplyLimit"/> of the commands; null if they have none.</summary>
+    public long? ReplyRoom { get; set; }
+
+    /// <summary>The size of the replies that have exceeded <see cref="ReplyRoom"/>, or 0.</summary>
+    public long NeededReplyRoom { get; private set; }
+
     /// <summary>Limits the commands of a transaction across shards; null for all others.</summary>
     public Confinement? Confinement { get; init; }
 
@@ -121,8 +127,17 @@ internal sealed class CommandRunner(Dataset data, ulong seed, ScriptHost? script
     }
 
     /// <summary>True if the command begins a scope of its own.</summary>
-    public bool HasOwnScope(Arguments words, CommandSpec spec) =>
-        IsAtomic && Scope is null && words.Count >= spec.ScopeFromWords;
+    public bool HasOwnScope(Arguments words, CommandSpec spec) => IsAtomic && Scope is null
+        && (words.Count >= spec.ScopeFromWords
+            || (ReplyRoom is not null && !spec.IsReadOnly && ReplyLimit.Concerns(spec, words)));
+
+    /// <summary>Stops as at a lock if the replies exceed <see cref="ReplyRoom"/>.</summary>
+    public void CheckReplyRoom()
+    {
+        if (!(ReplySize > ReplyRoom)) { return; }
+        NeededReplyRoom = ReplySize;
+        throw new KeyLockedException();
+    }
 
     /// <summary>Runs a command whose line is known.</summary>
     public void Run(Arguments words, CommandSpec spec, ReplyWriter reply)
@@ -155,7 +170,7 @@ internal sealed class CommandRunner(Dataset data, ulong seed, ScriptHost? script
         }
 
         Confinement?.Check(spec, words);
-        if (data.ChecksLocks || MayCrossSlots) { RunAmongLocks(words, spec, reply); }
+        if (data.ChecksLocks || MayCrossSlots || ReplyRoom is not null) { RunAmongLocks(words, spec, reply); }
         else { RunAdmitted(words, spec, reply); }
     }
 
@@ -188,7 +203,9 @@ internal sealed class CommandRunner(Dataset data, ulong seed, ScriptHost? script
         int begin = reply.Bytes.Length;
         try
         {
+            bool onlyReads = spec.IsReadOnly && !HasOwnScope(words, spec);
             RunAdmitted(words, spec, reply);
+            if (onlyReads) { CheckReplyRoom(); }
         }
         catch (KeyLockedException)
         {

@@ -155,7 +155,8 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
         byte format = reader.U8();
         byte flags = reader.U8();
         byte database = reader.U8();
-        data.Database = database & ~(CommandBatch.MayCross | CommandBatch.WithoutGrowth);
+        data.Database = database & ~(CommandBatch.MayCross | CommandBatch.WithoutGrowth | ReplyLimit.Flag);
+        long? replyRoom = ReplyLimit.Read(database, ref reader);
         bool mayCross = (database & CommandBatch.MayCross) != 0;
 
         // An entry's level can fall after an election, but the door has seen that all members support this one.
@@ -180,6 +181,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
         reply.U8(0);
         var replies = new ReplyWriter(reply) { Protocol = (flags & CommandBatch.Resp3) != 0 ? 3 : 2 };
         CommandRunner runner = NewRunner(data, flags, mayCross, user, command);
+        runner.ReplyRoom = runner.IsAtomic ? replyRoom : null;
         runner.IsOverQuota = (database & CommandBatch.WithoutGrowth) != 0;
         if (origin != 0) { listener?.Begins(origin); }
         BatchRun? run = BeginRun(runner, payload, reader, replies);
@@ -437,7 +439,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
         {
             first |= CommandBatch.Part;
             reply.U32((uint)(run?.Part ?? 0) | (runner.IsLocked ? CommandBatch.Locked : 0)
-                | (runner.CrossesSlots ? CommandBatch.Crosses : 0));
+                | (runner.CrossesSlots ? CommandBatch.Crosses : 0) | ReplyLimit.BitsOf(runner.NeededReplyRoom));
         }
 
         data.WriteJournal(store);

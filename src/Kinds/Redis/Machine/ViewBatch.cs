@@ -48,6 +48,8 @@ public sealed class ViewBatch
         byte format = reader.U8();
         int flags = reader.U8();
         int database = reader.U8();
+        long? limit = ReplyLimit.Read(database, ref reader);
+        database &= ~ReplyLimit.Flag;
         if (format != CommandBatch.Format || (flags & ~Known) != 0 || (flags & (CommandBatch.Own | CommandBatch.Told)) == 0 || database >= StateHead.Databases) { return null; }
         if ((flags & CommandBatch.HasOrigin) != 0) { reader.VarUInt(); }
         int? last = (flags & CommandBatch.HasLast) != 0 ? reader.Count(SlotRange.Count) : null;
@@ -60,6 +62,7 @@ public sealed class ViewBatch
 
         AccessUser? user = (flags & CommandBatch.Told) == 0 ? null : AccessUser.Read(name, made: 0, version: 0, Encoding.Latin1.GetString(reader.Bytes()));
         var read = new ViewBatch(database, (flags & CommandBatch.Resp3) != 0 ? 3 : 2, user, last);
+        read._batch.MaxReplyBytes = limit;
         if (reader.VarUInt() > 0) { return null; } // Keys that are watched.
         var words = new Arguments();
         while (reader.Remaining > 0)
@@ -100,6 +103,14 @@ public sealed class ViewBatch
         LacksRoom = reader.LacksRoom;
         int left = isDone ? 0 : _batch.Count;
         if (left == count) { return false; }
+        if (reply.Length - 1 is var size && size > _batch.MaxReplyBytes)
+        {
+            reply.Clear(mostKept: 0);
+            reply.U8((byte)(_database | CommandBatch.Part));
+            reply.U32(CommandBatch.Locked | ReplyLimit.BitsOf(size));
+            return true;
+        }
+
         reply.Patch(0, 1)[0] = (byte)(database | (left > 0 ? CommandBatch.Part : 0));
         if (left > 0) { reply.U32((uint)(count - left)); }
         return true;

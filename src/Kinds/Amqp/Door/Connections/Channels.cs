@@ -144,7 +144,8 @@ internal sealed class Channels(Session session)
                     $"channel {number} is higher than the negotiated channel_max ({session.Client.MaxChannel})");
             }
 
-            var channel = new Channel(number, ++_lastId, new(session.Client.Keyspace.Memory));
+            var channel = new Channel(
+                number, ++_lastId, new(session.Client.Keyspace.Memory, session.Client.Keyspace.Name));
             (_byNumber[number], _byId[channel.Id]) = (channel, channel);
             session.Batches.AddLocal(new(method, channel));
         }

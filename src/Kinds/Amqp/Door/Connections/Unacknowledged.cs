@@ -5,7 +5,8 @@ namespace Quorate.Amqp.Door.Connections;
 
 /// <summary>Maps the delivery tags of a channel's unacknowledged messages to the machine's delivery numbers.</summary>
 /// <param name="memory">The budget, against which all but the first thousand messages count.</param>
-internal sealed class Unacknowledged(RequestMemory memory) : IDisposable
+/// <param name="keyspace">The keyspace against whose share the tags count.</param>
+internal sealed class Unacknowledged(RequestMemory memory, string keyspace) : IDisposable
 {
     private const int BlockItems = 1024;
     private const int BlockBytes = BlockItems * 32; // A list may have twice the room that it uses.
@@ -25,7 +26,7 @@ internal sealed class Unacknowledged(RequestMemory memory) : IDisposable
     {
         for (; _blocks < (_items.Count + 1) / BlockItems; _blocks++)
         {
-            if (!memory.TryRegister(BlockBytes)) { return false; }
+            if (!memory.TryRegister(keyspace, BlockBytes)) { return false; }
         }
 
         return true;
@@ -78,7 +79,7 @@ internal sealed class Unacknowledged(RequestMemory memory) : IDisposable
         (_first, _removed) = (0, 0);
         if (_items.Capacity > Math.Max(BlockItems, 4 * _items.Count)) { _items.Capacity = 2 * _items.Count; }
         int spare = Math.Max(0, _blocks - (_items.Count / BlockItems));
-        if (spare > 0) { memory.TryRegister(-(long)spare * BlockBytes); }
+        if (spare > 0) { memory.TryRegister(keyspace, -(long)spare * BlockBytes); }
         _blocks -= spare;
     }
 }

@@ -5,7 +5,7 @@ namespace Quorate.Redis.Door;
 /// <summary>Commands of one session that run across slots, from the queue to their result.</summary>
 internal sealed class CrossSlotJob
 {
-    /// <summary>The allowance that needs no memory from the budget.</summary>
+    /// <summary>The first allowance. A draft takes memory only for what it has used of it.</summary>
     public const int FreeBytes = 256 * 1024;
 
     /// <summary>Describes commands.</summary>

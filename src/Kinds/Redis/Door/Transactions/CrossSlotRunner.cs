@@ -1,5 +1,4 @@
 using Quorate.Core;
-using Quorate.Doors.Common;
 using Quorate.Redis.Machine;
 using Quorate.Replication;
 using Quorate.StateMachines.Transactions;
@@ -13,7 +12,6 @@ namespace Quorate.Redis.Door;
 internal sealed class CrossSlotRunner(RedisSession session)
 {
     private const int Growth = 8;
-    private const int Copies = 4; // Of an allowance: in the draft, in its parts, in their commands, and in the log.
     private const long MinLargestAllowance = 48 * 1024 * 1024; // The largest MSET and the largest MULTI fit.
 
     private static readonly TimeSpan MaxSettleWait = TimeSpan.FromSeconds(1);
@@ -109,8 +107,10 @@ internal sealed class CrossSlotRunner(RedisSession session)
     {
         await WaitForSettleAsync().ConfigureAwait(false);
         AccessUser user = session.Access.Caller;
+        var memory = new JobMemory(session);
         var draft = new DraftJob(_keyspace.RecentScripts.Expand(commands, user), reply, user)
         {
+            TryHold = memory.TryHold,
             Watched = watched,
             Database = session.Database,
             Origin = session.Tracking.Origin,
@@ -118,27 +118,24 @@ internal sealed class CrossSlotRunner(RedisSession session)
             ScriptCalls = _keyspace.Monitors.HasAny ? [] : null,
             ScriptReads = session.Tracking.TracksScripts ? new(StringComparer.Ordinal) : null,
         };
-        MemoryShare memory = session.Output.Client.Replies;
-        long largest = Math.Max(MinLargestAllowance, memory.Client.Memory.MaxReplyBytes);
-        for (long allowance = CrossSlotJob.FreeBytes; ; allowance = Math.Min(largest, allowance * Growth))
+        long largest = Math.Max(MinLargestAllowance, _keyspace.Memory.MaxReplyBytes);
+        for (long allowance = CrossSlotJob.FreeBytes; ;)
         {
-            if (allowance > CrossSlotJob.FreeBytes)
-            {
-                memory.Shrink(0); // Sessions that wait for more while they hold some would wait for each other.
-                await memory.GrowAsync(Copies * allowance, session.Stops).ConfigureAwait(false);
-            }
-
+            await memory.TakeAsync(allowance).ConfigureAwait(false);
             var job = new CrossSlotJob(draft, allowance) { IsAbandoned = () => session.HasAbandoned(commands) };
             CommitResult result = await _keyspace.CrossSlotQueue.RunAsync(job).ConfigureAwait(false);
             _settled = job.Settled;
             if (result.Status == TransactionStatus.Done) { Report(draft); }
             else { draft.Clear(); }
+            if (result.Status == TransactionStatus.LacksMemory && memory.IsLacking) { continue; }
             if (result.Status != TransactionStatus.LacksMemory || allowance == largest
                 || (watched is null && commands.Count > 1))
             {
-                if (allowance > CrossSlotJob.FreeBytes) { memory.Shrink(reply.Bytes.Capacity); }
+                memory.End(reply.Bytes);
                 return (result, draft.Slot);
             }
+
+            allowance = Math.Min(largest, allowance * Growth);
         }
     }
 

@@ -370,6 +370,7 @@ public sealed class Draft : IChangeListener
     private void Run(DraftJob job, Prng random, ScriptHost? scripts)
     {
         (_job, _data.Database) = (job, job.Database);
+        long before = _bytes;
         job.Clear();
         if (BulkWrite.Takes(job))
         {
@@ -387,6 +388,7 @@ public sealed class Draft : IChangeListener
         }
 
         job.DatabaseAfter = _data.Database;
+        if (!job.TryHold(_bytes - before)) { throw new CommandLimitException(TooLarge); }
     }
 
     private void RunPipeline(DraftJob job, Prng random, ScriptHost? scripts)

@@ -6,6 +6,8 @@ namespace Quorate.Redis.Machine;
 /// <param name="user">The client's user.</param>
 public sealed class DraftJob(IReadOnlyList<Arguments> commands, ReplyWriter reply, AccessUser user)
 {
+    private const int MaxKeptBytes = 4096; // Thousands of jobs may wait for their next run.
+
     private readonly int _begin = reply.Bytes.Length;
 
     /// <summary>The commands.</summary>
@@ -28,6 +30,11 @@ public sealed class DraftJob(IReadOnlyList<Arguments> commands, ReplyWriter repl
 
     /// <summary>Gets the commands that scripts call; null if no client runs MONITOR.</summary>
     public List<(int Database, Arguments Words)>? ScriptCalls { get; init; }
+
+    /// <summary>
+    /// Takes memory for what a run has counted for the job, if that needs no wait. Otherwise the run is too large.
+    /// </summary>
+    public Func<long, bool> TryHold { get; init; } = static _ => true;
 
     /// <summary>The client's database after the commands.</summary>
     public int DatabaseAfter { get; internal set; }
@@ -52,6 +59,13 @@ public sealed class DraftJob(IReadOnlyList<Arguments> commands, ReplyWriter repl
     public void Clear()
     {
         reply.Bytes.Truncate(_begin);
+        if (reply.Bytes.Capacity > Math.Max(MaxKeptBytes, 2 * _begin))
+        {
+            byte[] earlier = reply.Bytes.ToArray();
+            reply.Bytes.Clear(mostKept: MaxKeptBytes);
+            reply.Bytes.Raw(earlier);
+        }
+
         reply.Allow(long.MaxValue);
         (Slot, HasScriptRead, Looks) = (CommandSlot.None, false, default);
         Denials.Clear();

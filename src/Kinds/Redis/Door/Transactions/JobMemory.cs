@@ -1,0 +1,58 @@
+using Quorate.Core;
+using Quorate.Doors.Common;
+using Quorate.Redis.Machine;
+
+namespace Quorate.Redis.Door;
+
+/// <summary>
+/// The memory of one <see cref="CrossSlotJob"/>, from before it queues until its reply is sent. The job waits for it
+/// only while it holds no memory, turn or lock. If a draft needs more than is free, it is discarded, and the job waits.
+/// </summary>
+/// <param name="session">The job's session.</param>
+internal sealed class JobMemory(RedisSession session)
+{
+    private const int Copies = 4; // In the draft, in its parts, in their commands, and in the log.
+    private const int FirstBytes = 64 * 1024; // For a small draft and the objects of its transaction.
+
+    private readonly MemoryShare _share = session.Output.Client.Replies;
+    private readonly long _earlier = session.Output.Client.Replies.Bytes; // For the batch's earlier replies.
+    private long _fetched;
+    private long _drafted = FirstBytes;
+
+    /// <summary>True if the last draft was discarded because too little memory was free.</summary>
+    public bool IsLacking { get; private set; }
+
+    /// <summary>Waits for the memory of the next run.</summary>
+    public ValueTask TakeAsync(long allowance)
+    {
+        bool isSmall = allowance <= CrossSlotJob.FreeBytes;
+        if (!isSmall) { (_fetched, _drafted) = (0, Math.Max(_drafted, Copies * allowance)); }
+        IsLacking = false;
+        if (_drafted == FirstBytes && _share.Client.TryBeginUnreserved()) { return default; }
+        _share.Client.EndUnreserved();
+
+        // The rows of other members arrive before a draft can count them.
+        RedisKeyspace keyspace = session.Keyspace;
+        if (isSmall && keyspace.Sharded?.Shards.Any(keyspace.IsRemote) == true) { _fetched = allowance; }
+        long bytes = _earlier + _fetched + _drafted;
+        if (_share.TryGrow(bytes)) { return default; }
+        _share.Shrink(0);
+        return _share.GrowAsync(bytes, session.Runner.EndOfWaits);
+    }
+
+    /// <inheritdoc cref="DraftJob.TryHold"/>
+    public bool TryHold(long bytes)
+    {
+        if (Copies * bytes <= FirstBytes) { return true; }
+        IsLacking = !_share.TryGrowAhead(_earlier + _fetched + (Copies * bytes));
+        if (IsLacking) { _drafted = Math.Max(_drafted, (Copies + 1) * bytes); } // The values may grow meanwhile.
+        return !IsLacking;
+    }
+
+    /// <summary>Releases all but the memory of the replies.</summary>
+    public void End(ByteWriter replies)
+    {
+        _share.Client.EndUnreserved();
+        _share.Shrink(_earlier + (replies.Length > _share.Client.SmallBytes ? replies.Capacity : 0));
+    }
+}

@@ -1,0 +1,72 @@
+using Quorate.Doors.Common;
+using Quorate.Fixtures;
+using Quorate.Redis.Door;
+using Quorate.Redis.Machine;
+using Xunit;
+
+namespace Quorate.Redis.Tests.Door;
+
+/// <summary>Writes wait for the memory of their replies before they have any effect.</summary>
+public sealed class WaitForRoomTests
+{
+    private const int Budget = 16 * 1024 * 1024;
+
+    private static readonly string Job = new('j', 70_000);
+
+    private readonly RequestMemory _memory = new(Budget);
+    private readonly SpreadNode _node;
+    private readonly RedisKeyspace _keyspace;
+    private readonly RespClient _client;
+
+    public WaitForRoomTests()
+    {
+        var listeners = new ShardListeners();
+        _node = new(4, listeners);
+        _keyspace = new(_node, listeners, "cache", RedisKind.Machine.Id) { Memory = _memory };
+        _client = new(_keyspace);
+    }
+
+    [Theory]
+    [InlineData("LPOP a")]
+    [InlineData("BRPOP a 0")]
+    [InlineData("LMOVE a {a}2 LEFT LEFT")]
+    [InlineData("SET {a}2 1|LPOP a 1")]
+    [InlineData("MULTI|LPOP a|EXEC")]
+    [InlineData("EVAL return(redis.call('lpop',KEYS[1])) 1 a")]
+    [InlineData("LMOVE a b LEFT LEFT")]
+    [InlineData("BLMOVE a b LEFT LEFT 0")]
+    [InlineData("MULTI|SET b 1|LPOP a|EXEC")]
+    public async Task A_pop_leaves_its_job_until_the_reply_has_room(string lines)
+    {
+        await _client.DoTogether($"RPUSH a {Job} {Job}", "RPUSH c small");
+        using var other = new MemoryClient(_keyspace, "other", static () => { });
+        Assert.True(_memory.TryTake(Budget));
+        await other.Replies.GrowAsync(Budget, TestContext.Current.CancellationToken); // It has the overdraft.
+
+        Task<string> pop = new RespClient(_keyspace).DoTogether(lines.Split('|'));
+        await Eventually.TrueAsync(() => _memory.Replies.HasQueue || pop.IsCompleted);
+        Assert.Equal(
+            ":2 $5 small $5 small", await _client.DoTogether("LLEN a", "LMOVE c d LEFT LEFT", "LPOP d"));
+        other.Replies.Shrink(0);
+        Assert.EndsWith(Job, await pop, StringComparison.Ordinal);
+        Assert.Equal((":1", Budget, 0L), (await _client.Do("LLEN a"), _memory.Taken, _memory.Overdrawn));
+    }
+
+    [Fact]
+    public async Task Only_as_many_moves_commit_at_once_as_the_budget_holds()
+    {
+        const int Workers = 200;
+        await _client.DoTogether(["SET b 1", .. Enumerable.Range(0, Workers).Select(i => $"RPUSH {{a}}{i} {Job}")]);
+        var gate = new TaskCompletionSource();
+        _node[0].Gate = _node[3].Gate = gate.Task;
+        Task<string>[] moves =
+        [
+            .. Enumerable.Range(0, Workers).Select(i => new RespClient(_keyspace).Do($"RPOPLPUSH {{a}}{i} {{b}}{i}")),
+        ];
+        await Eventually.TrueAsync(() => _memory.Replies.HasQueue);
+        Assert.InRange(_keyspace.Driver.Attempts, 0, Budget / 2 / (4 * Job.Length));
+        gate.SetResult();
+        Assert.All(await Task.WhenAll(moves), static reply => Assert.Equal($"${Job.Length} {Job}", reply));
+        Assert.Equal((0, 0), (_memory.Taken, _memory.Overdrawn));
+    }
+}
