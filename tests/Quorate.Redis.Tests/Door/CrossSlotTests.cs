@@ -163,7 +163,7 @@ public sealed class CrossSlotTests
         Assert.Equal(
             "-EXECABORT Transaction discarded because of: ERR a command across slots can write 20 MiB; split it, or "
             + "give its keys one hash tag",
-            await Exec("RENAME a b", "RENAME c d"));
+            await Exec("BITOP NOT b a", "BITOP NOT d c"));
         Assert.Equal("+OK :2", await _client.DoTogether("RENAME a b", "EXISTS b c d"));
     }
 

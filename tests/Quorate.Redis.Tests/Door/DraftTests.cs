@@ -53,7 +53,11 @@ public sealed class DraftTests
     [InlineData(3, true)]
     [InlineData(4, true)]
     [InlineData(5, true, true)]
-    public async Task Random_transactions_have_the_results_of_one_shard(ulong seed, bool isAway, bool pauses = false)
+    [InlineData(6, true, false, 3000)]
+    [InlineData(7, false, false, 3000)]
+    [InlineData(8, true, true, 3000)]
+    public async Task Random_transactions_have_the_results_of_one_shard(
+        ulong seed, bool isAway, bool pauses = false, int pieceBytes = 0)
     {
         var random = new Prng(seed);
         var whole = new FakeNode(RedisKind.Machine) { Started = _node[0].Started };
@@ -61,6 +65,7 @@ public sealed class DraftTests
             new(whole, new ShardListeners(), whole.Keyspaces.All.Single().Name, RedisKind.Machine.Id));
         RespClient sharded = isAway ? ClientWithoutShards(out _) : _client;
         if (pauses) { sharded.Session.Keyspace.Fibers.MaxVoidRuns = 0; }
+        if (pieceBytes > 0) { sharded.Session.Keyspace.Staging = new(pieceBytes); }
         foreach (RespClient client in (RespClient[])[expected, sharded])
         {
             await client.Do("CONFIG SET maxmemory 1gb"); // The shards then count their bytes.
@@ -88,7 +93,7 @@ public sealed class DraftTests
         foreach (FakeNode node in (FakeNode[])[_node[0], _node[1], _node[2], _node[3]])
         {
             node.Pass(1000);
-            Assert.DoesNotContain(node.Records, static row => row[0] == 0x02);
+            Assert.DoesNotContain(node.RowKeys, static row => row[0] == 0x02);
             Assert.Equal(0, node.OpenViews);
         }
 

@@ -73,6 +73,23 @@ public sealed class QueryBytesTests
     }
 
     [Fact]
+    public async Task The_query_for_a_page_keeps_its_bytes()
+    {
+        var all = new SpreadNode(2);
+        var node = new PartNode(all, KeyspaceOn(all)) { Away = { new(3) } };
+        RedisKeyspace door = KeyspaceOn(node);
+        door.Staging = new(PieceBytes: 1);
+        await new RespClient(door).Do("XADD a 1-1 f v");
+        await new RespClient(door).Do("RENAME a b");
+        Assert.Equal(
+            [
+                "repeatable 14818080808080C0C33C01FFFF0F023C87723C8700000000000101",
+                "Done 00011D023C87723C870000000000017800000000000000010000000000000001050201660176",
+            ],
+            Describe(node.Answered.Single(static call => call.Request.Body.Span[0] == (byte)QueryCode.Page)));
+    }
+
+    [Fact]
     public async Task Queries_to_a_member_keep_their_bytes()
     {
         var calls = new ConcurrentQueue<(ShardRequest Request, ProposeResult Answer)>();

@@ -147,6 +147,12 @@ internal sealed class FakeNode : INodeClient
         get { lock (_gate) { return [.. _store.Records.Select(static record => record.Value)]; } }
     }
 
+    /// <summary>The keys of all records of the store.</summary>
+    public IReadOnlyList<byte[]> RowKeys
+    {
+        get { lock (_gate) { return [.. _store.Records.Select(static record => record.Key)]; } }
+    }
+
     /// <summary>Called before each read is served.</summary>
     public Action? BeforeRead { get; set; }
 

@@ -93,6 +93,9 @@ internal sealed class RedisKeyspace : KeyspaceHandle
     /// <summary>Lets drafts wait for the rows of other members.</summary>
     public DraftFibers Fibers { get; } = new();
 
+    /// <summary>How commands across slots copy large collections.</summary>
+    public StagingOptions Staging { get; set; } = new();
+
     /// <summary>The setting <c>command-memory-limit</c>.</summary>
     public long CommandMemoryLimit { get; private set; } = Settings.ReadCommandMemoryLimit(EmptyStore.Instance);
 

@@ -142,6 +142,14 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
             return;
         }
 
+        // An entry's level can fall after an election, but the door has seen that all members know this command.
+        if (payload.Span is [StagedRows.Format, ..])
+        {
+            StagedRows.Apply(payload.Span, data, reply);
+            _due = data.NextDeadline;
+            return;
+        }
+
         if (payload.Span is [Eviction.Format, ..])
         {
             Eviction.Apply(payload, data);
@@ -328,15 +336,16 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     }
 
     /// <inheritdoc/>
-    public bool NeedsQuota(ReadOnlySpan<byte> command) =>
-        command is [CommandBatch.Format, _, var database, ..] && (database & CommandBatch.WithoutGrowth) == 0
-        && UrgencyOf(command) == CommandUrgency.Ordinary;
+    public bool NeedsQuota(ReadOnlySpan<byte> command) => command is [StagedRows.Format, not 0, ..]
+        || (command is [CommandBatch.Format, _, var database, ..] && (database & CommandBatch.WithoutGrowth) == 0
+            && UrgencyOf(command) == CommandUrgency.Ordinary);
 
     /// <inheritdoc/>
     public CommandUrgency UrgencyOf(ReadOnlySpan<byte> command) =>
         command is [SubscriberTable.Format, ..] && command.Length < 2 * SubscriberTable.FullCommandBytes
             ? CommandUrgency.MovesDeadline :
-        IsAboutUsers(command) || command is [OutboxFormat.Format, ..] ? CommandUrgency.FreesSpace :
+        IsAboutUsers(command) || command is [OutboxFormat.Format, ..] or [StagedRows.Format, 0, ..]
+            ? CommandUrgency.FreesSpace :
         command is [Eviction.Format, ..] || !CommandBatch.TakesSpace(command) ? CommandUrgency.FreesSpace : CommandUrgency.Ordinary;
 
     /// <inheritdoc/>

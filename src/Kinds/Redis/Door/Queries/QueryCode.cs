@@ -33,6 +33,9 @@ internal enum QueryCode : byte
     /// <summary>Checks whether what a draft has read still holds; see <see cref="ReadCheck"/>.</summary>
     Confirm = 9,
 
+    /// <summary>Reads a page of a large collection; see <see cref="StagedCopy"/>.</summary>
+    Page = 20,
+
     /// <summary>Reads the messages that wait in a shard; see <see cref="OutboxQuery"/>.</summary>
     Outbox = 32,
 

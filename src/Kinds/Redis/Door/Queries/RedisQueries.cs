@@ -13,6 +13,10 @@ internal static class RedisQueries
         new QueryTable<RedisKeyspace>(),
         static (table, code) => table.AddRaw((byte)code, (keyspace, body) => Decode(keyspace, code, body)));
 
+    /// <inheritdoc cref="QueryCode.Page"/>
+    public static BytesQuery Page(ReadOnlyMemory<byte> body) =>
+        new ViewQuery(QueryCode.Page, () => body, source => StagedCopy.ReadPage(body.Span, source.View));
+
     /// <inheritdoc cref="QueryCode.Export"/>
     public static BytesQuery Export(RedisKeyspace keyspace, ReadOnlyMemory<byte> body) => new ViewQuery(
         QueryCode.Export, () => body,
@@ -33,6 +37,7 @@ internal static class RedisQueries
         QueryCode.Wait or QueryCode.WaitAsClient => WaitQuery.Decode(keyspace, code, body),
         QueryCode.Watch or QueryCode.Resolve => KeysQuery.Decode(keyspace, code, body),
         QueryCode.Count => CountQuery.Decode(keyspace, body.Span),
+        QueryCode.Page => Page(body),
         QueryCode.Export => Export(keyspace, body),
         QueryCode.Rows => Rows(body),
         QueryCode.Confirm => ReadCheck.Decode(body) is { } check ? Confirm(keyspace, check) : null,

@@ -16,7 +16,7 @@ namespace Quorate.Redis.Door;
 /// </summary>
 /// <param name="keyspace">The keyspace.</param>
 /// <param name="jobs">The jobs. If there are several, each <see cref="CrossSlotJob.MayShare"/>.</param>
-internal sealed class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[] jobs)
+internal sealed partial class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[] jobs)
 {
     private const int SharedAllowance = 4 * CrossSlotJob.FreeBytes;
     private const int MinAttempts = 50; // A transaction that meets one lock for 7 s makes about 300.
@@ -58,7 +58,9 @@ internal sealed class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[] jobs)
                 }
 
                 _draft = null;
+                Discard(_copies.BeginAttempt());
                 CommitResult result = await AttemptAsync(sharded).ConfigureAwait(false);
+                if (result.Status == TransactionStatus.Done) { _copies.ForgetUsed(); }
                 if (result.Status is TransactionStatus.Done or TransactionStatus.Unknown || result.IsWatchBroken
                     || result.Error.Length > 0)
                 {
@@ -74,6 +76,7 @@ internal sealed class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[] jobs)
         }
         finally
         {
+            Discard(_copies.End());
             jobs[0].Settled = _transaction?.EndAsync() ?? Task.CompletedTask;
         }
     }
@@ -150,6 +153,12 @@ internal sealed class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[] jobs)
 
         long began = keyspace.Scheduler.GetTimestamp();
         CommitResult? failure = await DraftAsync(sharded).ConfigureAwait(false);
+        while (failure is null && _status == DraftStatus.Incomplete)
+        {
+            failure = await StageAsync(sharded).ConfigureAwait(false)
+                ?? await DraftAsync(sharded).ConfigureAwait(false);
+        }
+
         TimeSpan taken = keyspace.Scheduler.GetElapsedTime(began);
         if (taken >= SlowDraft && failure?.Status != TransactionStatus.Unavailable)
         {
@@ -201,7 +210,7 @@ internal sealed class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[] jobs)
             : ResultOf(outcome);
     }
 
-    // Runs drafts until one has had all its rows. Returns null then.
+    // Runs drafts until one has had all its rows, or wants a large collection staged. Returns null then.
     private async ValueTask<CommitResult?> DraftAsync(Keyspace sharded)
     {
         // All runs make the same random choices, or each would need other rows.
@@ -226,6 +235,7 @@ internal sealed class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[] jobs)
 
                 if (fiber is null) { RunDraft(); }
                 else if (fiber.Run()) { ReturnFiber(); }
+                if (_copies.Wanted is not null && sources.Wanted.Count == 0) { break; }
             }
 
             return null;
@@ -251,6 +261,7 @@ internal sealed class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[] jobs)
         keyspace.Scheduler.GetUtcNow().ToUnixTimeMilliseconds(), seed, keyspace.Node.Level, Allowance,
         keyspace.CommandMemoryLimit)
     {
+        Copies = _copies,
         ConsumerPolls = keyspace.ConsumerPolls,
         Events = keyspace.Messages.Events,
     });

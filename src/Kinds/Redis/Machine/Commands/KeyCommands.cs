@@ -294,9 +294,10 @@ internal static class KeyCommands
     private static void CopyValue(Dataset data, Entry from, Entry to)
     {
         data.Delete(to);
-        bool usesSecret =
-            from.Head is { Rows: not 0, Type: KeyType.Hash or KeyType.Set or KeyType.SortedSet or KeyType.Stream };
-        if (from.Shard.Origin == to.Shard.Origin && (!usesSecret || from.Shard.Secret == to.Shard.Secret))
+        if (data.Draft?.TryCopyLarge(from, to) == true) { return; }
+        bool usesSecret = from.Head is { Rows: not 0, Type: KeyType.Hash or KeyType.Set or KeyType.SortedSet };
+        if (from.Shard.Origin == to.Shard.Origin && (!usesSecret || from.Shard.Secret == to.Shard.Secret)
+            && (from.Head.Type != KeyType.Stream || from.Shard == to.Shard))
         {
             to.Head = from.Head;
             if (from.Head.Rows != 0) { to.Head.Rows = CopyRows(data, from.Head.Rows, to.Slot); }
@@ -304,7 +305,7 @@ internal static class KeyCommands
             return;
         }
 
-        // The other shard orders elements, or counts time, in another way.
+        // The other shard orders elements, counts time or numbers consumer groups in another way.
         long budget = data.Memory.ReplyRoom;
         KeyCopy.Fingerprint(data, from, ref budget);
         if (budget < 0) { throw data.Memory.Exceeded(); }

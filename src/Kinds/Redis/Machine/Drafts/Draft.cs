@@ -54,6 +54,7 @@ public sealed class Draft : IChangeListener
     /// <param name="options">What it runs with.</param>
     public Draft(ShardSources sources, DraftOptions options)
     {
+        options = options.Copies?.BeginDraft(options) ?? options;
         (_sources, _options, _bytes) = (sources, options, sources.Bytes);
         sources.BeginRun(this);
         var store = new DraftStore(this);
@@ -286,6 +287,15 @@ public sealed class Draft : IChangeListener
         shard.AddEvent(entry, kind, _eventName, isPublished: _options.Events.Kinds != EventKind.None);
         _options.Events.Publish(this, entry.Database, entry.Key, kind, name);
     }
+
+    /// <summary>Ends a command of a run that has lacked a row, and may therefore have read anything.</summary>
+    internal void StopIfVoid()
+    {
+        if (_sources.Misses > 0) { throw new RowsMissingException(); }
+    }
+
+    /// <inheritdoc cref="StagedCopies.TryCopy"/>
+    internal bool TryCopyLarge(Entry from, Entry to) => _options.Copies?.TryCopy(this, _data, from, to) == true;
 
     /// <summary>Records that a range of rows is deleted.</summary>
     internal void RecordRange(byte[] lower, byte[] upper)

@@ -46,6 +46,12 @@ internal sealed class DraftShard(ShardSource source)
     /// <summary>Returns the key that has had a collection in the shard, or null.</summary>
     public PartKey? OwnerOf(ulong rows) => _byRows?.GetValueOrDefault(rows);
 
+    /// <summary>Notes that a key which was looked up gets a staged collection.</summary>
+    public void Give(ulong rows, Entry entry)
+    {
+        if (Find(entry.Database, entry.Hash, entry.Key) is { } key) { (_byRows ??= [])[rows] = key; }
+    }
+
     /// <summary>Notes that the draft changes a key, or a row if the key is null.</summary>
     public void NoteWrite(PartKey? key)
     {
@@ -131,6 +137,9 @@ public readonly record struct DraftOptions(long UnixTime, ulong Seed, int Level,
 
     /// <summary>The keyspace events that the draft publishes itself, in the order of its commands.</summary>
     public EventChoice Events { get; init; } = EventChoice.None;
+
+    /// <summary>The large collections of the transaction; null if the draft copies all values itself.</summary>
+    public StagedCopies? Copies { get; init; }
 }
 
 /// <summary>A part of a transaction, for its shard.</summary>

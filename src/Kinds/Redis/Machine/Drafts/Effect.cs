@@ -37,6 +37,9 @@ internal enum EffectKind : byte
 
     /// <summary>Runs a piece of a <see cref="BulkWrite"/>. The value has its words.</summary>
     Piece = 10,
+
+    /// <summary>Keeps the <see cref="StagedRows"/> with the number for the key. The value is their proof.</summary>
+    Adopt = 11,
 }
 
 /// <summary>One change that a <see cref="Draft"/> has computed for a shard.</summary>
@@ -118,7 +121,7 @@ internal sealed class Effect(EffectKind kind)
         EffectKind.Record => Value.IsEmpty || KeyHead.TryRead(Value.Span, out _, out _),
         EffectKind.Put or EffectKind.Delete => StoreRows.RowsIn(Key.Span) is not null,
         EffectKind.DeleteRange => StoreRows.RowsIn(Key.Span) is { } rows && StoreRows.RowsIn(Value.Span) == rows,
-        EffectKind.Drop => StateHead.SlotOfRows(Number) < SlotRange.Count,
+        EffectKind.Drop or EffectKind.Adopt => StateHead.SlotOfRows(Number) < SlotRange.Count,
         EffectKind.Event => Number <= int.MaxValue,
         EffectKind.Origin or EffectKind.Publish => true,
         EffectKind.Command => Words() is { } words && CommandTable.Resolve(words) is { } spec

@@ -44,7 +44,7 @@ internal sealed class EffectPartRunner(RedisMachine machine) : ITransactionParts
         else
         {
             bool isWatchBroken = !decoded.AreWatchedUnchanged(data);
-            if (isWatchBroken || !decoded.AreKeysUnchanged(data))
+            if (isWatchBroken || !decoded.AreKeysUnchanged(data) || LacksStagedRows(decoded, data))
             {
                 results.Bool(isWatchBroken);
                 return TransactionStatus.ConditionFailed;
@@ -71,6 +71,9 @@ internal sealed class EffectPartRunner(RedisMachine machine) : ITransactionParts
             }
         }
     }
+
+    private static bool LacksStagedRows(EffectPart part, Dataset data) => part.Effects.Exists(effect =>
+        effect.Kind == EffectKind.Adopt && !StagedRows.IsComplete(data, effect.Number, effect.Value.Span));
 
     private static void Report(Effect effect, IChangeListener listener)
     {
@@ -122,6 +125,9 @@ internal sealed class EffectPartRunner(RedisMachine machine) : ITransactionParts
                     break;
                 case EffectKind.DeleteRange:
                     data.Writer.DeleteRange(effect.Key.Span, effect.Value.Span);
+                    break;
+                case EffectKind.Adopt:
+                    StagedRows.Adopt(data, effect.Number, effect.Key.Span);
                     break;
                 case EffectKind.Drop:
                     data.DeleteRows(effect.Number);

@@ -93,6 +93,7 @@ internal sealed partial class Dataset
         {
             if (left <= 0) { break; }
             Begin();
+            if (StoreRows.LeasedRowsIn(row) is { } staged) { DeleteRows(staged); }
             int ended = database < 0 ? 0 : EndDue(Find(database, key), left);
             if (ended == 0) { Writer.Delete(row); } // Its database is no more: keys that are there take their rows away themselves.
             left -= Math.Max(1, ended);
@@ -118,6 +119,20 @@ internal sealed partial class Dataset
         head.BeginToCount(slot);
         IsHeadChanged = true;
         NextDeadline = 0;
+    }
+
+    /// <summary>Plans the deletion of <see cref="StagedRows"/>. It waits while their target key is locked.</summary>
+    public void PlanLease(ulong rows, long time, ReadOnlySpan<byte> key)
+    {
+        LeaseAgendaRow(rows, time, key);
+        PutAgendaRow(StateHead.SlotOfRows(rows), time);
+    }
+
+    /// <summary>Undoes <see cref="PlanLease"/>.</summary>
+    public void UnplanLease(ulong rows, long time, ReadOnlySpan<byte> key)
+    {
+        LeaseAgendaRow(rows, time, key);
+        Writer.Delete(_otherRow.Written);
     }
 
     // Counts some more. What changes in rows that are counted already is counted by Count.
@@ -263,14 +278,23 @@ internal sealed partial class Dataset
     {
         if (time == 0 || time == old.Deadline || time == old.FieldDeadline) { return; }
         StoreRows.Agenda(_otherRow, entry.Slot, time, head[entry.Database].Number, entry.Hash, entry.Key);
+        PutAgendaRow(entry.Slot, time);
+    }
+
+    private void LeaseAgendaRow(ulong rows, long time, ReadOnlySpan<byte> key) => StoreRows.Agenda(
+        _otherRow, StateHead.SlotOfRows(rows), time, StagedRows.AgendaDatabase, StateHead.SerialOfRows(rows), key);
+
+    // The row is in _otherRow.
+    private void PutAgendaRow(int slot, long time)
+    {
         Writer.Put(_otherRow.Written, default);
-        if (_agendaFloor is { } floor && StoreRows.SlotIn(floor) == entry.Slot &&
+        if (_agendaFloor is { } floor && StoreRows.SlotIn(floor) == slot &&
             _otherRow.Written.SequenceCompareTo(floor) < 0)
         {
             _agendaFloor = null;
         }
 
-        ref long first = ref _ends[entry.Slot - head.Slots.First];
+        ref long first = ref _ends[slot - head.Slots.First];
         first = Math.Min(first, time);
         if (NextDeadline is not { } next || time < next) { NextDeadline = time; }
     }

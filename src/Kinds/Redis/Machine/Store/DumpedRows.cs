@@ -28,11 +28,19 @@ internal static class DumpedRows
 
     /// <summary>Returns the feature level that a well-formed row needs.</summary>
     public static int LevelOf(ReadOnlySpan<byte> row, ReadOnlySpan<byte> value) =>
-        OutboxFormat.IsRow(row) ? FeatureLevel.FifthRelease :
+        OutboxFormat.IsRow(row) || IsOfStagedCopy(row, value) ? FeatureLevel.FifthRelease :
         row.SequenceEqual(ChangeJournal.EpochsRow) ? FeatureLevel.HistoryEpochs :
         row.SequenceEqual(StoreRows.Head) && StateHead.Read(value).Origin is not null ? FeatureLevel.AgreedTime :
         (row is [0x02, _, _, (byte)'k', ..] && KeyHead.Read(value, out _).Type is KeyType.Json or KeyType.Bloom)
         || AccessBook.IsAboveLevel(FeatureLevel.Redis8Commands - 1, row, value)
             ? FeatureLevel.Redis8Commands
             : FeatureLevel.First;
+
+    private static bool IsOfStagedCopy(ReadOnlySpan<byte> row, ReadOnlySpan<byte> value) => row switch
+    {
+        [0x02, _, _, (byte)'e', ..] => StoreRows.LeasedRowsIn(row) is not null,
+        [0x02, _, _, (byte)'k', ..] => KeyHead.Read(value, out int body) is { Type: KeyType.SortedSet, Rows: not 0 }
+            && ScoreBlocks.HasSecret(value[body..]),
+        _ => false,
+    };
 }

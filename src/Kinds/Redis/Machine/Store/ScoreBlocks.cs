@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.Numerics;
 using Quorate.Core;
 
@@ -22,10 +23,12 @@ internal sealed class ScoreBlocks
 
     private const int Levels = 2;
     private const int LevelBits = 6;
+    private const int SecretBytes = 16;
     private const int MostBytes = 512; // A block is written anew with each change.
 
     private readonly Dataset _data;
     private readonly Entry _entry;
+    private readonly UInt128? _secret; // Of the shard that has chosen the groups, if the set was copied from there.
     private readonly ByteWriter _row = new(64);
     private readonly ByteWriter _value = new(2 * MostBytes);
 
@@ -62,7 +65,29 @@ internal sealed class ScoreBlocks
         var reader = new ByteReader(body);
         _least = reader.Bytes().ToArray();
         for (int level = 0; level <= Levels; level++) { _greatest[level] = reader.Bytes().ToArray(); }
+        if (reader.Remaining == SecretBytes)
+        {
+            _secret = BinaryPrimitives.ReadUInt128LittleEndian(reader.Raw(SecretBytes));
+        }
+
         Invariant.Holds(reader.AtEnd, $"a large sorted set has a record of {body.Length} bytes");
+    }
+
+    /// <summary>True if the body of a key's record ends with a secret.</summary>
+    public static bool HasSecret(ReadOnlySpan<byte> body)
+    {
+        var reader = new ByteReader(body);
+        for (int ends = Levels + 2; ends > 0; ends--) { reader.Bytes(); }
+        return reader.Remaining == SecretBytes;
+    }
+
+    /// <summary>Returns the body for a copy of the blocks in a shard that may have another secret.</summary>
+    public static ReadOnlySpan<byte> WithSecret(ReadOnlySpan<byte> body, UInt128 secret)
+    {
+        if (HasSecret(body)) { return body; }
+        byte[] longer = [.. body, .. new byte[SecretBytes]];
+        BinaryPrimitives.WriteUInt128LittleEndian(longer.AsSpan(body.Length), secret);
+        return longer;
     }
 
     /// <summary>Adds a place that is not there.</summary>
@@ -102,7 +127,7 @@ internal sealed class ScoreBlocks
         _value.Clear();
         _value.Bytes(_least);
         foreach (byte[] end in _greatest) { _value.Bytes(end); }
-        return _value.Written;
+        return _secret is { } secret ? WithSecret(_value.Written, secret) : _value.Written;
     }
 
     /// <summary>How many places are before one.</summary>
@@ -324,8 +349,8 @@ internal sealed class ScoreBlocks
     private static long CountIn(ReadOnlySpan<byte> value) => (long)new ByteReader(value).VarUInt();
 
     // Of how many levels of groups this is an end.
-    private int LevelOf(ReadOnlySpan<byte> end) =>
-        Math.Min(Levels, BitOperations.TrailingZeroCount(StoreRows.HashOf(end, _entry.Shard.Secret)) / LevelBits);
+    private int LevelOf(ReadOnlySpan<byte> end) => Math.Min(
+        Levels, BitOperations.TrailingZeroCount(StoreRows.HashOf(end, _secret ?? _entry.Shard.Secret)) / LevelBits);
 
     private void Row(int level, ReadOnlySpan<byte> end)
     {

@@ -224,7 +224,13 @@ internal sealed class StateHead
     public int SlotOf(ReadOnlySpan<byte> key) => IsSpread ? KeySlot.Of(key) : 0;
 
     /// <summary>A number for the rows of a collection, never given again. It tells the slot of its key, among whose rows they lie.</summary>
-    public ulong TakeRows(int slot) => ((ulong)slot << SlotBits) | NextRows++;
+    public ulong TakeRows(int slot) => RowsOf(slot, NextRows++);
+
+    /// <summary>Returns such a number from its two parts.</summary>
+    public static ulong RowsOf(int slot, ulong serial) => ((ulong)slot << SlotBits) | serial;
+
+    /// <summary>Raises <see cref="NextRows"/> to at least this value.</summary>
+    public void SkipRowsTo(ulong next) => NextRows = Math.Max(NextRows, next);
 
     /// <summary>The slot in such a number.</summary>
     public static int SlotOfRows(ulong rows) => (int)(rows >> SlotBits);

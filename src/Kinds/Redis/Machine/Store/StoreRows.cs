@@ -152,6 +152,12 @@ internal static class StoreRows
         return BinaryPrimitives.ReadInt64BigEndian(row[PrefixBytes..]);
     }
 
+    /// <summary>Returns the <see cref="StagedRows"/> whose lease ends with a row of the agenda, or null.</summary>
+    public static ulong? LeasedRowsIn(ReadOnlySpan<byte> row) =>
+        BinaryPrimitives.ReadUInt32BigEndian(row[(PrefixBytes + 8)..]) == StagedRows.AgendaDatabase
+            ? StateHead.RowsOf(SlotIn(row), ReadHash(row[(PrefixBytes + 8 + 4)..]))
+            : null;
+
     /// <summary>The prefix of the rows in which a slot keeps the outcomes of client ids.</summary>
     public static byte[] Outcomes(int slot)
     {

@@ -17,9 +17,13 @@ namespace Quorate.Redis.Machine;
 /// </remarks>
 internal sealed class StreamGroup
 {
+    /// <summary>The kind of the consumers' rows.</summary>
+    public const byte ConsumerKind = (byte)'c';
+
+    /// <summary>The kind of the rows of pending entries.</summary>
+    public const byte PendingKind = (byte)'p';
+
     private const byte GroupKind = (byte)'g';
-    private const byte ConsumerKind = (byte)'c';
-    private const byte PendingKind = (byte)'p';
     private const byte OwnedKind = (byte)'q';
 
     // How old the stored time of a polling consumer may be. Deleting a consumer loses its pending entries.
