@@ -26,6 +26,7 @@ declare -A soak=(
   [kubernetes]='Tests.ControlPlane.'
   [backups]='Conformance.Tests.Backups.'
   [redis-programs]='Programs.ProgramTests Programs.ShardedProgramTests Programs.SentinelClientTests'
+  [redis-workers]='RedisWorkerTests'
   [client-libraries]='ClientLibrarySoakTests'
   [dynamodb-clients]='DynamoDbClientTests'
   [sqs-clients]='SqsClientTests'

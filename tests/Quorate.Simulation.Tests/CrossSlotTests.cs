@@ -18,6 +18,7 @@ public sealed class CrossSlotTests
         [
             new RedisMixedWorkload { Clients = 16, Keys = 1 },
             new RedisTwinWorkload { Clients = 4, Keys = 1 },
+            new RedisRenameWorkload { Clients = 3 },
             new RedisQueueWorkload { Clients = 4, Keys = 2, PopsFromTwo = true },
         ];
         SimPlan plan = new()

@@ -36,20 +36,40 @@ public sealed class WaitForRoomTests
     [InlineData("LMOVE a b LEFT LEFT")]
     [InlineData("BLMOVE a b LEFT LEFT 0")]
     [InlineData("MULTI|SET b 1|LPOP a|EXEC")]
-    public async Task A_pop_leaves_its_job_until_the_reply_has_room(string lines)
+    [InlineData("SET b 1|LPOP a", true)]
+    [InlineData("BRPOP a 0", false, true)]
+    public async Task A_pop_leaves_its_job_until_the_reply_has_room(
+        string lines, bool isCluster = false, bool isAway = false)
     {
+        var away = new PartNode(_node, _keyspace) { Away = { new(5) } };
+        RedisKeyspace door =
+            isAway ? new(away, new ShardListeners(), "cache", RedisKind.Machine.Id) { Memory = _memory } : _keyspace;
         await _client.DoTogether($"RPUSH a {Job} {Job}", "RPUSH c small");
         using var other = new MemoryClient(_keyspace, "other", static () => { });
         Assert.True(_memory.TryTake(Budget));
         await other.Replies.GrowAsync(Budget, TestContext.Current.CancellationToken); // It has the overdraft.
 
-        Task<string> pop = new RespClient(_keyspace).DoTogether(lines.Split('|'));
+        Task<string> pop = new RespClient(door, isCluster).DoTogether(lines.Split('|'));
         await Eventually.TrueAsync(() => _memory.Replies.HasQueue || pop.IsCompleted);
-        Assert.Equal(
-            ":2 $5 small $5 small", await _client.DoTogether("LLEN a", "LMOVE c d LEFT LEFT", "LPOP d"));
+        Assert.Equal(":2", await _client.Do("LLEN a"));
+        Assert.Equal("$5 small $5 small", await _client.DoTogether("LMOVE c d LEFT LEFT", "LPOP d"));
         other.Replies.Shrink(0);
         Assert.EndsWith(Job, await pop, StringComparison.Ordinal);
         Assert.Equal((":1", Budget, 0L), (await _client.Do("LLEN a"), _memory.Taken, _memory.Overdrawn));
+    }
+
+    [Fact]
+    public async Task Large_moves_from_one_queue_share_commits()
+    {
+        await _client.DoTogether(["SET {b}2 1", .. Enumerable.Repeat($"RPUSH a {Job}", 20)]);
+        var gate = new TaskCompletionSource();
+        _node[3].Gate = gate.Task;
+        long before = _keyspace.Driver.Attempts;
+        Task<string>[] moves = [.. Enumerable.Range(0, 20).Select(_ => new RespClient(_keyspace).Do("RPOPLPUSH a b"))];
+        gate.SetResult();
+        await Task.WhenAll(moves);
+        Assert.Equal(":0", await _client.Do("LLEN a"));
+        Assert.InRange(_keyspace.Driver.Attempts - before, 2, 10);
     }
 
     [Fact]
@@ -59,12 +79,13 @@ public sealed class WaitForRoomTests
         await _client.DoTogether(["SET b 1", .. Enumerable.Range(0, Workers).Select(i => $"RPUSH {{a}}{i} {Job}")]);
         var gate = new TaskCompletionSource();
         _node[0].Gate = _node[3].Gate = gate.Task;
+        long before = _keyspace.Driver.Attempts;
         Task<string>[] moves =
         [
             .. Enumerable.Range(0, Workers).Select(i => new RespClient(_keyspace).Do($"RPOPLPUSH {{a}}{i} {{b}}{i}")),
         ];
         await Eventually.TrueAsync(() => _memory.Replies.HasQueue);
-        Assert.InRange(_keyspace.Driver.Attempts, 0, Budget / 2 / (4 * Job.Length));
+        Assert.InRange(_keyspace.Driver.Attempts - before, 0, Budget / 2 / (4 * Job.Length));
         gate.SetResult();
         Assert.All(await Task.WhenAll(moves), static reply => Assert.Equal($"${Job.Length} {Job}", reply));
         Assert.Equal((0, 0), (_memory.Taken, _memory.Overdrawn));

@@ -85,10 +85,6 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
     /// <summary>True if <see cref="RunAsync"/> will continue from the answer to the batch's first request.</summary>
     public bool HasFirstAnswer => _firstRead.HasValue || _firstWrite.HasValue;
 
-    /// <summary>Ends a wait for memory. A blocking command must not take an element for a closed client.</summary>
-    public CancellationToken EndOfWaits =>
-        _specs is [var only] && (only.Flags & CommandFlags.Blocking) != 0 ? session.Gone : session.Stops;
-
     private CrossSlotRunner CrossSlot => _crossSlot ??= new(session);
 
     private EarlierCrossSlotRunner EarlierCrossSlot => _earlierCrossSlot ??= new(session, reply);

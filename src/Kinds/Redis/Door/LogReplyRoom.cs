@@ -22,16 +22,16 @@ internal sealed class LogReplyRoom(RedisSession session)
     /// <summary>The bytes of replies for which the session has memory now.</summary>
     public long Bytes => Math.Max(_client.SmallBytes, _client.Replies.Bytes);
 
+    /// <summary>True if the next command needs a limit. Otherwise it is one of the few that run without.</summary>
+    public bool NeedsLimit() => session.Keyspace.Node.Level >= FeatureLevel.FifthRelease
+        && (_client.Memory.Replies.Overdrawn > 0 || !_client.TryBeginUnreserved());
+
     /// <summary>
     /// Returns the limit for a command whose reply may have any size, or null. The session has sent its large replies.
     /// </summary>
     public long? Begin()
     {
-        if (session.Keyspace.Node.Level < FeatureLevel.FifthRelease
-            || (_client.Memory.Replies.Overdrawn == 0 && _client.TryBeginUnreserved()))
-        {
-            return null;
-        }
+        if (!NeedsLimit()) { return null; }
 
         // A client's replies tend to be alike, and a right guess saves a second run.
         if (_lastBytes > Bytes) { _client.Replies.TryGrow(BitOperations.RoundUpToPowerOf2((uint)_lastBytes)); }
@@ -50,6 +50,6 @@ internal sealed class LogReplyRoom(RedisSession session)
     public ValueTask WaitAsync()
     {
         (long needed, _needed) = (_needed, 0);
-        return _client.Replies.GrowAsync(needed, session.Runner.EndOfWaits);
+        return _client.Replies.GrowAsync(needed, session.Stops);
     }
 }

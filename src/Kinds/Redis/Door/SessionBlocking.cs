@@ -201,8 +201,13 @@ internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
                 return Refuse(objection);
             }
 
+            // A client must not block while it holds the memory that its last attempt has lacked.
+            long held = session.Output.Client.Replies.Bytes;
             var batch = new CommandBatch
             {
+                MaxReplyBytes = _keyspace.Node.Level < FeatureLevel.FifthRelease
+                    ? null
+                    : Math.Max(held, session.Output.SmallBytes),
                 TellsUser = true,
                 LastSlot = KeyRouting.LastSlotOf(_keyspace, group),
                 Origin = session.Tracking.Origin,
@@ -211,8 +216,8 @@ internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
             var command = new ByteWriter();
             batch.Write(command, session.Database, session.Protocol, isTransaction: false, session.Access.Caller);
             var query = new WaitQuery(
-                _keyspace, _keyspace.Members.AreOneRedis ? session.Id : null, Math.Max(0, left()), session.Database,
-                session.Protocol, words, command.WrittenMemory);
+                _keyspace, _keyspace.Members.AreOneRedis ? session.Id : null, held > 0 ? 0 : Math.Max(0, left()),
+                session.Database, session.Protocol, words, command.WrittenMemory);
             var result = await _keyspace.ShardClient.QueryAsync(group.Shard, query, stop: session.Gone)
                 .ConfigureAwait(false);
             if (!result.IsDone) { return session.Runner.Fail(result.Outcome, replies: 1); }
@@ -221,6 +226,12 @@ internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
             {
                 if (await session.Runner.WaitForLockAsync(group.Shard).ConfigureAwait(false)) { continue; }
                 return Refuse(BatchRunner.Locked);
+            }
+
+            if (held > 0 && left() > 0 && BlockedReply.IsEmpty(_bytes.Written))
+            {
+                _bytes.Clear();
+                continue;
             }
 
             if (!session.Runner.IsElsewhere) { return true; }

@@ -53,6 +53,9 @@ internal sealed class WaitQuery(
 
             // The node forwards commands for a shard that has just left, but no change would wake the client here.
             if (!source.Node.Shows(source.Shard)) { return Declined; }
+
+            // Later elements come only as fast as they are pushed, and a refusal would cost the client its place.
+            if (isFirst) { command = ReplyLimit.Without(command); }
             if (clientId is { } id) { keyspace.Blocked.Name(waiter, id); }
             await waiter.WaitAsync(TimeSpan.FromMilliseconds(Math.Min(left, int.MaxValue)), source.Stop)
                 .ConfigureAwait(false);

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Runtime.InteropServices;
 using Quorate.Core;
+using Quorate.Doors.Common;
 using Quorate.Doors.Transactions;
 using Quorate.Node;
 using Quorate.Redis.Machine;
@@ -135,6 +136,8 @@ internal sealed partial class BatchRunner
 
     private async ValueTask<bool> RunPartsAsync(ScatteredBatch scattered)
     {
+        long? limit = IsWriting && _returnsData && _logRoom.NeedsLimit() ? session.Output.SmallBytes : null;
+        foreach (ShardBatch part in scattered.Parts) { part.Batch.MaxReplyBytes = limit; }
         Task<bool>[] running = [.. scattered.Parts.Select(RunPartAsync)];
         bool isKnown = true;
         foreach (Task<bool> part in running) { isKnown &= await part.ConfigureAwait(false); }
@@ -197,6 +200,15 @@ internal sealed partial class BatchRunner
     // Proposes a part's commands until at least one of them has run, or has waited in vain for a lock.
     private async ValueTask<RequestOutcome> WriteAsync(ShardBatch part)
     {
+        // The parts wait in parallel, so each has its own share, and only until its reply has arrived.
+        using MemoryShare? room = part.Batch.MaxReplyBytes > session.Output.SmallBytes
+            ? new(_keyspace.Memory.Replies, session.Output.Client)
+            : null;
+        if (room is not null)
+        {
+            await room.GrowAsync(part.Batch.MaxReplyBytes!.Value, session.Stops).ConfigureAwait(false);
+        }
+
         var command = new ByteWriter();
         part.Batch.Origin = session.Tracking.Origin;
         part.Batch.Write(command, session.Database, session.Protocol, isTransaction: false, session.Access.Caller);
@@ -215,6 +227,12 @@ internal sealed partial class BatchRunner
             if (result.Outcome != RequestOutcome.Done) { return result.Outcome; }
             if (!part.Take(result.Reply.Span, out bool hasRead)) { return RequestOutcome.Unknown; }
             if (hasRead) { session.Tracking.NoteScriptRead(); }
+            if (ReplyLimit.NeededIn(result.Reply.Span) is > 0 and var needed)
+            {
+                part.Batch.MaxReplyBytes = needed;
+                return RequestOutcome.Done;
+            }
+
             if (!part.IsLocked || part.Batch.Count < count) { return RequestOutcome.Done; }
         }
         while (await wait.PauseAsync(part.Shard, session.Stops).ConfigureAwait(false));

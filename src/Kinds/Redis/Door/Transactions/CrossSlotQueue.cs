@@ -1,5 +1,6 @@
 using Quorate.Doors.Transactions;
 using Quorate.Redis.Machine;
+using Quorate.StateMachines.Transactions;
 
 namespace Quorate.Redis.Door;
 
@@ -34,7 +35,7 @@ internal sealed class CrossSlotQueue(RedisKeyspace keyspace)
             return new CrossSlotRun(keyspace, [job]).RunAsync();
         }
 
-        var waiter = new Waiter(job, keys, keyspace.Scheduler.GetTimestamp(), NewSource<CommitResult>());
+        var waiter = new Waiter(job, keys, NewSource<CommitResult>()) { Since = keyspace.Scheduler.GetTimestamp() };
         var turns = new List<Turn>(1);
         lock (_gate) { Place(waiter, turns); }
         Start(turns);
@@ -107,8 +108,16 @@ internal sealed class CrossSlotQueue(RedisKeyspace keyspace)
     {
         try
         {
-            if (await TryRunAsync(turn.Waiters).ConfigureAwait(false)) { return; }
-            foreach (Waiter waiter in turn.Waiters) { await TryRunAsync([waiter]).ConfigureAwait(false); }
+            // Jobs that reach a limit together run in smaller groups.
+            for (int done = 0, count = turn.Waiters.Count; done < turn.Waiters.Count;)
+            {
+                count = Math.Min(count, turn.Waiters.Count - done);
+                if (await TryRunAsync(turn.Waiters.GetRange(done, count), turn).ConfigureAwait(false))
+                {
+                    done += count++;
+                }
+                else { count /= 2; }
+            }
         }
         catch (Exception failure)
         {
@@ -122,10 +131,11 @@ internal sealed class CrossSlotQueue(RedisKeyspace keyspace)
     }
 
     // Returns false if several jobs have reached a limit together. Nothing has happened then.
-    private async Task<bool> TryRunAsync(List<Waiter> waiters)
+    private async Task<bool> TryRunAsync(List<Waiter> waiters, Turn turn)
     {
         CrossSlotJob[] jobs = [.. waiters.Select(static waiter => waiter.Job)];
         CommitResult result = await new CrossSlotRun(keyspace, jobs).RunAsync().ConfigureAwait(false);
+        if (result.Status == TransactionStatus.Done || result.IsAtLimit) { NoteProgress(turn); }
         Task settling = jobs[0].Settled;
         bool isFinal = jobs.Length == 1 || !result.IsAtLimit;
         var settled = new List<TaskCompletionSource<bool>>();
@@ -139,6 +149,20 @@ internal sealed class CrossSlotQueue(RedisKeyspace keyspace)
         await settling.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         foreach (TaskCompletionSource<bool> source in settled) { source.SetResult(true); }
         return isFinal;
+    }
+
+    // A job bypasses the queue only if the turn before it is stuck, not if the queue is long.
+    private void NoteProgress(Turn turn)
+    {
+        long now = keyspace.Scheduler.GetTimestamp();
+        Predicate<ulong> isOfTurn = key => _taken.GetValueOrDefault(key) == turn;
+        lock (_gate)
+        {
+            foreach (Waiter waiter in _waiting)
+            {
+                if (Array.Exists(waiter.Keys, isOfTurn)) { waiter.Since = now; }
+            }
+        }
     }
 
     private void End(Turn turn)
@@ -161,7 +185,10 @@ internal sealed class CrossSlotQueue(RedisKeyspace keyspace)
         Start(turns);
     }
 
-    private sealed record Waiter(CrossSlotJob Job, ulong[] Keys, long Since, TaskCompletionSource<CommitResult> Result);
+    private sealed record Waiter(CrossSlotJob Job, ulong[] Keys, TaskCompletionSource<CommitResult> Result)
+    {
+        public long Since { get; set; }
+    }
 
     private sealed class Turn(bool isShared)
     {

@@ -37,7 +37,7 @@ internal sealed class JobMemory(RedisSession session)
         long bytes = _earlier + _fetched + _drafted;
         if (_share.TryGrow(bytes)) { return default; }
         _share.Shrink(0);
-        return _share.GrowAsync(bytes, session.Runner.EndOfWaits);
+        return _share.GrowAsync(bytes, session.Stops);
     }
 
     /// <inheritdoc cref="DraftJob.TryHold"/>

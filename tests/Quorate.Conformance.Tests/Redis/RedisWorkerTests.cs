@@ -1,0 +1,78 @@
+using System.Globalization;
+using Xunit;
+
+namespace Quorate.Conformance.Tests.Redis;
+
+/// <summary>Workers that all move a job at once, at a member with 512 MiB. REDIS_WORKERS sets their number.</summary>
+[Trait("Category", "Long")]
+public sealed class RedisWorkerTests
+{
+    private const int JobBytes = 50_000;
+    private const int HeapBytes = 384 << 20; // What the runtime takes of a container with 512 MiB.
+
+    private static readonly int Workers =
+        int.Parse(Environment.GetEnvironmentVariable("REDIS_WORKERS") ?? "10000", CultureInfo.InvariantCulture);
+
+    [Theory]
+    [InlineData(8, false, false)]
+    [InlineData(8, true, false)]
+    [InlineData(8, false, true)]
+    [InlineData(8, true, true)]
+    [InlineData(1, false, false)]
+    public void Each_job_reaches_one_worker(int shards, bool blocks, bool sharesQueue)
+    {
+        using var redis = new RedisCluster(count: 1, shards);
+        ServerProcess server = redis.Cluster.Servers[0];
+        server.Stop();
+        server.Launch = static start => LimitedServer.Limited(start, HeapBytes);
+        server.Start();
+        server.WaitUntilReady();
+
+        // The producer is the first worker, because a keyspace accepts 10,000 clients.
+        List<RedisClient> workers = [];
+        try
+        {
+            while (workers.Count < Workers)
+            {
+                workers.Add(new(redis.PortOf(0), timeoutSeconds: 300));
+                Assert.Equal("PONG", workers[^1].Do("PING"));
+            }
+
+            if (!blocks) { Produce(); }
+            for (int i = 1; i < Workers; i++) { Move(i); }
+            if (blocks) { Produce(); }
+            Move(0);
+            List<int> jobs = workers.ConvertAll(static worker => NumberOf(worker.Read()));
+            Assert.Equal(Enumerable.Range(0, Workers), jobs.Order());
+            Assert.Equal(jobs, workers.Select(static (worker, i) => NumberOf(worker.Do($"LINDEX active:{i} 0"))));
+            Assert.Equal($"{Workers}", workers[0].Do("DBSIZE"));
+            TestContext.Current.TestOutputHelper!.WriteLine($"The member took {server.PeakResidentBytes >> 20} MiB.");
+            Assert.InRange(server.PeakResidentBytes >> 20, 0, 512);
+        }
+        finally
+        {
+            workers.ForEach(static worker => worker.Dispose());
+        }
+
+        string QueueOf(int worker) => sharesQueue ? "queue" : $"queue:{worker}";
+
+        void Move(int i) => workers[i].Send(blocks
+            ? ["BLMOVE", QueueOf(i), $"active:{i}", "LEFT", "LEFT", "0"]
+            : ["LMOVE", QueueOf(i), $"active:{i}", "LEFT", "LEFT"]);
+
+        void Produce()
+        {
+            foreach (int[] jobs in Enumerable.Range(0, Workers).Chunk(100))
+            {
+                workers[0].SendAll(jobs.Select(i => new[] { "RPUSH", QueueOf(i), $"{i}".PadLeft(JobBytes, '0') }));
+                Assert.All(jobs, _ => Assert.Matches(@"^\d+$", workers[0].Read()));
+            }
+        }
+    }
+
+    private static int NumberOf(string job)
+    {
+        Assert.True(job.Length == JobBytes, job);
+        return int.Parse(job.AsSpan(JobBytes - 9), CultureInfo.InvariantCulture);
+    }
+}
