@@ -167,7 +167,8 @@ public sealed class ByteWriter : IBufferWriter<byte>
     public Span<byte> GetSpan(int sizeHint = 0) => GetMemory(sizeHint).Span;
 
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private void GrowWithSlack(int count) => Grow(count < LargeBytes ? count : checked(count + SlackBytes));
+    private void GrowWithSlack(int count) =>
+        Grow(count < SlackBytes ? count : checked(count + Math.Min(SlackBytes, count / (LargeBytes / SlackBytes))));
 
     private void Grow(int count)
     {
