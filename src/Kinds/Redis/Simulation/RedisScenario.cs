@@ -44,14 +44,14 @@ internal static class RedisScenario
         SimPlan plan = seed % 3 == 2 ? Placed(seed) : SpreadEverywhere(seed);
         if (seed % 4 == 2)
         {
-            plan = plan with
+            return plan with
             {
                 Options = plan.Options with { Transactions = true, DoorsAsk = true, OldMapPercent = 0 },
                 Workloads = [.. plan.Workloads, new RedisMessageWorkload { Clients = 4, ThinkMillis = 150 }],
             };
         }
 
-        return seed % 2 == 1 ? AcrossSlots(plan, new Prng(seed ^ 0xC2055), isUpgrading: seed % 16 == 11) : plan;
+        return AcrossSlots(plan, seed);
     }
 
     // Keys expire by the date, which is known only while most voters' clocks are right. One of three may jump.
@@ -68,8 +68,9 @@ internal static class RedisScenario
     }
 
     // Adds clients whose keys have no hash tag, with the faults that aim at two-phase commit.
-    private static SimPlan AcrossSlots(SimPlan plan, Prng random, bool isUpgrading)
+    private static SimPlan AcrossSlots(SimPlan plan, ulong seed)
     {
+        (var random, bool isUpgrading) = (new Prng(seed ^ 0xC2055), seed % 16 == 11);
         var others = (RedisWorkload)plan.Workloads[0];
         SimFault[] aimed =
         [
@@ -80,6 +81,7 @@ internal static class RedisScenario
         SimFault[] faults = [.. aimed.Where(_ => random.Chance(1, 2))];
         RedisWorkload[] added = isUpgrading ? [lists] : [Mixed(random), Companion(lists, random)];
         if (!isUpgrading && random.Chance(1, 3)) { added[1] = new RedisRenameWorkload { Clients = 3 }; }
+        if (seed % 4 == 0) { added = [new RedisOrderWorkload { Clients = 4 + random.Below(4), ThinkMillis = 100 }]; }
         return plan with
         {
             Options = plan.Options with

@@ -93,7 +93,7 @@ public abstract record RedisWorkload : SimWorkload
     private protected abstract void Ask(Session session);
 
     /// <summary>Asks the state of each member of the shard alone, at one moment, when all agree.</summary>
-    private protected void ReadEverywhere(SimCluster cluster, string[] command, Action<object?> take)
+    private protected void ReadEverywhere(SimCluster cluster, string[] command, Action<object?> take, int database = 0)
     {
         ShardId shard = cluster.LeaderOf(Shard)!.Core!.Keyspaces.Find(Shard)!.ShardOf(KeySlot.Of(Encoding.Latin1.GetBytes(command[1])));
         foreach (SimNode node in MembersOf(cluster, shard))
@@ -104,7 +104,7 @@ public abstract record RedisWorkload : SimWorkload
                 var words = new Arguments();
                 words.Set([.. command.Select(Encoding.Latin1.GetBytes)]);
                 var bytes = new ByteWriter();
-                new StructureReader(view, clock: 0, unixTime: 0, seed: 0).Run(database: 0, words, new ReplyWriter(bytes));
+                new StructureReader(view, clock: 0, unixTime: 0, seed: 0).Run(database, words, new ReplyWriter(bytes));
                 int at = 0;
                 Invariant.Holds(SimReply.TryRead(bytes.Written, ref at, out object? reply), $"{command[0]} has no whole reply");
                 take(reply);
