@@ -127,8 +127,8 @@ public sealed class OneOrderTests
         Assert.Matches(
             @"^:1 \+OK \+QUEUED \+QUEUED -EXECABORT .* \+OK \+QUEUED \*1 :2$",
             await _client.DoTogether(
-                "INCR b", "MULTI", "INCR b", "EVAL return(string.rep('x',4e6)) 1 b", "EXEC",
-                "MULTI", "INCR b", "EXEC"));
+                "INCR a", "MULTI", "INCR a", "EVAL return(string.rep('x',4e6)) 1 a", "EXEC",
+                "MULTI", "INCR a", "EXEC"));
     }
 
     [Fact]
@@ -201,6 +201,23 @@ public sealed class OneOrderTests
         await subscriber.Do("SUBSCRIBE __keyevent@0__:set");
         await _client.DoTogether("SET a 1", "SET b 1", "SET a 2", "SET c 1", "SET b 2");
         Assert.Equal("abacb", string.Concat((await subscriber.Do("PING")).Split(' ').Where(static w => w.Length == 1)));
+    }
+
+    [Fact]
+    public async Task A_flush_frees_the_memory_of_a_cache_at_once()
+    {
+        await _client.DoTogether("CONFIG SET maxmemory 1mb", "MSET a 1 b 1", "FLUSHALL");
+        Assert.Contains("used_memory:0 ", await _client.Do("INFO memory"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_pipeline_and_a_count_follow_a_split()
+    {
+        var node = new SpreadNode(4) { IsSplitting = true };
+        Assert.Equal(":1 :1 :1 :2", await Connect().DoTogether("INCR b", "INCR c", "INCR b2", "INCR c"));
+        Assert.Contains("keys=3,", await Connect().Do("INFO keyspace"), StringComparison.Ordinal);
+
+        RespClient Connect() => new(new(node, new ShardListeners(), "cache", RedisKind.Machine.Id));
     }
 
     private TaskCompletionSource HoldSettles()

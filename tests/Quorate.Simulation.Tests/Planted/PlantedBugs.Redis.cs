@@ -54,6 +54,20 @@ internal static partial class PlantedBugs
                 ProposeResult result = await ProposeAsync(shard).ConfigureAwait(false);
                 """),
         ]) { Scenario = "redis" },
+        new("shards-run-a-pipeline-in-parallel", 0, "BatchRunner.DispatchAsync",
+            "Route.InOrder => RunInOrderAsync(keyspace),",
+            """
+            Route.InOrder => _specs.TrueForAll(static spec => spec.Name is "set" or "get")
+                ? ScatterAsync(keyspace, redirects: false)
+                : RunInOrderAsync(keyspace),
+            """) { Scenario = "slots" },
+        new("a-scan-ignores-prepared-transactions", 0, "SettledViews.OpenAsync",
+            "first ??= view.AppliedIndex", "first ??= LogIndex.Zero") { Scenario = "slots" },
+        new("a-pipeline-at-its-budget-repeats-a-command", 0, "BatchRun.TryRunEach",
+            "HasUsedItsShare()))\n{\nPart = _count;", "HasUsedItsShare()))\n{\nPart = Math.Max(1, _count - 1);")
+        {
+            Scenario = "redis",
+        },
         new("a-group-takes-keys-of-others", 0,
         [
             new("CommandRunner.SlotObjection", "slot == CommandSlot.None || data.Head.Slots.Contains(slot) ? null : CommandSlot.Elsewhere;", "null;"),

@@ -566,6 +566,7 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
             {
                 _reader = new(view, clock, now, seed, access.Caller, access.IsNew, KindOf(Batch), Batch.LastSlot);
                 (_reader.Room, _reader.ConsumerPolls) = (_room, _keyspace.ConsumerPolls);
+                _reader.Budgets = _keyspace.Budgets;
             }
             else { _reader.Reopen(view, clock, now, seed, access.Caller, access.IsNew, KindOf(Batch), Batch.LastSlot); }
             _reader.IsLinearizable = _isLinearizable;
@@ -573,7 +574,8 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
             if (shard != _seen.Shard || view.AppliedIndex > _seen.Entry) { _seen = (shard, view.AppliedIndex); }
             _hasUnseen = false;
             ReadOnlySpan<CommandSpec> specs = Specs[^Batch.Count..];
-            session.Select(_reader.Run(Batch, specs, session.Database, reply, RedisSession.MostUnsent, out isDone));
+            int enough = _keyspace.Budgets.UnsentBytes;
+            session.Select(_reader.Run(Batch, specs, session.Database, reply, enough, out isDone));
             _room.Trim();
             needsLog = _reader.NeedsLog;
             IsElsewhere = _reader.IsElsewhere;

@@ -13,7 +13,6 @@ namespace Quorate.Redis.Door;
 internal sealed class CacheEvictor(RedisKeyspace keyspace)
 {
     private const int Samples = 16; // Together; and so many times.
-    private const int MostAtOnce = 64;
     private const int MostRounds = 1000;
     private const long EnoughRoom = 16 * 1024 * 1024; // Bytes.
 
@@ -97,6 +96,7 @@ internal sealed class CacheEvictor(RedisKeyspace keyspace)
         }
 
         KeyUses uses = keyspace.Uses ?? new KeyUses(keyspace.Scheduler);
-        return [.. some.Values.OrderBy(one => uses.WorthOf(one, limit.Policy)).Take(Math.Clamp(some.Count / 4, 1, MostAtOnce)).Take(some.Count)];
+        int count = Math.Clamp(some.Count / 4, 1, keyspace.Budgets.ChosenEvictions);
+        return [.. some.Values.OrderBy(one => uses.WorthOf(one, limit.Policy)).Take(count)];
     }
 }

@@ -17,9 +17,6 @@ namespace Quorate.Redis.Door;
 /// <remarks>Two proposals in flight have no order: one may be sent again after a change of leader and be applied behind its successor.</remarks>
 internal sealed class RedisSession
 {
-    /// <summary>Once a batch has this many bytes of replies, they are sent before its other commands run.</summary>
-    public const int MostUnsent = 4 * 1024 * 1024;
-
     /// <summary>The reply to a pop of a client that <see cref="HasLeft"/>.</summary>
     public const string LeftError = "ERR the client closed its connection while this command waited; nothing was done";
 

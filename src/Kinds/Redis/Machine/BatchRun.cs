@@ -9,9 +9,7 @@ namespace Quorate.Redis.Machine;
 /// <param name="pacer">Decides what is too long for the node's own thread.</param>
 internal sealed class BatchRun(CommandRunner runner, ReadOnlyMemory<byte> commands, ReplyWriter replies, Pacer pacer)
 {
-    private const long MaxPipelineCost = 32 * 1024 * 1024; // Then the rest of a pipeline waits for the next entry.
-    private const long MaxPipelineReplyBytes = 4 * 1024 * 1024; // Likewise.
-    private const long UnboundedPipelineReplyBytes = 32 * 1024 * 1024; // The same below FeatureLevel.BoundedRedis.
+    private const long UnboundedPipelineReplyBytes = 32 * 1024 * 1024; // Below FeatureLevel.BoundedRedis.
     private const long MaxTransactionCost = 512 * 1024 * 1024;
 
     private readonly bool _isTransaction = runner.Context == CommandContext.Transaction;
@@ -70,7 +68,7 @@ internal sealed class BatchRun(CommandRunner runner, ReadOnlyMemory<byte> comman
         while (_offset < commands.Length)
         {
             long cost = Data.Cost - _costBefore;
-            if (!_isTransaction && _nested is null && (cost > MaxPipelineCost || HasUsedItsShare()))
+            if (!_isTransaction && _nested is null && (cost > Data.Budgets.PipelineCost || HasUsedItsShare()))
             {
                 Part = _count;
                 break;
@@ -146,7 +144,7 @@ internal sealed class BatchRun(CommandRunner runner, ReadOnlyMemory<byte> comman
 
     // No command of a pipeline may reach a limit because of the commands before it.
     private bool HasUsedItsShare() => runner.IsAtomic && (runner.ScriptSteps < ScriptHost.MostSteps ||
-        runner.ReplySize > (Data.Memory.IsBounded ? MaxPipelineReplyBytes : UnboundedPipelineReplyBytes));
+        runner.ReplySize > (Data.Memory.IsBounded ? Data.Budgets.PipelineReplyBytes : UnboundedPipelineReplyBytes));
 
     private bool TryRun(CommandSpec spec)
     {

@@ -19,7 +19,6 @@ public static class Eviction
 
     private const int Samples = 5; // As Redis looks at.
     private const int MostPassed = 64; // Keys without an end, in search of one that has.
-    private const int MostAtOnce = 1000; // For one command.
 
     /// <summary>Writes the command by which keys go.</summary>
     public static void Write(ByteWriter to, IEnumerable<EvictionCandidate> keys)
@@ -59,9 +58,9 @@ public static class Eviction
     internal static bool TryMakeRoom(Dataset data, MemoryLimit limit, Prng random)
     {
         int database = data.Database;
-        for (int i = 0; i < MostAtOnce && limit.IsExceeded; i++)
+        for (int i = 0; i < data.Budgets.EvictedKeys && limit.IsExceeded; i++)
         {
-            if (data.TryRemoveEmptied(MostAtOnce)) { continue; } // Nothing has to go for what is gone already.
+            if (data.TryRemoveEmptied(data.Budgets.EvictedKeys)) { continue; } // Flushed keys go first.
             if (limit.Policy == EvictionPolicy.NoEviction) { break; }
             if (data.IsWholeShardLocked) { return true; } // The first command after that transaction evicts for it.
             List<EvictionCandidate> some = Sample(data, random, Samples, NeedsEnd(limit.Policy));

@@ -13,8 +13,13 @@ public static class RedisKind
     public static MachineKind Machine { get; } = WithListeners(static _ => null);
 
     /// <summary>The kind, with machines that report what they apply to the listener of their shard.</summary>
-    public static MachineKind WithListeners(Func<ShardId, IChangeListener?> listeners) => new(
-        3, "redis", FeatureLevel.RedisKeyspaces, (shard, shared) => new RedisMachine(shared.KeyCache, listeners(shard)))
+    public static MachineKind WithListeners(Func<ShardId, IChangeListener?> listeners) =>
+        WithListeners(listeners, RedisBudgets.Default);
+
+    /// <summary>The same, with the budgets of a simulation.</summary>
+    public static MachineKind WithListeners(Func<ShardId, IChangeListener?> listeners, RedisBudgets budgets) => new(
+        3, "redis", FeatureLevel.RedisKeyspaces,
+        (shard, shared) => new RedisMachine(shared.KeyCache, listeners(shard)) { Budgets = budgets })
     {
         Dumps = new RecordDumpContent(new SlotLayout(), DumpedRows.IsWellFormed, levelOf: DumpedRows.LevelOf),
         Slots = new SlotLayout(),

@@ -19,7 +19,6 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     private const int MostKeptBytes = 64 * 1024; // A larger command leaves no large buffer behind.
     private const long LargeBytes = 8 * 1024 * 1024; // A command that holds more needs the node's turn for large ones.
     private const int MostUsers = 1000; // In memory.
-    private const int MostEnded = 1000; // Keys, in one step of the log.
     private const int MostScriptBytes = 1024 * 1024; // Of those that were sent once; who asks for another one sends it again.
 
     private readonly KeyCache _cache = new(memory);
@@ -59,6 +58,9 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
 
     /// <summary>Takes the changes and messages of commands.</summary>
     internal MessageOutbox Outbox => _outbox;
+
+    /// <summary>The sizes of its steps.</summary>
+    internal RedisBudgets Budgets { get; init; } = RedisBudgets.Default;
 
     /// <summary>The slots that the shard has now.</summary>
     internal SlotRange Slots => _head?.Slots ?? _slots;
@@ -241,7 +243,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
         Dataset data = DataOf(store);
         (data.Index, data.Level) = (index, _level);
         data.SetTime(due, _head.Origin is null ? 0 : due + _dateLead ?? 0);
-        data.EndDue(MostEnded);
+        data.EndDue(Budgets.TimerRows);
         data.WriteJournal(store);
         _due = data.NextDeadline;
     }
@@ -582,6 +584,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
         ChangeJournal? journal = _data is null ? ChangeJournal.Read(store) : _data.Journal;
         _data = new Dataset(new MeteredStore(store, Pacer), _head!)
         {
+            Budgets = Budgets,
             Pacer = Pacer,
             Limit = limit,
             Journal = journal,

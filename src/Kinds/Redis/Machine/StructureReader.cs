@@ -69,6 +69,13 @@ public sealed class StructureReader
         set => _data.ConsumerPolls = value;
     }
 
+    /// <inheritdoc cref="Dataset.Budgets"/>
+    public RedisBudgets Budgets
+    {
+        get => _data.Budgets;
+        set => _data.Budgets = value;
+    }
+
     /// <summary>True if a transaction across shards has locked any key.</summary>
     public bool HasLocks => _data.Head.HasLocks;
 

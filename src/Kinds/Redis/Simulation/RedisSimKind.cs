@@ -17,7 +17,7 @@ internal static class RedisSimKind
         {
             IChangeListener door = node.Shared<ShardListeners>().Of(shard);
             return node.IsGivenUp ? door : cluster.Invariants.OfType<SlotInvariant>().Single().Beside(shard, door);
-        }),
+        }, SmallBudgets.Of(cluster)),
         Scenarios =
         [
             new(

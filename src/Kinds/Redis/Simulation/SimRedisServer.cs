@@ -47,8 +47,11 @@ internal sealed class SimRedisServer(SimRedisDoor doors, SimNode node, ShardId s
             HasOldMap = options.OldMapPercent > 0 && life.Below(100) < options.OldMapPercent,
             ReadDelay = () => doors.HasLateReads ? ReadDelay(life) : 0,
         };
-        _keyspace = new RedisKeyspace(door, Node.Shared<ShardListeners>(), keyspace.Name, RedisKind.Machine.Id, door);
-        _keyspace.Staging = new(PieceBytes: 1200, LeaseMilliseconds: 3000);
+        _keyspace = new RedisKeyspace(door, Node.Shared<ShardListeners>(), keyspace.Name, RedisKind.Machine.Id, door)
+        {
+            Budgets = SmallBudgets.Of(doors.Cluster),
+            Staging = new(PieceBytes: 1200, LeaseMilliseconds: 3000),
+        };
         if (!options.PlacesCopies && !options.DoorsAsk) { return door; }
         _keyspace.Fibers.MaxVoidRuns = 1 + (3 * (Node.Index % 3));
         doors.Cluster.Cleanups.Add(_keyspace.Fibers.Abandon);

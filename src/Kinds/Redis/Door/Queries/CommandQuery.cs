@@ -16,8 +16,6 @@ namespace Quorate.Redis.Door;
 internal sealed class CommandQuery(RedisKeyspace keyspace, ReadOnlyMemory<byte> command, bool expectsWork = false)
     : BytesQuery((byte)QueryCode.Run, consistency: null)
 {
-    private const int MaxReplyBytes = 4 * 1024 * 1024; // The session sends the remaining commands again.
-
     /// <inheritdoc/>
     public override bool ChangesNothing => OnlyReads(command);
 
@@ -39,7 +37,8 @@ internal sealed class CommandQuery(RedisKeyspace keyspace, ReadOnlyMemory<byte> 
             using MemoryClient member = keyspace.NewMemberClient();
             (reads.Room, reads.ConsumerPolls) = (new ShardReplyRoom(member.Replies, reply), keyspace.ConsumerPolls);
             (long now, ulong seed) = (keyspace.UnixMilliseconds, (ulong)keyspace.Scheduler.GetTimestamp());
-            if (reads.TryRun(view, read.Clock, now, seed, MaxReplyBytes, reply)) { return Done(reply.WrittenMemory); }
+            int enough = 1 + keyspace.Budgets.UnsentBytes; // The reply begins with a byte of flags.
+            if (reads.TryRun(view, read.Clock, now, seed, enough, reply)) { return Done(reply.WrittenMemory); }
             source.Stop.ThrowIfCancellationRequested(); // The client of a pop may have closed during the read.
             if (reads.LacksRoom) { return new(RequestOutcome.TooBusy, default); }
         }

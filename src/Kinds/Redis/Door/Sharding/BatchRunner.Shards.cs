@@ -67,7 +67,7 @@ internal sealed partial class BatchRunner
         if (!PipelinedTransaction.Begins(words))
         {
             if (hasCrossed) { _keyspace.Scripts.NoteCrossed(words); }
-            return await CrossSlot.RunAsync([words], reply, isUsedLater: null).ConfigureAwait(false);
+            return await CrossSlot.RunAsync(words, reply).ConfigureAwait(false) ? 1 : 0;
         }
 
         var queued = new CommandBatch();
@@ -148,7 +148,7 @@ internal sealed partial class BatchRunner
     private async Task<bool> RunPartAsync(ShardBatch part)
     {
         if (_isPolling && part.IsWriting && FindsNothing(part)) { part.IsWriting = false; }
-        while (part.Batch.Count > 0 && part.Unsent < RedisSession.MostUnsent)
+        while (part.Batch.Count > 0 && part.Unsent < _keyspace.Budgets.UnsentBytes)
         {
             part.ForgetSent();
             RequestOutcome outcome;
@@ -285,9 +285,10 @@ internal sealed partial class BatchRunner
                 var replies = new ReplyWriter(part.Replies) { Protocol = session.Protocol };
                 reader.Room = new ShardReplyRoom(session.Output.Client.Replies, part.Replies);
                 (reader.IsLinearizable, reader.ConsumerPolls) = (true, _keyspace.ConsumerPolls);
+                reader.Budgets = _keyspace.Budgets;
                 reader.Run(
                     batch, CollectionsMarshal.AsSpan(part.Specs)[^batch.Count..], session.Database, replies,
-                    part.Sent + RedisSession.MostUnsent, out bool isDone);
+                    part.Sent + _keyspace.Budgets.UnsentBytes, out bool isDone);
                 if (isDone) { batch.Clear(); }
                 if (reader.LacksRoom) { part.Refuse(Refusal = ShardReplyRoom.Refusal); }
                 part.IsWriting = reader.NeedsLog;

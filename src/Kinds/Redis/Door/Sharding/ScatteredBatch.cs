@@ -57,11 +57,11 @@ internal sealed class ScatteredBatch(Keyspace keyspace, bool isWriting, int prot
     {
         int slot = CommandSlot.Of(spec, words);
         bool isOfFirst = spec.Spread is SpreadForm.Whole or SpreadForm.First ||
-            (spec.HasAny(CommandTraits.ChangesSettings) && !IsLimit(words));
+            (spec.HasAny(CommandTraits.ChangesSettings) && !IsLimit(words) && !words.Has("command-memory-limit"u8));
         return slot != CommandSlot.None ? slot : isOfFirst ? 0 : CommandSlot.None;
     }
 
-    /// <summary>True if a CONFIG SET concerns the memory limit. Only the first shard has the other settings.</summary>
+    /// <summary>True if a CONFIG SET concerns a cache's memory limit, of which each shard has a part.</summary>
     public static bool IsLimit(Arguments words) => words.Has("maxmemory"u8) || words.Has("maxmemory-policy"u8);
 
     /// <summary>True for the null of either protocol.</summary>

@@ -48,8 +48,7 @@ internal sealed class CrossSlotJob
     public bool IsBrief { get; } = true;
 
     /// <summary>True if it can share a transaction with other jobs. A broken WATCH would abort them all.</summary>
-    public bool MayShare =>
-        Allowance <= FreeBytes && Draft is { Watched: null or [], IsUsedLater: null } && !BulkWrite.Takes(Draft);
+    public bool MayShare => Allowance <= FreeBytes && Draft.Watched is null or [] && !BulkWrite.Takes(Draft);
 
     /// <summary>Completes when the shards have applied its transaction and released its locks.</summary>
     public Task Settled { get; set; } = Task.CompletedTask;

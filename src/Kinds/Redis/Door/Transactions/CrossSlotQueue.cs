@@ -15,7 +15,6 @@ namespace Quorate.Redis.Door;
 /// <param name="keyspace">The keyspace.</param>
 internal sealed class CrossSlotQueue(RedisKeyspace keyspace)
 {
-    private const int MaxSharedCommands = 256;
     private const int MaxKeys = 2000; // A job with more does not queue.
 
     private readonly Lock _gate = new();
@@ -66,7 +65,7 @@ internal sealed class CrossSlotQueue(RedisKeyspace keyspace)
     {
         int commands = waiter.Job.Draft.Commands.Count;
         Turn? turn = turns is [.., { IsShared: true } last] && waiter.Job.MayShare
-            && last.Commands + commands <= MaxSharedCommands ? last : null;
+            && last.Commands + commands <= keyspace.Budgets.SharedCommands ? last : null;
         bool isBlocked = waiter.Job.UsesAllShards
             ? _waiting.Count > 0 || _turns > (turn is null ? 0 : 1)
             : _isAllWanted || _turnsForAll > (turn is { UsesAllShards: true } ? 1 : 0) || Array.Exists(

@@ -290,7 +290,8 @@ internal sealed partial class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[
             SourceStatus status;
             if (source.Remote is { } remote)
             {
-                var answer = await keyspace.ShardClient.QueryAsync(shard, RedisQueries.Rows(remote.Question(Allowance)))
+                ReadOnlyMemory<byte> question = remote.Question(Allowance, keyspace.Budgets.FetchedBytes);
+                var answer = await keyspace.ShardClient.QueryAsync(shard, RedisQueries.Rows(question))
                     .ConfigureAwait(false);
                 if (!answer.IsDone) { return Unread(answer.Outcome); }
                 status = remote.Take(answer.Value.Span);

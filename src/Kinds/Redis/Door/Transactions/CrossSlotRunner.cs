@@ -43,57 +43,32 @@ internal sealed class CrossSlotRunner(RedisSession session)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    /// <summary>Runs as many commands of a pipeline as fit into one transaction, and writes their replies.</summary>
-    /// <param name="commands">The commands.</param>
-    /// <param name="reply">Gets the replies.</param>
-    /// <param name="isUsedLater">See <see cref="DraftJob.IsUsedLater"/>.</param>
-    /// <returns>How many have their replies. 0: the outcome is unknown, and the connection ends.</returns>
-    public async ValueTask<int> RunAsync(List<Arguments> commands, ReplyWriter reply, Func<int, bool>? isUsedLater)
+    /// <summary>Runs a command, and writes its reply. False: the outcome is unknown, and the connection ends.</summary>
+    public async ValueTask<bool> RunAsync(Arguments words, ReplyWriter reply)
     {
-        while (true)
+        (CommitResult result, int slot) = await RunJobAsync([words], watched: null, reply).ConfigureAwait(false);
+        if (result.Status == TransactionStatus.Unknown) { return session.Runner.Fail(RequestOutcome.Unknown, 0); }
+        CommandSpec spec = CommandTable.Resolve(words)!;
+        bool isScript = ScriptRoutes.Concerns(spec);
+        if (result.Status != TransactionStatus.Done)
         {
-            (CommitResult result, int slot) =
-                await RunJobAsync(commands, watched: null, reply, isUsedLater).ConfigureAwait(false);
-            if (result.IsAtLimit && commands.Count > 1)
-            {
-                commands = commands[..(commands.Count / 2)];
-                continue;
-            }
-
-            if (result.Status == TransactionStatus.Unknown)
-            {
-                session.Runner.Fail(RequestOutcome.Unknown, replies: 0);
-                return 0;
-            }
-
-            CommandSpec first = CommandTable.Resolve(commands[0])!;
-            bool isScript = ScriptRoutes.Concerns(first);
-            if (result.Status == TransactionStatus.Done)
-            {
-                if (isScript && commands.Count == 1) { _keyspace.Scripts.NoteDraft(first, commands[0], slot); }
-                return commands.Count;
-            }
-
             bool isUndone = isScript && result.Status is TransactionStatus.Invalid or TransactionStatus.LacksMemory;
-            foreach (Arguments _ in commands)
-            {
-                reply.Error(isUndone ? $"{result.Error}; nothing of it has happened" : result.Error);
-            }
-
-            return commands.Count;
+            reply.Error(isUndone ? $"{result.Error}; nothing of it has happened" : result.Error);
         }
+        else if (isScript) { _keyspace.Scripts.NoteDraft(spec, words, slot); }
+
+        return true;
     }
 
     /// <summary>Runs commands as one transaction. They have replies only if the result is Done.</summary>
     public async ValueTask<CommitResult> TryRunAsync(List<Arguments> commands, ReplyWriter reply) =>
-        (await RunJobAsync(commands, watched: null, reply, isUsedLater: null).ConfigureAwait(false)).Result;
+        (await RunJobAsync(commands, watched: null, reply).ConfigureAwait(false)).Result;
 
     /// <summary>Runs a transaction, and writes its reply. If its outcome is unknown, the connection ends.</summary>
     public async ValueTask RunTransactionAsync(
         CommandBatch batch, IReadOnlyList<PartStep.Watched> watched, ReplyWriter reply)
     {
-        (CommitResult result, _) =
-            await RunJobAsync(batch.First(batch.Count), watched, reply, isUsedLater: null).ConfigureAwait(false);
+        (CommitResult result, _) = await RunJobAsync(batch.First(batch.Count), watched, reply).ConfigureAwait(false);
         if (result.IsWatchBroken) { reply.NullArray(); }
         else if (result.Status == TransactionStatus.Unknown) { session.Runner.Fail(RequestOutcome.Unknown, 0); }
         else if (result.IsAtLimit) { reply.Error($"EXECABORT Transaction discarded because of: {result.Error}"); }
@@ -102,8 +77,7 @@ internal sealed class CrossSlotRunner(RedisSession session)
 
     // A transaction or a single command gets more memory until it fits. Returns the slot that the commands have used.
     private async ValueTask<(CommitResult Result, int Slot)> RunJobAsync(
-        List<Arguments> commands, IReadOnlyList<PartStep.Watched>? watched, ReplyWriter reply,
-        Func<int, bool>? isUsedLater)
+        List<Arguments> commands, IReadOnlyList<PartStep.Watched>? watched, ReplyWriter reply)
     {
         await WaitForSettleAsync().ConfigureAwait(false);
         AccessUser user = session.Access.Caller;
@@ -114,7 +88,7 @@ internal sealed class CrossSlotRunner(RedisSession session)
             Watched = watched,
             Database = session.Database,
             Origin = session.Tracking.Origin,
-            IsUsedLater = isUsedLater,
+            Budgets = _keyspace.Budgets,
             ScriptCalls = _keyspace.Monitors.HasAny ? [] : null,
             ScriptReads = session.Tracking.TracksScripts ? new(StringComparer.Ordinal) : null,
         };

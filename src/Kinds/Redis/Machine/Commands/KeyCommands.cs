@@ -10,7 +10,6 @@ internal static class KeyCommands
 {
     private const int CopiedAtOnce = 256 * 1024; // Bytes.
     private const int MostClockDifference = 100; // Milliseconds.
-    private const int MostScanned = 100_000; // In one call of SCAN, whatever COUNT says: others have their turn.
 
     public static readonly ImmutableArray<CommandSpec> Table =
     [
@@ -68,7 +67,7 @@ internal static class KeyCommands
             {
                 if (!call.TryInteger(i + 1, out long count)) { return false; }
                 if (count < 1) { return call.Refuse(Errors.Syntax); }
-                scan.Count = Math.Min(count, MostScanned);
+                scan.Count = Math.Min(count, call.Data.Budgets.ScannedKeys);
             }
             else if (call.Is(i, "MATCH"u8))
             {

@@ -8,12 +8,12 @@ namespace Quorate.Redis.Machine;
 /// </summary>
 public static class BulkWrite
 {
-    private const int MinWords = 20_000;
     private const int WordOverhead = 24; // In the lists of the pieces, and in the set of distinct keys.
 
     /// <summary>True if a job is one such command, and its user may run it. It then needs a draft of its own.</summary>
     public static bool Takes(DraftJob job) =>
-        job is { Watched: null, Commands: [{ Count: >= MinWords } words] } && WordsPerKey(words) > 0
+        job is { Watched: null, Commands: [var words] } && words.Count >= job.Budgets.BulkWords
+        && WordsPerKey(words) > 0
         && (job.User.IsUnlimited || job.User.Judge(CommandTable.Resolve(words)!, words) is null);
 
     /// <summary>Returns 1 for DEL and UNLINK, 2 for a well-formed MSET, and otherwise 0.</summary>

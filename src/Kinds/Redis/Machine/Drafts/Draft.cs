@@ -36,7 +36,6 @@ public sealed class Draft : IChangeListener
     private const int WorkingFactor = 8;
 
     private const int EventOverhead = 80;
-    private const int MaxListedKeys = 50_000; // A draft that looks up more depends on their shards as a whole.
     private const long MaxEffectBytes = 20 * 1024 * 1024; // More than the largest command.
 
     private readonly ShardSources _sources;
@@ -225,8 +224,7 @@ public sealed class Draft : IChangeListener
     /// <summary>Returns the record of a slot's shard, for a command that reads all its keys.</summary>
     internal StateHead ReadWhole(int slot)
     {
-        if (_job!.IsUsedLater is not null) { throw Overtaken(); }
-        _job.Slot = CommandSlot.Several;
+        _job!.Slot = CommandSlot.Several;
         DraftShard shard = ShardOf(slot);
         shard.Part.Needs |= PartNeeds.ReadsShard;
         return shard.Head;
@@ -238,10 +236,9 @@ public sealed class Draft : IChangeListener
     /// <summary>Notes a key that a command has looked up.</summary>
     internal void NoteKey(Entry entry)
     {
-        if (_job!.IsUsedLater?.Invoke(entry.Slot) == true) { throw Overtaken(); }
-        _job.Slot = CommandSlot.Join(_job.Slot, entry.Slot);
+        _job!.Slot = CommandSlot.Join(_job.Slot, entry.Slot);
         DraftShard shard = ShardOf(entry.Slot);
-        if (_listedKeys == MaxListedKeys) { shard.Part.Needs |= PartNeeds.ReadsShard; }
+        if (_listedKeys == _job.Budgets.ListedKeys) { shard.Part.Needs |= PartNeeds.ReadsShard; }
         if (!shard.TryAdd(entry, _data.IsDue(entry))) { return; }
         _listedKeys++;
         Take(entry.Key.Length + DraftShard.KeyOverhead);
@@ -366,10 +363,6 @@ public sealed class Draft : IChangeListener
         }
     }
 
-    private static LimitReachedException Overtaken() => new(
-        "TRYAGAIN the script has used a key that it does not declare, after a later command of the pipeline has used "
-        + "that slot");
-
     private List<DraftShard> AllShards()
     {
         KeyspaceGroup[] groups = [.. _sources.Keyspace.Groups];
@@ -379,7 +372,7 @@ public sealed class Draft : IChangeListener
 
     private void Run(DraftJob job, Prng random, ScriptHost? scripts)
     {
-        (_job, _data.Database) = (job, job.Database);
+        (_job, _data.Database, _data.Budgets) = (job, job.Database, job.Budgets);
         long before = _bytes;
         job.Clear();
         if (BulkWrite.Takes(job))

@@ -16,14 +16,14 @@ public sealed class DraftJob(IReadOnlyList<Arguments> commands, ReplyWriter repl
     /// <summary>The watched keys of a transaction; null for a pipeline.</summary>
     public IReadOnlyList<PartStep.Watched>? Watched { get; init; }
 
+    /// <summary>The budgets of its door.</summary>
+    public RedisBudgets Budgets { get; init; } = RedisBudgets.Default;
+
     /// <summary>The client's database.</summary>
     public int Database { get; init; }
 
     /// <summary>See <see cref="CommandBatch.Origin"/>.</summary>
     public ulong Origin { get; init; }
-
-    /// <summary>Says which slots later commands of the pipeline may have used already, if there are any.</summary>
-    public Func<int, bool>? IsUsedLater { get; init; }
 
     /// <summary>Gets the keys that scripts read, for client-side caching; null if the client does not ask.</summary>
     public HashSet<string>? ScriptReads { get; init; }

@@ -88,7 +88,6 @@ internal sealed class EffectPart(int lastSlot)
     public const byte Format = 3;
 
     private const int KeyOverhead = 12;
-    private const int MaxKeyLocks = TransactionLimits.MaxLocks / 5; // A part with more keys locks its whole shard.
 
     /// <summary>See <see cref="CommandBatch.LastSlot"/>.</summary>
     public int LastSlot => lastSlot;
@@ -179,11 +178,11 @@ internal sealed class EffectPart(int lastSlot)
     }
 
     /// <summary>Adds the locks that the part needs.</summary>
-    public void AddLocks(LockSet locks, int level)
+    public void AddLocks(LockSet locks, int level, int maxKeyLocks)
     {
         locks.IsReservation = (Needs & PartNeeds.Reservation) != 0
             && ((Needs & PartNeeds.Exclusive) == 0 || level < FeatureLevel.FifthRelease);
-        if (UsesShard || Keys.Count + Watched.Count > MaxKeyLocks)
+        if (UsesShard || Keys.Count + Watched.Count > maxKeyLocks)
         {
             bool writes = (Needs & PartNeeds.WritesShard) != 0 || Keys.Exists(static key => key.IsWritten);
             locks.Add(LockTable.WholeShard, isExclusive: writes);

@@ -28,7 +28,7 @@ internal sealed class EffectPartRunner(RedisMachine machine) : ITransactionParts
 
         bool isFull = (decoded.Needs & PartNeeds.Space) != 0 && !new CommandRunner(data, command.Index.Value).HasRoom();
         if (isFull && (decoded.Needs & PartNeeds.Memory) != 0) { return TransactionStatus.NoSpace; }
-        decoded.AddLocks(locks, command.Level);
+        decoded.AddLocks(locks, command.Level, data.Budgets.KeyLocks);
         return TransactionStatus.Done;
     }
 
@@ -173,6 +173,14 @@ internal sealed class EffectPartRunner(RedisMachine machine) : ITransactionParts
         foreach (Arguments words in commands)
         {
             reply.Bytes.Clear();
+
+            // Outside a scope, a flush can free its space at once, with one deletion of a range.
+            if (data.Level >= FeatureLevel.FifthRelease && CommandTable.Resolve(words)?.Name is "flushdb" or "flushall")
+            {
+                runner.Run(words, reply);
+                continue;
+            }
+
             var scope = new AtomicScope(runner, isFull: false);
             try
             {

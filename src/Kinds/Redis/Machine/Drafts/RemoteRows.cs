@@ -50,11 +50,12 @@ public sealed class RemoteRows : IStoreReader
 
     /// <summary>Returns the question for what the last run has lacked.</summary>
     /// <param name="allowance">The bytes that all fetched rows may take.</param>
-    public ReadOnlyMemory<byte> Question(long allowance)
+    /// <param name="maxBytes">The most bytes that one answer may have.</param>
+    public ReadOnlyMemory<byte> Question(long allowance, int maxBytes)
     {
         var question = new ByteWriter(_wishes.Length + 16);
         question.VarUInt((ulong)_group.Slots.Last);
-        question.VarUInt((ulong)Math.Clamp(allowance - Bytes, 1, RowFetch.MaxAnswerBytes));
+        question.VarUInt((ulong)Math.Clamp(allowance - Bytes, 1, maxBytes));
         (long bytes, int pages) = _wishedPages;
         question.VarUInt((ulong)(pages == 0 ? DefaultPageBytes : bytes / pages));
         question.Raw(_wishes.Written);

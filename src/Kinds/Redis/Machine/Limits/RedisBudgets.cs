@@ -1,3 +1,5 @@
+using Quorate.StateMachines.Transactions;
+
 namespace Quorate.Redis.Machine;
 
 /// <summary>
@@ -17,4 +19,55 @@ public sealed record RedisBudgets
 
     /// <summary>The commands and transactions of a pipeline in one draft.</summary>
     public int DraftedCommands { get; init; } = 1024;
+
+    /// <summary>The bytes of replies from views that are sent before the rest of a batch runs.</summary>
+    public int UnsentBytes { get; init; } = 4 * 1024 * 1024;
+
+    /// <summary>The commands of several clients that share one draft.</summary>
+    public int SharedCommands { get; init; } = 256;
+
+    /// <summary>The bytes of rows that a draft fetches from another member at once.</summary>
+    public int FetchedBytes { get; init; } = RowFetch.MaxAnswerBytes;
+
+    /// <summary>The keys that a draft lists. With more, it depends on their shards as a whole.</summary>
+    public int ListedKeys { get; init; } = 50_000;
+
+    /// <summary>The keys that a part locks. With more, it locks its whole shard.</summary>
+    public int KeyLocks { get; init; } = TransactionLimits.MaxLocks / 5;
+
+    /// <summary>The words from which a command is a <see cref="BulkWrite"/>.</summary>
+    public int BulkWords { get; init; } = 20_000;
+
+    /// <summary>The work after which the rest of a pipeline waits for the next entry.</summary>
+    public int PipelineCost { get; init; } = 32 * 1024 * 1024;
+
+    /// <summary>The same for the bytes of its replies.</summary>
+    public int PipelineReplyBytes { get; init; } = 4 * 1024 * 1024;
+
+    /// <summary>The keys or elements that one call of a scan visits, whatever its COUNT is.</summary>
+    public int ScannedKeys { get; init; } = 100_000;
+
+    /// <summary>The expired or flushed rows that one timer removes.</summary>
+    public int TimerRows { get; init; } = 1000;
+
+    /// <summary>The keys that one timer counts for a split.</summary>
+    public int CountedKeys { get; init; } = 10_000;
+
+    /// <summary>The expired hash fields that a command removes. It leaves more to timers.</summary>
+    public int RemovedFields { get; init; } = 32;
+
+    /// <summary>The keys that the machine evicts for one command.</summary>
+    public int EvictedKeys { get; init; } = 1000;
+
+    /// <summary>The keys that the leader chooses for one eviction.</summary>
+    public int ChosenEvictions { get; init; } = 64;
+
+    /// <summary>The size of an undo log beyond which it defers deletions.</summary>
+    public int UndoCopiedBytes { get; init; } = 4 * 1024 * 1024;
+
+    /// <summary>The bytes of members that a command reads before it writes them.</summary>
+    public int PieceBytes { get; init; } = 64 * 1024;
+
+    /// <summary>The pending entries of a deleted consumer that are collected at once.</summary>
+    public int DroppedPending { get; init; } = 10_000;
 }

@@ -63,7 +63,7 @@ internal sealed class Combination
             return;
         }
 
-        var piece = new MemberPiece();
+        var piece = new MemberPiece(_sources[0].Map.Data.Budgets);
         byte[]? last = null;
         do
         {

@@ -5,7 +5,6 @@ namespace Quorate.Redis.Machine;
 // The work that timers do in pieces: they expire keys, remove flushed databases, and count the keys for a split.
 internal sealed partial class Dataset
 {
-    private const int CountedAtOnce = 10_000; // Keys: some milliseconds.
     private const int BytesOfCounted = 1024; // A longer row counts as several keys: it is read as a whole.
     private const int LockedRetryMilliseconds = 50; // Between two attempts to expire a locked key.
 
@@ -138,7 +137,7 @@ internal sealed partial class Dataset
     // Counts some more. What changes in rows that are counted already is counted by Count.
     private void CountAbove()
     {
-        int left = CountedAtOnce;
+        int left = Budgets.CountedKeys;
         int slot = StoreRows.SlotIn(head.CountedTo);
         for (; slot <= head.Slots.Last && left > 0; slot = SlotBehind(slot))
         {

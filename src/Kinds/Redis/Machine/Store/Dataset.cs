@@ -46,6 +46,9 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
     /// <summary>What the current command or transaction holds.</summary>
     public CommandMemory Memory => _memory ??= new CommandMemory(this);
 
+    /// <summary>The sizes of the steps of commands and timers.</summary>
+    public RedisBudgets Budgets { get; set; } = RedisBudgets.Default;
+
     /// <summary>Gets the work of commands; null over a view.</summary>
     public Pacer? Pacer { get; init; }
 
@@ -202,6 +205,7 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
         store = _undo = new UndoLog(_writer!, head, isScope && Memory.IsBounded ? Memory : null)
         {
             KeepsRows = Draft is null,
+            MaxCopiedBytes = Budgets.UndoCopiedBytes,
         };
         (_headBefore, _wasHeadChanged, _listener, _madeBefore) =
             (head.Clone(), IsHeadChanged, Listener, Journal?.Made ?? 0);

@@ -16,7 +16,6 @@ internal sealed class HashFields
     /// <summary>Kind of the rows of fields that end: time u64, big-endian | field.</summary>
     public const byte EndKind = (byte)'d';
 
-    private const int MaxRemovedByCommand = 32;
     private const int MaxFloorBytes = 256;
 
     private readonly Dataset _data;
@@ -107,7 +106,7 @@ internal sealed class HashFields
 
         var hash = new HashFields(data, entry);
         long hidden = hash.Map.Expired.Hidden + hash.CountNewlyDue(long.MaxValue);
-        if (hidden <= MaxRemovedByCommand) { hash.DropDue(int.MaxValue); }
+        if (hidden <= data.Budgets.RemovedFields) { hash.DropDue(int.MaxValue); }
         else { hash.Map.Expired = hash.Map.Expired with { Time = data.Clock, Hidden = hidden }; }
         hash.SaveExpiry();
     }

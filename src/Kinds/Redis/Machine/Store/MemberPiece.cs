@@ -3,10 +3,8 @@ using Quorate.Core;
 namespace Quorate.Redis.Machine;
 
 /// <summary>Some members, kept for the time when no cursor is open and things can be written.</summary>
-internal sealed class MemberPiece
+internal sealed class MemberPiece(RedisBudgets budgets)
 {
-    private const int MostBytes = 64 * 1024;
-
     private readonly ByteWriter _members = new();
 
     /// <summary>Takes a member. False if that is enough.</summary>
@@ -14,14 +12,14 @@ internal sealed class MemberPiece
     {
         _members.U64(BitConverter.DoubleToUInt64Bits(score));
         _members.Bytes(member);
-        return _members.Length < MostBytes;
+        return _members.Length < budgets.PieceBytes;
     }
 
     /// <summary>Sees all that were taken, and forgets them.</summary>
     /// <returns>The last member, if there may be more behind it.</returns>
     public byte[]? Visit(MemberVisitor see)
     {
-        bool isFull = _members.Length >= MostBytes;
+        bool isFull = _members.Length >= budgets.PieceBytes;
         var reader = new ByteReader(_members.Written);
         ReadOnlySpan<byte> member = default;
         while (reader.Remaining > 0)
@@ -32,7 +30,7 @@ internal sealed class MemberPiece
         }
 
         byte[]? last = isFull ? member.ToArray() : null;
-        _members.Clear(mostKept: 2 * MostBytes);
+        _members.Clear(mostKept: 2 * budgets.PieceBytes);
         return last;
     }
 }

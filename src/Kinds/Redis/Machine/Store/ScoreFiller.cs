@@ -34,7 +34,7 @@ internal sealed class ScoreFiller(Dataset data, ScoreMap set)
     {
         if (!_hasRows) { return; }
         (byte[] lower, byte[] upper) = (Row(Kind, []), Row(Kind + 1, []));
-        var piece = new MemberPiece();
+        var piece = new MemberPiece(data.Budgets);
         for (byte[]? from = lower; from is not null;)
         {
             using (ICursor cursor = data.Store.OpenCursor(from, upper))

@@ -35,6 +35,9 @@ internal sealed class ScoreMap
     /// <summary>How many there are.</summary>
     public long Count => Map.Count;
 
+    /// <inheritdoc cref="Dataset.Budgets"/>
+    public RedisBudgets Budgets => _data.Budgets;
+
     // Of a large one.
     private ScoreBlocks Blocks => _blocks ??= Map.Entry.Stored.Rows == Map.Entry.Head.Rows ? new ScoreBlocks(_data, Map.Entry, Map.Entry.Body) : new ScoreBlocks(_data, Map.Entry);
 

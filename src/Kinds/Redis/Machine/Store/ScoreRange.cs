@@ -42,7 +42,7 @@ internal readonly record struct ScoreRange(byte[] From, byte[] To, long Most = l
     /// <summary>Sees them a piece at a time, so that things can be written meanwhile; what was seen may be removed.</summary>
     public void VisitInPieces(ScoreMap set, MemberVisitor see)
     {
-        var piece = new MemberPiece();
+        var piece = new MemberPiece(set.Budgets);
         ScoreRange rest = this;
         bool isMore = true;
         while (isMore)

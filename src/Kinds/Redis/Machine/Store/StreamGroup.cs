@@ -194,12 +194,11 @@ internal sealed class StreamGroup
         var ids = new List<StreamId>();
         do
         {
-            const int MostAtOnce = 10_000;
             StreamId from = ids.Count > 0 ? ids[^1] : default; // A cursor would step over the deleted rows before it.
             ids.Clear();
             using (var walk = new PendingWalk(this, from, consumer))
             {
-                while (ids.Count < MostAtOnce && walk.Next()) { ids.Add(walk.Id); }
+                while (ids.Count < _stream.Data.Budgets.DroppedPending && walk.Next()) { ids.Add(walk.Id); }
             }
 
             foreach (StreamId id in ids) { Acknowledge(id, consumer); }

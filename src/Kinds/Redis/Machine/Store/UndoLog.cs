@@ -11,7 +11,6 @@ internal sealed class UndoLog(IStoreWriter store, StateHead head, CommandMemory?
 {
     private const long MostScriptBytes = 64 * 1024 * 1024; // Every write of one script counts.
     private const long MostHeldBytes = 128 * 1024 * 1024; // Only the first change of each row counts.
-    private const long MaxCopiedBytes = 4 * 1024 * 1024; // Beyond it, deletions are deferred instead of copied.
     private const int RowOverhead = 48;
     private const int ObjectOverhead = 56; // What a row really costs beyond that.
     private const int EventOverhead = 160; // Of an event that waits for the commit.
@@ -27,6 +26,9 @@ internal sealed class UndoLog(IStoreWriter store, StateHead head, CommandMemory?
 
     /// <summary>False in a draft, which is discarded as a whole and need not read what it overwrites.</summary>
     public bool KeepsRows { get; init; } = true;
+
+    /// <inheritdoc cref="RedisBudgets.UndoCopiedBytes"/>
+    public int MaxCopiedBytes { get; init; } = RedisBudgets.Default.UndoCopiedBytes;
 
     // A script has a limit of its own on what it deletes.
     private bool DefersDeletes => _scriptBytes is null && _heldBytes > MaxCopiedBytes;
