@@ -228,7 +228,8 @@ internal sealed class Batches(Session session)
         if (waited < timeout || isOverloaded || !session.IsAnswering) { return; }
         foreach (Step step in _flying.Steps) { _client.Record(step.Method, _flying.Begun, ErrorCode.InternalError); }
         throw new ProtocolException(
-            ErrorCode.InternalError, $"a request was not confirmed within {timeout / 1000} s, and may still take effect");
+            ErrorCode.InternalError,
+            $"a request was not confirmed within {timeout / 1000} s, and may still take effect");
     }
 
     private void Finish()
