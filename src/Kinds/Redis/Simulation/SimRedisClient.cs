@@ -43,6 +43,12 @@ internal sealed class SimRedisClient(SimRedisDoor door, Prng random, int? endpoi
         _link!.Send(commands, patienceMicros, done);
     }
 
+    /// <summary>Closes its connection.</summary>
+    public void Close()
+    {
+        if (IsConnected) { _link!.End(); }
+    }
+
     private bool Reaches(int place) => door.Servers[place].Node.Core is not null && door.Cluster.ClientLinks.Reaches?.Invoke(_number, place) != false;
 
     private long Delay() => random.Between(door.Cluster.Options.MinDelayMicros, door.Cluster.Options.MaxDelayMicros);
@@ -165,7 +171,7 @@ internal sealed class SimRedisClient(SimRedisDoor door, Prng random, int? endpoi
             if (_replies.Count == _awaited && _done is not null) { Finish(); }
         }
 
-        private void End()
+        public void End()
         {
             IsOver = true;
             _server.Node.HangUp(_connection);

@@ -38,6 +38,9 @@ internal sealed class SimRedisServer(SimRedisDoor doors, SimNode node, ShardId s
 
     private RedisKeyspace? _keyspace;
 
+    /// <summary>Opens the door without a client, as a real server does for a sharded keyspace.</summary>
+    public void Start() => Node.Do(_ => TryOpen());
+
     protected override SimDoorNode Open(Keyspace keyspace)
     {
         SimOptions options = doors.Cluster.Options;

@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.Redis.Machine;
 using Quorate.Simulation;
 
 namespace Quorate.Redis.Simulation;
@@ -10,6 +11,9 @@ namespace Quorate.Redis.Simulation;
 public sealed record RedisMessageWorkload() : RedisWorkload("log")
 {
     private const string Publish = "redis.call('publish', ARGV[1], ARGV[2])";
+    private const long SubscribeMicros = 3_000_000;
+
+    private static readonly TimeSpan SettlesWithin = TimeSpan.FromSeconds(30);
 
     private static readonly string[][] Subscriptions =
     [
@@ -41,18 +45,32 @@ public sealed record RedisMessageWorkload() : RedisWorkload("log")
     /// <inheritdoc/>
     public override void Settle(SimCluster cluster)
     {
-        long end = cluster.Now + 3_000_000; // The leaders relay and delete what the outboxes still have.
-        cluster.RunUntil(_ => cluster.Now >= end, TimeSpan.FromSeconds(10));
-        cluster.Transactions?.Drain(TimeSpan.FromSeconds(20));
+        foreach (SimRedisServer server in cluster.RedisOf(Shard).Servers) { server.Start(); }
+        long end = cluster.Now + SubscribeMicros; // Every subscriber is then confirmed or has given up.
+        cluster.RunUntil(_ => cluster.Now > end, SettlesWithin);
+        foreach (Subscriber one in _subscribers)
+        {
+            one.IsComplete = one.Client.IsConnected && MembersOf(cluster, Shard).Contains(one.Node);
+            one.Client.Close();
+        }
+
+        cluster.Transactions?.Drain(SettlesWithin);
+        cluster.RunUntil(
+            _ => cluster.LeaderOf(Shard)?.Core?.Keyspaces.Find(Shard)?.Shards.All(IsQuiet) == true, SettlesWithin);
+
+        // The leases of subscriptions must expire, and the leaders must empty the outboxes.
+        bool IsQuiet(ShardId shard)
+        {
+            using IReadView? view = cluster.LeaderOf(shard)?.Core?.OpenLocalView(shard);
+            return view is not null && !new SubscriberTable(view).HasMembers
+                && OutboxHead.Read(view) is var head && head.Trimmed == head.Last;
+        }
     }
 
     /// <inheritdoc/>
     public override void Finish(SimCluster cluster)
     {
-        foreach (Subscriber one in _subscribers)
-        {
-            one.IsComplete = one.Client.IsConnected && MembersOf(cluster, Shard).Contains(one.Node);
-        }
+        // Messages leave no state to read.
     }
 
     /// <inheritdoc/>
@@ -147,7 +165,7 @@ public sealed record RedisMessageWorkload() : RedisWorkload("log")
                 Received = text => numbers.Add(Number(text)),
             };
             Subscriber added = last = new(node, client, numbers);
-            client.Send(Subscriptions, patienceMicros: 5_000_000, replies =>
+            client.Send(Subscriptions, SubscribeMicros, replies =>
             {
                 if (replies?.Count(static reply => reply is object?[]) != Subscriptions.Length) { return; }
                 added.Confirmed = cluster.Now;
