@@ -145,6 +145,20 @@ public sealed class UnfinishedWorkTests
     }
 
     [Fact]
+    public async Task A_late_receipt_deletes_a_dead_letter_that_was_on_its_way()
+    {
+        _queues.Run(static batch => batch.CreateQueue("dead", default));
+        _queues.Run(static batch => batch.CreateQueue("q", Table((SqsAttributes.RedrivePolicy, "1\ndead"))));
+        _queues.Send("q", All.Split(' '));
+        Entry last = ReceiptOperations.Received(_queues.Run(static batch => batch.Receive("q", 10, 300)))[^1];
+        _queues.Move(200);
+        BeginExpiry();
+        await RunWholeAsync(batch => batch.DeleteReceived("q", last.Receipt));
+        _queues.Pass(0);
+        Assert.Equal(All[..^2], _queues.Ready("dead"));
+    }
+
+    [Fact]
     public async Task A_batch_without_a_connection_runs_each_operation_once()
     {
         Fill();

@@ -39,6 +39,10 @@ internal sealed class CatchUp(QueueState state)
         return true;
     }
 
+    /// <summary>The same, before the use of a receipt, which cannot find a dead letter that is on its way.</summary>
+    public bool TryFinishForReceipt(LiveQueue queue) => TryFinish(queue.Id)
+        && (!queue.Settings.IsSqs || queue.Counts.Dying == 0 || TryFinish(TimerLines.SideOf(queue.Id)));
+
     /// <summary>The same, for those queues of a message in which its fate depends on their other messages.</summary>
     public bool TryFinishTargets(scoped in Message message)
     {

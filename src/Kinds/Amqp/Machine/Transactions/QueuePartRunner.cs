@@ -64,7 +64,7 @@ internal sealed class QueuePartRunner(QueuePartRunner.Beginning begin) : ITransa
         if (step is not PublishStep publish)
         {
             return _state.Topology.Queue(((AckStep)step).Receipt.Owner) is not { } queue
-                || _state.CatchUp.TryFinish(queue.Id);
+                || _state.CatchUp.TryFinishForReceipt(queue);
         }
 
         if (_state.Topology.Host(publish.VirtualHost) is not { } host) { return true; }
