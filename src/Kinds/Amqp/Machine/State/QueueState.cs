@@ -16,7 +16,7 @@ internal enum TimerKind : byte
     Retention = 8,
     DeadLetters = 20,
     DefaultTimeout = 21,
-    Purge = 22,
+    Purging = 22,
 }
 
 /// <summary>The books of one replica, and the context of the command or timer that is being applied.</summary>

@@ -69,7 +69,7 @@ internal static class Timers
             case TimerKind.DefaultTimeout:
                 DefaultTimeouts.Check(state, Number(0));
                 break;
-            case TimerKind.Purge:
+            case TimerKind.Purging:
                 state.Sweeps.ContinuePurge(Number(0), Number(1));
                 break;
             case TimerKind.Dispatch:

@@ -51,6 +51,9 @@ internal sealed class SimAmqpLink : SimClientLink
     /// <summary>Takes the code with which the server closes the channel. Default: null, that fails the run.</summary>
     public Action<int>? OnError { get; set; }
 
+    /// <summary>Says whether a fault explains a consumer timeout. Default: null, none does.</summary>
+    public Func<bool>? MayTimeOut { get; set; }
+
     /// <summary>Runs when the server returns a message. Default: null, that fails the run.</summary>
     public Action? OnReturn { get; set; }
 
@@ -177,11 +180,17 @@ internal sealed class SimAmqpLink : SimClientLink
         }
     }
 
-    // A fault explains only CONNECTION_FORCED and INTERNAL_ERROR.
+    // A fault explains only CONNECTION_FORCED, INTERNAL_ERROR and a consumer timeout.
     private void Fail(SimCommand command)
     {
         (int code, string text) = ((int)command.Number(2), command.Text());
         Cluster.Note(-1, $"client {_client} gets {code} {text}");
+        if (text.Contains("acknowledgement on channel", StringComparison.Ordinal) && MayTimeOut?.Invoke() == true)
+        {
+            End();
+            return;
+        }
+
         bool isOfChannel = command.Method == SimMethod.CloseChannel;
         Demand(isOfChannel ? OnError is not null : code is 320 or 541, $"the server reports {code} {text}");
         if (isOfChannel) { OnError!(code); }

@@ -118,6 +118,7 @@ internal sealed record QueueWorkload(string Exchange, ImmutableArray<SimQueue> B
     private void ConsumeInOrder(SimQueue queue, SimAmqpLink link, Prng random, long end)
     {
         (long askedAt, var newest, var held) = (Cluster.Now, new Dictionary<int, int>(), new Queue<(ulong, SimCopy)>());
+        link.MayTimeOut = () => Door.MayHaveMisjudgedOutage(askedAt);
         link.OnDelivery = delivery =>
         {
             SimCopy copy = Ledger.Deliver(queue, delivery, askedAt);

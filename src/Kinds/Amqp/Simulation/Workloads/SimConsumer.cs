@@ -28,6 +28,7 @@ internal sealed class SimConsumer(QueueWorkload workload, SimQueue queue, SimAmq
     public void Start()
     {
         link.OnDelivery = Take;
+        link.MayTimeOut = () => workload.Door.MayHaveMisjudgedOutage(_startedAt);
         if (IsAutoAck) { link.OnWritten = body => Ledger.Find(queue, body).MayBeAcknowledged = true; }
         if (queue.Reading == SimReading.Transactions) { link.Ask(SimMethod.SelectTransactions, []); }
         link.Ask(SimMethod.Qos, [0u, (ushort)_prefetch, Bits(random.Chance(1, 4) && queue.DeliveryLimit is null)]);

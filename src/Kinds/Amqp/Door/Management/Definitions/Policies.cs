@@ -17,6 +17,8 @@ internal sealed class Policies(Findings findings)
     private static readonly string[] Choices =
         ["dead-letter-exchange", "dead-letter-routing-key", "dead-letter-strategy", "overflow"];
 
+    private static readonly string[] QuorumKeys = ["delivery-limit", "dead-letter-strategy"];
+
     private static readonly string[] StorageKeys =
     [
         "ha-", "queue-mode", "queue-version", "queue-master-locator", "queue-leader-locator", "max-in-memory-",
@@ -63,7 +65,7 @@ internal sealed class Policies(Findings findings)
         // RabbitMQ's classic queues ignore the keys of quorum queues.
         string[] keys = queueType is null
             ? [ExchangeKey]
-            : [.. Limits.Concat(Choices).Except(queueType == "quorum" ? [] : ["delivery-limit", "dead-letter-strategy"])];
+            : [.. Limits.Concat(Choices).Except(queueType == "quorum" ? [] : QuorumKeys)];
         foreach (Policy policy in Winners(resource, queueType))
         {
             if (keys.Any(policy.Definition.ContainsKey)) { _uses[policy]++; }

@@ -226,12 +226,12 @@ internal sealed class Backlog(QueueState state)
         {
             byte[] delayed = Rows.Key(RowKind.Delayed, queue.Id);
             if (isDeleted) { state.Sweeps.Vacate(queue.Definition, delayed); }
-            else { state.Sweeps.Purge(queue.Id, delayed, Rows.Key(RowKind.Delayed, queue.Id, end)); }
+            else { state.Sweeps.Clear(queue.Id, delayed, Rows.Key(RowKind.Delayed, queue.Id, end)); }
         }
 
         if (counts.Taken > 0)
         {
-            state.Sweeps.Purge(queue.Id, Rows.Key(RowKind.Taken, queue.Id), Rows.Key(RowKind.Taken, queue.Id, 0, end));
+            state.Sweeps.Clear(queue.Id, Rows.Key(RowKind.Taken, queue.Id), Rows.Key(RowKind.Taken, queue.Id, 0, end));
         }
     }
 

@@ -43,7 +43,7 @@ internal sealed class SweepBook(QueueState state, IStoreReader opened)
     public void Discard(byte[] prefix) => Run(new(0, false, 0, prefix, Rows.EndOf(prefix)));
 
     /// <summary>Discards messages that a queue still counts. The queue is behind until they are gone.</summary>
-    public void Purge(long queue, byte[] lower, byte[] upper) => Await(queue, Run(new(0, false, 0, lower, upper)));
+    public void Clear(long queue, byte[] lower, byte[] upper) => Await(queue, Run(new(0, false, 0, lower, upper)));
 
     /// <summary>Discards messages of a deleted queue, and moves the dead letters among them.</summary>
     public void Vacate(QueueDefinition deleted, byte[] prefix, long expiredThrough = 0) =>
@@ -69,7 +69,7 @@ internal sealed class SweepBook(QueueState state, IStoreReader opened)
     private void Await(long queue, long? unfinished)
     {
         if (unfinished is not { } id || !state.IsFifthRelease || state.Topology.Queue(queue) is null) { return; }
-        state.AddTimer(state.Overdue, TimerKind.Purge, queue, id);
+        state.AddTimer(state.Overdue, TimerKind.Purging, queue, id);
     }
 
     // Returns the sweep's id if it is unfinished.
