@@ -356,8 +356,8 @@ public sealed class DraftTests
         await _client.DoTogether($"RPUSH a {string.Join(' ', Enumerable.Repeat(new string('x', 100), 20))}", "SET b 1");
         ConcurrentQueue<ReadOnlyMemory<byte>> sent = RecordProposals();
         await _client.DoTogether("MULTI", "LTRIM a 3 9", "COPY a {a}2", "DEL a b", "SPUBLISH a x", "EXEC", "DBSIZE");
-        byte[] part = sent.Select(static one => TransactionCommand.Decode(one.Span)).OfType<TransactionCommand.Prepare>()
-            .Single().Part.ToArray();
+        byte[] part = sent.Select(static one => TransactionCommand.Decode(one.Span))
+            .OfType<TransactionCommand.Prepare>().Single().Part.ToArray();
         var random = new Prng(5);
         var statuses = new HashSet<TransactionStatus>();
         for (ulong round = 1; round <= 3000; round++)

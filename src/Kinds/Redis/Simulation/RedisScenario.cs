@@ -44,6 +44,7 @@ internal static class RedisScenario
         SimPlan plan = seed % 3 == 2 ? Placed(seed) : SpreadEverywhere(seed);
         if (seed % 4 == 2)
         {
+            if (seed % 8 == 6 && !plan.Options.PlacesCopies) { plan = WithSnapshotsOfLiveNodes(plan); }
             return plan with
             {
                 Options = plan.Options with { Transactions = true, DoorsAsk = true, OldMapPercent = 0 },
@@ -53,6 +54,20 @@ internal static class RedisScenario
 
         return AcrossSlots(plan, seed);
     }
+
+    // Under the other faults, a subscriber's connection rarely lasts until its node needs a snapshot.
+    private static SimPlan WithSnapshotsOfLiveNodes(SimPlan plan) => plan with
+    {
+        Options = new()
+        {
+            Keyspaces = 1,
+            KeyspaceKind = RedisKind.Machine,
+            KeyspaceGroups = plan.Options.KeyspaceGroups,
+            FlushEntries = 10,
+            LogRetainBytes = 200,
+        },
+        Faults = [new Partitions { Interval = TimeSpan.FromSeconds(4), For = TimeSpan.FromSeconds(4) }],
+    };
 
     // Keys expire by the date, which is known only while most voters' clocks are right. One of three may jump.
     private static SimPlan WithMostClocksRight(SimPlan plan)
