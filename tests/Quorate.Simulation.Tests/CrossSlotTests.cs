@@ -28,6 +28,7 @@ public sealed class CrossSlotTests
             {
                 ClusterGroup = true,
                 PlacesCopies = replicas > 0,
+                DoorsAsk = true,
                 Transactions = true,
                 Layout = [new SimKeyspace("redis", RedisKind.Machine) { Shards = 4, Replicas = replicas }],
             },

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using Quorate.Core;
 using Quorate.Doors.Common;
+using Quorate.Doors.Shards;
 using Quorate.Node;
 using Quorate.StateMachines.Transactions;
 
@@ -68,15 +69,16 @@ internal sealed class ReservingTransaction
     }
 
     /// <summary>Makes one attempt to commit. Without a reservation, it gives up at the first lock.</summary>
+    /// <param name="id">From <see cref="TransactionDriver.NextAttempt"/>.</param>
     /// <param name="parts">The parts.</param>
     /// <param name="dependent">The shards whose parts are right only if their reservations have held.</param>
     public async Task<TransactionOutcome> CommitAsync(
-        ImmutableArray<PlannedPart> parts, IReadOnlySet<ShardId> dependent)
+        AttemptId id, ImmutableArray<PlannedPart> parts, IReadOnlySet<ShardId> dependent)
     {
         if (_reservation is not null) { await _reservation.StopAsync().ConfigureAwait(false); }
         IDictionary<ShardId, Settlement>? reserved = _reservation?.Held;
         TimeSpan maxWait = TimeSpan.FromMilliseconds(reserved is null ? 0 : TransactionLimits.StaleMilliseconds);
-        var attempt = new TransactionAttempt(_driver.NextAttempt(), _age, [.. parts.Select(WithReservation)], null);
+        var attempt = new TransactionAttempt(id, _age, [.. parts.Select(WithReservation)], null);
         TransactionOutcome outcome = await RunAsync(attempt, maxWait).ConfigureAwait(false);
         foreach (PlannedPart part in outcome.Status == TransactionStatus.Done ? parts : [])
         {
@@ -117,8 +119,15 @@ internal sealed class ReservingTransaction
         return released;
     }
 
-    private Task<TransactionReply[]> SendAsync(ImmutableArray<ShardCommand> commands) =>
-        _trace?.SendAsync(commands) ?? _node.SendAsync(commands);
+    // The node's threads collect the replies, so a round wakes the pool once and not for each shard.
+    private async Task<TransactionReply[]> SendAsync(ImmutableArray<ShardCommand> commands)
+    {
+        Task<TransactionReply[]> sent;
+        using (new CallerScope(_driver)) { sent = _trace?.SendAsync(commands) ?? _node.SendAsync(commands); }
+        TransactionReply[] replies = await sent.ConfigureAwait(false);
+        await new ThreadChange(_scheduler.HasThreads);
+        return replies;
+    }
 
     private async Task<TransactionOutcome> RunAsync(TransactionAttempt attempt, TimeSpan maxLockWait)
     {

@@ -3,6 +3,7 @@ using Quorate.Core;
 using Quorate.Doors.Common;
 using Quorate.Doors.Shards;
 using Quorate.Node;
+using Quorate.Node.Loop;
 using Quorate.Replication;
 using Quorate.StateMachines.Transactions;
 
@@ -41,9 +42,28 @@ internal static class ShardSender
     public static async Task<TransactionReply[]> SendAsync(
         this INodeClient node, ImmutableArray<ShardCommand> commands, CancellationToken stop = default)
     {
-        Task<TransactionReply>[] sent = [.. commands.Select(one => node.SendAsync(one, stop))];
+        Task<TransactionReply>[] sent = PostTogether(node, commands, stop);
         var replies = new TransactionReply[sent.Length];
         for (int i = 0; i < sent.Length; i++) { replies[i] = await sent[i].ConfigureAwait(false); }
         return replies;
+    }
+
+    // One turn of the loop then takes all commands, so they share their frames and their flush.
+    private static Task<TransactionReply>[] PostTogether(
+        INodeClient node, ImmutableArray<ShardCommand> commands, CancellationToken stop)
+    {
+        if (commands is [var only]) { return [node.SendAsync(only, stop)]; }
+        (bool wasOpen, bool hadMore) = (ProposalBurst.IsOpen, DoorThread.HasMore);
+        ProposalBurst.Begin();
+        DoorThread.HasMore = true;
+        try
+        {
+            return [.. commands.Select(one => node.SendAsync(one, stop))];
+        }
+        finally
+        {
+            DoorThread.HasMore = hadMore;
+            if (!wasOpen) { ProposalBurst.End(); }
+        }
     }
 }

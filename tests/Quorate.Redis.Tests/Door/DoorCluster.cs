@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.Doors.Common;
 using Quorate.Fixtures;
 using Quorate.Node;
 using Quorate.Redis.Door;
@@ -10,7 +11,8 @@ namespace Quorate.Redis.Tests.Door;
 /// <summary>The Redis doors of three members. They share the real machines of a keyspace with two shards.</summary>
 internal sealed class DoorCluster
 {
-    public DoorCluster() => Members = [new(this, 1), new(this, 2), new(this, 3)];
+    public DoorCluster(DoorScheduler? scheduler = null) =>
+        Members = [new(this, 1, scheduler), new(this, 2, scheduler), new(this, 3, scheduler)];
 
     public SpreadNode Shards { get; } = new(2);
 
@@ -23,6 +25,9 @@ internal sealed class DoorCluster
 
     /// <summary>Sees each call that a member has answered.</summary>
     public Action<ShardRequest, ProposeResult>? Answered { get; set; }
+
+    /// <summary>Replaces the answer to a call that has begun, as a broken connection does.</summary>
+    public Func<ShardRequest, Task<ProposeResult>, Task<ProposeResult>>? Carry { get; set; }
 
     public RespClient Connect(int member, bool isCluster = false) => new(Members[member].Door, isCluster);
 
@@ -41,10 +46,10 @@ internal sealed class DoorCluster
     {
         private readonly DoorCluster _cluster;
 
-        public Member(DoorCluster cluster, int number)
+        public Member(DoorCluster cluster, int number, DoorScheduler? scheduler)
         {
             (_cluster, Node) = (cluster, new((ulong)number));
-            Door = new(this, Listeners, "cache", RedisKind.Machine.Id)
+            Door = new(this, Listeners, "cache", RedisKind.Machine.Id, scheduler)
             {
                 ClientIdBase = 1000 * number,
                 AddressOf = scheme => scheme switch
@@ -93,9 +98,10 @@ internal sealed class DoorCluster
             NodeId member, ShardRequest question, CancellationToken stop)
         {
             _cluster.Calls++;
-            Member other = _cluster.Members.Single(one => one.Node == member);
-            if (other.IsDead) { return new(RequestOutcome.NoShard, default); }
-            ProposeResult answer = await other.Door.AnswerAsync(question.Shard, question.Body, stop);
+            Member? other = _cluster.Members.SingleOrDefault(one => one.Node == member);
+            if (other is not { IsDead: false }) { return new(RequestOutcome.NoShard, default); }
+            Task<ProposeResult> call = other.Door.AnswerAsync(question.Shard, question.Body, stop).AsTask();
+            ProposeResult answer = await (_cluster.Carry?.Invoke(question, call) ?? call);
             _cluster.Answered?.Invoke(question, answer);
             return answer;
         }

@@ -3,6 +3,8 @@ using System.Globalization;
 using Quorate.Core;
 using Quorate.Doors.Transactions;
 using Quorate.Fixtures;
+using Quorate.Node;
+using Quorate.Node.Loop;
 using Quorate.Redis.Door;
 using Quorate.Redis.Machine;
 using Quorate.Replication;
@@ -164,6 +166,20 @@ public sealed class DraftTests
         long before = _keyspace.Driver.Attempts;
         Assert.Contains("*2 ", await _client.DoTogether(lines.Split('|')), StringComparison.Ordinal);
         Assert.InRange(_keyspace.Driver.Attempts - before, 1, 3);
+    }
+
+    [Fact]
+    public async Task The_participants_of_a_commit_get_their_commands_in_one_turn_of_the_loop()
+    {
+        await _client.DoTogether("MSET a 0 b 0 c 0 d 0", "DBSIZE");
+        var areHeld = new ConcurrentQueue<bool>();
+        for (int shard = 0; shard < 4; shard++)
+        {
+            _node[shard].BeforeProposal = _ => areHeld.Enqueue(ProposalBurst.IsOpen && DoorThread.HasMore);
+        }
+
+        await _client.DoTogether("MSET a 1 b 1 c 1 d 1", "DBSIZE");
+        Assert.Equal([true, true, true, false, true, true, true], areHeld);
     }
 
     [Fact]

@@ -46,6 +46,7 @@ public sealed class OneOrderTests
     public async Task No_write_follows_one_that_is_lost_with_an_unknown_outcome(int level, string pipeline)
     {
         await _client.DoTogether("MSET a 0 b 0 c 0 d 0", "GET a");
+        _node.Clock.Pass(TimeSpan.FromSeconds(1)); // A draft then asks the shards before it commits.
         (_node.Level, _node[3].Outcome) = (level, RequestOutcome.Unknown);
         foreach (string line in pipeline.Split('|')) { await _client.Session.TakeAsync(RespClient.Words(line)); }
         await _client.Session.FinishAsync();
@@ -135,6 +136,7 @@ public sealed class OneOrderTests
     public async Task A_shard_without_a_leader_is_asked_once_and_fails_only_its_own_commands()
     {
         await _client.DoTogether("MSET a 0 b 0 c 0 d 0", "GET a");
+        _node.Clock.Pass(TimeSpan.FromSeconds(1)); // A draft then asks the shards before it commits.
         _node[3].Outcome = RequestOutcome.NoLeader;
         Assert.Equal(
             $":1 {NoLeader} :2 +OK +QUEUED {NoLeader} :3",

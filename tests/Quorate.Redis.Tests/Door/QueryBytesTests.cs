@@ -141,6 +141,25 @@ public sealed class QueryBytesTests
             calls.SelectMany(Describe));
     }
 
+    [Fact]
+    public async Task A_forwarded_turn_keeps_its_bytes()
+    {
+        var calls = new ConcurrentQueue<(ShardRequest Request, ProposeResult Answer)>();
+        var cluster = new DoorCluster(new SteppedScheduler()) { Answered = (sent, got) => calls.Enqueue((sent, got)) };
+        cluster.Shards[0].OtherLeader = cluster.Members[0].Node;
+        cluster.Members[1].Door.BusyKeys.Add([MurmurHash.Compute("a"u8)]);
+
+        await cluster.Connect(1).Do("MSET a 1 b 2");
+
+        Assert.Equal(
+            [
+                "once 0DC510C70F6DAFF2B314452A085697F8920103052B4F4B0D0A000300000000", "Done 01",
+                "once 0C0200000000000000C510C70F6DAFF2B3000002000764656661756C7400010005044D5345540161013101620132",
+                "Done 0000",
+            ],
+            calls.SelectMany(Describe));
+    }
+
     [Theory]
     [InlineData("")]
     [InlineData("0A")] // No query has this code.

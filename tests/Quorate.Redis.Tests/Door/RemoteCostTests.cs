@@ -39,7 +39,7 @@ public sealed class RemoteCostTests
     [InlineData("HSET a", "f# #", "HINCRBY a f# 1", 2, 8)]
     [InlineData("HSET a", "f# #", "HRANDFIELD a", 30, 250)]
     [InlineData("SADD a", "m#", "SREM a m#", 2, 8)]
-    [InlineData("SADD a", "m#", "SPOP a", 120, 2000)]
+    [InlineData("SADD a", "m#", "SPOP a", 30, 500)]
     [InlineData("RPUSH a", "e#", "LSET a # x", 1, 8)]
     [InlineData("RPUSH a", "e#", "LRANGE a # #", 2, 32)]
     [InlineData("RPUSH a", "e#", "RPOP a 5", 2, 32)]

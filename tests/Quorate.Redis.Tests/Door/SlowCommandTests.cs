@@ -1,5 +1,4 @@
 using Quorate.Core;
-using Quorate.Doors.Common;
 using Quorate.Doors.Transactions;
 using Quorate.Fixtures;
 using Quorate.Redis.Door;
@@ -18,7 +17,7 @@ public sealed class SlowCommandTests
 {
     private static readonly TimeSpan Slow = TimeSpan.FromSeconds(12);
 
-    private readonly Stepped _time = new();
+    private readonly SteppedScheduler _time = new();
     private readonly SpreadNode _node;
     private readonly RedisKeyspace _keyspace;
     private bool _recovers = true;
@@ -132,28 +131,5 @@ public sealed class SlowCommandTests
         }
 
         await task;
-    }
-
-    private sealed class Stepped : DoorScheduler
-    {
-        private readonly Prng _random = new(1);
-        private readonly DateTimeOffset _started = DateTimeOffset.UtcNow;
-
-        public FakeTime Clock { get; } = new();
-
-        public override bool HasThreads => false;
-
-        public override long TimestampFrequency => Clock.TimestampFrequency;
-
-        public override long GetTimestamp() => Clock.GetTimestamp();
-
-        public override DateTimeOffset GetUtcNow() => _started + Clock.Now;
-
-        public override ulong NextRandom() => _random.Next();
-
-        public override void Begin(Action work) => CreateTimer(_ => work(), null, TimeSpan.Zero, TimeSpan.Zero);
-
-        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
-            Clock.CreateTimer(callback, state, dueTime, period);
     }
 }

@@ -128,7 +128,7 @@ internal static partial class PlantedBugs
             new("CrossSlotRun.CommitAsync",
                 "_reservation?.Covers(draft) != true", "_reservation?.Covers(draft) == false"),
             new("CrossSlotRun.CommitAsync",
-                "Plan(parts), dependent)", "Plan(parts), _reservation is null ? [] : dependent)"),
+                "plan, dependent)", "plan, _reservation is null ? [] : dependent)"),
         ])
         {
             Test = new(

@@ -42,6 +42,18 @@ internal sealed class BlockedClients(DoorScheduler scheduler)
         get { lock (_gate) { return _waiters.Count; } }
     }
 
+    /// <summary>Returns the slots of the keys for which clients wait, or null if there are many.</summary>
+    public int[]? SlotsOfFewKeys()
+    {
+        const int Few = 64;
+        lock (_gate)
+        {
+            return _waiters.Count > Few
+                ? null
+                : [.. _waiters.Keys.Select(static one => KeySlot.Of(Encoding.Latin1.GetBytes(one.Key)))];
+        }
+    }
+
     /// <summary>Takes a client in. To be done before it looks at the keys, so that no change is missed.</summary>
     /// <param name="database">Its database.</param>
     /// <param name="spec">Its command.</param>

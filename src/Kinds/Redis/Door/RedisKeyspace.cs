@@ -52,6 +52,7 @@ internal sealed class RedisKeyspace : KeyspaceHandle
         (Counters, Pause) = (new(Time), new(Time));
         Driver = new TransactionDriver(node, Scheduler);
         CrossSlotQueue = new CrossSlotQueue(this);
+        (Forwarder, BusyKeys, RecentCommits) = (new(this), new(Scheduler), new(Scheduler));
         Blocked = new BlockedClients(Scheduler);
         ConsumerPolls = new ConsumerPolls(Scheduler);
         Tracking = new KeyTracking(this);
@@ -92,6 +93,15 @@ internal sealed class RedisKeyspace : KeyspaceHandle
 
     /// <summary>Lets drafts wait for the rows of other members.</summary>
     public DraftFibers Fibers { get; } = new();
+
+    /// <summary>Lets one member run the commands across slots for which several compete.</summary>
+    public TurnForwarder Forwarder { get; }
+
+    /// <summary>The keys for which commands compete.</summary>
+    public BusyKeys BusyKeys { get; }
+
+    /// <summary>The shards that a first draft reads without asking their leaders.</summary>
+    public RecentCommits RecentCommits { get; }
 
     /// <summary>How commands across slots copy large collections.</summary>
     public StagingOptions Staging { get; set; } = new();

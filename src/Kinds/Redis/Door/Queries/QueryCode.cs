@@ -33,6 +33,12 @@ internal enum QueryCode : byte
     /// <summary>Checks whether what a draft has read still holds; see <see cref="ReadCheck"/>.</summary>
     Confirm = 9,
 
+    /// <summary>Runs jobs on busy keys; see <see cref="TurnQuery"/>.</summary>
+    Turn = 12,
+
+    /// <summary>Announces an attempt to commit such jobs; see <see cref="TurnQuery"/>.</summary>
+    Notice = 13,
+
     /// <summary>Reads a page of a large collection; see <see cref="StagedCopy"/>.</summary>
     Page = 20,
 

@@ -39,6 +39,7 @@ internal static class RedisQueries
         QueryCode.Count => CountQuery.Decode(keyspace, body.Span),
         QueryCode.Page => Page(body),
         QueryCode.Export => Export(keyspace, body),
+        QueryCode.Turn or QueryCode.Notice => new TurnQuery(keyspace, code, body),
         QueryCode.Rows => Rows(body),
         QueryCode.Confirm => ReadCheck.Decode(body) is { } check ? Confirm(keyspace, check) : null,
         QueryCode.Outbox => OutboxQuery.Decode(keyspace, body.Span),

@@ -73,6 +73,7 @@ internal sealed class BatchRouter(RedisSession session)
 
     private Route RouteOf(CommandSpec spec, Arguments words, int slot)
     {
+        if (session.Keyspace.BusyKeys.ArePoppedBy(spec, words) && !session.IsCluster) { return Route.CrossSlot; }
         if (slot >= 0) { return LeavesSlot(spec, words) ? Route.CrossSlot : Route.OneShard; }
         if (!CrossSlotRunner.Drafts(session))
         {

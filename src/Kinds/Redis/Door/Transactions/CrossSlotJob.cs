@@ -32,6 +32,15 @@ internal sealed class CrossSlotJob
     /// <summary>See <see cref="DraftOptions.Allowance"/>.</summary>
     public long Allowance { get; }
 
+    /// <summary>The commands as the client has sent them, if another member may run them.</summary>
+    public IReadOnlyList<Arguments>? Sent { get; init; }
+
+    /// <summary>The turn that has brought it from another member, or null.</summary>
+    public GuestTurn? Guest { get; init; }
+
+    /// <summary>The hashes of the keys for which it takes turns with other jobs.</summary>
+    public ulong[] Keys => field ??= MayWrite ? KeysOf(Draft) : [];
+
     /// <summary>Returns true if it would pop for a client that has closed. Default: null, it never does.</summary>
     public Func<bool>? IsAbandoned { get; init; }
 
@@ -52,4 +61,20 @@ internal sealed class CrossSlotJob
 
     /// <summary>Completes when the shards have applied its transaction and released its locks.</summary>
     public Task Settled { get; set; } = Task.CompletedTask;
+
+    // A script without keys competes with its own other calls.
+    private static ulong[] KeysOf(DraftJob job)
+    {
+        var keys = new HashSet<ulong>();
+        foreach (PartStep.Watched watched in job.Watched ?? []) { keys.Add(MurmurHash.Compute(watched.Key.Span)); }
+        foreach (Arguments words in job.Commands)
+        {
+            CommandSpec spec = CommandTable.Resolve(words)!;
+            List<(int Place, KeyPlaces Keys)> declared = CommandKeys.Of(spec, words);
+            foreach ((int place, _) in declared) { keys.Add(MurmurHash.Compute(words[place])); }
+            if (declared.Count == 0 && ScriptRoutes.Concerns(spec)) { keys.Add(MurmurHash.Compute(words[1])); }
+        }
+
+        return [.. keys];
+    }
 }

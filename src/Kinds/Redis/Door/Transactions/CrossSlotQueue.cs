@@ -1,5 +1,4 @@
 using Quorate.Doors.Transactions;
-using Quorate.Redis.Machine;
 using Quorate.StateMachines.Transactions;
 
 namespace Quorate.Redis.Door;
@@ -16,6 +15,10 @@ namespace Quorate.Redis.Door;
 internal sealed class CrossSlotQueue(RedisKeyspace keyspace)
 {
     private const int MaxKeys = 2000; // A job with more does not queue.
+    private const int FullTurn = 64; // So many waiting jobs are worth a commit.
+    private const int SkippedLingers = 8;
+
+    private static readonly TimeSpan MaxLinger = TimeSpan.FromMilliseconds(20);
 
     private readonly Lock _gate = new();
     private readonly Dictionary<ulong, Turn> _taken = [];
@@ -24,37 +27,30 @@ internal sealed class CrossSlotQueue(RedisKeyspace keyspace)
     private int _turns;
     private int _turnsForAll; // Those that use all shards.
     private bool _isAllWanted;
+    private int _lingersToSkip;
 
-    /// <summary>Runs a job.</summary>
-    public Task<CommitResult> RunAsync(CrossSlotJob job)
+    /// <summary>Runs a job, or the jobs of a <see cref="GuestTurn"/> in one transaction.</summary>
+    public Task<CommitResult> RunAsync(params CrossSlotJob[] jobs)
     {
-        ulong[] keys = job.MayWrite ? KeysOf(job.Draft) : [];
+        CrossSlotJob job = jobs[0];
+        ulong[] keys = jobs.Length == 1 ? job.Keys : [.. jobs.SelectMany(static one => one.Keys).Distinct()];
         if (keys.Length > MaxKeys || (keys.Length == 0 && !(job.MayWrite && job.UsesAllShards)))
         {
-            return new CrossSlotRun(keyspace, [job]).RunAsync();
+            return new CrossSlotRun(keyspace, jobs).RunAsync();
         }
 
-        var waiter = new Waiter(job, keys, NewSource<CommitResult>()) { Since = keyspace.Scheduler.GetTimestamp() };
+        var waiter = new Waiter(jobs, keys, NewSource<CommitResult>()) { Since = keyspace.Scheduler.GetTimestamp() };
         var turns = new List<Turn>(1);
-        lock (_gate) { Place(waiter, turns); }
+        Turn? awaited;
+        lock (_gate)
+        {
+            awaited = NoteArrival(waiter);
+            Place(waiter, turns);
+        }
+
+        if (awaited is not null) { End(awaited); }
         Start(turns);
         return waiter.Result.Task;
-    }
-
-    // A script without keys competes with its own other calls.
-    private static ulong[] KeysOf(DraftJob job)
-    {
-        var keys = new HashSet<ulong>();
-        foreach (PartStep.Watched watched in job.Watched ?? []) { keys.Add(MurmurHash.Compute(watched.Key.Span)); }
-        foreach (Arguments words in job.Commands)
-        {
-            CommandSpec spec = CommandTable.Resolve(words)!;
-            List<(int Place, KeyPlaces Keys)> declared = CommandKeys.Of(spec, words);
-            foreach ((int place, _) in declared) { keys.Add(MurmurHash.Compute(words[place])); }
-            if (declared.Count == 0 && ScriptRoutes.Concerns(spec)) { keys.Add(MurmurHash.Compute(words[1])); }
-        }
-
-        return [.. keys];
     }
 
     private TaskCompletionSource<T> NewSource<T>() => new(
@@ -63,7 +59,7 @@ internal sealed class CrossSlotQueue(RedisKeyspace keyspace)
     // Adds a job to the last of the new turns, gives it a turn of its own, or lets it wait. Under the lock.
     private void Place(Waiter waiter, List<Turn> turns)
     {
-        int commands = waiter.Job.Draft.Commands.Count;
+        int commands = waiter.Jobs.Sum(static job => job.Draft.Commands.Count);
         Turn? turn = turns is [.., { IsShared: true } last] && waiter.Job.MayShare
             && last.Commands + commands <= keyspace.Budgets.SharedCommands ? last : null;
         bool isBlocked = waiter.Job.UsesAllShards
@@ -105,6 +101,7 @@ internal sealed class CrossSlotQueue(RedisKeyspace keyspace)
 
     private async Task RunTurnAsync(Turn turn)
     {
+        long began = keyspace.Scheduler.GetTimestamp();
         try
         {
             // Jobs that reach a limit together run in smaller groups.
@@ -125,18 +122,22 @@ internal sealed class CrossSlotQueue(RedisKeyspace keyspace)
         finally
         {
             // Not at once: turns that end without a wait would nest without a bound.
-            keyspace.Scheduler.Begin(() => End(turn));
+            TimeSpan taken = keyspace.Scheduler.GetElapsedTime(began);
+            if (!TryLinger(turn, turn.IsForwarded ? taken / 4 : taken)) { keyspace.Scheduler.Begin(() => End(turn)); }
         }
     }
 
     // Returns false if several jobs have reached a limit together. Nothing has happened then.
     private async Task<bool> TryRunAsync(List<Waiter> waiters, Turn turn)
     {
-        CrossSlotJob[] jobs = [.. waiters.Select(static waiter => waiter.Job)];
-        CommitResult result = await new CrossSlotRun(keyspace, jobs).RunAsync().ConfigureAwait(false);
+        CrossSlotJob[] jobs = [.. waiters.SelectMany(static waiter => waiter.Jobs)];
+        CommitResult? result = await keyspace.Forwarder.TryRunAsync(jobs).ConfigureAwait(false);
+        turn.IsForwarded = result is not null;
+        result ??= await new CrossSlotRun(keyspace, jobs).RunAsync().ConfigureAwait(false);
+        lock (_gate) { turn.IsAnswered = true; }
         if (result.Status == TransactionStatus.Done || result.IsAtLimit) { NoteProgress(turn); }
         Task settling = jobs[0].Settled;
-        bool isFinal = jobs.Length == 1 || !result.IsAtLimit;
+        bool isFinal = waiters.Count == 1 || !result.IsAtLimit;
         var settled = new List<TaskCompletionSource<bool>>();
         foreach (Waiter waiter in isFinal ? waiters : [])
         {
@@ -164,11 +165,52 @@ internal sealed class CrossSlotQueue(RedisKeyspace keyspace)
         }
     }
 
+    // The clients of a busy key send their next commands right after their replies. If the next turn began without
+    // them, they would form two groups that alternate, each with its own commit.
+    private bool TryLinger(Turn turn, TimeSpan time)
+    {
+        lock (_gate)
+        {
+            if (!turn.IsShared || (turn.Waiters.Count == 1 && !turn.HasFollowers) || _waiting.Count >= FullTurn
+                || turn.Returned >= turn.Waiters.Count || time == TimeSpan.Zero)
+            {
+                return false;
+            }
+
+            if (_lingersToSkip > 0)
+            {
+                _lingersToSkip--;
+                return false;
+            }
+
+            time = new(Math.Clamp(time.Ticks, TimeSpan.TicksPerMillisecond, MaxLinger.Ticks));
+            turn.Linger = keyspace.Scheduler.CreateTimer(_ => End(turn), null, time, Timeout.InfiniteTimeSpan);
+            return true;
+        }
+    }
+
+    // Returns the turn that has lingered for this job, if any. Under the lock.
+    private Turn? NoteArrival(Waiter waiter)
+    {
+        foreach (ulong key in waiter.Keys)
+        {
+            if (!_taken.TryGetValue(key, out Turn? turn)) { continue; }
+            turn.HasFollowers = true;
+            return turn.IsAnswered && ++turn.Returned == turn.Waiters.Count && turn.Linger is not null ? turn : null;
+        }
+
+        return null;
+    }
+
     private void End(Turn turn)
     {
         var turns = new List<Turn>();
         lock (_gate)
         {
+            if (turn.HasEnded) { return; }
+            turn.HasEnded = true;
+            turn.Linger?.Dispose();
+            if (turn is { Linger: not null, Returned: 0 }) { _lingersToSkip = SkippedLingers; }
             foreach (ulong key in turn.Waiters.SelectMany(static waiter => waiter.Keys))
             {
                 if (_taken.GetValueOrDefault(key) == turn) { _taken.Remove(key); }
@@ -184,8 +226,10 @@ internal sealed class CrossSlotQueue(RedisKeyspace keyspace)
         Start(turns);
     }
 
-    private sealed record Waiter(CrossSlotJob Job, ulong[] Keys, TaskCompletionSource<CommitResult> Result)
+    private sealed record Waiter(CrossSlotJob[] Jobs, ulong[] Keys, TaskCompletionSource<CommitResult> Result)
     {
+        public CrossSlotJob Job => Jobs[0];
+
         public long Since { get; set; }
     }
 
@@ -198,5 +242,18 @@ internal sealed class CrossSlotQueue(RedisKeyspace keyspace)
         public int Commands { get; set; }
 
         public bool UsesAllShards { get; set; }
+
+        public bool IsForwarded { get; set; }
+
+        public bool IsAnswered { get; set; }
+
+        public bool HasEnded { get; set; }
+
+        public bool HasFollowers { get; set; }
+
+        // The jobs that have come for its keys since it was answered.
+        public int Returned { get; set; }
+
+        public ITimer? Linger { get; set; }
     }
 }

@@ -39,9 +39,13 @@ internal sealed partial class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[
     private int _attempts;
     private bool _isExtended;
     private bool _isSlow;
+    private bool _needsCurrentViews =
+        Array.Exists(jobs, static job => job.UsesAllShards || job.Allowance > CrossSlotJob.FreeBytes);
     private DraftStatus _status;
 
     private ReservingTransaction Transaction => _transaction ??= keyspace.Driver.BeginReserving();
+
+    private IEnumerable<GuestTurn> Guests => jobs.Select(static job => job.Guest).OfType<GuestTurn>().Distinct();
 
     private long Allowance => jobs.Length > 1 ? SharedAllowance : jobs[0].Allowance;
 
@@ -57,6 +61,7 @@ internal sealed partial class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[
                     return new(TransactionStatus.Moved, objection.Length > 0 ? objection : CommandSlot.Elsewhere);
                 }
 
+                foreach (GuestTurn guest in Guests) { guest.IsAnnounced = false; }
                 _draft = null;
                 Discard(_copies.BeginAttempt());
                 CommitResult result = await AttemptAsync(sharded).ConfigureAwait(false);
@@ -67,6 +72,7 @@ internal sealed partial class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[
                     return result;
                 }
 
+                _needsCurrentViews = true;
                 await Transaction.ReleaseAsync().ConfigureAwait(false);
                 bool goesOn = result.Status == TransactionStatus.Moved
                     ? await keyspace.WaitForSplitAsync(sharded, moves++).ConfigureAwait(false)
@@ -124,6 +130,7 @@ internal sealed partial class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[
         bool isConflict = status != TransactionStatus.Unavailable && _draft is not null;
         if (isConflict && (++_conflicts > FreeReadConflicts || _mayWrite || _isSlow || _draft!.MustCommit))
         {
+            foreach (CrossSlotJob job in jobs) { keyspace.BusyKeys.Add(job.MayShare ? job.Keys : []); }
             bool isWhole = _conflicts > (_isSlow ? SlowConflictsBeforeWholeShards : ConflictsBeforeWholeShards);
             (_reservation ??= new()).Add(_draft!, isWhole, _mayWrite);
             _reservation.IsExclusive = _isSlow && _mayWrite;
@@ -204,7 +211,16 @@ internal sealed partial class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[
 
         HashSet<ShardId> dependent =
             [.. parts.Where(static part => part.NeedsReservation).Select(static part => part.Shard)];
-        TransactionOutcome outcome = await Transaction.CommitAsync(Plan(parts), dependent).ConfigureAwait(false);
+        (AttemptId id, ImmutableArray<PlannedPart> plan) = (keyspace.Driver.NextAttempt(), Plan(parts));
+        ShardId coordinator = TransactionAttempt.CoordinatorOf(plan).Shard;
+        Task<bool>[] notices = [.. Guests.Select(guest => guest.TryAnnounceAsync(id, coordinator))];
+        bool mayCommit = true;
+        foreach (Task<bool> notice in notices) { mayCommit &= await notice.ConfigureAwait(false); }
+
+        // As at a limit, the queue runs the other jobs without that guest.
+        if (!mayCommit) { return new(TransactionStatus.LacksMemory, Draft.TooLarge); }
+        TransactionOutcome outcome = await Transaction.CommitAsync(id, plan, dependent).ConfigureAwait(false);
+        if (outcome.Status == TransactionStatus.Done) { parts.ForEach(part => keyspace.RecentCommits.Add(part.Shard)); }
         return outcome.Status == TransactionStatus.Done && !draft.TryComplete(outcome.Results)
             ? new(TransactionStatus.Unknown)
             : ResultOf(outcome);
@@ -285,6 +301,8 @@ internal sealed partial class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[
     private async Task<CommitResult?> OpenAsync(ShardSource source)
     {
         ShardId shard = source.Group.Shard;
+        if (source.HasUncheckedReads) { keyspace.RecentCommits.NoteUncheckedRead(shard); }
+        bool mayBeStale = !_needsCurrentViews && !source.HasUncheckedReads && keyspace.RecentCommits.Has(shard);
         for (bool mayBeBlank = true; ; mayBeBlank = false)
         {
             SourceStatus status;
@@ -298,10 +316,13 @@ internal sealed partial class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[
             }
             else
             {
-                ReadResult? local = await keyspace.ShardClient.OpenUnlessAwayAsync(shard).ConfigureAwait(false);
+                IReadView? applied = mayBeStale && mayBeBlank ? keyspace.ShardClient.OpenNow(shard) : null;
+                ReadResult? local = applied is not null
+                    ? new ReadResult(RequestOutcome.Done, applied)
+                    : await keyspace.ShardClient.OpenUnlessAwayAsync(shard).ConfigureAwait(false);
                 if (local is not { } read) { return new(TransactionStatus.Unavailable); }
                 if (read.View is not { } view) { return Unread(read.Outcome); }
-                try { status = source.Open(view); }
+                try { status = source.Open(view, mayBeStale: applied is not null); }
                 catch (CorruptFileException damage)
                 {
                     keyspace.ReportDamage(damage, shard);

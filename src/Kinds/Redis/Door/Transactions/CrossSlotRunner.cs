@@ -19,6 +19,9 @@ internal sealed class CrossSlotRunner(RedisSession session)
     private readonly RedisKeyspace _keyspace = session.Keyspace;
     private Task _settled = Task.CompletedTask;
 
+    // Tracking and local reads need this member to have applied the session's writes.
+    private bool MayForward => session is { ReadsHere: false, Tracking.Mode: null };
+
     /// <summary>True if the session may use keys of several slots together.</summary>
     public static bool IsAllowed(RedisSession session) =>
         !session.IsCluster && session.Keyspace.Node.Level >= FeatureLevel.Transactions;
@@ -96,7 +99,11 @@ internal sealed class CrossSlotRunner(RedisSession session)
         for (long allowance = CrossSlotJob.FreeBytes; ;)
         {
             await memory.TakeAsync(allowance).ConfigureAwait(false);
-            var job = new CrossSlotJob(draft, allowance) { IsAbandoned = () => session.HasAbandoned(commands) };
+            var job = new CrossSlotJob(draft, allowance)
+            {
+                IsAbandoned = () => session.HasAbandoned(commands),
+                Sent = MayForward && draft.ScriptCalls is null ? commands : null,
+            };
             CommitResult result = await _keyspace.CrossSlotQueue.RunAsync(job).ConfigureAwait(false);
             _settled = job.Settled;
             if (result.Status == TransactionStatus.Done) { Report(draft); }

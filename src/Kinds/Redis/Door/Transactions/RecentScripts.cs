@@ -112,7 +112,8 @@ internal sealed class RecentScripts
             ? Encoding.Latin1.GetString(words[1])
             : null;
 
-    private void Add(ReadOnlySpan<byte> script)
+    /// <summary>Keeps a script.</summary>
+    public void Add(ReadOnlySpan<byte> script)
     {
         string hash = RedisPart.HashOfScript(script);
         lock (_gate)

@@ -247,7 +247,12 @@ public sealed class Draft : IChangeListener
     /// <summary>Returns the store that has a row. Rows that belong to no slot come from the first shard.</summary>
     internal IStoreReader StoreOf(ReadOnlySpan<byte> row)
     {
-        if (!row.StartsWith(StoreRows.Lower)) { return ShardOf(0).Source.Rows; }
+        if (!row.StartsWith(StoreRows.Lower))
+        {
+            _sources.Of(0).HasUncheckedReads = true; // A stale view then voids the run.
+            return ShardOf(0).Source.Rows;
+        }
+
         DraftShard shard = ShardOf(StoreRows.SlotIn(row));
         if (StoreRows.RowsIn(row) is not { } rows) { return shard.Source.Rows; }
         if (StateHead.IsDrafted(rows)) { return EmptyStore.Instance; }

@@ -20,12 +20,14 @@ public sealed class ReadCheck
     private readonly EffectPart _part;
     private readonly LogIndex _readAt;
     private readonly bool _needsSameEntry;
+    private readonly bool _mayBeStale;
     private readonly bool _hadLocks = true;
 
     internal ReadCheck(DraftShard shard)
         : this(shard.Part, shard.Source.ReadAt, shard.Part.NeedsReservation)
     {
         (Shard, IsAway, _hadLocks) = (shard.Source.Group.Shard, shard.Source.Remote is not null, shard.Head.HasLocks);
+        _mayBeStale = shard.Source.MayBeStale;
     }
 
     private ReadCheck(EffectPart part, LogIndex readAt, bool needsSameEntry) =>
@@ -37,8 +39,8 @@ public sealed class ReadCheck
     /// <summary>True if another member must check.</summary>
     public bool IsAway { get; }
 
-    /// <summary>True if the shard was read in one view without locks, which alone needs no confirmation.</summary>
-    internal bool IsOneView => !IsAway && !_hadLocks;
+    /// <summary>True if the shard was read in one linearizable view without locks, which needs no check.</summary>
+    internal bool IsOneView => !IsAway && !_hadLocks && !_mayBeStale;
 
     /// <summary>Decodes the <see cref="Question"/> of another member. Returns null if it is malformed.</summary>
     public static ReadCheck? Decode(ReadOnlyMemory<byte> question)

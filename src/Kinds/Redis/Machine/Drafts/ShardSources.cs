@@ -65,7 +65,7 @@ public sealed class ShardSources(Keyspace keyspace, Func<ShardId, bool> isAway, 
         foreach (Arguments words in job.Commands)
         {
             CommandSpec spec = CommandTable.Resolve(words)!;
-            if (spec.Name is "publish" or "evalsha" or "fcall") { Of(0); }
+            if (spec.Name is "publish" or "evalsha" or "fcall") { Of(0).HasUncheckedReads = true; }
             foreach ((int place, _) in CommandKeys.Of(spec, words))
             {
                 ShardSource source = Of(KeySlot.Of(words[place]));
@@ -90,6 +90,8 @@ public sealed class ShardSources(Keyspace keyspace, Func<ShardId, bool> isAway, 
     /// <summary>Waits for what is wanted. Returns false if the run cannot pause, and is now void.</summary>
     internal bool TryFetch()
     {
+        // A run cannot go on with another view of a shard.
+        if (_sources.GetValueOrDefault(0) is { MayBeStale: true, HasUncheckedReads: true }) { Pause = null; }
         if (Pause is null)
         {
             Misses++;
@@ -131,9 +133,15 @@ public sealed class ShardSource
     /// <summary>Its fetched rows; null if this member has a replica.</summary>
     public RemoteRows? Remote { get; }
 
+    /// <summary>True if a draft reads rows here that no stamp covers, such as scripts and subscribers.</summary>
+    public bool HasUncheckedReads { get; internal set; }
+
+    /// <summary>True if its view is not linearizable.</summary>
+    internal bool MayBeStale { get; private set; }
+
     internal bool IsOpen => (_head ?? Remote?.HeadRecord) is not null;
 
-    internal bool IsWanted => !IsOpen || Remote is { HasWishes: true };
+    internal bool IsWanted => !IsOpen || (MayBeStale && HasUncheckedReads) || Remote is { HasWishes: true };
 
     internal IStoreReader Rows => (IStoreReader?)Remote ?? _view!;
 
@@ -145,11 +153,11 @@ public sealed class ShardSource
     /// <summary>The shard in the current run; null if that has not used it yet.</summary>
     internal DraftShard? Drafted { get; set; }
 
-    /// <summary>Takes a linearizable view, and owns it from now on.</summary>
-    public SourceStatus Open(IReadView view)
+    /// <summary>Takes a view, and owns it from now on.</summary>
+    public SourceStatus Open(IReadView view, bool mayBeStale)
     {
         Close();
-        (_view, ReadAt) = (view, view.AppliedIndex);
+        (_view, ReadAt, MayBeStale) = (view, view.AppliedIndex, mayBeStale);
         SourceStatus status = ReadHead(view, Group.Slots.Last, out _, out ReadOnlySpan<byte> record);
         _head = status == SourceStatus.Done ? record.ToArray() : null;
         return status;

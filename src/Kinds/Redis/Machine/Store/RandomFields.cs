@@ -19,7 +19,10 @@ internal static class RandomFields
     {
         if (!map.HasRows || map.Count <= Expected) { return Repeating(map, random, 1)[0]; }
         const long Places = 1L << StoreRows.HashBits;
-        long width = (long)((UInt128)Places * Expected / (ulong)map.Count);
+
+        // A draft rounds the count up, so that its windows do not depend on the pops that its lookahead has skipped.
+        long count = map.Data.Draft is null ? map.Count : map.Count | ((1L << ((int)long.Log2(map.Count) - 2)) - 1);
+        long width = (long)((UInt128)Places * Expected / (ulong)count);
         for (int round = 0; round < MostRounds; round++)
         {
             long begin = random.Between(1 - width, Places - 1);
