@@ -15,12 +15,14 @@ public sealed class ScanScheduler
 
     private readonly SemaphoreSlim _turns = new(Math.Max(1, Environment.ProcessorCount / 2));
 
+    private ScanScheduler? Shared { get; init; }
+
     /// <summary>Runs a read of bounded length, such as a page of a listing, in one turn.</summary>
     public async ValueTask<T> RunOnceAsync<T>(Func<T> read, CancellationToken stop)
     {
         ArgumentNullException.ThrowIfNull(read);
         await _turns.WaitAsync(stop).ConfigureAwait(false);
-        try { return read(); }
+        try { return Shared is null ? read() : await Shared.RunOnceAsync(read, stop).ConfigureAwait(false); }
         finally { _turns.Release(); }
     }
 
@@ -31,18 +33,15 @@ public sealed class ScanScheduler
     public async ValueTask RunAsync(IReadView view, Func<IStoreReader, long, bool> step, CancellationToken stop)
     {
         ArgumentNullException.ThrowIfNull(step);
-        bool hasEnded = step(view, StepBytes);
-        while (!hasEnded)
-        {
-            await _turns.WaitAsync(stop).ConfigureAwait(false);
-            try
-            {
-                hasEnded = step(view, StepBytes);
-            }
-            finally
-            {
-                _turns.Release();
-            }
-        }
+        if (!step(view, StepBytes)) { await ContinueAsync(view, step, stop).ConfigureAwait(false); }
+    }
+
+    /// <summary>Returns a scheduler for one keyspace, of whose reads only a few at a time queue at this one.</summary>
+    internal ScanScheduler ForKeyspace() => new() { Shared = this };
+
+    private async ValueTask ContinueAsync(IReadView view, Func<IStoreReader, long, bool> step, CancellationToken stop)
+    {
+        Func<bool> next = () => step(view, StepBytes);
+        for (bool hasEnded = false; !hasEnded;) { hasEnded = await RunOnceAsync(next, stop).ConfigureAwait(false); }
     }
 }

@@ -1,3 +1,4 @@
+using Quorate.Node;
 using Quorate.Node.Files;
 using Quorate.StateMachines.Cluster;
 
@@ -43,7 +44,7 @@ internal sealed class ConnectionBudget
 
     /// <summary>Returns the connections that this process can afford. The node needs files and memory too.</summary>
     public static long OfProcess() => Math.Min(
-        OfFiles(OpenFiles.Count()), GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / HeapBytesPerConnection);
+        OfFiles(OpenFiles.Count()), ServerMemory.Available / HeapBytesPerConnection);
 
     /// <summary>Returns half of the file descriptors that are still free.</summary>
     /// <remarks>The JIT's runtime holds about 200 for assemblies, and aborts if it gets none for a thread.</remarks>

@@ -21,7 +21,7 @@ internal sealed partial class EtcdService
             return await Shared(async share =>
             {
                 var walk = new KvHistoryHash(view, request.Revision, share);
-                await _options.Memory.Turns.RunAsync(view, walk.Step, call.Stop).ConfigureAwait(false);
+                await _scans.RunAsync(view, walk.Step, call.Stop).ConfigureAwait(false);
                 (KvRefusal refusal, KvHash hash) = walk.Take();
                 return refusal != KvRefusal.None ? ErrorOf(refusal) : RpcResult.Of(new HashKVResponse
                 {

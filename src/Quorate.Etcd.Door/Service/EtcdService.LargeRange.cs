@@ -62,7 +62,7 @@ internal sealed partial class EtcdService
     {
         var rest = new RangeRest();
         var walk = new RangeWalk(view, query, share, PageBytes, rest);
-        await _options.Memory.Turns.RunAsync(view, walk.Step, call.Stop).ConfigureAwait(false);
+        await _scans.RunAsync(view, walk.Step, call.Stop).ConfigureAwait(false);
         RangeResult result = walk.Take();
         if (result.Refusal != KvRefusal.None) { return ErrorOf(result.Refusal); }
         ResponseHeader header = Served.Header(result.Revision);
@@ -90,7 +90,7 @@ internal sealed partial class EtcdService
     private ValueTask<RpcResult> ReadTxn(IReadView view, KvCommand.Txn txn, RpcCall call) => Shared(async share =>
     {
         var walk = new TxnWalk(txn, share);
-        await _options.Memory.Turns.RunAsync(view, walk.Step, call.Stop).ConfigureAwait(false);
+        await _scans.RunAsync(view, walk.Step, call.Stop).ConfigureAwait(false);
         KvReply reply = walk.Take();
         if (reply is KvReply.Refused refused) { return ErrorOf(refused.Refusal); }
         var response = (TxnResponse)EtcdMessages.ToMessage(reply, Served.Header(reply.Revision));
@@ -174,7 +174,7 @@ internal sealed partial class EtcdService
     {
         if (query.RangeEnd.IsEmpty) { return KvQueries.Page(view, query, PageBytes); }
         var walk = new RangeWalk(view, query, memory: null, PageBytes, beyond: null) { IsPage = true };
-        await _options.Memory.Turns.RunAsync(view, walk.Step, stop).ConfigureAwait(false);
+        await _scans.RunAsync(view, walk.Step, stop).ConfigureAwait(false);
         return walk.Take();
     }
 

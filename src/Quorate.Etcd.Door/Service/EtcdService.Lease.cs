@@ -157,7 +157,7 @@ internal sealed partial class EtcdService
     private ValueTask<RpcResult> AddKeys(LeaseTimeToLiveResponse response, IReadView view, RpcCall call) => Shared(async share =>
     {
         var walk = new LeaseKeyWalk(response.ID, share);
-        await _options.Memory.Turns.RunAsync(view, walk.Step, call.Stop).ConfigureAwait(false);
+        await _scans.RunAsync(view, walk.Step, call.Stop).ConfigureAwait(false);
         if (walk.IsRefused) { return RpcErrors.NoMemory(_options.Memory.Bytes); }
         response.Keys.AddRange(walk.Keys.Select(EtcdMessages.Wrap));
         return share.Used <= PageBytes ? RpcResult.Of(response) : InParts([response], response.CalculateSize(), share, call);
@@ -173,7 +173,7 @@ internal sealed partial class EtcdService
             return await Shared(async share =>
             {
                 var walk = new LeaseWalk(share);
-                await _options.Memory.Turns.RunAsync(view, walk.Step, call.Stop).ConfigureAwait(false);
+                await _scans.RunAsync(view, walk.Step, call.Stop).ConfigureAwait(false);
                 if (walk.IsRefused) { return RpcErrors.NoMemory(_options.Memory.Bytes); }
                 var response = new LeaseLeasesResponse { Header = Served.Header(KvQueries.CurrentRevision(view)) };
                 response.Leases.AddRange(walk.Take().Select(static id => new LeaseStatus { ID = id }));

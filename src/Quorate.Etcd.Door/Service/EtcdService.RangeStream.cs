@@ -70,7 +70,7 @@ internal sealed partial class EtcdService
     private async ValueTask<long> Rest(IReadView view, RangeQuery query, CancellationToken stop)
     {
         var walk = new RangeWalk(view, query with { Limit = 0, CountOnly = true }, memory: null, PageBytes, beyond: null);
-        await _options.Memory.Turns.RunAsync(view, walk.Step, stop).ConfigureAwait(false);
+        await _scans.RunAsync(view, walk.Step, stop).ConfigureAwait(false);
         return walk.Take().Count;
     }
 }

@@ -94,7 +94,7 @@ internal sealed partial class EtcdService
         {
             var cost = new CommandCost(KvQueries.CurrentRevision(view));
             cost.Add(operation);
-            await _options.Memory.Turns.RunAsync(view, cost.Step, call.Stop).ConfigureAwait(false);
+            await _scans.RunAsync(view, cost.Step, call.Stop).ConfigureAwait(false);
             return cost;
         }
     }

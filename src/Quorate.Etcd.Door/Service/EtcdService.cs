@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using Quorate.Core;
+using Quorate.Doors.Common;
 using Quorate.Node;
 using Quorate.Rpc;
 using Quorate.StateMachines.KeyValue;
@@ -18,6 +19,7 @@ internal sealed partial class EtcdService : IKeyService
     private readonly RpcServiceOptions _options;
     private readonly INodeClient _node;
     private readonly ShardId _shard;
+    private readonly ScanScheduler _scans;
     private readonly Func<IWakeSignal> _newSignal;
 
     /// <param name="shared">Serves what keyspaces of all kinds have.</param>
@@ -29,6 +31,7 @@ internal sealed partial class EtcdService : IKeyService
         _options = options;
         _node = options.Node;
         _shard = options.Shard;
+        _scans = options.Memory.Turns.ForKeyspace();
         _newSignal = newSignal;
         Served = shared.Served;
         Watches = new WatchHub(OpenLocal);

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Globalization;
 using Xunit;
 
@@ -8,7 +9,6 @@ namespace Quorate.Conformance.Tests.Redis;
 public sealed class RedisWorkerTests
 {
     private const int JobBytes = 50_000;
-    private const int HeapBytes = 384 << 20; // What the runtime takes of a container with 512 MiB.
 
     private static readonly int Workers =
         int.Parse(Environment.GetEnvironmentVariable("REDIS_WORKERS") ?? "10000", CultureInfo.InvariantCulture);
@@ -24,7 +24,11 @@ public sealed class RedisWorkerTests
         using var redis = new RedisCluster(count: 1, shards);
         ServerProcess server = redis.Cluster.Servers[0];
         server.Stop();
-        server.Launch = static start => LimitedServer.Limited(start, HeapBytes);
+        server.Launch = static start =>
+        {
+            start.Environment["DOTNET_GCTotalPhysicalMemory"] = "20000000"; // As in a container with 512 MiB.
+            return Process.Start(start)!;
+        };
         server.Start();
         server.WaitUntilReady();
 

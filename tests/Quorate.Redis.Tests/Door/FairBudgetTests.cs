@@ -67,6 +67,35 @@ public sealed class FairBudgetTests
         Assert.Equal(0, _memory.Taken);
     }
 
+    [Fact]
+    public async Task A_long_read_does_not_wait_for_all_those_of_another_keyspace()
+    {
+        (ScanScheduler busy, ScanScheduler other) = (_memory.Turns.ForKeyspace(), _memory.Turns.ForKeyspace());
+        (int places, int done) = (Math.Max(1, Environment.ProcessorCount / 2), 0);
+        CancellationToken stop = TestContext.Current.CancellationToken;
+        using var hasRead = new ManualResetEventSlim();
+        var reads = new List<Task>();
+        Assert.True(await HoldAsync(places));
+        await Task.WhenAll(reads);
+
+        // The reads queue while all turns are held. The later ones of the busy keyspace wait for that of the other.
+        Task<bool> HoldAsync(int left)
+        {
+            if (left > 0) { return _memory.Turns.RunOnceAsync(() => HoldAsync(left - 1), stop).AsTask().Unwrap(); }
+            reads.AddRange(Enumerable.Range(0, 3 * places).Select(_ => busy.RunOnceAsync(ReadBusy, stop).AsTask()));
+            return other.RunOnceAsync(ReadOther, stop).AsTask();
+        }
+
+        bool ReadBusy() => Interlocked.Increment(ref done) <= places || hasRead.Wait(Eventually.Deadline, stop);
+
+        bool ReadOther()
+        {
+            bool isEarly = Volatile.Read(ref done) < 2 * places;
+            hasRead.Set();
+            return isEarly;
+        }
+    }
+
     private MemoryClient ClientOf(string keyspace) =>
         new(_memory, _scheduler, "", () => _disconnected.Add(keyspace)) { Keyspace = keyspace };
 }

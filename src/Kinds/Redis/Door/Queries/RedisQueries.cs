@@ -23,8 +23,11 @@ internal static class RedisQueries
         source => KeyExport.Answer(body.Span, source.View, source.Read.Clock, keyspace.UnixMilliseconds));
 
     /// <inheritdoc cref="QueryCode.Rows"/>
-    public static BytesQuery Rows(ReadOnlyMemory<byte> body) =>
-        new ViewQuery(QueryCode.Rows, () => body, source => RowFetch.Answer(body.Span, source.View));
+    public static BytesQuery Rows(ReadOnlyMemory<byte> body, Func<int, bool>? admits = null) =>
+        new ViewQuery(QueryCode.Rows, () => body, source => RowFetch.Answer(body.Span, source.View))
+        {
+            AdmitsReply = admits,
+        };
 
     /// <inheritdoc cref="QueryCode.Confirm"/>
     public static BytesQuery Confirm(RedisKeyspace keyspace, ReadCheck check) => new ViewQuery(

@@ -308,9 +308,12 @@ internal sealed partial class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[
             SourceStatus status;
             if (source.Remote is { } remote)
             {
+                // An answer has at least one row, however large. Its buffer doubles as it arrives.
+                bool fits = true;
                 ReadOnlyMemory<byte> question = remote.Question(Allowance, keyspace.Budgets.FetchedBytes);
-                var answer = await keyspace.ShardClient.QueryAsync(shard, RedisQueries.Rows(question))
-                    .ConfigureAwait(false);
+                var query = RedisQueries.Rows(question, bytes => fits = bytes <= 2 * Allowance);
+                var answer = await keyspace.ShardClient.QueryAsync(shard, query).ConfigureAwait(false);
+                if (!fits) { return new(TransactionStatus.LacksMemory, Draft.TooLarge); }
                 if (!answer.IsDone) { return Unread(answer.Outcome); }
                 status = remote.Take(answer.Value.Span);
             }

@@ -117,7 +117,7 @@ internal sealed class BodyUpload(
         if (!memory.TryTake(blocks))
         {
             await CutAsync().ConfigureAwait(false);
-            await memory.TakeAsync(blocks).ConfigureAwait(false);
+            await memory.TakeAsync(blocks, writer.Index).ConfigureAwait(false);
         }
 
         _chunk.Spare = blocks;

@@ -20,6 +20,9 @@ internal sealed class ChunkWriter(ChunkServiceOptions options, ChunkClient clien
     private readonly VolumePicker _replicated = new(options, index, isCoded: false);
     private readonly VolumePicker _coded = new(options, index, isCoded: true);
 
+    /// <summary>The index of its keyspace.</summary>
+    public ShardId Index => index;
+
     /// <summary>Throws if the keyspace has reached its quota.</summary>
     public void CheckQuota()
     {

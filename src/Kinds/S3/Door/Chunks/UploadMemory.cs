@@ -1,4 +1,5 @@
 using System.Buffers;
+using Quorate.Core;
 using Quorate.Doors.Common;
 using Quorate.S3.Machine.Chunks;
 
@@ -10,7 +11,7 @@ internal sealed class UploadMemory(RequestMemory memory, DoorScheduler scheduler
     private const int MaxPooledBlocks = 1024;
 
     private readonly Lock _gate = new();
-    private readonly Queue<(int Blocks, Signal Granted)> _waiters = new();
+    private readonly OrderedDictionary<ShardId, Queue<(int Blocks, Signal Granted)>> _waiters = [];
     private readonly int _limit = LimitOf(memory);
     private volatile int _taken;
 
@@ -28,13 +29,16 @@ internal sealed class UploadMemory(RequestMemory memory, DoorScheduler scheduler
     }
 
     /// <summary>Waits for blocks. The caller must hold none that depend on this wait for their release.</summary>
-    public Task TakeAsync(int blocks)
+    /// <param name="blocks">How many.</param>
+    /// <param name="keyspace">The index of the upload's keyspace. Keyspaces and repairs take turns.</param>
+    public Task TakeAsync(int blocks, ShardId keyspace = default)
     {
         lock (_gate)
         {
             if (TryTake(blocks)) { return Task.CompletedTask; }
             var granted = new Signal(scheduler);
-            _waiters.Enqueue((blocks, granted));
+            _waiters.TryAdd(keyspace, []);
+            _waiters[keyspace].Enqueue((blocks, granted));
             return granted.Task;
         }
     }
@@ -45,7 +49,12 @@ internal sealed class UploadMemory(RequestMemory memory, DoorScheduler scheduler
         lock (_gate)
         {
             Count(blocks);
-            while (_waiters.Count > 0 && TryCount(_waiters.Peek().Blocks)) { _waiters.Dequeue().Granted.Tell(); }
+            while (_waiters.Count > 0 && _waiters.GetAt(0) is var (keyspace, queue) && TryCount(queue.Peek().Blocks))
+            {
+                queue.Dequeue().Granted.Tell();
+                _waiters.RemoveAt(0);
+                if (queue.Count > 0) { _waiters.Add(keyspace, queue); }
+            }
         }
     }
 
