@@ -8,6 +8,8 @@ namespace Quorate.Doors.Host;
 internal sealed class ConnectionBudget
 {
     private const int HeapBytesPerConnection = 32 * 1024;
+    private const int UsualConnections = 12 * 1024; // One keyspace then gets Redis' default of 10,000.
+    private const int SpareFiles = 2048;
     private const int PoolFactor = 16; // A keyspace may hold this many times what is free in the pool.
 
     private readonly Lock _gate = new();
@@ -46,10 +48,15 @@ internal sealed class ConnectionBudget
     public static long OfProcess() => Math.Min(
         OfFiles(OpenFiles.Count()), ServerMemory.Available / HeapBytesPerConnection);
 
-    /// <summary>Returns half of the file descriptors that are still free.</summary>
+    /// <summary>Returns half of the file descriptors that are still free, or more if the node can spare them.</summary>
     /// <remarks>The JIT's runtime holds about 200 for assemblies, and aborts if it gets none for a thread.</remarks>
-    public static long OfFiles((long Open, long Most) files) =>
-        files.Most > 0 ? Math.Max(files.Most / 16, (files.Most - Math.Max(0, files.Open)) / 2) : long.MaxValue;
+    public static long OfFiles((long Open, long Most) files)
+    {
+        if (files.Most <= 0) { return long.MaxValue; }
+        long free = files.Most - Math.Max(0, files.Open);
+        long unneeded = free - (files.Most / 4) - SpareFiles; // Tables may use a quarter.
+        return Math.Max(Math.Max(files.Most / 16, free / 2), Math.Min(unneeded, UsualConnections));
+    }
 
     /// <summary>Counts a new connection.</summary>
     /// <param name="port">Its port.</param>

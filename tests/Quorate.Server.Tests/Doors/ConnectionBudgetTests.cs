@@ -16,6 +16,8 @@ public sealed class ConnectionBudgetTests
     [InlineData(212, 512, 150)]
     [InlineData(500, 512, 32)]
     [InlineData(-1, 512, 256)]
+    [InlineData(200, 20_000, 12_288)]
+    [InlineData(200, 100_000, 49_900)]
     [InlineData(-1, -1, long.MaxValue)]
     public void Files_that_are_open_already_are_not_given_to_clients(long open, long limit, long connections) =>
         Assert.Equal(connections, ConnectionBudget.OfFiles((open, limit)));

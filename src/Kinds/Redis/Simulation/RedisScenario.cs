@@ -95,7 +95,7 @@ internal static class RedisScenario
         RedisWorkload lists = Create(Transactions, random) with { Keys = 2 + random.Below(5) };
         SimFault[] faults = [.. aimed.Where(_ => random.Chance(1, 2))];
         RedisWorkload[] added = isUpgrading ? [lists] : [Mixed(random), Companion(lists, random)];
-        if (!isUpgrading && random.Chance(1, 3)) { added[1] = new RedisRenameWorkload { Clients = 3 }; }
+        if (seed % 8 == 1) { added[1] = new RedisRenameWorkload { Clients = 3 }; }
         if (seed % 4 == 0) { added = [new RedisOrderWorkload { Clients = 4 + random.Below(4), ThinkMillis = 100 }]; }
         return plan with
         {
