@@ -37,7 +37,8 @@ declare -A soak=(
   [installs]='InstallTests'
   [bench-scripts]='BenchScriptTests'
 )
-parts=$(printf '%s\n' "${!soak[@]}" seeds redis8 portable wine cross-publish | sort | xargs) # .ci/soak has these five.
+# .ci/soak defines the six further parts.
+parts=$(printf '%s\n' "${!soak[@]}" seeds redis8 rabbitmq portable wine cross-publish | sort | xargs)
 
 results="$(mktemp -d)"
 chmod 755 "$results" # One test starts the binary as another user.
