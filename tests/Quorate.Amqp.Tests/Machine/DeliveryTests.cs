@@ -42,6 +42,41 @@ public sealed class DeliveryTests
         Assert.InRange(queues.Store.SteppedOver, 1, 10 * Rounds);
     }
 
+    [Theory]
+    [InlineData(FeatureLevel.FifthRelease - 1, "low high")]
+    [InlineData(FeatureLevel.FifthRelease, "high low")]
+    public void A_maximum_priority_of_zero_gives_two_levels(int level, string expected)
+    {
+        var queues = new TestQueues { Level = level };
+        queues.Declare("q", ("x-max-priority", 0));
+        queues.Send("q", "low");
+        queues.Run(batch => Publish(batch, "", "q", "high", priority: 3));
+        Assert.Equal(expected, queues.Ready("q"));
+    }
+
+    [Theory]
+    [InlineData(FeatureLevel.FifthRelease - 1, "")]
+    [InlineData(FeatureLevel.FifthRelease, "queue 'q' in vhost '/' in exclusive use")]
+    public void An_exclusive_consumer_cannot_lock_out_standby_consumers(int level, string error)
+    {
+        var queues = new TestQueues { Level = level };
+        queues.Declare("q", ("x-single-active-consumer", true));
+        Assert.Equal(error, queues.Connect().Run(batch => batch.Consume(1, "tag", "q", isExclusive: true)).Text);
+    }
+
+    [Theory]
+    [InlineData(FeatureLevel.FifthRelease - 1, "in use")]
+    [InlineData(FeatureLevel.FifthRelease, "not empty")]
+    public void A_conditional_delete_reports_messages_before_consumers(int level, string objection)
+    {
+        var queues = new TestQueues { Level = level };
+        queues.Declare("q");
+        queues.Send("q", "1", "2");
+        queues.Connect().Consume("q", prefetch: 1);
+        OpResult result = queues.Run(batch => batch.DeleteQueue("q", ifUnused: true, ifEmpty: true));
+        Assert.Equal($"queue 'q' in vhost '/' {objection}", result.Text);
+    }
+
     [Fact]
     public void A_full_queue_opens_one_cursor_for_many_dropped_messages()
     {

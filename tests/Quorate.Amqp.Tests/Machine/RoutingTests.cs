@@ -92,6 +92,16 @@ public sealed class RoutingTests
     }
 
     [Fact]
+    public void Only_an_existing_binding_of_an_exclusive_queue_is_locked()
+    {
+        (TestClient owner, TestClient other) = (_queues.Connect(), _queues.Connect());
+        owner.Run(batch => batch.DeclareQueue("q", Traits.Exclusive));
+        owner.Run(batch => batch.Bind("amq.direct", "q", "k"));
+        Assert.Equal(default, other.Run(batch => batch.Unbind("amq.direct", "q", "other")));
+        Assert.Equal(ReplyCode.ResourceLocked, other.Run(batch => batch.Unbind("amq.direct", "q", "k")).Code);
+    }
+
+    [Fact]
     public void A_queue_gets_a_message_once_through_a_cycle_of_exchanges()
     {
         Bind("amq.fanout", "q", "");

@@ -156,6 +156,11 @@ public static class ExchangeOperations
             ?? (source is null ? Refusals.NoExchange(state, wanted.Source)
                 : !isToExchange ? Guards.FindQueue(state, name, need, out _)
                 : state.Host.Exchanges.ContainsKey(name) ? null : Refusals.NoExchange(state, name));
+        if (!adds && current is null && refusal?.Code == ReplyCode.ResourceLocked && state.IsFifthRelease)
+        {
+            return default;
+        }
+
         if (refusal is { } failure) { return !adds && failure.Code == ReplyCode.NotFound ? default : failure; }
         if (!adds && current is not null) { state.Topology.RemoveBindings([current]); }
         if (!adds || repeats) { return default; }

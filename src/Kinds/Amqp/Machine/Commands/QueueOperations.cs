@@ -109,8 +109,9 @@ public static class QueueOperations
         }
 
         long ready = queue.Counts.Ready;
-        string? objection = ifUnused && queue.Consumers.Count > 0 ? "in use"
-            : ifEmpty && ready > 0 ? "not empty"
+        bool isUsed = ifUnused && queue.Consumers.Count > 0;
+        string? objection = ifEmpty && ready > 0 && (state.IsFifthRelease || !isUsed) ? "not empty"
+            : isUsed ? "in use"
             : null;
         if (objection is not null)
         {

@@ -162,11 +162,14 @@ public static class SessionOperations
         }
 
         if (QueueTypeRules.CheckConsumer(state, queue, arguments) is { } unsupported) { return unsupported; }
+        if (isExclusive && queue.Settings is { IsTyped: true, IsQuorum: false, HasSingleConsumer: true })
+        {
+            return InUse();
+        }
+
         if (queue.Consumers is [Consumer first, ..] && (isExclusive || first.IsExclusive))
         {
-            return Refusals.Contest(
-                state, first.Connection,
-                new(ReplyCode.AccessRefused, $"{Refusals.Queue(state, name)} in exclusive use"));
+            return Refusals.Contest(state, first.Connection, InUse());
         }
 
         if (Guards.CheckMemory(state, Consumer.Weight, QueueLimits.ConsumerReserve) is { } full) { return full; }
@@ -187,6 +190,8 @@ public static class SessionOperations
             Timeout = Math.Clamp(arguments["x-consumer-timeout"]?.Number ?? 0, 0, QueueLimits.Duration),
         });
         return default;
+
+        OpResult InUse() => new(ReplyCode.AccessRefused, $"{Refusals.Queue(state, name)} in exclusive use");
     }
 
     internal static OpResult Cancel(QueueState state, ref ByteReader from)

@@ -36,7 +36,7 @@ public sealed class QueueSettings
         MaxBytes = Least("x-max-length-bytes") ?? long.MaxValue;
         DeliveryLimit = Least("x-delivery-limit");
         ConsumerTimeout = Least("x-consumer-timeout") ?? 0;
-        MaxPriority = (int)(Least("x-max-priority") ?? 0);
+        MaxPriority = Least("x-max-priority") is { } highest ? (int)Math.Max(highest, isTyped ? 1 : 0) : 0;
         DeadLetterExchange = Either("x-dead-letter-exchange")?.Text;
         DeadLetterKey = Either("x-dead-letter-routing-key")?.Text;
         Overflow = Either("x-overflow")?.Text ?? "drop-head";
@@ -74,7 +74,7 @@ public sealed class QueueSettings
     public long EffectiveConsumerTimeout =>
         IsQuorum && ConsumerTimeout == 0 ? DefaultTimeouts.Milliseconds : ConsumerTimeout;
 
-    /// <summary>The highest priority.</summary>
+    /// <summary>The highest priority. As in RabbitMQ, an argument of 0 means 1.</summary>
     public int MaxPriority { get; }
 
     /// <summary>The exchange for dead letters, or null.</summary>
