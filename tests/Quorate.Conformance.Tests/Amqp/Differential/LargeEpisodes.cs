@@ -12,6 +12,18 @@ internal sealed class LargeEpisodes(Comparison both, Choices choose, string pref
 
     private int Many => 9100 + Choose.Below(500);
 
+    /// <summary>Leaves a worker with many unacknowledged messages.</summary>
+    public void BeforeKill()
+    {
+        (string queue, int held) = (Queue("q"), Many);
+        Fill(queue, held + 100);
+        Both.Run(Worker, 1, Qos(held), Consume(queue, "c"));
+        Both.Run(Worker, 1, Ack((ulong)(1 + Choose.Below(50))));
+    }
+
+    /// <summary>Consumes at once, while Quorate still returns those messages.</summary>
+    public void AfterKill() => Empty($"{Prefix}.q");
+
     private void Handover()
     {
         foreach ((int index, int held) in new[] { Many, 1 + Choose.Below(300) }.Index())

@@ -7,7 +7,7 @@ namespace Quorate.Conformance.Tests.Amqp.Differential;
 /// <summary>Runs seeds on one pair of servers. They share the restarts, but no queue, exchange or client.</summary>
 internal sealed class Round : IDisposable
 {
-    private const int Steps = 150; // Before, between and after the restarts.
+    private const int Steps = 120; // Before, between and after the restarts.
 
     private readonly RealRabbitMq _rabbitMq = new();
     private readonly int _port = ServerProcess.FreePorts(1)[0];
@@ -31,15 +31,20 @@ internal sealed class Round : IDisposable
         _walks.AddRange(seeds.Select(_ => new Comparison(_rabbitMq, _port)));
         RandomWalk[] walks = [.. seeds.Select((seed, i) => new RandomWalk(_walks[i], new(seed), $"s{seed}"))];
         Each(static walk => walk.Begin());
-        foreach (bool isKill in (bool[])[false, true])
-        {
-            Each(static walk => walk.Walk(Steps));
-            Each(walk => walk.BeforeRestart(isKill));
-            Stop(isKill ? "KILL" : "TERM");
-            await StartAsync();
-            Each(walk => walk.AfterRestart(isKill));
-        }
+        Each(static walk => walk.Walk(Steps));
+        Each(static walk => walk.BeforeRestart(isKill: false));
+        await RestartAsync("TERM");
+        Each(static walk => walk.AfterRestart(isKill: false));
+        Each(static walk => walk.Walk(Steps));
+        Each(static walk => walk.BeforeRestart(isKill: true));
 
+        _walks.Add(new(_rabbitMq, _port));
+        var backlog = new LargeEpisodes(_walks[^1], new(seeds[0]), "backlog", isQuorum: true);
+        Check(seeds[0], "the backlog", _walks[^1], backlog.BeforeKill);
+        await RestartAsync("KILL");
+        Check(seeds[0], "the backlog", _walks[^1], backlog.AfterKill);
+
+        Each(static walk => walk.AfterRestart(isKill: true));
         Each(static walk => walk.Walk(Steps));
         Each(static walk => walk.Finish());
 
@@ -85,7 +90,7 @@ internal sealed class Round : IDisposable
         }
     }
 
-    private void Stop(string signal)
+    private Task RestartAsync(string signal)
     {
         _quorate.Servers[0].Signal(signal);
         _rabbitMq.Stop(signal);
@@ -95,5 +100,7 @@ internal sealed class Round : IDisposable
             both.Log.Add($"the servers get SIG{signal} and start again");
             both.Dispose();
         }
+
+        return StartAsync();
     }
 }

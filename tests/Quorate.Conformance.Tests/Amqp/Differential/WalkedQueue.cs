@@ -23,6 +23,10 @@ internal sealed class WalkedQueue(Comparison both, Choices choose, string name, 
 
     private bool HasSingleConsumer => _arguments.GetValueOrDefault("x-single-active-consumer") is true;
 
+    // True if a returned message can become a dead letter, which would race with the end of the queue or the server.
+    private bool MayDie => _arguments.Keys.Any(
+        static key => key is "x-delivery-limit" or "x-max-length" or "x-max-length-bytes" or "x-message-ttl");
+
     public void Begin()
     {
         both.Run(
@@ -73,12 +77,12 @@ internal sealed class WalkedQueue(Comparison both, Choices choose, string name, 
         }
     }
 
-    /// <summary>Acknowledges the client's messages if the end of its channel would show a known difference.</summary>
+    /// <summary>Acknowledges the client's messages if the end of its channel would not be comparable.</summary>
     public void BeforeReturn(int client)
     {
         OpenChannel state = both.Channel(client, channel);
         bool mayBeReordered = IsQuorum && state.MayHoldRedelivered && state.Held.Count + both.Ready(name) > 1;
-        if (mayBeReordered || MayDropOnReturn(state.Held.Count)) { Leave(client); }
+        if (mayBeReordered || MayDropOnReturn(state.Held.Count) || (_flags.IsExclusive && MayDie)) { Leave(client); }
     }
 
     public void BeforeRestart(bool isKill)
@@ -86,9 +90,7 @@ internal sealed class WalkedQueue(Comparison both, Choices choose, string name, 
         // Connections end in any order, so only one client keeps its messages.
         int stays = choose.Below(Clients);
         foreach (int client in Enumerable.Range(0, Clients).Where(client => client != stays)) { Leave(client); }
-        bool mayDie = _arguments.Keys.Any(
-            static key => key is "x-delivery-limit" or "x-max-length" or "x-max-length-bytes" or "x-message-ttl");
-        if (mayDie || both.Channel(stays, channel).IsAutoAck || (_flags.IsAutoDelete && !isKill)) { Leave(stays); }
+        if (MayDie || both.Channel(stays, channel).IsAutoAck || (_flags.IsAutoDelete && !isKill)) { Leave(stays); }
         BeforeReturn(stays);
         if (!_flags.IsDurable && !_flags.IsExclusive) { both.Run(0, 1, Delete(name)); }
         both.Run(Reader, channel, CloseChannel);
@@ -155,6 +157,9 @@ internal sealed class WalkedQueue(Comparison both, Choices choose, string name, 
     {
         (ulong tag, bool isMultiple) = choose.OneIn(6) ? (0, true) : (choose.Of(held), choose.OneIn(2));
         bool requeues = !choose.OneIn(3) && !MayDropOnReturn(held.Count);
+
+        // RabbitMQ sorts the dead letters of one request by their priority.
+        if (!requeues && _arguments.ContainsKey("x-max-priority")) { (tag, isMultiple) = (choose.Of(held), false); }
         Request settlement = choose.Below(4) switch
         {
             0 => Ack(tag, isMultiple),
