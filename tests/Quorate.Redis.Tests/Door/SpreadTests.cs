@@ -204,7 +204,7 @@ public sealed class SpreadTests
         Assert.Equal("*2 $1 1 $1 2", await owner.Do("MGET a b"));
     }
 
-    // Goal: a group without a leader refuses what is its own, and holds up nobody else; a command with an unknown outcome gets no reply.
+    // Goal: a shard without a leader refuses only its own commands. One with an unknown outcome gets no reply.
     [Fact]
     public async Task A_group_that_fails_fails_alone()
     {

@@ -2,7 +2,7 @@ using Quorate.Redis.Machine;
 
 namespace Quorate.Redis.Door;
 
-/// <summary>Puts this member's numbers of subscribers into a batch's replies, as a node of Redis Cluster does.</summary>
+/// <summary>Puts this member's subscriber counts into a batch's replies, as a node of Redis Cluster does.</summary>
 internal sealed class LocalReceivers
 {
     private readonly Queue<(int Place, long Count)> _counts = new();

@@ -33,6 +33,7 @@ internal static class SmallBudgets
             UndoCopiedBytes = Draw(usual.UndoCopiedBytes, 0, 300),
             PieceBytes = Draw(usual.PieceBytes, 1, 60),
             DroppedPending = Draw(usual.DroppedPending, 1, 3),
+            RelayedBytes = Draw(usual.RelayedBytes, 60, 200),
         };
 
         int Draw(int full, int least, int most) => random.Chance(1, 3) ? least + random.Below(most - least + 1) : full;

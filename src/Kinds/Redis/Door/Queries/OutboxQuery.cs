@@ -35,7 +35,12 @@ internal sealed class OutboxQuery(RedisKeyspace keyspace, (ulong Epoch, ulong Nu
         var head = OutboxHead.Read(source.View);
         ulong last = Math.Max(head.Trimmed, cursor.Epoch == head.Epoch ? cursor.Number : 0);
         var command = new ByteWriter();
-        if (last < head.Last) { last = OutboxFormat.WriteDelivery(command, source.View, source.Shard, head, last); }
+        if (last < head.Last)
+        {
+            int maxBytes = keyspace.Budgets.RelayedBytes;
+            last = OutboxFormat.WriteDelivery(command, source.View, source.Shard, head, last, maxBytes);
+        }
+
         SlotRange slots = StructureReader.SlotsOf(source.View) ?? keyspace.Sharded?.SlotsOf(source.Shard) ?? default;
         return Done(new(head, last, command.WrittenMemory, slots.Last - slots.First + 1));
     }

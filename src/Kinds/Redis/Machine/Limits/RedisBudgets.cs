@@ -29,6 +29,9 @@ public sealed record RedisBudgets
     /// <summary>The bytes of rows that a draft fetches from another member at once.</summary>
     public int FetchedBytes { get; init; } = RowFetch.MaxAnswerBytes;
 
+    /// <summary>The bytes of messages that one command brings to the first shard.</summary>
+    public int RelayedBytes { get; init; } = 256 * 1024;
+
     /// <summary>The keys that a draft lists. With more, it depends on their shards as a whole.</summary>
     public int ListedKeys { get; init; } = 50_000;
 

@@ -11,8 +11,6 @@ public static class OutboxFormat
     internal const byte Trim = 2;
     internal const byte Configure = 3;
 
-    private const int FullCommandBytes = 256 * 1024;
-
     /// <summary>Returns the command that deletes the messages up to the last one of a head.</summary>
     public static byte[] TrimCommand(OutboxHead head) => [Format, Trim, .. head.Encode()];
 
@@ -22,7 +20,8 @@ public static class OutboxFormat
 
     /// <summary>Writes the command that brings a shard's next messages to the first shard.</summary>
     /// <returns>The number of its last message.</returns>
-    public static ulong WriteDelivery(ByteWriter to, IStoreReader store, ShardId shard, OutboxHead head, ulong after)
+    public static ulong WriteDelivery(
+        ByteWriter to, IStoreReader store, ShardId shard, OutboxHead head, ulong after, int maxBytes)
     {
         to.Raw([Format, Deliver]);
         to.VarUInt(shard.Value);
@@ -31,7 +30,7 @@ public static class OutboxFormat
         for (int header = to.Length; after < head.Last; after++)
         {
             store.TryGet(MessageRow(after + 1), out ReadOnlySpan<byte> message);
-            if (to.Length > header && to.Length + message.Length > FullCommandBytes) { break; }
+            if (to.Length > header && to.Length + message.Length > maxBytes) { break; }
             to.Bytes(message);
         }
 

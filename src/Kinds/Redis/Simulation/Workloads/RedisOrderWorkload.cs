@@ -8,8 +8,8 @@ using Quorate.Simulation;
 namespace Quorate.Redis.Simulation;
 
 /// <summary>
-/// Pipelines that create keys in all shards, and read, list, scan and count the newest ones. <see cref="OneRedisModel"/>
-/// judges their order.
+/// Pipelines that create keys in all shards, and read, list, scan and count the newest ones.
+/// <see cref="OneRedisModel"/> judges their order.
 /// </summary>
 public sealed record RedisOrderWorkload() : RedisWorkload("set")
 {
@@ -48,13 +48,43 @@ public sealed record RedisOrderWorkload() : RedisWorkload("set")
     private protected override void Ask(Session session)
     {
         Prng random = session.Random;
-        if (random.Chance(1, 40))
+        var partner = (Session)(session.State ??= new Session(this, session.Cluster, end: 0, random.Split(2)));
+        switch (random.Below(40))
         {
-            Flush(session);
-            return;
-        }
+            case 0:
+                Flush(session);
+                break;
+            case < 10:
+                Race(session, partner);
+                break;
+            case < 20:
+                OrderedCall write = SetTwo();
+                OrderedCall scan = Scan(write.Writes[random.Below(2)]);
 
-        OrderedCall[] calls = [.. Enumerable.Range(0, 1 + random.Below(7)).Select(_ => NewCall(random))];
+                // The model takes a reply and a request of the same microsecond to be concurrent.
+                Send(session, [write], () => session.Cluster.After(1, () => Send(partner, [scan], session.Idle)));
+                break;
+            default:
+                Send(session, [.. Enumerable.Range(0, 1 + random.Below(7)).Select(_ => NewCall(random))], session.Idle);
+                break;
+        }
+    }
+
+    // Each client creates a key and looks for the other's. At least one must find it.
+    private void Race(Session one, Session other)
+    {
+        (OrderedCall first, OrderedCall second, int left) = (Set(), Set(), 2);
+        Send(one, [first, Get(second.Writes[0])], End);
+        Send(other, [second, Get(first.Writes[0])], End);
+
+        void End()
+        {
+            if (--left == 0) { one.Idle(); }
+        }
+    }
+
+    private void Send(Session session, OrderedCall[] calls, Action done)
+    {
         var adds = new Queue<HistoryOperation>();
         foreach ((int i, OrderedCall call) in calls.Index())
         {
@@ -82,7 +112,7 @@ public sealed record RedisOrderWorkload() : RedisWorkload("set")
                 call.Parse?.Invoke(call, reply);
             }
 
-            session.Idle();
+            done();
         }
     }
 
@@ -108,24 +138,31 @@ public sealed record RedisOrderWorkload() : RedisWorkload("set")
             },
         };
 
+    private static OrderedCall Get(int key) =>
+        new(["GET", NameOf(key)]) { Parse = (call, reply) => call.Reads.Add((key, reply is not null)) };
+
+    private OrderedCall Set() => new(["SET", NameOf(_keys), "1"]) { Writes = [_keys++] };
+
+    private OrderedCall SetTwo() =>
+        new(["MSET", NameOf(_keys), "1", NameOf(_keys + 1), "1"]) { Writes = [_keys++, _keys++] };
+
     private OrderedCall NewCall(Prng random)
     {
         // A read may also name a key that a later call creates.
         int read = Math.Max(0, _keys + 2 - random.Below(RecentKeys));
-        string[] get = ["GET", NameOf(read)];
         (string one, string other) = (NameOf(_keys), NameOf(_keys + 1));
         return random.Below(40) switch
         {
-            < 13 => new(["SET", one, "1"]) { Writes = [_keys++] },
-            < 16 => new(["MSET", one, "1", other, "1"]) { Writes = [_keys++, _keys++] },
+            < 13 => Set(),
+            < 16 => SetTwo(),
             < 17 => new(["EVAL", "return redis.call('incr', ARGV[1])", "1", other, one]) { Writes = [_keys++] },
             < 19 => new(["MULTI"], ["INCR", one], ["EXEC"]) { Writes = [_keys++] },
-            < 21 => new(["MULTI"], get, ["INCR", one], ["EXEC"])
+            < 21 => new(["MULTI"], ["GET", NameOf(read)], ["INCR", one], ["EXEC"])
             {
                 Writes = [_keys++],
                 Parse = (call, reply) => call.Reads.Add((read, reply is object?[] and [not null, _])),
             },
-            < 32 => new(get) { Parse = (call, reply) => call.Reads.Add((read, reply is not null)) },
+            < 32 => Get(read),
             < 38 => Scan(read),
             < 39 => new(["DBSIZE"]) { Parse = static (call, reply) => call.Count = (long)reply! },
             _ => new(["KEYS", PatternOf(read)]) { Parse = (call, reply) => call.Reads.AddRange(FamilyIn(read, reply)) },

@@ -132,7 +132,11 @@ public abstract record RedisWorkload : SimWorkload
         foreach (ShardId shard in cluster.LeaderOf(Shard)?.Core?.Keyspaces.Find(Shard)?.Shards ?? [Shard])
         {
             if (cluster.LeaderOf(shard)?.Core?.OpenLocalView(shard) is not { } view) { return -1; }
-            using (view) { count += new StructureReader(view, clock: 0, unixTime: 0, seed: 0).CountOf(0).Expiring; }
+            using (view)
+            {
+                var reader = new StructureReader(view, clock: 0, unixTime: 0, seed: 0);
+                count += reader.CountOf(0).Expiring + (reader.IsFlushing ? 1 : 0); // Timers remove both.
+            }
         }
 
         return count;
