@@ -416,9 +416,14 @@ public sealed partial class SimCluster : IDisposable
     /// <summary>Ends the threads that the doors have left behind, when the run is over.</summary>
     internal List<Action> Cleanups { get; } = [];
 
+    /// <summary>True on the thread of a long command, which runs only while the simulator waits for it.</summary>
+    [field: ThreadStatic]
+    internal static bool IsOnFiber { get; set; }
+
     /// <summary>Fails the run if it has reached another thread: then it is no function of its seed any more.</summary>
     internal void DemandThread()
     {
+        if (IsOnFiber) { return; }
         if (Environment.CurrentManagedThreadId != _thread) { _strayed ??= Environment.StackTrace.ReplaceLineEndings(""); }
         if (_strayed is { } trace) { Demand(false, SimCheck.Invariants, $"code of a simulated node runs on another thread: {trace}"); }
     }

@@ -139,7 +139,11 @@ internal sealed class SimLoop(SimCluster cluster, SimNode node, int index, Prng?
     public void Run(NodeJob job) => node.Run(job);
 
     /// <inheritdoc/>
-    public IFiber NewFiber(Action work) => new Node.ThreadFiber(work);
+    public IFiber NewFiber(Action work) => new Node.ThreadFiber(() =>
+    {
+        SimCluster.IsOnFiber = true;
+        work();
+    });
 
     /// <inheritdoc/>
     public bool ClaimLargeMemory() => (node.LargeCommandLoop ??= this) == this;
