@@ -12,6 +12,7 @@ namespace Quorate.Redis.Door;
 internal sealed class JobMemory(RedisSession session)
 {
     private const int Copies = 4; // In the draft, in its parts, in their commands, and in the log.
+    private const int FurtherCopies = 6; // Many small commits overlap while the shards decode, store and apply them.
     private const int FirstBytes = 64 * 1024; // For a small draft and the objects of its transaction.
 
     private readonly MemoryShare _share = session.Output.Client.Replies;
@@ -26,7 +27,7 @@ internal sealed class JobMemory(RedisSession session)
     public ValueTask TakeAsync(long allowance)
     {
         bool isSmall = allowance <= CrossSlotJob.FreeBytes;
-        if (!isSmall) { (_fetched, _drafted) = (0, Math.Max(_drafted, Copies * allowance)); }
+        if (!isSmall) { (_fetched, _drafted) = (0, Math.Max(_drafted, CostOf(allowance))); }
         IsLacking = false;
         if (_drafted == FirstBytes && _share.Client.TryBeginUnreserved()) { return default; }
         _share.Client.EndUnreserved();
@@ -43,9 +44,9 @@ internal sealed class JobMemory(RedisSession session)
     /// <inheritdoc cref="DraftJob.TryHold"/>
     public bool TryHold(long bytes)
     {
-        if (Copies * bytes <= FirstBytes) { return true; }
-        IsLacking = !_share.TryGrowAhead(_earlier + _fetched + (Copies * bytes));
-        if (IsLacking) { _drafted = Math.Max(_drafted, (Copies + 1) * bytes); } // The values may grow meanwhile.
+        if (CostOf(bytes) <= FirstBytes) { return true; }
+        IsLacking = !_share.TryGrowAhead(_earlier + _fetched + CostOf(bytes));
+        if (IsLacking) { _drafted = Math.Max(_drafted, CostOf(bytes) + bytes); } // The values may grow meanwhile.
         return !IsLacking;
     }
 
@@ -55,4 +56,7 @@ internal sealed class JobMemory(RedisSession session)
         _share.Client.EndUnreserved();
         _share.Shrink(_earlier + (replies.Length > _share.Client.SmallBytes ? replies.Capacity : 0));
     }
+
+    private static long CostOf(long bytes) =>
+        (Copies * bytes) + (FurtherCopies * Math.Min(bytes, CrossSlotJob.FreeBytes));
 }
