@@ -69,6 +69,13 @@ internal sealed class Comparison(RealRabbitMq rabbitMq, int quoratePort) : IDisp
             () => pending ?? "Both lack the expected result.");
     }
 
+    /// <summary>Waits for RabbitMQ's counts alone, so that Quorate may still be at work.</summary>
+    public void WaitForRabbitMq(Func<bool> condition) => Eventually.True(() =>
+    {
+        _expected.Count(Queues);
+        return condition();
+    });
+
     /// <summary>Deletes the queues, and forgets the clients and their operations.</summary>
     public void Reset()
     {

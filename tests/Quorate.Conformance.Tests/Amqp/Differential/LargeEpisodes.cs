@@ -22,7 +22,11 @@ internal sealed class LargeEpisodes(Comparison both, Choices choose, string pref
     }
 
     /// <summary>Consumes at once, while Quorate still returns those messages.</summary>
-    public void AfterKill() => Empty($"{Prefix}.q");
+    public void AfterKill()
+    {
+        Both.WaitForRabbitMq(() => Both.Ready($"{Prefix}.q") > 100);
+        Empty($"{Prefix}.q");
+    }
 
     private void Handover()
     {

@@ -49,7 +49,7 @@ internal sealed class RandomWalk(Comparison both, Choices choose, string prefix)
     {
         foreach (WalkedQueue queue in _queues) { queue.AfterRestart(isKill); }
         both.Compare();
-        foreach (WalkedQueue queue in _queues) { queue.ReadRecovered(); }
+        foreach (WalkedQueue queue in _queues) { queue.ReadRecovered(isKill); }
     }
 
     public void Finish() => Array.ForEach(_queues, static queue => queue.Finish());

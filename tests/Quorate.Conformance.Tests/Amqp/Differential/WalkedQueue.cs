@@ -92,21 +92,25 @@ internal sealed class WalkedQueue(Comparison both, Choices choose, string name, 
         foreach (int client in Enumerable.Range(0, Clients).Where(client => client != stays)) { Leave(client); }
         if (MayDie || both.Channel(stays, channel).IsAutoAck || (_flags.IsAutoDelete && !isKill)) { Leave(stays); }
         BeforeReturn(stays);
+
+        // Returned messages can exceed the limit. RabbitMQ's restart drops the excess, even with reject-publish.
+        if (RejectsPublishes && MayDie) { both.Run(_declarer, 1, Purge(name)); }
         if (!_flags.IsDurable && !_flags.IsExclusive) { both.Run(0, 1, Delete(name)); }
         both.Run(Reader, channel, CloseChannel);
     }
 
     public void AfterRestart(bool isKill)
     {
-        // After a kill, RabbitMQ's classic queues may have lost acknowledgements, and dead letters may be repeated.
-        if (isKill && !IsQuorum) { both.Send(0, 1, Purge(name, noWait: true)); }
-        if (isKill) { both.Send(Reader, channel, Purge(_dead, noWait: true)); }
-        both.Send(Reader, channel, Consume(_dead, "dead", isAutoAck: true));
+        // A confirm shows that a quorum queue has replayed its log. A killed classic queue can forget acknowledgements.
+        if (IsQuorum) { both.Send(0, 1, Confirm, Publish("", name, choose.Plain())); }
+        else if (isKill) { both.Send(0, 1, Purge(name, noWait: true)); }
     }
 
-    /// <summary>Compares and removes what a classic queue has recovered.</summary>
-    public void ReadRecovered()
+    /// <summary>Drops the dead letters that RabbitMQ may repeat after a kill, and empties a classic queue.</summary>
+    public void ReadRecovered(bool isKill)
     {
+        if (isKill) { both.Run(Reader, channel, Purge(_dead, noWait: true)); }
+        both.Run(Reader, channel, Consume(_dead, "dead", isAutoAck: true));
         if (IsQuorum) { return; }
         both.Run(0, channel, Consume(name, AcceptedDifferences.Recovered, isAutoAck: true));
         Leave(0);
