@@ -8,11 +8,11 @@ namespace Quorate.Redis.Machine;
 /// </summary>
 public static class PipelinedTransaction
 {
-    /// <summary>The first command. Callers must not change it.</summary>
-    public static Arguments Multi { get; } = WordsOf("multi"u8);
+    /// <summary>The first command.</summary>
+    public static Arguments Multi => WordsOf("multi"u8);
 
-    /// <summary>The last command. Callers must not change it.</summary>
-    public static Arguments Exec { get; } = WordsOf("exec"u8);
+    /// <summary>The last command.</summary>
+    public static Arguments Exec => WordsOf("exec"u8);
 
     /// <summary>True for <see cref="Multi"/>.</summary>
     public static bool Begins(Arguments words) => words.Count == 1 && words[0].SequenceEqual("multi"u8);

@@ -2,7 +2,6 @@ using Quorate.Core;
 using Quorate.Doors.Shards;
 using Quorate.Node;
 using Quorate.Redis.Machine;
-using Quorate.Replication;
 
 namespace Quorate.Redis.Door;
 
