@@ -53,6 +53,20 @@ public sealed class DeliveryTests
     }
 
     [Fact]
+    public async Task The_events_of_a_bulk_write_precede_a_later_message()
+    {
+        var door = new RedisKeyspace(_node, _listeners, "cache", RedisKind.Machine.Id)
+        {
+            Budgets = new() { BulkWords = 3 },
+        };
+        (var subscriber, var client) = (new RespClient(door), new RespClient(door));
+        await subscriber.DoTogether("CONFIG SET notify-keyspace-events Eg", "SET {a}first x", "PSUBSCRIBE *");
+        await client.Do("DEL {a}first b");
+        await client.Do("PUBLISH c second");
+        Assert.Matches("first.*second", await subscriber.Do("PING"));
+    }
+
+    [Fact]
     public async Task An_expiry_waits_in_its_shard_until_the_first_shard_takes_it_once()
     {
         var subscriber = new RespClient(_door);
@@ -178,6 +192,22 @@ public sealed class DeliveryTests
         await pop;
         Assert.Contains(RedisSession.LeftError, await worker.DoTogether());
         Assert.Equal(":1", await producer.Do("LLEN a"));
+    }
+
+    [Fact]
+    public async Task The_writes_beside_the_pops_of_a_closed_client_still_run()
+    {
+        using var gone = new CancellationTokenSource();
+        var worker = new RespClient(_door, gone: gone.Token);
+        foreach (string line in "RPUSH a 1|LPOP a|RPUSH a 2|MULTI|RPUSH a 0|LPOP a|EXEC|RPUSH a 3".Split('|'))
+        {
+            await worker.Session.TakeAsync(RespClient.Words(line));
+        }
+
+        worker.Session.WasDelayed = true;
+        await gone.CancelAsync();
+        const string Left = RedisSession.LeftError;
+        Assert.Equal($":1 -{Left} :2 +OK +QUEUED +QUEUED -{Left} :3", await worker.DoTogether());
     }
 
     [Fact]

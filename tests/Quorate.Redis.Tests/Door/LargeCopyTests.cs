@@ -138,6 +138,26 @@ public sealed class LargeCopyTests
     }
 
     [Fact]
+    public async Task A_flush_of_the_target_database_in_the_same_transaction_spares_the_copy()
+    {
+        await FillAsync("HSET K # ~", "a");
+        await _client.DoTogether("MULTI", "SELECT 1", "FLUSHDB", "SELECT 0", "COPY a b DB 1", "EXEC");
+        Assert.Equal("+OK :200", await _client.DoTogether("SELECT 1", "HSTRLEN b 7"));
+    }
+
+    [Fact]
+    public async Task A_cache_does_not_evict_a_key_for_its_own_copy()
+    {
+        await _client.Do("CONFIG SET maxmemory 800000 maxmemory-policy allkeys-random");
+        await FillAsync("HSET K # ~", "a");
+        const string Used = "EVAL return(redis.call('info','memory'):match('used_memory:(%d+)')) 1 a";
+        string before = await _client.Do(Used);
+        Assert.Equal("+OK", await _client.Do("RENAME a e")); // Both keys lie in the last shard.
+        Assert.Equal(":600", await _client.Do("HLEN e"));
+        Assert.Equal(before[..^2], (await _client.Do(Used))[..^2]);
+    }
+
+    [Fact]
     public async Task Members_of_the_last_release_get_no_pieces()
     {
         _node.Level = FeatureLevel.FifthRelease - 1;

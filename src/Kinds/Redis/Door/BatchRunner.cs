@@ -286,8 +286,7 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
             {
                 if (!_firstWrite.HasValue && session.HasAbandoned(Batch))
                 {
-                    RefuseAll(RedisSession.LeftError, Batch.Count);
-                    return true;
+                    return await RunWithoutPopsAsync().ConfigureAwait(false);
                 }
 
                 if (!_firstWrite.HasValue) { WriteCommand(Batch, isTransaction: false); }

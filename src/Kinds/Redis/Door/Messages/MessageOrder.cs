@@ -75,7 +75,8 @@ internal sealed class MessageOrder(RedisKeyspace keyspace) : ICommandFollowUp
         }
     }
 
-    private async ValueTask<bool> RelayAsync(ShardId shard)
+    /// <summary>Delivers the messages that wait in a shard. Returns false if that keeps failing.</summary>
+    public async ValueTask<bool> RelayAsync(ShardId shard)
     {
         long begun = keyspace.Scheduler.GetTimestamp();
         while (!await RelayOf(shard).TryRelayAsync().ConfigureAwait(false))

@@ -220,10 +220,28 @@ internal sealed partial class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[
         // As at a limit, the queue runs the other jobs without that guest.
         if (!mayCommit) { return new(TransactionStatus.LacksMemory, Draft.TooLarge); }
         TransactionOutcome outcome = await Transaction.CommitAsync(id, plan, dependent).ConfigureAwait(false);
-        if (outcome.Status == TransactionStatus.Done) { parts.ForEach(part => keyspace.RecentCommits.Add(part.Shard)); }
-        return outcome.Status == TransactionStatus.Done && !draft.TryComplete(outcome.Results)
-            ? new(TransactionStatus.Unknown)
-            : ResultOf(outcome);
+        if (outcome.Status != TransactionStatus.Done) { return ResultOf(outcome); }
+        parts.ForEach(part => keyspace.RecentCommits.Add(part.Shard));
+        return draft.TryComplete(outcome.Results) && await TryRelayBulkEventsAsync(parts).ConfigureAwait(false)
+            ? CommitResult.Done
+            : new(TransactionStatus.Unknown);
+    }
+
+    // The shards store these events when they settle, and no message of a later command may overtake them.
+    private async ValueTask<bool> TryRelayBulkEventsAsync(List<DraftPart> parts)
+    {
+        if (!BulkWrite.Takes(_drafted[0]) || !keyspace.Messages.Events.Has(EventKind.Generic | EventKind.String))
+        {
+            return true;
+        }
+
+        await Transaction.ReleaseAsync().ConfigureAwait(false);
+        foreach (DraftPart part in parts)
+        {
+            if (!await keyspace.Messages.RelayAsync(part.Shard).ConfigureAwait(false)) { return false; }
+        }
+
+        return true;
     }
 
     // Runs drafts until one has had all its rows, or wants a large collection staged. Returns null then.

@@ -109,6 +109,10 @@ internal sealed class EffectPartRunner(RedisMachine machine) : ITransactionParts
         IChangeListener? listener = data.Listener;
         machine.Outbox.SkipsEvents =
             part.Effects.Exists(static one => one is { Kind: EffectKind.Event, Number: >= Effect.PublishedEvent });
+
+        // A flush that deletes all rows would also delete the staged ones that a later effect gives to a key.
+        bool mayClearShard = data.Level >= FeatureLevel.FifthRelease
+            && !part.Effects.Exists(static one => one.Kind == EffectKind.Adopt);
         foreach (Effect effect in part.Effects)
         {
             switch (effect.Kind)
@@ -142,10 +146,10 @@ internal sealed class EffectPartRunner(RedisMachine machine) : ITransactionParts
                     listener.Published(effect.Key.Span, effect.Value.Span, isSharded: effect.Number != 0);
                     break;
                 case EffectKind.Command:
-                    RunCommands([effect.Words()!], effect.Database, data, seed);
+                    RunCommands([effect.Words()!], effect.Database, data, seed, mayClearShard);
                     break;
                 case EffectKind.Piece:
-                    RunCommands(BulkWrite.CommandsOf(effect.Words()!), effect.Database, data, seed);
+                    RunCommands(BulkWrite.CommandsOf(effect.Words()!), effect.Database, data, seed, mayClearShard);
                     break;
             }
         }
@@ -164,7 +168,7 @@ internal sealed class EffectPartRunner(RedisMachine machine) : ITransactionParts
     }
 
     // The commands have succeeded in the draft, or cannot fail. Here no lock and no memory limit refuses them.
-    private void RunCommands(IEnumerable<Arguments> commands, int database, Dataset data, ulong seed)
+    private void RunCommands(IEnumerable<Arguments> commands, int database, Dataset data, ulong seed, bool mayClearShard)
     {
         var runner = new CommandRunner(data, seed, machine.ScriptsFor(data)) { IsAtomic = true };
         (data.Database, data.IgnoresLocks) = (database, true);
@@ -175,7 +179,7 @@ internal sealed class EffectPartRunner(RedisMachine machine) : ITransactionParts
             reply.Bytes.Clear();
 
             // Outside a scope, a flush can free its space at once, with one deletion of a range.
-            if (data.Level >= FeatureLevel.FifthRelease && CommandTable.Resolve(words)?.Name is "flushdb" or "flushall")
+            if (mayClearShard && CommandTable.Resolve(words)?.Name is "flushdb" or "flushall")
             {
                 runner.Run(words, reply);
                 continue;

@@ -65,6 +65,7 @@ internal static class StagedRows
         }
         else
         {
+            data.Limit?.NoteKept(data.Store, rows);
             data.UnplanLease(rows, lease.Deadline, key);
             if (number == pieces && milliseconds > 0)
             {
@@ -78,6 +79,7 @@ internal static class StagedRows
         value.VarUInt((ulong)deadline);
         data.Writer.Put(LeaseRow(rows), value.Written);
         data.PlanLease(rows, deadline, key);
+        data.Limit?.NoteGone(data.Store, rows); // A cache would otherwise evict the source to make room for its copy.
         reply.VarUInt(rows);
     }
 
@@ -105,7 +107,16 @@ internal static class StagedRows
     /// <summary>Takes a collection off the agenda. The next effect deletes the row of its lease.</summary>
     public static void Adopt(Dataset data, ulong rows, ReadOnlySpan<byte> key)
     {
-        if (Find(data, rows) is { } lease) { data.UnplanLease(rows, lease.Deadline, key); }
+        if (Find(data, rows) is not { } lease) { return; }
+        data.Limit?.NoteKept(data.Store, rows);
+        data.UnplanLease(rows, lease.Deadline, key);
+    }
+
+    /// <summary>Deletes a collection whose lease has ended.</summary>
+    public static void Expire(Dataset data, ulong rows)
+    {
+        data.Limit?.NoteKept(data.Store, rows); // The deletion subtracts its size.
+        data.DeleteRows(rows);
     }
 
     private static Lease? Find(Dataset data, ulong rows)

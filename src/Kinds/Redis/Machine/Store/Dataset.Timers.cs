@@ -92,7 +92,7 @@ internal sealed partial class Dataset
         {
             if (left <= 0) { break; }
             Begin();
-            if (StoreRows.LeasedRowsIn(row) is { } staged) { DeleteRows(staged); }
+            if (StoreRows.LeasedRowsIn(row) is { } staged) { StagedRows.Expire(this, staged); }
             int ended = database < 0 ? 0 : EndDue(Find(database, key), left);
             if (ended == 0) { Writer.Delete(row); } // Its database is no more: keys that are there take their rows away themselves.
             left -= Math.Max(1, ended);

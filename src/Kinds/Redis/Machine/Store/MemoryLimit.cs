@@ -136,7 +136,12 @@ public sealed class MemoryLimit
             }
         }
 
-        foreach ((ulong rows, long size) in sizes) { WriteSize(store, rows, size); }
+        foreach ((ulong rows, long size) in sizes)
+        {
+            WriteSize(store, rows, size);
+            if (store.TryGet(StagedRows.LeaseRow(rows), out _)) { Used -= size; }
+        }
+
         return true;
     }
 
@@ -159,8 +164,11 @@ public sealed class MemoryLimit
         if (StoreRows.RowsIn(key) is { } rows) { WriteSize(store, rows, ReadSize(store, rows) + difference); }
     }
 
-    /// <summary>All rows of a collection are about to be removed.</summary>
+    /// <summary>A collection no longer counts, because it is about to be removed or is only staged.</summary>
     internal void NoteGone(IStoreReader store, ulong rows) => Add(-ReadSize(store, rows));
+
+    /// <summary>Undoes <see cref="NoteGone"/> for a collection whose rows have stayed.</summary>
+    internal void NoteKept(IStoreReader store, ulong rows) => Add(ReadSize(store, rows));
 
     /// <summary>Bytes have come or gone.</summary>
     internal void Add(long bytes)
