@@ -28,6 +28,7 @@ internal sealed record HttpCall(PipeReader Input, PipeWriter Output) : IDuplexPi
         Task served = Task.CompletedTask;
         door.Begin(() => served = QueuePort.ServeAsync(connection, door.Keyspace, default, CancellationToken.None));
         door.Run();
+        for (int second = 0; second < 60 && !served.IsCompleted; second++) { door.Run(1000); }
         Assert.Null(served.Exception);
         Assert.True(response.Reader.TryRead(out ReadResult read));
         string[] parts = Encoding.UTF8.GetString(read.Buffer).Split("\r\n\r\n", 2);

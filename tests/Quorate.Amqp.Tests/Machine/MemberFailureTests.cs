@@ -69,6 +69,65 @@ public sealed class MemberFailureTests
         Assert.Equal(isHeld ? ("0 1 2", "") : ("", "1 2"), (lost.Bodies, standby.Bodies));
     }
 
+    [Theory]
+    [InlineData("classic", 0)]
+    [InlineData("quorum", 5)]
+    public void A_single_consumer_that_connects_again_does_not_wait_for_its_old_lease(string type, int priority)
+    {
+        _queues.Declare("q", ("x-single-active-consumer", true), ("x-queue-type", type));
+        TestClient lost = _queues.Connect(member: 1);
+        lost.Run(batch => batch.Consume(1, "", "q", arguments: TestQueues.Table(("x-priority", priority))));
+        Suspend(lost);
+        _queues.Send("q", "1");
+        TestClient again = _queues.Connect(member: 2);
+        again.Consume("q");
+        Assert.Equal("1", again.Bodies);
+    }
+
+    [Fact]
+    public void A_standby_consumer_takes_over_if_only_its_own_suspension_ends()
+    {
+        _queues.Declare("q", ("x-single-active-consumer", true));
+        (TestClient lost, TestClient standby) = (_queues.Connect(member: 1), _queues.Connect(member: 3));
+        lost.Consume("q");
+        standby.Consume("q");
+        long suspension = Suspend(standby);
+        _queues.Send("q", "1");
+        _queues.Run(batch => batch.RenewLease(standby.Lease, 0, suspension));
+        Assert.Equal("1", standby.Bodies);
+    }
+
+    [Theory]
+    [InlineData(FeatureLevel.FifthRelease, false, "new")]
+    [InlineData(FeatureLevel.FifthRelease, true, "due")]
+    [InlineData(FeatureLevel.FifthRelease - 1, false, "")]
+    public void A_consumer_from_a_backup_gets_no_message(int level, bool isTimerFirst, string ready)
+    {
+        _queues.Level = level;
+        _queues.Declare("q");
+        _queues.Declare(
+            "wait", ("x-message-ttl", 9), ("x-dead-letter-exchange", ""), ("x-dead-letter-routing-key", "q"));
+        _queues.Send("wait", "due");
+        _queues.Connect().Consume("q");
+        _queues.Store.AdmitsHostKeys = true;
+        new HistoryEpoch(_queues.Now.ToUnixTimeMilliseconds()).Write(_queues.Store);
+        _queues.Reopen();
+        if (isTimerFirst) { _queues.Pass(9); }
+        else { _queues.Send("q", "new"); }
+        Assert.Equal(ready, _queues.Ready("q"));
+    }
+
+    [Fact]
+    public void A_member_does_not_renew_its_own_lease_from_a_backup()
+    {
+        using var door = new TestDoor();
+        WireClient.Open(door);
+        long restored = Assert.Single(QueueQueries.Connections(door.Queues.Store)).Id;
+        door.Keyspaces = new(new ShardId(9), [new("amqp", new ShardId(8), AmqpKind.Machine.Id, [], QuotaBytes: 0)]);
+        WireClient.Open(door);
+        Assert.NotEqual(restored, Assert.Single(QueueQueries.Connections(door.Queues.Store)).Id);
+    }
+
     private long Suspend(TestClient client)
     {
         _queues.Run(static batch => batch.SuspendLeases(2));

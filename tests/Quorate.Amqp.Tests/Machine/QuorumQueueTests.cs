@@ -1,6 +1,7 @@
 using Quorate.Amqp.Door.Wire;
 using Quorate.Amqp.Machine;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Xunit;
 using static Quorate.Amqp.Tests.TestQueues;
 
@@ -214,6 +215,77 @@ public sealed class QuorumQueueTests
         string error = client.Consume("q").Expect(Method.ConnectionClose)[0].Error;
         Assert.Contains("does not support global qos", error, StringComparison.Ordinal);
         Assert.Empty(QueueQueries.Connections(door.Queues.Store));
+    }
+
+    [Theory]
+    [InlineData("quorum", 2000)]
+    [InlineData("classic", 2100)]
+    public void A_consumer_without_a_prefetch_limit_cannot_take_a_whole_quorum_queue(string type, int held)
+    {
+        _queues.Declare("q", ("x-queue-type", type));
+        _queues.Send("q", [.. Enumerable.Repeat("m", 2100)]);
+        _client.Consume("q");
+        for (int i = 0; i < 3; i++) { _client.Run(static batch => batch.Sent(long.MaxValue)); }
+        Assert.Equal(held, _client.Held.Count);
+    }
+
+    [Fact]
+    public void A_dead_letter_above_the_byte_limit_of_its_target_does_not_stop_the_others()
+    {
+        _queues.Declare("q", [.. ToDead, AtLeastOnce, ("x-message-ttl", 0)]);
+        _queues.Declare("dead", Rejects, ("x-max-length-bytes", 3));
+        _queues.Send("q", "large", "b");
+        _queues.Pass(1000);
+        Assert.Equal("large", _queues.Ready("dead"));
+        _client.Consume("dead");
+        _queues.Pass(1000);
+        Assert.Equal("large b", _client.Bodies);
+    }
+
+    [Fact]
+    public void A_full_queue_and_its_full_retry_queue_do_not_wait_for_each_other()
+    {
+        _queues.Declare(
+            "dead", Quorum, AtLeastOnce, Rejects, ("x-max-length", 1), ("x-message-ttl", 100),
+            ("x-dead-letter-exchange", ""), ("x-dead-letter-routing-key", "q"));
+        RejectThree([.. ToDead, AtLeastOnce, Rejects, ("x-max-length", 2)]);
+        for (int i = 0; i < 10; i++) { _queues.Pass(1000); }
+        Assert.Equal("a b c", _client.Bodies);
+    }
+
+    [Fact]
+    public void An_unroutable_dead_letter_does_not_make_the_later_ones_slower()
+    {
+        _queues.Declare("q", Quorum, AtLeastOnce, ("x-dead-letter-exchange", "amq.direct"), ("x-message-ttl", 0));
+        _queues.Declare("dead");
+        _queues.Run(static batch =>
+        {
+            batch.Bind("amq.fanout", "q", "");
+            batch.Bind("amq.direct", "dead", "q");
+            Publish(batch, "amq.fanout", "unbound", "stuck");
+        });
+        _queues.Store.Deleted = new(CheckedStore.ByBytes);
+        _queues.Send("q", [.. Enumerable.Repeat("m", 2000)]);
+        _queues.Pass(1000);
+        Assert.Equal((2000, 1), (_queues.Counts("dead").Ready, _queues.Counts("q").Dying));
+        int before = _queues.Store.SteppedOver;
+        _queues.Pass(1000);
+        Assert.InRange(_queues.Store.SteppedOver - before, 0, 100);
+    }
+
+    [Theory]
+    [InlineData(FeatureLevel.FifthRelease, "x-max-length", 10, 0)]
+    [InlineData(FeatureLevel.FifthRelease, "x-max-length-bytes", 10, 0)]
+    [InlineData(FeatureLevel.FifthRelease, "x-message-ttl", 0, 0)]
+    [InlineData(FeatureLevel.FifthRelease - 1, "x-message-ttl", 0, 200)]
+    public void A_short_queue_gives_a_burst_to_a_consumer_that_has_room(int level, string name, int limit, long dropped)
+    {
+        _queues.Level = level;
+        _queues.Declare("q", Quorum, (name, limit));
+        _client.Consume("q");
+        _queues.Reopen();
+        _queues.Send("q", [.. Enumerable.Repeat("m", 1200)]);
+        Assert.Equal(dropped, _queues.Counts("q").Dropped);
     }
 
     private OpResult Get() => _client.Run(static batch => batch.Get("q"));

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Quorate.Amqp.Machine;
+using Quorate.Core;
 using Xunit;
 
 namespace Quorate.Amqp.Tests.Management;
@@ -166,6 +167,41 @@ public sealed class ApiTests : IDisposable
     [InlineData("POST", Publish, Message + "'string','properties':{'color':'red'}}")]
     public void What_cannot_take_effect_is_refused(string method, string path, string body) =>
         Assert.Equal(400, Call(method, path, body).Status);
+
+    [Fact]
+    public void A_queue_whose_dead_letters_wait_is_not_empty()
+    {
+        _door.Change(static queues =>
+        {
+            queues.Declare(
+                "w", ("x-queue-type", "quorum"), ("x-dead-letter-strategy", "at-least-once"), ("x-message-ttl", 0),
+                ("x-dead-letter-exchange", "missing"));
+            queues.Send("w", "a");
+        });
+
+        Assert.Equal("{'messages_dlx':1,'messages':1}", Text(Get("queues/%2F/w?columns=messages,messages_dlx")));
+        Assert.Equal(400, Call("DELETE", "queues/%2F/w?if-empty=true").Status);
+    }
+
+    [Fact]
+    public void The_trace_exchange_is_found_and_a_backup_of_its_binding_needs_this_release()
+    {
+        Assert.Equal(200, Call("GET", "exchanges/%2F/amq.rabbitmq.trace").Status);
+        Assert.Equal(201, Call("POST", "bindings/%2F/e/amq.rabbitmq.trace/q/q", "{}").Status);
+        (byte[] key, byte[] value) = _door.Queues.Store.Records.Single(row => row.Key[0] == (byte)RowKind.Binding);
+        Assert.Equal(FeatureLevel.FifthRelease, DumpedRows.LevelOf(key, value));
+    }
+
+    [Fact]
+    public void Only_the_calls_with_messages_obey_the_limits_of_the_keyspace()
+    {
+        _door.Keyspaces = _door.Keyspaces.WithLimits(
+            _door.Keyspaces.Limits.SetItem("amqp", new(0, 1, 0, KeyspaceLimits.DefaultWeight)));
+        _door.Keyspace.Throttle.Count(requests: 1000);
+        Assert.Equal(503, Call("POST", Publish, Message + "'string'}").Status);
+        Assert.Equal(503, Call("POST", "queues/%2F/q/get", "{'ackmode':'ack_requeue_false'}").Status);
+        Assert.Equal(200, Call("GET", "queues").Status);
+    }
 
     private static string Text(JsonNode? json) => json!.ToJsonString().Replace('"', '\'');
 

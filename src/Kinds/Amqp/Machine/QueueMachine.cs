@@ -127,6 +127,7 @@ public sealed class QueueMachine : KindMachine, IStateMachine
     {
         _state.Begin(store, command.Clock, command.StampedAt.UnixMilliseconds, command.Level);
         _state.CatchUp.Begin(command.Index.Value);
+        if (mayPublish) { _state.Sessions.SuspendRestored(); }
         long access = Users.Revision + 1 + (_state.ChecksServerNames ? ServerNamesChecked : 0);
         _state.Sessions.FollowUsers(Users.IsEnabled ? access : 0, mayPublish);
     }

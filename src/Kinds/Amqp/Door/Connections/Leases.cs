@@ -32,7 +32,10 @@ internal sealed class Leases(QueueKeyspace keyspace) : IDisposable
         if (keyspace.Find() is not { } shard) { return null; }
         (ulong token, long begun) = (Volatile.Read(ref _token), keyspace.Scheduler.ForConnections.CoarseMilliseconds);
         var batch = new BatchWriter(client.VirtualHost, client.Caller);
-        batch.OpenConnection(keyspace.Node.Node.Value, token, description, IsFifthRelease ? Milliseconds : null);
+
+        // A restored shard may have a lease of this run. Renewing it would keep its closed connections for ever.
+        batch.OpenConnection(
+            keyspace.Node.Node.Value, token ^ shard.Value, description, IsFifthRelease ? Milliseconds : null);
         ProposeResult result = await keyspace.ShardClient.ProposeHereAsync(shard, batch.Finish()).ConfigureAwait(false);
         if (result.Outcome != RequestOutcome.Done) { return null; }
         (long id, long leaseId) = IdsOf(result.Reply.Span, client);

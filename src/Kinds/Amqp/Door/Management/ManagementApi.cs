@@ -58,6 +58,7 @@ internal sealed class ManagementApi(QueueHttpSession session, HttpRequest head, 
         ManagementException own => own,
         AwsException { Status: 413 } => new(
             413, IsBelow("/api/definitions") ? DefinitionsFile.TooLarge : failure.Message),
+        HttpException { Fault: HttpFault.Busy } => new(503, failure.Message),
         HttpException or AwsException => ManagementException.Invalid(failure.Message),
         CorruptFileException => new(503, "This member is repairing a damaged file. Try again."),
         _ => null,
@@ -129,6 +130,9 @@ internal sealed class ManagementApi(QueueHttpSession session, HttpRequest head, 
                 }
 
                 return 200;
+            case ("POST", ["exchanges", _, _, "publish"] or ["queues", _, _, "get"]):
+                await session.ThrottleAsync().ConfigureAwait(false);
+                return await CallRouteAsync(shard, target, path).ConfigureAwait(false);
             default:
                 return await CallRouteAsync(shard, target, path).ConfigureAwait(false);
         }

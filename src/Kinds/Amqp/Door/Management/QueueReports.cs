@@ -25,7 +25,7 @@ internal static class QueueReports
         {
             null => [.. found.Take(count + 1)],
             "name" => [.. found],
-            "messages" => [.. found.OrderByDescending(static row => row.Counts.Ready + row.Counts.Taken)],
+            "messages" => [.. found.OrderByDescending(static row => row.Counts.Total)],
             "deadLetters" => [.. found.OrderByDescending(static row => row.Counts.ReadyDeadLetters)],
             "age" => [.. found.OrderByDescending(row =>
                 Math.Max(OldestAge(call, row.Counts) ?? -1, HeldAge(call, row.Counts) ?? -1))],

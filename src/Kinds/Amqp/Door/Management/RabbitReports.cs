@@ -69,6 +69,7 @@ internal static class RabbitReports
         json["effective_policy_definition"] = PolicyOf(queue.Policy);
         json["consumers"] = counts.Consumers;
         json["message_bytes_ready"] = counts.ReadyBytes;
+        if (settings.IsQuorum) { json["messages_dlx"] = counts.Dying; }
         if (settings.DeliveryLimit is { } limit) { json["delivery_limit"] = limit; }
         json["message_stats"] = MessageStats(call, [counts]);
         return WithMessages(json, [counts]);
@@ -179,7 +180,8 @@ internal static class RabbitReports
     private static JsonObject WithMessages(JsonObject json, QueueCounts[] queues)
     {
         (long ready, long taken) = (queues.Sum(static one => one.Ready), queues.Sum(static one => one.Taken));
-        (json["messages"], json["messages_ready"], json["messages_unacknowledged"]) = (ready + taken, ready, taken);
+        json["messages"] = queues.Sum(static one => one.Total);
+        (json["messages_ready"], json["messages_unacknowledged"]) = (ready, taken);
         return json;
     }
 }

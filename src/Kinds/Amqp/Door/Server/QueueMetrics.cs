@@ -83,7 +83,7 @@ internal static class QueueMetrics
         (QueueDefinition Queue, Reading Reading)[] named = !showsNames ? [] :
         [
             .. QueueQueries.VirtualHosts(view).SelectMany(host => QueueQueries.Queues(view, host))
-                .OrderByDescending(queue => readings[queue.Id].Counts.Ready + readings[queue.Id].Counts.Taken)
+                .OrderByDescending(queue => readings[queue.Id].Counts.Total)
                 .Take(MaxNames).Select(queue => (queue, readings[queue.Id])),
         ];
         foreach ((QueueDefinition queue, _) in named) { readings.Remove(queue.Id); }

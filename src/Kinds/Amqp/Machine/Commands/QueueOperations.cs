@@ -110,7 +110,8 @@ public static class QueueOperations
 
         long ready = queue.Counts.Ready;
         bool isUsed = ifUnused && queue.Consumers.Count > 0;
-        string? objection = ifEmpty && ready > 0 && (state.IsFifthRelease || !isUsed) ? "not empty"
+        bool isEmpty = ready == 0 && !(queue.Settings.KeepsDeadLetters && queue.Counts.Dying > 0);
+        string? objection = ifEmpty && !isEmpty && (state.IsFifthRelease || !isUsed) ? "not empty"
             : isUsed ? "in use"
             : null;
         if (objection is not null)

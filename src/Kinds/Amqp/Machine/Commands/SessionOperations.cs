@@ -185,7 +185,7 @@ public static class SessionOperations
             Tag = tag,
             IsAutoAck = isAutoAck,
             IsExclusive = isExclusive,
-            Prefetch = prefetch,
+            Prefetch = prefetch == 0 && !isAutoAck && queue.Settings.IsQuorum ? QueueLimits.QuorumPrefetch : prefetch,
             Priority = arguments["x-priority"]?.Number ?? 0,
             Timeout = Math.Clamp(arguments["x-consumer-timeout"]?.Number ?? 0, 0, QueueLimits.Duration),
         });

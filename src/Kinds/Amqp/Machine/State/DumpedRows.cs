@@ -43,7 +43,10 @@ internal static class DumpedRows
         RowKind.Ready or RowKind.Blocked or RowKind.Taken or RowKind.Delayed =>
             Rows.Decode(value, Entry.Read).NeedsFifthRelease,
         RowKind.Connection => Rows.Decode(value, Connection.Read).Opened != 0,
+        RowKind.Channel => Rows.Decode(value, ChannelState.Read).TakesBursts,
         RowKind.Queue => Rows.Decode(value, QueueDefinition.Read).Traits.HasFlag(Traits.Typed),
+        RowKind.Binding => Rows.Decode(value, BindingDefinition.Read) is { Source: ExchangeDefinition.TraceName }
+            or { Destination: ExchangeDefinition.TraceName },
         RowKind.Sweep => Rows.Decode(value, Sweep.Read) is { Deleted: not null } sweep
             && (sweep.SentThrough != 0 || DeadLetterLine.Has(sweep.Lower)),
         RowKind.ExchangeDelays or RowKind.LateReceipt or RowKind.Timer or RowKind.TimerTurn => true,

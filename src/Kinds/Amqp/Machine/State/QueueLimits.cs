@@ -33,11 +33,17 @@ public static class QueueLimits
     /// <summary>The same for exclusive queues and their bindings. Auto-delete queues can leak, and get half.</summary>
     public const long TemporaryReserve = 16 * 1024 * 1024;
 
+    /// <summary>The default prefetch in a quorum queue, where a crash uses up a delivery of each message.</summary>
+    public const int QuorumPrefetch = 2000;
+
     /// <summary>How many messages a channel can have that its door has not reported as sent.</summary>
     public const int UnsentMessages = 1000;
 
     /// <summary>How many bytes of such messages stop further deliveries to a channel.</summary>
     public const int UnsentBytes = 4 * 1024 * 1024;
+
+    /// <summary>Multiplies both for the consumers of a short queue, which would lose most of a burst.</summary>
+    public const int BurstFactor = 16;
 
     /// <summary>The minimum length of a lease, in milliseconds of the shard's clock.</summary>
     public const int LeaseMilliseconds = 10_000;

@@ -32,7 +32,8 @@ public static class QueueQueries
 
     /// <summary>Returns an exchange, or null.</summary>
     public static ExchangeDefinition? Exchange(IStoreReader view, string virtualHost, string name) =>
-        ExchangeDefinition.BuiltIn(virtualHost).FirstOrDefault(one => one.Name == name)
+        ExchangeDefinition.BuiltIn(virtualHost).Append(ExchangeDefinition.Trace(virtualHost))
+            .FirstOrDefault(one => one.Name == name)
         ?? Rows.Find(view, Rows.Named(RowKind.Exchange, virtualHost, name), ExchangeDefinition.Read);
 
     /// <summary>Returns how many messages an exchange holds back; null unless it is a delayed exchange.</summary>

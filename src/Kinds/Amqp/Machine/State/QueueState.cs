@@ -91,6 +91,9 @@ internal sealed class QueueState
     /// <summary>True if the step has the rules of <see cref="FeatureLevel.FifthRelease"/>.</summary>
     public bool IsFifthRelease { get; private set; }
 
+    /// <summary>True from a restore or a recovery until the next id is given out.</summary>
+    public bool IsEpochUnused => Head.LastId < _epoch.FirstId;
+
     /// <summary>How much work this step may still do before it leaves the rest to a timer, in rows.</summary>
     public int Budget { get; set; }
 

@@ -12,6 +12,7 @@ internal static class Timers
         if (state.IsFifthRelease && !HasWork(state, due)) { return; }
         int floor = state.Budget - state.Budgets.RowsPerTimer;
         if (due > state.Head.Due) { state.Change(state.Head).Due = due; }
+        state.Sessions.SuspendRestored();
         state.Sessions.EndDueLeases(due);
         while (state.Budget > floor && state.Agenda.Take(state.Store, due) is { Count: > 0 } timers)
         {
@@ -64,7 +65,8 @@ internal static class Timers
                 state.Backlog.Shorten(Number(0), Number(1));
                 break;
             case TimerKind.DeadLetters:
-                DeadLetterLine.Continue(state, Number(0), Number(1));
+                SortedSet<long> stuck = [.. Enumerable.Range(2, (what.Length / 8) - 2).Select(Number)];
+                DeadLetterLine.Continue(state, Number(0), Number(1), stuck);
                 break;
             case TimerKind.DefaultTimeout:
                 DefaultTimeouts.Check(state, Number(0));

@@ -30,15 +30,25 @@ internal static class DeadLetterLine
         Count(state, queue, letter, +1);
     }
 
-    /// <summary>Runs the timer, which has a position before which the line is empty.</summary>
-    public static void Continue(QueueState state, long id, long from)
+    /// <summary>Runs the timer.</summary>
+    /// <param name="state">The machine's state.</param>
+    /// <param name="id">The queue.</param>
+    /// <param name="from">The first position that was not tried.</param>
+    /// <param name="stuck">The earlier positions that remain. A scan would read all deleted rows between them.</param>
+    public static void Continue(QueueState state, long id, long from, SortedSet<long> stuck)
     {
         if (state.Topology.Queue(id) is not { } queue) { return; }
         int left = state.Budgets.RowsPerRead;
         (int skipped, long skippedBytes, bool hasMoved, Arrival last) = (0, 0, false, Arrival.Done);
-        foreach (Entry letter in Rows.Scan(state.Store, KeyOf(queue, from), KeyOf(queue, long.MaxValue), Entry.Read)
-            .Take(left + MaxSkipped).ToList())
+        List<Entry> letters =
+        [
+            .. stuck.Select(position => Entry.Find(state.Store, KeyOf(queue, position)) ?? throw Rows.Malformed()),
+            .. Rows.Scan(state.Store, KeyOf(queue, from), KeyOf(queue, long.MaxValue), Entry.Read)
+                .Take(left + MaxSkipped),
+        ];
+        foreach (Entry letter in letters)
         {
+            from = Math.Max(from, letter.Position + 1);
             int before = state.Budget--;
             last = state.DeadLetters.TryMove(queue, letter, letter.Fate);
             if (last == Arrival.Done)
@@ -46,11 +56,12 @@ internal static class DeadLetterLine
                 state.Store.Delete(KeyOf(queue, letter.Position));
                 Count(state, queue, letter, -1);
                 (hasMoved, left) = (true, left - (before - state.Budget));
-                if (skipped == 0) { from = letter.Position; }
+                stuck.Remove(letter.Position);
                 if (left <= 0) { break; }
                 continue;
             }
 
+            stuck.Add(letter.Position);
             (skipped, skippedBytes) = (skipped + 1, skippedBytes + letter.Size);
             if (last != Arrival.Unroutable || skipped == MaxSkipped || skippedBytes >= MaxSkippedBytes) { break; }
         }
@@ -58,7 +69,7 @@ internal static class DeadLetterLine
         if (queue.Counts.Dying == 0) { return; }
         long time = last == Arrival.Done ? state.Overdue
             : Math.Max(state.Clock, state.Head.Due) + (hasMoved || last == Arrival.Later ? 1 : RetryMilliseconds);
-        state.AddTimer(time, TimerKind.DeadLetters, id, from);
+        state.AddTimer(time, TimerKind.DeadLetters, [id, from, .. stuck]);
     }
 
     private static byte[] KeyOf(LiveQueue queue, long position) =>

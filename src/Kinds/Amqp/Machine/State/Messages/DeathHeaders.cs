@@ -39,6 +39,9 @@ public static class DeathHeaders
         };
     }
 
+    internal static bool HasDiedIn(scoped in Message letter, string queue) =>
+        letter.Properties.Headers["x-death"]?.Items().Exists(death => death.Table?["queue"]?.Text == queue) == true;
+
     private static FieldTable FirstDeath(Message message, (string, FieldValue)[] facts, long now)
     {
         FieldValue[] keys = [FieldValue.OfText(message.RoutingKey), .. message.Properties.Headers["CC"]?.Items() ?? []];

@@ -108,13 +108,13 @@ internal sealed class Publisher(QueueState state)
         for (int i = Router.Targets.Count - 1; i >= 0; i--)
         {
             if (Router.Targets[i] is not LiveQueue queue) { continue; }
-            bool isFull = queue.Settings.IsTyped && queue.Rejects(size);
+            bool isFull = queue.Settings.IsTyped && queue.Rejects(size) && !(needsAll && MustTake(queue, letter));
             if ((isFull || queue.Settings.MessageTtl == 0) && MayShrink(queue)) { return Arrival.Later; }
             if (isFull && needsAll) { return Arrival.Full; }
             if (isFull && queue.Settings.Overflow == "reject-publish") { Router.Targets.RemoveAt(i); }
         }
 
-        return Distribute(letter, letter.Encode(), time, delay: 0, mayReject: false, keepsLimits: true)
+        return Distribute(letter, letter.Encode(), time, delay: 0, mayReject: false, keepsLimits: !needsAll)
             ? Arrival.Done
             : Arrival.Full;
     }
@@ -130,6 +130,12 @@ internal sealed class Publisher(QueueState state)
         Router.Targets.Add(queue);
         Distribute(message, message.Encode(), time, delay: 0, mayReject: false);
     }
+
+    // A waiting dead letter must get into a queue that consumers have emptied, even if it alone exceeds the limit. So
+    // must one that comes back, because the dead letters that fill that queue may be waiting for this one to leave.
+    private static bool MustTake(LiveQueue queue, scoped in Message letter) =>
+        queue.Counts.Ready == 0 && queue.Settings is { MaxLength: > 0, MaxBytes: > 0 }
+        && (queue.Counts.Dying == 0 || DeathHeaders.HasDiedIn(letter, queue.Definition.Name));
 
     private static string? FindFault(scoped in Message message)
     {

@@ -57,6 +57,7 @@ internal static class QuorumOrder
         (Consumer? best, long held) = (null, 0);
         foreach (Consumer consumer in queue.Consumers)
         {
+            if (consumer.Lease.IsSuspended && !consumer.HoldsMessages) { continue; }
             if (best is null || consumer.Priority > best.Priority) { best = consumer; }
             held += consumer.Unacknowledged;
         }

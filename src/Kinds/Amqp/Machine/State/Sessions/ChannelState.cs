@@ -33,7 +33,12 @@ public sealed class ChannelState : CachedRow
 
     /// <summary>True if the door has to report what it has sent before the channel gets more messages.</summary>
     public bool IsWindowFull =>
-        Unsent >= QueueLimits.UnsentMessages || UnsentBytes >= QueueLimits.UnsentBytes || Timeout != 0;
+        WindowRoom <= 0 || UnsentBytes >= WindowFactor * QueueLimits.UnsentBytes || Timeout != 0;
+
+    /// <summary>True once it has consumed from a queue that cannot hold a burst while the window is full.</summary>
+    internal bool TakesBursts { get; set; }
+
+    internal long WindowRoom => (WindowFactor * QueueLimits.UnsentMessages) - Unsent;
 
     internal long Lease { get; init; }
 
@@ -57,6 +62,8 @@ public sealed class ChannelState : CachedRow
 
     internal override byte[] Key => Rows.Key(RowKind.Channel, Connection, Number);
 
+    private int WindowFactor => TakesBursts ? QueueLimits.BurstFactor : 1;
+
     internal static ChannelState Read(ref ByteReader from)
     {
         var channel = new ChannelState
@@ -72,14 +79,19 @@ public sealed class ChannelState : CachedRow
             News = from.VarInt(),
             Dismissals = from.VarInt(),
             Timeout = from.VarInt(),
+            TakesBursts = from.Remaining > 0 && from.Bool(),
         };
         channel._savedNews = channel.News;
         return channel;
     }
 
-    internal override void Write(ByteWriter to) => to.Numbers(
-        Connection, Number, Lease, Prefetch, Unacknowledged, SentThrough, Unsent, UnsentBytes, News, Dismissals,
-        Timeout);
+    internal override void Write(ByteWriter to)
+    {
+        to.Numbers(
+            Connection, Number, Lease, Prefetch, Unacknowledged, SentThrough, Unsent, UnsentBytes, News, Dismissals,
+            Timeout);
+        if (TakesBursts) { to.Bool(true); }
+    }
 
     internal override void Save(IStoreWriter store, ByteWriter scratch)
     {

@@ -56,9 +56,12 @@ public sealed class Consumer : CachedRow
 
     internal LiveQueue Source { get; set; } = null!;
 
+    /// <summary>True if messages may return to its queue when it fails.</summary>
+    internal bool HoldsMessages => (IsAutoAck ? Owner.Unsent : Unacknowledged) > 0;
+
     /// <summary>How many messages it can take now, if they are small.</summary>
     internal long Room => Owner.IsWindowFull || Lease.IsSuspended ? 0 : Math.Min(
-        QueueLimits.UnsentMessages - Owner.Unsent,
+        Owner.WindowRoom,
         IsAutoAck
             ? long.MaxValue
             : Math.Min(Left(Prefetch, Unacknowledged), Left(Owner.Prefetch, Owner.Unacknowledged)));

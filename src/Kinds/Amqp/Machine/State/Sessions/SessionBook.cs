@@ -65,16 +65,19 @@ internal sealed class SessionBook
             _state.Change(lease).Suspension = _state.NextId();
         }
 
-        List<Connection> lost = Sorted(one => Lease(one.Lease)!.IsSuspended);
-        foreach (Consumer consumer in ConsumersOf(lost.SelectMany(static one => one.Channels.Values)))
-        {
-            if (consumer.Source.Settings.HasSingleConsumer) { StandBack(consumer); }
-        }
+        ReplaceSuspendedConsumers();
+    }
+
+    /// <summary>Suspends the leases from before a restore or a recovery, ahead of any other work.</summary>
+    public void SuspendRestored()
+    {
+        if (_leases.Count > 0 && _state.IsFifthRelease && _state.IsEpochUnused) { SuspendAllBut([]); }
     }
 
     public void Resume(Lease lease)
     {
         _state.Change(lease).Suspension = 0;
+        ReplaceSuspendedConsumers();
         foreach (Connection connection in Sorted(one => one.Lease == lease.Id))
         {
             foreach (ChannelState channel in connection.Channels.Values.OrderBy(static one => one.Number))
@@ -180,6 +183,17 @@ internal sealed class SessionBook
     {
         Link(_state.Change(consumer));
         _state.Change(consumer.Source.Counts).Consumers++;
+        if (_state.IsFifthRelease && consumer is { Source.Settings.LosesBursts: true, Owner.TakesBursts: false })
+        {
+            _state.Change(consumer.Owner).TakesBursts = true;
+            _state.Dispatcher.Wake(consumer.Owner);
+        }
+
+        if (consumer.Source.Settings.HasSingleConsumer)
+        {
+            consumer.Source.Consumers.FindAll(static one => one.Lease.IsSuspended).ForEach(StandBack);
+        }
+
         _state.Dispatcher.Mark(consumer.Source);
     }
 
@@ -213,12 +227,20 @@ internal sealed class SessionBook
     private List<Connection> Sorted(Func<Connection, bool> which) =>
         [.. _connections.Values.OrderBy(static one => one.Id).Where(which)];
 
+    private void ReplaceSuspendedConsumers()
+    {
+        List<Connection> lost = Sorted(one => Lease(one.Lease)!.IsSuspended);
+        foreach (Consumer consumer in ConsumersOf(lost.SelectMany(static one => one.Channels.Values)))
+        {
+            if (consumer.Source.Settings.HasSingleConsumer) { StandBack(consumer); }
+        }
+    }
+
     // A successor must not pass the messages that the active consumer holds, so it then waits for the lease to end.
     private void StandBack(Consumer consumer)
     {
         List<Consumer> line = consumer.Source.Consumers;
-        long held = consumer.IsAutoAck ? consumer.Owner.Unsent : consumer.Unacknowledged;
-        if (held > 0 || line.TrueForAll(static one => one.Lease.IsSuspended)) { return; }
+        if (consumer.HoldsMessages || line.TrueForAll(static one => one.Lease.IsSuspended)) { return; }
         line.Remove(consumer);
         line.Add(consumer);
         _state.Change(consumer).Id = _state.NextId();

@@ -40,6 +40,8 @@ public enum Traits
 public sealed record ExchangeDefinition(
     long Id, string VirtualHost, string Name, string Type, Traits Traits, FieldTable Arguments, FieldTable Policy)
 {
+    internal const string TraceName = "amq.rabbitmq.trace";
+
     internal byte[] Key => Rows.Named(RowKind.Exchange, VirtualHost, Name);
 
     internal long Weight => 1000 + (3 * (Name.Length + Arguments.Bytes.Length + Policy.Bytes.Length));
@@ -53,7 +55,7 @@ public sealed record ExchangeDefinition(
 
     /// <summary>The exchange of RabbitMQ's tracer. Tools bind to it, and it is silent while tracing is off.</summary>
     internal static ExchangeDefinition Trace(string virtualHost) =>
-        new(0, virtualHost, "amq.rabbitmq.trace", "topic", Traits.Durable | Traits.Internal, default, default);
+        new(0, virtualHost, TraceName, "topic", Traits.Durable | Traits.Internal, default, default);
 
     internal static ExchangeDefinition Read(ref ByteReader from) =>
         new(from.VarInt(), from.Text(), from.Text(), from.Text(), (Traits)from.U8(), from.Table(), from.Table());

@@ -56,6 +56,9 @@ public sealed class QueueCounts : CachedRow
     /// <summary>How many of the delayed messages are in the <see cref="DeadLetterLine"/>.</summary>
     public long Dying { get; internal set; }
 
+    /// <summary>The messages as RabbitMQ counts them: ready, unacknowledged, and waiting as dead letters.</summary>
+    public long Total => Ready + Taken + Dying;
+
     internal long DyingBytes { get; set; }
 
     /// <summary>The turns that high priorities have had in a quorum queue since the last normal turn.</summary>

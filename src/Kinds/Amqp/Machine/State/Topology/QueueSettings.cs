@@ -120,6 +120,11 @@ public sealed class QueueSettings
     internal bool PublishDependsOnBacklog =>
         MaxLength < long.MaxValue || MaxBytes < long.MaxValue || MessageTtl == 0 || IsFifo;
 
+    /// <summary>True if it drops or refuses a part of a burst unless consumers take that at once.</summary>
+    internal bool LosesBursts => MessageTtl == 0
+        || MaxLength < QueueLimits.BurstFactor * QueueLimits.UnsentMessages
+        || MaxBytes < QueueLimits.BurstFactor * QueueLimits.UnsentBytes;
+
     /// <summary>Returns the first invalid argument and RabbitMQ's reason, or null.</summary>
     public static (string Name, string Reason)? FindInvalid(FieldTable arguments)
     {
