@@ -74,6 +74,7 @@ internal static class Seeds
         ("kafka-shards", 71042006), // A simulated consumer kept fetching from a removed member.
         ("queues", 71052007), // A Settle that a busy shard refused left its locks until recovery.
         ("transactions", 71030000), // A new shard seemed lost while survivors were creating its parent.
+        ("splits", 87000043), // The check gave a paused command the index of another replica's entry.
     ];
 
     /// <summary>All of these, with their scenarios.</summary>

@@ -234,7 +234,7 @@ internal sealed class ApplyInvariant(SimCluster cluster)
 
         private void Add(LogIndex index, ulong hash)
         {
-            foreach (IKindInvariant invariant in watch.Kinds) { invariant.Applies(index); }
+            foreach (IKindInvariant invariant in watch.Kinds) { invariant.Applies(node, shard, index); }
             if (index != _index)
             {
                 EndEntry();

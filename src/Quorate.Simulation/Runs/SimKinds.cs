@@ -54,8 +54,8 @@ internal sealed record SimShape(SimKeyspace Keyspace, Func<ShardId, SimWorkload>
 /// <summary>An invariant check that a kind adds to every run.</summary>
 internal interface IKindInvariant
 {
-    /// <summary>A machine of any node is about to apply an entry.</summary>
-    void Applies(LogIndex index);
+    /// <summary>A machine is about to apply an entry. Other machines may run while it pauses.</summary>
+    void Applies(int node, ShardId shard, LogIndex index);
 
     /// <summary>A node reports a change of its state.</summary>
     void Heard(int node, NodeEvent change);

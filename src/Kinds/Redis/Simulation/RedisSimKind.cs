@@ -16,7 +16,8 @@ internal static class RedisSimKind
         OnNode = static (cluster, node) => RedisKind.WithListeners(shard =>
         {
             IChangeListener door = node.Shared<ShardListeners>().Of(shard);
-            return node.IsGivenUp ? door : cluster.Invariants.OfType<SlotInvariant>().Single().Beside(shard, door);
+            if (node.IsGivenUp) { return door; }
+            return cluster.Invariants.OfType<SlotInvariant>().Single().Beside(node.Index, shard, door);
         }, SmallBudgets.Of(cluster)),
         Scenarios =
         [

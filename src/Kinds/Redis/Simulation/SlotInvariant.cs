@@ -14,13 +14,14 @@ internal sealed class SlotInvariant(SimCluster cluster) : IKindInvariant
 {
     private readonly Dictionary<ShardId, List<(int Slot, ulong Entry)>> _given = [];
     private readonly Dictionary<ShardId, List<ReplicaPlace>> _lacking = []; // Of groups that splits have made: first voters of which nothing was heard yet.
-    private LogIndex _applying;
+    private readonly Dictionary<(int Node, ShardId Shard), LogIndex> _applying = [];
 
-    /// <summary>A machine, of whichever node, does what an entry says.</summary>
-    public void Applies(LogIndex index) => _applying = index;
+    /// <inheritdoc/>
+    public void Applies(int node, ShardId shard, LogIndex index) => _applying[(node, shard)] = index;
 
     /// <summary>Listens to a machine beside its door.</summary>
-    public IChangeListener Beside(ShardId shard, IChangeListener door) => new Listener(this, shard, door);
+    public IChangeListener Beside(int node, ShardId shard, IChangeListener door) =>
+        new Listener(this, node, shard, door);
 
     /// <summary>A node tells of a change of its state.</summary>
     public void Heard(int node, NodeEvent change)
@@ -68,18 +69,21 @@ internal sealed class SlotInvariant(SimCluster cluster) : IKindInvariant
     private static string Field(NodeEvent change, string name) =>
         change.Detail.Split(' ').First(part => part.StartsWith(name + "=", StringComparison.Ordinal))[(name.Length + 1)..];
 
-    private void Changed(ShardId shard, ReadOnlySpan<byte> key, ReadOnlySpan<byte> name)
+    private void Changed(int node, ShardId shard, ReadOnlySpan<byte> key, ReadOnlySpan<byte> name)
     {
         if (!_given.TryGetValue(shard, out List<(int Slot, ulong Entry)>? given)) { return; }
         int slot = KeySlot.Of(key);
+        LogIndex applying = _applying.GetValueOrDefault((node, shard));
         string what = System.Text.Encoding.ASCII.GetString(name);
         foreach ((int first, ulong entry) in given)
         {
-            cluster.Demand(slot < first || _applying.Value <= entry, SimCheck.Protocol, $"{shard} gave slot {slot} away at entry {entry}, and changes a key there at entry {_applying}: {what}");
+            cluster.Demand(
+                slot < first || applying.Value <= entry, SimCheck.Protocol,
+                $"{shard} gave slot {slot} away at entry {entry}, and changes a key there at entry {applying}: {what}");
         }
     }
 
-    private sealed class Listener(SlotInvariant watch, ShardId shard, IChangeListener door) : IChangeListener
+    private sealed class Listener(SlotInvariant watch, int node, ShardId shard, IChangeListener door) : IChangeListener
     {
         public bool IsListening => true;
 
@@ -93,7 +97,7 @@ internal sealed class SlotInvariant(SimCluster cluster) : IKindInvariant
 
         public void Changed(int database, ReadOnlySpan<byte> key, EventKind kind, ReadOnlySpan<byte> name)
         {
-            if (kind != EventKind.Miss) { watch.Changed(shard, key, name); }
+            if (kind != EventKind.Miss) { watch.Changed(node, shard, key, name); }
             if (door.IsListening || kind is EventKind.Expired or EventKind.Evicted) { door.Changed(database, key, kind, name); }
         }
 

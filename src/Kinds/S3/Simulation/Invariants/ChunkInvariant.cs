@@ -50,7 +50,7 @@ internal sealed class ChunkInvariant(SimCluster cluster, ShardId indexShard) : I
         }
     }
 
-    public void Applies(LogIndex index)
+    public void Applies(int node, ShardId shard, LogIndex index)
     {
     }
 
