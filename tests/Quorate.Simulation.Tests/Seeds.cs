@@ -75,6 +75,7 @@ internal static class Seeds
         ("queues", 71052007), // A Settle that a busy shard refused left its locks until recovery.
         ("transactions", 71030000), // A new shard seemed lost while survivors were creating its parent.
         ("splits", 87000043), // The check gave a paused command the index of another replica's entry.
+        ("splits", 87000035), // A member with an outdated map kept reserving keys for over a minute.
     ];
 
     /// <summary>All of these, with their scenarios.</summary>

@@ -84,6 +84,17 @@ public sealed class SlowCommandTests
             Assert.InRange(_time.GetElapsedTime(began).TotalSeconds, seconds, seconds + 1);
         });
 
+    [Fact]
+    public Task Slow_attempts_with_an_outdated_map_end_within_seconds() => OnOneThread(async () =>
+    {
+        _node.TakesGroupsForEachOther = true;
+        long began = _time.GetTimestamp();
+        Task<string> reply = SlowClient(TimeSpan.FromSeconds(1)).Do("MGET a b c d");
+        await PassUntilAsync(reply);
+        Assert.Contains(CommandSlot.Elsewhere, await reply, StringComparison.Ordinal);
+        Assert.InRange(_time.GetElapsedTime(began).TotalSeconds, 7, 10);
+    });
+
     private Task OnOneThread(Func<Task> test) => Task.Run(async () =>
     {
         await PassUntilAsync(new RespClient(_keyspace).Do("MSET a 0 b 0 c 0 d 0"));

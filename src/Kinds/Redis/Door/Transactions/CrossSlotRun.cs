@@ -42,6 +42,7 @@ internal sealed partial class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[
     private bool _needsCurrentViews =
         Array.Exists(jobs, static job => job.UsesAllShards || job.Allowance > CrossSlotJob.FreeBytes);
     private DraftStatus _status;
+    private (Keyspace? Map, long Since) _outdated;
 
     private ReservingTransaction Transaction => _transaction ??= keyspace.Driver.BeginReserving();
 
@@ -75,7 +76,7 @@ internal sealed partial class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[
                 _needsCurrentViews = true;
                 await Transaction.ReleaseAsync().ConfigureAwait(false);
                 bool goesOn = result.Status == TransactionStatus.Moved
-                    ? await keyspace.WaitForSplitAsync(sharded, moves++).ConfigureAwait(false)
+                    ? await WaitForMapAsync(sharded, moves++).ConfigureAwait(false)
                     : await PrepareRetryAsync(result.Status).ConfigureAwait(false);
                 if (!goesOn) { return CommitResult.GivenUp(result.Status); }
             }
@@ -121,6 +122,16 @@ internal sealed partial class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[
                 Rank = part.Shard == busiest ? PartRank.Preferred : PartRank.Ordinary,
             }),
         ];
+    }
+
+    // Returns false if the map stays outdated. A count is no sufficient limit, because an attempt may take long and
+    // hold locks in the other shards meanwhile.
+    private async ValueTask<bool> WaitForMapAsync(Keyspace sharded, int moves)
+    {
+        if (!ReferenceEquals(_outdated.Map, sharded)) { _outdated = (sharded, keyspace.Scheduler.GetTimestamp()); }
+        bool hasTime = keyspace.Scheduler.GetElapsedTime(_outdated.Since) < LockWait.Limit;
+        return await keyspace.WaitForSplitAsync(sharded, moves).ConfigureAwait(false)
+            && (hasTime || !ReferenceEquals(keyspace.Sharded, sharded));
     }
 
     // Returns false if the time has run out.
