@@ -7,6 +7,7 @@ namespace Quorate.Redis.Simulation;
 /// <summary>
 /// Clients cause numbered messages in every way that Redis offers, and each node has a subscriber to all of them. As
 /// with one Redis, the subscribers must see one order that respects real time, and no gap on an open connection.
+/// Earlier releases have no such order, so messages from before the end of an upgrade must only arrive at most once.
 /// </summary>
 public sealed record RedisMessageWorkload() : RedisWorkload("log")
 {
@@ -24,6 +25,8 @@ public sealed record RedisMessageWorkload() : RedisWorkload("log")
     private readonly List<Message> _messages = [];
     private readonly List<Subscriber> _subscribers = [];
     private bool _hasEvents;
+    private bool _isUpgrading; // It ends with a CONFIG SET, after which all shards know the choice of events.
+    private int _firstOrdered; // The number of the first message after an upgrade.
 
     /// <inheritdoc/>
     public override string Name => "redis-messages";
@@ -80,12 +83,14 @@ public sealed record RedisMessageWorkload() : RedisWorkload("log")
         foreach (Subscriber subscriber in _subscribers)
         {
             List<Message> owed = _messages.FindAll(one => one.Sent > subscriber.Confirmed && one.Fate == Fate.Done);
-            var got = new List<Message>();
+            owed.RemoveAll(one => one.Number < _firstOrdered);
+            (var got, var seen) = (new List<Message>(), new HashSet<int>());
             bool hasAll = false; // Earlier messages may have met only some of its subscriptions.
             foreach (Message message in subscriber.Numbers.Select(number => _messages[number]))
             {
                 if (message.Fate == Fate.Refused) { Fail($"got {message}, which was refused"); }
-                if (got.Contains(message)) { Fail($"got {message} twice"); }
+                if (!seen.Add(message.Number)) { Fail($"got {message} twice"); }
+                if (message.Number < _firstOrdered) { continue; }
                 if (got.Find(message.Precedes) is { } later) { Fail($"got {message} after {later}"); }
                 if (owed.Find(one => one.Precedes(message)) is { } lost) { Fail($"got {message}, but not {lost}"); }
                 if (hasAll && !successors.TryAdd(got[^1].Number, message.Number)
@@ -109,7 +114,9 @@ public sealed record RedisMessageWorkload() : RedisWorkload("log")
     private protected override void Ask(Session session)
     {
         (var commands, int first) = (new List<string[]>(), _messages.Count);
-        bool configures = !_hasEvents && session.Random.Chance(1, 4);
+        bool hasOldNode = session.Cluster.Nodes.Any(static node => node.Core?.Level < FeatureLevel.FifthRelease);
+        _isUpgrading |= hasOldNode;
+        bool configures = (!_hasEvents || (_isUpgrading && !hasOldNode)) && session.Random.Chance(1, 4);
         if (configures) { commands.Add(["CONFIG", "SET", "notify-keyspace-events", "Eh"]); }
         var replies = new List<int>(); // For each message, the command whose reply shows its fate.
         for (int left = 1 + session.Random.Below(3); left > 0; left--)
@@ -137,10 +144,13 @@ public sealed record RedisMessageWorkload() : RedisWorkload("log")
             }
         }
 
+        if (_isUpgrading) { _firstOrdered = _messages.Count; }
         session.Send(
             answers =>
             {
-                _hasEvents |= configures && answers[0].Fate == Fate.Done;
+                bool isConfigured = configures && answers[0].Fate == Fate.Done;
+                _hasEvents |= isConfigured;
+                if (isConfigured && !hasOldNode) { _isUpgrading = false; }
                 for (int i = 0; i < replies.Count; i++)
                 {
                     Message message = _messages[first + i];
