@@ -76,9 +76,10 @@ internal static class Seeds
         ("transactions", 71030000), // A new shard seemed lost while survivors were creating its parent.
         ("splits", 87000043), // The check gave a paused command the index of another replica's entry.
         ("splits", 87000035), // A member with an outdated map kept reserving keys for over a minute.
-        ("upgrades", 87000010), // The check expected one order of messages below level 26.
+        ("upgrades", 87000010), // A draft and a shard without the choice of events both published an event.
         ("upgrades", 87000028), // The check expected one order of messages below level 26.
         ("upgrades", 87000034), // The check expected one order of messages below level 26.
+        ("upgrades", 87000046), // A draft and a shard without the choice of events both published an event.
     ];
 
     /// <summary>All of these, with their scenarios.</summary>

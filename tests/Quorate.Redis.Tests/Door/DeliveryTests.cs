@@ -53,6 +53,18 @@ public sealed class DeliveryTests
     }
 
     [Fact]
+    public async Task An_event_arrives_once_while_only_the_first_shard_has_the_choice_of_events()
+    {
+        var subscriber = new RespClient(_door);
+        _node.Level = FeatureLevel.FifthRelease - 1;
+        await subscriber.DoTogether("CONFIG SET notify-keyspace-events E$", "PSUBSCRIBE *");
+        _node.Level = FeatureLevel.FifthRelease;
+        Assert.NotNull(await new OutboxRelay(_door, new(2)).ConfigureAsync());
+        await new RespClient(_door).DoTogether("MSET {a}1 x {b}2 x", "SET {a}3 x");
+        Assert.Equal("123", string.Concat((await subscriber.Do("PING")).Split('}')[1..].Select(one => one[0])));
+    }
+
+    [Fact]
     public async Task The_events_of_a_bulk_write_precede_a_later_message()
     {
         var door = new RedisKeyspace(_node, _listeners, "cache", RedisKind.Machine.Id)

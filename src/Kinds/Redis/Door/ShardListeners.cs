@@ -30,6 +30,7 @@ public sealed class ShardListeners
         private volatile OutboxHead _outbox = OutboxHead.Empty;
         private ulong _origin;
         private bool _wasOpened;
+        private bool _skipsEvents;
 
         public RedisKeyspace? To
         {
@@ -48,11 +49,13 @@ public sealed class ShardListeners
 
         public void Begins(ulong origin) => _origin = origin;
 
+        public void SkipEvents(bool skips) => _skipsEvents = skips;
+
         public void Changed(int database, ReadOnlySpan<byte> key, EventKind kind, ReadOnlySpan<byte> name)
         {
             if (_to is not { } keyspace) { return; }
             keyspace.Changed(database, key, kind, name, shard, _origin);
-            if (_outbox.Version > 0 || !keyspace.HasSubscribers) { return; }
+            if (_outbox.Version > 0 || _skipsEvents || !keyspace.HasSubscribers) { return; }
             keyspace.Events.Publish(this, database, key, kind, name);
         }
 

@@ -59,6 +59,11 @@ public interface IChangeListener
     {
     }
 
+    /// <summary>Says whether the next changes come from a draft, which has published their keyspace events.</summary>
+    void SkipEvents(bool skips)
+    {
+    }
+
     /// <summary>True while a client runs MONITOR, which shows the commands of scripts too.</summary>
     bool IsMonitoring => false;
 

@@ -114,6 +114,8 @@ internal sealed class SlotInvariant(SimCluster cluster) : IKindInvariant
 
         public void Missed() => door.Missed();
 
+        public void SkipEvents(bool skips) => door.SkipEvents(skips);
+
         public void OutboxChanged(OutboxHead head) => door.OutboxChanged(head);
 
         public void Fills() => door.Fills();

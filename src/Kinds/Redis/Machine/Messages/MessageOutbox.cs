@@ -19,7 +19,15 @@ internal sealed class MessageOutbox(IChangeListener? door) : IChangeListener
     public int Level { get; set; }
 
     /// <summary>True while the changes of a draft are applied, which has published its events itself.</summary>
-    public bool SkipsEvents { get; set; }
+    public bool SkipsEvents
+    {
+        get;
+        set
+        {
+            field = value;
+            door?.SkipEvents(value);
+        }
+    }
 
     /// <inheritdoc/>
     public bool IsListening => _head.Events.Kinds != EventKind.None || door is { IsListening: true };
