@@ -166,6 +166,25 @@ public sealed class DeliveryTests
     }
 
     [Fact]
+    public async Task A_consumer_learns_that_a_string_has_replaced_its_remote_stream()
+    {
+        var cluster = new DoorCluster();
+        cluster.Members[2].LacksSecondShard = true;
+        await cluster.Connect(0).DoTogether("XGROUP CREATE a g $ MKSTREAM", "XGROUP CREATE b g $ MKSTREAM");
+        await Eventually.TrueAsync(cluster.Members[2].Door.RemoteChanges.TryFollow);
+        RespClient consumer = cluster.Connect(2);
+        Task<string> read = consumer.Do("XREADGROUP GROUP g c BLOCK 0 STREAMS a b > >");
+        await Eventually.TrueAsync(() => consumer.Session.WasDelayed);
+        await cluster.Connect(0).Do("SET a text");
+        await Eventually.TrueAsync(() =>
+        {
+            cluster.Shards.Clock.Pass(TimeSpan.FromSeconds(1));
+            return read.IsCompleted;
+        });
+        Assert.StartsWith("-WRONGTYPE", await read, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_monitor_sees_scripts_across_slots_and_is_disconnected_after_a_gap()
     {
         var cluster = new DoorCluster();

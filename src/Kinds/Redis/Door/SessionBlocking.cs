@@ -16,6 +16,9 @@ internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
     // A client that waits for several shards polls while this member gets no changes of one of them.
     private const int AwayPollMilliseconds = 50;
 
+    // Other members do not report a SET, which ends the wait of a consumer if it replaces its stream.
+    private const int ConsumerPollMilliseconds = 2000;
+
     private readonly RedisKeyspace _keyspace = session.Keyspace;
     private readonly ByteWriter _bytes = reply.Bytes;
 
@@ -93,9 +96,7 @@ internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
             bool isCalled;
             using (session.Output.Input?.ReadAhead())
             {
-                bool polls = HasRemoteKey(spec, words) && !_keyspace.RemoteChanges.TryFollow();
-                TimeSpan timeout = TimeSpan.FromMilliseconds(
-                    Math.Min(left, polls ? AwayPollMilliseconds : int.MaxValue));
+                TimeSpan timeout = TimeSpan.FromMilliseconds(Math.Min(left, MillisecondsUntilPoll(spec, words)));
                 isCalled = await waiter.WaitAsync(timeout, session.Gone).ConfigureAwait(false);
             }
 
@@ -151,6 +152,12 @@ internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
         resolved.Set(all);
         return resolved;
     }
+
+    private int MillisecondsUntilPoll(CommandSpec spec, Arguments words) =>
+        !HasRemoteKey(spec, words) ? int.MaxValue
+        : !_keyspace.RemoteChanges.TryFollow() ? AwayPollMilliseconds
+        : spec.Name == "xreadgroup" ? ConsumerPollMilliseconds
+        : int.MaxValue;
 
     private bool HasRemoteKey(CommandSpec spec, Arguments words) => _keyspace.Sharded is { } sharded
         && CommandKeys.Of(spec, words)
