@@ -58,19 +58,23 @@ public sealed class WaitForRoomTests
         Assert.Equal((":1", Budget, 0L), (await _client.Do("LLEN a"), _memory.Taken, _memory.Overdrawn));
     }
 
+    // The size of each group depends on the memory that the group before it has released. Real threads would race.
     [Fact]
-    public async Task Large_moves_from_one_queue_share_commits()
+    public Task Large_moves_from_one_queue_share_commits() => Task.Run(static async () =>
     {
-        await _client.DoTogether(["SET {b}2 1", .. Enumerable.Repeat($"RPUSH a {Job}", 20)]);
-        var gate = new TaskCompletionSource();
-        _node[3].Gate = gate.Task;
-        long before = _keyspace.Driver.Attempts;
-        Task<string>[] moves = [.. Enumerable.Range(0, 20).Select(_ => new RespClient(_keyspace).Do("RPOPLPUSH a b"))];
-        gate.SetResult();
-        await Task.WhenAll(moves);
-        Assert.Equal(":0", await _client.Do("LLEN a"));
-        Assert.InRange(_keyspace.Driver.Attempts - before, 2, 10);
-    }
+        (var time, var listeners) = (new SteppedScheduler(), new ShardListeners());
+        var node = new SpreadNode(4, listeners);
+        var keyspace = new RedisKeyspace(node, listeners, "cache", RedisKind.Machine.Id, time) { Memory = new(Budget) };
+        var client = new RespClient(keyspace);
+        await client.Do("SET {b}2 1");
+        for (int i = 0; i < 20; i++) { await client.Do($"RPUSH a {Job}"); }
+        node[3].Gate = time.DelayAsync(TimeSpan.FromMilliseconds(1));
+        Task<string>[] moves = [.. Enumerable.Range(0, 20).Select(_ => new RespClient(keyspace).Do("RPOPLPUSH a b"))];
+        time.Clock.Advance(TimeSpan.FromSeconds(1));
+        Assert.All(moves, static move => Assert.True(move.IsCompleted));
+        Assert.Equal(":0", await client.Do("LLEN a"));
+        Assert.InRange(keyspace.Driver.Attempts, 2, 7);
+    }, TestContext.Current.CancellationToken);
 
     [Fact]
     public async Task Only_as_many_moves_commit_at_once_as_the_budget_holds()
