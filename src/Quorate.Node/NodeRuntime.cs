@@ -545,6 +545,9 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     /// <inheritdoc cref="NodeCore.UnflushedBytes"/>
     internal long UnflushedBytes => _core.UnflushedBytes;
 
+    /// <summary>Makes the block cache leave so many bytes of its budget unused.</summary>
+    internal void YieldCache(long bytes) => _core.Cache.Yield(bytes);
+
     /// <summary>Nothing is asked of the node: it lets go of what it keeps for the next request.</summary>
     internal void Rest() => Post(static core => core.Rest());
 

@@ -9,10 +9,10 @@ namespace Quorate.Node;
 public sealed class ProposalBuffers
 {
     /// <summary>The command, written before the call; as it was after it.</summary>
-    public ByteWriter Command { get; private set; } = new();
+    public ByteWriter Command { get; private set; } = new(capacity: 32);
 
     /// <summary>The machine's reply, if the outcome is Done.</summary>
-    public ByteWriter Reply { get; } = new();
+    public ByteWriter Reply { get; } = new(capacity: 32);
 
     /// <summary>The commands among which this one keeps its place; null if it has no order.</summary>
     public ProposalOrder? Order { get; set; }

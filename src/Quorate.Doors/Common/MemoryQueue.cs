@@ -19,8 +19,6 @@ internal sealed class MemoryQueue(RequestMemory memory, long maxBytes, bool hold
     /// <summary>How long a connection may hold memory without progress while others wait.</summary>
     public static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(10);
 
-    private const int ChecksPerInterval = 16; // However many connections wait.
-
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
@@ -29,7 +27,7 @@ internal sealed class MemoryQueue(RequestMemory memory, long maxBytes, bool hold
     private readonly FairLimit _charged = new(maxBytes);
     private MemoryShare? _overdraft;
     private long _overdrawn;
-    private int _skippedChecks;
+    private ITimer? _check; // One timer serves all connections that wait.
     private bool _hasOrdinaryWaiter;
     private volatile bool _hasQueue;
 
@@ -55,8 +53,7 @@ internal sealed class MemoryQueue(RequestMemory memory, long maxBytes, bool hold
     /// <inheritdoc cref="MemoryShare.GrowAsync"/>
     public async ValueTask GrowAsync(MemoryShare share, long bytes, CancellationToken stop)
     {
-        DoorScheduler scheduler = share.Client.Scheduler;
-        var granted = new Signal(scheduler);
+        var granted = new Signal(share.Client.Scheduler);
         lock (_gate)
         {
             ObjectDisposedException.ThrowIf(share.IsClosed, share);
@@ -65,14 +62,13 @@ internal sealed class MemoryQueue(RequestMemory memory, long maxBytes, bool hold
             if (share.Bytes >= bytes) { return; }
         }
 
-        while (!granted.Task.IsCompleted)
+        using (stop.UnsafeRegister(static signal => ((Signal)signal!).Tell(), granted))
         {
-            await granted.Task.WaitAsync(CheckInterval, scheduler, stop)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            stop.ThrowIfCancellationRequested();
-            ObjectDisposedException.ThrowIf(share.IsClosed, share);
-            if (!granted.Task.IsCompleted) { EndStalls(); }
+            await granted.Task.ConfigureAwait(false);
         }
+
+        stop.ThrowIfCancellationRequested();
+        ObjectDisposedException.ThrowIf(share.IsClosed, share);
     }
 
     /// <inheritdoc cref="MemoryShare.TryOverdraw"/>
@@ -99,7 +95,7 @@ internal sealed class MemoryQueue(RequestMemory memory, long maxBytes, bool hold
     {
         lock (_gate)
         {
-            if (share.IsClosed) { _queue.RemoveAll(waiting => waiting.Share == share); }
+            if (share.IsClosed) { Dismiss(share); }
             long charged = Math.Min(share.Charged, bytes);
             memory.Give(share.Charged - charged);
             Set(share, Math.Min(share.Bytes, bytes), charged);
@@ -112,8 +108,7 @@ internal sealed class MemoryQueue(RequestMemory memory, long maxBytes, bool hold
         List<MemoryShare> stalled;
         lock (_gate)
         {
-            if (++_skippedChecks < _queue.Count / ChecksPerInterval) { return; }
-            _skippedChecks = 0;
+            StopTimer(); // Grant starts it again.
             stalled = [.. _holders.Where(static holder => holder.IsStalled)];
 
             // A command that blocks keeps its memory, but must not hold up the queue. Few may do so beyond the budget.
@@ -169,6 +164,28 @@ internal sealed class MemoryQueue(RequestMemory memory, long maxBytes, bool hold
         }
 
         _hasQueue = _queue.Count > 0;
+        if (!_hasQueue) { StopTimer(); }
+        else
+        {
+            _check ??= _queue[0].Share.Client.Scheduler.CreateTimer(
+                static self => ((MemoryQueue)self!).EndStalls(), this, CheckInterval, Timeout.InfiniteTimeSpan);
+        }
+    }
+
+    private void StopTimer()
+    {
+        _check?.Dispose();
+        _check = null;
+    }
+
+    private void Dismiss(MemoryShare share)
+    {
+        for (int i = _queue.Count - 1; i >= 0; i--)
+        {
+            if (_queue[i].Share != share) { continue; }
+            _queue[i].Granted.Tell();
+            _queue.RemoveAt(i);
+        }
     }
 
     private bool HasReserve(MemoryShare share, long bytes) =>

@@ -16,7 +16,8 @@ namespace Quorate.Doors.Common;
 internal sealed class ReceiveBuffer(MemoryClient client) : IDisposable
 {
     private const int ProgressBytes = RequestMemory.SmallBytes;
-    private const int MinBytes = 4096;
+    private const int MinBytes = 256;
+    private const int IdlePart = 16; // An empty buffer keeps at most this part of the allowance.
     private const int MaxTakeBytes = 4 * 1024 * 1024;
     private const int MaxPooledBytes = 2 * 1024 * 1024; // The pool keeps arrays for each thread, outside the budget.
     private const int MaxAdmittedBytes = 1024 * 1024; // A client can announce bytes that it never sends.
@@ -162,7 +163,7 @@ internal sealed class ReceiveBuffer(MemoryClient client) : IDisposable
     /// <summary>Releases memory that is not needed. The door calls this before it waits for the client.</summary>
     public void Trim()
     {
-        if (Length == 0 && _bytes.Length > MinBytes) { MoveTo([]); }
+        if (Length == 0 && _bytes.Length > SmallBytes / IdlePart) { MoveTo([]); }
         else if (IsLarge) { Shrink(); }
         if (HoldsMemory) { _share.NoteWaitForClient(); }
     }

@@ -16,10 +16,14 @@ public sealed class RequestMemory
 
     private const int LargeUnreadBytes = 2 * 1024 * 1024; // More than etcd's largest request.
     private const int BytesPerUnreserved = 16 * 1024 * 1024; // About the largest reply of a write.
+    private const int ConnectionBytes = 16 * 1024; // The objects of a connection whose command waits.
 
     private readonly LineLimiter _limiter = new(TimeSpan.FromSeconds(10));
+    private readonly Lock _connecting = new();
     private readonly FairLimit _registered;
     private long _taken;
+    private long _connections;
+    private long _yielded; // What the queues, and also the block cache, leave to connections.
     private long _unreserved;
     private long _unread;
     private long _ofDefault;
@@ -48,6 +52,9 @@ public sealed class RequestMemory
     /// <summary>Gets a line when a client is disconnected for lack of memory. Default: no log.</summary>
     internal INodeLog? Log { get; init; }
 
+    /// <summary>Gets the bytes that the block cache must leave to connections, whenever they change.</summary>
+    internal Action<long>? YieldCache { get; init; }
+
     /// <summary>Grants memory for requests, from their arrival until they have run.</summary>
     internal MemoryQueue Requests { get; }
 
@@ -61,7 +68,7 @@ public sealed class RequestMemory
     internal PushMemory Pushes { get; }
 
     /// <summary>The queues grant memory up to this total. The rest is for those that cannot wait.</summary>
-    internal long QueuedBytes => Bytes / 4 * 3;
+    internal long QueuedBytes => (Bytes / 4 * 3) - Volatile.Read(ref _yielded);
 
     /// <summary>The bytes that connections hold beyond the budget.</summary>
     internal long Overdrawn => Requests.Overdrawn + Replies.Overdrawn + Scratch.Overdrawn;
@@ -98,6 +105,18 @@ public sealed class RequestMemory
 
     /// <summary>Counts bytes that have a limit of their own, or with a negative number releases them.</summary>
     internal void Add(long amount) => Interlocked.Add(ref _taken, amount);
+
+    /// <summary>Counts clients that have connected, or with a negative number those that have left.</summary>
+    /// <remarks>The heap has room for half the budget's size. The queues and the block cache share the rest.</remarks>
+    internal void CountConnections(int change)
+    {
+        lock (_connecting)
+        {
+            _connections += change;
+            long yielded = Math.Clamp(((_connections * ConnectionBytes) - (Bytes / 2)) / 2, 0, Bytes / 2);
+            if (Interlocked.Exchange(ref _yielded, yielded) != yielded) { YieldCache?.Invoke(yielded); }
+        }
+    }
 
     /// <summary>Counts a registration, or with a negative number releases it. False if it does not fit.</summary>
     internal bool TryRegister(string keyspace, long amount)

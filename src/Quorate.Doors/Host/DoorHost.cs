@@ -283,6 +283,7 @@ public sealed class DoorHost : IAsyncDisposable
 
         try
         {
+            Options.Memory?.CountConnections(1);
             using ConnectionKeyspaces? keyspaces = Options.Throttles is { } throttles ? new(throttles) : null;
             connection.Features.Set(keyspaces);
 
@@ -294,6 +295,7 @@ public sealed class DoorHost : IAsyncDisposable
         }
         finally
         {
+            Options.Memory?.CountConnections(-1);
             leave();
         }
     }
@@ -322,10 +324,10 @@ public sealed class DoorHost : IAsyncDisposable
         else { await connection.Transport.Output.WriteAsync(door.FullAnswer).ConfigureAwait(false); }
     }
 
-    private async Task ServeAsync(ConnectionContext connection, IFrontDoor door, DoorPort port)
+    private Task ServeAsync(ConnectionContext connection, IFrontDoor door, DoorPort port)
     {
         connection.Features.Set(port);
-        await ServeAsync(() => CountAsync(door, () => RouteAsync(connection, door, port))).ConfigureAwait(false);
+        return ServeAsync(() => CountAsync(door, () => RouteAsync(connection, door, port)));
     }
 
     private static async Task ServeAsync(Func<Task> serve)

@@ -1,4 +1,5 @@
 using Quorate.Doors.Audit;
+using Quorate.Doors.Common;
 using Quorate.Doors.Limits;
 using Quorate.Doors.Traces;
 using Quorate.Node;
@@ -42,6 +43,9 @@ public sealed record DoorHostOptions
 
     /// <summary>Counts and limits the connections of keyspaces. Default: null, they are not counted.</summary>
     internal KeyspaceThrottles? Throttles { get; init; }
+
+    /// <summary>The budget against which connections count. Default: null, they do not count.</summary>
+    internal RequestMemory? Memory { get; init; }
 
     /// <summary>The audit log of all doors. The host closes it after them.</summary>
     internal AuditLog Audit { get; init; } = AuditLog.None;

@@ -70,6 +70,7 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
     private volatile bool _isPaused; // Until the reader has caught up.
     private volatile bool _isEnding; // The end stands behind what is to be received.
     private volatile bool _isClosing; // Nothing more is sent, so the input ends too.
+    private bool _hasReceived;
     private bool _hasClientClosed;
     private bool _hasEnded; // Nothing more is received.
     private bool _isDisposed;
@@ -242,7 +243,9 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
 
         int received;
         bool isFull;
-        byte[]? direct = _bypass.IsWaiting ? (_bypassBuffer ??= new byte[BypassBytes]) : null;
+
+        // The pipe would keep its block if nothing has come, as is usual right after the connection was accepted.
+        byte[]? direct = _bypass.IsWaiting || !_hasReceived ? (_bypassBuffer ??= new byte[BypassBytes]) : null;
         try
         {
             Span<byte> room = direct is null ? _input.Writer.GetSpan(_leastRoom) : direct.AsSpan();
@@ -264,9 +267,10 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
             return false;
         }
 
+        _hasReceived = true;
         if (direct is null) { _input.Writer.Advance(received); }
         else if (_bypass.TryDeliver(direct.AsMemory(0, received))) { return isFull || _isEnding; }
-        else { _input.Writer.Write(direct.AsSpan(0, received)); } // The wait was cancelled meanwhile.
+        else { _input.Writer.Write(direct.AsSpan(0, received)); } // No reader waits at the bypass.
         if (isFull && _receivesBursts) { isFull = ReceiveRestOfBurst(received); }
         ValueTask<FlushResult> flush = _input.Writer.FlushAsync(); // Whoever reads inline goes on in here.
         _bypass.NotePiped();

@@ -145,7 +145,8 @@ public sealed partial class NodeCore : IDisposable
 
     internal ulong Session { get; }
 
-    internal BlockCache Cache { get; }
+    /// <summary>The block cache of all replicas. Any thread.</summary>
+    public BlockCache Cache { get; }
 
     internal ControlTurns ControlTurns { get; }
 

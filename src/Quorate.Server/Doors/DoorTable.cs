@@ -62,7 +62,7 @@ internal static class DoorTable
         ServerSettings settings, ClusterStart cluster, NodeRuntime node, DoorKinds kinds, NodeSource dashboard,
         RequestTraces? traces, ServerCertificates tls, INodeLog log, BackupLocations backups)
     {
-        var memory = new RequestMemory(settings.RequestMemoryBytes) { Log = log };
+        var memory = new RequestMemory(settings.RequestMemoryBytes) { Log = log, YieldCache = node.YieldCache };
         var audit = new AuditLog(
             AuditDestination.Open(settings.Door.AuditLog), node.Node.Value, log, node.Time);
         return DoorHost.StartAsync(
@@ -73,6 +73,7 @@ internal static class DoorTable
                 Supervisor = node.Supervisor,
                 Time = node.Time,
                 Audit = audit,
+                Memory = memory,
                 Throttles = KeyspaceThrottles.Of(node),
             },
             host => Doors(new DoorStart(settings, cluster, node, kinds, dashboard, memory, host, log, backups)

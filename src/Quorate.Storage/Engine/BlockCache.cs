@@ -17,6 +17,7 @@ public sealed class BlockCache
 {
     private const int ShardCount = 16; // So that readers seldom wait for each other.
     private const int MostLentPart = 4;
+    private const int KeptPart = 4;
     private const int ReservedPart = 8;
     private const ulong ReservedFile = 1UL << 63;
     private const int MostChances = 3;
@@ -29,6 +30,7 @@ public sealed class BlockCache
     private ulong _files;
     private readonly long _bytes;
     private long _lent;
+    private long _yielded;
     private int _thirst; // A hint: threads may lose each other's steps, or see them late.
 
     /// <summary>Creates an empty cache.</summary>
@@ -76,6 +78,18 @@ public sealed class BlockCache
     /// <summary>True while more than a few of the blocks asked for are missing: then it pays to let the disk begin early with what will be read.</summary>
     public bool IsThirsty => _thirst >= Thirsty;
 
+    private long ShardBudget => Math.Max(_bytes - _lent - _yielded, (_bytes - _lent) / KeptPart) / ShardCount;
+
+    /// <summary>Leaves so many bytes of its budget unused from now on, but keeps a quarter. Any thread.</summary>
+    public void Yield(long bytes)
+    {
+        using (Exclusive.Enter(_gate))
+        {
+            _yielded = bytes;
+            foreach (Shard shard in _shards) { shard.Resize(ShardBudget); }
+        }
+    }
+
     // Gives a part of the budget to something else, or takes it back. False if that were too much.
     internal bool TryLend(long before, long now)
     {
@@ -83,7 +97,7 @@ public sealed class BlockCache
         {
             if (now > before && _lent - before + now > _bytes / MostLentPart) { return false; }
             _lent += now - before;
-            foreach (Shard shard in _shards) { shard.Budget = (_bytes - _lent) / ShardCount; }
+            foreach (Shard shard in _shards) { shard.Budget = ShardBudget; }
             return true;
         }
     }
@@ -170,6 +184,15 @@ public sealed class BlockCache
         public long Hits { get; private set; }
 
         public long Misses { get; private set; }
+
+        public void Resize(long bytes)
+        {
+            using (Exclusive.Enter(_gate))
+            {
+                Budget = bytes;
+                while (Bytes > bytes) { EvictOne(); }
+            }
+        }
 
         public bool Contains(BlockKey key)
         {

@@ -361,6 +361,7 @@ public sealed class SocketTransportTests : IAsyncDisposable
         (Socket client, ConnectionContext server) = await Connect();
         using Socket closing = client;
         await using ConnectionContext ending = server;
+        await client.SendAsync(new byte[1]);
         await Assert.ThrowsAsync<SocketException>(() => client.ReceiveAsync(new byte[1]).WaitAsync(Longest));
         await Assert.ThrowsAsync<ConnectionAbortedException>(
             () => server.Transport.Input.ReadAsync().AsTask().WaitAsync(Longest));

@@ -96,7 +96,7 @@ internal static partial class PlantedBugs
                 "the Redis protocol has no client ids"),
         },
         new("a-redis-read-ignores-a-lock", 0, "BatchRunner.TryReadView",
-            "_reader.IsLinearizable = _isLinearizable;", "_reader.IsLinearizable = _isLinearizable && clock < 0;")
+            "reader.IsLinearizable = _isLinearizable;", "reader.IsLinearizable = _isLinearizable && clock < 0;")
         {
             Test = new(
                 RedisTests, "Quorate.Redis.Tests.Door.CrossSlotTests.Commands_wait_for_a_prepared_transaction_on_any_member",

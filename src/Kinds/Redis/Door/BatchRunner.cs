@@ -35,8 +35,7 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
     private readonly LogReplyRoom _logRoom = new(session);
     private List<CommandSpec> _specs = [];
     private LocalReceivers? _receivers;
-    private StructureReader? _reader;
-    private PollProbe? _probe;
+    private (int Reply, long Scratch) _missing; // The memory that the last read over a view has lacked.
     private CrossSlotRunner? _crossSlot;
     private EarlierCrossSlotRunner? _earlierCrossSlot;
     private bool _hasScripts;
@@ -278,8 +277,8 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
                     return false;
                 }
 
-                await _room.GrowAsync(_reader!.MissingBytes, session.Stops).ConfigureAwait(false);
-                await _room.TakeScratchAsync(_reader.MissingScratch, session.Stops).ConfigureAwait(false);
+                await _room.GrowAsync(_missing.Reply, session.Stops).ConfigureAwait(false);
+                await _room.TakeScratchAsync(_missing.Scratch, session.Stops).ConfigureAwait(false);
             }
 
             while (!IsElsewhere)
@@ -470,7 +469,7 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
     }
 
     private bool FindsNothing(ShardId shard) =>
-        (_probe ??= new(_keyspace)).FindsNothing(shard, Batch, Specs[^Batch.Count..], session.Database);
+        _keyspace.PollProbe.FindsNothing(shard, Batch, Specs[^Batch.Count..], session.Database);
 
     private ValueTask<ReadResult> ReadAsync(ShardId shard)
     {
@@ -561,24 +560,27 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
             SessionAccess access = session.Access;
             long now = _keyspace.UnixMilliseconds;
             ulong seed = (ulong)_keyspace.Scheduler.GetTimestamp();
-            if (_reader is null)
+            StructureReader? reader = _keyspace.Readers.Take();
+            if (reader is null)
             {
-                _reader = new(view, clock, now, seed, access.Caller, access.IsNew, KindOf(Batch), Batch.LastSlot);
-                (_reader.Room, _reader.ConsumerPolls) = (_room, _keyspace.ConsumerPolls);
-                _reader.Budgets = _keyspace.Budgets;
+                reader = new(view, clock, now, seed, access.Caller, access.IsNew, KindOf(Batch), Batch.LastSlot);
+                (reader.Budgets, reader.ConsumerPolls) = (_keyspace.Budgets, _keyspace.ConsumerPolls);
             }
-            else { _reader.Reopen(view, clock, now, seed, access.Caller, access.IsNew, KindOf(Batch), Batch.LastSlot); }
-            _reader.IsLinearizable = _isLinearizable;
-            if (!_reader.IsNobody) { access.Confirm(); }
+            else { reader.Reopen(view, clock, now, seed, access.Caller, access.IsNew, KindOf(Batch), Batch.LastSlot); }
+            reader.Room = _room;
+            reader.IsLinearizable = _isLinearizable;
+            if (!reader.IsNobody) { access.Confirm(); }
             if (shard != _seen.Shard || view.AppliedIndex > _seen.Entry) { _seen = (shard, view.AppliedIndex); }
             _hasUnseen = false;
             ReadOnlySpan<CommandSpec> specs = Specs[^Batch.Count..];
             int enough = _keyspace.Budgets.UnsentBytes;
-            session.Select(_reader.Run(Batch, specs, session.Database, reply, enough, out isDone));
+            session.Select(reader.Run(Batch, specs, session.Database, reply, enough, out isDone));
             _room.Trim();
-            needsLog = _reader.NeedsLog;
-            IsElsewhere = _reader.IsElsewhere;
-            Report(_reader);
+            needsLog = reader.NeedsLog;
+            IsElsewhere = reader.IsElsewhere;
+            _missing = (reader.MissingBytes, reader.MissingScratch);
+            Report(reader);
+            _keyspace.Readers.Return(reader);
             return true;
         }
         catch (CorruptFileException damage)

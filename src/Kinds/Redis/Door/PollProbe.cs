@@ -7,12 +7,12 @@ namespace Quorate.Redis.Door;
 
 /// <summary>
 /// Guesses from this member's replica whether polls will find anything, without a message to another member. A wrong
-/// guess costs one read or one write, and changes no reply.
+/// guess costs one read or one write, and changes no reply. Thread-safe.
 /// </summary>
 /// <param name="keyspace">The keyspace.</param>
 internal sealed class PollProbe(RedisKeyspace keyspace)
 {
-    private StructureReader? _reader;
+    private readonly SpareReaders _readers = new();
 
     /// <summary>True if a linearizable view is likely to answer all commands. False without a replica.</summary>
     public bool FindsNothing(ShardId shard, CommandBatch batch, ReadOnlySpan<CommandSpec> specs, int database)
@@ -22,9 +22,12 @@ internal sealed class PollProbe(RedisKeyspace keyspace)
         try
         {
             long now = keyspace.UnixMilliseconds;
-            if (_reader is null) { _reader = new(view, read.Clock, now, seed: 0); }
-            else { _reader.Reopen(view, read.Clock, now, seed: 0); }
-            return !_reader.FindsWork(batch, specs, database);
+            StructureReader? reader = _readers.Take();
+            if (reader is null) { reader = new(view, read.Clock, now, seed: 0); }
+            else { reader.Reopen(view, read.Clock, now, seed: 0); }
+            bool findsWork = reader.FindsWork(batch, specs, database);
+            _readers.Return(reader);
+            return !findsWork;
         }
         catch (CorruptFileException damage)
         {

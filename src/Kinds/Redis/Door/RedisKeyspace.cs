@@ -118,6 +118,12 @@ internal sealed class RedisKeyspace : KeyspaceHandle
     /// <summary>The polls of stream consumers that were answered here without the log.</summary>
     public ConsumerPolls ConsumerPolls { get; }
 
+    /// <summary>Guesses whether polls will find anything.</summary>
+    public PollProbe PollProbe => field ??= new(this);
+
+    /// <summary>The readers with which sessions answer batches over views.</summary>
+    public SpareReaders Readers { get; } = new();
+
     /// <summary>Who listens to what.</summary>
     public Channels Channels { get; }
 

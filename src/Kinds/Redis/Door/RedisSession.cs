@@ -27,7 +27,7 @@ internal sealed class RedisSession
 
     private static readonly TimeSpan PublisherPause = TimeSpan.FromMilliseconds(10);
 
-    private readonly ByteWriter _bytes = new();
+    private readonly ByteWriter _bytes = new(capacity: 32);
     private readonly ReplyWriter _reply;
     private readonly SessionBlocking _blocking;
     private bool _isChangingUsers;

@@ -23,7 +23,7 @@ internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTa
     private readonly Lock _gate = new();
     private readonly PushMemory _pushes = client.Memory.Pushes;
     private readonly Queue<(ReadOnlyMemory<byte> Bytes, PushMessage? Message)> _chunks = new();
-    private readonly ByteWriter _last = new(); // Follows the chunks.
+    private readonly ByteWriter _last = new(capacity: 32); // Follows the chunks.
     private Task _flushing = Task.CompletedTask;
     private bool _isFlushing;
     private bool _isEnded;

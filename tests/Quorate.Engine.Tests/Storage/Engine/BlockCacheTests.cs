@@ -40,6 +40,22 @@ public sealed class BlockCacheTests
     }
 
     [Fact]
+    public void A_cache_that_yields_keeps_a_quarter_and_can_grow_again()
+    {
+        const int Size = 1 << 17;
+        var cache = new BlockCache(Size);
+        using StorageEngine engine = Filled(cache);
+        ReadEverything(engine);
+        cache.Yield(Size);
+        Assert.InRange(cache.Bytes, 1, Size / 4);
+        ReadEverything(engine);
+        Assert.InRange(cache.Bytes, 1, Size / 4);
+        cache.Yield(0);
+        ReadEverything(engine);
+        Assert.InRange(cache.Bytes, Size / 2, Size);
+    }
+
+    [Fact]
     public void Cached_blocks_of_the_default_size_take_little_more_memory_than_their_file()
     {
         var cache = new BlockCache(1 << 24);

@@ -53,5 +53,5 @@ internal sealed class CommandQuery(RedisKeyspace keyspace, ReadOnlyMemory<byte> 
     protected override void Write(ByteWriter to) => to.Raw(command.Span);
 
     private bool FindsNothing(ShardId shard, ViewBatch polls) =>
-        new PollProbe(keyspace).FindsNothing(shard, polls.Batch, [.. polls.Specs], polls.Database);
+        keyspace.PollProbe.FindsNothing(shard, polls.Batch, [.. polls.Specs], polls.Database);
 }

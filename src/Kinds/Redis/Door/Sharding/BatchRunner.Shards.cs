@@ -193,8 +193,7 @@ internal sealed partial class BatchRunner
         return read.Outcome == RequestOutcome.NoShard && _keyspace.IsRemote(part.Shard) ? null : read;
     }
 
-    // The parts run at the same time, so they cannot share a probe.
-    private bool FindsNothing(ShardBatch part) => new PollProbe(_keyspace).FindsNothing(
+    private bool FindsNothing(ShardBatch part) => _keyspace.PollProbe.FindsNothing(
         part.Shard, part.Batch, CollectionsMarshal.AsSpan(part.Specs)[^part.Batch.Count..], session.Database);
 
     // Proposes a part's commands until at least one of them has run, or has waited in vain for a lock.
