@@ -40,6 +40,23 @@ public sealed class LeaseTimerTests
         }
     }
 
+    [Fact]
+    public void The_first_entry_after_a_suspension_has_the_present_time()
+    {
+        using var cluster = SimCluster.Start(5, new SimOptions { Nodes = 1 });
+        cluster.RunTo(5_000_000);
+        SimNode node = cluster.LeaderOf(Shard)!;
+        node.Pause();
+        cluster.RunTo(8_000_000);
+        node.Resume(timeStood: true);
+        (long resumed, long stamp) = (node.Clock.WallMillis, 0);
+        Propose(
+            cluster, new KvCommand.Put("key"u8.ToArray(), default),
+            _ => stamp = node.Core!.Peek(Shard)!.LastStamp.UnixMilliseconds);
+        cluster.RunUntil(_ => stamp != 0, TimeSpan.FromSeconds(10));
+        Assert.InRange(stamp, resumed, node.Clock.WallMillis);
+    }
+
     private static bool IsThere(SimCluster cluster, long lease)
     {
         using IReadView view = cluster.LeaderOf(Shard)!.Core!.OpenLocalView(Shard)!;

@@ -80,6 +80,7 @@ internal static class Seeds
         ("upgrades", 87000028), // The check expected one order of messages below level 26.
         ("upgrades", 87000034), // The check expected one order of messages below level 26.
         ("upgrades", 87000046), // A draft and a shard without the choice of events both published an event.
+        ("slots", 87000084), // The first entries after a suspension had the time from before it.
     ];
 
     /// <summary>All of these, with their scenarios.</summary>

@@ -34,6 +34,12 @@ public sealed partial class ShardLoop
     /// <summary>The agreed time as of the last tick; 0 before the first.</summary>
     internal long UnixMilliseconds => Now > 0 && View.Clock.Base is { } known ? Milliseconds + known : 0;
 
+    /// <summary>The agreed time for a new entry. It includes a suspension, after which no tick is due.</summary>
+    internal long StampMilliseconds =>
+        UnixMilliseconds != 0 && TurnMilliseconds - Milliseconds > 2 * Config.TickMilliseconds
+            ? UnixMilliseconds + (TurnMilliseconds - Milliseconds)
+            : UnixMilliseconds;
+
     /// <summary>True while a leader must not stamp an entry, because this member still asks for the time.</summary>
     internal bool AwaitsTime => Level >= FeatureLevel.AgreedTime && (View.Clock.IsStarting || Now == 0);
 

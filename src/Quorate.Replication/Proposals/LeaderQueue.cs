@@ -196,7 +196,7 @@ internal sealed class LeaderQueue(
         {
             int count = CountForEntry(queue, isLarge, share);
             if (isLarge && count == 0) { return true; } // Its predecessor is throttled.
-            HybridTime stamp = clock.NextStamp(loop.UnixMilliseconds, loop.View.Clock.IsConfirmed);
+            HybridTime stamp = clock.NextStamp(loop.StampMilliseconds, loop.View.Clock.IsConfirmed);
 
             // The commands that wait here came before the timer, so the timer must not overtake them into an earlier
             // entry. No large command moves a deadline.
