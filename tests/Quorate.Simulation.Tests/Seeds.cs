@@ -81,6 +81,7 @@ internal static class Seeds
         ("upgrades", 87000034), // The check expected one order of messages below level 26.
         ("upgrades", 87000046), // A draft and a shard without the choice of events both published an event.
         ("slots", 87000084), // The first entries after a suspension had the time from before it.
+        ("queues", 87000197), // A consumer whose suspension had ended displaced its active successor.
     ];
 
     /// <summary>All of these, with their scenarios.</summary>

@@ -85,6 +85,23 @@ public sealed class MemberFailureTests
     }
 
     [Fact]
+    public void A_successor_stays_active_when_the_consumer_that_it_has_passed_resumes()
+    {
+        _queues.Declare("q", ("x-single-active-consumer", true), ("x-queue-type", "quorum"));
+        (TestClient lost, TestClient standby) = (_queues.Connect(member: 1), _queues.Connect(member: 2));
+        lost.Consume("q");
+        standby.Consume("q");
+        _queues.Send("q", "0");
+        long suspension = Suspend(lost);
+        lost.SettleAll(Settlement.Acknowledge);
+        _queues.Send("q", "1");
+        _queues.Reopen();
+        _queues.Run(batch => batch.RenewLease(lost.Lease, 0, suspension));
+        _queues.Send("q", "2");
+        Assert.Equal(("", "1 2"), (lost.Bodies, standby.Bodies));
+    }
+
+    [Fact]
     public void A_standby_consumer_takes_over_if_only_its_own_suspension_ends()
     {
         _queues.Declare("q", ("x-single-active-consumer", true));

@@ -61,6 +61,7 @@ internal sealed class Dispatcher(QueueState state)
     public void Assign(Consumer consumer, in Entry entry)
     {
         (ChannelState channel, LiveQueue queue) = (state.Change(consumer.Owner), consumer.Source);
+        if (queue.Settings.HasSingleConsumer) { state.Sessions.KeepActive(consumer); }
         long timeout = consumer.Timeout > 0 ? consumer.Timeout : queue.Settings.ConsumerTimeout;
         long delivery = Take(
             queue, entry with { Consumer = consumer.Number, IsAutoAck = consumer.IsAutoAck }, channel.Connection,

@@ -221,6 +221,14 @@ internal sealed class SessionBook
         Cancel(consumer);
     }
 
+    /// <summary>Keeps a single active consumer active when the suspended ones that it has passed resume.</summary>
+    public void KeepActive(Consumer active)
+    {
+        List<Consumer> line = active.Source.Consumers;
+        if (line[0] == active) { return; }
+        line[..line.IndexOf(active)].FindAll(static one => one.Lease.IsSuspended).ForEach(StandBack);
+    }
+
     private static List<Consumer> ConsumersOf(IEnumerable<ChannelState> channels) =>
         [.. channels.SelectMany(static channel => channel.Consumers.Values).OrderBy(static one => one.Id)];
 
