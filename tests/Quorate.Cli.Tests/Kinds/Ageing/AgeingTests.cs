@@ -72,7 +72,7 @@ public sealed class AgeingTests : IAsyncDisposable
 
         // Nothing expires in these days, so nothing that shrinks can hide a growth.
         await SkipToDayAsync(11);
-        Footprint before = Footprint.Of(_cluster, _clock);
+        Footprint before = await MeasureAfterSkipAsync();
         await SkipToDayAsync(RecipeClient.BallastDays - 1);
         await Eventually.HoldsAsync(() => Footprint.Of(_cluster, _clock).AssertWithin(before));
 
@@ -80,6 +80,19 @@ public sealed class AgeingTests : IAsyncDisposable
         if (isAtQuota) { await ResumeAsync(); }
         await CheckAsync(Age.Month);
         Assert.All(_recipes, static recipe => Assert.Null(recipe.Awaited));
+    }
+
+    // A skip fires all timers, and a background task sets its next one only after its pass.
+    private async Task<Footprint> MeasureAfterSkipAsync()
+    {
+        int timers = 0;
+        for (int sample = 0; sample < 30; sample++)
+        {
+            await RealTime.PassAsync(100);
+            timers = Math.Max(timers, _clock.WaitingTimers);
+        }
+
+        return Footprint.Of(_cluster, _clock) with { Timers = timers };
     }
 
     private async Task ContinueRecipesAsync(Age? age)
