@@ -70,11 +70,14 @@ internal sealed class Comparison(RealRabbitMq rabbitMq, int quoratePort) : IDisp
     }
 
     /// <summary>Waits for RabbitMQ's counts alone, so that Quorate may still be at work.</summary>
-    public void WaitForRabbitMq(Func<bool> condition) => Eventually.True(() =>
-    {
-        _expected.Count(Queues);
-        return condition();
-    });
+    public void WaitForRabbitMq(Func<bool> condition) => Eventually.True(
+        () =>
+        {
+            _expected.Count(Queues);
+            return condition();
+        },
+        "RabbitMQ's counts",
+        () => string.Join(", ", _expected.Counts));
 
     /// <summary>Deletes the queues, and forgets the clients and their operations.</summary>
     public void Reset()

@@ -18,7 +18,8 @@ internal sealed class RealRabbitMq : IDisposable
             case statistics(total_active_tasks_all) of 1 -> W(N - 1); _ -> timer:sleep(1), W(20) end
         end,
         spawn(fun Serve() ->
-            case io:get_line("") of eof -> halt(); _ -> Wait(20), io:format("~nidle~n"), Serve() end
+            case io:get_line("") of eof -> halt(); "sync" ++ _ -> [dets:sync(T) || T <- dets:all()]; _ -> ok end,
+            Wait(20), io:format("~nidle~n"), Serve()
         end)
         """;
 
@@ -88,7 +89,10 @@ internal sealed class RealRabbitMq : IDisposable
 
     public void Stop(string signal)
     {
-        Tool.Run("/bin/kill", [$"-{signal}", $"{_process!.Id}"]).Succeeded();
+        // RabbitMQ saves its directory of quorum queues late, so a kill could lose a queue that was just declared.
+        _process!.StandardInput.Write("sync");
+        WaitUntilIdle();
+        Tool.Run("/bin/kill", [$"-{signal}", $"{_process.Id}"]).Succeeded();
         Eventually.True(() => _process.HasExited, "RabbitMQ to stop", Log);
     }
 
