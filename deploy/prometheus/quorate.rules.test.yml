@@ -480,7 +480,16 @@ tests:
   - interval: 1m
     input_series:
       - {series: 'quorate_queue_dead_letters_pending{job="quorate", instance="a", keyspace="amqp"}', values: '9 0 2x25'}
+      - {series: 'quorate_queue_routes_paused{job="quorate", instance="a", keyspace="amqp"}', values: '0 0 3x25'}
     alert_rule_test:
+      - {eval_time: 2m, alertname: QuorateQueueRoutesPaused}
+      - eval_time: 4m
+        alertname: QuorateQueueRoutesPaused
+        exp_alerts:
+          - exp_labels: {severity: warning, job: quorate, keyspace: amqp}
+            exp_annotations:
+              summary: 3 routes of the keyspace amqp carry no messages
+              description: A user has lost a right that its bindings or dead letters need. Restore the grant, or declare them again as an entitled user, or delete them.
       - {eval_time: 21m, alertname: QuorateQueueDeadLettersBlocked}
       - eval_time: 23m
         alertname: QuorateQueueDeadLettersBlocked

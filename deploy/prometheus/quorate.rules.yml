@@ -277,6 +277,13 @@ groups:
         annotations:
           summary: '{{ $value }} dead letters cannot leave {{ or $labels.queue "a queue" }} of the keyspace {{ $labels.keyspace }}'
           description: Create or bind its dead-letter queue, or make room there.
+      - alert: QuorateQueueRoutesPaused
+        expr: max by (job, keyspace) (quorate_queue_routes_paused > 0)
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $value }} routes of the keyspace {{ $labels.keyspace }} carry no messages'
+          description: A user has lost a right that its bindings or dead letters need. Restore the grant, or declare them again as an entitled user, or delete them.
       - alert: QuorateQueueConsumerStuck
         expr: max by (job, keyspace, vhost, queue) (quorate_queue_unacknowledged_age_seconds > 900)
         for: 5m

@@ -8,9 +8,6 @@ namespace Quorate.Amqp.Machine;
 /// <summary>A queue keyspace: exchanges, queues, their messages, and the consumers that receive them.</summary>
 public sealed class QueueMachine : KindMachine, IStateMachine
 {
-    // Marks the state of the users, so that reaching the feature level checks the existing queues once.
-    private const long ServerNamesChecked = 1L << 48;
-
     private QueueState _state = null!;
     private (long Clock, long Now, int Level) _entry;
 
@@ -128,7 +125,6 @@ public sealed class QueueMachine : KindMachine, IStateMachine
         _state.Begin(store, command.Clock, command.StampedAt.UnixMilliseconds, command.Level);
         _state.CatchUp.Begin(command.Index.Value);
         if (mayPublish) { _state.Sessions.SuspendRestored(); }
-        long access = Users.Revision + 1 + (_state.ChecksServerNames ? ServerNamesChecked : 0);
-        _state.Sessions.FollowUsers(Users.IsEnabled ? access : 0, mayPublish);
+        _state.Sessions.FollowUsers(new(Users.IsEnabled, Users.Revision, TokensSince: 0), mayPublish);
     }
 }

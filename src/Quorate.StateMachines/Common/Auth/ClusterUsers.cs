@@ -108,6 +108,16 @@ public static class ClusterUsers
     public static ClusterUser? FindQualified(IStoreReader store, string name) =>
         ClusterUser.IsQualified(name) ? Find(store, ClusterUser.Shown(name)) : null;
 
+    /// <summary>Returns the names of the users that a keyspace has copied.</summary>
+    internal static IEnumerable<string> CopiedNames(IStoreReader store)
+    {
+        using ICursor rows = store.OpenCursor([.. MarkRow, UserKind], [.. MarkRow, UserKind + 1]);
+        for (bool isValid = rows.SeekFirst(); isValid; isValid = rows.Next())
+        {
+            yield return ReadUser(rows.Value).User.Name;
+        }
+    }
+
     internal static ImmutableArray<KeyspaceGrant> CopiedGrantsOf(IStoreReader store, string role) =>
         ReadGrants(store, CopiedRow(RoleKind, role));
 

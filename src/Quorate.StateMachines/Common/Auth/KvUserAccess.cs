@@ -7,6 +7,7 @@ namespace Quorate.StateMachines.Common;
 /// <summary>What a user may do, by all its roles together. Does not change: it is of one revision of users and roles.</summary>
 public sealed class KvUserAccess
 {
+    private readonly (KvUser User, ImmutableArray<KvPermission> Permissions, ImmutableArray<KeyspaceGrant> Grants) _of;
     private readonly KeyIntervals _read;
     private readonly KeyIntervals _write;
     private readonly KeyIntervals _manage;
@@ -19,6 +20,7 @@ public sealed class KvUserAccess
         KvUser user, ImmutableArray<KvPermission> permissions, params ImmutableArray<KeyspaceGrant> grants)
     {
         ArgumentNullException.ThrowIfNull(user);
+        _of = (user, permissions, grants);
         IsRoot = user.IsRoot;
         PasswordRevision = user.PasswordRevision;
         _read = KeysWith(KvPermissionType.Read, Privileges.Read);
@@ -68,8 +70,20 @@ public sealed class KvUserAccess
         _exact.Count > 0 && (_exact.GetValueOrDefault(name) & privileges) != 0;
 
     /// <summary>True if the user has a privilege on at least one key with the prefix.</summary>
-    public bool MayUseSome(ReadOnlySpan<byte> prefix) =>
-        IsRoot || _read.HasKeyWith(prefix) || _write.HasKeyWith(prefix) || _manage.HasKeyWith(prefix);
+    public bool MayUseSome(ReadOnlySpan<byte> prefix, Privileges privileges = Privileges.All) => IsRoot
+        || ((privileges & Privileges.Read) != 0 && _read.HasKeyWith(prefix))
+        || ((privileges & Privileges.Write) != 0 && _write.HasKeyWith(prefix))
+        || ((privileges & Privileges.Manage) != 0 && _manage.HasKeyWith(prefix));
+
+    /// <summary>Returns the rights without the permissions and grants whose first key meets a condition.</summary>
+    internal KvUserAccess Without(Func<ReadOnlyMemory<byte>, bool> isLeftOut)
+    {
+        ImmutableArray<KvPermission> permissions = _of.Permissions.RemoveAll(one => isLeftOut(one.Key));
+        ImmutableArray<KeyspaceGrant> grants = _of.Grants.RemoveAll(one => isLeftOut(one.Keys.Key));
+        return permissions.Length == _of.Permissions.Length && grants.Length == _of.Grants.Length
+            ? this
+            : new(_of.User, permissions, grants) { OfCluster = OfCluster };
+    }
 }
 
 /// <summary>Remembers what users may do, as long as neither users nor roles change. One thread at a time.</summary>

@@ -39,6 +39,9 @@ internal sealed record AdminCall(
     /// <summary>The unacknowledged messages of the view.</summary>
     public HeldMessages Held => field ??= new(View);
 
+    /// <summary>Judges the routes of the view.</summary>
+    public RouteRights Routes => field ??= new();
+
     /// <summary>The members of the cluster.</summary>
     public MemberNames Members => field ??= MemberNames.Of(Node);
 

@@ -30,7 +30,8 @@ internal static class ExchangeReports
                 return json;
             })]),
             ["exchangeCount"] = exchanges.Length,
-            ["bindings"] = new JsonArray([.. bindings.Take(MaxRows).Select(RabbitReports.Binding)]),
+            ["bindings"] =
+                new JsonArray([.. bindings.Take(MaxRows).Select(one => RabbitReports.KeyedBinding(call, one))]),
             ["bindingCount"] = bindings.Length,
         });
 

@@ -81,7 +81,7 @@ internal sealed class ManagementRoutes(QueueKeyspace keyspace, HttpRequest head,
         ["bindings"] or ["bindings", _] => WriteBindings(call, Bindings(call)),
         ["bindings", _, "e", _, "q" or "e", _] => WriteBindings(call, BindingsBetween(call)),
         ["bindings", _, "e", _, "q" or "e", _, var key] =>
-            _query.Write(call, RabbitReports.KeyedBinding(Binding(call, key))),
+            _query.Write(call, RabbitReports.KeyedBinding(call, Binding(call, key))),
         ["connections"] => WriteConnections(call, call.Connections()),
         ["connections", var name] => _query.Write(call, ClientCalls.Describe(call, ClientCalls.Find(call, name))),
         ["connections", "username", var user] => WriteConnections(call, ClientCalls.OfUser(call, user)),
@@ -124,7 +124,7 @@ internal sealed class ManagementRoutes(QueueKeyspace keyspace, HttpRequest head,
     }
 
     private ValueTask WriteBindings(AdminCall call, IEnumerable<BindingDefinition> bindings) =>
-        _query.WriteAll(call, bindings, static one => one.Source, RabbitReports.KeyedBinding);
+        _query.WriteAll(call, bindings, static one => one.Source, one => RabbitReports.KeyedBinding(call, one));
 
     private ValueTask WriteConnections(AdminCall call, IEnumerable<Connection> connections) => _query.WriteAll(
         call, connections, one => ClientCalls.NameOf(call, one), one => ClientCalls.Describe(call, one));

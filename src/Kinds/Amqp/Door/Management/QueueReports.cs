@@ -60,7 +60,8 @@ internal static class QueueReports
             .Take(MaxDetails).Select(one => Describe(call, one))]);
         BindingDefinition[] bindings =
             [.. call.BindingsOf(queue.VirtualHost).Where(one => !one.IsToExchange && one.Destination == queue.Name)];
-        json["bindings"] = new JsonArray([.. bindings.Take(MaxDetails).Select(RabbitReports.Binding)]);
+        json["bindings"] =
+            new JsonArray([.. bindings.Take(MaxDetails).Select(one => RabbitReports.KeyedBinding(call, one))]);
         json["bindingCount"] = bindings.Length;
         json["deadLetterQueues"] = new JsonArray([.. DeadLetterQueues(call, queue)
             .Where(name => call.Rights.MaySee(queue.VirtualHost, name))

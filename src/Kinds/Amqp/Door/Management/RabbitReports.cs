@@ -8,6 +8,8 @@ namespace Quorate.Amqp.Door.Management;
 /// <summary>Describes a keyspace in the JSON of RabbitMQ's management API.</summary>
 internal static class RabbitReports
 {
+    private const string Paused = "route_paused";
+
     private static readonly (string Total, string Rate, Flow Flow)[] Statistics =
     [
         ("publish", "publish_details", Flow.Published), ("deliver_get", "deliver_get_details", Flow.Delivered),
@@ -69,6 +71,7 @@ internal static class RabbitReports
         json["effective_policy_definition"] = PolicyOf(queue.Policy);
         json["consumers"] = counts.Consumers;
         json["message_bytes_ready"] = counts.ReadyBytes;
+        if (call.Routes.IsPaused(call.View, queue.Route())) { json[Paused] = true; }
         if (settings.IsQuorum) { json["messages_dlx"] = counts.Dying; }
         if (settings.DeliveryLimit is { } limit) { json["delivery_limit"] = limit; }
         json["message_stats"] = MessageStats(call, [counts]);
@@ -105,6 +108,7 @@ internal static class RabbitReports
     public static JsonObject Exchange(AdminCall call, ExchangeDefinition exchange)
     {
         JsonObject json = Exchange(exchange);
+        if (call.Routes.IsPaused(call.View, exchange.Route())) { json[Paused] = true; }
         if (QueueQueries.Delayed(call.View, exchange) is { } delayed) { json["messages_delayed"] = delayed; }
         return json;
     }
@@ -130,10 +134,11 @@ internal static class RabbitReports
     };
 
     /// <summary>Describes a binding with the key by which a client deletes it.</summary>
-    public static JsonObject KeyedBinding(BindingDefinition binding)
+    public static JsonObject KeyedBinding(AdminCall call, BindingDefinition binding)
     {
         JsonObject json = Binding(binding);
         json["properties_key"] = KeyOf(binding);
+        if (call.Routes.IsPaused(call.View, binding.Route())) { json[Paused] = true; }
         return json;
     }
 

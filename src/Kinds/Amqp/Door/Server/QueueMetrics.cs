@@ -10,6 +10,7 @@ internal static class QueueMetrics
 {
     private const string Connections = "quorate_queue_connections";
     private const string Delayed = "quorate_queue_messages_delayed";
+    private const string Paused = "quorate_queue_routes_paused";
     private const int MaxNames = 1000;
 
     private static readonly Gauge[] Gauges =
@@ -40,6 +41,8 @@ internal static class QueueMetrics
         if (all.Length == 0) { return; }
         page.Begin(Connections, "gauge", "AMQP connections to a keyspace, on all members.");
         foreach (Figures one in all) { page.Sample(Connections, one.Connections, ("keyspace", one.Keyspace)); }
+        page.Begin(Paused, "gauge", "Bindings and other routes that carry nothing, because their author lost a right.");
+        foreach (Figures one in all) { page.Sample(Paused, one.PausedRoutes, ("keyspace", one.Keyspace)); }
         foreach (Gauge gauge in Gauges)
         {
             page.Begin(gauge.Name, "gauge", gauge.Help);
@@ -95,7 +98,9 @@ internal static class QueueMetrics
             exchanges.Add((showsNames && exchanges.Count < MaxNames ? one : null, count));
         }
 
-        return new(keyspace.Name, QueueQueries.Connections(view).Count(), named, [.. readings.Values], exchanges);
+        return new(
+            keyspace.Name, QueueQueries.Connections(view).Count(), named, [.. readings.Values], exchanges,
+            RouteRights.CountPaused(view));
     }
 
     private sealed record Gauge(string Name, string Help, Func<Reading, double> Value, bool IsMaximum = false);
@@ -110,5 +115,5 @@ internal static class QueueMetrics
     // An exchange is null if the page must not name it.
     private sealed record Figures(
         string Keyspace, int Connections, (QueueDefinition, Reading)[] Named, Reading[] Others,
-        List<(ExchangeDefinition?, long)> Exchanges);
+        List<(ExchangeDefinition?, long)> Exchanges, int PausedRoutes);
 }

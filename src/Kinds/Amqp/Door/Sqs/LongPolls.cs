@@ -1,6 +1,7 @@
 using Quorate.Amqp.Machine;
 using Quorate.Core;
 using Quorate.Doors.Common;
+using Quorate.StateMachines.Common;
 
 namespace Quorate.Amqp.Door.Sqs;
 
@@ -19,13 +20,14 @@ internal sealed class LongPolls(QueueKeyspace keyspace)
             ? QueueQueries.Ready(view, counts).Take(most).Count()
             : 0;
 
-    /// <summary>Waits until the queue has a message or is deleted, and then takes messages.</summary>
+    /// <summary>Waits until the queue has a message or is deleted, or the users change, and then takes.</summary>
     /// <returns>No messages if the time has passed, or if another client was faster.</returns>
     public async ValueTask<List<Entry>> WaitAsync(
         long queue, int most, TimeSpan time, Func<ValueTask<List<Entry>>> take, CancellationToken stop)
     {
         using var ends = new CancellationTokenSource(time + TimeSpan.FromMilliseconds(1), keyspace.Scheduler);
         using CancellationTokenRegistration stopping = stop.Register(ends.Cancel);
+        long users = RevisionOfUsers();
         (Line line, LinkedListNode<Signal> place) = Join(queue);
         int claim = 0;
         try
@@ -53,7 +55,14 @@ internal sealed class LongPolls(QueueKeyspace keyspace)
             Leave(queue, line, place);
         }
 
-        bool HasNews(IReadView view) => QueueQueries.Counts(view, queue) is null || Available(view, queue, 1) > 0;
+        bool HasNews(IReadView view) => QueueQueries.Counts(view, queue) is null || Available(view, queue, 1) > 0
+            || AuthQueries.State(view).Revision > users;
+    }
+
+    private long RevisionOfUsers()
+    {
+        using IReadView? view = keyspace.ReadNow();
+        return view is null ? long.MaxValue : AuthQueries.State(view).Revision;
     }
 
     private (Line, LinkedListNode<Signal>) Join(long queue)

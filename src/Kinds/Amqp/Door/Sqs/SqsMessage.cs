@@ -51,7 +51,8 @@ internal sealed record SqsMessage(string Id, List<MessageField> Fields)
         };
         while (notes.Remaining > 0) { read.Fields.Add(new(notes.Text(), notes.Text(), notes.Bytes().ToArray())); }
         if (!notes.AtEnd) { read = read with { Id = IdOf(entry, message.Properties), Fields = FieldsOf(headers) }; }
-        return read with { Group = message.Group, Source = headers["x-last-death-queue"]?.Text };
+        string? source = message.HasDied ? headers["x-last-death-queue"]?.Text : null;
+        return read with { Group = message.Group, Source = source };
     }
 
     /// <summary>Returns the notes of a transaction's message.</summary>

@@ -63,6 +63,13 @@ public static class ExchangeOperations
         }
 
         if (state.Topology.Host(name) is not null) { return OpResult.Done(0); }
+        if (state.IsFifthRelease && state.Topology.FindOverlap(name) is { } other)
+        {
+            return new(
+                ReplyCode.PreconditionFailed,
+                $"a grant on VHOST/NAME could not tell vhost '{name}' from vhost '{other}'; choose another name");
+        }
+
         if (Guards.CheckSpace(state, TopologyBook.HostWeight) is { } refusal) { return refusal; }
         state.Topology.AddHost(name);
         return OpResult.Done(1);
@@ -100,15 +107,26 @@ public static class ExchangeOperations
         {
             ExchangeDefinition current = exchange.Definition;
             if (Compare(Refusals.Exchange(state, name), wanted, current) is { } difference) { return difference; }
-            if (!hasPolicy || policy.Bytes.Span.SequenceEqual(current.Policy.Bytes.Span)) { return default; }
+            if (!hasPolicy || policy.Bytes.Span.SequenceEqual(current.Policy.Bytes.Span))
+            {
+                if (state.IsPaused(exchange.Route) && CheckRights(state, current) is null)
+                {
+                    state.Topology.Redefine(exchange, current with { Author = state.Author });
+                }
+
+                return default;
+            }
+
             wanted = current with { Policy = policy };
         }
 
         if (Guards.IsReserved(name)) { return Refusals.Reserved("exchange", name); }
-        string? alternate = (arguments["alternate-exchange"] ?? policy["alternate-exchange"])?.Text;
-        OpResult? refusal = Guards.CheckExchange(state, name, Need.Manage)
-            ?? (alternate is null ? null : Guards.CheckExchange(state, alternate, Need.Write))
-            ?? (alternate is null ? null : Guards.CheckExchange(state, name, Need.Divert))
+        if (wanted.Alternate != exchange?.Definition.Alternate)
+        {
+            wanted = wanted with { Author = wanted.Alternate is null ? null : state.Author };
+        }
+
+        OpResult? refusal = CheckRights(state, wanted)
             ?? Guards.CheckDeclare(state, wanted.Weight - (exchange?.Definition.Weight ?? 0));
         if (refusal is not null) { return refusal.Value; }
         if (exchange is null) { state.Topology.Add(wanted with { Id = state.NextId() }); }
@@ -148,7 +166,7 @@ public static class ExchangeOperations
         Binding? current = source?.Bindings.GetValueOrDefault(wanted.Identity());
 
         // Repeating a binding changes nothing, so a client that may only consume can do it.
-        bool repeats = adds && current is not null;
+        bool repeats = adds && current is not null && !state.IsPaused(current.Route);
         Need need = repeats ? Need.Any : Need.Manage;
         OpResult? refusal = Guards.CheckExchange(state, wanted.Source, repeats ? Need.Any : Need.Read)
             ?? CheckDestination(need)
@@ -164,6 +182,12 @@ public static class ExchangeOperations
         if (refusal is { } failure) { return !adds && failure.Code == ReplyCode.NotFound ? default : failure; }
         if (!adds && current is not null) { state.Topology.RemoveBindings([current]); }
         if (!adds || repeats) { return default; }
+        if (current is not null)
+        {
+            state.Topology.Redefine(current, state.Author);
+            return default;
+        }
+
         if (!isToExchange
             && ServerNamedQueues.CheckSource(state, state.Host.Queues[name].Definition, wanted.Source) is { } denial)
         {
@@ -180,12 +204,17 @@ public static class ExchangeOperations
 
         Traits traits = isToExchange ? Traits.None : state.Host.Queues[name].Definition.Traits;
         if (Guards.CheckDeclare(state, wanted.Weight, traits) is { } shortage) { return shortage; }
-        state.Topology.Add(wanted with { Id = state.NextId(), VirtualHost = state.Host.Name });
+        string? author = isToExchange || !Guards.IsReserved(name) ? state.Author : null; // See ServerNamedQueues.
+        state.Topology.Add(wanted with { Id = state.NextId(), VirtualHost = state.Host.Name, Author = author });
         return default;
 
         OpResult? CheckDestination(Need right) =>
             isToExchange ? Guards.CheckExchange(state, name, right) : Guards.CheckQueue(state, name, right);
     }
+
+    private static OpResult? CheckRights(QueueState state, ExchangeDefinition wanted) =>
+        Guards.CheckExchange(state, wanted.Name, Need.Manage) ?? (wanted.Alternate is not { } target ? null
+            : Guards.CheckExchange(state, target, Need.Write) ?? Guards.CheckExchange(state, wanted.Name, Need.Divert));
 
     private static OpResult? FindInvalid(QueueState state, ExchangeDefinition wanted)
     {

@@ -72,6 +72,12 @@ public static class QueueOperations
             if (Compare(state, wanted, queue) is { } difference) { return difference; }
             if (policy is not { } given || given.Bytes.Span.SequenceEqual(queue.Definition.Policy.Bytes.Span))
             {
+                if (state.IsPaused(queue.Route)
+                    && (Guards.CheckQueue(state, name, Need.Manage) ?? CheckDiversion(state, queue.Definition)) is null)
+                {
+                    state.Topology.Redefine(queue, queue.Definition with { Author = state.Author });
+                }
+
                 return Declared(state, queue);
             }
 
@@ -87,11 +93,15 @@ public static class QueueOperations
             wanted = wanted with { Declarer = state.Rights.User };
         }
 
+        if (TargetOf(wanted) != TargetOf(queue?.Definition) || state.IsPaused(queue?.Route))
+        {
+            wanted = wanted with { Author = TargetOf(wanted).Exchange is null ? null : state.Author };
+        }
+
         long growth = wanted.Weight - (queue?.Definition.Weight ?? 0);
         OpResult? refusal = Guards.CheckQueue(state, name, Need.Manage)
             ?? QueueTypeRules.CheckDefinition(state, wanted)
-            ?? CheckDeadLetterRight(state, wanted.Settings())
-            ?? (wanted.Settings().DeadLetterExchange is null ? null : Guards.CheckQueue(state, name, Need.Divert))
+            ?? CheckDiversion(state, wanted)
             ?? Guards.CheckDeclare(state, growth, wanted.Traits);
         if (refusal is not null) { return refusal.Value; }
         if (queue is null) { queue = state.Topology.Add(wanted with { Id = state.NextId() }); }
@@ -139,13 +149,18 @@ public static class QueueOperations
         return OpResult.Done(queue.Counts.Ready, queue.Consumers.Count, queue.Id);
     }
 
+    private static (string? Exchange, string? Key) TargetOf(QueueDefinition? queue) =>
+        queue?.Settings() is { } settings ? (settings.DeadLetterExchange, settings.DeadLetterKey) : default;
+
     // Through the default exchange, a dead letter that keeps its own key can reach any queue of the virtual host.
-    private static OpResult? CheckDeadLetterRight(QueueState state, QueueSettings settings) => settings switch
+    private static OpResult? CheckDiversion(QueueState state, QueueDefinition queue)
     {
-        { DeadLetterExchange: null } => null,
-        { DeadLetterExchange: "", DeadLetterKey: { } queue } => Guards.CheckQueue(state, queue, Need.Write),
-        _ => Guards.CheckExchange(state, settings.DeadLetterExchange, Need.Write),
-    };
+        if (TargetOf(queue) is not ({ } exchange, var key)) { return null; }
+        OpResult? refusal = exchange.Length == 0 && key is not null
+            ? Guards.CheckQueue(state, key, Need.Write)
+            : Guards.CheckExchange(state, exchange, Need.Write);
+        return refusal ?? Guards.CheckQueue(state, queue.Name, Need.Divert);
+    }
 
     private static OpResult? FindInvalid(QueueState state, QueueDefinition wanted)
     {

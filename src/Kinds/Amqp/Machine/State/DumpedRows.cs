@@ -44,11 +44,14 @@ internal static class DumpedRows
             Rows.Decode(value, Entry.Read).NeedsFifthRelease,
         RowKind.Connection => Rows.Decode(value, Connection.Read).Opened != 0,
         RowKind.Channel => Rows.Decode(value, ChannelState.Read).TakesBursts,
-        RowKind.Queue => Rows.Decode(value, QueueDefinition.Read).Traits.HasFlag(Traits.Typed),
+        RowKind.Exchange => Rows.Decode(value, ExchangeDefinition.Read).Author is not null,
+        RowKind.Queue => Rows.Decode(value, QueueDefinition.Read) is var queue
+            && (queue.Traits.HasFlag(Traits.Typed) || queue.NeedsFifthRelease),
         RowKind.Binding => Rows.Decode(value, BindingDefinition.Read) is { Source: ExchangeDefinition.TraceName }
-            or { Destination: ExchangeDefinition.TraceName },
+            or { Destination: ExchangeDefinition.TraceName }
+            or { Author: not null },
         RowKind.Sweep => Rows.Decode(value, Sweep.Read) is { Deleted: not null } sweep
-            && (sweep.SentThrough != 0 || DeadLetterLine.Has(sweep.Lower)),
+            && (sweep.SentThrough != 0 || DeadLetterLine.Has(sweep.Lower) || sweep.Deleted.NeedsFifthRelease),
         RowKind.ExchangeDelays or RowKind.LateReceipt or RowKind.Timer or RowKind.TimerTurn => true,
         _ => false,
     };

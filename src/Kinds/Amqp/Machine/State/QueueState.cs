@@ -24,10 +24,12 @@ internal sealed class QueueState
 {
     private readonly List<CachedRow> _changed = [];
     private readonly ByteWriter _scratch = new();
-    private readonly KvAccessCache _users = new();
+    private readonly HostGrants _users = new();
     private readonly Dictionary<(Privileges Privileges, string Host), bool> _mayChangeSome = [];
     private readonly HistoryEpoch _epoch;
     private readonly StepBudgets _budgets;
+    private (KvAuthState Users, RouteRights Rights)? _routes;
+    private KvAuthState? _usersOfStep;
 
     public QueueState(IStoreReader store, StepBudgets budgets)
     {
@@ -103,6 +105,12 @@ internal sealed class QueueState
     /// <summary>The rights of the command's sender.</summary>
     public QueueRights Rights { get; set; }
 
+    /// <summary>The author of a <see cref="Route"/> that the command sets up; null if it needs none.</summary>
+    public string? Author => IsFifthRelease && !Rights.IsRoot ? Rights.User : null;
+
+    /// <summary>The state of the keyspace's users.</summary>
+    public KvAuthState Users => _usersOfStep ??= AuthQueries.State(Store);
+
     /// <summary>The command's sender.</summary>
     public KvCaller Caller { get; set; }
 
@@ -132,6 +140,7 @@ internal sealed class QueueState
         IsFifthRelease = level >= FeatureLevel.FifthRelease || Head.DateLead is not null;
         Topology.ShowTrace(IsFifthRelease);
         _mayChangeSome.Clear();
+        (_users.IsStrict, _usersOfStep) = (IsFifthRelease, null);
         (Store, Clock, Now, Budget) = (store, clock + Head.Downtime, now, Budgets.RowsPerCommand);
         (Connection, Channel, Rights, IsShort) = (null, 0, default, false);
         Dispatcher.Begin();
@@ -148,7 +157,21 @@ internal sealed class QueueState
     {
         // The answer takes a pass over the user's grants, and a command can have many messages.
         if (_mayChangeSome.TryGetValue((privileges, host), out bool may)) { return may; }
-        return _mayChangeSome[(privileges, host)] = Rights.MayChangeSome(Store, privileges, host);
+        return _mayChangeSome[(privileges, host)] = Rights.HasSome(privileges, host);
+    }
+
+    public bool IsPaused(Route? route)
+    {
+        if (route is null) { return false; }
+        if (_routes is not { } known || known.Users != Users) { _routes = known = (Users, new()); }
+        return known.Rights.IsPaused(Store, route);
+    }
+
+    /// <summary>Notes that a virtual host has come or gone, which can change the meaning of grants.</summary>
+    public void ForgetRights()
+    {
+        _users.Forget();
+        _routes = null;
     }
 
     /// <summary>Returns an id that nothing has had, even before a restore.</summary>

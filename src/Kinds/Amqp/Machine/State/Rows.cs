@@ -102,6 +102,10 @@ internal static class Rows
         return table;
     }
 
+    /// <summary>Reads a text that older rows lack. Returns null if it is missing or empty.</summary>
+    public static string? OptionalText(this ref ByteReader from) =>
+        from.Remaining > 0 && from.Text() is { Length: > 0 } text ? text : null;
+
     /// <summary>Reads a name or a routing key. One that is too long makes the reader fail.</summary>
     public static string Name(this ref ByteReader from) =>
         Encoding.UTF8.GetString(from.Raw(from.Count(QueueLimits.NameBytes)));

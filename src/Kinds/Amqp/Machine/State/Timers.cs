@@ -13,6 +13,9 @@ internal static class Timers
         int floor = state.Budget - state.Budgets.RowsPerTimer;
         if (due > state.Head.Due) { state.Change(state.Head).Due = due; }
         state.Sessions.SuspendRestored();
+
+        // A change of the keyspace's own users is no step of this machine, and a timer can deliver messages.
+        if (state.IsFifthRelease) { state.Sessions.FollowUsers(state.Users, mayPublish: true); }
         state.Sessions.EndDueLeases(due);
         while (state.Budget > floor && state.Agenda.Take(state.Store, due) is { Count: > 0 } timers)
         {

@@ -27,6 +27,12 @@ internal sealed class DefinitionsImport
     {
         (_call, _file) = (call, new(call.Fields, call.Target.VirtualHost));
         _file.Findings.ThrowIfInvalid();
+        foreach (string host in QueueQueries.VirtualHosts(call.View))
+        {
+            // An earlier release may have created virtual hosts whose names overlap.
+            _rehearsal.Try(QueueQueries.DefaultHost, to => to.AddVirtualHost(host), FeatureLevel.FifthRelease - 1);
+        }
+
         foreach (string name in _file.VirtualHosts.Keys)
         {
             _exists[("vhosts", name)] = QueueQueries.HasVirtualHost(call.View, name);
@@ -39,11 +45,6 @@ internal sealed class DefinitionsImport
         foreach (string host in exchanges.Concat(queues).Select(static group => group.Key)
             .Union(links.Select(static group => group.Key)))
         {
-            if (QueueQueries.HasVirtualHost(call.View, host))
-            {
-                _rehearsal.Try(QueueQueries.DefaultHost, batch => batch.AddVirtualHost(host));
-            }
-
             PlanExchanges(host, exchanges[host]);
             PlanQueues(host, queues[host], links[host]);
             PlanBindings(host, links[host]);

@@ -90,6 +90,7 @@ internal sealed class DeadLetters(QueueState state)
     {
         Message message = Bodies.Copy(state, entry);
         FieldTable death = message.Properties.Headers["x-death"]?.Items() is [{ Table: { } last }, ..] ? last : default;
+        if (state.IsFifthRelease && !message.HasDied) { death = default; } // Its publisher has written the header.
         target ??= queue.Host.Queues.GetValueOrDefault(death["queue"]?.Text ?? "");
         if (target is null || target == queue || !state.Rights.MayWrite(queue.Host.Name, target.Definition.Name))
         {
@@ -118,9 +119,6 @@ internal sealed class DeadLetters(QueueState state)
     private static string? ExchangeNameOf(LiveQueue queue, DeathReason reason) =>
         queue.Settings.IsSqs && reason == DeathReason.Expired ? null : queue.Settings.DeadLetterExchange;
 
-    private static Exchange? ExchangeOf(LiveQueue queue, DeathReason reason) =>
-        ExchangeNameOf(queue, reason) is { } name ? queue.Host.Exchanges.GetValueOrDefault(name) : null;
-
     private static string NameOf(DeathReason reason) => reason switch
     {
         DeathReason.Rejected => "rejected",
@@ -128,6 +126,11 @@ internal sealed class DeadLetters(QueueState state)
         DeathReason.MaxLength => "maxlen",
         _ => "delivery_limit",
     };
+
+    private Exchange? ExchangeOf(LiveQueue queue, DeathReason reason) =>
+        ExchangeNameOf(queue, reason) is { } name && !state.IsPaused(queue.Route)
+            ? queue.Host.Exchanges.GetValueOrDefault(name)
+            : null;
 
     private bool IsKept(LiveQueue queue, DeathReason reason) =>
         state.IsFifthRelease && queue.Settings.KeepsDeadLetters && ExchangeNameOf(queue, reason) is not null;

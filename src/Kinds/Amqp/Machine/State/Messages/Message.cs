@@ -27,7 +27,7 @@ public readonly ref struct Message
     internal string[]? HiddenKeys { get; init; }
 
     /// <summary>True if it has been a dead letter, so that its header <c>x-death</c> is our own.</summary>
-    internal bool HasDied { get; init; }
+    public bool HasDied { get; internal init; }
 
     /// <summary>
     /// For a dead letter, the queues in which it has died since it was last rejected. It must not return to them.

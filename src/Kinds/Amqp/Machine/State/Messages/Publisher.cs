@@ -44,10 +44,11 @@ internal sealed class Publisher(QueueState state)
 
         if (FindFault(message) is { } fault) { return new(ReplyCode.PreconditionFailed, fault); }
         Router.Route(exchange, HideBlindCopies(message));
-        if (name.Length == 0 && !state.Rights.IsRoot && Router.Keys.Find(IsDenied) is { } denied)
-        {
-            return Refusals.Denied(state, "write", Refusals.Queue(state, denied));
-        }
+        string? denied = state.Rights.IsRoot ? null
+            : name.Length == 0 ? Router.Keys.Find(IsDenied)
+            : state.IsFifthRelease ? Router.FindSteered(exchange, HideBlindCopies(message), IsDenied)
+            : null;
+        if (denied is not null) { return Refusals.Denied(state, "write", Refusals.Queue(state, denied)); }
 
         return Router.Targets.Count switch
         {

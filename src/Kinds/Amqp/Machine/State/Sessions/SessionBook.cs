@@ -1,10 +1,15 @@
 using Quorate.Core;
+using Quorate.StateMachines.Common;
 
 namespace Quorate.Amqp.Machine;
 
 /// <summary>Keeps leases, connections, channels and consumers. Each ends with the one before it.</summary>
 internal sealed class SessionBook
 {
+    // These mark the state of the users, so that reaching a feature level checks the existing consumers once.
+    private const long ServerNamesChecked = 1L << 48;
+    private const long HostsChecked = 1L << 49;
+
     private readonly QueueState _state;
     private readonly List<Lease> _leases;
     private readonly Dictionary<long, Connection> _connections = [];
@@ -98,10 +103,13 @@ internal sealed class SessionBook
     }
 
     /// <summary>Ends the connections, consumers and bindings that have lost their rights.</summary>
-    /// <param name="access">The state of the users. Nothing happens unless it has changed.</param>
-    /// <param name="mayPublish">True for a client's command, which a shard refuses while a restore fills it.</param>
-    public void FollowUsers(long access, bool mayPublish)
+    /// <param name="users">The state of the users. Nothing happens unless it has changed.</param>
+    /// <param name="mayPublish">True for a client's command or a timer, which can route messages.</param>
+    public void FollowUsers(KvAuthState users, bool mayPublish)
     {
+        long rules = (_state.ChecksServerNames ? ServerNamesChecked : 0) + (_state.IsFifthRelease ? HostsChecked : 0);
+        long access = users.IsEnabled ? users.Revision + 1 + rules : 0;
+
         // A shard that a restore is filling has no connections, and its rows must stay as they are.
         bool isInUse = _connections.Count > 0 || (mayPublish && _state.ChecksServerNames);
         if (!isInUse || _state.Head.Access == access) { return; }

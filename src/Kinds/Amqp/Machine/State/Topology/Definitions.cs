@@ -42,9 +42,17 @@ public sealed record ExchangeDefinition(
 {
     internal const string TraceName = "amq.rabbitmq.trace";
 
+    /// <summary>The user that has set up its <see cref="Route"/>; null for an administrator.</summary>
+    internal string? Author { get; init; }
+
+    internal string? Alternate => (Arguments["alternate-exchange"] ?? Policy["alternate-exchange"])?.Text;
+
     internal byte[] Key => Rows.Named(RowKind.Exchange, VirtualHost, Name);
 
     internal long Weight => 1000 + (3 * (Name.Length + Arguments.Bytes.Length + Policy.Bytes.Length));
+
+    /// <summary>Returns the route to its alternate exchange, if that has an author.</summary>
+    public Route? Route() => Author is null ? null : new(Author, VirtualHost, Name, Alternate);
 
     internal static IEnumerable<ExchangeDefinition> BuiltIn(string virtualHost) =>
         new (string Name, string Type)[]
@@ -58,7 +66,10 @@ public sealed record ExchangeDefinition(
         new(0, virtualHost, TraceName, "topic", Traits.Durable | Traits.Internal, default, default);
 
     internal static ExchangeDefinition Read(ref ByteReader from) =>
-        new(from.VarInt(), from.Text(), from.Text(), from.Text(), (Traits)from.U8(), from.Table(), from.Table());
+        new(from.VarInt(), from.Text(), from.Text(), from.Text(), (Traits)from.U8(), from.Table(), from.Table())
+        {
+            Author = from.OptionalText(),
+        };
 
     internal void Write(ByteWriter to)
     {
@@ -69,6 +80,7 @@ public sealed record ExchangeDefinition(
         to.U8((byte)Traits);
         to.Table(Arguments);
         to.Table(Policy);
+        if (Author is not null) { to.Text(Author); }
     }
 }
 
@@ -91,6 +103,11 @@ public sealed record QueueDefinition(
     /// <remarks>It is optional in the encoding, so a definition must come last in its row.</remarks>
     internal string? Declarer { get; init; }
 
+    /// <summary>The user that has set up its <see cref="Route"/>; null for an administrator.</summary>
+    internal string? Author { get; init; }
+
+    internal bool NeedsFifthRelease => Author is not null;
+
     internal byte[] Key => Rows.Named(RowKind.Queue, VirtualHost, Name);
 
     internal long Weight => 1000 + (3 * (Name.Length + Arguments.Bytes.Length + Policy.Bytes.Length));
@@ -98,12 +115,25 @@ public sealed record QueueDefinition(
     /// <summary>Returns the settings that the arguments and the policy give together.</summary>
     public QueueSettings Settings() => new(Arguments, Policy, Traits.HasFlag(Traits.Typed));
 
+    /// <summary>Returns the route of its dead letters, if that has an author.</summary>
+    public Route? Route() => Author is null ? null : new(
+        Author, VirtualHost, Guards.IsReserved(Name) ? null : Name,
+        Settings() switch
+        {
+            { DeadLetterExchange: "", DeadLetterKey: { } queue } => Guards.IsReserved(queue) ? null : queue,
+            var settings => settings.DeadLetterExchange,
+        });
+
     internal static QueueDefinition Read(ref ByteReader from)
     {
         var queue = new QueueDefinition(
             from.VarInt(), from.Text(), from.Text(), (Traits)from.U8(), from.VarInt(), from.VarInt(), from.Table(),
             from.Table());
-        return from.Remaining > 0 ? queue with { Declarer = from.Text() } : queue;
+        return from.Remaining == 0 ? queue : queue with
+        {
+            Declarer = from.OptionalText(),
+            Author = from.OptionalText(),
+        };
     }
 
     internal void Write(ByteWriter to)
@@ -115,7 +145,8 @@ public sealed record QueueDefinition(
         to.Numbers(Owner, Created);
         to.Table(Arguments);
         to.Table(Policy);
-        if (Declarer is not null) { to.Text(Declarer); }
+        if (Declarer is not null || NeedsFifthRelease) { to.Text(Declarer ?? ""); }
+        if (NeedsFifthRelease) { to.Text(Author ?? ""); }
     }
 }
 
@@ -131,11 +162,17 @@ public sealed record BindingDefinition(
     long Id, string VirtualHost, string Source, string Destination, bool IsToExchange, string RoutingKey,
     FieldTable Arguments)
 {
+    /// <summary>The user that has set up its <see cref="Route"/>; null for an administrator.</summary>
+    internal string? Author { get; init; }
+
     internal byte[] Key =>
         [.. Rows.Named(RowKind.Binding, VirtualHost), .. Rows.Key(RowKind.Binding, Id).AsSpan(1)];
 
     internal long Weight => 600 + (6 * (Source.Length + Destination.Length + RoutingKey.Length))
         + (12 * Arguments.Bytes.Length) + (250 * RoutingKey.AsSpan().Count('.'));
+
+    /// <summary>Returns its route, if it has an author.</summary>
+    public Route? Route() => Author is null ? null : new(Author, VirtualHost, Source, Destination);
 
     /// <summary>Returns a text that is equal for equal bindings of one source.</summary>
     internal string Identity() => new StringBuilder().Append(IsToExchange ? 'e' : 'q').Append((char)Destination.Length)
@@ -143,7 +180,10 @@ public sealed record BindingDefinition(
         .ToString();
 
     internal static BindingDefinition Read(ref ByteReader from) =>
-        new(from.VarInt(), from.Text(), from.Text(), from.Text(), from.Bool(), from.Text(), from.Table());
+        new(from.VarInt(), from.Text(), from.Text(), from.Text(), from.Bool(), from.Text(), from.Table())
+        {
+            Author = from.OptionalText(),
+        };
 
     internal void Write(ByteWriter to)
     {
@@ -154,5 +194,6 @@ public sealed record BindingDefinition(
         to.Bool(IsToExchange);
         to.Text(RoutingKey);
         to.Table(Arguments);
+        if (Author is not null) { to.Text(Author); }
     }
 }

@@ -30,13 +30,17 @@ internal abstract class Destination(long id, VirtualHost host)
 /// <summary>A binding in memory.</summary>
 internal sealed class Binding(BindingDefinition definition, Exchange source, Destination destination)
 {
-    public BindingDefinition Definition { get; } = definition;
+    public BindingDefinition Definition { get; private set; } = definition;
+
+    public Route? Route { get; private set; } = definition.Route();
 
     public Exchange Source { get; } = source;
 
     public Destination Destination { get; } = destination;
 
     public HeaderPattern Pattern => field ??= new(Definition.Arguments);
+
+    public void Redefine(BindingDefinition changed) => (Definition, Route) = (changed, changed.Route());
 }
 
 /// <summary>An exchange in memory.</summary>
@@ -47,13 +51,15 @@ internal sealed class Exchange : Destination
     public Exchange(ExchangeDefinition definition, VirtualHost host)
         : base(definition.Id, host)
     {
-        Definition = definition;
+        (Definition, Route) = (definition, definition.Route());
         IsDelayed = definition.Type == Delayed;
         Type = IsDelayed ? definition.Arguments["x-delayed-type"]?.Text ?? "" : definition.Type;
         Index = Type is "direct" or "topic" ? new(isTopic: Type == "topic") : null;
     }
 
-    public ExchangeDefinition Definition { get; set; }
+    public ExchangeDefinition Definition { get; private set; }
+
+    public Route? Route { get; private set; }
 
     public bool IsDelayed { get; }
 
@@ -66,10 +72,11 @@ internal sealed class Exchange : Destination
     /// <summary>Finds its bindings by routing key; null if its type ignores the key.</summary>
     public RoutingIndex? Index { get; }
 
-    public string? Alternate =>
-        (Definition.Arguments["alternate-exchange"] ?? Definition.Policy["alternate-exchange"])?.Text;
+    public string? Alternate => Definition.Alternate;
 
     public static bool IsPlainType(string? type) => type is "direct" or "fanout" or "topic" or "headers";
+
+    public void Redefine(ExchangeDefinition changed) => (Definition, Route) = (changed, changed.Route());
 }
 
 /// <summary>A queue in memory.</summary>
@@ -79,6 +86,8 @@ internal sealed class LiveQueue(QueueDefinition definition, QueueCounts counts, 
     public QueueDefinition Definition { get; private set; } = definition;
 
     public QueueSettings Settings { get; private set; } = definition.Settings();
+
+    public Route? Route { get; private set; } = definition.Route();
 
     public QueueCounts Counts { get; } = counts;
 
@@ -111,5 +120,6 @@ internal sealed class LiveQueue(QueueDefinition definition, QueueCounts counts, 
             && (Counts.Ready + messages > Settings.MaxLength || Counts.ReadyBytes + size > Settings.MaxBytes);
     }
 
-    public void Redefine(QueueDefinition changed) => (Definition, Settings) = (changed, changed.Settings());
+    public void Redefine(QueueDefinition changed) =>
+        (Definition, Settings, Route) = (changed, changed.Settings(), changed.Route());
 }

@@ -9,6 +9,7 @@ internal sealed class Router(QueueState state)
     private readonly List<Binding> _matches = [];
     private readonly Stack<Exchange> _pending = new();
     private long _visit;
+    private bool _looksAhead;
 
     /// <summary>The queues and delayed exchanges that the last routing found, each once, in the order of ids.</summary>
     public List<Destination> Targets { get; } = [];
@@ -26,9 +27,32 @@ internal sealed class Router(QueueState state)
     public static IEnumerable<string> KeysIn(FieldValue? header) =>
         header?.Items().Select(static item => item.Text).OfType<string>() ?? [];
 
-    public void Route(Exchange first, scoped in Message message, bool isDue = false)
+    public void Route(Exchange first, scoped in Message message, bool isDue = false) =>
+        Walk(first, message, isDue, looksAhead: false);
+
+    /// <summary>
+    /// Returns a forbidden queue that the routed message could reach only because one of its keys names it, or null.
+    /// That happens if the default exchange is an alternate exchange on its way, or takes its dead letter.
+    /// </summary>
+    public string? FindSteered(Exchange first, scoped in Message message, Predicate<string> isForbidden)
     {
-        _visit++;
+        VirtualHost host = first.Host;
+        if (!HasReachedDefault() && !_keys.Exists(IsSteered)) { return null; }
+        Walk(first, message, isDue: true, looksAhead: true);
+        string? found = HasReachedDefault() ? _keys.Find(IsSteered) : null;
+        Route(first, message);
+        return found;
+
+        bool HasReachedDefault() => host.Exchanges[""].Visit == _visit;
+
+        bool IsSteered(string key) =>
+            host.Queues.TryGetValue(key, out LiveQueue? queue) && queue.Visit != _visit && isForbidden(key);
+    }
+
+    // A look ahead also follows the dead letters that keep their keys, and stops at the default exchange.
+    private void Walk(Exchange first, scoped in Message message, bool isDue, bool looksAhead)
+    {
+        (_visit, _looksAhead) = (_visit + 1, looksAhead);
         Targets.Clear();
         _keys.Clear();
         _keys.Add(Encoding.UTF8.GetString(message.RoutingKey));
@@ -55,6 +79,7 @@ internal sealed class Router(QueueState state)
 
     private void ReachByName(VirtualHost host)
     {
+        if (_looksAhead) { return; }
         foreach (string key in _keys) { Reach(host.Queues.GetValueOrDefault(key)); }
     }
 
@@ -69,12 +94,16 @@ internal sealed class Router(QueueState state)
             foreach (Binding binding in _matches)
             {
                 if (headers is not null && !binding.Pattern.Matches(headers, state.IsFifthRelease)) { continue; }
+                if (state.IsPaused(binding.Route)) { continue; }
                 hasMatch = true;
                 Reach(binding.Destination);
             }
         }
 
-        if (!hasMatch && exchange.Alternate is { } name) { Reach(exchange.Host.Exchanges.GetValueOrDefault(name)); }
+        if (!hasMatch && exchange.Alternate is { } name && !state.IsPaused(exchange.Route))
+        {
+            Reach(exchange.Host.Exchanges.GetValueOrDefault(name));
+        }
     }
 
     private void Reach(Destination? destination)
@@ -82,6 +111,10 @@ internal sealed class Router(QueueState state)
         if (destination is null || destination.Visit == _visit) { return; }
         destination.Visit = _visit;
         if (destination is Exchange exchange) { _pending.Push(exchange); }
-        else { Targets.Add(destination); }
+        else if (!_looksAhead) { Targets.Add(destination); }
+        else if (destination is LiveQueue { Settings: { DeadLetterExchange: { } next, DeadLetterKey: null } })
+        {
+            Reach(destination.Host.Exchanges.GetValueOrDefault(next));
+        }
     }
 }

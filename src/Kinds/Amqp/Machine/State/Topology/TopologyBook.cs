@@ -37,6 +37,10 @@ internal sealed class TopologyBook
 
     public IEnumerable<LiveQueue> Queues => _byId.Values.OfType<LiveQueue>();
 
+    /// <summary>Returns the first virtual host that grants could confuse with a new one, or null.</summary>
+    public string? FindOverlap(string name) =>
+        _hosts.Keys.Where(other => HostGrants.Overlap(name, other)).Min(StringComparer.Ordinal);
+
     public VirtualHost? Host(string name) => _hosts.GetValueOrDefault(name);
 
     public Destination? Find(long id) => _byId.GetValueOrDefault(id);
@@ -55,6 +59,7 @@ internal sealed class TopologyBook
     {
         LinkHost(name);
         Save(Rows.Named(RowKind.VirtualHost, name), to => to.Text(name));
+        _state.ForgetRights();
     }
 
     /// <summary>Deletes a virtual host with all that it has. The default one remains, empty.</summary>
@@ -73,6 +78,7 @@ internal sealed class TopologyBook
         _hosts.Remove(host.Name);
         Weight -= HostWeight;
         _state.Store.Delete(Rows.Named(RowKind.VirtualHost, host.Name));
+        _state.ForgetRights();
     }
 
     public void Add(ExchangeDefinition definition)
@@ -84,7 +90,7 @@ internal sealed class TopologyBook
     public void Redefine(Exchange exchange, ExchangeDefinition definition)
     {
         Weight += definition.Weight - exchange.Definition.Weight;
-        exchange.Definition = definition;
+        exchange.Redefine(definition);
         Save(definition.Key, definition.Write);
     }
 
@@ -160,6 +166,12 @@ internal sealed class TopologyBook
     {
         Link(definition);
         Save(definition.Key, definition.Write);
+    }
+
+    public void Redefine(Binding binding, string? author)
+    {
+        binding.Redefine(binding.Definition with { Author = author });
+        Save(binding.Definition.Key, binding.Definition.Write);
     }
 
     /// <summary>Removes bindings, and then the auto-delete exchanges that have lost their last one.</summary>

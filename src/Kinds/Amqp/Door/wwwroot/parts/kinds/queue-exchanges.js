@@ -31,7 +31,10 @@ export const Bindings = ({ of, place }) => of.bindings && html`
     empty="There are no bindings to show. The default exchange reaches each queue by its name." columns=${[
       { title: "From exchange", cell: (row) => exchange(place, row.source) },
       { title: "Virtual host", cell: (row) => visible(row.vhost) },
-      { title: "Routing key", cell: (row) => visible(row.routing_key) },
+      {
+        title: "Routing key",
+        cell: (row) => [visible(row.routing_key), row.route_paused && " (paused: its author has lost a right)"],
+      },
       { title: "Arguments", cell: (row) => pairs(row.arguments) },
       {
         title: "To",

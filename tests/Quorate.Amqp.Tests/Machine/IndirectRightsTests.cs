@@ -1,0 +1,223 @@
+using Quorate.Amqp.Door.Sqs;
+using Quorate.Amqp.Machine;
+using Quorate.Core;
+using Quorate.StateMachines.Common;
+using Quorate.StateMachines.KeyValue;
+using Xunit;
+using static Quorate.Amqp.Tests.TestQueues;
+using static Quorate.Amqp.Tests.TestUsers;
+
+namespace Quorate.Amqp.Tests;
+
+/// <summary>No name, header or standing route gives a tenant more than its grants.</summary>
+public sealed class IndirectRightsTests
+{
+    private const string DeadLetters = "x-dead-letter-exchange";
+
+    private static readonly KeyspaceGrant Own = Prefix("//own"), Foreign = Prefix("//foreign");
+    private static readonly KeyspaceGrant Admin = new("amqp", KeyspaceRight.Admin, "");
+
+    private readonly TestQueues _queues = new();
+    private readonly TestUsers _users;
+
+    public IndirectRightsTests() => _users = new(_queues);
+
+    [Theory]
+    [InlineData("shop/", "shop", "prod/q", true)]
+    [InlineData("shop/", "shop/prod", "q", false)]
+    [InlineData("shop/p", "shop/prod", "q", false)]
+    [InlineData("shop/prod/", "shop/prod", "q", true)]
+    [InlineData("shop/prod/", "shop", "prod/q", false)]
+    [InlineData("shop/test/", "shop", "test/q", true)]
+    [InlineData("//", "//x", "q", false)]
+    [InlineData("/app/", "/app", "q", true)]
+    [InlineData("gone/", "gone/prod", "q", false)]
+    [InlineData("", "shop/prod", "q", true)]
+    public void A_grant_belongs_to_one_virtual_host(string prefix, string host, string queue, bool isAllowed)
+    {
+        _queues.Level = FeatureLevel.FifthRelease - 1;
+        foreach (string name in (string[])["shop", "shop/prod", host]) { _queues.Run(to => to.AddVirtualHost(name)); }
+        _users.Grant("ann", Prefix(prefix));
+        _users.As("ann", static to => to.OpenConnection(1, 1, "test"), host);
+
+        _queues.Level = FeatureLevel.FifthRelease;
+        var ann = new KvCaller(KvCredential.Certificate, "ann", 0);
+        var batch = new BatchWriter(host, ann);
+        batch.DeclareQueue(queue, Traits.Durable);
+        _queues.Apply(batch.Finish().Span);
+        Assert.Equal(isAllowed, QueueQueries.Queue(_queues.Store, host, queue) is not null);
+        Assert.Equal(isAllowed, QueueQueries.Connections(_queues.Store).Any());
+        Assert.Equal(isAllowed, QueueRights.Of(_queues.Store, ann, new()).MayRead(host, queue));
+    }
+
+    [Theory]
+    [InlineData("shop", "shop/prod", Outcome.Failed)]
+    [InlineData("shop/prod", "shop", Outcome.Failed)]
+    [InlineData("/", "//x", Outcome.Failed)]
+    [InlineData("/shop/test", "/shop/prod", Outcome.Done)]
+    public void A_new_virtual_host_cannot_overlap_another(string first, string second, Outcome outcome)
+    {
+        _queues.Run(to => to.AddVirtualHost(first));
+        Assert.Equal(outcome, _queues.Run(to => to.AddVirtualHost(second)).Outcome);
+    }
+
+    [Fact]
+    public void Only_a_grant_on_all_names_covers_the_default_exchange()
+    {
+        _users.Grant("ann", Own, Exact(KeyspaceRight.ReadWrite, "//"));
+        AssertRefused(_users.As("ann", static to => to.DeclareQueue("own", default, Table((DeadLetters, "")))));
+        _users.Grant("ann", Prefix("//"));
+        Do("ann", static to => to.DeclareQueue("own", default, Table((DeadLetters, ""))));
+    }
+
+    [Fact]
+    public void A_published_history_of_deaths_steers_nothing()
+    {
+        _queues.Declare("own");
+        _queues.Declare("foreign");
+        string[] keys = ["forged"];
+        FieldValue[] deaths = [FieldValue.Of(Table(("queue", "foreign"), ("exchange", "e"), ("routing-keys", keys)))];
+        FieldTable headers = Table(("x-death", FieldValue.Of(deaths)), ("x-last-death-queue", "foreign"));
+        _queues.Run(to => Publish(to, "", "own", "m", headers));
+        _queues.Run(static to => to.Redrive("own"));
+        _queues.Run(static to => to.StartMove("own"));
+        Entry entry = Assert.Single(_queues.Entries("own"));
+        Assert.Null(SqsMessage.Of(entry, _queues.MessageOf(entry)).Source);
+
+        _queues.Run(static to => to.Redrive("own", "foreign"));
+        Assert.Equal("own"u8, _queues.MessageOf(_queues.Entries("foreign")[0]).RoutingKey);
+    }
+
+    [Theory]
+    [InlineData("own.alternate")]
+    [InlineData("own.work")]
+    public void Routing_keys_reach_no_foreign_queue_through_the_default_exchange(string exchange)
+    {
+        _queues.Declare("foreign");
+        _queues.Declare("work", (DeadLetters, "amq.fanout"));
+        _queues.Declare("retry", (DeadLetters, ""));
+        _queues.Run(static to =>
+        {
+            to.DeclareExchange("own.alternate", "fanout", default, Table(("alternate-exchange", "")));
+            to.DeclareExchange("own.work", "fanout", default);
+            to.Bind("own.work", "work", "");
+            to.Bind("amq.fanout", "retry", "");
+        });
+        _users.Grant("ann", Own);
+        string[] keys = ["foreign"];
+        AssertRefused(_users.As("ann", to => Publish(to, exchange, "foreign", "m")));
+        AssertRefused(_users.As("ann", to => Publish(to, exchange, "", "m", Table(("CC", keys)))));
+        AssertRefused(_users.As("ann", to => Publish(to, exchange, "", "m", Table(("BCC", keys)))));
+        Do("ann", static to => Publish(to, "own.work", "work", "a"));
+        Do("ann", static to => Publish(to, "own.work", "retry", "b"));
+        Assert.Equal(("a b", ""), (_queues.Ready("work"), _queues.Ready("retry")));
+    }
+
+    [Theory]
+    [InlineData("queue binding", "foreign", "own")]
+    [InlineData("queue binding", "own", "foreign")]
+    [InlineData("exchange binding", "foreign", "own")]
+    [InlineData("exchange binding", "own", "foreign")]
+    [InlineData("alternate", "foreign", "own")]
+    [InlineData("alternate", "own", "foreign")]
+    [InlineData("dead letters", "foreign", "own")]
+    [InlineData("dead letters", "own", "foreign")]
+    public void A_route_needs_its_rights_for_as_long_as_it_carries_messages(string kind, string source, string target)
+    {
+        _queues.Declare(target);
+        _queues.Run(to => to.DeclareExchange(target, "fanout", default));
+        _queues.Run(to => to.Bind(target, target, ""));
+        _users.Grant("boss", Admin);
+        _users.Grant("ann", Own, Foreign);
+        Do("ann", SetUp);
+        Send("granted");
+        _users.Grant("ann", Own);
+        _users.As("ann", SetUp);
+        Send("revoked");
+        Assert.Equal(1, RouteRights.CountPaused(_queues.Store));
+
+        _users.Grant("ann");
+        _users.Grant("bob", Own, Foreign);
+        Send("replaced");
+        _users.Grant("eve", Own);
+        _queues.Reopen();
+        Send("leaked");
+        Do("bob", SetUp);
+        Send("adopted");
+        Assert.Equal("granted replaced adopted", _queues.Ready(target));
+
+        void SetUp(BatchWriter to)
+        {
+            to.DeclareExchange(
+                source, "fanout", default, kind == "alternate" ? Table(("alternate-exchange", target)) : default);
+            if (kind == "dead letters") { to.DeclareQueue(source, default, Table((DeadLetters, target))); }
+            else if (kind != "alternate") { to.Bind(source, target, "", isToExchange: kind == "exchange binding"); }
+        }
+
+        void Send(string body)
+        {
+            bool dies = kind == "dead letters";
+            Do("boss", to => Publish(to, dies ? "" : source, source, body, expiration: dies ? "0" : null));
+            _queues.Pass(1);
+        }
+    }
+
+    [Fact]
+    public void A_move_task_ends_with_the_rights_of_its_user()
+    {
+        _queues.Declare("own");
+        _queues.Declare("foreign");
+        _queues.Send("foreign", "a", "b");
+        _users.Grant("ann", Own, Foreign);
+        Do("ann", static to => to.StartMove("foreign", "own", rate: 1));
+        _users.Grant("ann", Own);
+        _queues.Pass(5000);
+        Assert.Equal(("a", "b"), (_queues.Ready("own"), _queues.Ready("foreign")));
+    }
+
+    [Fact]
+    public void A_timer_delivers_nothing_to_a_deleted_user_of_the_keyspace()
+    {
+        _queues.Declare("q");
+        _queues.Send("q", "m");
+        _queues.Run(static to => to.Receive("q", 1, 1000));
+        AddOwnUser(KvPermissionType.Read);
+        _users.Connect("ann").Consume("q");
+        _users.Apply(new KvCommand.UserDelete("ann"));
+        _queues.RenewsLeases = false;
+        _queues.Pass(1000);
+        Assert.Equal("m", _queues.Ready("q"));
+    }
+
+    [Fact]
+    public void A_user_of_the_keyspace_cannot_divert_what_it_may_not_read()
+    {
+        AddOwnUser(KvPermissionType.Write);
+        AssertRefused(_users.As("ann", static to => to.DeclareQueue("q", default, Table((DeadLetters, "q")))));
+    }
+
+    [Fact]
+    public void A_long_poll_is_refused_as_soon_as_its_right_ends()
+    {
+        using var door = new TestDoor();
+        door.Change(static queues => queues.Declare("q"));
+        using ITimer revocation = door.CreateTimer(
+            _ => door.Change(static queues => new TestUsers(queues).Grant("boss", Admin)),
+            null, TimeSpan.FromSeconds(1), Timeout.InfiniteTimeSpan);
+        (int status, _) = HttpCall.Send(
+            door, "POST /", "{'QueueUrl':'q','WaitTimeSeconds':20}",
+            "X-Amz-Target: AmazonSQS.ReceiveMessage\r\nContent-Type: application/x-amz-json-1.0\r\n");
+        Assert.Equal((403, 2000), (status, door.Queues.Clock));
+    }
+
+    private static KeyspaceGrant Prefix(string prefix) => new("amqp", KeyspaceRight.ReadWrite, prefix);
+
+    private void Do(string user, Action<BatchWriter> add) => Assert.Equal("", _users.As(user, add).Text);
+
+    private void AddOwnUser(KvPermissionType right) => _users.Apply(
+        new KvCommand.UserAdd("root", "p"u8.ToArray(), true), new KvCommand.UserGrantRole("root", "root"),
+        new KvCommand.UserAdd("ann", "p"u8.ToArray(), true), new KvCommand.RoleAdd("ann"),
+        new KvCommand.UserGrantRole("ann", "ann"),
+        new KvCommand.RoleGrant("ann", new(right, "//q"u8.ToArray(), default)),
+        new KvCommand.AuthEnable());
+}
