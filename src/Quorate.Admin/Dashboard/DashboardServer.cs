@@ -139,8 +139,18 @@ public sealed class DashboardServer : IFrontDoor
     private async ValueTask<DashboardAnswer?> AnswerApiAsync(HttpContext context, string path)
     {
         HttpRequest request = context.Request;
-        if (await SessionOfAsync(context) is not { } session) { return await AskForLoginAsync(context); }
+        string? claimed = LoginOf(request)?.Name;
+        if (await WatchLoginAsync(context, claimed, SessionOfAsync(context)) is not { } session)
+        {
+            return await AskForLoginAsync(context);
+        }
+
         DashboardRoute? route = _routes.GetValueOrDefault(path);
+        if (route is null && claimed is not null && session is { User: "", IsRoot: false })
+        {
+            Audit(context, AuditEvent.Login, claimed, StatusCodes.Status403Forbidden, KeyspaceRules.DefaultName);
+        }
+
         if (route is null && !StateRoutes.Contains(path))
         {
             return DashboardAnswer.Refuse(StatusCodes.Status404NotFound, $"The route {path} does not exist.");
@@ -180,6 +190,11 @@ public sealed class DashboardServer : IFrontDoor
         return answer;
     }
 
+    private ValueTask<T> WatchLoginAsync<T>(
+        HttpContext context, string? user, ValueTask<T> check, string keyspace = KeyspaceRules.DefaultName) =>
+        user is null ? check : _host.Options.Audit.WatchLoginAsync(
+            check, "dashboard", keyspace, user, context.Connection.RemoteIpAddress?.ToString() ?? "");
+
     private void Audit(
         HttpContext context, string name, string user, int status, string keyspace,
         params ImmutableArray<LogField> details)
@@ -205,20 +220,16 @@ public sealed class DashboardServer : IFrontDoor
         }
 
         DashboardLogin? login = LoginOf(context.Request);
-        DashboardAnswer answer = await route.Serve(
-            new DashboardRequest(session, context.Request.Query, body, context.RequestAborted)
-            {
-                Login = login,
-                Content = RequestBody.ContentOf(context.Request),
-            });
+        string keyspace = RequestBody.Text(body, "keyspace") ?? context.Request.Query["keyspace"].ToString();
+        var request = new DashboardRequest(session, context.Request.Query, body, context.RequestAborted)
+        {
+            Login = login,
+            Content = RequestBody.ContentOf(context.Request),
+        };
+        DashboardAnswer answer = await WatchLoginAsync(context, login?.Name, route.Serve(request), keyspace);
 
         // A keyspace's own user sends the password with each request.
-        if (login is not null)
-        {
-            string keyspace = RequestBody.Text(body, "keyspace") ?? context.Request.Query["keyspace"].ToString();
-            Audit(context, AuditEvent.Login, login.Name, answer.Status, keyspace);
-        }
-
+        if (login is not null) { Audit(context, AuditEvent.Login, login.Name, answer.Status, keyspace); }
         return answer;
     }
 
@@ -293,7 +304,8 @@ public sealed class DashboardServer : IFrontDoor
         }
 
         if (!await _sessions.AskForUsersAsync(context.RequestAborted)) { return await AskForLoginAsync(context); }
-        (string? session, problem) = await _sessions.BeginAsync(name, password, context.RequestAborted);
+        (string? session, problem) =
+            await WatchLoginAsync(context, name, _sessions.BeginAsync(name, password, context.RequestAborted));
         string from = context.Connection.RemoteIpAddress?.ToString() ?? "?";
         int status = session is null ? StatusCodes.Status403Forbidden : StatusCodes.Status200OK;
         Audit(context, AuditEvent.Login, name, status, KeyspaceRules.DefaultName);

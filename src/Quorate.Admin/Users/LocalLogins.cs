@@ -25,7 +25,9 @@ internal sealed class LocalLogins(ServedKeyspace served, Logins logins)
         }
 
         if (login is not var (name, password)) { return (call, RpcErrors.UserNameEmpty); }
-        (_, RpcError? error) = await logins.Recognize(name, password, call.Stop).ConfigureAwait(false);
+        (_, RpcError? error) = await served.Member.Audit.WatchLoginAsync(
+            logins.Recognize(name, password, call.Stop), RpcServer.DoorName, served.Name, name, call.From ?? "")
+            .ConfigureAwait(false);
 
         // The token may be that of a user of the keyspace's own protocol, which the usual check knows.
         if (error is not null && served.Access.Gate.ProtocolUsers is not null) { return (call, null); }

@@ -20,9 +20,6 @@ internal abstract class KeyAuthenticator(string door, KeyspaceHandle keyspace, I
     /// <summary>How the Authorization header begins with which the console sends a password.</summary>
     public const string Basic = "Basic ";
 
-    /// <summary>The cost of the hash that is computed for an unknown user.</summary>
-    protected const int PasswordCost = PasswordForm.DefaultCost;
-
     private SigningKey? _signingKey;
     private (ShardId Shard, KvAuthState State, string User) _ownerOf;
     private KeyOwner? _owner;
@@ -63,6 +60,13 @@ internal abstract class KeyAuthenticator(string door, KeyspaceHandle keyspace, I
         _signingKey?.Dispose();
         return _signingKey = new SigningKey(secret, scope);
     }
+
+    /// <summary>Returns the user with a password that the console has sent, or null.</summary>
+    protected ValueTask<KvUser?> RecognizeAsync(
+        Passwords passwords, LoginCandidates users, string name, string password, CancellationToken stop) =>
+        keyspace.Audit.WatchLoginAsync(
+            passwords.Recognize(users, new(keyspace.Name, name, password), PasswordForm.DefaultCost, stop),
+            door, keyspace.Name, name, client.ToString());
 
     /// <summary>Records a login, unless the connection's previous one has used the same key.</summary>
     protected void AuditUse(AccessKey key)

@@ -32,6 +32,9 @@ internal sealed record AuditEvent(
     /// <summary>The name of the event for a login, in every protocol.</summary>
     public const string Login = "login";
 
+    /// <summary>The reason of a login that has ended before its password was judged.</summary>
+    public const string Unfinished = "unfinished";
+
     /// <summary>The error that the client got; null if there was none.</summary>
     public string? Reason { get; init; }
 

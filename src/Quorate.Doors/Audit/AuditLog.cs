@@ -80,6 +80,21 @@ internal sealed class AuditLog : IAsyncDisposable
         }
     }
 
+    /// <summary>Awaits the check of a password. It records a failed login if the check is abandoned.</summary>
+    public async ValueTask<T> WatchLoginAsync<T>(
+        ValueTask<T> check, string protocol, string keyspace, string user, string from)
+    {
+        try { return await check.ConfigureAwait(false); }
+        catch (OperationCanceledException)
+        {
+            Write(new(AuditEvent.Login, protocol, keyspace, user, from, AuditOutcome.Failed)
+            {
+                Reason = AuditEvent.Unfinished,
+            });
+            throw;
+        }
+    }
+
     /// <summary>Writes what is pending, and waits for at most two seconds.</summary>
     public async ValueTask DisposeAsync()
     {

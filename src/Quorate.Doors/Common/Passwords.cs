@@ -13,12 +13,16 @@ namespace Quorate.Doors.Common;
 /// <remarks>
 /// It remembers a keyed hash of the stored hash and the password. That the one was made of the other stays true, so there is nothing to forget when users
 /// change: a new password has another stored hash, as has a user who was deleted and added again. What is not remembered costs a whole comparison,
-/// a wrong password each time.
+/// a wrong password each time. A client could test guesses against the cache for free, by hanging up unless the reply
+/// comes at once. So after a miss, the cache answers for that hash only during a turn, which a wrong guess uses up.
 /// </remarks>
 internal sealed class Passwords
 {
     /// <summary>How long a login spares the next ones the work: as long as etcd's tokens are good.</summary>
     public const long RememberedMilliseconds = 300_000;
+
+    /// <summary>For how long after a miss the logins with the same stored hash wait for a turn.</summary>
+    public const long DoubtMilliseconds = 2000;
 
     // The processors are the process's, whichever keyspace is logged in to.
     private static readonly PasswordQueue Turns = new(ServerThreads.Cores, maxWaiting: 4096);
@@ -29,6 +33,7 @@ internal sealed class Passwords
     private readonly Lock _gate = new();
     private readonly byte[] _secret = RandomNumberGenerator.GetBytes(32);
     private readonly Dictionary<UInt128, long> _right = [];
+    private readonly Dictionary<UInt128, long> _doubted = [];
     private readonly PasswordForm _form;
     private readonly Func<long> _milliseconds;
 
@@ -59,10 +64,11 @@ internal sealed class Passwords
     public async ValueTask<bool> IsRight(
         ReadOnlyMemory<byte> hash, LoginAttempt login, int cost, CancellationToken stop)
     {
+        UInt128 owner = ProofOf(hash.Span, "");
         if (hash.IsEmpty) { hash = _form.OfNone(cost); }
         UInt128 proof = ProofOf(hash.Span, login.Password);
-        return IsRemembered(proof)
-            || await Turns.RunAsync(login, () => Compare(hash, login.Password, proof), stop).ConfigureAwait(false);
+        return RecallAtOnce(owner, proof) ?? await Turns
+            .RunAsync(login, () => Compare(hash, login.Password, owner, proof), stop).ConfigureAwait(false);
     }
 
     /// <summary>Finds the user that a login means; null if there is none, after the same work for any name.</summary>
@@ -89,7 +95,6 @@ internal sealed class Passwords
     /// <summary>True if the password is that of a user of the cluster.</summary>
     public static async ValueTask<bool> IsRightFor(ClusterUser? user, LoginAttempt login, CancellationToken stop) =>
         user is { Password.IsEmpty: false }
-        && !OfCluster.IsRemembered(~OfCluster.ProofOf(user.Password.Span, login.Password))
         && await OfCluster.IsRight(user.Password, login, cost: 0, stop).ConfigureAwait(false);
 
     /// <summary>
@@ -115,13 +120,38 @@ internal sealed class Passwords
         if (copied is not null) { OfCluster.Remember(~OfCluster.ProofOf(copied.Password.Span, password)); }
     }
 
-    private bool Compare(ReadOnlyMemory<byte> hash, string password, UInt128 proof)
+    private bool Compare(ReadOnlyMemory<byte> hash, string password, UInt128 owner, UInt128 proof)
     {
         // Of equal logins that waited together one does the work.
-        if (IsRemembered(proof)) { return true; }
+        if (Recall(proof) is { } known) { return known; }
         if (!_form.IsOf(hash, password)) { return false; }
         Remember(proof);
+        lock (_gate) { _doubted.Remove(owner); }
         return true;
+    }
+
+    private bool? Recall(UInt128 proof) => IsRemembered(proof) ? true : IsRemembered(~proof) ? false : null;
+
+    private bool? RecallAtOnce(UInt128 owner, UInt128 proof)
+    {
+        long now = _milliseconds();
+        lock (_gate)
+        {
+            // Misses do not extend a doubt, or its end would reveal which of the waiting guesses was right.
+            if (_doubted.TryGetValue(owner, out long end) && now < end) { return null; }
+            if (Recall(proof) is { } known) { return known; }
+            DropExpired(_doubted, now);
+            _doubted[owner] = now + DoubtMilliseconds;
+            return null;
+        }
+    }
+
+    private static void DropExpired(Dictionary<UInt128, long> ends, long now)
+    {
+        foreach ((UInt128 key, long end) in ends)
+        {
+            if (end <= now) { ends.Remove(key); }
+        }
     }
 
     private void Remember(UInt128 proof)
@@ -129,11 +159,7 @@ internal sealed class Passwords
         long now = _milliseconds();
         lock (_gate)
         {
-            foreach ((UInt128 old, long end) in _right)
-            {
-                if (end <= now) { _right.Remove(old); }
-            }
-
+            DropExpired(_right, now);
             _right[proof] = now + RememberedMilliseconds;
         }
     }

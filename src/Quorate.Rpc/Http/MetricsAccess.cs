@@ -26,15 +26,15 @@ internal sealed class MetricsAccess(MemberServices member, IAdminService admin)
             return static _ => false;
         }
 
-        (UserRights? rights, RpcError? error) =
-            await admin.LoginAsync(login.Name, login.Password, context.RequestAborted);
-        bool isWrong = error == RpcErrors.AuthFailed;
+        string from = context.Connection.RemoteIpAddress?.ToString() ?? "";
+        (UserRights? rights, RpcError? error) = await member.Audit.WatchLoginAsync(
+            admin.LoginAsync(login.Name, login.Password, context.RequestAborted),
+            "metrics", KeyspaceRules.DefaultName, login.Name, from);
+        member.Audit.Write(new(
+            AuditEvent.Login, "metrics", KeyspaceRules.DefaultName, login.Name, from, AuditedRpcs.OutcomeOf(error)));
 
         // Monitoring matters most while the users cannot be read.
-        if (rights is null && !isWrong) { return static _ => false; }
-        member.Audit.Write(new(
-            AuditEvent.Login, "metrics", KeyspaceRules.DefaultName, login.Name,
-            context.Connection.RemoteIpAddress?.ToString() ?? "", isWrong ? AuditOutcome.Denied : AuditOutcome.Ok));
+        if (rights is null && error != RpcErrors.AuthFailed) { return static _ => false; }
         return rights is null ? null : rights.ReadsAll;
     }
 }

@@ -143,26 +143,33 @@ internal sealed class PartPlanning(INodeClient node, Func<string, RpcService?> s
         PartCredentials credentials = question.Part.Credentials;
         string? user = ProtocolLogin.NameOf(credentials.Token);
         long? refusedAt = null;
+        TransactionError? denial = null;
         bool needsFreshView = question.IsLinearizable || PlannerOf(keyspace.Machine)?.NeedsFreshView == true;
         for (bool isLast = needsFreshView; ; isLast = true)
         {
             ReadLevel level = isLast ? ReadLevel.Linearizable : ReadLevel.Local;
             using IReadView? view = (await node.ReadAsync(keyspace.Shard, level, stop).ConfigureAwait(false)).View;
-            if (view is null) { return Unavailable(keyspace.Name); }
+            if (view is null)
+            {
+                // The client may have hung up because the first attempt has not let it in.
+                if (user is not null && denial is not null) { Audit(service, user, question.From, denial); }
+                return Unavailable(keyspace.Name);
+            }
 
             // A wrong password is slow to compare, and stays wrong until the users change.
             long revision = service.Served.Access.Gate.StateOf(view).Revision;
             PartLogin? login = user is not null && refusedAt == revision
                 ? null
-                : await PartLogin.CheckAsync(service, view, credentials, stop).ConfigureAwait(false);
+                : await service.Served.Member.Audit.WatchLoginAsync(
+                    PartLogin.CheckAsync(service, view, credentials, stop),
+                    TransactionDoor.DoorName, keyspace.Name, user ?? "", question.From).ConfigureAwait(false);
             if (login is null) { refusedAt = revision; }
             PlanAnswer answer = login is null
                 ? new([], NotAccepted(question))
                 : accept?.Invoke(login)
                     ?? await PlanAsync(service, view, keyspace, question, login, stop).ConfigureAwait(false);
+            denial = answer.Error is { Status: 401 } ? answer.Error : null;
             if (answer.Error is not null && !isLast) { continue; }
-
-            TransactionError? denial = answer.Error is { Status: 401 } ? answer.Error : null;
             if (user is not null && login is not { Caller: null, OfProtocol: null })
             {
                 Audit(service, user, question.From, denial);

@@ -41,6 +41,19 @@ public sealed class AuditLogTests
     }
 
     [Fact]
+    public async Task An_abandoned_login_is_recorded()
+    {
+        await using (AuditLog audit = Open())
+        {
+            await Assert.ThrowsAnyAsync<OperationCanceledException>(async () =>
+                await audit.WatchLoginAsync(ValueTask.FromCanceled<bool>(new(true)), "redis", "cache", "app", "::1"));
+        }
+
+        JsonNode line = Assert.Single(_lines);
+        Assert.Equal("login app failed", $"{line["event"]} {line["user"]} {line["outcome"]}");
+    }
+
+    [Fact]
     public async Task A_flood_of_refusals_hides_neither_a_login_nor_a_change()
     {
         await using (AuditLog audit = Open())

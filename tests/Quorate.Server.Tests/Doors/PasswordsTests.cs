@@ -56,6 +56,24 @@ public class PasswordsTests
         }
     }
 
+    // A client that has hung up gets no turn, so only the cache can answer it.
+    [Fact]
+    public async Task After_an_abandoned_guess_the_right_password_of_that_user_also_waits_for_a_turn()
+    {
+        long now = 0;
+        var passwords = new Passwords(static (_, password) => password == "right", () => now);
+        Assert.True(await Ask(1, "right", waits: true) && await Ask(2, "right", waits: true));
+        Assert.True(await Ask(1, "right"));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => Ask(1, "wrong"));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => Ask(1, "right"));
+        Assert.True(await Ask(1, "right", waits: true) && await Ask(2, "right"));
+        now += Passwords.DoubtMilliseconds;
+        Assert.True(await Ask(1, "right"));
+
+        Task<bool> Ask(byte user, string password, bool waits = false) =>
+            passwords.IsRight(new[] { user }, new("k", $"{user}", password), 4, new(canceled: !waits)).AsTask();
+    }
+
     // The keyspace's comparison cancels the login, so a further comparison throws.
     [Theory]
     [InlineData(false)]

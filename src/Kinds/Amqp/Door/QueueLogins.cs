@@ -40,8 +40,9 @@ internal sealed class QueueLogins(QueueKeyspace keyspace)
         bool isOpen = !state.IsEnabled && !keyspace.Node.Keyspaces.IsLocked;
         KvUser? user = name.Length == 0 || (isOpen && users is (null, null, _))
             ? null
-            : await _passwords.Recognize(users, new(keyspace.Name, name, password), PasswordForm.DefaultCost, stop)
-                .ConfigureAwait(false);
+            : await keyspace.Audit.WatchLoginAsync(
+                _passwords.Recognize(users, new(keyspace.Name, name, password), PasswordForm.DefaultCost, stop),
+                AmqpKind.Machine.Name, keyspace.Name, name, from).ConfigureAwait(false);
         if (user is null && isOpen) { return new(RequestOutcome.Done, KvCaller.Nobody); }
         keyspace.Audit.Write(new(
             AuditEvent.Login, AmqpKind.Machine.Name, keyspace.Name, ClusterUser.Shown(name), from,

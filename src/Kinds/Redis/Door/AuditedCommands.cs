@@ -19,6 +19,11 @@ internal static class AuditedCommands
             Reason = isRight ? null : "WRONGPASS",
         });
 
+    /// <inheritdoc cref="AuditLog.WatchLoginAsync"/>
+    public static ValueTask<T> WatchLoginAsync<T>(RedisSession session, string user, ValueTask<T> check) =>
+        session.Keyspace.Audit.WatchLoginAsync(
+            check, RedisServer.DoorName, session.Keyspace.Name, Readable(user), session.Address);
+
     /// <summary>Describes a command before it runs. Returns null if it is not audited.</summary>
     public static AuditEvent? Describe(RedisSession session, CommandSpec spec, Arguments words)
     {

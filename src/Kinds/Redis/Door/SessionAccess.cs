@@ -83,7 +83,8 @@ internal sealed class SessionAccess(RedisSession session)
             AccessUser? user;
             try
             {
-                user = await login.TryAsync(_keyspace.Name, words[password].ToArray(), session.Gone)
+                user = await AuditedCommands.WatchLoginAsync(
+                    session, asked, login.TryAsync(_keyspace.Name, words[password].ToArray(), session.Gone))
                     .ConfigureAwait(false);
             }
             catch (PasswordsBusyException)

@@ -73,8 +73,8 @@ internal sealed class TableAuthenticator(TableKeyspace keyspace, IPAddress clien
             bool isLogin = call.Port?.Scheme == TableConnection.DashboardScheme
                 && header.StartsWith(Basic, StringComparison.Ordinal);
             if (!isLogin || LoginOf(header) is not var (name, password)) { return Verify(call, view, state, hasBody); }
-            KvUser? user = await call.Keyspace.Passwords.Recognize(
-                AuthQueries.Candidates(view, name), new(call.Keyspace.Name, name, password), PasswordCost, call.Gone)
+            KvUser? user = await RecognizeAsync(
+                call.Keyspace.Passwords, AuthQueries.Candidates(view, name), name, password, call.Gone)
                 .ConfigureAwait(false);
             if (user is null || KeyOwner.Find(view, user.Name) is not { } owner) { return UnknownKey(name, null); }
             Audit(refusal: null, name, keyId: null);

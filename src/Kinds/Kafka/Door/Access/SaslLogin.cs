@@ -86,8 +86,9 @@ internal sealed class SaslLogin(KafkaSession session, KafkaKeyspace keyspace)
     private async ValueTask<byte[]?> CompareAsync(string name, string password)
     {
         (LoginCandidates users, _) = await FindAsync(name).ConfigureAwait(false);
-        KvUser? user = await keyspace.Passwords
-            .Recognize(users, new(keyspace.Name, name, password), cost: 0, session.Gone).ConfigureAwait(false);
+        KvUser? user = await keyspace.Audit.WatchLoginAsync(
+            keyspace.Passwords.Recognize(users, new(keyspace.Name, name, password), cost: 0, session.Gone),
+            KafkaKind.Machine.Name, keyspace.Name, name, session.Host).ConfigureAwait(false);
         return user is not null ? LetIn(user, []) : null;
     }
 

@@ -128,8 +128,7 @@ internal sealed class Authenticator(S3Keyspace keyspace, IPAddress client)
         (string name, string password) = LoginOf(header) ?? throw new S3Exception(S3Error.AuthorizationHeaderMalformed);
         LoginCandidates users = AuthQueries.Candidates(exchange.View, name);
         exchange.ReleaseView();
-        KvUser user = await exchange.Keyspace.Passwords
-            .Recognize(users, new(exchange.Keyspace.Name, name, password), PasswordCost, exchange.Gone)
+        KvUser user = await RecognizeAsync(exchange.Keyspace.Passwords, users, name, password, exchange.Gone)
             .ConfigureAwait(false) ?? throw Refuse(S3Error.InvalidAccessKeyId, name, keyId: null);
         (exchange.Caller, _binding) = (new KeyCaller(user.Name, null), KeyOwner.BindingOf(user));
         await exchange.ReauthenticateAsync().ConfigureAwait(false);
