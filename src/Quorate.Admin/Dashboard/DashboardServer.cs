@@ -142,6 +142,7 @@ public sealed class DashboardServer : IFrontDoor
         string? claimed = LoginOf(request)?.Name;
         if (await WatchLoginAsync(context, claimed, SessionOfAsync(context)) is not { } session)
         {
+            AuditRequest(context, "", StatusCodes.Status401Unauthorized, body: default);
             return await AskForLoginAsync(context);
         }
 
@@ -158,7 +159,12 @@ public sealed class DashboardServer : IFrontDoor
 
         bool isPost = route is { IsAction: true } or { OnlyAsks: true };
         if (MethodObjection(context, isPost) is { } wrong) { return wrong; }
-        if (DashboardAccess.OriginObjection(request, isPost) is { } foreign) { return DashboardAnswer.Refuse(StatusCodes.Status403Forbidden, foreign); }
+        if (DashboardAccess.OriginObjection(request, isPost) is { } foreign)
+        {
+            AuditRequest(context, session.User, StatusCodes.Status403Forbidden, body: default);
+            return DashboardAnswer.Refuse(StatusCodes.Status403Forbidden, foreign);
+        }
+
         switch (path)
         {
             case "/api/live":
@@ -169,7 +175,12 @@ public sealed class DashboardServer : IFrontDoor
         }
 
         (JsonElement body, string? problem) = isPost ? await RequestBody.ReadAsync(request) : default;
-        if (!route!.IsAction) { return await CallAsync(context, route, session, body, problem); }
+        if (!route!.IsAction)
+        {
+            DashboardAnswer shown = await CallAsync(context, route, session, body, problem);
+            AuditRequest(context, session.User, shown.Status, body);
+            return shown;
+        }
 
         // Invalid text throws, so it is read before the action runs.
         string keyspace = RequestBody.Text(body, "keyspace") ?? "";
@@ -179,15 +190,45 @@ public sealed class DashboardServer : IFrontDoor
             .. AuditedFields.Select(key => new LogField(key, RequestBody.Text(body, key) ?? ""))
                 .Where(static field => field.Value.Length > 0),
         ];
-        DashboardAnswer answer = _options.OnlyShows is { } reason ? DashboardAnswer.Refuse(StatusCodes.Status403Forbidden, reason)
-            : !AudienceOf(session).Source.MayAct
-                ? DashboardAnswer.Refuse(StatusCodes.Status403Forbidden, RightsSource.OnlyRoot)
-            : await CallAsync(context, route, session, body, problem);
+        string? refusal = _options.OnlyShows ?? (AudienceOf(session).Source.MayAct ? null : RightsSource.OnlyRoot);
+        DashboardAnswer? answer = null;
+        try
+        {
+            answer = refusal is null
+                ? await CallAsync(context, route, session, body, problem)
+                : DashboardAnswer.Refuse(StatusCodes.Status403Forbidden, refusal);
+        }
+        finally
+        {
+            Audit(context, "dashboard-action", session.User, answer?.Status, keyspace, details);
+        }
+
         _log.Write(
             answer.Status < 400 ? LogSeverity.Info : LogSeverity.Warning, "admin-action",
             new("action", route.Path), new("user", session.User), new("from", session.From), new("outcome", answer.Outcome ?? (answer.Status < 400 ? "done" : "refused")));
-        Audit(context, "dashboard-action", session.User, answer.Status, keyspace, details);
         return answer;
+    }
+
+    // Some pages read a replica without passing through its door.
+    private void AuditRequest(HttpContext context, string user, int status, JsonElement body)
+    {
+        string keyspace = TextOf("keyspace");
+        AuditClass sort = keyspace.Length > 0 ? AuditClass.Read : AuditClass.Session;
+        AuditOutcome outcome = AuditTerms.OutcomeOf(status);
+        if (!_host.Options.Audit.Wants(sort, keyspace, outcome)) { return; }
+        string from = context.Connection.RemoteIpAddress?.ToString() ?? "";
+        _host.Options.Audit.Write(new("dashboard-request", "dashboard", keyspace, user, from, outcome)
+        {
+            Class = sort,
+            Details =
+            [
+                new("path", context.Request.Path.Value ?? ""),
+                .. AuditedFields.Concat(["key", "prefix"]).Select(key => new LogField(key, TextOf(key)))
+                    .Where(static field => field.Value.Length > 0),
+            ],
+        });
+
+        string TextOf(string key) => RequestBody.Text(body, key) ?? context.Request.Query[key].ToString();
     }
 
     private ValueTask<T> WatchLoginAsync<T>(
@@ -196,16 +237,10 @@ public sealed class DashboardServer : IFrontDoor
             check, "dashboard", keyspace, user, context.Connection.RemoteIpAddress?.ToString() ?? "");
 
     private void Audit(
-        HttpContext context, string name, string user, int status, string keyspace,
+        HttpContext context, string name, string user, int? status, string keyspace,
         params ImmutableArray<LogField> details)
     {
-        AuditOutcome outcome = status switch
-        {
-            < StatusCodes.Status400BadRequest => AuditOutcome.Ok,
-            StatusCodes.Status401Unauthorized or StatusCodes.Status403Forbidden => AuditOutcome.Denied,
-            < StatusCodes.Status500InternalServerError => AuditOutcome.Failed,
-            _ => AuditOutcome.Unknown,
-        };
+        AuditOutcome outcome = AuditTerms.OutcomeOf(status);
         string from = context.Connection.RemoteIpAddress?.ToString() ?? "";
         _host.Options.Audit.Write(new(name, "dashboard", keyspace, user, from, outcome) { Details = details });
     }

@@ -3,6 +3,9 @@ namespace Quorate.Doors.Audit;
 /// <summary>Opens the destination that <c>--audit-log</c> names.</summary>
 internal static class AuditDestination
 {
+    // The members of one process may share a file, and would otherwise write at the same position.
+    private static readonly Lock Gate = new();
+
     /// <summary>True if the destination is a file.</summary>
     public static bool IsFile(string name) => name is not ("" or "stdout" or "stderr");
 
@@ -27,7 +30,10 @@ internal static class AuditDestination
                 e);
         }
 
-        return lines => Append(path, lines);
+        return lines =>
+        {
+            lock (Gate) { Append(path, lines); }
+        };
     }
 
     // The file is opened for each write, so a tool can rotate it without a signal.
@@ -49,6 +55,12 @@ internal static class AuditDestination
             if (file.ReadByte() != '\n') { file.WriteByte((byte)'\n'); }
         }
 
-        file.Write(lines);
+        long end = file.CanSeek ? file.Position : 0;
+        try { file.Write(lines); }
+        catch (Exception) when (file.CanSeek && file.Length > end)
+        {
+            file.SetLength(end); // The caller writes all of these lines again.
+            throw;
+        }
     }
 }

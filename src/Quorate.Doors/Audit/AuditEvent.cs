@@ -35,6 +35,9 @@ internal sealed record AuditEvent(
     /// <summary>The reason of a login that has ended before its password was judged.</summary>
     public const string Unfinished = "unfinished";
 
+    /// <summary>The class of the operation. Default: one that is always recorded.</summary>
+    public AuditClass Class { get; init; } = Name == Login ? AuditClass.Session : AuditClass.Admin;
+
     /// <summary>The error that the client got; null if there was none.</summary>
     public string? Reason { get; init; }
 

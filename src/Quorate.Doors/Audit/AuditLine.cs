@@ -19,7 +19,7 @@ internal static class AuditLine
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     /// <summary>Returns the JSON object for an event, without a time. Equal events have equal texts.</summary>
-    public static string Body(AuditEvent audited)
+    public static string Body(AuditEvent audited, bool hasDetails = true)
     {
         var bytes = new ArrayBufferWriter<byte>();
         using (var json = new Utf8JsonWriter(bytes, Options))
@@ -31,8 +31,9 @@ internal static class AuditLine
             Write(json, "user", audited.User);
             Write(json, "from", HostOf(audited.From));
             Write(json, "outcome", WordOf(audited.Outcome));
-            if (audited.Reason is { } reason) { Write(json, "reason", reason); }
-            if (!audited.Details.IsEmpty) { WriteDetails(json, audited); }
+            if (hasDetails && audited.Reason is { } reason) { Write(json, "reason", reason); }
+            if (!audited.Details.IsEmpty) { WriteDetails(json, audited, hasDetails ? MaxDetails : 0); }
+            Write(json, "class", WordOf(audited.Class));
             json.WriteEndObject();
         }
 
@@ -45,15 +46,15 @@ internal static class AuditLine
         $"{{\"time\":\"{time.UtcDateTime:yyyy-MM-ddTHH:mm:ss.fffZ}\",\"member\":\"{member:x}\","
         + $"{body.AsSpan(1, body.Length - 2)},\"count\":{count}}}\n");
 
-    private static void WriteDetails(Utf8JsonWriter json, AuditEvent audited)
+    private static void WriteDetails(Utf8JsonWriter json, AuditEvent audited, int max)
     {
         json.WriteStartObject("details");
-        foreach (IGrouping<string, LogField> same in audited.Details.Take(MaxDetails).GroupBy(static one => one.Key))
+        foreach (IGrouping<string, LogField> same in audited.Details.Take(max).GroupBy(static one => one.Key))
         {
             json.WriteString(same.Key, Encoding.UTF8.GetBytes(string.Join(' ', same.Select(one => Cut(one.Value)))));
         }
 
-        if (audited.Details.Length > MaxDetails) { json.WriteBoolean("truncated", true); }
+        if (audited.Details.Length > max) { json.WriteBoolean("truncated", true); }
         json.WriteEndObject();
     }
 
@@ -67,6 +68,14 @@ internal static class AuditLine
     private static string HostOf(string address) => IPEndPoint.TryParse(address, out IPEndPoint? end)
         ? (end.Address.IsIPv4MappedToIPv6 ? end.Address.MapToIPv4() : end.Address).ToString()
         : address;
+
+    private static string WordOf(AuditClass sort) => sort switch
+    {
+        AuditClass.Admin => "admin",
+        AuditClass.Read => "read",
+        AuditClass.Write => "write",
+        _ => "session",
+    };
 
     private static string WordOf(AuditOutcome outcome) => outcome switch
     {

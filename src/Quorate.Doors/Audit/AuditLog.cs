@@ -1,13 +1,11 @@
-using System.Text;
-using System.Threading.Channels;
+using System.Collections.Immutable;
 using Quorate.Node;
 using Quorate.Node.Logging;
 
 namespace Quorate.Doors.Audit;
 
 /// <summary>
-/// Records who logged in and who changed the cluster, as JSON lines. A caller never waits for the destination.
-/// Thread-safe.
+/// Decides which events get a line of the audit log. A caller never waits for the destination. Thread-safe.
 /// </summary>
 /// <remarks>
 /// Any client can cause logins and refusals at will. Their repeats within a minute are therefore counted in one line,
@@ -21,19 +19,18 @@ internal sealed class AuditLog : IAsyncDisposable
     /// <summary>The time within which repeats are counted.</summary>
     public static readonly TimeSpan Window = TimeSpan.FromMinutes(1);
 
-    private const int MaxWaiting = 10 * MaxDistinct;
-    private const int MaxBatchLength = 256 * 1024;
+    private const int MaxDistinctLength = 512 * MaxDistinct;
 
     private readonly Lock _gate = new();
-    private readonly Dictionary<string, long> _logins = [];
-    private readonly Dictionary<string, long> _failedLogins = [];
-    private readonly Dictionary<string, long> _refusals = [];
-    private readonly Channel<(string Text, long Count)> _lines = Channel.CreateBounded<(string, long)>(MaxWaiting);
-    private readonly LineLimiter _limiter = new(Window);
+    private readonly Repeats _logins = new(isUrgent: true);
+    private readonly Repeats _failedLogins = new(isUrgent: false);
+    private readonly Repeats _refusals = new(isUrgent: false);
+    private readonly Repeats _withoutDetails = new(isUrgent: false);
+    private readonly INodeLog _log;
     private readonly ulong _member;
     private readonly TimeProvider _clock;
     private readonly ITimer? _timer;
-    private readonly Task _writing = Task.CompletedTask;
+    private readonly AuditWriter? _writer;
     private long _dropped;
     private long _reportedDropped;
 
@@ -43,10 +40,10 @@ internal sealed class AuditLog : IAsyncDisposable
     /// <param name="clock">Gives the time of the lines.</param>
     public AuditLog(Action<byte[]>? append, ulong member, INodeLog log, TimeProvider clock)
     {
-        (_member, _clock) = (member, clock);
+        (_member, _log, _clock) = (member, log, clock);
         if (append is null) { return; }
+        _writer = new(append, log, clock);
         _timer = clock.CreateTimer(_ => EndWindow(), null, Window, Window);
-        _writing = Task.Run(() => WriteLinesAsync(append, log));
     }
 
     /// <summary>Records nothing.</summary>
@@ -58,24 +55,35 @@ internal sealed class AuditLog : IAsyncDisposable
     /// <summary>The number of events that were lost to a limit or to a failure of the destination.</summary>
     public long Dropped => Interlocked.Read(ref _dropped);
 
-    /// <summary>Records an event.</summary>
+    /// <summary>The keyspaces whose reads and writes are recorded. An asterisk stands for all.</summary>
+    public ImmutableArray<string> DataKeyspaces { get; init; } = [];
+
+    /// <summary>True if the reads and writes of a keyspace are recorded.</summary>
+    public bool RecordsData(string keyspace) =>
+        !DataKeyspaces.IsEmpty && (DataKeyspaces.Contains(keyspace) || DataKeyspaces.Contains("*"));
+
+    /// <summary>True if a request gets a line. A door asks this before it builds the event.</summary>
+    public bool Wants(AuditClass sort, string keyspace, AuditOutcome outcome = AuditOutcome.Ok) => IsOn
+        && (sort == AuditClass.Admin || outcome == AuditOutcome.Denied
+            || (sort != AuditClass.Session && RecordsData(keyspace)));
+
+    /// <summary>Records a login, or an event that the log <see cref="Wants"/>.</summary>
     public void Write(AuditEvent audited)
     {
-        if (!IsOn) { return; }
+        bool isLogin = audited.Name == AuditEvent.Login;
+        if (!(isLogin ? IsOn : Wants(audited.Class, audited.Keyspace, audited.Outcome))) { return; }
         string body = AuditLine.Body(audited);
-        Dictionary<string, long>? repeats =
-            audited.Name == AuditEvent.Login ? (audited.Outcome == AuditOutcome.Ok ? _logins : _failedLogins)
-            : audited.Outcome is AuditOutcome.Denied or AuditOutcome.Failed ? _refusals
+        bool isAdmin = audited.Class == AuditClass.Admin;
+        Repeats? repeats = isLogin ? (audited.Outcome == AuditOutcome.Ok ? _logins : _failedLogins)
+            : audited.Outcome == AuditOutcome.Denied || (isAdmin && audited.Outcome == AuditOutcome.Failed) ? _refusals
             : null;
         lock (_gate)
         {
-            if (repeats is null) { Enqueue(body, 1); }
-            else if (repeats.TryGetValue(body, out long count)) { repeats[body] = count + 1; }
-            else if (repeats.Count >= MaxDistinct) { Interlocked.Increment(ref _dropped); }
-            else
+            if (repeats is null) { Enqueue(body, 1, isUrgent: isAdmin); }
+            else if (!TryCount(repeats, body)
+                && (isLogin || !TryCount(_withoutDetails, AuditLine.Body(audited, hasDetails: false))))
             {
-                repeats[body] = 0;
-                Enqueue(body, 1);
+                Interlocked.Increment(ref _dropped);
             }
         }
     }
@@ -101,58 +109,65 @@ internal sealed class AuditLog : IAsyncDisposable
         if (_timer is null) { return; }
         await _timer.DisposeAsync().ConfigureAwait(false);
         EndWindow();
-        _lines.Writer.TryComplete();
-        await _writing.WaitAsync(TimeSpan.FromSeconds(2), _clock)
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        long lost = await _writer!.CloseAsync().ConfigureAwait(false) + Dropped - _reportedDropped;
+        if (lost == 0) { return; }
+        _log.Write(
+            LogSeverity.Error, "audit-log-failed",
+            new("reason", "the member stops before the destination has taken all events"), new("events", lost));
     }
 
     private void EndWindow()
     {
         lock (_gate)
         {
-            foreach ((string body, long count) in _logins.Concat(_failedLogins).Concat(_refusals))
+            foreach (Repeats repeats in (Repeats[])[_logins, _failedLogins, _refusals, _withoutDetails])
             {
-                if (count > 0) { Enqueue(body, count); }
-            }
-
-            _logins.Clear();
-            _failedLogins.Clear();
-            _refusals.Clear();
-            long dropped = Dropped;
-            if (dropped > _reportedDropped) { Enqueue("""{"event":"events-dropped"}""", dropped - _reportedDropped); }
-            _reportedDropped = dropped;
-        }
-    }
-
-    private void Enqueue(string body, long count)
-    {
-        string line = AuditLine.Complete(body, _clock.GetUtcNow(), _member, count);
-        if (!_lines.Writer.TryWrite((line, count))) { Interlocked.Add(ref _dropped, count); }
-    }
-
-    private async Task WriteLinesAsync(Action<byte[]> append, INodeLog log)
-    {
-        var batch = new StringBuilder();
-        while (await _lines.Reader.WaitToReadAsync().ConfigureAwait(false))
-        {
-            long events = 0;
-            while (batch.Length < MaxBatchLength && _lines.Reader.TryRead(out (string Text, long Count) line))
-            {
-                batch.Append(line.Text);
-                events += line.Count;
-            }
-
-            try { append(Encoding.UTF8.GetBytes(batch.ToString())); }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException or OutOfMemoryException)
-            {
-                Interlocked.Add(ref _dropped, events);
-                if (_limiter.MayWrite("", out _))
+                foreach ((string body, long count) in repeats.Counts)
                 {
-                    log.Write(LogSeverity.Error, "audit-log-failed", new LogField("reason", e.Message));
+                    if (count > 0) { Enqueue(body, count, repeats.IsUrgent); }
                 }
+
+                repeats.Counts.Clear();
+                repeats.Length = 0;
             }
 
-            batch.Clear();
+            long missing = Dropped - _reportedDropped;
+            if (missing > 0 && TryEnqueue("""{"event":"events-dropped"}""", missing, isUrgent: true))
+            {
+                _reportedDropped += missing;
+            }
         }
+    }
+
+    private bool TryCount(Repeats repeats, string body)
+    {
+        if (repeats.Counts.TryGetValue(body, out long count))
+        {
+            repeats.Counts[body] = count + 1;
+            return true;
+        }
+
+        if (repeats.Counts.Count >= MaxDistinct || repeats.Length >= MaxDistinctLength) { return false; }
+        repeats.Counts[body] = TryEnqueue(body, 1, repeats.IsUrgent) ? 0 : 1;
+        repeats.Length += body.Length;
+        return true;
+    }
+
+    private void Enqueue(string body, long count, bool isUrgent)
+    {
+        if (!TryEnqueue(body, count, isUrgent)) { Interlocked.Add(ref _dropped, count); }
+    }
+
+    private bool TryEnqueue(string body, long count, bool isUrgent) =>
+        _writer!.TryAdd(AuditLine.Complete(body, _clock.GetUtcNow(), _member, count), count, isUrgent);
+
+    // The different events of a window, each with the number of its repeats that have no line yet.
+    private sealed class Repeats(bool isUrgent)
+    {
+        public bool IsUrgent => isUrgent;
+
+        public Dictionary<string, long> Counts { get; } = [];
+
+        public int Length { get; set; }
     }
 }

@@ -1,10 +1,14 @@
+using System.Collections.Immutable;
 using System.Text.Json;
 using Quorate.Core;
 using Quorate.Doors.AccessKeys;
+using Quorate.Doors.Audit;
 using Quorate.Doors.Common;
 using Quorate.Doors.Host;
 using Quorate.Doors.Http1;
 using Quorate.Node;
+using Quorate.Node.Logging;
+using Quorate.Replication;
 
 namespace Quorate.Doors.Aws;
 
@@ -63,10 +67,38 @@ internal abstract class AwsCall(DoorScheduler scheduler, string id, MemoryClient
     /// <inheritdoc cref="HttpRequest.Header"/>
     public string? Header(string name) => Head.Header(name);
 
+    /// <summary>Records the call in the audit log, if the log wants it.</summary>
+    /// <param name="keyspace">The connection's keyspace.</param>
+    /// <param name="protocol">The door's name.</param>
+    /// <param name="from">The client's address.</param>
+    /// <param name="operation">The operation's name and class.</param>
+    /// <param name="error">What the client gets, or null.</param>
+    /// <param name="isServed">True if the handler has returned.</param>
+    public void Audit(
+        KeyspaceHandle keyspace, string protocol, string from, (string Name, AuditClass Class) operation,
+        AwsException? error, bool isServed)
+    {
+        AuditOutcome outcome = isServed ? AuditOutcome.Ok
+            : error is null or { Outcome: RequestOutcome.Unknown } ? AuditOutcome.Unknown
+            : error.IsDenial ? AuditOutcome.Denied
+            : AuditOutcome.Failed;
+        if (!keyspace.Audit.Wants(operation.Class, keyspace.Name, outcome)) { return; }
+        string name = AuditTerms.EventOf(operation.Name);
+        keyspace.Audit.Write(new(name, protocol, keyspace.Name, Caller.Name, from, outcome)
+        {
+            Class = operation.Class,
+            Reason = error?.Code,
+            Details = AuditDetails(hasChanged: isServed && operation.Class == AuditClass.Admin),
+        });
+    }
+
     /// <summary>Waits for memory before a read that can collect this many bytes.</summary>
     public ValueTask ReserveAsync(long bytes) =>
         bytes <= memory.SmallBytes ? default : memory.Replies.GrowAsync(bytes, Gone);
 
     /// <summary>Continues on a thread that long work may hold up.</summary>
     public ThreadChange LeaveThread() => new(scheduler.HasThreads);
+
+    /// <summary>Returns the tables or queues of the call, and the settings if it has changed any.</summary>
+    protected abstract ImmutableArray<LogField> AuditDetails(bool hasChanged);
 }

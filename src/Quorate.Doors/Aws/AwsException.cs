@@ -14,6 +14,10 @@ internal class AwsException(string code, string message) : Exception(message)
     /// <summary>The protocol's name of the error.</summary>
     public string Code => code;
 
+    /// <summary>True if the sender lacks valid credentials or a right.</summary>
+    public bool IsDenial => code is AccessDenied or "MissingAuthenticationTokenException"
+        or "IncompleteSignatureException" or "InvalidSignatureException" or "UnrecognizedClientException";
+
     /// <summary>The HTTP status.</summary>
     public int Status { get; init; } = 400;
 
@@ -30,9 +34,8 @@ internal class AwsException(string code, string message) : Exception(message)
     public string TypeIn(string service) => code switch
     {
         "ValidationException" => $"com.amazon.coral.validate#{code}",
-        "SerializationException" or "UnknownOperationException" or AccessDenied
-            or "MissingAuthenticationTokenException" or "IncompleteSignatureException" or "InvalidSignatureException"
-            or "UnrecognizedClientException" => $"com.amazon.coral.service#{code}",
+        _ when IsDenial || code is "SerializationException" or "UnknownOperationException" =>
+            $"com.amazon.coral.service#{code}",
         _ => $"{service}#{code}",
     };
 }

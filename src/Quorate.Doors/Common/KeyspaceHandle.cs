@@ -35,7 +35,7 @@ internal abstract class KeyspaceHandle(ShardClient client, string name, int kind
     /// <summary>The memory budget of all doors. Default: a budget of its own.</summary>
     public RequestMemory Memory { get; init; } = new();
 
-    /// <summary>Records logins and changes of users. Default: nothing is recorded.</summary>
+    /// <summary>The member's audit log. Default: nothing is recorded.</summary>
     public AuditLog Audit { get; init; } = AuditLog.None;
 
     /// <summary>Counts what its clients use, and enforces the operator's limits.</summary>

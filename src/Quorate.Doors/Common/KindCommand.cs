@@ -1,5 +1,6 @@
 using Quorate.Core;
 using Quorate.Node;
+using Quorate.Node.Logging;
 using Quorate.Replication;
 
 namespace Quorate.Doors.Common;
@@ -11,6 +12,9 @@ internal sealed record KindCommand(string Name, Func<KindRequest, ValueTask<Read
 {
     /// <summary>True if every user of the keyspace may call it. Default: only its administrators.</summary>
     public bool IsForEveryUser { get; init; }
+
+    /// <summary>Names the parts of <see cref="KindRequest.Key"/> for the audit log. Default: it is one key.</summary>
+    public Func<string, IEnumerable<LogField>>? DetailsOfKey { get; init; }
 }
 
 /// <summary>A call of a <see cref="KindCommand"/> whose sender has been checked.</summary>

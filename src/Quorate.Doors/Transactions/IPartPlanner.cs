@@ -25,6 +25,12 @@ internal interface IPartPlanner
     ImmutableArray<ShardPlan> Plan(IReadView view, PartRequest request);
 
     /// <summary>
+    /// Returns the keys or the container that an operation names, for the audit log. The operation is an array of at
+    /// least two elements, and may be malformed otherwise. Default: its second element.
+    /// </summary>
+    IEnumerable<JsonElement> NamesIn(JsonElement operation) => [operation[1]];
+
+    /// <summary>
     /// Translates the results of a part: one value for each of its <see cref="ShardPlan.Operations"/>.
     /// </summary>
     IEnumerable<JsonNode?> ResultsOf(ReadOnlyMemory<byte> results);

@@ -3,6 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using Google.Protobuf;
 using Quorate.Core;
+using Quorate.Doors.Audit;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Node;
 using Quorate.Replication;
@@ -34,6 +35,7 @@ internal sealed class DirectCall : CallSubject, IInlineCaller
     private RpcCall _call;
     private Term _term;
     private long _start;
+    private DirectForm _form;
     private bool _isRead;
     private bool _isSerializable;
     private ReadLevel _level;
@@ -82,7 +84,7 @@ internal sealed class DirectCall : CallSubject, IInlineCaller
 
     private bool TryStart(UnaryRoute route, EtcdService service, DirectForm form, ReadOnlySpan<byte> request)
     {
-        _isRead = form == DirectForm.Range;
+        (_form, _isRead) = (form, form == DirectForm.Range);
         _buffers.Command.Clear();
         _isSerializable = false;
         if (_isRead)
@@ -172,7 +174,7 @@ internal sealed class DirectCall : CallSubject, IInlineCaller
         if (_route.Served.FailureOf(proposed.Outcome, _term) is { } failure) { return new(failure); }
         if (!KvShortReply.TryRead(proposed.Reply.Span, out KvShortReply reply) || IsLarge(reply))
         {
-            return _service.AnswerAtLength(_buffers, _call);
+            return Audit(AuditClass.Write).WatchAsync(request: null, _service.AnswerAtLength(_buffers, _call));
         }
 
         sending = Answer(reply);
@@ -208,8 +210,14 @@ internal sealed class DirectCall : CallSubject, IInlineCaller
 
         // The key is locked; or users are asked for since a moment ago; or it is large, and what this node has seen it need not ask the others for again.
         var request = new RangeRequest { Key = ByteString.CopyFrom(_buffers.Command.Written), Serializable = _isSerializable || isLarge };
-        return _service.Range(request, _call);
+        return Audit(AuditClass.Read).WatchAsync(request, _service.Range(request, _call));
     }
+
+    // The call is denied if authentication has just been enabled.
+    private AuditedCall Audit(AuditClass sort) => new(
+        _route.Served,
+        _isRead ? "/etcdserverpb.KV/Range" : _form == DirectForm.Put ? "/etcdserverpb.KV/Put" : "/etcdserverpb.KV/Txn",
+        sort, _call);
 
     // It must ask for memory: its client may not take it soon.
     private static bool IsLarge(in KvShortReply reply) => reply.HasRecord && reply.Record.Value.Length > EtcdService.PageBytes;

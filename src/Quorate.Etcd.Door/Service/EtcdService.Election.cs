@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using Quorate.Core;
+using Quorate.Doors.Audit;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Replication;
 using Quorate.Rpc;
@@ -76,6 +77,7 @@ internal sealed partial class EtcdService
             }
 
             if (view is null) { return error! with { Status = GrpcStatus.Unknown }; }
+            new AuditedCall(Served, "/v3electionpb.Election/Observe", AuditClass.Read, call).End(request, error: null);
             long revision;
             KeyValue? leader;
             using (view)

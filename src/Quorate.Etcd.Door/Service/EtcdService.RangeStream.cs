@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.Doors.Audit;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Replication;
 using Quorate.Rpc;
@@ -27,12 +28,14 @@ internal sealed partial class EtcdService
         ReadLevel level = Served.LevelOf(call, request.Serializable);
         KvNeeds needs = KvNeeds.Range(query.Key, query.RangeEnd);
         long sent = 0;
+        var audited = new AuditedCall(Served, "/etcdserverpb.KV/RangeStream", AuditClass.Read, call);
         using RequestShare share = NewShare();
         while (true)
         {
             (IReadView? view, RpcError? error) =
                 await Served.Read(level, call, allowedOnLearner: false, needs).ConfigureAwait(false);
             if (view is null) { return error; }
+            if (sent == 0) { audited.End(request, error: null); }
             RangeResult page;
             bool isLast;
             using (view)

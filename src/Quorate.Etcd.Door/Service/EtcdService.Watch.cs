@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using Quorate.Core;
+using Quorate.Doors.Audit;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Node;
 using Quorate.Replication;
@@ -118,6 +119,7 @@ internal sealed partial class EtcdService
             if (view is not null) { guard.Admit(view, call); }
         }
 
+        new AuditedCall(Served, "/etcdserverpb.Watch/Watch", AuditClass.Read, call).End(create, error);
         if (error is null) { return default; }
         return read.Outcome == RequestOutcome.Done ? ($"rpc error: code = {error.Status} desc = {error.Message}", null) : (null, error);
     }

@@ -1,35 +1,52 @@
+using System.Runtime.CompilerServices;
 using Google.Protobuf;
+using Quorate.Doors.Audit;
+using Quorate.FrontDoors.Etcd.Protos;
 
 namespace Quorate.Rpc;
 
-/// <summary>Records one call of the client port in the audit log.</summary>
-internal sealed class AuditedCall
+/// <summary>Records one call of the client port in the audit log, if the log wants it.</summary>
+/// <param name="served">The keyspace that is called.</param>
+/// <param name="path">The RPC.</param>
+/// <param name="sort">Its class.</param>
+/// <param name="call">The call.</param>
+internal readonly struct AuditedCall(ServedKeyspace served, string path, AuditClass sort, RpcCall call)
 {
-    private readonly ServedKeyspace _served;
-    private readonly string _event;
-    private readonly RpcCall _call;
-    private readonly string _user;
+    // The call may end the caller's own token, or outlast it.
+    private readonly string _user = served.Member.Audit.Wants(sort, served.Name) ? served.Access.NameOf(call) : "";
 
-    private AuditedCall(ServedKeyspace served, string name, RpcCall call)
+    /// <summary>Awaits a unary call, and records it.</summary>
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    public async ValueTask<RpcResult> WatchAsync(IMessage? request, ValueTask<RpcResult> serving)
     {
-        (_served, _event, _call) = (served, name, call);
-        _user = UserName(); // The call may end the caller's own token.
+        RpcResult result = RpcErrors.Canceled; // After an exception, the outcome is unknown.
+        try { return result = await serving.ConfigureAwait(false); }
+        finally { End(request, result.Error); }
     }
-
-    /// <summary>Returns null if the call is not audited.</summary>
-    public static AuditedCall? Begin(ServedKeyspace served, string path, IMessage? request, RpcCall call) =>
-        served.Member.Audit.IsOn && AuditedRpcs.EventOf(path, request) is { } name ? new(served, name, call) : null;
 
     /// <summary>Records the call, unless another member takes it over.</summary>
     public void End(IMessage? request, RpcError? error)
     {
-        if (error == RpcErrors.KeyspaceNotHere) { return; }
+        AuditLog log = served.Member.Audit;
+        if (!log.Wants(sort, served.Name, AuditedRpcs.OutcomeOf(error)) || error == RpcErrors.KeyspaceNotHere)
+        {
+            return;
+        }
 
         // This member may not have known the token before. A name that an open keyspace has ignored stays out.
-        string user = _user.Length > 0 || ProtocolLogin.NameOf(_call.Token) is not null ? _user : UserName();
-        _served.Member.Audit.Write(
-            AuditedRpcs.Describe(_event, _served.Name, user, _call, request, error));
-    }
+        bool isKnown = _user.Length > 0 || (error is null && ProtocolLogin.NameOf(call.Token) is not null);
+        AuditEvent audited = AuditedRpcs.Describe(
+            AuditedRpcs.EventOf(path, request), served.Name, isKnown ? _user : served.Access.NameOf(call), call,
+            request, error);
+        if (request is KindCommandRequest command && served.Member.Kinds.Find(served.Machine)?.Commands
+            .FirstOrDefault(one => one.Name == command.Command)?.DetailsOfKey is { } describe)
+        {
+            audited = audited with
+            {
+                Details = [.. audited.Details.SelectMany(one => one.Key == "key" ? describe(one.Value) : [one])],
+            };
+        }
 
-    private string UserName() => _served.Access.NameOf(_call);
+        log.Write(request is AuthenticateRequest ? audited : audited with { Class = sort });
+    }
 }

@@ -2,6 +2,7 @@ using System.Collections;
 using System.Collections.Frozen;
 using System.Globalization;
 using Google.Protobuf;
+using Google.Protobuf.Collections;
 using Google.Protobuf.Reflection;
 using Quorate.Doors.Audit;
 using Quorate.Doors.Common;
@@ -14,7 +15,7 @@ namespace Quorate.Rpc;
 /// <summary>Says which RPCs of the client port are audited, and what their lines show.</summary>
 internal static class AuditedRpcs
 {
-    /// <summary>The name of the event for each audited RPC, by its path.</summary>
+    /// <summary>The name of the event by the path of an RPC, unless the path itself gives the name.</summary>
     public static readonly FrozenDictionary<string, string> Events = new Dictionary<string, string>
     {
         ["/etcdserverpb.Auth/Authenticate"] = AuditEvent.Login,
@@ -70,7 +71,14 @@ internal static class AuditedRpcs
         ["/restorepb.Restores/Cancel"] = "restore-cancel",
     }.ToFrozenDictionary();
 
-    // A text that is not listed may be a secret. The key and its range end are those of a permission.
+    // Locks and elections report these errors with another status, as in etcd.
+    private static readonly string[] Denials =
+    [
+        RpcErrors.AuthFailed.Message, RpcErrors.UserNameEmpty.Message, RpcErrors.NoPasswordUser.Message,
+        RpcErrors.PermissionDenied.Message, RpcErrors.InvalidAuthToken.Message,
+    ];
+
+    // A text that is not listed may be a secret.
     private static readonly FrozenSet<string> ShownTexts =
     [
         "attempt", "bucket", "command", "decision", "exact_name", "key", "keyspace", "keyspaces", "kind", "label",
@@ -78,15 +86,40 @@ internal static class AuditedRpcs
         "right", "rights", "role", "user",
     ];
 
-    /// <summary>Returns the name of the event for a request; null if the request only reads.</summary>
-    public static string? EventOf(string path, IMessage? request) =>
-        request is AlarmRequest { Action: AlarmRequest.Types.AlarmAction.Get }
-            or RestoreBeginRequest { CheckOnly: true }
-            ? null
-            : request is LockClusterRequest { Locked: false } ? "auth-unlock"
-            : request is TrustClusterRequest { Trusted: false } ? "auth-distrust"
-            : request is PublicBucketRequest { Allowed: false } ? "auth-disallow-public"
-            : Events.GetValueOrDefault(path);
+    /// <summary>Returns the name of the event for a request.</summary>
+    public static string EventOf(string path, IMessage? request) => request switch
+    {
+        LockClusterRequest { Locked: false } => "auth-unlock",
+        TrustClusterRequest { Trusted: false } => "auth-distrust",
+        PublicBucketRequest { Allowed: false } => "auth-disallow-public",
+        _ when Events.TryGetValue(path, out string? name) => name,
+
+        // Names such as List and Status occur in several of Quorate's own services.
+        _ => AuditTerms.EventOf(path.StartsWith("/etcd", StringComparison.Ordinal)
+            || path.StartsWith("/v3", StringComparison.Ordinal)
+            ? path[(path.LastIndexOf('/') + 1)..]
+            : path[(path.LastIndexOf('.') + 1)..].Replace('/', '-')),
+    };
+
+    /// <summary>Classifies a call. An RPC that its table does not declare harmless is always recorded.</summary>
+    public static AuditClass ClassOf(UnaryRpc rpc, IMessage request) => request switch
+    {
+        CompactionRequest or DeleteRangeRequest { RangeEnd.IsEmpty: false } => AuditClass.Admin,
+        TxnRequest txn when DeletesRange(txn.Success) || DeletesRange(txn.Failure) => AuditClass.Admin,
+        StatusRequest or HashRequest or HashKVRequest or HealthCheckRequest or HealthListRequest => AuditClass.Session,
+        _ when rpc.IsAboutKeys => rpc.OnlyReads ? AuditClass.Read : AuditClass.Write,
+        AlarmRequest { Action: AlarmRequest.Types.AlarmAction.Get } => AuditClass.Session,
+
+        // Only the beginning and the end of a restore are recorded.
+        RestoreBeginRequest { CheckOnly: true } or RestoreWriteRequest or RestoreSealRequest => AuditClass.Session,
+        _ => rpc.OnlyReads && !Events.ContainsKey(rpc.Path) ? AuditClass.Session : AuditClass.Admin,
+    };
+
+    /// <summary>Classifies a stream. One that reads keys records each of its requests itself.</summary>
+    public static AuditClass ClassOf(StreamRpc rpc) =>
+        rpc.IsAboutKeys || rpc.Path is "/grpc.health.v1.Health/Watch" or "/restorepb.Restores/WriteChunk"
+            ? AuditClass.Session
+            : AuditClass.Admin;
 
     /// <summary>Describes a call that has ended.</summary>
     public static AuditEvent Describe(
@@ -109,8 +142,7 @@ internal static class AuditedRpcs
         { Status: GrpcStatus.PermissionDenied or GrpcStatus.Unauthenticated } => AuditOutcome.Denied,
         { Status: GrpcStatus.Unavailable or GrpcStatus.DeadlineExceeded or GrpcStatus.Canceled } =>
             AuditOutcome.Unknown,
-        _ when error == RpcErrors.AuthFailed || error == RpcErrors.UserNameEmpty
-            || error == RpcErrors.NoPasswordUser => AuditOutcome.Denied,
+        _ when Denials.Contains(error.Message) => AuditOutcome.Denied,
         _ => AuditOutcome.Failed,
     };
 
@@ -118,11 +150,31 @@ internal static class AuditedRpcs
     public static bool IsShown(FieldDescriptor field) =>
         field.FieldType is FieldType.Bytes or FieldType.String ? ShownTexts.Contains(field.Name) : !field.IsMap;
 
+    private static bool DeletesRange(RepeatedField<RequestOp> operations)
+    {
+        for (int i = 0; i < operations.Count; i++)
+        {
+            if (operations[i].RequestDeleteRange is { RangeEnd.IsEmpty: false }
+                || (operations[i].RequestTxn is { } txn && (DeletesRange(txn.Success) || DeletesRange(txn.Failure))))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
     private static void AddFields(List<LogField> details, string name, IMessage message)
     {
         foreach (FieldDescriptor field in message.Descriptor.Fields.InFieldNumberOrder().Where(IsShown))
         {
             if (field.HasPresence && !field.Accessor.HasValue(message)) { continue; } // Absent does not mean 0.
+            if (message is RangeRequest or PutRequest or Compare or WatchCreateRequest
+                && field.FieldType != FieldType.Bytes)
+            {
+                continue; // Their many options would displace the keys.
+            }
+
             object? value = field.Accessor.GetValue(message);
             foreach (object? one in value as IList ?? new[] { value })
             {
@@ -138,7 +190,7 @@ internal static class AuditedRpcs
     {
         "name" when name.StartsWith("user-", StringComparison.Ordinal) => "user",
         "name" when name.StartsWith("role-", StringComparison.Ordinal) => "role",
-        "name" => "keyspace",
+        "name" when field.FieldType == FieldType.String => "keyspace",
         "ID" => "id",
         "copies" => "replicas",
         "groups" => "shards",
@@ -148,9 +200,7 @@ internal static class AuditedRpcs
     // Member ids are hexadecimal everywhere else.
     private static string? TextOf(FieldDescriptor field, object? value) => value switch
     {
-        ByteString bytes when System.Text.Unicode.Utf8.IsValid(bytes.Span) =>
-            System.Text.Encoding.UTF8.GetString(bytes.Span[..Math.Min(bytes.Length, 1024)]),
-        ByteString bytes => "0x" + Convert.ToHexStringLower(bytes.Span[..Math.Min(bytes.Length, 1024)]),
+        ByteString bytes => AuditTerms.TextOf(bytes.Span),
         string text when field.Name == "location" && !S3Folder.TryParse(text, out _) => null, // It may hold a secret.
         bool flag => flag ? "true" : null,
         ulong id when field.Name.EndsWith("id", StringComparison.OrdinalIgnoreCase) || field.Name is "member"

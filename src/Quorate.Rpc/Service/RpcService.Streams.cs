@@ -27,10 +27,10 @@ internal sealed partial class RpcService
     /// <exception cref="IOException">The connection broke.</exception>
     public async ValueTask<RpcError?> Serve(StreamRpc rpc, IRpcStream stream, RpcCall call)
     {
-        var audited = AuditedCall.Begin(Served, rpc.Path, request: null, call);
+        var audited = new AuditedCall(Served, rpc.Path, AuditedRpcs.ClassOf(rpc), call);
         RpcError? error = RpcErrors.Canceled;
         try { return error = await Dispatch(rpc, stream, call).ConfigureAwait(false); }
-        finally { audited?.End(request: null, error); }
+        finally { audited.End(request: null, error); }
     }
 
     private async ValueTask<RpcError?> Dispatch(StreamRpc rpc, IRpcStream stream, RpcCall call)

@@ -58,16 +58,10 @@ internal sealed partial class RpcService
 
     /// <summary>Serves one unary RPC.</summary>
     public ValueTask<RpcResult> Serve(UnaryRpc rpc, IMessage request, RpcCall call) =>
-        AuditedCall.Begin(Served, rpc.Path, request, call) is { } audited
-            ? ServeAudited(rpc, request, call, audited)
+        Served.Member.Audit.IsOn
+            ? new AuditedCall(Served, rpc.Path, AuditedRpcs.ClassOf(rpc, request), call)
+                .WatchAsync(request, Dispatch(rpc, request, call))
             : Dispatch(rpc, request, call);
-
-    private async ValueTask<RpcResult> ServeAudited(UnaryRpc rpc, IMessage request, RpcCall call, AuditedCall audited)
-    {
-        RpcResult result = RpcErrors.Canceled; // After an exception, the outcome is unknown.
-        try { return result = await Dispatch(rpc, request, call).ConfigureAwait(false); }
-        finally { audited.End(request, result.Error); }
-    }
 
     private ValueTask<RpcResult> Dispatch(UnaryRpc rpc, IMessage request, RpcCall call) =>
         call.Reads is not null && ObjectionTo(call.Reads) is { } objection ? new(objection)

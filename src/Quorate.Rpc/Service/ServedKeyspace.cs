@@ -134,7 +134,7 @@ internal sealed class ServedKeyspace
 
     /// <summary>True if nobody is asked who he is, and the node is none that refuses at once.</summary>
     public bool ServesDirectly(RpcCall call, bool allowedOnLearner) =>
-        _auth.WasOff && Refusal(call, allowedOnLearner) is null;
+        _auth.WasOff && !Member.Audit.RecordsData(Name) && Refusal(call, allowedOnLearner) is null;
 
     /// <summary>Whether users are asked for, as of a view.</summary>
     public bool AsksForUsers(IReadView view) => _auth.StateOf(view).IsEnabled;

@@ -26,6 +26,18 @@ internal sealed class PartPlanning(INodeClient node, Func<string, RpcService?> s
     /// <summary>The memory budget of all doors.</summary>
     public RequestMemory Memory => serviceOf(KeyspaceRules.DefaultName)!.Served.Member.Memory;
 
+    /// <summary>The member's audit log.</summary>
+    public AuditLog Log => serviceOf(KeyspaceRules.DefaultName)?.Served.Member.Audit ?? AuditLog.None;
+
+    /// <summary>Returns the user of a part for the audit log. Only a member with a replica can read a token.</summary>
+    public string UserOf(RequestedPart part)
+    {
+        (string? token, string? certified) = part.Credentials;
+        return serviceOf(part.Keyspace) is { } service && node.Shows(service.Shard)
+            ? service.Served.Access.NameOf(new(RequireLeader: false, default, certified, token))
+            : (token is null ? certified : ProtocolLogin.NameOf(token)) ?? "";
+    }
+
     /// <summary>The topics or queues of a kind; null if it has neither.</summary>
     public IMessageSource? MessagesOf(int machine) =>
         serviceOf(KeyspaceRules.DefaultName)?.Served.Member.Kinds.Find(machine)?.Messages;

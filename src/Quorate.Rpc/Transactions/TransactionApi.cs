@@ -80,7 +80,9 @@ internal sealed class TransactionApi(
             return TransactionAnswer.Of(overLimit);
         }
 
-        TransactionAnswer answer = await RunAsync(request, call).ConfigureAwait(false);
+        TransactionAnswer? answer = null;
+        try { answer = await RunAsync(request, call).ConfigureAwait(false); }
+        finally { AuditedParts.Record(planning, request, call, answer?.Status); }
         foreach (KeyspaceThrottle throttle in throttles)
         {
             throttle.Count(received: body.Length / throttles.Length, sent: answer.Length / throttles.Length);

@@ -63,8 +63,10 @@ internal static class DoorTable
         RequestTraces? traces, ServerCertificates tls, INodeLog log, BackupLocations backups)
     {
         var memory = new RequestMemory(settings.RequestMemoryBytes) { Log = log, YieldCache = node.YieldCache };
-        var audit = new AuditLog(
-            AuditDestination.Open(settings.Door.AuditLog), node.Node.Value, log, node.Time);
+        var audit = new AuditLog(AuditDestination.Open(settings.Door.AuditLog), node.Node.Value, log, node.Time)
+        {
+            DataKeyspaces = settings.Door.AuditData,
+        };
         return DoorHost.StartAsync(
             new DoorHostOptions
             {

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using Quorate.StateMachines.Cluster;
 
 namespace Quorate.Settings;
 
@@ -78,6 +79,9 @@ internal sealed record DoorSettings
     /// <summary>The destination of the audit log; empty if there is none.</summary>
     public string AuditLog { get; init; } = "";
 
+    /// <summary>The keyspaces whose reads and writes the audit log records.</summary>
+    public ImmutableArray<string> AuditData { get; init; } = [];
+
     /// <summary>What is listened on besides client and peer URLs.</summary>
     public IEnumerable<(SettingKey Key, ImmutableArray<ServerUrl> Urls)> OtherUrls =>
         [(SettingKeys.ListenMetricsUrls, ListenMetricsUrls), (SettingKeys.ListenClientHttpUrls, ListenClientHttpUrls), (SettingKeys.ListenAdminUrls, ListenAdminUrls)];
@@ -111,6 +115,16 @@ internal static class DoorRules
     {
         DoorSettings door = settings.Door;
         string Written(SettingKey key) => settings.Written(key);
+
+        if (!door.AuditData.IsEmpty && door.AuditLog.Length == 0)
+        {
+            yield return $"{Written(SettingKeys.AuditData)} needs an audit log. Also set --audit-log.";
+        }
+
+        foreach (string name in door.AuditData.Where(static name => name != "*" && !KeyspaceRules.IsName(name)))
+        {
+            yield return $"{Written(SettingKeys.AuditData)} has '{name}'. Use whole names of keyspaces, or * for all.";
+        }
 
         // The value is not shown, because a user may have mistaken this setting for the token itself.
         if (JwtSetting.TryParse(door.AuthToken, out _) is { } defect)

@@ -557,8 +557,12 @@ internal static class SettingKeys
 
     public static readonly SettingKey AuditLog = new(
         "audit-log", "target", "none",
-        "The destination of the audit log: a file path, `stdout` or `stderr`. The log has one JSON line for each login "
-        + "and each change of users, members and keyspaces.");
+        "The destination of the audit log: a file path, `stdout` or `stderr`. The log has one JSON line for each "
+        + "login, refusal and administrative change.");
+
+    public static readonly SettingKey AuditData = new(
+        "audit-data", "names", "none",
+        "The keyspaces whose reads and writes the audit log also records. `*` stands for all keyspaces.");
 
     public static readonly SettingKey EnableTraces = new(
         "enable-distributed-tracing", "bool", "false, unless OTEL_EXPORTER_OTLP_ENDPOINT is set",
@@ -628,7 +632,7 @@ internal static class SettingKeys
         new("TLS options", SelfSignedCertValidity, TlsMinVersion, TlsMaxVersion, CipherSuites),
         new("Encryption at rest", EncryptionKeyFile, EncryptionKeyCommand),
         new("Console and metrics", ListenAdminUrls, AdminActions, ListenMetricsUrls, Metrics),
-        new("Logging", LogLevel, LogOutputs, LogFormat, AuditLog),
+        new("Logging", LogLevel, LogOutputs, LogFormat, AuditLog, AuditData),
         new("Tracing", EnableTraces, TraceAddress, TraceServiceName, TraceInstanceId, TraceSamplingRate),
     ];
 

@@ -222,6 +222,7 @@ internal sealed class SettingsBuilder
         LogOutputs = _read.List(SettingKeys.LogOutputs, string.Join(',', plain.LogOutputs)),
         LogFormat = _read.Choice(SettingKeys.LogFormat, defaults.LogFormat),
         AuditLog = _read.Text(SettingKeys.AuditLog, "") is var audit and not "none" ? audit : "",
+        AuditData = _read.List(SettingKeys.AuditData) is var audited and not ["none"] ? audited : [],
     };
 
     private static bool NamesKeys(SettingKey key) =>

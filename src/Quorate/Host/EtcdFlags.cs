@@ -40,6 +40,7 @@ internal static class EtcdFlags
         SettingKeys.AutoCompactionRetention, SettingKeys.ListenMetricsUrls, SettingKeys.ListenClientHttpUrls,
         SettingKeys.Metrics, SettingKeys.Cors, SettingKeys.HostWhitelist,
         SettingKeys.LogLevel, SettingKeys.LogOutputs, SettingKeys.LogFormat, SettingKeys.AuditLog,
+        SettingKeys.AuditData,
         SettingKeys.EnableTraces, SettingKeys.TraceAddress, SettingKeys.TraceServiceName, SettingKeys.TraceInstanceId,
         SettingKeys.TraceSamplingRate, SettingKeys.ListenAdminUrls, SettingKeys.AdminActions,
         SettingKeys.EncryptionKeyFile, SettingKeys.EncryptionKeyCommand,

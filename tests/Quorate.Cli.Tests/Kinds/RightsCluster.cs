@@ -24,11 +24,16 @@ internal sealed class RightsCluster : IAsyncDisposable
 
     public static KindSample Sample(string name) => KindSample.All.Single(kind => kind.Name == name);
 
-    public static async Task<RightsCluster> StartAsync(KindSample[] kinds, int shards = 0)
+    public static async Task<RightsCluster> StartAsync(KindSample[] kinds, int shards = 0, string? auditFile = null)
     {
         var rights = new RightsCluster(new(kinds, "a") { Shards = shards, IsSteady = true });
         KindCluster cluster = rights.Cluster;
         cluster.Settings = [(SettingKeys.ListenAdminUrls, rights.ConsoleUrl), (SettingKeys.AdminActions, "true")];
+        if (auditFile is not null)
+        {
+            cluster.Settings = [.. cluster.Settings, (SettingKeys.AuditLog, cluster.PathOf(auditFile))];
+        }
+
         try
         {
             await cluster.CreateAsync();

@@ -6,6 +6,7 @@ using Quorate.Admin;
 using Quorate.Doors.Audit;
 using Quorate.Etcd.Door;
 using Quorate.Fixtures;
+using Quorate.Node.Logging;
 using Quorate.Rpc;
 using Xunit;
 
@@ -85,7 +86,7 @@ public sealed class AuditLogTests
             {
                 User = Forged,
                 Details = [new("name", "\ud800" + new string('n', 100_000)), .. Enumerable.Repeat(
-                    new Quorate.Node.Logging.LogField("rules", "r"), 1000)],
+                    new LogField("rules", "r"), 1000)],
             });
         }
 
@@ -95,21 +96,52 @@ public sealed class AuditLogTests
     }
 
     [Fact]
-    public async Task A_destination_that_fails_is_reported_and_used_again()
+    public async Task Refusals_beyond_the_limit_lose_only_their_details()
     {
-        int calls = 0;
-        await using var audit = new AuditLog(
-            bytes =>
+        await using (AuditLog audit = Open())
+        {
+            for (int i = 0; i < 2 * AuditLog.MaxDistinct; i++)
             {
-                if (Interlocked.Increment(ref calls) == 1) { throw new IOException("No space left on device"); }
-                Take(bytes);
-            },
-            member: 1, _log, _time);
+                audit.Write(Change with { Outcome = AuditOutcome.Denied, Details = [new("key", i)] });
+            }
+        }
+
+        Assert.Equal(AuditLog.MaxDistinct + 2, _lines.Count);
+        Assert.Equal(
+            2 * AuditLog.MaxDistinct,
+            _lines.Where(static line => (string?)line["user"] == "root").Sum(static line => (int)line["count"]!));
+    }
+
+    [Fact]
+    public async Task Lines_wait_while_the_disk_is_full_and_reads_cannot_displace_a_change()
+    {
+        const int Reads = AuditWriter.MaxWaitingBytes / (AuditLine.MaxDetails * 256);
+        bool isFull = true;
+        await using var audit = new AuditLog(
+            bytes => Take(Volatile.Read(ref isFull) ? throw new IOException("No space left on device") : bytes),
+            member: 1, _log, _time)
+        {
+            DataKeyspaces = ["*"],
+        };
+        AuditEvent read = Change with
+        {
+            Name = "range",
+            Class = AuditClass.Read,
+            Details = [.. Enumerable.Repeat(new LogField("key", new string('k', 256)), AuditLine.MaxDetails)],
+        };
+        for (int i = 0; i < Reads; i++) { audit.Write(read); }
         audit.Write(Change);
         await Eventually.TrueAsync(() => _log.Count("audit-log-failed") == 1);
-        _time.Advance(AuditLog.Window);
-        await Eventually.TrueAsync(() => !_lines.IsEmpty);
-        Assert.Equal(("events-dropped", 1), ((string)Assert.Single(_lines)["event"]!, audit.Dropped));
+        Volatile.Write(ref isFull, false);
+        await Eventually.TrueAsync(() =>
+        {
+            _time.Advance(AuditLog.Window);
+            return Count("events-dropped") > 0;
+        });
+        Assert.Equal((1, Reads), (Count("user-add"), Count("range") + Count("events-dropped")));
+
+        int Count(string name) =>
+            _lines.Where(line => (string?)line["event"] == name).Sum(static line => (int)line["count"]!);
     }
 
     [Fact]

@@ -1,10 +1,12 @@
 using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json;
+using Quorate.Doors.Audit;
 using Quorate.Doors.Aws;
 using Quorate.Doors.Common;
 using Quorate.Doors.Host;
 using Quorate.DynamoDb.Machine.Tables;
+using Quorate.Node.Logging;
 using Quorate.Replication;
 using Quorate.StateMachines.Common;
 
@@ -17,6 +19,8 @@ namespace Quorate.DynamoDb.Door;
 internal sealed class TableCall(TableKeyspace keyspace, Utf8JsonWriter json, MemoryClient memory)
     : AwsCall(keyspace.Scheduler, keyspace.NewRequestId(), memory)
 {
+    private List<string>? _tables;
+
     /// <summary>The keyspace.</summary>
     public TableKeyspace Keyspace => keyspace;
 
@@ -52,12 +56,23 @@ internal sealed class TableCall(TableKeyspace keyspace, Utf8JsonWriter json, Mem
     /// <summary>Throws unless <see cref="MaySee"/>.</summary>
     public void RequireSee(string table) => Require(MaySee(table), "describe", table);
 
+    /// <inheritdoc/>
+    protected override ImmutableArray<LogField> AuditDetails(bool hasChanged) =>
+    [
+        .. (_tables ?? [Subject]).Where(static one => one.Length > 0).Select(static one => new LogField("table", one)),
+        .. AuditTerms.Pick(
+            hasChanged ? Request : default,
+            "TimeToLiveSpecification", "StreamSpecification", "DeletionProtectionEnabled",
+            "GlobalSecondaryIndexUpdates"),
+    ];
+
     private bool HasAny(Privileges privileges, string table) =>
         Caller.IsOpen || Caller.Access?.HasAny(privileges, Encoding.UTF8.GetBytes(table), []) == true;
 
     private void Require(bool isAllowed, string verb, string table)
     {
         Subject = table;
+        if (keyspace.Audit.RecordsData(keyspace.Name) && !(_tables ??= []).Contains(table)) { _tables.Add(table); }
         if (isAllowed) { return; }
         throw new DynamoDbException(
             AwsException.AccessDenied, $"User: {Caller.Name} is not authorized to {verb} the table {table}");

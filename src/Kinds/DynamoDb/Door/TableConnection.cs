@@ -77,6 +77,7 @@ internal sealed class TableConnection : HttpSession, IInlineCaller
         var outcome = CallOutcome.Failed;
         AwsException? error = null;
         HttpBody? body = null;
+        bool isServed = false;
         try
         {
             try
@@ -86,6 +87,7 @@ internal sealed class TableConnection : HttpSession, IInlineCaller
                 Admit(call.Head);
                 if (meter.Operation is { } operation) { await RunAsync(call, operation, body).ConfigureAwait(false); }
                 else { await ReportHealthAsync(call).ConfigureAwait(false); }
+                isServed = true;
             }
             catch (Exception e) when ((error = Translate(e, meter.Writes)) is not null)
             {
@@ -96,6 +98,14 @@ internal sealed class TableConnection : HttpSession, IInlineCaller
                 }
 
                 _response.Fail(error, DynamoDbException.Service);
+            }
+            finally
+            {
+                if (meter.Operation is { } asked)
+                {
+                    call.Audit(
+                        _keyspace, DynamoDbKind.Machine.Name, Address, (asked.Name, asked.Audit), error, isServed);
+                }
             }
 
             await SendAsync(call, body, error?.Status ?? 200).ConfigureAwait(false);

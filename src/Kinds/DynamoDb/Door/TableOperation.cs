@@ -1,9 +1,12 @@
+using Quorate.Doors.Audit;
+
 namespace Quorate.DynamoDb.Door;
 
 /// <summary>One call of the API.</summary>
 /// <param name="Name">What follows the dot in <c>X-Amz-Target</c>.</param>
+/// <param name="Audit">Its class in the audit log.</param>
 /// <param name="Serve">Checks the caller's rights, and writes the properties of the response.</param>
-internal sealed record TableOperation(string Name, Func<TableCall, ValueTask> Serve)
+internal sealed record TableOperation(string Name, AuditClass Audit, Func<TableCall, ValueTask> Serve)
 {
     /// <summary>True if it can change something.</summary>
     public bool Writes { get; init; }

@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.Doors.Audit;
 using Quorate.Doors.Common;
 using Quorate.Doors.Metrics;
 using Quorate.Kafka.Door.Wire;
@@ -39,6 +40,9 @@ internal sealed class KafkaCall(KafkaSession session, KafkaApi api, short versio
     /// <summary>Set if the request is read after its first await. Its frame must not move until this ends.</summary>
     public Task? Reading { get; set; }
 
+    /// <summary>Records it in the audit log. It is null without a log, and for the steps of a login.</summary>
+    public CallAudit? Audit => Session.AuditLog.IsOn && !Api.IsForStrangers ? field ??= new(this) : null;
+
     /// <summary>How it ended, for metrics.</summary>
     public CallOutcome Outcome { get; private set; }
 
@@ -58,7 +62,12 @@ internal sealed class KafkaCall(KafkaSession session, KafkaApi api, short versio
     public bool EndsConnection { get; set; }
 
     /// <summary>True if the client may do to it what this request does (<see cref="KafkaApi.Needs"/>), by the state that is read for him.</summary>
-    public bool May(IReadView view, AclResource resource, string name) => Session.Keyspace.Allows(view, Api.Needs, resource, name);
+    public bool May(IReadView view, AclResource resource, string name)
+    {
+        bool isAllowed = Session.Keyspace.Allows(view, Api.Needs, resource, name);
+        if (!isAllowed) { Audit?.Note(resource, name); }
+        return isAllowed;
+    }
 
     /// <summary>Reads the request. Call it before the first await.</summary>
     public T Read<T>()
@@ -83,6 +92,7 @@ internal sealed class KafkaCall(KafkaSession session, KafkaApi api, short versio
             _ => CallOutcome.Refused,
         };
         if (outcome > Outcome) { (Outcome, Error) = (outcome, error); }
+        if (CallAudit.OutcomeOf(error) == AuditOutcome.Denied) { Audit?.Denial = error; }
     }
 
     /// <summary>It names something: the first is kept, for whoever looks for requests that were slow, or are traced.</summary>
@@ -90,6 +100,7 @@ internal sealed class KafkaCall(KafkaSession session, KafkaApi api, short versio
     public string About(AclResource kind, string name)
     {
         if (Subject.Name is null) { Subject = (kind, name); }
+        else { Audit?.Note(kind, name); }
         return name;
     }
 

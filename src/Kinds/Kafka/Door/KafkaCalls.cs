@@ -2,6 +2,7 @@ using Quorate.Core;
 using Quorate.Doors.Metrics;
 using Quorate.Kafka.Door.Apis;
 using Quorate.Kafka.Door.Wire;
+using Quorate.Kafka.Machine;
 using Quorate.Replication;
 
 namespace Quorate.Kafka.Door;
@@ -39,6 +40,7 @@ internal static class KafkaCalls
     {
         long begun = CallMeter.Begin();
         var outcome = CallOutcome.Failed;
+        StreamError failure = StreamError.RequestTimedOut;
         TimeSpan took;
         WireWriter answer = call.Answer;
         answer.Begin();
@@ -56,15 +58,16 @@ internal static class KafkaCalls
             }
 
             await call.Api.Serve(call).ConfigureAwait(false);
-            outcome = call.Outcome;
+            (outcome, failure) = (call.Outcome, StreamError.None);
         }
         catch (OperationCanceledException)
         {
             outcome = CallOutcome.Canceled;
             throw;
         }
-        catch (MalformedRequestException)
+        catch (MalformedRequestException refusal)
         {
+            if (refusal.NeedsLogin) { failure = StreamError.SaslAuthenticationFailed; }
             outcome = CallOutcome.Refused;
             throw;
         }
@@ -76,6 +79,7 @@ internal static class KafkaCalls
         finally
         {
             took = call.Session.Keyspace.Meter(call.Api).End(outcome, begun);
+            call.Audit?.Finish(failure);
         }
 
         if (!call.Api.MayOverlap) { call.Times = call.Session.TakeTimes(); }

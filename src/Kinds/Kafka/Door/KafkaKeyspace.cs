@@ -166,7 +166,10 @@ internal sealed class KafkaKeyspace(
 
     /// <summary>Ends the connection of a client who is nobody, or not the one any more that he was: Kafka's own servers do so too, as most answers have no place for that.</summary>
     public static MalformedRequestException NotLoggedIn() =>
-        new("authentication is required, and the client has not authenticated, or its user or password has changed");
+        new("authentication is required, and the client has not authenticated, or its user or password has changed")
+        {
+            NeedsLogin = true,
+        };
 
     /// <summary>A client has sent what is no request, and was hung up on.</summary>
     public void NoteMalformed(string client, string reason)

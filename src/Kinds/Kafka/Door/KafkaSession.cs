@@ -64,23 +64,23 @@ internal sealed class KafkaSession(KafkaKeyspace keyspace, string listener, EndP
     /// <summary>True if the client has yet to log in, as far as this node knows.</summary>
     public bool IsStranger => Caller.User.Length == 0 && keyspace.Access.WasOn;
 
+    /// <summary>The member's audit log.</summary>
+    public AuditLog AuditLog => keyspace.Audit;
+
     /// <summary>Records a request of this client in the audit log.</summary>
     /// <param name="name">The name of the event.</param>
+    /// <param name="sort">Its class.</param>
     /// <param name="error">What the client is told.</param>
     /// <param name="user">The name that it logs in with; null: its user.</param>
     /// <param name="details">What the request named.</param>
-    public void Audit(string name, StreamError error, string? user = null, params ImmutableArray<LogField> details)
+    public void Audit(
+        string name, AuditClass sort, StreamError error, string? user = null, params ImmutableArray<LogField> details)
     {
-        AuditOutcome outcome = error switch
-        {
-            StreamError.None => AuditOutcome.Ok,
-            StreamError.SaslAuthenticationFailed or StreamError.ClusterAuthorizationFailed => AuditOutcome.Denied,
-            StreamError.RequestTimedOut => AuditOutcome.Unknown,
-            _ => AuditOutcome.Failed,
-        };
+        AuditOutcome outcome = CallAudit.OutcomeOf(error);
         user ??= ClusterUser.Shown(Caller.User);
         keyspace.Audit.Write(new(name, KafkaKind.Machine.Name, keyspace.Name, user, Host, outcome)
         {
+            Class = sort,
             Reason = error == StreamError.None ? null : error.ToString(),
             Details = details,
         });
@@ -97,6 +97,9 @@ internal sealed class KafkaSession(KafkaKeyspace keyspace, string listener, EndP
 
     /// <summary>The address that it came to.</summary>
     public string LocalAddress => local?.ToString() ?? "";
+
+    /// <summary>True if ApiVersions has named librdkafka, or one of the clients that wrap it.</summary>
+    public bool IsLibrdkafka { get; set; }
 
     /// <summary>What the client calls itself.</summary>
     public string ClientId { get; set; } = "";

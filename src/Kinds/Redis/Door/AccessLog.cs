@@ -46,15 +46,20 @@ internal sealed class AccessLog(MemberClock clock)
         lock (_gate)
         {
             string name = session.UserName;
-            foreach ((string user, AccessDenial denial, _) in _held.Where(held => held.User == name)) { Add(user, denial, session); }
+            foreach ((string user, AccessDenial denial, _) in _held.Where(held => held.User == name))
+            {
+                Add(new Line(user, denial, clock.Milliseconds, Count: 1, session.Describe()));
+            }
+
             _held.RemoveAll(held => held.User == name || clock.Milliseconds - held.Time > LongestHeld);
             _hasHeld = _held.Count > 0;
         }
     }
 
-    /// <summary>Notes a refusal.</summary>
+    /// <summary>Notes a refusal. One within a script also goes to the audit log, as no reply need show it.</summary>
     public void Add(string user, AccessDenial denial, RedisSession session)
     {
+        AuditedCommands.RecordInScript(session.Keyspace, user, session.Address, denial);
         lock (_gate) { Add(new Line(user, denial, clock.Milliseconds, Count: 1, session.Describe())); }
     }
 
@@ -145,6 +150,7 @@ internal sealed class AccessLog(MemberClock clock)
 
     private void Add(Line added)
     {
+        if (added.Denial.Reason == AccessReason.None) { return; }
         Line? known = _lines.FirstOrDefault(line => line.User == added.User && added.Time - line.Time < Together &&
             line.Denial with { Place = 0 } == added.Denial with { Place = 0 });
         if (known is not null) { _lines.Remove(known); }

@@ -5,10 +5,13 @@ using Quorate.Redis.Machine;
 
 namespace Quorate.Redis.Door;
 
-/// <summary>Records logins, changes of Redis users, and exports in the audit log.</summary>
+/// <summary>Classifies commands for the audit log, and says what their lines show.</summary>
 internal static class AuditedCommands
 {
     private const int MaxWordBytes = 1024;
+
+    private static readonly AuditClass[] Classes =
+        [.. CommandTable.WithSubcommands.OrderBy(static spec => spec.Index).Select(Classify)];
 
     /// <summary>Records a login.</summary>
     public static void RecordLogin(RedisSession session, string user, bool isRight) =>
@@ -24,26 +27,75 @@ internal static class AuditedCommands
         session.Keyspace.Audit.WatchLoginAsync(
             check, RedisServer.DoorName, session.Keyspace.Name, Readable(user), session.Address);
 
-    /// <summary>Describes a command before it runs. Returns null if it is not audited.</summary>
-    public static AuditEvent? Describe(RedisSession session, CommandSpec spec, Arguments words)
+    /// <summary>True if a command gets a line even if it is allowed.</summary>
+    public static bool IsWanted(RedisSession session, CommandSpec spec) =>
+        session.Keyspace.Audit.IsOn && session.Keyspace.Audit.Wants(Classes[spec.Index], session.Keyspace.Name);
+
+    /// <summary>True if the first of these replies refuses a command for lack of a login or a right.</summary>
+    public static bool IsDenial(ReadOnlySpan<byte> replies) =>
+        replies.StartsWith("-NOPERM"u8) || replies.StartsWith("-NOAUTH"u8);
+
+    /// <summary>Describes a command. Without its words, the line names no keys.</summary>
+    public static AuditEvent Describe(RedisSession session, CommandSpec spec, Arguments? words, int? database = null)
     {
-        if ((spec.Flags & CommandFlags.Admin) == 0 || !session.Keyspace.Audit.IsOn) { return null; }
-        IEnumerable<int> rest = Enumerable.Range(0, words.Count).Skip(2);
-        (string? name, IEnumerable<LogField> details) = spec.Name switch
+        string name = spec.Name switch
         {
-            "acl|deluser" => ("user-delete", rest.Select(i => Field("user", words[i]))),
-            "acl|setuser" => ("user-set", rest.Select(i => i == 2 ? Field("user", words[i]) : Rule(words[i]))),
-            "config|set" when rest.Any(i => i % 2 == 0 && Ascii.EqualsIgnoreCase(words[i], Settings.Password)) =>
-                ("user-password", [new("user", AccessUser.Default)]),
-            "sync" => ("snapshot", []),
-            _ => (null, []),
+            "acl|deluser" => "user-delete",
+            "acl|setuser" => "user-set",
+            "config|set" when words is not null && SetsPassword(words) => "user-password",
+            "sync" => "snapshot",
+            _ => AuditTerms.EventOf(spec.Name),
         };
-        return name is null ? null : new(
+        IEnumerable<LogField> details = words is null ? [] : DetailsOf(spec, words);
+        if (!spec.Keys.IsEmpty || spec.Name == "flushdb")
+        {
+            details = details.Prepend(new("database", database ?? session.Database));
+        }
+
+        return new(
             name, RedisServer.DoorName, session.Keyspace.Name, Readable(session.User?.ShownName ?? ""),
             session.Address, AuditOutcome.Unknown)
         {
+            Class = Classes[spec.Index],
             Details = [.. details.Take(AuditLine.MaxDetails + 1)],
         };
+    }
+
+    /// <summary>Records a command that has run outside a batch, if the log wants it.</summary>
+    public static void Record(RedisSession session, CommandSpec spec, Arguments words, ReadOnlySpan<byte> reply)
+    {
+        if (session.Keyspace.Audit.IsOn && (IsWanted(session, spec) || IsDenial(reply)))
+        {
+            Record(session, Describe(session, spec, words), reply);
+        }
+    }
+
+    /// <summary>Records a command that the connection has answered. Some succeed without a reply.</summary>
+    public static void RecordAnswer(RedisSession session, CommandSpec spec, Arguments words, ReadOnlySpan<byte> reply)
+    {
+        // SYNC records itself before the download begins.
+        if (spec.Name != "sync") { Record(session, spec, words, reply.IsEmpty ? "+OK"u8 : reply); }
+    }
+
+    /// <summary>Records what the machine has noted about a command, if a script has called that command.</summary>
+    public static void RecordInScript(RedisKeyspace keyspace, string user, string from, AccessDenial note)
+    {
+        if (note.Context != CommandContext.Script || !keyspace.Audit.IsOn) { return; }
+        var audited = new AuditEvent(
+            "script-call", RedisServer.DoorName, keyspace.Name, Readable(user), from, AuditOutcome.Denied);
+        keyspace.Audit.Write(note.Reason == AccessReason.None
+            ? audited with
+            {
+                Name = note.Object,
+                Outcome = AuditOutcome.Ok,
+                Details = [new("database", note.Place), new("script", "true")],
+            }
+            : audited with
+            {
+                Class = AuditClass.Write,
+                Reason = "NOPERM",
+                Details = [new(AuditTerms.EventOf($"{note.Reason}"), Readable(note.Object))],
+            });
     }
 
     /// <summary>Records a command that <see cref="Describe"/> has described.</summary>
@@ -66,22 +118,57 @@ internal static class AuditedCommands
         session.Keyspace.Audit.Write(command with
         {
             Outcome = outcome,
-            Reason = error,
-            Details = [.. command.Details.Where(field => outcome == AuditOutcome.Ok || field.Key == "user")],
+            Reason = error is null || error.All(char.IsAsciiLetterUpper) ? error : "ERR", // A script chooses its error.
+            Details = outcome == AuditOutcome.Ok
+                ? command.Details
+                : [.. command.Details.Where(static field => field.Key is not ("rules" or "settings"))],
         });
     }
 
-    /// <summary>Records the audited commands of a transaction, given with their places in its batch.</summary>
-    public static void RecordTransaction(
-        RedisSession session, List<(int Place, AuditEvent Command)> commands, ReadOnlySpan<byte> replies)
+    // An administrative command is always recorded unless it is listed here.
+    private static AuditClass Classify(CommandSpec spec) => spec.Name switch
     {
-        bool hasRun = replies is [(byte)'*', not (byte)'-', ..];
-        (int at, int reached) = (hasRun ? RespScan.EndOfLine(replies, 0) : 0, 0);
-        foreach ((int place, AuditEvent command) in commands)
+        "acl|dryrun" or "acl|getuser" or "acl|list" or "acl|log" or "acl|users" or "client|list" or "client|no-evict"
+            or "client|unblock" or "cluster|replicas" or "cluster|slaves" or "config|get" or "module|list" or "replconf"
+            or "slowlog|len" or "slowlog|get" or "latency|doctor" or "latency|graph" or "latency|histogram"
+            or "latency|history" or "latency|latest" => AuditClass.Session,
+        "script|flush" or "script|kill" or "function|load" or "function|delete" or "function|flush"
+            or "function|restore" or "function|kill" => AuditClass.Admin,
+        "subscribe" or "psubscribe" or "ssubscribe" or "function|dump" or "function|list" => AuditClass.Read,
+        "eval" or "evalsha" or "fcall" or "script|load" or "publish" or "spublish" => AuditClass.Write,
+        _ when (spec.Flags & CommandFlags.Admin) != 0 || spec.HasAny(CommandTraits.ReplacesDatabases) =>
+            AuditClass.Admin,
+        _ when (spec.Flags & CommandFlags.Write) != 0 => AuditClass.Write,
+        _ => spec.IsReadOnly ? AuditClass.Read : AuditClass.Session,
+    };
+
+    private static IEnumerable<LogField> DetailsOf(CommandSpec spec, Arguments words)
+    {
+        IEnumerable<int> all = Enumerable.Range(1, words.Count - 1);
+        return spec.Name switch
         {
-            for (; hasRun && reached < place; reached++) { at = RespScan.EndOfReply(replies, at); }
-            Record(session, command, hasRun || replies is [] or [(byte)'-', ..] ? replies[at..] : "-EXECABORT "u8);
-        }
+            "acl|deluser" => all.Skip(1).Select(i => Field("user", words[i])),
+            "acl|setuser" => all.Skip(1).Select(i => i == 2 ? Field("user", words[i]) : Rule(words[i])),
+            "config|set" => all.Where(i => i % 2 == 0 && i + 1 < words.Count).Select(i => Setting(words, i)),
+            "swapdb" => all.Select(i => Field("database", words[i])),
+            "function|delete" => [Field("library", words[2])],
+            "publish" or "spublish" => [Field("channel", words[1])],
+            "subscribe" or "psubscribe" or "ssubscribe" => all.Select(i => Field("channel", words[i])),
+            _ => CommandKeys.Of(spec, words).Where(key => key.Place < words.Count)
+                .Select(key => new LogField("key", AuditTerms.TextOf(words[key.Place]))),
+        };
+    }
+
+    private static bool SetsPassword(Arguments words) =>
+        Enumerable.Range(0, words.Count).Any(i => i % 2 == 0 && Ascii.EqualsIgnoreCase(words[i], Settings.Password));
+
+    private static LogField Setting(Arguments words, int place)
+    {
+        if (Ascii.EqualsIgnoreCase(words[place], Settings.Password)) { return new("user", AccessUser.Default); }
+        string name = AuditTerms.TextOf(words[place]);
+        bool isSecret = name.Contains("pass", StringComparison.OrdinalIgnoreCase)
+            || name.Contains("auth", StringComparison.OrdinalIgnoreCase);
+        return new("settings", isSecret ? name : $"{name}={AuditTerms.TextOf(words[place + 1])}");
     }
 
     private static LogField Rule(ReadOnlySpan<byte> rule) => rule switch

@@ -615,6 +615,7 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
     private void WriteReplies()
     {
         CountReceivers();
+        session.Audit.Take(_bytes.Written);
         if (!session.IsMute) { session.Output.Take(_bytes); }
         _bytes.Clear(mostKept: session.Output.SmallBytes);
     }

@@ -41,6 +41,7 @@ internal static class BatchStatistics
         RedisSession session, CommandSpec spec, Arguments words, long microseconds, ReadOnlySpan<byte> reply)
     {
         Count(session.Keyspace, spec, microseconds, times: 1, CallOutcome.Ok);
+        AuditedCommands.RecordAnswer(session, spec, words, reply);
         if (reply.StartsWith("-"u8)) { session.Keyspace.Counters[spec].Fail(); }
         if (session.Keyspace.SlowLog.Wants(microseconds)) { NoteSlow(session, words, microseconds); }
     }

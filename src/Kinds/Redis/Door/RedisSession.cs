@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using Quorate.Core;
-using Quorate.Doors.Audit;
 using Quorate.Doors.Common;
 using Quorate.Node;
 using Quorate.Redis.Machine;
@@ -55,6 +54,7 @@ internal sealed class RedisSession
         Id = keyspace.NextSession();
         _reply = new ReplyWriter(_bytes);
         Access = new SessionAccess(this);
+        Audit = new SessionAudit(this);
         Runner = new BatchRunner(this, _reply);
         Transaction = new SessionTransaction(this, _reply);
         Subscriptions = new SessionSubscriptions(this);
@@ -71,6 +71,9 @@ internal sealed class RedisSession
 
     /// <summary>Its user.</summary>
     public SessionAccess Access { get; }
+
+    /// <summary>Records its batches in the audit log.</summary>
+    public SessionAudit Audit { get; }
 
     /// <summary>Collects and runs its commands for the machine.</summary>
     public BatchRunner Runner { get; }
@@ -249,11 +252,7 @@ internal sealed class RedisSession
         if (spec is null || Refuses(spec, words))
         {
             if ((spec ?? CommandTable.Resolve(words)) is { } rejected) { Keyspace.Counters[rejected].Reject(); }
-            if (spec is not null && AuditedCommands.Describe(this, spec, words) is { } refused)
-            {
-                AuditedCommands.Record(this, refused, _bytes.Written);
-            }
-
+            if (spec is not null) { AuditedCommands.Record(this, spec, words, _bytes.Written); }
             return AnswerAsync(words, spoils: true);
         }
 
@@ -327,6 +326,7 @@ internal sealed class RedisSession
     public void End()
     {
         Keyspace.Sessions.TryRemove(Id, out _);
+        Audit.Abandon();
         Keyspace.Monitors.Remove(this);
         Tracking.TryTrack(null);
         Subscriptions.UnsubscribeAll();
@@ -473,32 +473,15 @@ internal sealed class RedisSession
         if (spec.HasAny(CommandTraits.Publishes)) { await WaitForSubscribersAsync().ConfigureAwait(false); }
         if (spec.HasAny(CommandTraits.ChangesSettings) && !await MayLimitAsync(spec, words).ConfigureAwait(false))
         {
+            if (!Handover.IsLeaving) { AuditedCommands.Record(this, spec, words, _bytes.Written); }
             if (!IsClosing) { Send(); }
             return;
         }
 
         Runner.Add(spec, words, isWriting: !spec.IsReadOnly || spec.HasAny(CommandTraits.Scripting));
         _isChoosingEvents = spec.HasAny(CommandTraits.ChangesSettings) && words.Has("notify-keyspace-events"u8);
-        if (AuditedCommands.Describe(this, spec, words) is { } audited)
-        {
-            await FinishAuditedAsync(audited).ConfigureAwait(false);
-            return;
-        }
-
         bool configures = spec.HasAny(CommandTraits.ChangesSettings | CommandTraits.ChangesUsers);
         await FinishAsync(configures ? Keyspace.RefreshEverywhereAsync : null).ConfigureAwait(false);
-    }
-
-    private async ValueTask FinishAuditedAsync(AuditEvent command)
-    {
-        bool isRecorded = false;
-        await FinishAsync(() =>
-        {
-            isRecorded = true;
-            AuditedCommands.Record(this, command, _bytes.Written);
-            return Keyspace.RefreshEverywhereAsync();
-        }).ConfigureAwait(false);
-        if (!isRecorded) { AuditedCommands.Record(this, command, reply: []); }
     }
 
     // The wait is bounded: a subscriber that never reads must reach the limit and be disconnected.
@@ -551,6 +534,7 @@ internal sealed class RedisSession
     private void BeginBatch()
     {
         Runner.HasWritten = Runner.IsWriting;
+        Audit.Begin();
         Tracking.Begin(Runner.Batch);
         (_batchBegun, _blockedBeforeBatch) = (Stopwatch.GetTimestamp(), Output.Client.BlockedTime);
     }
@@ -572,7 +556,9 @@ internal sealed class RedisSession
         {
             BatchStatistics.CountFailures(this, _bytes.Written);
             Runner.CountReceivers();
+            Audit.End(_bytes.Written);
         }
+        else { Audit.Abandon(); }
 
         Runner.Forget();
         if (!isDone) { return; }

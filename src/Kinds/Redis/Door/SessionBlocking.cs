@@ -76,6 +76,7 @@ internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
             bool isDone = await runner.RunAsync().ConfigureAwait(false);
             microseconds = (long)Stopwatch.GetElapsedTime(begun).TotalMicroseconds;
             runner.Forget();
+            if (!isDone && !session.Handover.IsLeaving) { AuditedCommands.Record(session, spec, words, reply: []); }
             if (!isDone) { return; }
             _keyspace.Access.Log.Take(session);
             if (_bytes.Written.StartsWith("-"u8)) { waiter.PassOn(); }

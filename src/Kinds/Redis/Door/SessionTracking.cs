@@ -33,7 +33,7 @@ internal sealed class SessionTracking(RedisSession session)
     public bool TracksScripts { get; private set; }
 
     /// <summary>The <see cref="CommandBatch.Origin"/> of the current batch.</summary>
-    public ulong Origin => TracksScripts || Mode is { IsNoLoop: true } ? Number : 0;
+    public ulong Origin => TracksScripts || Mode is { IsNoLoop: true } ? Number : session.Audit.Origin;
 
     /// <summary>Begins, changes or ends it. Returns false if there is no memory for the prefixes.</summary>
     public bool TryTrack(TrackingMode? mode)

@@ -1,5 +1,4 @@
 using Quorate.Core;
-using Quorate.Doors.Audit;
 using Quorate.Node;
 using Quorate.Redis.Machine;
 using Quorate.Replication;
@@ -54,7 +53,7 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
 
     /// <summary>True if the open transaction needs nothing but its place in a batch.</summary>
     public bool MayJoinBatch =>
-        HeldReplies > 0 && _open is { Verbs.Count: 0, Audited: null, ChangesSettings: false }
+        HeldReplies > 0 && _open is { Verbs.Count: 0, IsAudited: false, ChangesSettings: false }
         && Bytes <= _keyspace.Budgets.BatchBytes && !_keyspace.Pause.IsOn && !_keyspace.IsShortOfSpace;
 
     /// <summary>Begins to queue without a reply, if MULTI comes within a pipeline.</summary>
@@ -219,18 +218,17 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
             transaction.Slot = all;
         }
 
-        if (AuditedCommands.Describe(session, spec, words) is { } audited)
-        {
-            (transaction.Audited ??= []).Add((transaction.Batch.Count, audited));
-            transaction.VerbBytes += (2 * (int)words.Length) + (4 * VerbOverheadBytes);
-        }
-
         if (DoorVerbs.Find(spec) is { } verb && (!spec.IsOfMachine || spec.Group == "pubsub"))
         {
             transaction.Verbs.Add((transaction.Count, verb, words.Clone()));
             transaction.VerbBytes += (int)words.Length + (8 * words.Count) + VerbOverheadBytes;
         }
-        else { transaction.Batch.Add(words); }
+        else
+        {
+            transaction.IsAudited |= AuditedCommands.IsWanted(session, spec);
+            transaction.Batch.Add(words);
+        }
+
         transaction.HasScripts |= spec.HasAny(CommandTraits.Scripting);
         transaction.ChangesSettings |= spec.HasAny(CommandTraits.ChangesSettings | CommandTraits.ChangesUsers);
         reply.Simple("QUEUED"u8);
@@ -293,6 +291,7 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
         }
 
         int count = transaction.Count; // The runner empties the batch.
+        session.Audit.BeginTransaction(batch);
         session.Tracking.Begin(batch, isTransaction: true);
         BatchStatistics.NoteUses(session, batch);
         if (isAcross || !await session.Runner.TryRunTransactionAsync(batch, slot).ConfigureAwait(false))
@@ -300,7 +299,7 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
             await session.Runner.RunAcrossSlotsAsync(batch, watched).ConfigureAwait(false);
         }
 
-        if (transaction.Audited is { } audited) { AuditedCommands.RecordTransaction(session, audited, _bytes.Written); }
+        session.Audit.EndTransaction(_bytes.Written);
         if (transaction.ChangesSettings) { await _keyspace.RefreshEverywhereAsync().ConfigureAwait(false); }
         if (transaction.Verbs.Count > 0 && !session.IsClosing &&
             _bytes.Written[0] == (byte)'*' && !_bytes.Written.StartsWith("*-1"u8))
@@ -433,6 +432,8 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
                 verbs.Dequeue();
                 int begin = _bytes.Length;
                 await next.Verb(session, next.Words, reply).ConfigureAwait(false);
+                AuditedCommands.RecordAnswer(
+                    session, CommandTable.Resolve(next.Words)!, next.Words, _bytes.Written[begin..]);
 
                 // The transaction has taken effect, so every command runs. Only long reports can be left out.
                 if (_bytes.Length - at > MaxInsertedBytes && _bytes.Length - begin > MaxShortReplyBytes)
@@ -468,6 +469,6 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
 
         public bool ChangesSettings { get; set; }
 
-        public List<(int Place, AuditEvent Command)>? Audited { get; set; }
+        public bool IsAudited { get; set; }
     }
 }

@@ -84,7 +84,7 @@ public sealed class ShardListeners
         {
             if (_to is not { } keyspace) { return; }
             if (keyspace.Monitors.HasAny) { keyspace.Monitors.Tell($"{database} lua", words); }
-            if (_origin == 0 || !spec.IsReadOnly) { return; }
+            if (_origin == 0 || SessionAudit.IsOwnOrigin(_origin) || !spec.IsReadOnly) { return; }
             foreach ((int place, _) in CommandKeys.Of(spec, words))
             {
                 keyspace.Tracking.NoteRead(words[place], _origin);
@@ -97,6 +97,11 @@ public sealed class ShardListeners
 
         public void Configured() => _to?.Configured();
 
-        public void Denied(string user, IReadOnlyList<AccessDenial> denials) => _to?.Access.Log.Hold(user, denials);
+        public void Denied(string user, IReadOnlyList<AccessDenial> denials)
+        {
+            if (_to is not { } keyspace) { return; }
+            keyspace.Access.Log.Hold(user, denials);
+            SessionAudit.RecordScripts(keyspace, _origin, user, denials);
+        }
     }
 }

@@ -77,7 +77,7 @@ internal sealed class CommandRunner(Dataset data, ulong seed, ScriptHost? script
     /// <summary>The user whose rights count; null if he may do everything.</summary>
     public AccessUser? User { get; set; }
 
-    /// <summary>What he was refused, for ACL LOG.</summary>
+    /// <summary>What the user was refused, and the commands of scripts that the audit log must show.</summary>
     public List<AccessDenial> Denials { get; } = [];
 
     /// <summary>False if nobody on this node waits for the replies: then none is made that is longer than what is remembered of it.</summary>
@@ -281,6 +281,14 @@ internal sealed class CommandRunner(Dataset data, ulong seed, ScriptHost? script
         catch (CommandLimitException limit) when (Scope is null)
         {
             reply.Replace(begin, limit.Message);
+        }
+
+        if (Context == CommandContext.Script && spec.HasAny(CommandTraits.ReplacesDatabases)
+            && reply.Bytes.Written[begin..] is not [(byte)'-', ..])
+        {
+            // A script must not be able to hide it behind many refusals.
+            var note = new AccessDenial(AccessReason.None, spec.Name, data.Database, Context);
+            if (Denials.Count < MostDenials || !Denials.Contains(note)) { Denials.Add(note); }
         }
 
         memory.Working = working;

@@ -439,7 +439,11 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     private void EndRun(CommandRunner runner, BatchRun? run, IStoreWriter store, ByteWriter reply, ulong origin)
     {
         Dataset data = runner.Data;
-        if (runner.IsAwaited && runner.Denials.Count > 0) { listener?.Denied(runner.User!.ShownName, runner.Denials); }
+        if (runner.IsAwaited && runner.Denials.Count > 0)
+        {
+            listener?.Denied(runner.User?.ShownName ?? "", runner.Denials);
+        }
+
         if (origin != 0) { listener?.Begins(0); }
         ref byte first = ref reply.Patch(0, 1)[0];
         first = (byte)data.Database;

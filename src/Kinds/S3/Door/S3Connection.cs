@@ -73,6 +73,7 @@ internal static class S3Connection
         finally
         {
             session.Keyspace.Meters.Note(exchange, outcome, refusal?.Error, begun);
+            AuditedRequests.Record(exchange, refusal?.Error, isServed: outcome == CallOutcome.Ok);
         }
 
         return body is null ? session.Transport : body.TakeRest();

@@ -1,5 +1,6 @@
 using Quorate.Amqp.Door.Wire;
 using Quorate.Amqp.Machine;
+using Quorate.Doors.Audit;
 using Quorate.Node;
 
 namespace Quorate.Amqp.Door.Connections;
@@ -22,6 +23,9 @@ internal sealed class Answers(Session session)
 
     /// <summary>True from <see cref="Begin"/> until <see cref="TryFinish"/> succeeds.</summary>
     public bool IsActive => _batch is not null;
+
+    /// <summary>How many steps of the batch in flight have their answers.</summary>
+    public int Answered => IsActive ? _next : 0;
 
     /// <summary>The steps that the machine did not run, and which must be sent again.</summary>
     public List<Step> Deferred { get; } = [];
@@ -114,6 +118,8 @@ internal sealed class Answers(Session session)
 
         if (session.IsAnswering && !step.Has(StepTraits.Internal) && !TryWrite(batch, step, result)) { return false; }
         if (step.Has(StepTraits.Internal) || step.State is ProtocolException) { return true; }
+        AuditOutcome ended = result.Outcome == Outcome.Rejected ? AuditOutcome.Failed : AuditOutcome.Ok;
+        AuditedSteps.Record(_client, step, ended, batch: batch);
         if (step.Method == Method.BasicPublish) { _publishes++; }
         else if (step.Method == Method.BasicAck) { _acks += (int)step.Number; }
         else { _client.Record(step.Method, batch.Begun, times: _times); }
@@ -130,6 +136,8 @@ internal sealed class Answers(Session session)
     private bool Fail(Batch batch, in Step step, ProtocolException error)
     {
         _client.Record(error.Method = step.Method, batch.Begun, error.Code, _times);
+        AuditOutcome outcome = error.Code == ErrorCode.AccessRefused ? AuditOutcome.Denied : AuditOutcome.Failed;
+        AuditedSteps.Record(_client, step, outcome, error.Code, batch);
         HasFailure = true;
         session.Channels.Close(step.Channel!, error);
         if (session.IsAnswering) { WriteClose(step.Channel!, error); }

@@ -1,5 +1,6 @@
 using Quorate.Amqp.Door.Wire;
 using Quorate.Amqp.Machine;
+using Quorate.Doors.Audit;
 using Quorate.Node;
 using Quorate.Replication;
 
@@ -124,6 +125,15 @@ internal sealed class Batches(Session session)
         if (IsFlying || session.HasEnded || _next.IsEmpty || HasOperations(_next)) { return; }
         Propose(hasMore: false);
         if (_answers.IsActive && _answers.TryFinish()) { Finish(); }
+    }
+
+    /// <summary>Records the steps in flight, whose outcome the connection will never learn.</summary>
+    public void AuditUnanswered()
+    {
+        foreach (Step step in _flying.Steps[_answers.Answered..])
+        {
+            AuditedSteps.Record(_client, step, AuditOutcome.Unknown);
+        }
     }
 
     /// <summary>Drops large buffers that are not in use, and returns the size of all that it keeps.</summary>

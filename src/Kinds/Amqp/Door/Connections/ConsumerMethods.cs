@@ -28,7 +28,8 @@ internal static class ConsumerMethods
                 fields.U16();
                 (string queue, bool isAutoAck) = (channel.QueueOf(fields.Text()), (fields.U8() & 1) != 0);
                 Enter(session, channel);
-                session.Batches.Add(new(method, channel, isAutoAck ? StepTraits.AutoAck : default)).Get(queue);
+                var get = new Step(method, channel, isAutoAck ? StepTraits.AutoAck : default);
+                session.Batches.Add(get with { Names = [new("queue", queue)] }).Get(queue);
                 break;
         }
     }
@@ -148,7 +149,8 @@ internal static class ConsumerMethods
                 .DeclareQueue(queue, Traits.Exclusive | Traits.AutoDelete | Traits.ServerNamed);
         }
 
-        session.Batches.Add(Step.Of(Method.BasicConsume, channel, (bits & 8) != 0) with { State = consumer }).Consume(
+        var step = Step.Of(Method.BasicConsume, channel, (bits & 8) != 0);
+        session.Batches.Add(step with { State = consumer, Names = [new("queue", queue)] }).Consume(
             consumer.Number, tag, queue, channel.Prefetch, isAutoAck, isExclusive: (bits & 4) != 0, arguments);
     }
 

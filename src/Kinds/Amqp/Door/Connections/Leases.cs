@@ -1,6 +1,7 @@
 using Quorate.Amqp.Door.Wire;
 using Quorate.Amqp.Machine;
 using Quorate.Core;
+using Quorate.Doors.Audit;
 using Quorate.Node;
 using Quorate.Replication;
 
@@ -85,6 +86,11 @@ internal sealed class Leases(QueueKeyspace keyspace) : IDisposable
     private static (long Connection, long Lease) IdsOf(ReadOnlySpan<byte> bytes, Client client)
     {
         var reply = new BatchReply(bytes);
+        if (reply.Status is BatchStatus.Denied or BatchStatus.Unauthenticated)
+        {
+            AuditedSteps.Record(client, new(Method.ConnectionOpen, null), AuditOutcome.Denied, ErrorCode.NotAllowed);
+        }
+
         return reply.Status switch
         {
             BatchStatus.Done when reply.Next().Numbers is [long connection, long lease] => (connection, lease),

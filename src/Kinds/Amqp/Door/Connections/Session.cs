@@ -132,6 +132,7 @@ internal sealed class Session
     {
         if (HasEnded) { return; }
         HasEnded = true;
+        Batches.AuditUnanswered();
         Deliveries.Stop();
         Channels.ReturnMemory();
         _leases.Leave(Lease, Id);

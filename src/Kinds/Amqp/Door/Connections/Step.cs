@@ -1,4 +1,6 @@
+using System.Collections.Immutable;
 using Quorate.Amqp.Door.Wire;
+using Quorate.Node.Logging;
 
 namespace Quorate.Amqp.Door.Connections;
 
@@ -25,6 +27,9 @@ internal enum StepTraits
 
     /// <summary>The message of this <c>basic.get</c> needs no acknowledgement.</summary>
     AutoAck = 32,
+
+    /// <summary>This declare only asks whether something exists.</summary>
+    Passive = 64,
 }
 
 /// <summary>What the door needs to answer one request. Requests are answered in the order of their steps.</summary>
@@ -44,6 +49,9 @@ internal readonly record struct Step(Method Method, Channel? Channel, StepTraits
 
     /// <summary>The name of a declared queue, a <see cref="Subscriber"/>, or the error that closes a channel.</summary>
     public object? State { get; init; }
+
+    /// <summary>The queues and exchanges that it names, for the audit log. It may be the default value.</summary>
+    public ImmutableArray<LogField> Names { get; init; }
 
     /// <summary>True if its channel has failed, which leaves only the channel's close to be done.</summary>
     public bool IsDropped => Channel is { HasFailed: true } && Method != Method.ChannelClose;

@@ -1,8 +1,10 @@
 using System.Buffers.Binary;
 using System.Buffers.Text;
+using System.Collections.Immutable;
 using Quorate.Amqp.Door.Wire;
 using Quorate.Amqp.Machine;
 using Quorate.Core;
+using Quorate.Node.Logging;
 
 namespace Quorate.Amqp.Door.Connections;
 
@@ -19,14 +21,19 @@ internal static class TopologyMethods
 
         fields.U16(); // The ticket is no longer used.
         string name = fields.Text();
-        BatchWriter Add(int noWait) => session.Batches.Add(Step.Of(method, channel, noWait != 0));
+        ImmutableArray<LogField> binding = [];
+        BatchWriter Add(int noWait, StepTraits more = default) => session.Batches.Add(
+            new(method, channel, noWait != 0 ? more | StepTraits.NoWait : more)
+            {
+                Names = [new(method < Method.QueueDeclare ? "exchange" : "queue", name), .. binding],
+            });
         switch (method)
         {
             case Method.ExchangeDeclare:
                 (string type, int bits, FieldTable arguments) = (fields.Text(), fields.U8(), fields.Table());
                 Traits traits = TraitOf(bits & 2, Traits.Durable) | TraitOf(bits & 4, Traits.AutoDelete)
                     | TraitOf(bits & 8, Traits.Internal);
-                if ((bits & 1) != 0) { Add(bits & 16).CheckExchange(name); }
+                if ((bits & 1) != 0) { Add(bits & 16, StepTraits.Passive).CheckExchange(name); }
                 else { Add(bits & 16).DeclareExchange(name, type, traits, arguments); }
                 break;
             case Method.ExchangeDelete:
@@ -54,6 +61,7 @@ internal static class TopologyMethods
                     key = key.Length == 0 ? name : key;
                 }
 
+                binding = [new("source", source), new("routing_key", key)];
                 if (method is Method.QueueBind or Method.ExchangeBind)
                 {
                     Add(bits & 1).Bind(source, name, key, arguments, isToExchange);
@@ -97,7 +105,8 @@ internal static class TopologyMethods
         bool isPassive = (bits & 1) != 0;
         if (name.Length == 0) { name = isPassive ? channel.LastQueue ?? "" : NewName(session, "amq.gen-"); }
         channel.LastQueue = name;
-        BatchWriter batch = session.Batches.Add(step with { State = name });
+        if (isPassive) { step = step with { Traits = step.Traits | StepTraits.Passive }; }
+        BatchWriter batch = session.Batches.Add(step with { State = name, Names = [new("queue", name)] });
         if (isPassive) { batch.CheckQueue(name); }
         else { batch.DeclareQueue(name, traits, arguments); }
     }

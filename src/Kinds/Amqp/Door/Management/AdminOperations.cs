@@ -64,6 +64,7 @@ internal static class AdminOperations
             .Select(static operation => new KindCommand(operation.Name, request => ServeAsync(operation, request))
             {
                 IsForEveryUser = !operation.TakesFile,
+                DetailsOfKey = static key => Target.FromKey(key).Details(),
             });
 
     /// <summary>Parses the fields of an operation that takes no file.</summary>

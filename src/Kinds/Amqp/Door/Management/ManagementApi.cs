@@ -1,13 +1,16 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Quorate.Amqp.Door.Management.Definitions;
+using Quorate.Amqp.Machine;
 using Quorate.Core;
+using Quorate.Doors.Audit;
 using Quorate.Doors.Aws;
 using Quorate.Doors.Common;
 using Quorate.Doors.Dashboard;
 using Quorate.Doors.Http1;
 using Quorate.Doors.Metrics;
 using Quorate.Node;
+using Quorate.Node.Logging;
 using Quorate.Replication;
 using Quorate.StateMachines.Common;
 
@@ -24,6 +27,8 @@ internal sealed class ManagementApi(QueueHttpSession session, HttpRequest head, 
     private readonly RequestDocument _request = new(session.Memory, session.Transport.Gone);
     private readonly ResponseDocument _response = new(session.Memory);
     private KvCaller _caller = KvCaller.Nobody;
+    private AuditClass _class = head.Method is "GET" or "HEAD" ? AuditClass.Read : AuditClass.Admin;
+    private LogField[] _details = [];
 
     /// <summary>Authenticates the client, and sends a whole response.</summary>
     public static async ValueTask ServeAsync(QueueHttpSession session, HttpRequest head, HttpBody body)
@@ -32,7 +37,9 @@ internal sealed class ManagementApi(QueueHttpSession session, HttpRequest head, 
         using var api = new ManagementApi(session, head, body);
         try
         {
-            int status = await api.AnswerAsync().ConfigureAwait(false);
+            int status = 500;
+            try { status = await api.AnswerAsync().ConfigureAwait(false); }
+            finally { api.Audit(status); }
             api._request.Release();
             api._response.Json.Flush();
             await api._response.SendAsync(session.Response, status).ConfigureAwait(false);
@@ -73,6 +80,19 @@ internal sealed class ManagementApi(QueueHttpSession session, HttpRequest head, 
         _ => "bad_request",
     };
 
+    private void Audit(int status)
+    {
+        (QueueKeyspace keyspace, AuditOutcome outcome) = (session.Keyspace, AuditTerms.OutcomeOf(status));
+        if (!keyspace.Audit.Wants(_class, keyspace.Name, outcome)) { return; }
+        string user = ClusterUser.Shown(_caller.User);
+        keyspace.Audit.Write(new("management", AmqpKind.Machine.Name, keyspace.Name, user, session.Address, outcome)
+        {
+            Class = _class,
+            Reason = status < 400 ? null : NameOf(status),
+            Details = [new("method", head.Method), new("path", head.RawPath), .. _details],
+        });
+    }
+
     // Returns the status.
     private async ValueTask<int> AnswerAsync()
     {
@@ -112,6 +132,7 @@ internal sealed class ManagementApi(QueueHttpSession session, HttpRequest head, 
                 {
                     JsonElement json = fields.RootElement;
                     target = new(RequestBody.Text(json, "vhost"), RequestBody.Text(json, "queue"));
+                    (_class, _details) = (operation.Changes ? _class : AuditClass.Read, [.. target.Details()]);
                     await CallAsync(shard, target, operation.Serve, json).ConfigureAwait(false);
                 }
 
@@ -131,6 +152,7 @@ internal sealed class ManagementApi(QueueHttpSession session, HttpRequest head, 
 
                 return 200;
             case ("POST", ["exchanges", _, _, "publish"] or ["queues", _, _, "get"]):
+                _class = path[^1] == "get" ? AuditClass.Read : AuditClass.Write;
                 await session.ThrottleAsync().ConfigureAwait(false);
                 return await CallRouteAsync(shard, target, path).ConfigureAwait(false);
             default:
@@ -143,6 +165,7 @@ internal sealed class ManagementApi(QueueHttpSession session, HttpRequest head, 
         ReadOnlyMemory<byte> text =
             head.Method is "PUT" or "POST" ? await ReceiveAsync().ConfigureAwait(false) : default;
         JsonElement fields = text.IsEmpty ? default : await _request.ParseAsync(text).ConfigureAwait(false);
+        _details = [.. AuditTerms.Pick(fields, "routing_key", "pattern", "definition", "arguments")];
         var routes = new ManagementRoutes(session.Keyspace, head, path);
         AdminCall call = await CallAsync(shard, target, routes.ServeAsync, fields).ConfigureAwait(false);
         if (!call.HasCreated && head.Method is not ("PUT" or "DELETE")) { return call.IsUnhealthy ? 503 : 200; }

@@ -1,3 +1,5 @@
+using Quorate.Node.Logging;
+
 namespace Quorate.Amqp.Door.Management;
 
 /// <summary>What a management call is about.</summary>
@@ -12,7 +14,14 @@ internal readonly record struct Target(string? VirtualHost, string? Queue = null
         _ => new(key.Length == 0 ? null : Uri.UnescapeDataString(key)),
     };
 
-    /// <summary>Returns <c>VHOST/QUEUE</c>, with the virtual host percent-encoded. The audit log shows it.</summary>
+    /// <summary>Returns its names for the audit log.</summary>
+    public IEnumerable<LogField> Details()
+    {
+        if (VirtualHost is not null) { yield return new("vhost", VirtualHost); }
+        if (Queue is not null) { yield return new("queue", Queue); }
+    }
+
+    /// <summary>Returns <c>VHOST/QUEUE</c>, with the virtual host percent-encoded.</summary>
     public string ToKey() => Queue is null && VirtualHost is not ""
         ? Uri.EscapeDataString(VirtualHost ?? "")
         : $"{Uri.EscapeDataString(VirtualHost ?? "/")}/{Queue}";

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Collections.Immutable;
 using System.Text;
 using Quorate.Amqp.Machine;
 using Quorate.Core;
@@ -6,6 +7,7 @@ using Quorate.Doors.Aws;
 using Quorate.Doors.Common;
 using Quorate.Doors.Http1;
 using Quorate.Node;
+using Quorate.Node.Logging;
 using Quorate.Replication;
 using Quorate.StateMachines.Common;
 
@@ -152,6 +154,19 @@ internal sealed class SqsCall(QueueHttpSession session, string id, SqsOutput out
             ? reply.Rest()
             : throw Denied($"User: {Caller.Name} is not authorized to use the queues of the virtual host /");
     }
+
+    /// <inheritdoc/>
+    protected override ImmutableArray<LogField> AuditDetails(bool hasChanged) => Subject.Length == 0 ? [] :
+    [
+        new("queue", Subject),
+        .. (hasChanged ? Action!.Name : null) switch
+        {
+            "CreateQueue" or "SetQueueAttributes" => Input.Pairs("Attributes")
+                .Select(static pair => new LogField("settings", $"{pair.Name}={pair.Value.Value}")),
+            "StartMessageMoveTask" when Input.Text("DestinationArn") is { } to => [new("destination", to)],
+            _ => [],
+        },
+    ];
 
     private static AwsException Denied(string message) => new(AwsException.AccessDenied, message) { Status = 403 };
 

@@ -1,4 +1,6 @@
+using Quorate.Amqp.Machine;
 using Quorate.Core;
+using Quorate.Doors.Audit;
 using Quorate.Doors.Aws;
 using Quorate.Doors.Http1;
 using Quorate.Doors.Metrics;
@@ -31,17 +33,24 @@ internal sealed class SqsConnection(QueueHttpSession session, string scheme) : I
         };
         (long begun, CallOutcome outcome) = (session.Transport.BeginTiming(), CallOutcome.Failed);
         AwsException? error = null;
+        bool isServed = false;
         try
         {
             try
             {
                 await RunAsync(call, body).ConfigureAwait(false);
+                isServed = true;
             }
             catch (Exception e) when ((error = Translate(e)) is not null)
             {
                 if (e is CorruptFileException damage) { session.Keyspace.ReportDamage(damage); }
                 session.Response.Closes |= e is HttpException { Fault: not HttpFault.BadUrl };
                 output.Fail(error);
+            }
+            finally
+            {
+                (string, AuditClass) asked = (call.Action?.Name ?? "Request", call.Action?.Audit ?? AuditClass.Session);
+                call.Audit(session.Keyspace, AmqpKind.Machine.Name, session.Address, asked, error, isServed);
             }
 
             await SendAsync(call, error).ConfigureAwait(false);

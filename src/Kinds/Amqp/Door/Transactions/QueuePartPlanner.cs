@@ -35,6 +35,10 @@ internal sealed class QueuePartPlanner : IPartPlanner
     }
 
     /// <inheritdoc/>
+    public IEnumerable<JsonElement> NamesIn(JsonElement operation) =>
+        operation[0].ValueEquals("publish") && operation.GetArrayLength() > 3 ? [operation[1], operation[2]] : [];
+
+    /// <inheritdoc/>
     public IEnumerable<JsonNode?> ResultsOf(ReadOnlyMemory<byte> results) => QueuePart.ReadResults(results.Span)
         .Select(static JsonNode? (copies) => copies is null ? null : new JsonObject { ["queues"] = copies });
 

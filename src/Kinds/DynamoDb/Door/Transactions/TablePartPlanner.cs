@@ -67,6 +67,12 @@ internal sealed class TablePartPlanner : IPartPlanner
     }
 
     /// <inheritdoc/>
+    public IEnumerable<JsonElement> NamesIn(JsonElement operation) =>
+        operation[1].ValueKind == JsonValueKind.Object && operation[1].TryGetProperty("TableName", out JsonElement name)
+            ? [name]
+            : [];
+
+    /// <inheritdoc/>
     public IEnumerable<JsonNode?> ResultsOf(ReadOnlyMemory<byte> results) =>
         TableReply.Decode(results.Span).Results.Select(static result => JsonOf(result.Item));
 

@@ -63,7 +63,7 @@ internal sealed class SaslLogin(KafkaSession session, KafkaKeyspace keyspace)
         byte[]? answer = await AnswerAsync(token.Span).ConfigureAwait(false);
         if (answer is not null) { return new(StreamError.None, null, answer); }
         _mechanism = null;
-        session.Audit(AuditEvent.Login, StreamError.SaslAuthenticationFailed, _name);
+        session.Audit(AuditEvent.Login, AuditClass.Session, StreamError.SaslAuthenticationFailed, _name);
         long left = Math.Clamp(begun + FailureMilliseconds - keyspace.Node.Time.Milliseconds, 0, FailureMilliseconds);
         await Task.Delay(TimeSpan.FromMilliseconds(left), keyspace.Node.Time, session.Gone).ConfigureAwait(false);
         return new(StreamError.SaslAuthenticationFailed, "Wrong user name or password.", default);
@@ -121,7 +121,7 @@ internal sealed class SaslLogin(KafkaSession session, KafkaKeyspace keyspace)
         session.Caller = new StreamCaller(user.Name, user.PasswordRevision, session.Host);
         _mechanism = null;
         TakesBareTokens = false;
-        session.Audit(AuditEvent.Login, StreamError.None);
+        session.Audit(AuditEvent.Login, AuditClass.Session, StreamError.None);
         return answer;
     }
 

@@ -55,10 +55,11 @@ internal static class AclsApi
         List<AclFilter> filters = [.. call.Read<DeleteAclsRequest>().Filters.Select(FilterOf)];
         var command = new ByteWriter();
         DeleteAcls.Write(command, filters);
+        call.Audit?.Begin([], "acl-delete");
         (StreamError error, ReadOnlyMemory<byte> reply) = await call.Session.Keyspace.ProposeAsync(command.WrittenMemory, call.Session.Gone).ConfigureAwait(false);
         List<List<Acl>> found = [];
         if (error == StreamError.None) { (error, found) = DeleteAcls.ReadReply(reply.Span); }
-        if (error != StreamError.None) { call.Session.Audit("acl-delete", error); }
+        if (!found.Exists(static acls => acls.Count > 0)) { call.Audit?.End(error); }
         foreach (Acl acl in found.SelectMany(static acls => acls)) { Audit(call, "acl-delete", error, acl); }
         call.Reply(new DeleteAclsResponse
         {
@@ -70,10 +71,17 @@ internal static class AclsApi
         });
     }
 
-    private static void Audit(KafkaCall call, string name, StreamError error, Acl acl) => call.Session.Audit(
-        name, error, user: null, new("principal", acl.Principal), new("host", acl.Host),
-        new("permission", $"{acl.Permission}"), new("operation", $"{acl.Operation}"),
-        new("resource", $"{acl.Resource}"), new("pattern", $"{acl.Pattern}"), new("name", acl.Name));
+    private static void Audit(KafkaCall call, string name, StreamError error, Acl acl)
+    {
+        call.Audit?.Begin(
+            [
+                new("principal", acl.Principal), new("host", acl.Host), new("permission", $"{acl.Permission}"),
+                new("operation", $"{acl.Operation}"), new("resource", $"{acl.Resource}"),
+                new("pattern", $"{acl.Pattern}"), new("name", acl.Name),
+            ],
+            name);
+        call.Audit?.End(error);
+    }
 
     private static AclFilter FilterOf(DescribeAclsRequest sent) => unchecked(new(
         (AclResource)sent.ResourceType, (AclPattern)sent.PatternType, sent.ResourceName, sent.Principal, sent.Host,

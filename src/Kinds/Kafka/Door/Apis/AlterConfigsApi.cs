@@ -5,6 +5,7 @@ using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Kafka.Machine.Groups;
 using Quorate.Kafka.Machine.Topics;
+using Quorate.Node.Logging;
 using Quorate.Replication;
 
 namespace Quorate.Kafka.Door.Apis;
@@ -36,9 +37,11 @@ internal static class AlterConfigsApi
     {
         var results = new List<AlterConfigsResponse.Result>();
         HashSet<(SettingOwner, string)> repeated = Repeated.Among(all.Select(static one => (one.Owner, one.Name)));
+        call.Audit?.IsTrial = isTrial;
         foreach (Alteration one in all)
         {
             Objection objection = repeated.Contains((one.Owner, one.Name)) ? Repeated.Refusal : ObjectionTo(one);
+            call.Audit?.Begin(DetailsOf(one, isValid: objection.Error == StreamError.None));
             if (objection.Error == StreamError.None && one.Owner == SettingOwner.Broker)
             {
                 objection = await CheckBrokerAsync(call, one).ConfigureAwait(false);
@@ -50,6 +53,7 @@ internal static class AlterConfigsApi
             }
 
             if (objection.Error == StreamError.None) { objection = isTrial ? await TryAsync(call, one).ConfigureAwait(false) : await ChangeAsync(call, one, !isIncremental).ConfigureAwait(false); }
+            call.Audit?.End(objection.Error);
             results.Add(new()
             {
                 Error = objection.Error,
@@ -61,6 +65,19 @@ internal static class AlterConfigsApi
 
         call.Reply(new AlterConfigsResponse { Results = results });
     }
+
+    private static ImmutableArray<LogField> DetailsOf(Alteration one, bool isValid) =>
+    [
+        new(one.Owner switch { SettingOwner.Topic => "topic", SettingOwner.Group => "group", _ => "broker" }, one.Name),
+        .. one.Changes.Select(change => CallAudit.SettingOf(
+            change.How switch
+            {
+                SettingOperation.Append => $"{change.Name}+",
+                SettingOperation.Subtract => $"{change.Name}-",
+                _ => change.Name,
+            },
+            change.How == SettingOperation.Delete ? null : change.Value, isValid)),
+    ];
 
     private static ValueTask<Objection> ChangeAsync(KafkaCall call, Alteration one, bool replacesAll) =>
         one.Owner == SettingOwner.Group ? ChangeGroupAsync(call, one, replacesAll)

@@ -1,4 +1,5 @@
 using Quorate.Kafka.Door.Messages;
+using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 
 namespace Quorate.Kafka.Door.Apis;
@@ -14,6 +15,7 @@ internal static class ApiVersionsApi
     {
         if (call.Version >= 0 && call.Version <= call.Api.Most)
         {
+            call.Session.IsLibrdkafka = NamesLibrdkafka(call);
             IEnumerable<KafkaApi> served = KafkaApi.All.Where(api => api.Level <= call.Session.Keyspace.Node.Level);
             call.Reply(new ApiVersionsResponse { Apis = [.. served.Select(Describe)] });
             return default;
@@ -24,6 +26,20 @@ internal static class ApiVersionsApi
         call.Answer.IsFlexible = false;
         call.Answer.Message(refusal, version: 0);
         return default;
+    }
+
+    private static bool NamesLibrdkafka(KafkaCall call)
+    {
+        try
+        {
+            string software = call.Read<ApiVersionsRequest>().SoftwareName;
+            return software.Contains("rdkafka", StringComparison.Ordinal)
+                || software.StartsWith("confluent-kafka", StringComparison.Ordinal);
+        }
+        catch (MalformedRequestException)
+        {
+            return false; // The response does not depend on the body, so a client may leave it out.
+        }
     }
 
     private static ApiVersionsResponse.Api Describe(KafkaApi api) =>

@@ -15,11 +15,13 @@ internal static class CreatePartitionsApi
     {
         CreatePartitionsRequest request = call.Read<CreatePartitionsRequest>();
         bool isTrial = request.ValidatesOnly;
+        call.Audit?.IsTrial = isTrial;
         var results = new List<CreatePartitionsResponse.Topic>();
         HashSet<string> repeated = Repeated.Among(request.Topics.Select(static topic => topic.Name));
         foreach (CreatePartitionsRequest.Topic topic in request.Topics.DistinctBy(static topic => topic.Name))
         {
             (string name, int count) = (topic.Name, topic.Count);
+            call.Audit?.Begin([new("topic", name), new("partitions", count)]);
             List<IReadOnlyList<int>>? chosen = topic.Assignments?.Select(static each => each.Brokers).ToList();
             Objection objection = repeated.Contains(name) ? Repeated.Refusal
                 : count < 1 ? Objection.Of(StreamError.InvalidPartitions)
@@ -31,6 +33,7 @@ internal static class CreatePartitionsApi
                     .ConfigureAwait(false);
             }
 
+            call.Audit?.End(objection.Error);
             results.Add(new() { Name = name, Error = objection.Error, ErrorMessage = objection.Reason });
         }
 

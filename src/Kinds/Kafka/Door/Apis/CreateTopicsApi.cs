@@ -20,10 +20,17 @@ internal static class CreateTopicsApi
         CreateTopicsRequest request = call.Read<CreateTopicsRequest>();
         var outcomes = new List<(WantedTopic Topic, Objection Objection)>();
         HashSet<string> repeated = Repeated.Among(request.Topics.Select(static topic => topic.Name));
+        call.Audit?.IsTrial = request.ValidatesOnly;
         foreach (WantedTopic topic in request.Topics.DistinctBy(static topic => topic.Name))
         {
             Objection objection = repeated.Contains(topic.Name) ? Repeated.Refusal
                 : ObjectionTo(topic, Administration.CopiesOf(call.Session.Keyspace));
+            bool isValid = objection.Error == StreamError.None;
+            call.Audit?.Begin(
+            [
+                new("topic", topic.Name),
+                .. topic.Configs.Select(config => CallAudit.SettingOf(config.Name, config.Value, isValid)),
+            ]);
             if (objection.Error == StreamError.None)
             {
                 objection = SettingRequests.ObjectionToLevel(
@@ -41,6 +48,7 @@ internal static class CreateTopicsApi
                     : await MakeAsync(call, topic).ConfigureAwait(false);
             }
 
+            call.Audit?.End(objection.Error);
             outcomes.Add((topic, objection));
         }
 

@@ -16,11 +16,13 @@ internal static class DeleteGroupsApi
         var results = new List<DeleteGroupsResponse.Result>();
         foreach (string name in request.Groups.Distinct())
         {
+            call.Audit?.Begin([new("group", name)]);
             var command = new ByteWriter();
             DeleteGroup.Write(command, name);
             (StreamError error, ReadOnlyMemory<byte> reply) =
                 await GroupRequests.ProposeAsync(call, command).ConfigureAwait(false);
             if (error == StreamError.None) { error = CreateTopic.ReadReply(reply.Span); }
+            call.Audit?.End(error);
             results.Add(new() { GroupId = name, Error = error });
         }
 

@@ -21,6 +21,8 @@ internal static class DeleteRecordsApi
             foreach (DeleteRecordsRequest.Partition partition in topic.Partitions)
             {
                 (StreamError error, long start) = (StreamError.UnknownTopicOrPartition, -1);
+                call.Audit?.Begin(
+                    [new("topic", topic.Name), new("partition", partition.Index), new("offset", partition.Offset)]);
                 if (partition.Index >= 0)
                 {
                     (error, ReadOnlyMemory<byte> reply) =
@@ -30,6 +32,7 @@ internal static class DeleteRecordsApi
 
                 // Partitions have leaders, not controllers.
                 if (error == StreamError.NotController) { error = StreamError.NotLeaderOrFollower; }
+                call.Audit?.End(error);
                 partitions.Add(new() { Index = partition.Index, LowWatermark = start, Error = error });
             }
 

@@ -20,10 +20,12 @@ internal static class DeleteTopicsApi
         foreach ((string? name, Guid id) in topics.Distinct())
         {
             var result = new DeleteTopicsResponse.Topic { Name = name, Id = id };
+            call.Audit?.Begin([name is null ? new("id", $"{id}") : new("topic", name)]);
             (result.Error, result.ErrorMessage) = repeated.Contains((name, id)) ? Repeated.Refusal
                 : name is null == (id == Guid.Empty) ? new(StreamError.InvalidRequest, "Give either a name or an id.")
                 : name is null ? await DeleteByIdAsync(call, result).ConfigureAwait(false)
                 : await DeleteAsync(call, name, number: 0).ConfigureAwait(false);
+            call.Audit?.End(result.Error);
             results.Add(result);
         }
 
@@ -45,6 +47,7 @@ internal static class DeleteTopicsApi
             if (name is null) { return Objection.Of(StreamError.UnknownTopicId); }
             if (!call.May(view, AclResource.Topic, name)) { return Objection.Of(StreamError.TopicAuthorizationFailed); }
             topic.Name = name;
+            call.Audit?.Begin([new("topic", name)]);
         }
 
         uint number = keyspace.TopicIds.NumberOf(topic.Id);

@@ -81,7 +81,12 @@ internal static class FetchApi
                     attempt.Write(views: null, partitions, sessionId); // Every partition gets NOT_LEADER_OR_FOLLOWER.
                 }
 
-                if (partitions.Count > 0) { call.About(AclResource.Topic, partitions[0].Name); }
+                int named = call.Session.AuditLog.RecordsData(call.Session.Keyspace.Name) ? partitions.Count : 1;
+                for (int i = 0; i < Math.Min(named, partitions.Count); i++)
+                {
+                    call.About(AclResource.Topic, partitions[i].Name);
+                }
+
                 attempt.Commit();
                 waits.WatchAll(attempt.WaitsFor.Where(static awaited => awaited.IsQuiet));
                 return;

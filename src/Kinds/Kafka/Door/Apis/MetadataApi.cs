@@ -68,8 +68,10 @@ internal static class MetadataApi
             foreach (string name in missing)
             {
                 if (!call.May(view, AclResource.Topic, name)) { continue; }
+                call.Audit?.Begin([new("topic", name)], "CreateTopics");
                 Objection objection = await Administration.ChangeTopicAsync(call, to => CreateTopic.Write(
                     to, name, partitions: 0, ImmutableSortedDictionary<string, string>.Empty)).ConfigureAwait(false);
+                call.Audit?.End(objection.Error);
 
                 // After any other failure the client asks again, as it does while Kafka creates a topic.
                 notMade[name] = objection.Error is StreamError.TopicAuthorizationFailed or StreamError.PolicyViolation

@@ -5,7 +5,6 @@ using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
-using Quorate.Node.Logging;
 using Quorate.StateMachines.Common;
 
 namespace Quorate.Kafka.Door.Apis;
@@ -19,6 +18,18 @@ internal static class ScramUsersApi
         List<string> names = [.. call.Read<DescribeUserScramCredentialsRequest>().Users?.Select(one => one.Name) ?? []];
         using IReadView? view = await Administration.ReadAsync(call).ConfigureAwait(false);
         StreamError error = Administration.ClusterError(call, view);
+        if (error != StreamError.None && call.Session.IsLibrdkafka)
+        {
+            // librdkafka frees a text that it has not allocated if the response as a whole has an error, as that of
+            // Apache Kafka does. It survives an error for each user.
+            call.Reply(new DescribeUserScramCredentialsResponse
+            {
+                Results = names.Distinct().DefaultIfEmpty("").ToList()
+                    .Lazily(name => new DescribeUserScramCredentialsResponse.Result { User = name, Error = error }),
+            });
+            return;
+        }
+
         var users = new List<(string Name, ImmutableArray<ScramSecret> Secrets)>();
         if (error == StreamError.None)
         {
@@ -49,6 +60,7 @@ internal static class ScramUsersApi
         {
             StreamError error = user.Select(static alteration => alteration.Mechanism).Distinct().Count() < user.Count() ? StreamError.DuplicateResource
                 : user.Select(Objection).FirstOrDefault(static objection => objection != StreamError.None);
+            call.Audit?.Begin([new("user", user.Key)], "user-password");
             foreach (Alteration alteration in user)
             {
                 if (error != StreamError.None) { break; }
@@ -58,7 +70,7 @@ internal static class ScramUsersApi
                 if (error == StreamError.None) { error = (StreamError)new ByteReader(reply.Span).U16(); }
             }
 
-            call.Session.Audit("user-password", error, user: null, new LogField("user", user.Key));
+            call.Audit?.End(error);
             results.Add(new() { User = user.Key, Error = error });
         }
 

@@ -164,4 +164,8 @@ internal sealed class WireReader(ReadOnlyMemory<byte> bytes)
 }
 
 /// <summary>What a client has sent is no request of the protocol: nothing but to hang up.</summary>
-internal sealed class MalformedRequestException(string message) : Exception(message);
+internal sealed class MalformedRequestException(string message) : Exception(message)
+{
+    /// <summary>True if the request was refused only because its client has no valid login.</summary>
+    public bool NeedsLogin { get; init; }
+}

@@ -62,11 +62,8 @@ internal static class ExportVerbs
                 ?? (shards[0].MayReadAll(words) ? null : "NOPERM SYNC needs the permission to read all keys")
                 ?? await ReopenAtOneMomentAsync(session, views, shards).ConfigureAwait(false);
             if (error is not null) { reply.Error(error); }
-            if (AuditedCommands.Describe(session, CommandTable.Resolve(words)!, words) is { } audited)
-            {
-                AuditedCommands.Record(session, audited, error is null ? "+OK"u8 : reply.Bytes.Written);
-            }
-
+            AuditedCommands.Record(
+                session, CommandTable.Resolve(words)!, words, error is null ? "+OK"u8 : reply.Bytes.Written);
             if (error is null) { await SendAsync(session, shards).ConfigureAwait(false); }
         }
         finally

@@ -63,6 +63,15 @@ internal sealed class RedisPartPlanner : IPartPlanner
     }
 
     /// <inheritdoc/>
+    public IEnumerable<JsonElement> NamesIn(JsonElement operation)
+    {
+        Arguments words = WordsOf(operation);
+        return CommandTable.Resolve(words) is { } spec && spec.Takes(words.Count)
+            ? CommandKeys.Of(spec, words).Select(key => operation[key.Place])
+            : [];
+    }
+
+    /// <inheritdoc/>
     public IEnumerable<JsonNode?> ResultsOf(ReadOnlyMemory<byte> results)
     {
         for (ReadOnlyMemory<byte> rest = RedisPart.RepliesIn(results); !rest.IsEmpty;)

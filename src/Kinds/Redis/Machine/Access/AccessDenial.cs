@@ -17,6 +17,9 @@ public enum AccessReason
 
     /// <summary>The right to a channel.</summary>
     Channel,
+
+    /// <summary>Nothing. A script has run this command, which the audit log must show.</summary>
+    None,
 }
 
 /// <summary>Where a command stands.</summary>
@@ -35,7 +38,7 @@ public enum CommandContext
 /// <summary>Why a user may not do something.</summary>
 /// <param name="Reason">What he lacks.</param>
 /// <param name="Object">The command, key or channel; bytes as characters.</param>
-/// <param name="Place">Its word.</param>
+/// <param name="Place">Its word. With <see cref="AccessReason.None"/>, it is the selected database.</param>
 /// <param name="Context">Where the command stands.</param>
 public sealed record AccessDenial(AccessReason Reason, string Object, int Place = 0, CommandContext Context = CommandContext.Single)
 {

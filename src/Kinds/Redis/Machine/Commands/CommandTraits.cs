@@ -54,6 +54,9 @@ public enum CommandTraits
 
     /// <summary>Takes something if it is there, and otherwise changes nothing, so that a view can answer it.</summary>
     Polls = 1 << 15,
+
+    /// <summary>Empties or swaps whole databases.</summary>
+    ReplacesDatabases = 1 << 16,
 }
 
 /// <summary>Says which commands have which <see cref="CommandTraits"/>.</summary>
@@ -70,6 +73,7 @@ internal static class CommandTraitTable
         "config|set" => CommandTraits.ChangesSettings,
         "publish" => CommandTraits.Publishes | CommandTraits.PausedAsWrite,
         "spublish" => CommandTraits.Publishes | CommandTraits.PausedAsWrite | CommandTraits.ToShardChannel,
+        "flushall" or "flushdb" or "swapdb" => CommandTraits.ReplacesDatabases,
         "pfcount" => CommandTraits.PausedAsWrite,
         "client|unpause" => CommandTraits.EndsPause,
         "sort" => CommandTraits.WritesOnlyWithStore,

@@ -1,3 +1,4 @@
+using Quorate.Doors.Audit;
 using Quorate.S3.Door.Api.Access;
 
 namespace Quorate.S3.Door.Api;
@@ -24,6 +25,16 @@ internal sealed record S3Operation(string Name, string Route, S3Action? Action, 
     /// <summary>True if it stores or returns an object's bytes, so that its response names the encryption.</summary>
     public bool ReportsEncryption { get; } = Name is "PutObject" or "GetObject" or "HeadObject" or "CopyObject"
         or "CreateMultipartUpload" or "UploadPart" or "UploadPartCopy" or "CompleteMultipartUpload";
+
+    /// <summary>Its class in the audit log. Every change that is not listed here is always recorded.</summary>
+    public AuditClass Audit { get; } = Route.Split(' ')[0] switch
+    {
+        "OPTIONS" => AuditClass.Session,
+        "GET" or "HEAD" => AuditClass.Read,
+        _ => Name is "PutObject" or "PostObject" or "CopyObject" or "DeleteObject" or "CreateMultipartUpload"
+            or "UploadPart" or "UploadPartCopy" or "CompleteMultipartUpload" or "AbortMultipartUpload"
+            or "PutObjectTagging" or "DeleteObjectTagging" ? AuditClass.Write : AuditClass.Admin,
+    };
 
     /// <summary>True if the header x-amz-copy-source selects it.</summary>
     public bool IsCopy { get; init; }

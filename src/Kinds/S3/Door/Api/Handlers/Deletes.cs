@@ -57,6 +57,7 @@ internal static class Deletes
                 ? item.Problem ?? ApiErrors.Denied(S3Action.DeleteObject, item.Target.Version)
                 : result.Status == IndexStatus.Ok ? null
                 : ApiErrors.Of(result.Status);
+            AuditedRequests.RecordDeletion(call.Exchange, item.Target.Key, item.Version, error?.Error);
             if (error is null && isQuiet) { continue; }
             xml.Open(error is null ? "Deleted" : "Error").Add("Key", item.Target.Key).Add("VersionId", item.Version)
                 .Add("Code", error?.Error.Code).Add("Message", error?.Message);

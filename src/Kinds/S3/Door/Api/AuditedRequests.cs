@@ -1,0 +1,68 @@
+using Quorate.Doors.Audit;
+using Quorate.Node.Logging;
+using Quorate.S3.Machine;
+
+namespace Quorate.S3.Door.Api;
+
+/// <summary>Records requests in the audit log.</summary>
+internal static class AuditedRequests
+{
+    private const string LockMode = "x-amz-object-lock-mode";
+    private const string LegalHold = "x-amz-object-lock-legal-hold";
+
+    private static readonly string[] ShownHeaders =
+    [
+        "x-amz-copy-source", "x-amz-bypass-governance-retention", LockMode, "x-amz-object-lock-retain-until-date",
+        LegalHold,
+    ];
+
+    /// <summary>Records a request that has ended.</summary>
+    public static void Record(S3Exchange exchange, S3Error? error, bool isServed)
+    {
+        if (!exchange.Keyspace.Audit.IsOn) { return; }
+        S3Operation? operation = exchange.Operation < 0 ? null : S3Operations.All[exchange.Operation];
+        AuditClass sort = operation?.Audit ?? AuditClass.Session;
+        string? version = exchange.Query("versionId");
+
+        // These requests destroy a version for good, or set its retention.
+        if (sort == AuditClass.Write && (operation!.Name == "DeleteObject"
+            ? version is not null
+            : (exchange.Header(LockMode) ?? exchange.Header(LegalHold)) is not null))
+        {
+            sort = AuditClass.Admin;
+        }
+
+        AuditOutcome outcome = isServed ? AuditOutcome.Ok : AuditTerms.OutcomeOf(error?.Status);
+        if (!exchange.Keyspace.Audit.Wants(sort, exchange.Keyspace.Name, outcome)) { return; }
+        Write(exchange, operation?.Name ?? "Request", sort, outcome, error, (exchange.Key, version));
+    }
+
+    /// <summary>Records one key of DeleteObjects as if it had its own request.</summary>
+    public static void RecordDeletion(S3Exchange exchange, string key, string? version, S3Error? error)
+    {
+        AuditClass sort = version is null ? AuditClass.Write : AuditClass.Admin;
+        AuditOutcome outcome = AuditTerms.OutcomeOf(error?.Status ?? 200);
+        if (!exchange.Keyspace.Audit.Wants(sort, exchange.Keyspace.Name, outcome)) { return; }
+        Write(exchange, "DeleteObject", sort, outcome, error, (key, version));
+    }
+
+    private static void Write(
+        S3Exchange exchange, string operation, AuditClass sort, AuditOutcome outcome, S3Error? error,
+        (string Key, string? Version) target)
+    {
+        LogField[] details =
+        [
+            new("bucket", exchange.Bucket), new("key", target.Key), new("version", target.Version ?? ""),
+            new("prefix", exchange.Query("prefix") ?? ""),
+            .. ShownHeaders.Select(name => new LogField(name["x-amz-".Length..], exchange.Header(name) ?? "")),
+        ];
+        exchange.Keyspace.Audit.Write(new(
+            AuditTerms.EventOf(operation), S3Kind.Machine.Name, exchange.Keyspace.Name, exchange.Caller.Name,
+            exchange.Session.Address, outcome)
+        {
+            Class = sort,
+            Reason = error?.Code,
+            Details = [.. details.Where(static field => field.Value.Length > 0)],
+        });
+    }
+}

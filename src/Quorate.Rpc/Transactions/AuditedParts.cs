@@ -1,0 +1,80 @@
+using System.Text.Json;
+using Quorate.Doors.Audit;
+using Quorate.Doors.Transactions;
+using Quorate.Node.Logging;
+
+namespace Quorate.Rpc.Transactions;
+
+/// <summary>Records the requests of the transaction API in the audit log, with a line for each part.</summary>
+internal static class AuditedParts
+{
+    /// <summary>Records a transaction. A null status means that it has ended without an answer.</summary>
+    public static void Record(PartPlanning planning, RequestedTransaction request, TransactionCall call, int? status)
+    {
+        foreach (RequestedPart part in request.Parts)
+        {
+            if (Describe(planning, "transaction", AuditClass.Write, part, call, status) is { } audited)
+            {
+                planning.Log.Write(audited with { Details = [.. DetailsOf(planning, part)] });
+            }
+        }
+    }
+
+    /// <summary>Records a request for messages.</summary>
+    public static void Record(PartPlanning planning, MessageQuestion question, TransactionCall call, int? status)
+    {
+        (string name, AuditClass sort) = question.Action switch
+        {
+            MessageAction.Receive => ("messages-receive", AuditClass.Read),
+            MessageAction.Reject => ("messages-reject", AuditClass.Write),
+            MessageAction.Leave => ("messages-leave", AuditClass.Session),
+            _ => (AuditTerms.EventOf($"messages.{question.Action}"), AuditClass.Admin),
+        };
+        if (Describe(planning, name, sort, question.Login.Part, call, status) is not { } audited) { return; }
+        planning.Log.Write(
+            audited with { Details = [.. AuditTerms.Pick(question.Body, "topic", "group", "vhost", "queue")] });
+    }
+
+    private static AuditEvent? Describe(
+        PartPlanning planning, string name, AuditClass sort, RequestedPart part, TransactionCall call, int? status)
+    {
+        AuditOutcome outcome = AuditTerms.OutcomeOf(status);
+        return planning.Log.Wants(sort, part.Keyspace, outcome)
+            ? new(name, TransactionDoor.DoorName, part.Keyspace, planning.UserOf(part), call.From, outcome)
+            {
+                Class = sort,
+            }
+            : null;
+    }
+
+    private static List<LogField> DetailsOf(PartPlanning planning, RequestedPart part)
+    {
+        List<LogField> details = [];
+        if (planning.Find(part.Keyspace) is not { } keyspace || planning.PlannerOf(keyspace.Machine) is not { } planner)
+        {
+            return details;
+        }
+
+        foreach (JsonElement operation in part.Operations.TakeWhile(_ => details.Count <= AuditLine.MaxDetails))
+        {
+            if (operation.ValueKind != JsonValueKind.Array || operation.GetArrayLength() < 2
+                || operation[0].ValueKind != JsonValueKind.String)
+            {
+                continue;
+            }
+
+            details.Add(new("operation", operation[0].GetString()!));
+            try
+            {
+                details.AddRange(planner.NamesIn(operation).Take(AuditLine.MaxDetails)
+                    .Select(static name => new LogField("name", AuditTerms.TextOf(JsonBytes.ReadName(name)))));
+            }
+            catch (PartRefusedException)
+            {
+                // In a malformed operation, a name cannot be told from a value.
+            }
+        }
+
+        return details;
+    }
+}
