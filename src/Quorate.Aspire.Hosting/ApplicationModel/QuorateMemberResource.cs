@@ -59,7 +59,7 @@ public sealed class QuorateMemberResource : ExecutableResource
             : 0;
     }
 
-    /// <summary>Whether this member leads the default keyspace. Its metrics need no login.</summary>
+    /// <summary>Whether this member leads the default keyspace. Its metrics need a login only under the lock.</summary>
     internal async Task<bool> IsLeaderAsync(CancellationToken cancellationToken) =>
         await AskAsync(HttpMethod.Get, "/metrics", cancellationToken).ConfigureAwait(false) is { } metrics
         && metrics.Contains("\netcd_server_is_leader 1\n", StringComparison.Ordinal);

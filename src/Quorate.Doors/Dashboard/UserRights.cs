@@ -11,6 +11,15 @@ namespace Quorate.Doors.Dashboard;
 /// <param name="Grants">The user's rights in keyspaces.</param>
 internal sealed record UserRights(long PasswordRevision, bool IsRoot, ImmutableArray<KeyspaceGrant> Grants)
 {
+    /// <summary>The role whose users may read all metrics. It gives no right to data.</summary>
+    public const string MetricsRole = "metrics";
+
+    // The role travels as a grant that covers no keyspace, which earlier releases can read.
+    private static readonly KeyspaceGrant MetricsMark = new("/metrics", KeyspaceRight.None, "");
+
+    /// <summary>True if the user has the <see cref="MetricsRole"/>.</summary>
+    public bool HasMetricsRole { get; init; }
+
     /// <summary>Reads them from a view of the default keyspace.</summary>
     public static UserRights Of(IReadView view, KvUser user)
     {
@@ -21,7 +30,10 @@ internal sealed record UserRights(long PasswordRevision, bool IsRoot, ImmutableA
         bool hasDefault = isLocked && user.Roles.Any(role => AuthQueries.Role(view, role)?.Permissions.Length > 0);
         return new(
             user.PasswordRevision, user.IsRoot,
-            hasDefault ? grants.Add(new(KeyspaceRules.DefaultName, KeyspaceRight.None, "")) : grants);
+            hasDefault ? grants.Add(new(KeyspaceRules.DefaultName, KeyspaceRight.None, "")) : grants)
+        {
+            HasMetricsRole = user.Roles.Contains(MetricsRole),
+        };
     }
 
     /// <summary>Reads what <see cref="Write"/> wrote.</summary>
@@ -31,7 +43,8 @@ internal sealed record UserRights(long PasswordRevision, bool IsRoot, ImmutableA
         (long revision, bool isRoot) = (reader.VarInt(), reader.Bool());
         var grants = new List<KeyspaceGrant>();
         while (reader.Remaining > 0 && !reader.Failed) { grants.Add(KeyspaceGrant.Read(ref reader)); }
-        return new(revision, isRoot, [.. grants]);
+        bool hasMetricsRole = grants.Remove(MetricsMark);
+        return new(revision, isRoot, [.. grants]) { HasMetricsRole = hasMetricsRole };
     }
 
     /// <summary>True if the user has any right in a keyspace. The keyspace itself authorizes each request.</summary>
@@ -39,6 +52,9 @@ internal sealed record UserRights(long PasswordRevision, bool IsRoot, ImmutableA
 
     /// <summary>True if the console shows a keyspace to the user. Every user belongs to the default one.</summary>
     public bool Sees(string keyspace) => IsRoot || keyspace == KeyspaceRules.DefaultName || HasGrant(keyspace);
+
+    /// <summary>True if the user may read the metrics of a keyspace, or of <see cref="KeyspaceGrant.All"/>.</summary>
+    public bool Monitors(string keyspace) => IsRoot || HasMetricsRole || HasGrant(keyspace);
 
     /// <summary>True if the user has the right admin in a keyspace.</summary>
     public bool Administers(string keyspace) =>
@@ -54,5 +70,6 @@ internal sealed record UserRights(long PasswordRevision, bool IsRoot, ImmutableA
         writer.VarInt(PasswordRevision);
         writer.Bool(IsRoot);
         foreach (KeyspaceGrant grant in Grants) { grant.Write(writer); }
+        if (HasMetricsRole) { MetricsMark.Write(writer); }
     }
 }

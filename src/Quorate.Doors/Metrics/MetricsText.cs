@@ -15,6 +15,9 @@ public sealed class MetricsText
     /// <summary>Whether the reader may see names from a keyspace's data, such as topics. Default: of all.</summary>
     public Func<string, bool> MayNameDataOf { get; init; } = static _ => true;
 
+    /// <summary>Whether the page has the samples that are labeled with a keyspace. Default: those of all.</summary>
+    public Func<string, bool> Shows { get; init; } = static _ => true;
+
     /// <summary>Begins a metric; its samples follow.</summary>
     /// <param name="name">With unit, and <c>_total</c> if it only grows.</param>
     /// <param name="type">counter, gauge or histogram.</param>
@@ -32,6 +35,7 @@ public sealed class MetricsText
     /// <summary>One value.</summary>
     public void Sample(string name, double value, params ReadOnlySpan<(string Name, string Value)> labels)
     {
+        if (Hides(labels)) { return; }
         _text.Append(name);
         Labels(labels, null);
         _text.Append(' ').Append(Number(value)).Append('\n');
@@ -46,6 +50,7 @@ public sealed class MetricsText
     public void Histogram(
         string name, ReadOnlySpan<double> bounds, ReadOnlySpan<long> counts, double sum, params ReadOnlySpan<(string Name, string Value)> labels)
     {
+        if (Hides(labels)) { return; }
         long total = 0;
         for (int i = 0; i < counts.Length; i++)
         {
@@ -64,6 +69,16 @@ public sealed class MetricsText
 
     private static string Number(double value) =>
         double.IsPositiveInfinity(value) ? "+Inf" : value.ToString("R", CultureInfo.InvariantCulture);
+
+    private bool Hides(ReadOnlySpan<(string Name, string Value)> labels)
+    {
+        foreach ((string name, string value) in labels)
+        {
+            if (name == "keyspace") { return !Shows(value); }
+        }
+
+        return false;
+    }
 
     private void Labels(ReadOnlySpan<(string Name, string Value)> labels, string? bound)
     {

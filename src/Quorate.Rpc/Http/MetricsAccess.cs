@@ -1,13 +1,17 @@
+using System.Collections.Concurrent;
+using System.Security.Cryptography;
+using System.Text;
 using Microsoft.AspNetCore.Http;
 using Quorate.Doors.Audit;
 using Quorate.Doors.Dashboard;
 using Quorate.StateMachines.Cluster;
+using Quorate.StateMachines.Common;
 
 namespace Quorate.Rpc.Http;
 
 /// <summary>
-/// Decides whose topics and consumer groups a reader of <c>/metrics</c> may see by name. A locked cluster names them
-/// only to a user who may read the whole keyspace, and who logs in by HTTP's Basic scheme, as Prometheus can.
+/// Identifies a reader of the metrics or of the health checks. In a locked cluster it logs in by HTTP's Basic scheme,
+/// as Prometheus can. Thread-safe.
 /// </summary>
 /// <param name="member">This member.</param>
 /// <param name="admin">That of the default keyspace, which has the cluster's users.</param>
@@ -15,15 +19,23 @@ internal sealed class MetricsAccess(MemberServices member, IAdminService admin)
 {
     private const string Scheme = "Basic ";
 
-    /// <summary>Returns a test of a keyspace's name, or null if the request has a wrong password.</summary>
-    public async ValueTask<Func<string, bool>?> JudgeAsync(HttpContext context)
+    private static readonly byte[] HashKey = RandomNumberGenerator.GetBytes(32);
+
+    private static readonly UserRights WithoutLock =
+        new(PasswordRevision: 0, IsRoot: true, [new(KeyspaceGrant.All, KeyspaceRight.Read, Prefix: "")]);
+
+    // Monitoring matters most while the users cannot be read, so each user's last login then stays valid.
+    private readonly ConcurrentDictionary<string, (byte[] Hash, UserRights Rights)> _accepted = [];
+
+    /// <summary>Returns the reader's rights, or else the status of the refusal.</summary>
+    public async ValueTask<(UserRights? Rights, int Status)> JudgeAsync(HttpContext context)
     {
-        if (!member.Node.Keyspaces.IsLocked) { return static _ => true; }
+        if (!member.Node.Keyspaces.IsLocked) { return (WithoutLock, StatusCodes.Status200OK); }
         string header = context.Request.Headers.Authorization.ToString();
         if (!header.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase)
             || RequestBody.Login(header[Scheme.Length..]) is not { } login)
         {
-            return static _ => false;
+            return (null, StatusCodes.Status401Unauthorized);
         }
 
         string from = context.Connection.RemoteIpAddress?.ToString() ?? "";
@@ -33,8 +45,22 @@ internal sealed class MetricsAccess(MemberServices member, IAdminService admin)
         member.Audit.Write(new(
             AuditEvent.Login, "metrics", KeyspaceRules.DefaultName, login.Name, from, AuditedRpcs.OutcomeOf(error)));
 
-        // Monitoring matters most while the users cannot be read.
-        if (rights is null && error != RpcErrors.AuthFailed) { return static _ => false; }
-        return rights is null ? null : rights.ReadsAll;
+        byte[] hash = HMACSHA256.HashData(HashKey, Encoding.UTF8.GetBytes(login.Password));
+        if (rights is not null)
+        {
+            _accepted[login.Name] = (hash, rights);
+            return (rights, StatusCodes.Status200OK);
+        }
+
+        bool isWrong = error == RpcErrors.AuthFailed;
+        if (!isWrong && _accepted.TryGetValue(login.Name, out (byte[] Hash, UserRights Rights) last)
+            && CryptographicOperations.FixedTimeEquals(hash, last.Hash))
+        {
+            return (last.Rights, StatusCodes.Status200OK);
+        }
+
+        // That comparison is fast, so it allows only one guess.
+        _accepted.TryRemove(login.Name, out _);
+        return (null, isWrong ? StatusCodes.Status401Unauthorized : StatusCodes.Status503ServiceUnavailable);
     }
 }

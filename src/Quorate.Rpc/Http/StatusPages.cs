@@ -1,9 +1,11 @@
 using System.Collections.Immutable;
 using System.Text;
 using Microsoft.AspNetCore.Http;
+using Quorate.Doors.Dashboard;
 using Quorate.Doors.Host;
 using Quorate.Doors.Metrics;
 using Quorate.Rpc.Metrics;
+using Quorate.StateMachines.Common;
 
 namespace Quorate.Rpc.Http;
 
@@ -68,16 +70,29 @@ internal sealed class StatusPages
 
     private async Task Metrics(HttpContext context)
     {
-        if (await _access.JudgeAsync(context) is { } mayNameDataOf)
+        (UserRights? reader, int status) = await _access.JudgeAsync(context);
+        if (reader is not null && (reader.Monitors(_service.Keyspace)
+            || (_service.Served.IsDefault && !reader.Grants.IsEmpty)))
         {
-            string page = await _metrics.RenderAsync(mayNameDataOf);
-            await Write(context, StatusCodes.Status200OK, MetricsText.ContentType, page);
-            return;
+            await Write(context, StatusCodes.Status200OK, MetricsText.ContentType, await _metrics.RenderAsync(reader));
         }
-
-        context.Response.Headers.WWWAuthenticate = "Basic realm=\"quorate\"";
-        await Write(context, StatusCodes.Status401Unauthorized, PlainText, "The user name or password is wrong.\n");
+        else if (status == StatusCodes.Status503ServiceUnavailable)
+        {
+            await Write(context, status, PlainText, "This member cannot check the password now. Try again later.\n");
+        }
+        else
+        {
+            context.Response.Headers.WWWAuthenticate = "Basic realm=\"quorate\"";
+            await Write(
+                context, reader is null ? status : StatusCodes.Status403Forbidden, PlainText,
+                "The cluster is locked. Send the name and the password of a user with the role "
+                + $"'{UserRights.MetricsRole}', by HTTP Basic authentication.\n");
+        }
     }
+
+    // The reason of a failure can name any keyspace.
+    private async ValueTask<bool> ShowsDetailsAsync(HttpContext context) =>
+        (await _access.JudgeAsync(context)).Rights?.Monitors(KeyspaceGrant.All) == true;
 
     // /livez and /readyz make all their checks, /livez/NAME and /readyz/NAME one. Null: no such page.
     private ImmutableArray<string>? Checks(string path)
@@ -97,6 +112,7 @@ internal sealed class StatusPages
         Microsoft.Extensions.Primitives.StringValues excluded = context.Request.Query["exclude"];
         string? reason = await _service.Health(isLocal, excluded, context.RequestAborted);
         _meter.Count("health", "health", reason is null);
+        if (reason is not null && !await ShowsDetailsAsync(context)) { reason = ""; }
         await Write(
             context,
             reason is null ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable,
@@ -118,6 +134,7 @@ internal sealed class StatusPages
         }
 
         if (isWell && !context.Request.Query.ContainsKey("verbose")) { text.Clear(); }
+        else if (!await ShowsDetailsAsync(context)) { text.Clear().Append(isWell ? "" : "failed\n"); }
         await Write(
             context,
             isWell ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable,

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Quorate.Core;
+using Quorate.Doors.Dashboard;
 using Quorate.Doors.Metrics;
 using Quorate.Node;
 using Quorate.Node.Loop;
@@ -33,11 +34,10 @@ internal sealed class MetricsPage
         _stores = new(options);
     }
 
-    /// <summary>Makes the page.</summary>
-    /// <param name="mayNameDataOf">As <see cref="MetricsText.MayNameDataOf"/>.</param>
-    public async Task<string> RenderAsync(Func<string, bool> mayNameDataOf)
+    /// <summary>Makes the page, with what its reader may see.</summary>
+    public async Task<string> RenderAsync(UserRights reader)
     {
-        var page = new MetricsText { MayNameDataOf = mayNameDataOf };
+        var page = new MetricsText { MayNameDataOf = reader.ReadsAll, Shows = reader.Monitors };
         if (_options.Keyspace == KeyspaceRules.DefaultName)
         {
             SafetyMetrics.Write(

@@ -47,7 +47,8 @@ public sealed partial class ConsoleTenantTests
             Assert.Equal(["dynamodb: hidden", "kafka: hidden", "redis: hidden"], await KeysAsync(tenant));
             Assert.Equal(["redis: rival-cart"], await KeysAsync(reader));
         });
-        Assert.DoesNotContain("rival-cart", await rights.Cluster.MetricsAsync("a"), StringComparison.Ordinal);
+        Assert.DoesNotContain(
+            "rival-cart", await rights.Cluster.MetricsAsync("a", RightsCluster.Root), StringComparison.Ordinal);
         Assert.DoesNotContain("rival-cart", (await AskAsync(root, "state", null)).Text, StringComparison.Ordinal);
 
         ulong sequence = 0;

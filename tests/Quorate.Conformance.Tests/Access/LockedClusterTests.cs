@@ -99,11 +99,17 @@ public sealed class LockedClusterTests : IDisposable
         Assert.Contains("refused to add this member", joined.Error, StringComparison.Ordinal);
         Assert.Equal(before, await _cluster.StateAsync());
 
-        // Probes and Prometheus keep working, and a login brings the names back.
+        // Probes keep working, Prometheus needs a login, and the right to read brings the names back.
         Assert.Equal(HttpStatusCode.OK, (await GetAsync(0, "/readyz", null)).Status);
         Assert.Equal(HttpStatusCode.Unauthorized, (await GetAsync(0, "/metrics", "root:wrong")).Status);
+        Assert.Equal(HttpStatusCode.Unauthorized, (await GetAsync(0, "/metrics", null)).Status);
+        foreach (string line in (string[])["role add metrics", "user add scraper:s", "user grant-role scraper metrics"])
+        {
+            _cluster.Run(Root, line.Split(' ')).Succeeded();
+        }
+
         Assert.Contains(
-            """quorate_stream_group_lag{keyspace="events",group="",topic=""} 1""", await MetricsAsync(null),
+            """quorate_stream_group_lag{keyspace="events",group="",topic=""} 1""", await MetricsAsync("scraper:s"),
             StringComparison.Ordinal);
         Assert.True(Shows(await MetricsAsync(Root), Group));
     }

@@ -1,3 +1,4 @@
+using System.Text;
 using Quorate.Backup;
 using Quorate.Client.Calls;
 using Quorate.Doors;
@@ -92,9 +93,12 @@ internal sealed partial class KindCluster(IReadOnlyList<KindSample> kinds, param
     public RpcClient Admin(string member, KindSample? kind = null, UserLogin? user = null) =>
         new([new Uri(_servers.ClientUrl(member))], Time, new RetryRules(), keyspace: kind?.Name, user: user);
 
-    public async Task<string> MetricsAsync(string member)
+    public async Task<string> MetricsAsync(string member, UserLogin? user = null)
     {
         using var http = new HttpClient { Timeout = Time };
+        http.DefaultRequestHeaders.Authorization = user is null
+            ? null
+            : new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user.Name}:{user.Password}")));
         return await http.GetStringAsync(new Uri($"{_servers.ClientUrl(member)}/metrics"));
     }
 
