@@ -199,6 +199,8 @@ public sealed class ClusterLockTests
         Assert.DoesNotContain("changes.default", topics, StringComparison.Ordinal);
         Assert.Contains("changes.default", await StreamAsync("list" + AsRoot), StringComparison.Ordinal);
         await cluster.RunAsync("role grant-keyspace app read kafka --prefix changes.default" + AsRoot);
+        Assert.DoesNotContain("changes.default", await StreamAsync("list --user new:n"), StringComparison.Ordinal);
+        await cluster.RunAsync("role grant-keyspace app read default" + AsRoot);
         Assert.Contains("changes.default", await StreamAsync("list --user new:n"), StringComparison.Ordinal);
 
         async Task<string> StreamAsync(string command)

@@ -176,7 +176,7 @@ public sealed partial class DataRouteTests(ProtectedServer server) : IClassFixtu
     [InlineData("etcd users")]
     [InlineData("requirepass")]
     [InlineData("limited default user")]
-    public void A_change_topic_needs_the_administrator_and_a_Kafka_login(string name)
+    public void A_change_topic_needs_the_administrator_and_a_right_to_its_source(string name)
     {
         (string keyspace, string kind, string administrator, string limited) = Protections[name];
         string[] publish = ["keyspace", "update", keyspace, "--changes", "on"];
@@ -199,7 +199,9 @@ public sealed partial class DataRouteTests(ProtectedServer server) : IClassFixtu
         Assert.Contains(
             "authorization failed", Consume("kafka", topic, null).Error, StringComparison.OrdinalIgnoreCase);
         Assert.False(HasSecret(Consume("events", topic, "app:pw").Output));
-        Assert.Contains(Secret, Consume("events", topic, "root:of-events").Succeeded(), StringComparison.Ordinal);
+        Assert.Contains(
+            "authorization failed", Consume("events", topic, "root:of-events").Error,
+            StringComparison.OrdinalIgnoreCase);
     }
 
     [Fact]

@@ -162,7 +162,9 @@ internal sealed class KafkaKeyspace(
 
     /// <summary>True if the client may do that, by what is read for him.</summary>
     public bool Allows(IReadView view, AclOperation operation, AclResource resource, string name) =>
-        Find() is { } shard && Access.Allows(shard, view, Caller, operation, resource, name);
+        Find() is { } shard && Access.Allows(shard, view, Caller, operation, resource, name)
+        && (resource != AclResource.Topic || Caller.IsNode
+            || Changes.Find(name)?.Refuses(SourceAccess.UserOf(view, Caller)) != true);
 
     /// <summary>Ends the connection of a client who is nobody, or not the one any more that he was: Kafka's own servers do so too, as most answers have no place for that.</summary>
     public static MalformedRequestException NotLoggedIn() =>

@@ -5,6 +5,7 @@ using Quorate.Kafka.Machine.Partitions;
 using Quorate.Node;
 using Quorate.Replication;
 using Quorate.StateMachines;
+using Quorate.StateMachines.Common;
 
 namespace Quorate.Kafka.Door.Changes;
 
@@ -20,7 +21,7 @@ internal sealed class ChangesFeed(INodeClient node, ShardId shard, MachineKind k
     public ShardId Shard => shard;
 
     /// <summary>The topic as of now, to be disposed of; null if there is no view in time.</summary>
-    public async ValueTask<ChangesTopic?> OpenAsync(KafkaSession session, ReadLevel level)
+    public async ValueTask<ChangesTopic?> OpenAsync(KafkaSession session, ReadLevel level, ClusterUser? user)
     {
         ReadResult read = await node.ReadAsync(shard, level, session.Gone).ConfigureAwait(false);
         if (read.View is not { } view) { return null; }
@@ -28,7 +29,7 @@ internal sealed class ChangesFeed(INodeClient node, ShardId shard, MachineKind k
             kind.Journal is { } journal ? new JournalChanges(this, journal, view) : new KeyChanges(this, session, view);
         try
         {
-            topic.IsProtected = kind.IsProtected(view);
+            topic.IsAllowed = SourceAccess.Allows(view, shard, kind, user);
             return topic;
         }
         catch
@@ -36,6 +37,14 @@ internal sealed class ChangesFeed(INodeClient node, ShardId shard, MachineKind k
             topic.Dispose();
             throw;
         }
+    }
+
+    /// <summary>True if this member's replica of the source refuses a user, or for null any other client.</summary>
+    public bool Refuses(ClusterUser? user)
+    {
+        ValueTask<ReadResult> read = node.ReadAsync(shard, ReadLevel.Local); // A local read does not wait.
+        using IReadView? view = read.IsCompletedSuccessfully ? read.Result.View : null;
+        return view is not null && !SourceAccess.Allows(view, shard, kind, user);
     }
 
     /// <summary>How far the topic is, as this node knows it; nothing if it has no replica.</summary>

@@ -8,8 +8,8 @@ namespace Quorate.Kafka.Door.Changes;
 /// <summary>The changes of a keyspace as a topic with one partition, as of a moment. A kind of keyspace is one of these.</summary>
 internal abstract class ChangesTopic(ChangesFeed feed, int epoch) : ITopicView, IDisposable
 {
-    /// <summary>True if the keyspace whose changes it has requires a login.</summary>
-    public bool IsProtected { get; set; }
+    /// <summary>True if the consumer may read the source, as of the view that has the changes.</summary>
+    public bool IsAllowed { get; set; }
 
     /// <inheritdoc/>
     public int Partitions => 1;

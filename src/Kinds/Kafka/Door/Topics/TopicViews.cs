@@ -40,7 +40,9 @@ internal sealed class TopicViews : IDisposable
             foreach ((string name, _) in reads)
             {
                 if (!name.StartsWith(TopicNames.Changes, StringComparison.Ordinal) || views._changes.ContainsKey(name) || session.Keyspace.Changes.Find(name) is not { } feed) { continue; }
-                if (await feed.OpenAsync(session, level).ConfigureAwait(false) is { } changes) { views._changes[name] = changes; }
+                ChangesTopic? changes = await feed
+                    .OpenAsync(session, level, SourceAccess.UserOf(rows, session.Caller)).ConfigureAwait(false);
+                if (changes is not null) { views._changes[name] = changes; }
             }
         }
         catch
@@ -62,9 +64,9 @@ internal sealed class TopicViews : IDisposable
     public Guid IdOf(string name) => _keyspace.TopicIds.Of(_rows, name);
 
     /// <summary>True if a client may do to a topic what he asks for, as of the same moment.</summary>
-    /// <remarks>The changes of a keyspace that requires a login are served only where Kafka requires one too.</remarks>
+    /// <remarks>A change topic also needs the right to read its source.</remarks>
     public bool AreOpenTo(KafkaCall call, string topic) => call.May(_rows, AclResource.Topic, topic)
-        && (_changes.GetValueOrDefault(topic) is not { IsProtected: true } || AccessState.Read(_rows).IsOn);
+        && _changes.GetValueOrDefault(topic) is not { IsAllowed: false };
 
     /// <summary>A topic; null if there is none of that name.</summary>
     public ITopicView? Find(string name) =>
