@@ -6,25 +6,24 @@ using Quorate.StateMachines.KeyValue;
 namespace Quorate.Etcd.Door;
 
 /// <summary>
-/// Authorizes the watches of one stream again after a change of users, if the cluster is locked or the caller is one of
-/// the cluster's users. Other watches are authorized only when they are created, as in etcd. One thread at a time.
+/// Authorizes the watches of one stream again after a change of users, and after authentication is enabled. etcd
+/// authorizes a watch only when it is created. One thread at a time.
 /// </summary>
 /// <param name="gate">Knows the users as of the newest view from which events were read.</param>
 /// <param name="open">Opens a view of the local state.</param>
 internal sealed class WatchGuard(AuthGate gate, Func<IReadView?> open)
 {
     private KvCaller _caller = KvCaller.Nobody;
-    private long? _revision;
+    private KvAuthState? _checked;
 
     /// <summary>True if <see cref="Check"/> must pass before the next response is sent.</summary>
-    public bool IsDue => _revision is not null && gate.LastState is var state && state.Revision != _revision
-        && (state.IsLocked || ClusterUser.IsQualified(_caller.User) || (state.HasCopy && _caller.IsCertified));
+    public bool IsDue => _checked is { } known && gate.LastState != known;
 
     /// <summary>Notes the caller of a watch that a view has allowed. Its token may expire afterwards.</summary>
     public void Admit(IReadView view, RpcCall call)
     {
         KvAuthState state = gate.StateOf(view);
-        _revision ??= state.Revision;
+        _checked ??= state;
         if (!state.IsEnabled) { return; }
         _caller = gate.Identify(call, view).Caller;
 
@@ -47,7 +46,7 @@ internal sealed class WatchGuard(AuthGate gate, Func<IReadView?> open)
             if (refusal != KvRefusal.None) { return RpcErrors.Of(refusal); }
         }
 
-        _revision = state.Revision;
+        _checked = state;
         return null;
     }
 }
