@@ -151,7 +151,8 @@ internal sealed class TransactionDriver(INodeClient node, DoorScheduler schedule
                 plan.Refusal ?? await AttemptAsync(request, plan.Parts, age, wait, trace).ConfigureAwait(false);
             if (outcome.Status == TransactionStatus.Displaced)
             {
-                outcome = await RecallAsync(request.Client!.Value, outcome).ConfigureAwait(false);
+                ClientId id = request.Client!.Value with { Owner = TransactionAttempt.CoordinatorOf(plan.Parts).Owner };
+                outcome = await RecallAsync(id, outcome).ConfigureAwait(false);
             }
 
             await new ThreadChange(scheduler.HasThreads);

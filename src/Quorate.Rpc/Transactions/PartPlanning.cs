@@ -250,10 +250,15 @@ internal sealed class PartPlanning(INodeClient node, Func<string, RpcService?> s
                 + $"{maxBytes}."));
         }
 
+        ulong owner = node.Level >= FeatureLevel.FifthRelease
+            && (login.Caller?.User ?? login.OfProtocol?.User) is [_, ..] user
+            ? ClientId.OwnerOf(ClusterUser.Shown(user))
+            : 0;
         return new(
         [
             .. plans.Select(plan => plan.Part with
             {
+                Owner = owner,
                 Label = new PartLabel(
                     question.Position, keyspace.Machine, plan.Part.Shard, plan.Conditions, plan.Operations)
                     .Encode(),

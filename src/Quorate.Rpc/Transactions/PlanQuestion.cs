@@ -127,7 +127,8 @@ internal sealed record PlanAnswer(ImmutableArray<PlannedPart> Parts, Transaction
             };
         }
 
-        return reader.AtEnd ? new([.. parts], error) : null;
+        ulong owner = reader.Remaining > 0 ? reader.U64() : 0;
+        return reader.AtEnd ? new([.. parts.Select(part => part with { Owner = owner })], error) : null;
     }
 
     /// <summary>Writes it for another member.</summary>
@@ -146,6 +147,7 @@ internal sealed record PlanAnswer(ImmutableArray<PlannedPart> Parts, Transaction
             writer.Bytes(part.Label.Span);
         }
 
+        if (Parts is [{ Owner: not 0 and var owner }, ..]) { writer.U64(owner); }
         return writer.WrittenMemory;
     }
 }

@@ -39,21 +39,36 @@ public static class ClientOutcomes
     /// <summary>Returns the reply to a repeated request, or null if the id was not used since a time.</summary>
     internal static TransactionReply? Find(IStoreReader store, byte[] prefix, ClientId id, long since)
     {
-        if (!store.TryGet(Key(prefix, id.Id), out ReadOnlySpan<byte> row)) { return null; }
-        ByteReader reader = TransactionRows.Open(row);
-        if (reader.VarInt() < since) { return null; }
-        return ClientId.Read(ref reader) == id
-            ? TransactionReply.Read(ref reader) with { IsRepeated = true }
-            : new(TransactionStatus.IdReused);
+        ReadOnlySpan<UInt128> keys = id.Owner == 0 ? [id.Id] : [Scoped(id), id.Id];
+        foreach (UInt128 key in keys)
+        {
+            if (!store.TryGet(Key(prefix, key), out ReadOnlySpan<byte> row)) { continue; }
+            ByteReader reader = TransactionRows.Open(row);
+            if (reader.VarInt() < since) { continue; }
+            var stored = ClientId.Read(ref reader);
+            bool isOwn = id.Owner == 0 || stored.Id == Scoped(id);
+
+            // A row without an owner may be this user's, from before the upgrade or before its first login.
+            if (stored.Content == id.Content && (isOwn || stored.Id == id.Id))
+            {
+                return TransactionReply.Read(ref reader) with { IsRepeated = true };
+            }
+
+            if (isOwn) { return new(TransactionStatus.IdReused); }
+        }
+
+        return null;
     }
 
     internal static void Add(IStoreWriter store, byte[] prefix, ClientId id, long clock, TransactionReply outcome)
     {
+        // The first user of an id takes its plain key, where a retry without an owner finds the outcome too.
         byte[] key = Key(prefix, id.Id);
+        if (id.Owner != 0 && store.TryGet(key, out _)) { key = Key(prefix, Scoped(id)); }
         foreach (byte[] expired in ExpiredNeighbors(store, prefix, key, clock)) { store.Delete(expired); }
         ByteWriter row = TransactionRows.NewValue(128);
         row.VarInt(clock);
-        id.Write(row);
+        (id with { Id = Scoped(id) }).Write(row);
         outcome.Write(row);
         store.Put(key, row.Written);
     }
@@ -79,6 +94,8 @@ public static class ClientOutcomes
         Add(store, prefix, id, clock, toOthers);
         return new(TransactionStatus.Done);
     }
+
+    private static UInt128 Scoped(ClientId id) => id.Id ^ id.Owner;
 
     private static List<byte[]> ExpiredNeighbors(IStoreReader store, byte[] prefix, byte[] key, long clock)
     {

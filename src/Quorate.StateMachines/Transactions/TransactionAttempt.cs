@@ -33,6 +33,9 @@ public sealed record PlannedPart(ShardId Shard, ReadOnlyMemory<byte> Payload)
     /// <summary>The slot of its first key.</summary>
     public int Slot { get; init; }
 
+    /// <summary>Its sender. That of the coordinator's part becomes the <see cref="ClientId.Owner"/>.</summary>
+    public ulong Owner { get; init; }
+
     /// <summary>
     /// Says where its results belong in the request. It is stored with the results of a client id, because a split may
     /// divide the repeated request into other parts.
@@ -233,7 +236,9 @@ public sealed class TransactionAttempt
             Participants = Prepared,
             Reservation = _coordinator.Reservation,
             Client = _client is { } id
-                ? new(id, _coordinator.Slot, _coordinator.Label, vote, PartResult.Kept(ResultsOf(vote)))
+                ? new(
+                    id with { Owner = _coordinator.Owner }, _coordinator.Slot, _coordinator.Label, vote,
+                    PartResult.Kept(ResultsOf(vote)))
                 : null,
             Cursor = _cursor,
         }),

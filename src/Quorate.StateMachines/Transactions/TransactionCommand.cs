@@ -10,6 +10,7 @@ public abstract record TransactionCommand
     // The optional fields of Decide.
     private const int HasClient = 1;
     private const int HasReservation = 2;
+    private const int HasOwner = 4;
 
     private TransactionCommand()
     {
@@ -49,7 +50,7 @@ public abstract record TransactionCommand
         TransactionCommand command = (Kind)bytes[1] switch
         {
             Kind.Claim => new Claim(ClientId.Read(ref reader), OutcomePlace.Read(ref reader)),
-            Kind.Recall => new Recall(ClientId.Read(ref reader), reader.Count(SlotRange.Count - 1)),
+            Kind.Recall => ReadRecall(ref reader),
             Kind.Prepare => new Prepare(
                 AttemptId.Read(ref reader), reader.U64(), new(reader.VarUInt()), TransactionCodec.Copy(ref reader))
             {
@@ -81,18 +82,25 @@ public abstract record TransactionCommand
 
     private protected abstract void Write(ByteWriter writer);
 
+    private static Recall ReadRecall(ref ByteReader reader)
+    {
+        (ClientId id, int slot) = (ClientId.Read(ref reader), reader.Count(SlotRange.Count - 1));
+        return new(id with { Owner = reader.Remaining > 0 ? reader.U64() : 0 }, slot);
+    }
+
     private static Decide ReadDecide(ref ByteReader reader)
     {
         var decide = new Decide(AttemptId.Read(ref reader), reader.U64(), TransactionCodec.Copy(ref reader))
         {
             Participants = TransactionCodec.List(ref reader, Participant.Read),
         };
-        int fields = reader.Count(HasClient | HasReservation);
+        int fields = reader.Count(HasClient | HasReservation | HasOwner);
         return decide with
         {
             Reservation = (fields & HasReservation) == 0 ? null : Settlement.Read(ref reader),
             Client = (fields & HasClient) == 0 ? null : new(
-                ClientId.Read(ref reader), reader.Count(SlotRange.Count - 1), TransactionCodec.Copy(ref reader),
+                ClientId.Read(ref reader) with { Owner = (fields & HasOwner) == 0 ? 0 : reader.U64() },
+                reader.Count(SlotRange.Count - 1), TransactionCodec.Copy(ref reader),
                 (TransactionStatus)reader.U8(), TransactionCodec.List(ref reader, PartResult.Read)),
             Cursor = reader.Remaining > 0 ? RelayCursor.Read(ref reader) : null,
         };
@@ -123,6 +131,7 @@ public abstract record TransactionCommand
             writer.U8((byte)Kind.Recall);
             Id.Write(writer);
             writer.VarUInt((ulong)Slot);
+            if (Id.Owner != 0) { writer.U64(Id.Owner); }
         }
     }
 
@@ -184,11 +193,13 @@ public abstract record TransactionCommand
             writer.U64(Age);
             writer.Bytes(Part.Span);
             TransactionCodec.List(writer, Participants, static (one, to) => one.Write(to));
-            writer.U8((byte)((Client is null ? 0 : HasClient) | (Reservation is null ? 0 : HasReservation)));
+            int ofClient = Client is null ? 0 : Client.Id.Owner == 0 ? HasClient : HasClient | HasOwner;
+            writer.U8((byte)(ofClient | (Reservation is null ? 0 : HasReservation)));
             Reservation?.Write(writer);
             if (Client is not null)
             {
                 Client.Id.Write(writer);
+                if (Client.Id.Owner != 0) { writer.U64(Client.Id.Owner); }
                 writer.VarUInt((ulong)Client.Slot);
                 writer.Bytes(Client.Label.Span);
                 writer.U8((byte)Client.Vote);

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Globalization;
 using System.Security.Cryptography;
+using System.Text;
 using Quorate.Core;
 
 namespace Quorate.StateMachines.Transactions;
@@ -71,6 +72,15 @@ public readonly record struct OutcomePlace(ShardId Keyspace, int Slot)
 /// <param name="Content">A hash of the request without its credentials.</param>
 public readonly record struct ClientId(UInt128 Id, UInt128 Content)
 {
+    /// <summary>
+    /// The hash of the user who chose the id. It is 0 without a login, and before
+    /// <see cref="FeatureLevel.FifthRelease"/>. Only Decide and Recall carry it.
+    /// </summary>
+    public ulong Owner { get; init; }
+
+    /// <summary>Returns the <see cref="Owner"/> for a user's name.</summary>
+    public static ulong OwnerOf(string user) => (ulong)(Hash(Encoding.UTF8.GetBytes(user)) >> 64) | 1;
+
     /// <summary>Hashes an id and the content of its request.</summary>
     public static ClientId Of(ReadOnlySpan<byte> id, ReadOnlySpan<byte> content) => new(Hash(id), Hash(content));
 

@@ -159,6 +159,32 @@ public sealed class TransactionBookTests
     }
 
     [Fact]
+    public void Each_user_has_its_own_ids_and_a_retry_may_gain_or_lose_its_user()
+    {
+        (string Id, string? User, string Content, string Expected)[] steps =
+        [
+            ("a", "ann", "x", "new 2"), ("a", "bob", "y", "new 3"), ("a", "eve", "x", "new 4"),
+            ("a", "ann", "x", "old 2"), ("a", "bob", "y", "old 3"), ("a", "eve", "x", "old 4"),
+            ("a", "ann", "y", "IdReused"), ("a", "bob", "x", "IdReused"), ("a", null, "x", "old 2"),
+            ("b", null, "x", "new 5"), ("b", "ann", "x", "old 5"), ("b", "bob", "y", "new 6"),
+            ("b", null, "x", "old 5"), ("b", null, "y", "IdReused"),
+        ];
+        ulong attempt = 0;
+        foreach ((string name, string? user, string content, string expected) in steps)
+        {
+            var id = ClientId.Of(Bytes(name).Span, Bytes(content).Span);
+            if (user is not null) { id = id with { Owner = ClientId.OwnerOf(user) }; }
+            var client = new ClientRequest(id, 0, Bytes("label"), TransactionStatus.Done, []);
+            Assert.Equal(expected, Show(Send(new Decide(Id(++attempt), 1, Part(Put(name))) { Client = client })));
+            Assert.Equal(expected.Replace("new", "old", StringComparison.Ordinal), Show(Send(new Recall(id, 0))));
+        }
+
+        static string Show(TransactionReply reply) => reply.Status == TransactionStatus.Done
+            ? $"{(reply.IsRepeated ? "old" : "new")} {reply.Results[0].Revision}"
+            : $"{reply.Status}";
+    }
+
+    [Fact]
     public void A_gate_lets_older_transactions_pass_and_opens_by_itself()
     {
         Send(new CloseGate(Gate.DrainOwner, GateLevel.Prepare) { Age = 5 });
