@@ -133,6 +133,11 @@ internal sealed class ClusterAccessAdmin(ServedKeyspace served, UserAdmin users)
 
     private async ValueTask<RpcResult> SetGrantAsync(string role, KeyspaceGrant grant, RpcCall call)
     {
+        if (grant.Privileges.HasFlag(Privileges.Add) && _node.Level < FeatureLevel.FifthRelease)
+        {
+            return RpcErrors.NotEverywhere("grants of the right add", FeatureLevel.FifthRelease, _node.MemberLevels);
+        }
+
         if (grant.IsNarrow && _node.Level < FeatureLevel.NarrowGrants)
         {
             return RpcErrors.NotEverywhere(

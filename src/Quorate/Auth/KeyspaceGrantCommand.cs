@@ -17,7 +17,8 @@ internal static class KeyspaceGrantCommand
         var right = new Argument<string>("right")
         {
             Description = "read, write (change data), manage (create, configure and delete tables, buckets, topics and "
-                + "queues), or a list such as read,write. readwrite means all three. admin allows everything.",
+                + "queues), or a list such as read,write. readwrite means all three. admin allows everything. "
+                + "add or read,add allows uploading objects, but not replacing or deleting them.",
         };
         right.Validators.Add(static result =>
         {

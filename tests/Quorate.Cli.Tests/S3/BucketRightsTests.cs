@@ -44,6 +44,10 @@ public sealed class BucketRightsTests
         Assert.DoesNotContain("PutBucketPolicy", byManager);
         Assert.DoesNotContain("PutBucketNotificationConfiguration", byManager);
         Assert.Contains("PutBucketNotificationConfiguration", await AllowedAsync("read,manage"));
+        Assert.Equal(
+            ["PutObject", "CreateMultipartUpload", "UploadPart", "CompleteMultipartUpload", "AbortMultipartUpload",
+                "ListParts"],
+            (await AllowedAsync("add")).Except(byAll).Except(["UploadPartCopy"]));
 
         async Task<string[]> AllowedAsync(string right)
         {
@@ -83,9 +87,15 @@ public sealed class BucketRightsTests
         await DeniedAsync(writer, "PUT /held/k", null, ("if-match", "\"0\""));
         await DeniedAsync(writer, "PUT /held/k", null, ("if-none-match", "\"0\""));
         await DeniedAsync(writer, "PUT /held/copy", null, ("x-amz-copy-source", "/held/k"));
-        await DeniedAsync(writer, $"DELETE /held/k?versionId={version}");
+        using KindConnection editor = await LoginAsync(rights, "read,write s3 --exact held");
+        await DeniedAsync(editor, $"DELETE /held/k?versionId={version}");
         await manager.SucceedAsync("PUT /held/k?legal-hold", Hold("OFF"));
-        await writer.SucceedAsync($"DELETE /held/k?versionId={version}");
+        await DeniedAsync(writer, $"DELETE /held/k?versionId={version}");
+        byte[] batch =
+            Encoding.UTF8.GetBytes($"<Delete><Object><Key>k</Key><VersionId>{version}</VersionId></Object></Delete>");
+        Assert.Equal(["AccessDenied"], (await writer.SucceedAsync("POST /held?delete", batch)).All("Code"));
+        await writer.SucceedAsync("DELETE /held/k");
+        await editor.SucceedAsync($"DELETE /held/k?versionId={version}");
 
         // A writer can lock a new version, but cannot unlock it.
         await writer.SucceedAsync(
@@ -130,6 +140,40 @@ public sealed class BucketRightsTests
         Assert.Contains(
             "s3:DeleteObjectVersion", (await writer.InsistAsync("DELETE /other/k?versionId=null")).Text,
             StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_right_to_add_replaces_no_object_by_any_kind_of_upload()
+    {
+        await using RightsCluster rights = await RightsCluster.StartAsync([Kind]);
+        using KindConnection root = await rights.LoginAsync(Kind, RightsCluster.Root);
+        using KindConnection adder = await LoginAsync(rights, "read,add s3 --prefix list/k");
+        await adder.SucceedAsync("PUT /list/k", [1], ("x-amz-tagging", "a=b"));
+        await adder.SucceedAsync("PUT /list/k2", null, ("x-amz-copy-source", "/list/k"));
+        await DeniedAsync(adder, "PUT /list/other");
+        await DeniedAsync(adder, "PUT /list/k", [2]);
+        await DeniedAsync(adder, "PUT /list/k", [2], ("if-match", "*"));
+        await DeniedAsync(adder, "PUT /list/k", null, ("x-amz-copy-source", "/list/k2"));
+        Assert.Equal(412, (await adder.InsistAsync("PUT /list/k", [2], ("if-none-match", "*"))).Status);
+        foreach (int status in (int[])[200, 403])
+        {
+            string upload =
+                $"/list/k3?uploadId={(await adder.SucceedAsync("POST /list/k3?uploads")).All("UploadId")[0]}";
+            string etag = (await adder.SucceedAsync($"PUT {upload}&partNumber=1", [3])).Headers["etag"];
+            byte[] parts = Encoding.UTF8.GetBytes(
+                $"<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><ETag>{etag}</ETag></Part>"
+                + "</CompleteMultipartUpload>");
+            Assert.Equal(status, (await adder.InsistAsync($"POST {upload}", parts)).Status);
+        }
+
+        await root.SucceedAsync("PUT /list?versioning", Versioning("Enabled"));
+        await root.SucceedAsync("DELETE /list/k");
+        await root.SucceedAsync("PUT /list?versioning", Versioning("Suspended"));
+        await DeniedAsync(adder, "PUT /list/k", [2]);
+        Assert.Equal([1], (await adder.SucceedAsync("GET /list/k?versionId=null")).Body);
+
+        static byte[] Versioning(string status) =>
+            Encoding.UTF8.GetBytes($"<VersioningConfiguration><Status>{status}</Status></VersioningConfiguration>");
     }
 
     [Fact]

@@ -20,6 +20,9 @@ public enum Privileges
 
     /// <summary>All three.</summary>
     All = Read | Write | Manage,
+
+    /// <summary>Storing objects under new keys, which <see cref="Write"/> includes.</summary>
+    Add = 8,
 }
 
 /// <summary>What a grant allows. The numbers are stored.</summary>
@@ -51,6 +54,12 @@ public enum KeyspaceRight
 
     /// <summary>Writing and managing, without reading.</summary>
     WriteAndManage = 8,
+
+    /// <summary>Only <see cref="Privileges.Add"/>.</summary>
+    Add = 9,
+
+    /// <summary>Reading and adding.</summary>
+    ReadAndAdd = 10,
 }
 
 /// <summary>The names and the privileges of rights.</summary>
@@ -58,7 +67,8 @@ public static class KeyspaceRights
 {
     /// <summary>The error for a name that <see cref="Parse"/> does not know.</summary>
     public const string Syntax =
-        "the right must be read, write, manage, a list of these such as read,write, or readwrite or admin";
+        "the right must be read, write, manage, a list of these such as read,write, or readwrite, admin, add or "
+        + "read,add";
 
     // In the order of the rights' numbers.
     private static readonly ImmutableArray<(string Name, Privileges Privileges)> Table =
@@ -72,6 +82,8 @@ public static class KeyspaceRights
         ("read,write", Privileges.Read | Privileges.Write),
         ("read,manage", Privileges.Read | Privileges.Manage),
         ("write,manage", Privileges.Write | Privileges.Manage),
+        ("add", Privileges.Add),
+        ("read,add", Privileges.Read | Privileges.Add),
     ];
 
     /// <summary>The name of a right; empty for an unknown one.</summary>
@@ -88,11 +100,12 @@ public static class KeyspaceRights
         Privileges wanted = Privileges.None;
         foreach (string word in text.Split(','))
         {
-            if (word is not ("read" or "write" or "manage")) { return KeyspaceRight.None; }
+            if (word is not ("read" or "write" or "manage" or "add")) { return KeyspaceRight.None; }
             wanted |= Table.First(row => row.Name == word).Privileges;
         }
 
-        return (KeyspaceRight)Table.TakeWhile(row => row.Privileges != wanted).Count();
+        int number = Table.TakeWhile(row => row.Privileges != wanted).Count();
+        return number < Table.Length ? (KeyspaceRight)number : KeyspaceRight.None;
     }
 
     private static (string Name, Privileges Privileges) RowOf(KeyspaceRight right) =>

@@ -11,6 +11,7 @@ public sealed class KvUserAccess
     private readonly KeyIntervals _read;
     private readonly KeyIntervals _write;
     private readonly KeyIntervals _manage;
+    private readonly KeyIntervals _add;
     private readonly Dictionary<string, Privileges> _exact = new(StringComparer.Ordinal);
 
     /// <param name="user">The user.</param>
@@ -26,6 +27,7 @@ public sealed class KvUserAccess
         _read = KeysWith(KvPermissionType.Read, Privileges.Read);
         _write = KeysWith(KvPermissionType.Write, Privileges.Write);
         _manage = KeysWith(KvPermissionType.Write, Privileges.Manage);
+        _add = KeysWith(KvPermissionType.Write, Privileges.Add);
         PrefixGrants = grants.RemoveAll(static grant => grant.IsExact);
         foreach (KeyspaceGrant grant in grants.Where(static grant => grant.IsExact))
         {
@@ -62,7 +64,8 @@ public sealed class KvUserAccess
     public bool HasAny(Privileges privileges, ReadOnlySpan<byte> key, ReadOnlySpan<byte> rangeEnd) => IsRoot
         || ((privileges & Privileges.Read) != 0 && _read.Cover(key, rangeEnd))
         || ((privileges & Privileges.Write) != 0 && _write.Cover(key, rangeEnd))
-        || ((privileges & Privileges.Manage) != 0 && _manage.Cover(key, rangeEnd));
+        || ((privileges & Privileges.Manage) != 0 && _manage.Cover(key, rangeEnd))
+        || ((privileges & Privileges.Add) != 0 && _add.Cover(key, rangeEnd));
 
     /// <summary>True if a grant of exactly this name gives one of the privileges.</summary>
     /// <remarks>A kind asks this if a name stands for other keys than itself, as that of a bucket does.</remarks>
@@ -73,7 +76,8 @@ public sealed class KvUserAccess
     public bool MayUseSome(ReadOnlySpan<byte> prefix, Privileges privileges = Privileges.All) => IsRoot
         || ((privileges & Privileges.Read) != 0 && _read.HasKeyWith(prefix))
         || ((privileges & Privileges.Write) != 0 && _write.HasKeyWith(prefix))
-        || ((privileges & Privileges.Manage) != 0 && _manage.HasKeyWith(prefix));
+        || ((privileges & Privileges.Manage) != 0 && _manage.HasKeyWith(prefix))
+        || ((privileges & Privileges.Add) != 0 && _add.HasKeyWith(prefix));
 
     /// <summary>Returns the rights without the permissions and grants whose first key meets a condition.</summary>
     internal KvUserAccess Without(Func<ReadOnlyMemory<byte>, bool> isLeftOut)

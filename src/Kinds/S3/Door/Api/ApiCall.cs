@@ -22,6 +22,7 @@ internal sealed class ApiCall
     private readonly S3Operation _operation;
     private AccessTarget _target;
     private AccessStamp? _stamp;
+    private bool _onlyAdds;
 
     private ApiCall(S3Exchange exchange, S3Operation operation)
     {
@@ -185,7 +186,7 @@ internal sealed class ApiCall
             for (int attempt = 0; attempt < MaxAttempts; attempt++)
             {
                 if (attempt > 0) { await RenewAsync().ConfigureAwait(false); }
-                ReadOnlyMemory<byte> command = Encode(build());
+                ReadOnlyMemory<byte> command = Encode(_onlyAdds ? AddOnly.Restrict(build()) : build());
                 mayBeTaken = true;
                 var reply = IndexReply.Read((await Exchange.ProposeAsync(command).ConfigureAwait(false)).Span);
                 if (reply.Status == IndexStatus.Ok) { return reply; }
@@ -255,9 +256,9 @@ internal sealed class ApiCall
     private static bool IsLackOfRoom(S3Error error) =>
         error == S3Error.InsufficientStorage || error == S3Error.SlowDown;
 
-    private S3Exception Refusal(IndexStatus status) => status == IndexStatus.PreconditionFailed
-        ? ConditionHeaders.Failure(ConditionHeaders.OfWrite(Request))
-        : ApiErrors.Of(status);
+    private S3Exception Refusal(IndexStatus status) => status != IndexStatus.PreconditionFailed ? ApiErrors.Of(status)
+        : _onlyAdds && Request.Header("if-none-match") != "*" ? AddOnly.Denial()
+        : ConditionHeaders.Failure(ConditionHeaders.OfWrite(Request));
 
     private void Authorize()
     {
@@ -273,6 +274,8 @@ internal sealed class ApiCall
             throw Access.Denial(action, Version);
         }
 
+        _onlyAdds = action == S3Action.PutObject && !Access.MayReplace(_target with { NewTags = NewTags });
+        if (_onlyAdds) { AddOnly.RequireNoHiddenVersion(View, Access.Bucket, Key); }
         if (action.Right == Right.WriteKey && Request.Query("uploadId") is { } text
             && UploadId.TryParse(text, out UploadId upload))
         {

@@ -22,6 +22,10 @@ internal readonly record struct RequestFacts(HttpRequest Head, IPAddress Address
     /// <summary>The version of TLS, such as 1.3, or null if it is not known.</summary>
     public string? TlsVersion { get; init; }
 
+    /// <summary>True if the request stores an object, or belongs to a multipart upload.</summary>
+    public bool IsUpload => Step != UploadSteps.None
+        || Operation is "PutObject" or "CopyObject" or "AbortMultipartUpload" or "ListParts";
+
     /// <summary>The step of a multipart upload that the request is.</summary>
     public UploadSteps Step => Operation switch
     {

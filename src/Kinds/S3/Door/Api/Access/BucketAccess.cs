@@ -55,17 +55,18 @@ internal sealed class BucketAccess
         byte[] path = Encoding.UTF8.GetBytes($"{bucket}/{key}");
         return right switch
         {
-            Right.SomeKey => user.MayUseSome(path) || user.HasAnyByName(Privileges.All, bucket),
+            Right.SomeKey => user.MayUseSome(path, Privileges.All | Privileges.Add)
+                || user.HasAnyByName(Privileges.All | Privileges.Add, bucket),
             Right.ReadKey => Covers(Privileges.Read, []),
             Right.WriteKey => Covers(Privileges.Write, []),
+            Right.AddKey => Covers(Privileges.Write | Privileges.Add, []),
+            Right.DestroyVersion => Covers(Privileges.Write, []) && Covers(Privileges.Read | Privileges.Manage, []),
             Right.ManageKey => Covers(Privileges.Manage, []),
             Right.ReadPrefix => Covers(Privileges.Read, EndOf(path)),
             Right.ReadSettings =>
                 Covers(user.OfCluster is null ? Privileges.Read : Privileges.Read | Privileges.Manage, EndOf(path)),
             Right.ManageBucket => Covers(Privileges.Manage, EndOf(path)),
-            Right.ReportBucket =>
-                Covers(Privileges.Manage, EndOf(path))
-                && (user.OfCluster is null || Covers(Privileges.Read, EndOf(path))),
+            Right.ReportBucket => Covers(Privileges.Manage, EndOf(path)) && Covers(Privileges.Read, EndOf(path)),
             _ => false,
         };
 
@@ -82,9 +83,20 @@ internal sealed class BucketAccess
     public bool Allows(S3Action action, in AccessTarget target)
     {
         if (IsLockedOut) { return false; }
+        bool destroysVersion = target.Version is not null && action == S3Action.DeleteObject
+            && Bucket?.Versioning != Versioning.Off;
+        Right right = destroysVersion ? Right.DestroyVersion
+            : action.Right == Right.WriteKey && _request.IsUpload ? Right.AddKey
+            : action.Right;
         return PolicyAllows(action, target)
-            ?? Has(_caller, action.Right, _name, action.IsListing ? _request.Head.Query("prefix") ?? "" : target.Key);
+            ?? Has(_caller, right, _name, action.IsListing ? _request.Head.Query("prefix") ?? "" : target.Key);
     }
+
+    /// <summary>True if an upload that is allowed may also replace an object.</summary>
+    /// <remarks>A policy leaves conditions to other steps of a multipart upload, which the grant passes.</remarks>
+    public bool MayReplace(in AccessTarget target) =>
+        Has(_caller, Right.WriteKey, _name, target.Key) || !Has(_caller, Right.AddKey, _name, target.Key)
+        || (_request.Step == UploadSteps.None && PolicyAllows(S3Action.PutObject, target) == true);
 
     /// <summary>
     /// Throws unless the caller may learn that a key does not exist. That needs a role that covers the key, or the
@@ -93,7 +105,7 @@ internal sealed class BucketAccess
     public void RequireSightOfAbsence(string key)
     {
         bool isAllowed = PolicyAllows(S3Action.ListBucket, new("") { ImpliedPrefix = key })
-            ?? (Has(_caller, Right.ReadKey, _name, key) || Has(_caller, Right.WriteKey, _name, key));
+            ?? (Has(_caller, Right.ReadKey, _name, key) || Has(_caller, Right.AddKey, _name, key));
         if (!isAllowed) { throw ApiErrors.Denied(S3Action.ListBucket); }
     }
 

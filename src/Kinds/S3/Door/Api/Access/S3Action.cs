@@ -18,6 +18,12 @@ internal enum Right
     /// <summary>Writing the key.</summary>
     WriteKey,
 
+    /// <summary>Uploading an object to the key while it has none.</summary>
+    AddKey,
+
+    /// <summary>Writing the key, and also reading or managing it.</summary>
+    DestroyVersion,
+
     /// <summary>Managing the key, which means the retention and the legal hold of its stored versions.</summary>
     ManageKey,
 
@@ -30,7 +36,7 @@ internal enum Right
     /// <summary>Managing all keys of the bucket.</summary>
     ManageBucket,
 
-    /// <summary>The same. A grant must also allow reading them, because the setting sends their names out.</summary>
+    /// <summary>Managing and reading them, because the setting sends their names out.</summary>
     ReportBucket,
 
     /// <summary>Everything in the keyspace.</summary>
