@@ -95,6 +95,46 @@ public sealed class NotificationTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Events_of_a_rule_without_a_user_wait_until_a_user_sets_it_again()
+    {
+        await Client.OkAsync(Put, Rules(Rule("q", Created)));
+        KindConnection root = _server.Protect();
+        _server.Node.Level = FeatureLevel.FifthRelease - 1;
+        await root.OkAsync("PUT /box/1", "x");
+        await SendAsync();
+        Assert.Single(Records);
+
+        _server.Node.Level = FeatureLevel.FifthRelease;
+        await root.OkAsync("PUT /box/2", "x");
+        await root.OkAsync(Put, Rules(Rule("other", Created)));
+        await SendAsync();
+        Assert.Single(Records);
+        Assert.Contains("set the rules again", _log.Lines.Single(), StringComparison.Ordinal);
+
+        await root.OkAsync(Put, Rules(Rule("q", Created)));
+        await SendAsync();
+        Assert.Equal("12", string.Concat(Records.Select(static one => one["s3"]!["object"]!["key"])));
+    }
+
+    [Fact]
+    public async Task A_policy_that_denies_reading_stops_events_and_new_rules()
+    {
+        KindConnection root = _server.Protect();
+        await root.OkAsync(Put, Rules(Rule("q", Created)));
+        await root.OkAsync("PUT /box?policy", """
+            {"Version":"2012-10-17","Statement":[{"Effect":"Deny","Principal":"*",
+             "Action":["s3:GetObject","s3:ListBucket"],"Resource":["arn:aws:s3:::box","arn:aws:s3:::box/*"]}]}
+            """);
+        await root.OkAsync("PUT /box/k", "x");
+        await root.ExpectAsync("AccessDenied", Put, Rules(Rule("other", Created)));
+        await SendAsync();
+        Assert.Empty(Records);
+        await root.OkAsync("DELETE /box?policy");
+        await SendAsync();
+        Assert.Single(Records);
+    }
+
+    [Fact]
     public async Task An_event_has_the_format_of_S3()
     {
         await Client.OkAsync(Put, Rules(Rule("q", Created, "a+b/", "%C3%BC", "images")));

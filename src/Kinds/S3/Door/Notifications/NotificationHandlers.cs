@@ -3,10 +3,10 @@ using Quorate.Core;
 using Quorate.Doors.AccessKeys;
 using Quorate.Doors.Transactions;
 using Quorate.S3.Door.Api;
+using Quorate.S3.Door.Api.Access;
 using Quorate.S3.Door.Api.Xml;
 using Quorate.S3.Machine.Events;
 using Quorate.S3.Machine.Index;
-using Quorate.StateMachines.Common;
 using Quorate.StateMachines.Transactions;
 
 namespace Quorate.S3.Door.Notifications;
@@ -44,17 +44,26 @@ internal static class NotificationHandlers
             throw ApiErrors.NotImplemented("notifications until all members are upgraded");
         }
 
-        // The keyspace's own users mean nothing in another keyspace, which may have a user of the same name.
-        string user = ClusterUser.IsQualified(caller.User) ? caller.Name : "";
+        string user = EventAccess.AuthorOf(caller, keyspace.Node.Level);
         var response = new XmlOutput(NotificationXml.Root);
         ImmutableArray<(NotificationRule Rule, string Arn)> rules =
             new NotificationXml(relay.DefaultKeyspaceOf, user, call.Exchange.Id).Read(document, response);
+
+        // A policy can allow this request to a user who may not read the objects.
+        await call.RenewAsync().ConfigureAwait(false);
+        var access = new EventAccess(call.View, call.Exchange.Shard, keyspace.Policies, keyspace.Node.Level);
+        if (!rules.All(one => access.MayRead(user, call.Bucket.Name, one.Rule.Prefix + one.Rule.Suffix)))
+        {
+            throw ApiErrors.Denied(S3Action.ListBucket);
+        }
+
+        call.Exchange.ReleaseView();
         var stored = new NotificationRules(
             [.. rules.Select(static one => one.Rule)], keyspace.Limits.MaxPendingEvents, response.Finish());
         if (ApiCall.IsTrue(call.Request.Header("x-amz-skip-destination-validation"))) { return stored.Encode(); }
         foreach ((NotificationRule rule, string arn) in rules.DistinctBy(static one => one.Rule.Target))
         {
-            await SendTestAsync(call, relay, rule.Target, arn).ConfigureAwait(false);
+            await SendTestAsync(call, relay, EventAccess.Outside(rule.Target), arn).ConfigureAwait(false);
         }
 
         return stored.Encode();

@@ -7,6 +7,7 @@ using Quorate.Node;
 using Quorate.Node.Logging;
 using Quorate.Raft;
 using Quorate.Replication;
+using Quorate.S3.Door.Api.Access;
 using Quorate.S3.Machine;
 using Quorate.S3.Machine.Events;
 
@@ -37,6 +38,8 @@ internal sealed class NotificationRelay(
     public S3Limits Limits => limits;
 
     public INodeLog Log => log;
+
+    public PolicyCache Policies { get; } = new();
 
     public LeaderJobs Jobs => field ??= new(node, scheduler, "s3-notifications", Select, _ => [new Job(this)]);
 

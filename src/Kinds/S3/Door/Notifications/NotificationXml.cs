@@ -12,7 +12,7 @@ namespace Quorate.S3.Door.Notifications;
 
 /// <summary>Validates a notification configuration, and writes the form in which clients read it.</summary>
 /// <param name="defaultKeyspaceOf">Returns the keyspace of an ARN that names none; null for an unknown service.</param>
-/// <param name="user">The user of the cluster who sets the rules, or an empty string.</param>
+/// <param name="user">The author of the rules, from <see cref="EventAccess.AuthorOf"/>.</param>
 /// <param name="request">The request's id, from which a rule without an id gets one.</param>
 internal sealed class NotificationXml(Func<string, string?> defaultKeyspaceOf, string user, string request)
 {

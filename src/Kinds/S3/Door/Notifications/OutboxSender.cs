@@ -60,10 +60,21 @@ internal sealed class OutboxSender(NotificationRelay relay, Keyspace map)
         for (int i = 0; i < MaxBatchesOfRun && relay.Leads(map.Shard); i++)
         {
             stop.ThrowIfCancellationRequested();
-            if (NextBatch(outbox) is not [var first, ..] events) { break; }
+            if (relay.Read(map.Shard, view => NextBatch(view, outbox)) is not [var (first, sender), ..] batch)
+            {
+                break;
+            }
+
+            if (sender is null)
+            {
+                return $"The rules of the bucket '{first.Bucket}' have no user who may read its objects. Grant that "
+                    + "right, or set the rules again as a user who has it.";
+            }
+
+            BucketEvent[] events = [.. batch.Select(static one => one.Event)];
             var cursor = new RelayCursor(outbox.Key.ToBytes(), first.Number, events[^1].Number);
             RelayResult result = await relay.Targets
-                .SendAsync(outbox.Key.Target, [.. events.Select(EventJson.Of)], cursor, stop).ConfigureAwait(false);
+                .SendAsync(sender, [.. events.Select(EventJson.Of)], cursor, stop).ConfigureAwait(false);
             if (result.Problem is null)
             {
                 (_position, _pause) = (result.Position, default);
@@ -76,11 +87,25 @@ internal sealed class OutboxSender(NotificationRelay relay, Keyspace map)
         return null;
     }
 
-    private BucketEvent[] NextBatch(Outbox outbox)
+    // The rights come from the view that has the events, so no event after a revocation can pass.
+    private List<(BucketEvent Event, RelayTarget? Sender)> NextBatch(IReadView view, Outbox outbox)
     {
         int chars = 0;
-        List<BucketEvent> events = relay.Read(map.Shard, view => outbox.Events(view, _position, _batchSize)) ?? [];
-        return [.. events.TakeWhile(one => (chars += one.Key.Length) <= MaxKeyCharsOfBatch)];
+        var access = new EventAccess(view, map.Shard, relay.Policies, relay.Node.Level);
+        List<(BucketEvent Event, RelayTarget? Sender)> batch = [];
+        foreach (BucketEvent one in outbox.Events(view, _position, _batchSize))
+        {
+            RelayTarget? sender = access.SenderOf(outbox.Key.Target, one);
+            chars += one.Key.Length;
+            if (batch.Count > 0 && (chars > MaxKeyCharsOfBatch || sender is null || sender != batch[0].Sender))
+            {
+                break;
+            }
+
+            batch.Add((one, sender));
+        }
+
+        return batch;
     }
 
     // Only a failed attempt leads here, so events outlast any outage of the whole cluster.
@@ -125,7 +150,7 @@ internal sealed class OutboxSender(NotificationRelay relay, Keyspace map)
         LogField[] fields =
         [
             new("keyspace", map.Name), new("destination", $"arn:aws:{target.Service}::{target.Keyspace}:{target.Name}"),
-            new("user", target.User), new("events", events), new("reason", reason),
+            new("user", EventAccess.NameOf(target)), new("events", events), new("reason", reason),
         ];
         relay.Log.Write(severity, name, [.. fields.Where(static one => one.Value.Length > 0)]);
     }

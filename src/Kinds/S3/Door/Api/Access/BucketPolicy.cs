@@ -111,6 +111,13 @@ internal sealed class BucketPolicy(PolicyStatement[] statements)
         return effect;
     }
 
+    /// <summary>Evaluates the statements without conditions, for an access that no request makes.</summary>
+    public PolicyEffect EvaluateUnconditional(string? user, S3Action action, string resource, bool ignoresPublic) =>
+        statements
+            .Where(one => one.Conditions.Length == 0 && !(ignoresPublic && one.IsPublic) && one.Users.Contains(user)
+                && one.Actions.Contains(action.Name, null) && one.Resources.Contains(resource, user))
+            .Select(static one => one.Effect).DefaultIfEmpty().Max();
+
     // A statement whose conditions are about one step of a multipart upload is decided at that step.
     private UploadSteps DeferredBy(PolicyStatement statement, UploadSteps step)
     {
