@@ -21,9 +21,11 @@ public sealed class ClusterLockTests
     private static readonly string[] AddRoot = ["user add root:of-cluster", "user grant-role root root"];
 
     [Theory]
-    [InlineData("simple")]
-    [InlineData("jwt,sign-method=HS256,priv-key=KEY")]
-    public async Task A_watch_ends_with_the_lock_and_with_its_right(string tokens)
+    [InlineData("simple", "lock")]
+    [InlineData("simple", "enable")]
+    [InlineData("jwt,sign-method=HS256,priv-key=KEY", "lock")]
+    [InlineData("jwt,sign-method=HS256,priv-key=KEY", "enable")]
+    public async Task A_watch_ends_with_the_lock_and_with_its_right(string tokens, string protection)
     {
         KindSample etcd = Sample("etcd");
         await using var cluster = new KindCluster([etcd], "a");
@@ -33,12 +35,13 @@ public sealed class ClusterLockTests
         await cluster.CreateAsync();
         await cluster.RunAsync([.. AddRoot, "role add app", "user add app:a", "user grant-role app app"]);
         await cluster.RunAsync("role grant-keyspace app read *", "role add other", "user grant-role app other");
-        foreach (KindSample? kind in (KindSample?[])[etcd, null])
+        KindSample?[] kinds = protection == "lock" ? [etcd, null] : [null];
+        foreach (KindSample? kind in kinds)
         {
             string put = $"kv put k v --keyspace {kind?.Name ?? "default"}{AsRoot}";
             using RpcClient anonymous = cluster.Admin("a", kind);
             await using RpcStream<WatchRequest, WatchResponse> early = await WatchAsync(anonymous);
-            await cluster.RunAsync("auth lock" + AsRoot, put);
+            await cluster.RunAsync($"auth {protection}{AsRoot}", put);
             await EndsAsync(early, "user name is empty");
 
             using RpcClient app = cluster.Admin("a", kind, new UserLogin("app", "a"));

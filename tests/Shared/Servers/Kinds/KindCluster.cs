@@ -93,7 +93,9 @@ internal sealed partial class KindCluster(IReadOnlyList<KindSample> kinds, param
     public RpcClient Admin(string member, KindSample? kind = null, UserLogin? user = null) =>
         new([new Uri(_servers.ClientUrl(member))], Time, new RetryRules(), keyspace: kind?.Name, user: user);
 
-    public async Task<string> MetricsAsync(string member, UserLogin? user = null)
+    public Task<string> MetricsAsync(string member) => MetricsAsync(member, user: null);
+
+    public async Task<string> MetricsAsync(string member, UserLogin? user)
     {
         using var http = new HttpClient { Timeout = Time };
         http.DefaultRequestHeaders.Authorization = user is null

@@ -21,7 +21,7 @@ internal sealed class ChangesFeed(INodeClient node, ShardId shard, MachineKind k
     public ShardId Shard => shard;
 
     /// <summary>The topic as of now, to be disposed of; null if there is no view in time.</summary>
-    public async ValueTask<ChangesTopic?> OpenAsync(KafkaSession session, ReadLevel level, ClusterUser? user)
+    public async ValueTask<ChangesTopic?> OpenAsync(KafkaSession session, ReadLevel level, ClusterUser? user = null)
     {
         ReadResult read = await node.ReadAsync(shard, level, session.Gone).ConfigureAwait(false);
         if (read.View is not { } view) { return null; }
