@@ -51,12 +51,12 @@ internal sealed class WireClient : IDuplexPipe
     private long _missing;
     private Task _served = Task.CompletedTask;
 
-    public WireClient(TestDoor door, CancellationToken? closed = null)
+    public WireClient(TestDoor door, CancellationToken? closed = null, CancellationToken? stops = null)
     {
         _door = door;
         var connection = new DefaultConnectionContext("test") { Transport = this };
         if (closed is { } token) { connection.ConnectionClosed = token; }
-        door.Begin(() => _served = AmqpConnection.ServeAsync(connection, door.Keyspace, CancellationToken.None));
+        door.Begin(() => _served = AmqpConnection.ServeAsync(connection, door.Keyspace, stops ?? default));
         door.Run();
     }
 
@@ -78,9 +78,10 @@ internal sealed class WireClient : IDuplexPipe
 
     /// <summary>Returns a client with the open channel 1. It sends the whole handshake at once.</summary>
     public static WireClient Open(
-        TestDoor door, ushort heartbeat = 0, string host = "/", CancellationToken? closed = null)
+        TestDoor door, ushort heartbeat = 0, string host = "/", CancellationToken? closed = null,
+        CancellationToken? stops = null)
     {
-        var client = new WireClient(door, closed);
+        var client = new WireClient(door, closed, stops);
         client.Greet(heartbeat, host).Send(Method.ChannelOpen, static to => to.U8(0));
         client.Expect(Method.ConnectionStart, Method.ConnectionTune, Method.ConnectionOpenOk, Method.ChannelOpenOk);
         return client;

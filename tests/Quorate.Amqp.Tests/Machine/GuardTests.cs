@@ -1,4 +1,6 @@
 using Quorate.Amqp.Machine;
+using Quorate.Core;
+using Quorate.Replication;
 using Quorate.StateMachines.Common;
 using Xunit;
 using static Quorate.Amqp.Tests.TestQueues;
@@ -32,6 +34,26 @@ public sealed class GuardTests
             batch.Consume(1, "tag", "q");
         });
         Assert.Equal("job", worker.Bodies);
+    }
+
+    [Fact]
+    public void A_full_disk_allows_a_redrive_and_a_move_task()
+    {
+        using var door = new TestDoor();
+        door.Queues.Declare("dead");
+        door.Queues.Declare("q");
+        door.Queues.Send("dead", "a", "b");
+        var batch = new BatchWriter("/", KvCaller.Nobody);
+        batch.Redrive("dead", "q", most: 1);
+        Assert.Equal(Outcome.Done, door.Queues.Results(batch.Finish(withoutGrowth: true))[0].Outcome);
+
+        door.Fate = command => door.Queues.Machine.UrgencyOf(command.Span) == CommandUrgency.Ordinary
+            ? (RequestOutcome.NoSpace, false)
+            : (RequestOutcome.Done, true);
+        HttpCall.Send(
+            door, "POST /", "{'SourceArn':'arn:aws:sqs:::dead','DestinationArn':'arn:aws:sqs:::q'}",
+            "X-Amz-Target: AmazonSQS.StartMessageMoveTask\r\nContent-Type: application/x-amz-json-1.0\r\n");
+        Assert.Equal("a b", door.Queues.Ready("q"));
     }
 
     [Fact]

@@ -9,6 +9,25 @@ public sealed class MemberFailureTests
 {
     private readonly TestQueues _queues = new() { RenewsLeases = false };
 
+    [Theory]
+    [InlineData(true, Traits.Durable, true)]
+    [InlineData(true, Traits.None, false)]
+    [InlineData(false, Traits.Durable, false)]
+    public void A_member_that_stops_leaves_a_durable_auto_delete_queue(bool stops, Traits traits, bool stays)
+    {
+        using var door = new TestDoor();
+        using var stop = new CancellationTokenSource();
+        door.Queues.Run(batch => batch.DeclareQueue("q", Traits.AutoDelete | traits));
+        door.Queues.Send("q", "held");
+        var client = WireClient.Open(door, stops: stop.Token);
+        client.Consume("q").Flush();
+        if (stops) { stop.Cancel(); }
+        else { client.HangUp(); }
+        door.Run(100);
+        Assert.Equal(
+            stays ? ["held"] : [], QueueQueries.QueueNames(door.Queues.Store, "/").Select(door.Queues.Ready));
+    }
+
     [Fact]
     public void A_suspended_lease_gets_no_message_until_its_member_has_seen_the_last_suspension()
     {

@@ -288,6 +288,77 @@ public sealed class QuorumQueueTests
         Assert.Equal(dropped, _queues.Counts("q").Dropped);
     }
 
+    [Theory]
+    [InlineData(FeatureLevel.FifthRelease, 0, 0)]
+    [InlineData(FeatureLevel.FifthRelease, 1100, 100)]
+    [InlineData(FeatureLevel.FifthRelease - 1, 0, 200)]
+    public void A_burst_that_expires_at_once_reaches_a_consumer_that_has_room(int level, int prefetch, long dropped)
+    {
+        _queues.Level = level;
+        _queues.Declare("q");
+        _client.Consume("q", prefetch);
+        _queues.Run(static batch =>
+        {
+            for (int i = 0; i < 1200; i++) { Publish(batch, "", "q", "m", expiration: "0"); }
+        });
+        Assert.Equal(dropped, _queues.Counts("q").Dropped);
+    }
+
+    [Theory]
+    [InlineData(FeatureLevel.FifthRelease, "reject-publish", "a", "", 2)]
+    [InlineData(FeatureLevel.FifthRelease, "reject-publish-dlx", "a", "b c", 0)]
+    [InlineData(FeatureLevel.FifthRelease - 1, "reject-publish", "a b c", "", 0)]
+    public void A_delayed_exchange_obeys_a_length_limit(int level, string overflow, string kept, string dead, long lost)
+    {
+        _queues.Level = level;
+        _queues.Declare("excess");
+        _queues.Declare("q", ("x-max-length", 1), ("x-overflow", overflow), ("x-dead-letter-exchange", "amq.fanout"));
+        _queues.Run(static batch => batch.Bind("amq.fanout", "excess", ""));
+        _queues.Run(static batch => batch.DeclareExchange(
+            "later", "x-delayed-message", default, Table(("x-delayed-type", "fanout"))));
+        _queues.Run(static batch => batch.Bind("later", "q", ""));
+        foreach (string body in (string[])["a", "b", "c"])
+        {
+            _queues.Run(batch => Publish(batch, "later", "", body, Table(("x-delay", 100))));
+        }
+
+        _queues.Pass(100);
+        Assert.Equal((kept, dead, lost), (_queues.Ready("q"), _queues.Ready("excess"), _queues.Counts("q").Dropped));
+    }
+
+    [Fact]
+    public void Delayed_messages_wait_in_order_until_expired_ones_have_made_room()
+    {
+        _queues.Run(static batch => batch.DeclareExchange(
+            "later", "x-delayed-message", default, Table(("x-delayed-type", "fanout"))));
+        _queues.Declare("q", ("x-max-length", 2), ("x-overflow", "reject-publish"), ("x-message-ttl", 50));
+        _queues.Send("q", "old", "old");
+        _queues.Run(static batch =>
+        {
+            batch.Bind("later", "q", "");
+            Publish(batch, "later", "", "a", Table(("x-delay", 100)));
+            Publish(batch, "later", "", "b", Table(("x-delay", 100)));
+        });
+        _queues.Pass(100);
+        Assert.Equal("a b", _queues.Ready("q"));
+    }
+
+    [Theory]
+    [InlineData("x-max-length")]
+    [InlineData("x-max-length-bytes")]
+    public void The_messages_that_a_queue_delays_count_for_its_limit(string limit)
+    {
+        _queues.Declare("q", (limit, 2), ("x-overflow", "reject-publish"));
+        _queues.Run(static batch => batch.ChangeQueue("q", Table(("DelaySeconds", "1"))));
+        _queues.Send("q", "a");
+        _queues.Pass(1000);
+        _queues.Send("q", "b");
+        _queues.Reopen();
+        Assert.Equal(Outcome.Rejected, _queues.Run(static batch => Publish(batch, "", "q", "c")).Outcome);
+        _queues.Pass(1000);
+        Assert.Equal("a b", _queues.Ready("q"));
+    }
+
     private OpResult Get() => _client.Run(static batch => batch.Get("q"));
 
     private void RejectThree((string, object)[] arguments)

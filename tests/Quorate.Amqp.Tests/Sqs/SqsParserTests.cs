@@ -100,7 +100,8 @@ public sealed class SqsParserTests
         FieldTable headers = TestQueues.Table(
             ("s", "a"), ("n", -1), ("t", true), ("raw", "\0"), ("empty", ""), ("a b", "c"), ("list", (string[])["x"]),
             ("nan", FieldValue.Of(double.NaN)), ("x-last-death-queue", "work"));
-        var message = SqsMessage.Of(default, new() { HasDied = true, Properties = default(MessageProperties).With(headers) });
+        var message =
+            SqsMessage.Of(default, new() { HasDied = true, Properties = default(MessageProperties).With(headers) });
         Assert.Equal("s String 61, n Number 2D31, t String 74727565, raw Binary 00", Describe(message.Fields));
         Assert.Equal("work", message.Source);
     }

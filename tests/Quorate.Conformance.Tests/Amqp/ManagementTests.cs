@@ -163,6 +163,7 @@ public sealed class ManagementTests(ManagedQueues server) : IClassFixture<Manage
         await channel.BasicPublishAsync("slower", "", false, later, "later"u8.ToArray());
         await channel.BasicPublishAsync("", "slow", "held"u8.ToArray());
         await channel.BasicGetAsync("slow", autoAck: false);
+        await channel.BasicPublishAsync("", "slow", false, new BasicProperties { Expiration = "0" }, "x"u8.ToArray());
 
         Assert.Matches(
             @"(?s)slow +0 +1 +0 +0 +0 +- +\d+s.*slower +1",
@@ -170,6 +171,7 @@ public sealed class ManagementTests(ManagedQueues server) : IClassFixture<Manage
         Assert.Matches("4 B +held", (await server.RunAsync("queue peek slow --unacknowledged")).Succeeded());
         string metrics = await server.MetricsAsync();
         Assert.Matches("""quorate_queue_messages_delayed\{.*exchange="slower".*\} 1\n""", metrics);
+        Assert.Matches("""quorate_queue_messages_dropped_total\{.*queue="slow".*\} 1\n""", metrics);
         Assert.Matches("""quorate_queue_unacknowledged_age_seconds\{.*queue="slow".*\} [0.]*[1-9]""", metrics);
     }
 

@@ -295,6 +295,12 @@ internal sealed class AmqpConnection
     private void Close(ProtocolException? error)
     {
         if (_phase >= Phase.Closed) { return; }
+        if (_phase == Phase.Serving && Session is { } session)
+        {
+            session.IsInterrupted =
+                _stops.IsCancellationRequested || error?.Code is ErrorCode.ConnectionForced or ErrorCode.InternalError;
+        }
+
         if (error is not null && _phase is Phase.Serving or Phase.Draining)
         {
             Session?.Batches.AnswerLocalSteps();

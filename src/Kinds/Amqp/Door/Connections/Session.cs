@@ -45,6 +45,9 @@ internal sealed class Session
     /// <summary>True once the door has nothing left to tell the machine.</summary>
     public bool HasEnded { get; private set; }
 
+    /// <summary>True if the connection ends because the member stops or fails.</summary>
+    public bool IsInterrupted { get; set; }
+
     /// <summary>Takes in what has happened since the last turn, and proposes what has waited for that.</summary>
     public void Resume()
     {
@@ -78,6 +81,7 @@ internal sealed class Session
         else
         {
             _hasSentClose = true;
+            if (IsInterrupted && _leases.IsFifthRelease) { Batches.Add(new(Method.None, null)).Interrupt(); }
             Channels.CloseAll();
             Batches.Add(new(Method.ConnectionClose, null)).CloseConnection();
             Batches.Propose(hasMore: false);

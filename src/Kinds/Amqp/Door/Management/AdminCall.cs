@@ -165,7 +165,7 @@ internal sealed record AdminCall(
         }
         catch (ManagementException e) when (e.Outcome is RequestOutcome.NoSpace or RequestOutcome.OverQuota)
         {
-            // Declaring what exists needs no space.
+            // The machine accepts declares and redrives without space.
             result = (await RunAsync(batch, withoutGrowth: true).ConfigureAwait(false))[0];
             if (result.Outcome == Outcome.NoSpace) { throw; }
         }

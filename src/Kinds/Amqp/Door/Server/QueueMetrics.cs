@@ -24,6 +24,8 @@ internal static class QueueMetrics
             static one => one.Counts.ReadyDeadLetters),
         new("quorate_queue_dead_letters_pending", "Dead letters that no target has accepted yet.",
             static one => one.Counts.Dying),
+        new("quorate_queue_messages_dropped_total", "Rejected, expired or excess messages that reached no other queue.",
+            static one => one.Counts.Dropped, Type: "counter"),
         new("quorate_queue_ready_age_seconds", "How long the oldest ready message has waited.",
             static one => one.SecondsSince(one.ReadySince), IsMaximum: true),
         new("quorate_queue_unacknowledged_age_seconds", "How long the oldest delivery has lacked its ack.",
@@ -45,7 +47,7 @@ internal static class QueueMetrics
         foreach (Figures one in all) { page.Sample(Paused, one.PausedRoutes, ("keyspace", one.Keyspace)); }
         foreach (Gauge gauge in Gauges)
         {
-            page.Begin(gauge.Name, "gauge", gauge.Help);
+            page.Begin(gauge.Name, gauge.Type, gauge.Help);
             foreach (Figures one in all) { Write(page, gauge, one); }
         }
     }
@@ -103,7 +105,8 @@ internal static class QueueMetrics
             RouteRights.CountPaused(view));
     }
 
-    private sealed record Gauge(string Name, string Help, Func<Reading, double> Value, bool IsMaximum = false);
+    private sealed record Gauge(
+        string Name, string Help, Func<Reading, double> Value, bool IsMaximum = false, string Type = "gauge");
 
     private sealed record Reading(QueueCounts Counts, long? ReadySince, long? HeldSince, long Now)
     {

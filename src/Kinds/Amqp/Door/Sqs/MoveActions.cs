@@ -17,7 +17,7 @@ internal static class MoveActions
         string target =
             call.Input.Text("DestinationArn") is { Length: > 0 } arn ? SqsCall.NameInArn("DestinationArn", arn) : "";
         int rate = call.Input.Number("MaxNumberOfMessagesPerSecond", 1, 500) ?? 0;
-        OpResult result = await call.RunAsync(batch => batch.StartMove(source, target, rate)).ConfigureAwait(false);
+        OpResult result = await call.DefineAsync(batch => batch.StartMove(source, target, rate)).ConfigureAwait(false);
         call.Output.Text("TaskHandle", $"{result.Numbers[0]}-{source}");
     }
 

@@ -125,18 +125,18 @@ internal sealed class SqsCall(QueueHttpSession session, string id, SqsOutput out
         return ErrorOf(result) is { } error ? throw error : result;
     }
 
-    /// <summary>Creates or changes a queue. That works without free space too.</summary>
-    public async ValueTask DefineAsync(Action<BatchWriter> add)
+    /// <summary>Runs an operation that works without free space too, such as a declare or a move.</summary>
+    public async ValueTask<OpResult> DefineAsync(Action<BatchWriter> add)
     {
         try
         {
-            await RunAsync(add).ConfigureAwait(false);
+            return await RunAsync(add).ConfigureAwait(false);
         }
         catch (AwsException e) when (e.Outcome is RequestOutcome.NoSpace or RequestOutcome.OverQuota)
         {
             OpResult result = (await RunAllAsync(add, withoutGrowth: true).ConfigureAwait(false))[0];
             if (result.Outcome == Outcome.NoSpace) { throw; }
-            if (ErrorOf(result) is { } error) { throw error; }
+            return ErrorOf(result) is { } error ? throw error : result;
         }
     }
 

@@ -156,7 +156,7 @@ public static class MessageOperations
         LiveQueue? target = null;
         OpResult? refusal = Guards.FindQueue(state, name, Need.Read, out LiveQueue queue)
             ?? (targetName.Length == 0 ? null : Guards.FindQueue(state, targetName, Need.Write, out target))
-            ?? Guards.CheckSpace(state, 0);
+            ?? Guards.CheckMove(state);
         if (refusal is not null) { return refusal.Value; }
         if (before == 0) { before = state.NextId(); }
         (int moved, int stayed) = (0, 0);

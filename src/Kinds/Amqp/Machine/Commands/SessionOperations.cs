@@ -31,6 +31,9 @@ public static class SessionOperations
     /// </summary>
     public static void CloseConnection(this BatchWriter batch) => batch.Add(Op.CloseConnection);
 
+    /// <summary>From feature level 26: says that the member causes the closes that follow in this batch.</summary>
+    public static void Interrupt(this BatchWriter batch) => batch.Add(Op.Interrupt);
+
     /// <summary>
     /// Renews a lease, alone in a batch of <c>KvCaller.Member</c>. The outcome is <see cref="Outcome.Nothing"/> if the
     /// lease has ended.
@@ -97,6 +100,12 @@ public static class SessionOperations
     internal static OpResult CloseConnection(QueueState state)
     {
         state.Sessions.Close(state.Connection!);
+        return default;
+    }
+
+    internal static OpResult Interrupt(QueueState state)
+    {
+        state.IsInterrupted = true;
         return default;
     }
 

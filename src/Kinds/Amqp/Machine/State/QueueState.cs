@@ -102,6 +102,9 @@ internal sealed class QueueState
     /// <summary>True if the command must not take more space.</summary>
     public bool IsShort { get; set; }
 
+    /// <summary>True if the command closes its connection for the member's sake, not for the client's.</summary>
+    public bool IsInterrupted { get; set; }
+
     /// <summary>The rights of the command's sender.</summary>
     public QueueRights Rights { get; set; }
 
@@ -142,7 +145,7 @@ internal sealed class QueueState
         _mayChangeSome.Clear();
         (_users.IsStrict, _usersOfStep) = (IsFifthRelease, null);
         (Store, Clock, Now, Budget) = (store, clock + Head.Downtime, now, Budgets.RowsPerCommand);
-        (Connection, Channel, Rights, IsShort) = (null, 0, default, false);
+        (Connection, Channel, Rights, IsShort, IsInterrupted) = (null, 0, default, false, false);
         Dispatcher.Begin();
         (Publisher.Copies, Publisher.IsCommitting) = (0, false);
         Publisher.Checked.Clear();

@@ -31,7 +31,7 @@ public static class MoveOperations
         LiveQueue? target = null;
         OpResult? refusal = Guards.FindQueue(state, name, Need.Read, out LiveQueue queue)
             ?? (targetName.Length == 0 ? null : Guards.FindQueue(state, targetName, Need.Write, out target))
-            ?? Guards.CheckSpace(state, 0);
+            ?? Guards.CheckMove(state);
         if (refusal is not null) { return refusal.Value; }
         if (target is not null && (target == queue || target.Settings.IsFifo != queue.Settings.IsFifo))
         {

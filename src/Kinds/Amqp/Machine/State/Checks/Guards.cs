@@ -44,6 +44,9 @@ internal static class Guards
     public static OpResult? CheckSpace(QueueState state, long weight) =>
         state.IsShort ? new OpResult(Outcome.NoSpace) : CheckMemory(state, weight);
 
+    /// <summary>Checks the room for a redrive, which takes dead letters to the workers that delete them.</summary>
+    public static OpResult? CheckMove(QueueState state) => state.IsFifthRelease ? null : CheckSpace(state, 0);
+
     /// <summary>Checks the room for an exchange, or for a queue with these traits or its binding.</summary>
     /// <remarks>A worker declares them before it consumes, so only the limit of the topology applies.</remarks>
     public static OpResult? CheckDeclare(QueueState state, long weight, Traits queue = Traits.None) =>

@@ -160,7 +160,7 @@ internal sealed class Backlog(QueueState state)
         long deadline = state.Clock + delay;
         state.Put(Rows.Key(RowKind.Delayed, entry.Queue, entry.Position), entry with { Deadline = deadline });
         state.AddTimer(deadline, TimerKind.Delay, entry.Queue, entry.Position);
-        if (state.Topology.Queue(entry.Queue) is { } queue) { state.Change(queue.Counts).Delayed++; }
+        if (state.Topology.Queue(entry.Queue) is { } queue) { CountDelayed(queue, entry, +1); }
         else { ExchangeDelays.Add(state, entry); }
     }
 
@@ -168,7 +168,7 @@ internal sealed class Backlog(QueueState state)
     public void Unhold(in Entry entry)
     {
         state.Store.Delete(Rows.Key(RowKind.Delayed, entry.Queue, entry.Position));
-        if (state.Topology.Queue(entry.Queue) is { } queue) { state.Change(queue.Counts).Delayed--; }
+        if (state.Topology.Queue(entry.Queue) is { } queue) { CountDelayed(queue, entry, -1); }
         else { ExchangeDelays.Remove(state, entry); }
     }
 
@@ -176,6 +176,12 @@ internal sealed class Backlog(QueueState state)
     {
         if (Entry.Find(state.Store, Rows.Key(RowKind.Delayed, holder, position)) is not { } held) { return; }
         if (held.Fate != DeathReason.None && state.Topology.Queue(holder) is null) { return; } // A sweep moves it.
+        if (state.Topology.Find(holder) is Exchange exchange && !TryRelease(exchange, held))
+        {
+            state.AddTimer(held.Deadline, TimerKind.Delay, holder, position);
+            return;
+        }
+
         Unhold(held);
         Entry entry = held with { Deadline = 0, Fate = DeathReason.None };
         switch (state.Topology.Find(holder))
@@ -187,14 +193,6 @@ internal sealed class Backlog(QueueState state)
                 if (IsExpired(entry)) { state.DeadLetters.Kill(queue, entry, DeathReason.Expired); }
                 else { Offer(queue, entry); }
                 return;
-            case Exchange exchange:
-                // As RabbitMQ's plugin does, negate the header, so that no exchange delays the message again.
-                Message message = Bodies.Copy(state, entry);
-                FieldTable headers =
-                    message.Properties.Headers.With("x-delay", FieldValue.Of(-Router.DelayOf(message.Properties)));
-                message = message with { Properties = message.Properties.With(headers), Visited = null };
-                state.Publisher.Forward(exchange, message, entry.Time);
-                break;
         }
 
         Drop(entry);
@@ -235,8 +233,26 @@ internal sealed class Backlog(QueueState state)
         }
     }
 
+    // Returns false while it is not known whether a queue has room.
+    private bool TryRelease(Exchange exchange, in Entry held)
+    {
+        // As RabbitMQ's plugin does, negate the header, so that no exchange delays the message again.
+        Message message = Bodies.Copy(state, held);
+        FieldTable headers =
+            message.Properties.Headers.With("x-delay", FieldValue.Of(-Router.DelayOf(message.Properties)));
+        message = message with { Properties = message.Properties.With(headers), Visited = null };
+        return state.Publisher.ForwardWithinLimits(exchange, message, held.Time, needsAll: false) != Arrival.Later;
+    }
+
+    private void CountDelayed(LiveQueue queue, in Entry entry, int sign)
+    {
+        state.Change(queue.Counts).Delayed += sign;
+        if (queue.Settings.IsTyped) { queue.Counts.DelayedBytes += sign * entry.Size; }
+    }
+
     private void Offer(LiveQueue queue, Entry entry)
     {
+        if (entry.Expiry == Entry.AtOnce && Dispatcher.NextConsumer(queue) is null) { state.Dispatcher.Widen(queue); }
         if (state.IsFifthRelease) { entry = entry with { ReadyAfter = state.Now - entry.Time }; }
         if (queue.Counts.Ready == 0 && entry.Group is null && !state.Holdings.IsReturning(queue.Id)
             && Dispatcher.NextConsumer(queue) is { } consumer)

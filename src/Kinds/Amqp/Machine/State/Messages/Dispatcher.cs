@@ -58,6 +58,19 @@ internal sealed class Dispatcher(QueueState state)
         foreach (Consumer consumer in channel.Consumers.Values.OrderBy(static one => one.Turn)) { Wake(consumer); }
     }
 
+    /// <summary>Gives the larger window to the consumers of a queue that would lose a part of a burst.</summary>
+    public void Widen(LiveQueue queue)
+    {
+        foreach (Consumer consumer in queue.Consumers) { Widen(consumer.Owner); }
+    }
+
+    public void Widen(ChannelState channel)
+    {
+        if (!state.IsFifthRelease || channel.TakesBursts) { return; }
+        state.Change(channel).TakesBursts = true;
+        Wake(channel);
+    }
+
     public void Assign(Consumer consumer, in Entry entry)
     {
         (ChannelState channel, LiveQueue queue) = (state.Change(consumer.Owner), consumer.Source);

@@ -101,18 +101,28 @@ internal sealed class Publisher(QueueState state)
     public bool Forward(Exchange exchange, scoped in Message message, long time) =>
         RouteOnward(exchange, message) && Distribute(message, message.Encode(), time, delay: 0, mayReject: false);
 
-    /// <summary>Routes a dead letter to the queues that have room, or only if all of them have.</summary>
+    /// <summary>Routes a dead letter or a delayed message to the queues with room, or only if all have.</summary>
     public Arrival ForwardWithinLimits(Exchange exchange, scoped in Message letter, long time, bool needsAll)
     {
         if (!RouteOnward(exchange, letter)) { return Arrival.Unroutable; }
         int size = letter.Body.Length;
+        List<LiveQueue>? refusing = null;
         for (int i = Router.Targets.Count - 1; i >= 0; i--)
         {
             if (Router.Targets[i] is not LiveQueue queue) { continue; }
             bool isFull = queue.Settings.IsTyped && queue.Rejects(size) && !(needsAll && MustTake(queue, letter));
             if ((isFull || queue.Settings.MessageTtl == 0) && MayShrink(queue)) { return Arrival.Later; }
             if (isFull && needsAll) { return Arrival.Full; }
-            if (isFull && queue.Settings.Overflow == "reject-publish") { Router.Targets.RemoveAt(i); }
+            if (!isFull || queue.Settings.Overflow != "reject-publish") { continue; }
+            Router.Targets.RemoveAt(i);
+            if (letter.Visited is null) { (refusing ??= []).Add(queue); }
+        }
+
+        // The queue of a dead letter counts its loss, but a delayed message has none.
+        foreach (LiveQueue queue in refusing ?? [])
+        {
+            state.Change(queue.Counts).Published++;
+            queue.Counts.Dropped++;
         }
 
         return Distribute(letter, letter.Encode(), time, delay: 0, mayReject: false, keepsLimits: !needsAll)

@@ -191,12 +191,7 @@ internal sealed class SessionBook
     {
         Link(_state.Change(consumer));
         _state.Change(consumer.Source.Counts).Consumers++;
-        if (_state.IsFifthRelease && consumer is { Source.Settings.LosesBursts: true, Owner.TakesBursts: false })
-        {
-            _state.Change(consumer.Owner).TakesBursts = true;
-            _state.Dispatcher.Wake(consumer.Owner);
-        }
-
+        if (consumer.Source.Settings.LosesBursts) { _state.Dispatcher.Widen(consumer.Owner); }
         if (consumer.Source.Settings.HasSingleConsumer)
         {
             consumer.Source.Consumers.FindAll(static one => one.Lease.IsSuspended).ForEach(StandBack);
@@ -215,7 +210,8 @@ internal sealed class SessionBook
         consumer.Remove(_state.Store);
         _state.Topology.Weight -= Consumer.Weight;
         _state.Change(queue.Counts).Consumers--;
-        bool survives = consumer.Lease.IsLost && queue.Definition.Traits.HasFlag(Traits.Durable);
+        bool survives =
+            (consumer.Lease.IsLost || _state.IsInterrupted) && queue.Definition.Traits.HasFlag(Traits.Durable);
         if (queue.Consumers.Count > 0) { _state.Dispatcher.Mark(queue); }
         else if (queue.Definition.Traits.HasFlag(Traits.AutoDelete) && !survives) { _state.Topology.Delete(queue); }
         else { _state.Topology.Use(queue); }

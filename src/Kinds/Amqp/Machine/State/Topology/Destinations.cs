@@ -116,6 +116,11 @@ internal sealed class LiveQueue(QueueDefinition definition, QueueCounts counts, 
     public bool Rejects(long size, long messages = 1)
     {
         if (Settings.KeepsDeadLetters) { (size, messages) = (size + Counts.DyingBytes, messages + Counts.Dying); }
+        if (Settings.IsTyped)
+        {
+            (size, messages) = (size + Counts.DelayedBytes, messages + Counts.Delayed - Counts.Dying);
+        }
+
         return Settings.RejectsPublish
             && (Counts.Ready + messages > Settings.MaxLength || Counts.ReadyBytes + size > Settings.MaxBytes);
     }

@@ -61,6 +61,9 @@ public sealed class QueueCounts : CachedRow
 
     internal long DyingBytes { get; set; }
 
+    /// <summary>The size of the other delayed messages, if the queue is <see cref="Traits.Typed"/>.</summary>
+    internal long DelayedBytes { get; set; }
+
     /// <summary>The turns that high priorities have had in a quorum queue since the last normal turn.</summary>
     internal long HighInARow { get; set; }
 
@@ -87,6 +90,7 @@ public sealed class QueueCounts : CachedRow
         Dying = from.Remaining > 0 ? from.VarInt() : 0,
         DyingBytes = from.Remaining > 0 ? from.VarInt() : 0,
         HighInARow = from.Remaining > 0 ? from.VarInt() : 0,
+        DelayedBytes = from.Remaining > 0 ? from.VarInt() : 0,
     };
 
     internal override void Write(ByteWriter to)
@@ -96,6 +100,6 @@ public sealed class QueueCounts : CachedRow
             Dropped, Shelf, PurgedBefore, LastUsed, ExpiryTimer);
         if (Traffic is null) { return; }
         Traffic.Write(to);
-        to.Numbers(Dying, DyingBytes, HighInARow);
+        to.Numbers(Dying, DyingBytes, HighInARow, DelayedBytes);
     }
 }

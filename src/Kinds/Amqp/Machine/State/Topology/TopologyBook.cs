@@ -123,6 +123,7 @@ internal sealed class TopologyBook
         Save(definition.Key, definition.Write);
         StopExpiryTimer(queue);
         Use(queue);
+        if (queue.Settings.LosesBursts) { _state.Dispatcher.Widen(queue); }
         _state.Dispatcher.Mark(queue);
     }
 
