@@ -142,7 +142,6 @@ public sealed class ApiTests : IDisposable
     {
         const string Policy = "{'pattern':'a.b','apply-to':'quorum_queues','definition':{'delivery-limit':-1}}";
         Call("PUT", "queues/%2F/a.b", "{'arguments':{'x-queue-type':'quorum'}}");
-        Assert.Equal(400, Call("PUT", "policies/%2F/other", Policy).Status);
         Assert.Equal("20", Text(Get("queues/%2F/a.b")["delivery_limit"]));
 
         Assert.Equal(201, Call("PUT", "policies/%2F/nsb.a.b.delivery-limit", Policy).Status);
@@ -154,7 +153,12 @@ public sealed class ApiTests : IDisposable
     }
 
     [Theory]
-    [InlineData("PUT", "policies/%2F/p", "{'pattern':'','definition':{'max-length':1}}")]
+    [InlineData("PUT", "policies/%2F/p", "{'pattern':'','definition':{'max-length':1,'federation-upstream':'u'}}")]
+    [InlineData("PUT", "policies/%2F/p", "{'pattern':'','definition':{'max-length':-1}}")]
+    [InlineData("PUT", "policies/%2F/p", "{'pattern':'','definition':{'dead-letter-strategy':1}}")]
+    [InlineData("PUT", "policies/%2F/p", "{'pattern':'','definition':{}}")]
+    [InlineData("PUT", "policies/%2F/p", "{'pattern':'(','definition':{'max-length':1}}")]
+    [InlineData("PUT", "policies/%2F/p", "{'pattern':'','apply-to':'some','definition':{'max-length':1}}")]
     [InlineData("PUT", "vhosts/v", "{'default_queue_type':'quorum'}")]
     [InlineData("PUT", "queues/%2F/q", "{'durable':false}")]
     [InlineData("PUT", "queues/%2F/n", "{'durable':'maybe'}")]

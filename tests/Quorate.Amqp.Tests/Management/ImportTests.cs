@@ -27,6 +27,7 @@ public sealed class ImportTests : IDisposable
     [InlineData("quorum", null, 5L, "a")]
     public async Task A_policy_stays_until_another_replaces_it(string type, string? second, long? ttl, string? other)
     {
+        _door.Queues.Level = FeatureLevel.FifthRelease - 1;
         foreach (string? definition in (string?[])["{'message-ttl':5,'alternate-exchange':'a'}", second])
         {
             string policy = definition is null ? "" : $"{{'name':'p','pattern':'','definition':{definition}}}";
@@ -37,6 +38,26 @@ public sealed class ImportTests : IDisposable
         QueueDefinition queue = QueueQueries.Queue(view, "/", "q")!;
         Assert.Equal((ttl, type), (queue.Settings().MessageTtl, queue.Policy["x-queue-type"]?.Text ?? "classic"));
         Assert.Equal(other, QueueQueries.Exchanges(view, "/").Last().Policy["alternate-exchange"]?.Text);
+    }
+
+    [Theory]
+    [InlineData("^q", 9L)]
+    [InlineData("(?<!x)q", null)]
+    public async Task An_imported_policy_reaches_later_queues_if_its_pattern_is_supported(string pattern, long? later)
+    {
+        foreach ((int level, int ttl) in new[] { (FeatureLevel.FifthRelease - 1, 5), (FeatureLevel.FifthRelease, 9) })
+        {
+            _door.Queues.Level = level;
+            string policy = $"'name':'p','pattern':'{pattern}','definition':{{'message-ttl':{ttl},'ha-mode':'all'}}";
+            await ImportAsync($"{{{Topology},'policies':[{{{policy}}}]}}");
+        }
+
+        _door.Queues.Declare("q2");
+        Assert.Equal((9, later), (TtlOf("q"), TtlOf("q2")));
+        HttpCall.Send(_door, "DELETE /api/policies/%2F/p", "");
+        Assert.Equal(later is null ? 9 : null, TtlOf("q"));
+
+        long? TtlOf(string queue) => QueueQueries.Queue(_door.Queues.Store, "/", queue)!.Settings().MessageTtl;
     }
 
     [Fact]

@@ -24,8 +24,8 @@ internal static class DefinitionCommands
         var dryRun = new Option<bool>("--dry-run") { Description = "Check the file and report, but change nothing." };
         var verb = new Verb(
             "import",
-            "Create the virtual hosts, exchanges, queues and bindings of RabbitMQ's definitions.json. Policies become "
-            + "arguments of the queues that they match, and the report names everything that is not imported. A file "
+            "Create the virtual hosts, exchanges, queues, bindings and policies of RabbitMQ's definitions.json. "
+            + "The report names everything that is not imported. A file "
             + "with an error changes nothing (exit code 3), and a second import is harmless.",
             "quorate queue import definitions.json --dry-run", "quorate queue import shop.json --vhost shop")
         {
@@ -82,9 +82,13 @@ internal static class DefinitionCommands
             ["TYPE", isDry ? "TO-CREATE" : "CREATED", "EXISTING"],
             .. Sections.Select(name => new[] { name, Text(report["created"]![name]), Text(report["existing"]![name]) }),
         ]);
+        ILookup<bool, string> policies = report["policies"]!.AsArray().ToLookup(
+            static one => (bool?)one!["standing"] == true,
+            static one => $"{one!["policy"]} (matches: {one["matches"]})");
+        PrintList(run, "These policies apply to existing and later queues.", policies[true]);
         PrintList(
             run, "These policies became arguments. They do not apply to queues that are declared later.",
-            report["policies"]!.AsArray().Select(static one => $"{one!["policy"]} (matches: {one["matches"]})"));
+            policies[false]);
         foreach (JsonNode? group in report["notImported"]!.AsArray())
         {
             PrintList(run, $"Not imported: {group!["reason"]}", group["items"]!.AsArray().Select(Text));

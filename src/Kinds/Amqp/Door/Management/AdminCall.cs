@@ -21,6 +21,8 @@ namespace Quorate.Amqp.Door.Management;
 internal sealed record AdminCall(
     INodeClient Node, ShardId Shard, IReadView View, KvCaller Caller, Utf8JsonWriter Json, CancellationToken Stop)
 {
+    private readonly Dictionary<string, StandingPolicy[]> _policies = new(StringComparer.Ordinal);
+
     /// <summary>The sender's rights in the view. The machine checks each change again.</summary>
     public QueueRights Rights { get; } = QueueRights.Of(View, Caller, new());
 
@@ -145,6 +147,14 @@ internal sealed record AdminCall(
     public QueueDefinition ReadableQueue() => Queue() is var queue && Rights.MayRead(queue.VirtualHost, queue.Name)
         ? queue
         : throw Denied("reading this queue");
+
+    /// <summary>Returns the standing policies of a virtual host, in the order of their precedence.</summary>
+    public StandingPolicy[] PoliciesOf(string virtualHost) =>
+        _policies.GetValueOrDefault(virtualHost) ?? (_policies[virtualHost] = StandingPolicy.Of(View, virtualHost));
+
+    /// <summary>Returns the standing policy of an exchange, or null.</summary>
+    public StandingPolicy? PolicyOf(ExchangeDefinition exchange) =>
+        Array.Find(PoliciesOf(exchange.VirtualHost), one => one.Matches(exchange));
 
     /// <summary>Returns the counts of a queue of the view.</summary>
     public QueueCounts CountsOf(QueueDefinition queue) => QueueQueries.Counts(View, queue.Id)!;

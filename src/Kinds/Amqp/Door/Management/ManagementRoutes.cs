@@ -35,7 +35,9 @@ internal sealed class ManagementRoutes(QueueKeyspace keyspace, HttpRequest head,
         ("DELETE", ["connections", "username", var user]) =>
             ClientCalls.CloseAsync(call, ClientCalls.OfUser(call, user)),
         ("PUT", ["policies", _, var name]) => PolicyCalls.PutAsync(call, name),
-        ("PUT" or "DELETE", ["policies" or "operator-policies", _, _]) => throw PolicyCalls.Refusal(),
+        ("DELETE", ["policies", _, var name]) => PolicyCalls.DeleteAsync(call, name),
+        ("PUT" or "DELETE", ["operator-policies", _, _]) =>
+            throw ManagementException.Invalid("Operator policies are not supported. Set an ordinary policy."),
         _ => throw ManagementException.NotServed(),
     };
 

@@ -54,7 +54,7 @@ internal static class QueueReports
         json["autoDelete"] = queue.Traits.HasFlag(Traits.AutoDelete);
         (json["deadLettered"], json["dropped"]) = (counts.DeadLettered, counts.Dropped);
         json["pendingDeadLetters"] = counts.Dying;
-        (json["arguments"], json["policy"]) = (FieldJson.Of(queue.Arguments), FieldJson.Of(queue.Policy));
+        (json["arguments"], json["policy"]) = (FieldJson.Of(queue.Arguments), FieldJson.Of(queue.EffectivePolicy()));
         json["consumerDetails"] = new JsonArray([.. QueueQueries.Consumers(call.View)
             .Where(consumer => consumer.Queue == queue.Id).OrderBy(one => call.Held.Since(one) ?? long.MaxValue)
             .Take(MaxDetails).Select(one => Describe(call, one))]);

@@ -68,7 +68,8 @@ internal static class RabbitReports
         JsonObject json = Resource(queue.VirtualHost, queue.Name, settings.Type, queue.Traits, queue.Arguments);
         json["exclusive"] = queue.Traits.HasFlag(Traits.Exclusive);
         json["state"] = "running";
-        json["effective_policy_definition"] = PolicyOf(queue.Policy);
+        json["effective_policy_definition"] = PolicyOf(queue.EffectivePolicy());
+        if (queue.Applied is { } policy) { json["policy"] = policy.Name; }
         json["consumers"] = counts.Consumers;
         json["message_bytes_ready"] = counts.ReadyBytes;
         if (call.Routes.IsPaused(call.View, queue.Route())) { json[Paused] = true; }
@@ -108,6 +109,7 @@ internal static class RabbitReports
     public static JsonObject Exchange(AdminCall call, ExchangeDefinition exchange)
     {
         JsonObject json = Exchange(exchange);
+        if (call.PolicyOf(exchange) is { } policy) { json["policy"] = policy.Name; }
         if (call.Routes.IsPaused(call.View, exchange.Route())) { json[Paused] = true; }
         if (QueueQueries.Delayed(call.View, exchange) is { } delayed) { json["messages_delayed"] = delayed; }
         return json;

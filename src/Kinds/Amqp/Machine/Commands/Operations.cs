@@ -43,6 +43,9 @@ internal enum Op : byte
     ChangeAccessKey = 66,
     EvictConnection = 80,
     RejectReceived = 81,
+    SetPolicy = 82,
+    DeletePolicy = 83,
+    AwaitPolicies = 84,
 }
 
 /// <summary>The table of operations. Each one reads all its arguments before it changes anything.</summary>
@@ -82,6 +85,8 @@ internal static class Operations
         Op.ReceiveMessages => SqsMessageOperations.Receive(state, ref from),
         Op.EvictConnection => OperatorOperations.EvictConnection(state, ref from),
         Op.RejectReceived => OperatorOperations.RejectReceived(state, ref from),
+        Op.SetPolicy or Op.DeletePolicy => PolicyOperations.Change(state, ref from, sets: operation == Op.SetPolicy),
+        Op.AwaitPolicies when state.IsFifthRelease => default,
         Op.StartMove => MoveOperations.Start(state, ref from),
         Op.CancelMove => MoveOperations.Cancel(state, ref from),
         _ when state.Connection is null => Refusals.Malformed,

@@ -35,6 +35,8 @@ internal static class Prerequisites
             case Op.DeleteExchange or Op.Bind or Op.Unbind:
                 if (operation != Op.DeleteExchange) { _ = (from.VarInt(), from.Name()); }
                 return TryFinish(state, state.Host.Exchanges.GetValueOrDefault(from.CleanName()));
+            case Op.AwaitPolicies:
+                return state.CatchUp.TryFinish(PolicyWalk.Line);
             default:
                 return true;
         }

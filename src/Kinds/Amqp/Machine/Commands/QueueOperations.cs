@@ -98,6 +98,8 @@ public static class QueueOperations
             wanted = wanted with { Author = TargetOf(wanted).Exchange is null ? null : state.Author };
         }
 
+        wanted = wanted with { Applied = PolicyWalk.Find(state.Host, wanted, out int cost) };
+        state.Publisher.Copies += cost; // It ends a batch of many costly declares.
         long growth = wanted.Weight - (queue?.Definition.Weight ?? 0);
         OpResult? refusal = Guards.CheckQueue(state, name, Need.Manage)
             ?? QueueTypeRules.CheckDefinition(state, wanted)
@@ -149,8 +151,11 @@ public static class QueueOperations
         return OpResult.Done(queue.Counts.Ready, queue.Consumers.Count, queue.Id);
     }
 
+    // A standing policy is an administrator's, so its target needs no right of the client.
     private static (string? Exchange, string? Key) TargetOf(QueueDefinition? queue) =>
-        queue?.Settings() is { } settings ? (settings.DeadLetterExchange, settings.DeadLetterKey) : default;
+        queue is not null && (queue with { Applied = null }).Settings() is var own
+            ? (own.DeadLetterExchange, own.DeadLetterKey)
+            : default;
 
     // Through the default exchange, a dead letter that keeps its own key can reach any queue of the virtual host.
     private static OpResult? CheckDiversion(QueueState state, QueueDefinition queue)

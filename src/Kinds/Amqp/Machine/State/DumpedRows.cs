@@ -13,6 +13,7 @@ internal static class DumpedRows
         RowKind.Queue => Decodes(value, QueueDefinition.Read),
         RowKind.Counts => Decodes(value, QueueCounts.Read),
         RowKind.Binding => Decodes(value, BindingDefinition.Read),
+        RowKind.Policy => Decodes(value, StandingPolicy.Read),
         RowKind.Lease => Decodes(value, Lease.Read),
         RowKind.Connection => Decodes(value, Connection.Read),
         RowKind.Channel => Decodes(value, ChannelState.Read),
@@ -52,7 +53,7 @@ internal static class DumpedRows
             or { Author: not null },
         RowKind.Sweep => Rows.Decode(value, Sweep.Read) is { Deleted: not null } sweep
             && (sweep.SentThrough != 0 || DeadLetterLine.Has(sweep.Lower) || sweep.Deleted.NeedsFifthRelease),
-        RowKind.ExchangeDelays or RowKind.LateReceipt or RowKind.Timer or RowKind.TimerTurn => true,
+        RowKind.ExchangeDelays or RowKind.LateReceipt or RowKind.Timer or RowKind.TimerTurn or RowKind.Policy => true,
         _ => false,
     };
 

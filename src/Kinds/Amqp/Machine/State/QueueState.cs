@@ -17,6 +17,7 @@ internal enum TimerKind : byte
     DeadLetters = 20,
     DefaultTimeout = 21,
     Purging = 22,
+    Policies = 23,
 }
 
 /// <summary>The books of one replica, and the context of the command or timer that is being applied.</summary>

@@ -18,6 +18,7 @@ internal enum RowKind : byte
     Channel = 0x18,
     Consumer = 0x19,
     News = 0x1A,
+    Policy = 0x1B,
     Body = 0x20,
     Holders = 0x21,
     Ready = 0x22,

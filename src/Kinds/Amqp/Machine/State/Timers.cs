@@ -77,6 +77,7 @@ internal static class Timers
             case TimerKind.Purging:
                 state.Sweeps.ContinuePurge(Number(0), Number(1));
                 break;
+            case TimerKind.Policies: PolicyWalk.Continue(state, what[sizeof(long)..]); break;
             case TimerKind.Dispatch:
                 if (state.Topology.Queue(Number(0)) is { } queue) { state.Dispatcher.Mark(queue); }
                 break;

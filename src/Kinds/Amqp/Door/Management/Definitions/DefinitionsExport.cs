@@ -39,15 +39,33 @@ internal static class DefinitionsExport
         return default;
     }
 
-    /// <summary>Returns the imported policies that are in effect.</summary>
+    /// <summary>Returns the standing policies, and those that an import has turned into arguments.</summary>
     public static IEnumerable<JsonObject> Policies(AdminCall call) =>
     [
+        .. call.VirtualHosts().SelectMany(host => StandingPolicies(call, host)).Select(static one =>
+            Describe(one.VirtualHost, one.Name, one.Pattern, one.ApplyTo, one.Priority, FieldJson.Of(one.Definition))),
         .. PoliciesOf(
-            "exchanges",
+            call, "exchanges",
             call.VirtualHosts().SelectMany(call.ExchangesOf)
+                .Where(one => !one.Policy.IsEmpty && call.PolicyOf(one)?.Definition[StandingPolicy.ExchangeKey] is null)
                 .Select(static one => (one.VirtualHost, one.Name, one.Policy))),
-        .. PoliciesOf("queues", Queues(call).Select(static one => (one.VirtualHost, one.Name, one.Policy))),
+        .. PoliciesOf(
+            call, "queues",
+            Queues(call).Where(static one => RabbitReports.PolicyOf(one.Policy).Count > 0)
+                .Select(static one => (one.VirtualHost, one.Name, one.EffectivePolicy()))),
     ];
+
+    // A user with a part of a virtual host sees only the policies of that part.
+    private static IEnumerable<StandingPolicy> StandingPolicies(AdminCall call, string host)
+    {
+        if (call.Rights.MaySee(host, "")) { return call.PoliciesOf(host); }
+        HashSet<string?> used =
+        [
+            .. call.QueuesOf(host).Select(static one => one.Applied?.Name),
+            .. call.ExchangesOf(host).Select(one => call.PolicyOf(one)?.Name),
+        ];
+        return call.PoliciesOf(host).Where(one => used.Contains(one.Name));
+    }
 
     private static IEnumerable<QueueDefinition> Queues(AdminCall call) =>
         call.VirtualHosts().SelectMany(host => call.QueuesOf(host)).Where(static queue =>
@@ -62,16 +80,22 @@ internal static class DefinitionsExport
 
     // The patterns of the imported policies are not stored, so each distinct definition lists its names.
     private static IEnumerable<JsonObject> PoliciesOf(
-        string applyTo, IEnumerable<(string Host, string Name, FieldTable Policy)> resources) => resources
+        AdminCall call, string applyTo, IEnumerable<(string Host, string Name, FieldTable Policy)> all) => all
         .GroupBy(static one => (one.Host, Definition: RabbitReports.PolicyOf(one.Policy).ToJsonString()))
-        .Where(static group => group.Key.Definition != "{}")
-        .Select((group, index) => new JsonObject
+        .Select((group, index) => Describe(
+            group.Key.Host, $"{applyTo}-{index + 1}",
+            $"^({string.Join('|', group.Select(static one => Regex.Escape(one.Name)))})$", applyTo,
+            call.PoliciesOf(group.Key.Host) is [var first, ..] ? Math.Min(first.Priority, long.MaxValue - 1) + 1 : 0,
+            JsonNode.Parse(group.Key.Definition)));
+
+    private static JsonObject Describe(
+        string host, string name, string pattern, string applyTo, long priority, JsonNode? definition) => new()
         {
-            ["vhost"] = group.Key.Host,
-            ["name"] = $"{applyTo}-{index + 1}",
-            ["pattern"] = $"^({string.Join('|', group.Select(static one => Regex.Escape(one.Name)))})$",
+            ["vhost"] = host,
+            ["name"] = name,
+            ["pattern"] = pattern,
             ["apply-to"] = applyTo,
-            ["priority"] = 0,
-            ["definition"] = JsonNode.Parse(group.Key.Definition),
-        });
+            ["priority"] = priority,
+            ["definition"] = definition,
+        };
 }

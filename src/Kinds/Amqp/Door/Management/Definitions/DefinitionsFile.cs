@@ -248,6 +248,7 @@ internal sealed class DefinitionsFile
 
     private void ReadPolicy(string virtualHost, FileObject entry, bool isOperator)
     {
-        if (Policy.Read(entry) is { } policy) { Policies.Add(virtualHost, policy with { IsOperator = isOperator }); }
+        if (Policy.Read(entry) is not { } policy) { return; }
+        Policies.Add(virtualHost, policy with { IsOperator = isOperator, Name = entry.Text("name") ?? "" });
     }
 }

@@ -39,6 +39,7 @@ internal sealed class DefinitionsImport
             Add(new($"vhost '{name}'", QueueQueries.DefaultHost, batch => batch.AddVirtualHost(name)));
         }
 
+        if (call.Node.Level >= FeatureLevel.FifthRelease) { PlanPolicies(); }
         ILookup<string, Resource> exchanges = _file.Exchanges.ToLookup(static one => one.VirtualHost);
         ILookup<string, Resource> queues = _file.Queues.ToLookup(static one => one.VirtualHost);
         ILookup<string, Link> links = _file.Bindings.ToLookup(static one => one.VirtualHost);
@@ -85,6 +86,19 @@ internal sealed class DefinitionsImport
         | (resource.IsInternal ? Traits.Internal : Traits.None);
 
     private static string IdentityOf(BindingDefinition binding) => RabbitReports.Binding(binding).ToJsonString();
+
+    // The highest priority comes first, so that no queue has the limits of a lower one in between.
+    private void PlanPolicies()
+    {
+        List<StandingPolicy> policies = _file.Policies.TakeStanding(TableOf);
+        foreach (StandingPolicy one in StandingPolicy.Ordered(policies))
+        {
+            Add(new($"policy '{one.Name}' in vhost '{one.VirtualHost}'", one.VirtualHost, to => to.SetPolicy(one)));
+        }
+
+        if (policies.Count == 0) { return; }
+        _steps.Add(new("the policies", QueueQueries.DefaultHost, static batch => batch.AwaitPolicies()));
+    }
 
     private void PlanExchanges(string host, IEnumerable<Resource> exchanges)
     {

@@ -1,23 +1,15 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Quorate.Amqp.Machine;
 
 namespace Quorate.Amqp.Door.Management.Definitions;
 
-/// <summary>Turns the policies of a file into arguments, by RabbitMQ's rules of precedence.</summary>
+/// <summary>Turns a file's policies into standing ones, or into arguments by RabbitMQ's rules of precedence.</summary>
 /// <param name="findings">Gets what cannot be turned into arguments.</param>
 internal sealed class Policies(Findings findings)
 {
     private const int MaxCount = 1000; // Each is matched against every name.
-    private const string ExchangeKey = "alternate-exchange";
-
-    // The smallest value counts, whether it comes from an argument, a policy or an operator policy.
-    private static readonly string[] Limits =
-        ["message-ttl", "expires", "max-length", "max-length-bytes", "delivery-limit", "consumer-timeout"];
-
-    private static readonly string[] Choices =
-        ["dead-letter-exchange", "dead-letter-routing-key", "dead-letter-strategy", "overflow"];
-
-    private static readonly string[] QuorumKeys = ["delivery-limit", "dead-letter-strategy"];
+    private const string ExchangeKey = StandingPolicy.ExchangeKey;
 
     private static readonly string[] StorageKeys =
     [
@@ -27,6 +19,7 @@ internal sealed class Policies(Findings findings)
 
     private readonly Dictionary<string, List<Policy>> _byVirtualHost = new(StringComparer.Ordinal);
     private readonly OrderedDictionary<Policy, int> _uses = new(ReferenceEqualityComparer.Instance);
+    private readonly HashSet<Policy> _standing = new(ReferenceEqualityComparer.Instance);
 
     /// <summary>Adds a policy, and reports those of its keys that have no argument.</summary>
     public void Add(string virtualHost, Policy policy)
@@ -45,7 +38,7 @@ internal sealed class Policies(Findings findings)
             findings.Error(policy.Subject, $"'{ExchangeKey}' must be a string");
         }
 
-        foreach (string key in policy.Definition.Keys.Except([ExchangeKey, .. Limits, .. Choices]))
+        foreach (string key in policy.Definition.Keys.Except(StandingPolicy.Keys))
         {
             findings.Skip(
                 $"'{key}' of {policy.Subject}",
@@ -55,17 +48,31 @@ internal sealed class Policies(Findings findings)
         }
     }
 
+    /// <summary>Takes the policies of those virtual hosts in which all of them can be standing ones.</summary>
+    /// <param name="tableOf">Converts a definition, and reports its errors under a subject.</param>
+    public List<StandingPolicy> TakeStanding(Func<string, Dictionary<string, JsonElement>, FieldTable> tableOf)
+    {
+        List<StandingPolicy> taken = [];
+        foreach ((string host, List<Policy> all) in _byVirtualHost)
+        {
+            List<StandingPolicy> standing = all.ConvertAll(one => new StandingPolicy(
+                host, one.Name, one.Pattern.ToString(), one.ApplyTo, one.Priority,
+                tableOf(one.Subject, new(one.Definition.IntersectBy(StandingPolicy.Keys, static field => field.Key)))));
+            if (all.Exists(static one => one.IsOperator) || !StandingPolicy.Fit(standing)) { continue; }
+            taken.AddRange(standing);
+            _standing.UnionWith(all);
+        }
+
+        return taken;
+    }
+
     /// <summary>Returns what policies set for an exchange or a queue, under the names of the arguments.</summary>
     /// <param name="resource">The exchange or the queue.</param>
     /// <param name="queueType">The queue's type. It is null for an exchange.</param>
     public Dictionary<string, JsonElement> ArgumentsOf(Resource resource, string? queueType)
     {
         Dictionary<string, JsonElement> added = new(StringComparer.Ordinal);
-
-        // RabbitMQ's classic queues ignore the keys of quorum queues.
-        string[] keys = queueType is null
-            ? [ExchangeKey]
-            : [.. Limits.Concat(Choices).Except(queueType == "quorum" ? [] : QuorumKeys)];
+        string[] keys = [.. StandingPolicy.KeysFor(queueType)];
         foreach (Policy policy in Winners(resource, queueType))
         {
             if (keys.Any(policy.Definition.ContainsKey)) { _uses[policy]++; }
@@ -79,8 +86,9 @@ internal sealed class Policies(Findings findings)
                         $"'{key}' of {policy.Subject} for {resource.Subject}",
                         "These policy keys override an argument in RabbitMQ. Here the argument applies.");
                 }
+                else if (_standing.Contains(policy)) { continue; }
                 else if (!added.TryGetValue(name, out JsonElement other)
-                    || (Limits.Contains(key) ? LimitOf(value) < LimitOf(other) : policy.IsOperator))
+                    || (StandingPolicy.Limits.Contains(key) ? LimitOf(value) < LimitOf(other) : policy.IsOperator))
                 {
                     added[name] = value;
                 }
@@ -99,7 +107,9 @@ internal sealed class Policies(Findings findings)
         var applied = new JsonArray();
         foreach ((Policy policy, int uses) in _uses)
         {
-            if (uses > 0) { applied.Add((JsonNode)new JsonObject { ["policy"] = policy.Subject, ["matches"] = uses }); }
+            bool stands = _standing.Contains(policy);
+            JsonNode json = new JsonObject { ["policy"] = policy.Subject, ["matches"] = uses, ["standing"] = stands };
+            if (uses > 0 || stands) { applied.Add(json); }
             else { findings.Skip(policy.Subject, "These policies set no argument of an imported queue or exchange."); }
         }
 
@@ -119,7 +129,10 @@ internal sealed class Policies(Findings findings)
         {
             long highest = matching.Max(static policy => policy.Priority);
             Policy[] best = [.. matching.Where(policy => policy.Priority == highest)];
-            if (best.Length == 1) { yield return best[0]; }
+            if (best.Length == 1 || _standing.Contains(best[0]))
+            {
+                yield return best.MinBy(static policy => policy.Name, StringComparer.Ordinal)!;
+            }
             else
             {
                 findings.Skip(

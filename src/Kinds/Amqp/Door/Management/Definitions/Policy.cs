@@ -18,6 +18,9 @@ internal sealed record Policy(
     /// <summary>True for an operator policy, which applies in addition to an ordinary one.</summary>
     public bool IsOperator { get; init; }
 
+    /// <summary>Its name; empty for an operator policy.</summary>
+    public string Name { get; init; } = "";
+
     /// <summary>Reads one. Returns null after an error.</summary>
     public static Policy? Read(FileObject entry)
     {

@@ -99,6 +99,9 @@ public sealed record QueueDefinition(
     long Id, string VirtualHost, string Name, Traits Traits, long Owner, long Created, FieldTable Arguments,
     FieldTable Policy)
 {
+    /// <summary>What a standing policy gives it, or null.</summary>
+    public AppliedPolicy? Applied { get; internal init; }
+
     /// <summary>The user that declared a server-named queue that is not exclusive; otherwise null.</summary>
     /// <remarks>It is optional in the encoding, so a definition must come last in its row.</remarks>
     internal string? Declarer { get; init; }
@@ -106,14 +109,18 @@ public sealed record QueueDefinition(
     /// <summary>The user that has set up its <see cref="Route"/>; null for an administrator.</summary>
     internal string? Author { get; init; }
 
-    internal bool NeedsFifthRelease => Author is not null;
+    internal bool NeedsFifthRelease => Author is not null || Applied is not null;
 
     internal byte[] Key => Rows.Named(RowKind.Queue, VirtualHost, Name);
 
     internal long Weight => 1000 + (3 * (Name.Length + Arguments.Bytes.Length + Policy.Bytes.Length));
 
     /// <summary>Returns the settings that the arguments and the policy give together.</summary>
-    public QueueSettings Settings() => new(Arguments, Policy, Traits.HasFlag(Traits.Typed));
+    public QueueSettings Settings() => new(Arguments, EffectivePolicy(), Traits.HasFlag(Traits.Typed));
+
+    /// <summary>Returns its own policy, with the values of the standing one in their place.</summary>
+    public FieldTable EffectivePolicy() =>
+        Applied?.Arguments.Fields().Aggregate(Policy, static (all, one) => all.With(one.Name, one.Value)) ?? Policy;
 
     /// <summary>Returns the route of its dead letters, if that has an author.</summary>
     public Route? Route() => Author is null ? null : new(
@@ -133,6 +140,7 @@ public sealed record QueueDefinition(
         {
             Declarer = from.OptionalText(),
             Author = from.OptionalText(),
+            Applied = from.OptionalText() is { } policy ? new(policy, from.Table()) : null,
         };
     }
 
@@ -147,6 +155,9 @@ public sealed record QueueDefinition(
         to.Table(Policy);
         if (Declarer is not null || NeedsFifthRelease) { to.Text(Declarer ?? ""); }
         if (NeedsFifthRelease) { to.Text(Author ?? ""); }
+        if (Applied is null) { return; }
+        to.Text(Applied.Name);
+        to.Table(Applied.Arguments);
     }
 }
 

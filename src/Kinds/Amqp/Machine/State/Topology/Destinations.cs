@@ -11,6 +11,9 @@ internal sealed class VirtualHost(string name)
     public Exchange Trace => field ??= new(ExchangeDefinition.Trace(Name), this);
 
     public Dictionary<string, LiveQueue> Queues { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>Its policies, in the order of their precedence. A change replaces the array.</summary>
+    public StandingPolicy[] Policies { get; set; } = [];
 }
 
 /// <summary>A queue or an exchange in memory.</summary>
@@ -48,6 +51,8 @@ internal sealed class Exchange : Destination
 {
     public const string Delayed = "x-delayed-message";
 
+    private (StandingPolicy[]? Of, string? Alternate) _policy;
+
     public Exchange(ExchangeDefinition definition, VirtualHost host)
         : base(definition.Id, host)
     {
@@ -72,7 +77,19 @@ internal sealed class Exchange : Destination
     /// <summary>Finds its bindings by routing key; null if its type ignores the key.</summary>
     public RoutingIndex? Index { get; }
 
-    public string? Alternate => Definition.Alternate;
+    public string? Alternate
+    {
+        get
+        {
+            if (_policy.Of != Host.Policies)
+            {
+                StandingPolicy? found = Array.Find(Host.Policies, one => one.Matches(Definition));
+                _policy = (Host.Policies, found?.Definition[StandingPolicy.ExchangeKey]?.Text);
+            }
+
+            return Definition.Arguments[StandingPolicy.ExchangeKey]?.Text ?? _policy.Alternate ?? Definition.Alternate;
+        }
+    }
 
     public static bool IsPlainType(string? type) => type is "direct" or "fanout" or "topic" or "headers";
 

@@ -15,7 +15,13 @@ internal sealed class TopologyBook
     public TopologyBook(QueueState state, IStoreReader store)
     {
         _state = state;
-        foreach (string name in QueueQueries.VirtualHosts(store)) { LinkHost(name); }
+        foreach (string name in QueueQueries.VirtualHosts(store))
+        {
+            LinkHost(name);
+            _hosts[name].Policies = StandingPolicy.Of(store, name);
+            Weight += _hosts[name].Policies.Sum(static one => one.Weight);
+        }
+
         foreach (ExchangeDefinition one in Rows.Scan(store, Rows.Key(RowKind.Exchange), ExchangeDefinition.Read))
         {
             Link(one);
@@ -74,11 +80,28 @@ internal sealed class TopologyBook
         }
 
         RemoveBindings(host.Trace.Bindings.Values);
+        foreach (StandingPolicy policy in host.Policies) { Delete(policy); }
         if (host.Name == QueueQueries.DefaultHost) { return; }
         _hosts.Remove(host.Name);
         Weight -= HostWeight;
         _state.Store.Delete(Rows.Named(RowKind.VirtualHost, host.Name));
         _state.ForgetRights();
+    }
+
+    public void Add(StandingPolicy policy)
+    {
+        VirtualHost host = _hosts[policy.VirtualHost];
+        host.Policies = StandingPolicy.Ordered(host.Policies.Append(policy));
+        Weight += policy.Weight;
+        Save(policy.Key, policy.Write);
+    }
+
+    public void Delete(StandingPolicy policy)
+    {
+        VirtualHost host = _hosts[policy.VirtualHost];
+        host.Policies = Array.FindAll(host.Policies, one => one.Name != policy.Name);
+        Weight -= policy.Weight;
+        _state.Store.Delete(policy.Key);
     }
 
     public void Add(ExchangeDefinition definition)
