@@ -189,6 +189,13 @@ public interface INodeClient
     /// <summary>True if all members encrypt at rest, and all future members must.</summary>
     bool RequiresEncryption => PlacementMap?.Encryption.IsRequired == true;
 
+    /// <summary>True if any member encrypts at rest. This member can read that data even if it has no key.</summary>
+    bool HasEncryptedData =>
+        MasterKeyId is not null || PlacementMap?.Encryption is { IsRequired: true } or { Members.IsEmpty: false };
+
+    /// <summary>True if tools that cannot encrypt may download snapshots of such data.</summary>
+    bool AllowsUnencryptedSnapshots => false;
+
     /// <summary>Where copies are, and what is done about it; null as long as the cluster has no map of it, or this node knows none.</summary>
     ValueTask<PlacementReport?> PlacementsAsync() => default;
 

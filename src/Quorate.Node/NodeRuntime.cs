@@ -376,6 +376,9 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     public string? MasterKeyId => _options.EncryptionKeys?.Current.ToString();
 
     /// <inheritdoc/>
+    public bool AllowsUnencryptedSnapshots => _options.AllowsUnencryptedSnapshots;
+
+    /// <inheritdoc/>
     public async ValueTask<PlacementReport?> PlacementsAsync()
     {
         try

@@ -15,6 +15,9 @@ public sealed record NodeRuntimeOptions
     /// <summary>The master keys of the data directory. Default: null, it is not encrypted.</summary>
     public MasterKeys? EncryptionKeys { get; init; }
 
+    /// <inheritdoc cref="INodeClient.AllowsUnencryptedSnapshots"/>
+    public bool AllowsUnencryptedSnapshots { get; init; }
+
     /// <summary>What the node is.</summary>
     public required NodeConfig Node { get; init; }
 

@@ -27,6 +27,11 @@ internal sealed class BackupAdmin(ServedKeyspace served)
     private static readonly RpcError NotPinned =
         new(GrpcStatus.Unavailable, "the pinned view of a shard is gone, or its member does not answer");
 
+    private static readonly RpcError WouldBePlaintext = new(
+        GrpcStatus.FailedPrecondition,
+        "the data is encrypted at rest, and this client would save it in plaintext; use a current 'quorate snapshot "
+        + "save' with --backup-key-file, or start the members with --allow-unencrypted-snapshots");
+
     private readonly MemberServices _member = served.Member;
     private readonly INodeClient _node = served.Node;
     private readonly ShardId _shard = served.Shard;
@@ -42,6 +47,14 @@ internal sealed class BackupAdmin(ServedKeyspace served)
         StreamRead read = await stream.ReadAsync(call.Stop).ConfigureAwait(false);
         if (read.Request is not SnapshotRequest request) { return read.Error ?? RpcErrors.CutShort; }
         if (request.Pinned is { } pinned) { return await SendPinned(stream, pinned, call).ConfigureAwait(false); }
+
+        // Cluster backups, which are pinned or read shard by shard, make the check without announcing it.
+        if (!request.ChecksEncryption && !request.ShardByShard
+            && _node is { HasEncryptedData: true, AllowsUnencryptedSnapshots: false })
+        {
+            return WouldBePlaintext;
+        }
+
         if (request.WithoutChunks || _member.Kinds.Find(served.Machine)?.Chunks is not { } door)
         {
             return await SendAll(stream, request, chunks: null, call).ConfigureAwait(false);
@@ -265,7 +278,7 @@ internal sealed class BackupAdmin(ServedKeyspace served)
             Blob = ByteString.CopyFrom(piece.Span),
             RemainingBytes = (ulong)left,
             Version = SnapshotVersion,
-            EncryptedAtRest = _node.MasterKeyId is not null,
+            EncryptedAtRest = _node.HasEncryptedData,
         };
         await stream.WriteAsync(response, call.Stop).ConfigureAwait(false);
         await stream.FlushAsync(call.Stop).ConfigureAwait(false);

@@ -25,7 +25,7 @@ internal sealed class ScheduleAdmin(
 
     private static readonly RpcError NoBackupKey = new(
         GrpcStatus.FailedPrecondition,
-        "the schedule was not changed: this member encrypts its data at rest but has no backup key, so its backups "
+        "the schedule was not changed: the data is encrypted at rest but this member has no backup key, so backups "
         + "would be plaintext; start the members with --backup-key-file or --backup-key-command, or add "
         + "--allow-unencrypted");
 
@@ -39,7 +39,17 @@ internal sealed class ScheduleAdmin(
         if (!S3Folder.TryParse(request.Location, out S3Folder? location)) { return BadLocation; }
         if (!ScheduleRules.IsValid(request.IntervalMs, request.Keep)) { return BadNumbers; }
         if (await Objection(call).ConfigureAwait(false) is { } error) { return error; }
-        if (_node.MasterKeyId is not null && !hasBackupKey && !request.AllowUnencrypted) { return NoBackupKey; }
+        bool storesChoice = _node.Level >= FeatureLevel.FifthRelease;
+        if (_node.HasEncryptedData && !hasBackupKey)
+        {
+            if (!request.AllowUnencrypted) { return NoBackupKey; }
+            if (!storesChoice)
+            {
+                return RpcErrors.NotEverywhere(
+                    "plaintext schedules of encrypted data", FeatureLevel.FifthRelease, _node.MemberLevels);
+            }
+        }
+
         if (await checkLocation(location, call.Stop).ConfigureAwait(false) is { } problem)
         {
             return new RpcError(GrpcStatus.FailedPrecondition, $"the schedule was not changed: {problem}");
@@ -48,6 +58,7 @@ internal sealed class ScheduleAdmin(
         var step = new ScheduleStep.Configure(location.ToString(), request.IntervalMs, request.Keep, Now)
         {
             Encrypts = hasBackupKey && _node.Level >= FeatureLevel.EncryptedSchedules,
+            AllowsUnencrypted = request.AllowUnencrypted && storesChoice,
         };
         return await Propose(step, call).ConfigureAwait(false);
     }
@@ -106,6 +117,7 @@ internal sealed class ScheduleAdmin(
             Retained = { state.Retained },
             Inconsistency = state.Inconsistency,
             Encrypted = state.IsEncrypted,
+            AllowUnencrypted = state.AllowsUnencrypted,
         });
 
     private static ScheduledBackup? Describe(BackupAttempt? attempt) => attempt is null ? null : new()

@@ -36,6 +36,7 @@ internal sealed class MemberAdmin(ServedKeyspace served, ClusterRecords records,
             {
                 Header = served.ClusterHeader(),
                 RequiresEncryption = EncryptionBook.Read(view).IsRequired,
+                EncryptedAtRest = _node.HasEncryptedData,
             };
             AddMembers(response.Members, view, showsLabels);
             return RpcResult.Of(response);

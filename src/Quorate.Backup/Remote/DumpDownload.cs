@@ -46,8 +46,8 @@ internal sealed class DumpDownload(RpcClient client, Func<RpcClient> connectDefa
     public async Task<DumpHeader> FetchAsync(RealFileSystem files, string name, long since, CancellationToken stop)
     {
         Invariant.Holds(!files.Exists(name), $"{name} exists");
-        (DumpHeader header, SnapshotResponse last) =
-            await FetchAsync(files, PartOf(name), new SnapshotRequest { SinceRevision = since }, stop);
+        var request = new SnapshotRequest { SinceRevision = since, ChecksEncryption = true };
+        (DumpHeader header, SnapshotResponse last) = await FetchAsync(files, PartOf(name), request, stop);
         if (last.MayBeStale)
         {
             if (!AcceptsStale)

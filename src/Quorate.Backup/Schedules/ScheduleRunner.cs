@@ -20,6 +20,11 @@ internal sealed class ScheduleRunner(
 
     private const int MaxErrorLength = 500;
 
+    private const string NoBackupKey =
+        "The data is encrypted at rest, but this member has no backup key, so the backup would be plaintext. Start the "
+        + $"members with {BackupKeys.Flag}-file or {BackupKeys.Flag}-command, or set the schedule again with "
+        + "--allow-unencrypted.";
+
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan ReportTimeout = TimeSpan.FromSeconds(5);
 
@@ -27,6 +32,8 @@ internal sealed class ScheduleRunner(
     private readonly TimeSpan _lease = TimeSpan.FromMilliseconds(Math.Max(5000, 10 * electionMilliseconds));
 
     private long Now => node.AgreedTime.ToUnixTimeMilliseconds();
+
+    private bool LacksKey => node.HasEncryptedData && !locations.Encrypts;
 
     /// <summary>Watches the schedule until it is cancelled. Returns at once if the member takes no backups.</summary>
     public async Task RunAsync(CancellationToken stop)
@@ -49,14 +56,14 @@ internal sealed class ScheduleRunner(
             }
 
             // The cause of a failure may be local, so the other members get the first chance.
-            if (hasFailed) { await Task.Delay(3 * PollInterval, node.Time, stop); }
+            if (hasFailed || LacksKey) { await Task.Delay(3 * PollInterval, node.Time, stop); }
             string id = BackupShelf.NewId(at: node.AgreedTime);
             var claim = new ScheduleStep.Claim(state.Location, id, name, (long)_lease.TotalMilliseconds, Now)
             {
                 Encrypts = state.IsEncrypted || (locations.Encrypts && node.Level >= FeatureLevel.EncryptedSchedules),
             };
             ScheduleState? after = await ProposeAsync(claim, stop);
-            if (after?.Running?.Id == id) { hasFailed = !await TakeAsync(location, id, stop); }
+            if (after?.Running?.Id == id) { hasFailed = !await TakeAsync(location, id, after.AllowsUnencrypted, stop); }
             else if (after is null || after.Since == since) { await Task.Delay(4 * PollInterval, node.Time, stop); }
             else if (state.Running is { } lost && after.LastFailure is { } failure && failure.Id == lost.Id)
             {
@@ -70,17 +77,18 @@ internal sealed class ScheduleRunner(
     private static string Summary(string message) =>
         string.Concat(message.Take(MaxErrorLength).Select(static c => char.IsControl(c) ? ' ' : c));
 
-    private async Task<bool> TakeAsync(S3Folder location, string id, CancellationToken stop)
+    private async Task<bool> TakeAsync(S3Folder location, string id, bool allowsUnencrypted, CancellationToken stop)
     {
         log.Write(LogSeverity.Info, "backup-started", new("backup", id), new("location", location.ToString()));
-        if (node.MasterKeyId is not null && !locations.Encrypts)
-        {
-            WarnOfKey("backup-unencrypted", "this member encrypts its data at rest, but writes a plaintext backup");
-        }
-
         BackupManifest manifest;
         try
         {
+            if (LacksKey)
+            {
+                if (!allowsUnencrypted) { throw new IOException(NoBackupKey); }
+                WarnOfKey("backup-unencrypted", "this member writes a plaintext backup of encrypted data");
+            }
+
             manifest = await WriteAsync(location, id, stop);
         }
         catch (Exception e)

@@ -39,9 +39,10 @@ internal sealed record ClusterStart(
         if (NodeCore.OwnerOf(files) is { } owner) { return Again(settings, owner); }
         if (settings.InitialClusterState == "existing") { return Join(settings, streams, log, stop); }
         ClusterStart founder = Founding(settings);
-        return FounderCheck.Judge(founder, AskFounders(settings, founder, streams)) is var (roster, self)
-            ? Joined(settings, roster, self)
-            : founder;
+        (string Name, string Url, Roster Roster)[] answers = AskFounders(settings, founder, streams);
+        (Roster, MemberRecord)? replaced = FounderCheck.Judge(founder, answers);
+        if (answers.Any(static one => one.Roster.HasServed)) { EncryptionQuestion.CheckJoin(settings, streams); }
+        return replaced is var (roster, self) ? Joined(settings, roster, self) : founder;
     }
 
     // A member that runs again is who its directory says. Settings that still describe the same birth tell of the other founders, which matters until
@@ -106,6 +107,7 @@ internal sealed record ClusterStart(
             }
         }
 
+        EncryptionQuestion.CheckJoin(settings, streams);
         return Joined(settings, roster, Match(settings, roster).Record);
     }
 

@@ -12,8 +12,8 @@ namespace Quorate.Host;
 internal static class ServerEncryption
 {
     private const string Required =
-        "the cluster requires encryption at rest, because all its members encrypt. Start this member with an empty "
-        + $"data directory and with {KeysFile.Flag}-file or {KeysFile.Flag}-command";
+        "the cluster requires encryption at rest, because all its running members encrypt. Start this member with an "
+        + $"empty data directory and with {KeysFile.Flag}-file or {KeysFile.Flag}-command";
 
     private const string ZeroKey = "the master key consists of zero bytes; create one with 'openssl rand -base64 32'";
 
@@ -56,17 +56,27 @@ internal static class ServerEncryption
 
     /// <summary>
     /// Stops a member without a key once it learns that the cluster relies on it to encrypt. That takes a member that
-    /// has lost its encrypted directory, and has started again under the same id.
+    /// has lost its encrypted directory, and has started again under the same id. Until then, it warns once if
+    /// other members encrypt.
     /// </summary>
     public static IDisposable? Watch(ServerSettings settings, INodeClient node, INodeLog log, TaskCompletionSource stop)
     {
         if (settings.EncryptsAtRest) { return null; }
+        bool hasWarned = false;
         IDisposable subscription = node.Subscribe(ShardId.Cluster, Check);
         Check();
         return subscription;
 
         void Check()
         {
+            if (!hasWarned && node.HasEncryptedData)
+            {
+                const string Message = "other members encrypt at rest, but this one stores their data in plaintext; "
+                    + "replace it with a member that has a key";
+                hasWarned = true;
+                log.Write(LogSeverity.Warning, "member-unencrypted", new LogField("message", Message));
+            }
+
             if (stop.Task.IsCompleted || node.PlacementMap?.Encryption.Includes(node.Node) != true) { return; }
             log.Write(LogSeverity.Error, "start-failed", new LogField("reason", Required));
             stop.TrySetResult();

@@ -98,7 +98,8 @@ internal static class ServerHost
             PeerOptions answering = peer with
             {
                 Answer = question => FeatureLevelPoller.Answer(question.Span) ?? identity.Answer(question.Span)
-                    ?? givenUp.Answer(question.Span) ?? table.Answer(question),
+                    ?? givenUp.Answer(question.Span) ?? EncryptionQuestion.Answer(question.Span, settings)
+                    ?? table.Answer(question),
                 AnswerMember = question => report?.Answer(question.Span),
             };
             node = NodeRuntime.Start(
@@ -197,6 +198,7 @@ internal static class ServerHost
             },
         },
         SyncTarget = settings.MergeSyncTarget,
+        AllowsUnencryptedSnapshots = settings.AllowUnencryptedSnapshots,
         LoopSlowdown = int.TryParse(Environment.GetEnvironmentVariable("QUORATE_BENCH_SLOW_LOOPS"), out int times)
             ? Math.Clamp(times, 0, 100)
             : 0,

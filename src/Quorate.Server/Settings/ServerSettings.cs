@@ -119,6 +119,9 @@ internal sealed record ServerSettings
     /// <summary>The command that prints those keys; empty if there is none.</summary>
     public string BackupKeyCommand { get; init; } = "";
 
+    /// <summary>True if tools that cannot encrypt may download snapshots of data that is encrypted at rest.</summary>
+    public bool AllowUnencryptedSnapshots { get; init; }
+
     /// <summary>Milliseconds between heartbeats.</summary>
     public int HeartbeatMilliseconds { get; init; } = 100; // etcd's default.
 

@@ -231,6 +231,10 @@ internal static class SettingKeys
         "A program, with its arguments, that prints the same text as `--backup-key-file` holds. It runs without a "
         + "shell, for 30 s at most.");
 
+    public static readonly SettingKey AllowUnencryptedSnapshots = new(
+        "allow-unencrypted-snapshots", "bool", "false",
+        "Let `etcdctl snapshot save` and `redis-cli --rdb` copy data that is encrypted at rest.");
+
     public static readonly SettingKey BlockCacheBytes = new(
         "block-cache-bytes", "size", "a quarter of the available memory above 128MiB, between 16MiB and 1GiB",
         "The size of the cache for table blocks.")
@@ -608,7 +612,7 @@ internal static class SettingKeys
             ListenPeerUrls, AdvertisePeerUrls, InitialCluster, InitialClusterToken, InitialClusterState, Join,
             StatefulSetReplicas, StatefulSetFormerReplicas, HeartbeatInterval, ElectionTimeout),
         new("Replica placement", Zone, Standby, Labels, MemberWeight, ReplaceAfter, MoveBytesPerSecond),
-        new("Backups", BackupLocations, BackupKeyFile, BackupKeyCommand),
+        new("Backups", BackupLocations, BackupKeyFile, BackupKeyCommand, AllowUnencryptedSnapshots),
         new("Processors", Loops),
         new("Memory", BlockCacheBytes, KeyCacheBytes, RequestMemoryBytes, MemTableBytes),
         new("Storage", SnapshotCount, WalSegmentBytes, MergeSyncTarget, SlowedWriteBytes),

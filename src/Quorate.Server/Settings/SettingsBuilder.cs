@@ -146,6 +146,8 @@ internal sealed class SettingsBuilder
             BackupLocations = _read.List(SettingKeys.BackupLocations),
             BackupKeyFile = _read.Text(SettingKeys.BackupKeyFile, ""),
             BackupKeyCommand = _read.Text(SettingKeys.BackupKeyCommand, ""),
+            AllowUnencryptedSnapshots =
+                _read.Switch(SettingKeys.AllowUnencryptedSnapshots, plain.AllowUnencryptedSnapshots),
             HeartbeatMilliseconds = _read.Units(SettingKeys.HeartbeatInterval, plain.HeartbeatMilliseconds),
             ElectionMilliseconds = _read.Units(SettingKeys.ElectionTimeout, plain.ElectionMilliseconds),
             WatchProgressInterval = _read.Duration(SettingKeys.WatchProgressInterval, plain.WatchProgressInterval),

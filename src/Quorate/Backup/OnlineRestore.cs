@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Globalization;
 using Quorate.Cli;
 using Quorate.Client.Calls;
@@ -18,6 +19,9 @@ internal sealed class OnlineRestore(RpcClient client, TextWriter output, TextWri
     // The time that one step may take.
     private static readonly TimeSpan StepTime = TimeSpan.FromSeconds(60);
 
+    // The members of a new cluster need a moment to report that they encrypt.
+    private static readonly TimeSpan ReportTime = TimeSpan.FromSeconds(10);
+
     /// <summary>The replication factor for all keyspaces, in place of their own. Default: null.</summary>
     public int? Replicas { get; init; }
 
@@ -32,6 +36,24 @@ internal sealed class OnlineRestore(RpcClient client, TextWriter output, TextWri
 
     /// <summary>True to accept a cluster that reuses the identifiers of lost writes.</summary>
     public bool AllowsReuse { get; init; }
+
+    /// <summary>Checks that all members of the cluster encrypt at rest.</summary>
+    /// <exception cref="CliException">They do not, or the cluster does not answer.</exception>
+    public static async Task DemandEncryptionAsync(RpcClient cluster, CancellationToken stop)
+    {
+        for (long start = Stopwatch.GetTimestamp(); ; await Task.Delay(250, stop))
+        {
+            MemberListResponse list = await VerbCalls.CallAsync(
+                cluster, Rpcs.MemberList, new() { Linearizable = true }, StepTime, isWrite: false, stop);
+            if (list.RequiresEncryption) { return; }
+            if (list.EncryptedAtRest && Stopwatch.GetElapsedTime(start) < ReportTime) { continue; }
+            throw new CliException(
+                ExitCode.Precondition,
+                "A key was given for the source, but not all members of the cluster encrypt at rest, so the data "
+                + "would be stored in plaintext. Nothing was restored. Start every member of a new cluster with "
+                + "--encryption-key-file or --encryption-key-command, or add --allow-unencrypted.");
+        }
+    }
 
     /// <summary>Restores every keyspace of a backup that an earlier run has not restored from it.</summary>
     public async Task ClusterAsync(ChosenBackup backup, Catalog catalog, CancellationToken stop)

@@ -3,6 +3,7 @@ using Quorate.Cli;
 using Quorate.Client.Calls;
 using Quorate.Keyspaces;
 using Quorate.Node.Encryption;
+using Quorate.Node.Files;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Cluster;
 
@@ -77,8 +78,8 @@ internal sealed class RestoreCommand
 
     private readonly Option<bool> _allowPlaintext = new("--allow-unencrypted")
     {
-        Description = "Although a backup key is given, accept a backup that is not encrypted, and create a data "
-            + "directory without a master key.",
+        Description = "Restore encrypted data into a cluster or directory that does not encrypt at rest. Also accept "
+            + "a plaintext backup although a backup key is given.",
     };
 
     private readonly BackupKeyOptions _keys = new();
@@ -164,6 +165,14 @@ internal sealed class RestoreCommand
                 "A backup key was given, but no master key, so the new data directory would be plaintext. Nothing was "
                 + $"restored. Pass {KeysFile.Flag}-file or {KeysFile.Flag}-command, or add --allow-unencrypted. This "
                 + "command does not read a member's settings file.");
+        }
+
+        if (target is null && !parsed.GetValue(_allowPlaintext)
+            && (isMember ? KeysFile.Read(new RealFileSystem(request.Source!), masters) is not null
+                : keys.RefusesPlaintext))
+        {
+            using RpcClient client = Common.Client(parsed, _endpoints);
+            await OnlineRestore.DemandEncryptionAsync(client, stop);
         }
 
         target = target is null ? null : target with { EncryptionKeys = masters };

@@ -154,7 +154,8 @@ internal static class ScheduleCommand
         yield return $"Interval:      {DurationText.Format(TimeSpan.FromMilliseconds(schedule.IntervalMs))}";
         yield return schedule.Encrypted
             ? "Encryption:    required; only members with a backup key take backups"
-            : "Encryption:    not required";
+            : schedule.AllowUnencrypted ? "Encryption:    not required, because of --allow-unencrypted"
+            : "Encryption:    not required, unless a member encrypts at rest";
         yield return schedule.Keep == 0
             ? "Retention:     all backups"
             : $"Retention:     the last {schedule.Keep} good backups ({schedule.Retained.Count} so far)";

@@ -43,7 +43,7 @@ internal static class EtcdFlags
         SettingKeys.AuditData,
         SettingKeys.EnableTraces, SettingKeys.TraceAddress, SettingKeys.TraceServiceName, SettingKeys.TraceInstanceId,
         SettingKeys.TraceSamplingRate, SettingKeys.ListenAdminUrls, SettingKeys.AdminActions,
-        SettingKeys.EncryptionKeyFile, SettingKeys.EncryptionKeyCommand,
+        SettingKeys.EncryptionKeyFile, SettingKeys.EncryptionKeyCommand, SettingKeys.AllowUnencryptedSnapshots,
     ];
 
     /// <summary>Other names of etcd's for settings of ours: what was called "experimental" once, or is a feature gate by now.</summary>

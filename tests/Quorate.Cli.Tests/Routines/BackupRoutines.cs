@@ -38,7 +38,7 @@ public sealed class BackupRoutines : Routine
     public async Task Encrypted_backups_are_restored_before_and_after_a_rotation()
     {
         await BeginAsync(Founders);
-        Follow("Encrypt backups", ("quorate restore", StartEmptyCluster));
+        Follow("Encrypt backups", ("quorate restore", StartEncryptedCluster));
         await Data.CheckAsync("b");
         Read("Rotate the backup key", "as the first line", "The next backup", "Remove the old key");
         Type(
@@ -70,7 +70,7 @@ public sealed class BackupRoutines : Routine
         }
 
         Follow("Schedule backups");
-        StartEmptyCluster();
+        StartEncryptedCluster();
         Type("quorate restore s3://backups/quorate --backup-key-file backup.key --endpoints new1:2379");
         await Data.CheckAsync("b");
     }
@@ -118,6 +118,13 @@ public sealed class BackupRoutines : Routine
         Type([.. Founders.Select(static one => $"quorate start --config {one}.json --initial-cluster {Cluster}")]);
         Shows("later", Type("quorate kv get key"));
         Shows("later", Type("redis-cli get key"));
+    }
+
+    private void StartEncryptedCluster()
+    {
+        Type("openssl rand -base64 32 > master.key");
+        Machines.Variables["QUORATE_ENCRYPTION_KEY_FILE"] = "master.key";
+        StartEmptyCluster();
     }
 
     private void StartEmptyCluster()

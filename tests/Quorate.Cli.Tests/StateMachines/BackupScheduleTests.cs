@@ -71,6 +71,17 @@ public sealed class BackupScheduleTests
     }
 
     [Fact]
+    public void The_choice_of_plaintext_is_stored_from_level_26_until_the_schedule_is_set_again()
+    {
+        ReadOnlyMemory<byte> set =
+            ScheduleBook.Encode(new ScheduleStep.Configure(Place, Hour, 1, _now.Wall) { AllowsUnencrypted = true });
+        Assert.False(Apply(set.Span, FeatureLevel.FifthRelease - 1).IsSet);
+        Apply(set.Span, FeatureLevel.FifthRelease);
+        Assert.True(Take("a") is { AllowsUnencrypted: true, IsEncrypted: false });
+        Assert.False(Configure(keep: 1).AllowsUnencrypted);
+    }
+
+    [Fact]
     public void A_backup_that_is_not_as_of_one_moment_is_recorded_from_level_18_until_the_next_one()
     {
         Configure(keep: 3);

@@ -13,6 +13,7 @@ namespace Quorate.Conformance.Tests.Backups;
 public sealed class EncryptedBackupTests : IDisposable
 {
     private const string Marker = "marmalade";
+    private const string Allow = "--allow-unencrypted";
     private const string Place = "s3://backups/quorate";
 
     private static readonly HttpClient Http = new(new SocketsHttpHandler { UseProxy = false });
@@ -125,8 +126,8 @@ public sealed class EncryptedBackupTests : IDisposable
             cluster.StartAll();
             string endpoints = $"--endpoints={cluster.Endpoints}";
             await DemandDataAsync(endpoints);
-            await ExpectAsync(0, "Restored", "restore", In("safe/s3.db"), "--as=objects", OldKey, endpoints);
-            await ExpectAsync(0, "Restored", "restore", In("safe/increments"), "--as=before", NewKey, endpoints);
+            await ExpectAsync(0, "Restored", "restore", In("safe/s3.db"), "--as=objects", OldKey, Allow, endpoints);
+            await ExpectAsync(0, "Restored", "restore", In("safe/increments"), "--as=before", NewKey, Allow, endpoints);
             await ExpectAsync(0, Marker, "kv", "get", "later", "--keyspace=before", endpoints);
 
             // An older plaintext backup counts in the choice of a backup, although the restore has a key.
@@ -182,7 +183,7 @@ public sealed class EncryptedBackupTests : IDisposable
 
         minio.Quorate("backup", "verify", Place, BothKeys).Succeeded();
         using ClusterProcesses restored = Start();
-        minio.Quorate("restore", Place, NewKey, "--endpoints", restored.Endpoints).Succeeded();
+        minio.Quorate("restore", Place, NewKey, Allow, "--endpoints", restored.Endpoints).Succeeded();
         await DemandDataAsync($"--endpoints={restored.Endpoints}");
 
         void UseKey(ServerProcess member, string file) => member.Launch = start =>

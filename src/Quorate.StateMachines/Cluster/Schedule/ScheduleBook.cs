@@ -56,6 +56,7 @@ public static class ScheduleBook
             Obsolete = ReadIds(ref reader),
             Inconsistency = reader.Remaining > 0 ? reader.Text() : "",
             IsEncrypted = reader.Remaining > 0 && reader.Bool(),
+            AllowsUnencrypted = reader.Remaining > 0 && reader.Bool(),
         };
         Invariant.Holds(reader.AtEnd && format == Format, $"the schedule has {bytes.Length} bytes, format {format}");
         return state;
@@ -74,7 +75,8 @@ public static class ScheduleBook
                 writer.VarInt(set.Interval);
                 writer.VarUInt((ulong)set.Keep);
                 writer.VarInt(set.Time);
-                if (set.Encrypts) { writer.Bool(true); }
+                if (set.Encrypts || set.AllowsUnencrypted) { writer.Bool(set.Encrypts); }
+                if (set.AllowsUnencrypted) { writer.Bool(true); }
                 break;
             case ScheduleStep.Clear:
                 Begin(StepKind.Clear, "");
@@ -149,6 +151,7 @@ public static class ScheduleBook
                 subject, reader.VarInt(), reader.Count(ScheduleRules.MaxBackups), reader.VarInt())
             {
                 Encrypts = knowsKeys && reader.Remaining > 0 && reader.Bool(),
+                AllowsUnencrypted = level >= FeatureLevel.FifthRelease && reader.Remaining > 0 && reader.Bool(),
             },
             StepKind.Clear => new ScheduleStep.Clear(),
             StepKind.Request => new ScheduleStep.Request(),
@@ -187,8 +190,10 @@ public static class ScheduleBook
         WriteAttempt(writer, state.LastFailure);
         writer.Texts(state.Retained);
         writer.Texts(state.Obsolete);
-        if (state.Inconsistency.Length > 0 || state.IsEncrypted) { writer.Text(state.Inconsistency); }
-        if (state.IsEncrypted) { writer.Bool(true); }
+        bool hasMarks = state.IsEncrypted || state.AllowsUnencrypted;
+        if (state.Inconsistency.Length > 0 || hasMarks) { writer.Text(state.Inconsistency); }
+        if (hasMarks) { writer.Bool(state.IsEncrypted); }
+        if (state.AllowsUnencrypted) { writer.Bool(true); }
     }
 
     private static void WriteAttempt(ByteWriter writer, BackupAttempt? attempt)

@@ -29,8 +29,11 @@ public static class ScheduleRules
         BackupAttempt? running = state.Running;
         return step switch
         {
-            ScheduleStep.Configure set when IsValid(set.Interval, set.Keep) =>
-                Configure(state, set, now) with { IsEncrypted = state.IsEncrypted || set.Encrypts },
+            ScheduleStep.Configure set when IsValid(set.Interval, set.Keep) => Configure(state, set, now) with
+            {
+                IsEncrypted = state.IsEncrypted || set.Encrypts,
+                AllowsUnencrypted = set.AllowsUnencrypted,
+            },
             ScheduleStep.Clear =>
                 Abandon(state) with { Interval = 0, IsRequested = false, Failures = 0, IsEncrypted = false },
             ScheduleStep.Request when state.IsSet => state with { IsRequested = true },

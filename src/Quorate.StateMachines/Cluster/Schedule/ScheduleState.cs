@@ -42,6 +42,9 @@ public sealed record ScheduleState
     /// <summary>True if only members with a backup key may take backups. It lasts until the schedule ends.</summary>
     public bool IsEncrypted { get; init; }
 
+    /// <summary>True if the operator has accepted plaintext backups of data that is encrypted at rest.</summary>
+    public bool AllowsUnencrypted { get; init; }
+
     /// <summary>Unix milliseconds at which the schedule was set for this location.</summary>
     public long SetAt { get; init; }
 

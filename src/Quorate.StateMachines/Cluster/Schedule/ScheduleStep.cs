@@ -18,6 +18,9 @@ public abstract record ScheduleStep
     {
         /// <summary>True if the proposer has a backup key. It needs its feature level.</summary>
         public bool Encrypts { get; init; }
+
+        /// <summary>See <see cref="ScheduleState.AllowsUnencrypted"/>. True needs feature level 26.</summary>
+        public bool AllowsUnencrypted { get; init; }
     }
 
     /// <summary>An operator ends the schedule.</summary>

@@ -19,6 +19,10 @@ internal static class ExportVerbs
         "ERR this member does not hold all shards of the keyspace; ask a member that does, or copy the keys to a "
         + "running Redis with quorate migrate from-redis";
 
+    private const string WouldBePlaintext =
+        "ERR the data is encrypted at rest, and an RDB file is plaintext; use quorate snapshot save with "
+        + "--backup-key-file, or start the member with --allow-unencrypted-snapshots";
+
     private const string Busy = "TRYAGAIN a shard has no leader, is being split, or has transactions in progress";
 
     private const string TooMany = "TRYAGAIN this member is already sending two snapshots of the keyspace";
@@ -56,7 +60,9 @@ internal static class ExportVerbs
         var shards = new List<StructureReader>();
         try
         {
+            INodeClient node = session.Keyspace.Node;
             string? error = !session.WantsSnapshot || session.Listens ? NoReplicas
+                : node is { HasEncryptedData: true, AllowsUnencryptedSnapshots: false } ? WouldBePlaintext
                 : !TryAdmit(session) ? TooMany
                 : await OpenAsync(session, views, shards).ConfigureAwait(false)
                 ?? (shards[0].MayReadAll(words) ? null : "NOPERM SYNC needs the permission to read all keys")
