@@ -16,6 +16,9 @@ internal sealed class TlsHandshake
     /// <summary>True once the connection is encrypted.</summary>
     public bool IsDone { get; private set; }
 
+    /// <summary>The client's chain, if there is a revocation list.</summary>
+    public RemoteChain? Chain { get; set; }
+
     /// <summary>Why it failed.</summary>
     public TlsObjection Reason { get; private set; } =
         new("tls-handshake", "the client disconnected or did not complete the handshake in time");

@@ -104,13 +104,15 @@ internal sealed class TlsLayer
     private SslServerAuthenticationOptions Accept(ImmutableArray<SslApplicationProtocol> protocols)
     {
         TlsHandshake? handshake = TlsHandshake.Current;
-        SslServerAuthenticationOptions options = _keeper.ForServer(objection => handshake?.Refused(objection));
+        SslServerAuthenticationOptions options =
+            _keeper.ForServer(objection => handshake?.Refused(objection), chain => handshake?.Chain = chain);
         options.ApplicationProtocols = [.. protocols]; // Never null: Kestrel would offer HTTP.
         return options;
     }
 
     private Task Encrypted(ConnectionContext connection, ConnectionDelegate next)
     {
+        RemoteChain? chain = TlsHandshake.Current?.Chain;
         TlsHandshake.Current?.Done();
         bool isNewest = connection.Features.Get<ITlsHandshakeFeature>()?.Protocol == SslProtocols.Tls13;
         connection.Features.Set(new TlsVersion(isNewest ? "1.3" : "1.2"));
@@ -121,7 +123,21 @@ internal sealed class TlsLayer
             connection.Features.Set(new CertificateUser(name));
         }
 
-        return next(connection);
+        return chain is null ? next(connection) : ServeUntilRevokedAsync(connection, chain, next);
+    }
+
+    private async Task ServeUntilRevokedAsync(ConnectionContext connection, RemoteChain chain, ConnectionDelegate next)
+    {
+        bool isClosed = false;
+        _keeper.Track(chain, () => Volatile.Read(ref isClosed), connection.Abort);
+        try
+        {
+            await next(connection);
+        }
+        finally
+        {
+            Volatile.Write(ref isClosed, true);
+        }
     }
 
     private void Report(ConnectionContext connection, TlsObjection reason)

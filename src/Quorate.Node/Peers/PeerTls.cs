@@ -49,7 +49,7 @@ public static class PeerTls
         var stream = new SslStream(new NetworkStream(socket, ownsSocket: true));
         try
         {
-            stream.AuthenticateAsClient(keeper.ForClient(peer.Host, o => objection = o));
+            stream.AuthenticateAsClient(keeper.ForClient(peer.Host, o => objection = o, Tracker(socket, keeper)));
             return stream;
         }
         catch (Exception e) when (e is not OutOfMemoryException)
@@ -66,7 +66,7 @@ public static class PeerTls
         var stream = new SslStream(new NetworkStream(socket, ownsSocket: true));
         try
         {
-            stream.AuthenticateAsServer(keeper.ForServer(o => objection = o));
+            stream.AuthenticateAsServer(keeper.ForServer(o => objection = o, Tracker(socket, keeper)));
             return stream;
         }
         catch (Exception e) when (e is not OutOfMemoryException)
@@ -75,6 +75,20 @@ public static class PeerTls
             throw Failure(objection, e, "the connecting peer aborted the TLS handshake; check its log");
         }
     }
+
+    // The shutdown wakes the owner of the socket, which then closes it.
+    private static Action<RemoteChain> Tracker(Socket socket, CertificateReloader keeper) =>
+        chain => keeper.Track(chain, () => socket.SafeHandle.IsClosed, () =>
+        {
+            try
+            {
+                socket.Shutdown(SocketShutdown.Both);
+            }
+            catch (Exception e) when (e is SocketException or ObjectDisposedException)
+            {
+                // The connection has just ended.
+            }
+        });
 
     // A node that calls in the clear is told so, in the clear: its operator would otherwise only see a broken connection.
     private static void RefusePlain(Socket socket)

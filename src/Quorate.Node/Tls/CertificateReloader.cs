@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Globalization;
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
@@ -7,7 +8,7 @@ namespace Quorate.Node.Tls;
 
 /// <summary>
 /// Certificates that change while the server runs: a handshake that begins a second or more after the last look at the files
-/// looks again, by content. Open connections keep what they began with. Any thread.
+/// looks again, by content. Open connections keep what they began with, unless it is revoked. Any thread.
 /// </summary>
 /// <remarks>
 /// Files that cannot be used (half of a pair was replaced, say) leave the old certificates in use, with one line per state of
@@ -23,6 +24,7 @@ public sealed class CertificateReloader
     private readonly INodeLog _log;
     private readonly TimeProvider _clock;
     private readonly Dictionary<string, (DateTimeOffset NotAfter, double Days)> _warned = [];
+    private readonly ConcurrentDictionary<RemoteChain, (Func<bool> IsClosed, Action Close)> _connections = [];
     private volatile TlsMaterial _material;
     private long _lastLook;
 
@@ -55,12 +57,48 @@ public sealed class CertificateReloader
 
     /// <summary>What to accept a caller with, by the files as they are now. Application protocols are not set.</summary>
     /// <param name="refused">Told why a caller's certificate is not taken; the handshake fails then.</param>
-    public SslServerAuthenticationOptions ForServer(Action<TlsObjection> refused) => Current().ForServer(refused);
+    /// <param name="accepted">Gets the other side's chain, if there is a revocation list.</param>
+    public SslServerAuthenticationOptions ForServer(
+        Action<TlsObjection> refused, Action<RemoteChain>? accepted = null) => Current().ForServer(refused, accepted);
 
     /// <summary>What to call a server with, by the files as they are now.</summary>
     /// <param name="host">Name or address that is called.</param>
     /// <param name="refused">Told why the server's certificate is not taken; the handshake fails then.</param>
-    public SslClientAuthenticationOptions ForClient(string host, Action<TlsObjection> refused) => Current().ForClient(host, refused);
+    /// <param name="accepted">Gets the other side's chain, if there is a revocation list.</param>
+    public SslClientAuthenticationOptions ForClient(
+        string host, Action<TlsObjection> refused, Action<RemoteChain>? accepted = null) =>
+        Current().ForClient(host, refused, accepted);
+
+    /// <summary>Registers a connection for <see cref="CloseRevoked"/>, which forgets it once it is closed.</summary>
+    public void Track(RemoteChain chain, Func<bool> isClosed, Action close) => _connections[chain] = (isClosed, close);
+
+    /// <summary>Reads changed files, and closes the connections whose certificates are now revoked.</summary>
+    /// <remarks>Call it periodically, from one thread at a time.</remarks>
+    public void CloseRevoked()
+    {
+        if (Options.RevocationFile is null) { return; }
+        lock (_gate) { Look(); }
+        RevocationList list = _material.Revoked!;
+        List<string> subjects = [];
+        foreach ((RemoteChain chain, (Func<bool> isClosed, Action close)) in _connections)
+        {
+            if (isClosed()) { _connections.TryRemove(chain, out _); }
+            else if (chain.Passed == list || !list.HasAny(chain)) { chain.Passed = list; }
+            else
+            {
+                _connections.TryRemove(chain, out _);
+                subjects.Add(chain.Subject);
+                close();
+            }
+        }
+
+        foreach ((string subject, int count) in subjects.CountBy(static subject => subject))
+        {
+            _log.Write(
+                LogSeverity.Warning, "certificate-revoked", new("side", _name), new("subject", subject),
+                new("closed-connections", count));
+        }
+    }
 
     /// <summary>The periods of validity of the certificates, by the files as they are now.</summary>
     public IEnumerable<CertificateValidity> Validities() => Current().Validities(_name);

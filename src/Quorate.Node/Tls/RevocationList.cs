@@ -43,9 +43,15 @@ internal sealed class RevocationList
     }
 
     /// <summary>True if the certificate is on the list of its issuer.</summary>
-    public bool Has(X509Certificate2 certificate) => _revoked.Contains(
-        (Convert.ToHexString(certificate.IssuerName.RawData),
-            new BigInteger(certificate.SerialNumberBytes.Span, isUnsigned: false, isBigEndian: true)));
+    public bool Has(X509Certificate2 certificate) => _revoked.Contains(EntryOf(certificate));
+
+    /// <summary>True if any certificate of the chain is revoked.</summary>
+    public bool HasAny(RemoteChain chain) => _revoked.Overlaps(chain.Entries);
+
+    /// <summary>Returns what identifies a certificate in a list.</summary>
+    public static (string Issuer, BigInteger Serial) EntryOf(X509Certificate2 certificate) => (
+        Convert.ToHexString(certificate.IssuerName.RawData),
+        new BigInteger(certificate.SerialNumberBytes.Span, isUnsigned: false, isBigEndian: true));
 
     // CertificateList: SEQUENCE { tbsCertList, algorithm, signature }; only the first is of interest.
     private static void ReadList(byte[] der, ImmutableHashSet<(string, BigInteger)>.Builder revoked)

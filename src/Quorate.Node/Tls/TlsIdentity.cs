@@ -46,7 +46,7 @@ public sealed record TlsIdentity
     /// <summary>Versions of TLS. Default: 1.2 and 1.3.</summary>
     public SslProtocols Protocols { get; init; } = SslProtocols.Tls12 | SslProtocols.Tls13;
 
-    /// <summary>Cipher suites of TLS 1.2; those of 1.3 are not a matter of choice, as in Go. Empty: the platform's.</summary>
+    /// <summary>The suites of TLS 1.2; those of 1.3 are fixed, as in Go. Empty: ECDHE with GCM or ChaCha20.</summary>
     public ImmutableArray<TlsCipherSuite> CipherSuites { get; init; } = [];
 }
 

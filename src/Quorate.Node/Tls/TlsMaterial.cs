@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography;
@@ -13,9 +14,19 @@ public readonly record struct TlsObjection(string Kind, string Text);
 /// <summary>What the files of <see cref="TlsIdentity"/> said when they were read. Immutable; any thread.</summary>
 internal sealed class TlsMaterial
 {
+    // The suites of TLS 1.2 with forward secrecy and authenticated encryption. The platform would add CBC.
+    private static readonly ImmutableArray<TlsCipherSuite> DefaultSuites =
+    [
+        TlsCipherSuite.TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384,
+        TlsCipherSuite.TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384,
+        TlsCipherSuite.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256,
+        TlsCipherSuite.TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256,
+        TlsCipherSuite.TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256,
+        TlsCipherSuite.TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256,
+    ];
+
     private readonly TlsIdentity _options;
     private readonly X509Certificate2Collection? _authorities;
-    private readonly RevocationList? _revoked;
     private readonly CipherSuitesPolicy? _suites;
 
     private TlsMaterial(TlsIdentity options, TlsContents contents)
@@ -25,7 +36,7 @@ internal sealed class TlsMaterial
         Context = ContextOf(contents[TlsFile.Certificate]!, contents[TlsFile.Key]!);
         CallerContext = contents[TlsFile.CallerCertificate] is { } caller ? ContextOf(caller, contents[TlsFile.CallerKey]!) : Context;
         _authorities = contents[TlsFile.TrustedCa] is { } authorities ? TlsFiles.ParseCertificates(authorities) : null;
-        _revoked = contents[TlsFile.Revocation] is { } list ? RevocationList.Parse(list.Path, list.Bytes) : null;
+        Revoked = contents[TlsFile.Revocation] is { } list ? RevocationList.Parse(list.Path, list.Bytes) : null;
         _suites = Suites(options);
     }
 
@@ -38,6 +49,9 @@ internal sealed class TlsMaterial
     /// <summary>Of all files' contents.</summary>
     public string Digest { get; }
 
+    /// <summary>The revocation list; null if there is none.</summary>
+    public RevocationList? Revoked { get; }
+
     /// <summary>Reads the files.</summary>
     /// <exception cref="TlsFileException">One cannot be used.</exception>
     public static TlsMaterial Load(TlsIdentity options) => Parse(options, TlsContents.Read(options));
@@ -48,7 +62,8 @@ internal sealed class TlsMaterial
 
     /// <summary>What to accept a caller with. Not yet complete: the caller adds application protocols.</summary>
     /// <param name="refused">Told why a caller's certificate is not taken; the handshake fails then.</param>
-    public SslServerAuthenticationOptions ForServer(Action<TlsObjection> refused) => new()
+    /// <param name="accepted">Gets the other side's chain, if there is a revocation list.</param>
+    public SslServerAuthenticationOptions ForServer(Action<TlsObjection> refused, Action<RemoteChain>? accepted) => new()
     {
         ServerCertificateContext = Context,
         ClientCertificateRequired = _options.AsksCallers,
@@ -60,24 +75,26 @@ internal sealed class TlsMaterial
         AllowTlsResume = !_options.AsksCallers,
         RemoteCertificateValidationCallback = !_options.AsksCallers
             ? null
-            : (_, certificate, chain, errors) => Judge(certificate, chain, errors, host: null, refused),
+            : (_, certificate, chain, errors) => Judge(certificate, chain, errors, host: null, refused, accepted),
     };
 
     /// <summary>What to call a server with.</summary>
     /// <param name="host">Name or address that was called; the server's certificate must be for it.</param>
     /// <param name="refused">Told why the server's certificate is not taken; the handshake fails then.</param>
-    public SslClientAuthenticationOptions ForClient(string host, Action<TlsObjection> refused) => new()
-    {
-        TargetHost = host,
-        ClientCertificateContext = CallerContext,
-        EnabledSslProtocols = _options.Protocols,
-        CipherSuitesPolicy = _suites,
-        CertificateRevocationCheckMode = X509RevocationMode.NoCheck,
-        CertificateChainPolicy = TrustPath.Policy(_authorities),
-        AllowTlsResume = false,
-        RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
-            _options.TakesAnyServer || Judge(certificate, chain, errors, host, refused),
-    };
+    /// <param name="accepted">Gets the other side's chain, if there is a revocation list.</param>
+    public SslClientAuthenticationOptions ForClient(
+        string host, Action<TlsObjection> refused, Action<RemoteChain>? accepted) => new()
+        {
+            TargetHost = host,
+            ClientCertificateContext = CallerContext,
+            EnabledSslProtocols = _options.Protocols,
+            CipherSuitesPolicy = _suites,
+            CertificateRevocationCheckMode = X509RevocationMode.NoCheck,
+            CertificateChainPolicy = TrustPath.Policy(_authorities),
+            AllowTlsResume = false,
+            RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
+                _options.TakesAnyServer || Judge(certificate, chain, errors, host, refused, accepted),
+        };
 
     /// <summary>The periods of validity of our certificates and of the authority.</summary>
     public IEnumerable<CertificateValidity> Validities(string side)
@@ -126,14 +143,19 @@ internal sealed class TlsMaterial
         return SslStreamCertificateContext.Create(certificate, intermediates, offline: true);
     }
 
-    private bool Judge(X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors, string? host, Action<TlsObjection> refused)
+    private bool Judge(
+        X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors, string? host,
+        Action<TlsObjection> refused, Action<RemoteChain>? accepted)
     {
-        if (Objection(certificate as X509Certificate2, chain, errors, host) is not { } objection) { return true; }
+        var shown = certificate as X509Certificate2;
+        if (Objection(shown, chain, errors, host, accepted) is not { } objection) { return true; }
         refused(objection);
         return false;
     }
 
-    private TlsObjection? Objection(X509Certificate2? certificate, X509Chain? chain, SslPolicyErrors errors, string? host)
+    private TlsObjection? Objection(
+        X509Certificate2? certificate, X509Chain? chain, SslPolicyErrors errors, string? host,
+        Action<RemoteChain>? accepted)
     {
         if (certificate is null || chain is null)
         {
@@ -149,7 +171,7 @@ internal sealed class TlsMaterial
         }
 
         // An authority that was taken back vouches for nobody.
-        if (_revoked is not null && path.Certificates.FirstOrDefault(_revoked.Has) is { } revoked)
+        if (Revoked is not null && path.Certificates.FirstOrDefault(Revoked.Has) is { } revoked)
         {
             string which = revoked.RawData.AsSpan().SequenceEqual(certificate.RawData)
                 ? who
@@ -157,6 +179,7 @@ internal sealed class TlsMaterial
             return new TlsObjection("revoked", $"{which} was revoked");
         }
 
+        if (Revoked is not null) { accepted?.Invoke(new(path.Certificates)); }
         if (!_options.AllowedNames.IsEmpty && !_options.AllowedNames.Contains(CommonName.Of(certificate) ?? ""))
         {
             return new TlsObjection("name-not-allowed", $"{who} has none of the allowed common names");
@@ -168,11 +191,11 @@ internal sealed class TlsMaterial
     }
 
     // The platform takes one list for all versions; without the suites of 1.3 it would switch 1.3 off.
-    private static CipherSuitesPolicy? Suites(TlsIdentity options) => options.CipherSuites.IsEmpty || Platform.IsWindows
+    private static CipherSuitesPolicy? Suites(TlsIdentity options) => Platform.IsWindows
         ? null
         : new CipherSuitesPolicy(
         [
-            .. options.CipherSuites,
+            .. options.CipherSuites.IsEmpty ? DefaultSuites : options.CipherSuites,
             .. options.Protocols.HasFlag(SslProtocols.Tls13)
                 ? [TlsCipherSuite.TLS_AES_128_GCM_SHA256, TlsCipherSuite.TLS_AES_256_GCM_SHA384, TlsCipherSuite.TLS_CHACHA20_POLY1305_SHA256]
                 : Array.Empty<TlsCipherSuite>(),

@@ -19,4 +19,12 @@ internal sealed record ServerCertificates(CertificateReloader? Client, Certifica
         {
             foreach (CertificateReloader side in All) { side.WarnOfExpiry(); }
         });
+
+    /// <summary>Closes the connections of revoked certificates, until the result is disposed of.</summary>
+    public IDisposable? WatchRevocations(Supervisor supervisor) => All.All(side => side.Options.RevocationFile is null)
+        ? null
+        : supervisor.Every("certificate-revocation", TimeSpan.FromSeconds(1), () =>
+        {
+            foreach (CertificateReloader side in All) { side.CloseRevoked(); }
+        });
 }

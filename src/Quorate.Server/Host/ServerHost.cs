@@ -132,6 +132,7 @@ internal static class ServerHost
         await using (identity)
         await using (givenUp)
         using (tls.WatchExpiry(node.Supervisor))
+        using (tls.WatchRevocations(node.Supervisor))
         using (surroundings.IsGuest ? null : new IdleMemory(node))
         {
             table.Start(node);

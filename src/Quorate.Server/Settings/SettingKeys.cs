@@ -516,7 +516,7 @@ internal static class SettingKeys
     };
 
     public static readonly SettingKey CipherSuites = new(
-        "cipher-suites", "names", "the platform's suites",
+        "cipher-suites", "names", "ECDHE with AES-GCM or ChaCha20",
         "The cipher suites for TLS 1.2. The suites of TLS 1.3 are not configurable.");
 
     public static readonly SettingKey ListenAdminUrls = new(

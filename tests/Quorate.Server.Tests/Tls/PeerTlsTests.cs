@@ -148,6 +148,24 @@ public sealed class PeerTlsTests : IDisposable
         Assert.Equal(!isRevoked, two.IsConnectedTo(1));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_revocation_ends_an_open_link(bool isAtCaller)
+    {
+        TlsIdentity files = _ours.Options("a") with { RevocationFile = _ours.Revoke("client") };
+        var keeper = new CertificateReloader(files, "peer", new RecordingLog());
+        using PeerEnd two = End(2, _ours.Options("b"), isAtCaller ? null : WithList);
+        using PeerEnd one = End(1, _ours.Options("b"), isAtCaller ? WithList : null);
+        Acquaint(one, two);
+        Eventually.True(() => one.IsConnectedTo(2) && two.IsConnectedTo(1), "the connection");
+        _ours.Revoke("b");
+        keeper.CloseRevoked();
+        Eventually.True(() => !one.IsConnectedTo(2) && !two.IsConnectedTo(1), "its end");
+
+        PeerOptions WithList(PeerOptions options) => options with { Streams = PeerTls.Streams(keeper, listens: true) };
+    }
+
     // Goal: only the common names that the operator named are peers.
     [Fact]
     public void Allowed_names_are_kept()

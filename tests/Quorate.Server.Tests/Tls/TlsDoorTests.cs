@@ -26,6 +26,7 @@ public sealed class TlsDoorTests : IAsyncDisposable
     private readonly TestAuthority _theirs = new();
     private readonly LogLines _log = new();
     private DoorHost? _server;
+    private CertificateReloader? _keeper;
 
     public TlsDoorTests()
     {
@@ -70,8 +71,7 @@ public sealed class TlsDoorTests : IAsyncDisposable
     public async Task A_wrong_certificate_is_refused(string whose, string kind)
     {
         _ours.Issue("hosted", hosts: ["good.example"]);
-        string crl = Path.Combine(_ours.Where, "x.crl");
-        File.WriteAllBytes(crl, Revocations(whose == "revoked" ? "alice" : "expired"));
+        string crl = _ours.Revoke(whose == "revoked" ? "alice" : "expired");
         (_, IPEndPoint tls) = await Open(o => o with
         {
             RevocationFile = crl,
@@ -168,6 +168,44 @@ public sealed class TlsDoorTests : IAsyncDisposable
         await Said("kind=tls-handshake");
     }
 
+    [Theory]
+    [InlineData(TlsCipherSuite.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256, false, true)]
+    [InlineData(TlsCipherSuite.TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA256, false, false)]
+    [InlineData(TlsCipherSuite.TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA256, true, true)]
+    public async Task A_CBC_suite_is_accepted_only_if_it_is_named(TlsCipherSuite suite, bool isNamed, bool isAccepted)
+    {
+        if (OperatingSystem.IsWindows()) { return; } // The system's policy chooses the suites there.
+        (_, IPEndPoint tls) = await Open(o => o with { CipherSuites = isNamed ? [suite] : [] });
+        using var socket = new TcpClient();
+        await socket.ConnectAsync(tls);
+        using var stream = new SslStream(socket.GetStream());
+        SslClientAuthenticationOptions options = _ours.Client("alice");
+        options.TargetHost = "127.0.0.1";
+        options.EnabledSslProtocols = SslProtocols.Tls12;
+        options.CipherSuitesPolicy = new([suite]);
+        Assert.Equal(isAccepted, await Record.ExceptionAsync(() => stream.AuthenticateAsClientAsync(options)) is null);
+    }
+
+    [Fact]
+    public async Task A_revocation_closes_the_connections_of_that_certificate_only()
+    {
+        _ours.Issue("bob");
+        (_, IPEndPoint tls) = await Open(o => o with { RevocationFile = _ours.Revoke("expired") });
+        using HttpClient alice = Http("alice", HttpVersion.Version20), bob = Http("bob", HttpVersion.Version11);
+        var url = new Uri($"https://{tls}/version");
+        await Task.WhenAll(alice.GetStringAsync(url), bob.GetStringAsync(url));
+        _keeper!.CloseRevoked();
+        _ours.Revoke("alice");
+        _keeper.CloseRevoked();
+        await Assert.ThrowsAnyAsync<Exception>(() => alice.GetStringAsync(url));
+        await bob.GetStringAsync(url);
+        Assert.Single(_log.All, static line => line.Contains("certificate-revoked", StringComparison.Ordinal));
+
+        _ours.Revoke("bob");
+        _keeper.CloseRevoked();
+        await Assert.ThrowsAnyAsync<Exception>(() => bob.GetStringAsync(url));
+    }
+
     // Goal: a new certificate is shown to new connections, while an old one goes on undisturbed.
     [Fact]
     public async Task A_rotated_certificate_is_shown_without_a_restart()
@@ -238,6 +276,7 @@ public sealed class TlsDoorTests : IAsyncDisposable
     private async Task<(IPEndPoint Plain, IPEndPoint Tls)> Open(Func<TlsIdentity, TlsIdentity>? change = null)
     {
         TlsIdentity tls = _ours.Options("server");
+        _keeper = new CertificateReloader(change?.Invoke(tls) ?? tls, "client", _log);
         _server = await RpcServer.StartAsync(
             new RpcServerOptions
             {
@@ -249,7 +288,7 @@ public sealed class TlsDoorTests : IAsyncDisposable
             },
             EtcdApi.With(AdminService.Describe()),
             _log,
-            new DoorHostOptions { Tls = new CertificateReloader(change?.Invoke(tls) ?? tls, "client", _log), DrainTimeout = TimeSpan.FromSeconds(5) });
+            new DoorHostOptions { Tls = _keeper, DrainTimeout = TimeSpan.FromSeconds(5) });
         Assert.Equal(2, _server.Addresses.Length);
         return (_server.Addresses[0], _server.Addresses[1]);
     }
@@ -274,15 +313,6 @@ public sealed class TlsDoorTests : IAsyncDisposable
 
     private Task Said(string words) =>
         Eventually.HoldsAsync(() => Assert.Contains(_log.All, l => l.Contains(words, StringComparison.Ordinal)));
-
-    private byte[] Revocations(string name)
-    {
-        (System.Security.Cryptography.X509Certificates.X509Certificate2 ca, _) = TlsFiles.ReadPair(_ours.CaFile, _ours.KeyFile("ca"));
-        (System.Security.Cryptography.X509Certificates.X509Certificate2 revoked, _) = TlsFiles.ReadPair(_ours.CertFile(name), _ours.KeyFile(name));
-        var builder = new System.Security.Cryptography.X509Certificates.CertificateRevocationListBuilder();
-        builder.AddEntry(revoked);
-        return builder.Build(ca, 1, DateTimeOffset.UtcNow.AddDays(1), System.Security.Cryptography.HashAlgorithmName.SHA256);
-    }
 
     private static bool Holds(MemoryStream all, string latin1) =>
         System.Text.Encoding.Latin1.GetString(all.ToArray()).Contains(latin1, StringComparison.Ordinal);

@@ -1,4 +1,5 @@
 using System.Net.Security;
+using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Quorate.Certs;
 using Quorate.Node.Tls;
@@ -36,6 +37,18 @@ internal sealed class TestAuthority : IDisposable
             File.Delete(CertFile(name));
             CertificateFiles.WriteNew(Where, name, pem);
         }
+    }
+
+    /// <summary>Replaces the revocation list with one that has this certificate, and returns its path.</summary>
+    public string Revoke(string name)
+    {
+        (X509Certificate2 ca, _) = TlsFiles.ReadPair(CaFile, KeyFile("ca"));
+        (X509Certificate2 revoked, _) = TlsFiles.ReadPair(CertFile(name), KeyFile(name));
+        var builder = new CertificateRevocationListBuilder();
+        builder.AddEntry(revoked);
+        string path = Path.Combine(Where, "revoked.crl");
+        File.WriteAllBytes(path, builder.Build(ca, 1, DateTimeOffset.UtcNow.AddDays(1), HashAlgorithmName.SHA256));
+        return path;
     }
 
     /// <summary>What a side is told that shows this pair and asks for certificates of this authority.</summary>

@@ -1,0 +1,21 @@
+using System.Numerics;
+using System.Security.Cryptography.X509Certificates;
+
+namespace Quorate.Node.Tls;
+
+/// <summary>Identifies the certificates that a handshake accepted, so that later revocation lists can apply.</summary>
+public sealed class RemoteChain
+{
+    internal RemoteChain(IReadOnlyList<X509Certificate2> path)
+    {
+        Subject = path[0].Subject;
+        Entries = [.. path.Select(RevocationList.EntryOf)];
+    }
+
+    internal string Subject { get; }
+
+    internal (string Issuer, BigInteger Serial)[] Entries { get; }
+
+    // The last list that had none of the entries.
+    internal RevocationList? Passed { get; set; }
+}
