@@ -310,6 +310,11 @@ public sealed class MembershipTests
         ExpectRefusal(b, "member count is unequal");
         ServerProcess alone = cluster.Server("b", cluster.Name("b"), "existing");
         ExpectRefusal(alone, "cannot fetch cluster info from peer urls");
+
+        // The other member may come back, so this exit code must let systemd start the server again.
+        ServerProcess early = cluster.Server("b", cluster.Name("c") + "," + cluster.Name("b"), "existing");
+        (int earlyCode, string earlyLog) = early.StartAndFail();
+        Assert.True(earlyCode == 1 && earlyLog.Contains("cannot fetch cluster", StringComparison.Ordinal), earlyLog);
         cluster.Add(a, "c", learner: true);
         ExpectRefusal(b, "PeerURLs: no match found for existing member");
         cluster.Remove(a, cluster.IdOf(a, "c"));

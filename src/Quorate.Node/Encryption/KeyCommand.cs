@@ -41,13 +41,12 @@ internal static class KeyCommand
     /// <param name="timeout">How long the program may run.</param>
     /// <exception cref="MasterKeyException">The program did not start, failed or exceeded a limit.</exception>
     public static byte[] Run(string flag, string command, TimeSpan timeout) =>
-        Task.Run(() => RunAsync(flag, command, timeout, CancellationToken.None)).GetAwaiter().GetResult();
+        Task.Run(() => RunAsync(flag, Split(flag, command), timeout, CancellationToken.None)).GetAwaiter().GetResult();
 
-    /// <summary>The same as <see cref="Run"/>, without blocking.</summary>
+    /// <summary>The same as <see cref="Run"/> for a program and its arguments, without blocking.</summary>
     public static async Task<byte[]> RunAsync(
-        string flag, string command, TimeSpan timeout, CancellationToken cancellation)
+        string flag, List<string> words, TimeSpan timeout, CancellationToken cancellation)
     {
-        List<string> words = Split(flag, command);
         string source = $"{flag}: '{words[0]}'"; // Arguments may contain tokens, so messages omit them.
         using Process process = Start(source, words);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);

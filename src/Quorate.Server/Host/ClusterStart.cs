@@ -133,11 +133,12 @@ internal sealed record ClusterStart(
             problems.Add($"{member.PeerUrl}: {(roster is null ? problem : "it does not know the members yet")}");
         }
 
-        throw new ClusterStartException(
-            "cannot fetch cluster info from peer urls: could not retrieve cluster information from the given URLs" +
-            (problems.Count == 0
-                ? "; --initial-cluster lists only this member"
-                : " (" + string.Join("; ", problems) + ")"));
+        // The others may only be restarting, so that exit code lets a supervisor try again.
+        const string Failure =
+            "cannot fetch cluster info from peer urls: could not retrieve cluster information from the given URLs";
+        throw problems.Count == 0
+            ? new ClusterStartException($"{Failure}; --initial-cluster lists only this member")
+            : new IOException($"{Failure} ({string.Join("; ", problems)})");
     }
 
     // etcd's ValidateClusterAndAssignIDs: both lists must name the same URLs; only the cluster's ids count.

@@ -33,7 +33,7 @@ internal static class ServerEncryption
 
     /// <summary>Lists what lets other people learn a key, each with its remedy.</summary>
     public static IEnumerable<string> Exposures(ServerSettings settings, MasterKeys? keys) =>
-        new[] { settings.EncryptionKeyFile, settings.BackupKeyFile }
+        KeyFiles(settings).Distinct()
             .Where(static file =>
                 !Platform.IsWindows && File.Exists(file) && File.GetUnixFileMode(file).HasFlag(UnixFileMode.OtherRead))
             .Select(static file => $"all users may read the key file {file}; restrict it with 'chmod 600'")
@@ -90,6 +90,12 @@ internal static class ServerEncryption
         const string Message = "data is encrypted at rest, but not between members; use https peer URLs";
         log.Write(LogSeverity.Warning, "peers-without-tls", new LogField("message", Message));
     }
+
+    private static string[] KeyFiles(ServerSettings settings) =>
+    [
+        settings.EncryptionKeyFile, settings.BackupKeyFile, settings.ClientTls.KeyFile, settings.PeerTls.KeyFile,
+        settings.PeerTls.CallerKeyFile, settings.Door.Jwt?.PrivateKey ?? "",
+    ];
 
     private static bool IsZero(MasterKeys? keys) => keys is not null && !keys.Current.Bytes.ContainsAnyExcept((byte)0);
 }

@@ -22,7 +22,9 @@ internal static class KeySource
         bool hasFlag = (file.Value ?? command.Value) is not null;
         string? path = Read(file.Key, file.Value);
         KeyLocation.DemandOutside(flag, path, target.Path, target.Name);
-        return MasterKeys.Load(flag, path, Read(command.Key, command.Value));
+        string? program = Read(command.Key, command.Value);
+        return KeyCommand.RetryAsync(() => MasterKeys.Load(flag, path, program), CancellationToken.None)
+            .GetAwaiter().GetResult();
 
         // A script with an unset variable must not write plaintext.
         string? Read(SettingKey key, string? given)

@@ -95,7 +95,7 @@ internal static class DoctorCommand
             masters = ServerEncryption.LoadKeys(settings);
             if (ServerEncryption.Exposures(settings, masters).FirstOrDefault() is { } exposure)
             {
-                return Finding.Warning("encryption", exposure, "other people can decrypt the data", "rotate the key");
+                return Finding.Warning("encryption", exposure, "other people can use the key", "rotate the key");
             }
 
             return masters is null ? null : Finding.Ok("encryption", $"the current master key is {masters.Current}");

@@ -62,6 +62,29 @@ public sealed class CredentialTests : IDisposable
         }
     }
 
+    [Theory]
+    [InlineData("Throttling", true)]
+    [InlineData("IDPCommunicationError", true)]
+    [InlineData("AccessDenied", false)]
+    public async Task The_first_request_outlasts_a_transient_error_of_STS(string code, bool isTransient)
+    {
+        using var aws = new MockAws(_time);
+        aws.Errors.Enqueue(code);
+        AmazonS3Config config = S3Bucket.Compatible(new() { ServiceURL = aws.Url, MaxErrorRetry = 0 });
+        using var bucket = new S3Bucket(new(Choose([.. Identity, $"AWS_ENDPOINT_URL={aws.Url}"])!, config), "box");
+        Exception? failure = await Record.ExceptionAsync(() => bucket.SendAsync(
+            "list", static (s3, token) => s3.ListObjectsV2Async(new() { BucketName = "box" }, token),
+            TestContext.Current.CancellationToken));
+        Assert.Equal((isTransient, isTransient ? 3 : 1), (failure is null, aws.Requests.Count));
+    }
+
+    [Fact]
+    public void A_command_outlasts_one_failure_of_its_key_command()
+    {
+        string script = $"cd {_home}; mkdir asked && exit 1; echo {Convert.ToBase64String(new byte[32])}";
+        Tool.Quorate("backup", "list", _home, $"--backup-key-command=sh -c '{script}'").Succeeded();
+    }
+
     [Fact]
     public async Task The_token_does_not_follow_a_redirect()
     {
@@ -73,7 +96,7 @@ public sealed class CredentialTests : IDisposable
 
     // Choosing sends no request, so this test contacts nothing even if it fails.
     [Fact]
-    public void Every_source_but_web_identity_is_left_to_the_SDK()
+    public void Fixed_keys_are_left_to_the_SDK()
     {
         File.WriteAllText(Profiles, "[fixed]\naws_access_key_id=a\naws_secret_access_key=b\n");
         Assert.Null(Choose());
@@ -96,9 +119,14 @@ public sealed class CredentialTests : IDisposable
             Profiles,
             $"[tool]\ncredential_process=cat {output}\n[broken]\ncredential_process=echo my-secret\n"
             + $"[web]\nrole_arn=other\nweb_identity_token_file={Token}\n");
+
+        // The current directory has a program with the name of the shell, which must not run.
+        File.CreateSymbolicLink(Path.Combine(_home, "sh"), Tool.Find("false"));
         string sts = $"AWS_ENDPOINT_URL_STS={aws.Url}/sts";
         Assert.Equal("/sts role jwt-one, /box key1 session1", List([.. Identity, sts]));
         Assert.Equal("/sts other jwt-one, /box key2 session2", List("AWS_PROFILE=web", sts));
+        Assert.Equal(
+            "/sts role jwt-one, /box key3 session3", List("AWS_WEB_IDENTITY_TOKEN_FILE=token", Identity[1], sts));
         Assert.Equal("/box tool of-tool", List("AWS_PROFILE=tool", "AWS_ACCESS_KEY_ID=incomplete", Identity[0]));
         Assert.Equal("/box tool of-tool", List("AWS_PROFILE=tool"));
         Assert.Equal("container, /box pod of-pod", List($"AWS_CONTAINER_CREDENTIALS_FULL_URI={aws.Url}/container"));
@@ -117,6 +145,7 @@ public sealed class CredentialTests : IDisposable
             Tool.Result result = Tool.Run(
                 Tool.Find("env"),
                 [
+                    $"--chdir={_home}",
                     .. inherited.Select(static name => $"--unset={name}"), "AWS_EC2_METADATA_DISABLED=true",
                     $"HOME={_home}", $"AWS_SHARED_CREDENTIALS_FILE={Profiles}", $"AWS_ENDPOINT_URL_S3={aws.Url}",
                     .. variables, ServerProcess.Binary, "backup", "list", "s3://box",
@@ -127,7 +156,7 @@ public sealed class CredentialTests : IDisposable
         }
     }
 
-    private AWSCredentials? Choose(params string[] variables) => new WebIdentitySettings(
+    private AWSCredentials? Choose(params string[] variables) => new CredentialSettings(
         name => variables.Select(static one => one.Split('=', 2)).FirstOrDefault(pair => pair[0] == name)?[1],
         new CredentialProfileStoreChain(Profiles), _time).Find();
 }

@@ -29,6 +29,9 @@ internal sealed class MockAws : IDisposable
     /// <summary>The status with which STS responds.</summary>
     public HttpStatusCode Status { get; set; } = HttpStatusCode.OK;
 
+    /// <summary>The error codes with which STS refuses its next requests.</summary>
+    public ConcurrentQueue<string> Errors { get; } = [];
+
     private string Expiration => $"{_time.GetUtcNow().AddHours(1):s}Z";
 
     public void Dispose() => _listener.Close();
@@ -70,6 +73,12 @@ internal sealed class MockAws : IDisposable
         }
 
         Requests.Enqueue($"{path} {form["RoleArn"]} {form["WebIdentityToken"]}");
+        if (Errors.TryDequeue(out string? code))
+        {
+            call.Response.StatusCode = (int)HttpStatusCode.BadRequest;
+            return $"<Error><Code>{code}</Code></Error>";
+        }
+
         call.Response.StatusCode = (int)Status;
         call.Response.RedirectLocation = $"{Url}/elsewhere";
         return Status != HttpStatusCode.OK

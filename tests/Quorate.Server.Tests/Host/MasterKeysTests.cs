@@ -95,6 +95,8 @@ public sealed class MasterKeysTests : IDisposable
         if (OperatingSystem.IsWindows()) { return; }
         File.SetUnixFileMode(_file, UnixFileMode.UserRead | UnixFileMode.OtherRead);
         Assert.Contains(_file, Assert.Single(ServerEncryption.Exposures(settings, null)), StringComparison.Ordinal);
+        settings = settings with { EncryptionKeyFile = "", PeerTls = new() { KeyFile = _file } };
+        Assert.Single(ServerEncryption.Exposures(settings, null));
     }
 
     [Fact]

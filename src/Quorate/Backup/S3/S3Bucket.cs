@@ -19,6 +19,9 @@ internal sealed class S3Bucket(AmazonS3Client client, string name) : IDisposable
     // The pauses add up to half a minute, which outlasts the restart of a server.
     private const int MaxRetries = 5;
 
+    // These take 7 s, so that "backup schedule set" still reports a lasting failure within its timeout.
+    private const int MaxCredentialRetries = 3;
+
     private bool _hasAnswered;
 
     /// <summary>The name of the bucket.</summary>
@@ -45,7 +48,7 @@ internal sealed class S3Bucket(AmazonS3Client client, string name) : IDisposable
             if (endpoint is null) { config.RegionEndpoint = region; }
             else { (config.ServiceURL, config.AuthenticationRegion) = (endpoint, region.SystemName); }
             Compatible(config);
-            AWSCredentials? identity = new WebIdentitySettings(
+            AWSCredentials? identity = new CredentialSettings(
                 Environment.GetEnvironmentVariable, new CredentialProfileStoreChain(), TimeProvider.System).Find();
             return new(identity is null ? new AmazonS3Client(config) : new AmazonS3Client(identity, config), name);
         }
@@ -111,7 +114,8 @@ internal sealed class S3Bucket(AmazonS3Client client, string name) : IDisposable
                 stop.ThrowIfCancellationRequested();
 
                 // A server that never answered is more likely misconfigured than restarting.
-                if (!_hasAnswered || !IsTransient(e) || retry == MaxRetries) { throw Explain(action, e); }
+                int retries = _hasAnswered ? MaxRetries : e is CredentialsException ? MaxCredentialRetries : 0;
+                if (!IsTransient(e) || retry >= retries) { throw Explain(action, e); }
             }
 
             await Task.Delay(TimeSpan.FromSeconds(1 << retry), stop);
@@ -126,13 +130,11 @@ internal sealed class S3Bucket(AmazonS3Client client, string name) : IDisposable
             CredentialsException => e.Message,
 
             // The SDK's message can quote the output of the program.
-            ProcessAWSCredentialException => "the credential_process of the AWS profile failed. Run it to see why",
+            ProcessAWSCredentialException => CredentialProcess.Failed,
             AmazonServiceException { ErrorCode: { Length: > 0 } code } refusal => Refusal(code, refusal),
             OperationCanceledException or TimeoutException => $"{Server} did not respond in time",
             _ when IsTransient(e) => $"the connection to {Server} failed: {e.GetBaseException().Message.TrimEnd('.')}",
-            MissingRuntimeDependencyException =>
-                "AssumeRole and IAM Identity Center are not supported directly. Use a profile with "
-                + "'credential_process = aws configure export-credentials --profile NAME'",
+            MissingRuntimeDependencyException => CredentialSettings.Unsupported,
             AmazonClientException =>
                 "no usable AWS credentials were found. Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE",
             _ => $"{Server} does not respond like an S3 server. Check AWS_ENDPOINT_URL",
