@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Builds what is released into one folder: all packages, with their symbols, and the native binary `quorate` for this machine's system, which needs gcc or clang and some
-# minutes of two cores.
+# minutes of two cores. The binary comes with its bill of materials, quorate.cdx.json.
 # usage: eng/package.sh [--version VERSION] [--repository-url URL] [--only packages|native] [--work FOLDER | --built] FOLDER
 #   --version         of all of it; default: that of Directory.Build.props. A feed never changes a version that it gave: take a new one each time.
 #   --repository-url  where the sources are; default: git's remote, if there is one
@@ -44,6 +44,7 @@ folder=$(realpath "$1")
 work=$(realpath "$work")
 cd "$(dirname "$0")/.."
 if [ -z "$built" ]; then
+  assets=$work/obj/Quorate/project.assets.json
   build() { dotnet "$@" -c Release --artifacts-path "$work" -v quiet -nologo "${properties[@]}"; }
 else
   # Packing and publishing restore the projects with other settings. They work on a copy, so that the next build of
@@ -51,6 +52,7 @@ else
   cp -a Directory.* Quorate.slnx global.json eng src "$work"
   properties+=(-p:NoBuild=true -p:BuildProjectReferences=false -p:SkipCompilerExecution=true -p:AppendRuntimeIdentifierToOutputPath=false)
   cd "$work"
+  assets=src/Quorate/obj/project.assets.json
   build() { dotnet "$@" -c Debug -v quiet -nologo -m:1 -restore "${properties[@]}"; }
 fi
 
@@ -62,5 +64,6 @@ fi
 if [ "$only" != packages ]; then
   build publish src/Quorate --use-current-runtime -p:PublishAot=true -o "$work/native" "${symbols[@]}"
   cp "$work/native/quorate" "$folder/quorate"
+  eng/sbom.sh "$folder/quorate" "$assets" >"$folder/quorate.cdx.json"
 fi
 ls -l "$folder"

@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 using Quorate.Cli;
 using Xunit;
 
-namespace Quorate.Conformance.Tests.Backups;
+namespace Quorate.Conformance.Tests;
 
 /// <summary>Data that is encrypted at rest is copied in plaintext only after an explicit choice.</summary>
 [Trait("Category", "Long")]
