@@ -34,6 +34,7 @@ public sealed class PlaintextRouteTests : IDisposable
     }
 
     [Fact]
+    [ExpectsErrors("backup-failed")]
     public async Task An_old_schedule_fails_visibly_once_any_member_encrypts()
     {
         Start("store", $"--s3-listen={_port}");
