@@ -123,9 +123,9 @@ public sealed class DashboardServer : IFrontDoor
         if (DashboardAccess.HostObjection(request, _options.Hosts) is { } objection) { return DashboardAnswer.Refuse(StatusCodes.Status421MisdirectedRequest, objection); }
         switch (path)
         {
-            case "/api/login": return await ActionObjectionAsync(context) ?? await LoginAsync(context);
+            case "/api/login": return ObjectionTo(context) ?? await LoginAsync(context);
             case "/api/logout":
-                if (await ActionObjectionAsync(context) is { } refusal) { return refusal; }
+                if (ObjectionTo(context) is { } refusal) { return refusal; }
                 _sessions.End(DashboardAccess.CookieOf(request));
                 DashboardAccess.SetCookie(context, null);
                 return DashboardAnswer.Done("logged out");
@@ -158,13 +158,7 @@ public sealed class DashboardServer : IFrontDoor
         }
 
         bool isPost = route is { IsAction: true } or { OnlyAsks: true };
-        if (MethodObjection(context, isPost) is { } wrong) { return wrong; }
-        if (DashboardAccess.OriginObjection(request, isPost) is { } foreign)
-        {
-            AuditRequest(context, session.User, StatusCodes.Status403Forbidden, body: default);
-            return DashboardAnswer.Refuse(StatusCodes.Status403Forbidden, foreign);
-        }
-
+        if (ObjectionTo(context, session.User, isPost) is { } objection) { return objection; }
         switch (path)
         {
             case "/api/live":
@@ -365,9 +359,13 @@ public sealed class DashboardServer : IFrontDoor
         return DashboardAnswer.Json(new JsonObject { ["error"] = sentence, ["login"] = hasUsers ? "password" : "link" }) with { Status = StatusCodes.Status401Unauthorized };
     }
 
-    private static ValueTask<DashboardAnswer?> ActionObjectionAsync(HttpContext context) =>
-        new(MethodObjection(context, isAction: true)
-            ?? (DashboardAccess.OriginObjection(context.Request, isAction: true) is { } foreign ? DashboardAnswer.Refuse(StatusCodes.Status403Forbidden, foreign) : null));
+    private DashboardAnswer? ObjectionTo(HttpContext context, string user = "", bool isPost = true)
+    {
+        if (MethodObjection(context, isPost) is { } wrong) { return wrong; }
+        if (DashboardAccess.OriginObjection(context.Request, isPost) is not { } foreign) { return null; }
+        AuditRequest(context, user, StatusCodes.Status403Forbidden, body: default);
+        return DashboardAnswer.Refuse(StatusCodes.Status403Forbidden, foreign);
+    }
 
     private static DashboardAnswer? MethodObjection(HttpContext context, bool isAction)
     {

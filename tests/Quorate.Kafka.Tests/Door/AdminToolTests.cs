@@ -166,6 +166,21 @@ public sealed class AdminToolTests : IAsyncLifetime
         Assert.Equal((StreamError.None, 2), (response.Error, response.End));
     }
 
+    // librdkafka aborts its process at an error of the whole response.
+    [Theory]
+    [InlineData("confluent-kafka-python", false)]
+    [InlineData("apache-kafka-java", true)]
+    public async Task Only_librdkafka_gets_the_refusal_to_describe_credentials_per_user(string software, bool isWhole)
+    {
+        KafkaWire alice = await LoginAsync();
+        var versions = new ApiVersionsRequest { SoftwareName = software, SoftwareVersion = "1" };
+        await alice.CallAsync(versions.ApiKey, 3, to => to.Message(versions, 3), true);
+        DescribeUserScramCredentialsResponse response =
+            await alice.ExchangeAsync(new DescribeUserScramCredentialsRequest { Users = [new() { Name = "root" }] });
+        Assert.Equal(isWhole, response.Error != StreamError.None);
+        Assert.Equal(StreamError.ClusterAuthorizationFailed, isWhole ? response.Error : response.Results[0].Error);
+    }
+
     private async Task<KafkaWire> LoginAsync()
     {
         await _door.Node.AddUsersAsync();

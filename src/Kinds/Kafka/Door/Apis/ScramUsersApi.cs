@@ -25,7 +25,12 @@ internal static class ScramUsersApi
             call.Reply(new DescribeUserScramCredentialsResponse
             {
                 Results = names.Distinct().DefaultIfEmpty("").ToList()
-                    .Lazily(name => new DescribeUserScramCredentialsResponse.Result { User = name, Error = error }),
+                    .Lazily(name => new DescribeUserScramCredentialsResponse.Result
+                    {
+                        User = name,
+                        Error = error,
+                        ErrorMessage = Apis.Objection.Of(error).Reason,
+                    }),
             });
             return;
         }
