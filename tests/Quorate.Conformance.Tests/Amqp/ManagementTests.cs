@@ -252,7 +252,7 @@ public sealed class ManagementTests(ManagedQueues server) : IClassFixture<Manage
         [
             ("'destination':'orders.dead'", "'destination':'typo'", "no queue 'typo'"),
             ("'x-queue-type':'quorum'", "'x-message-ttl':-1", "invalid arg 'x-message-ttl'"),
-            ("'dead-letter-exchange':'dead'", "'expires':0", "invalid arg 'x-expires'"),
+            ("'dead-letter-exchange':'dead'", "'expires':0", "'expires': {value_zero,0}"),
             ("'fanout'", "'fan'", "unknown exchange type 'fan'"),
             ("{'name':'orders.dead'}", "{'name':'orders.dead'},{'name':'orders','durable':false}", "inequivalent"),
         ])

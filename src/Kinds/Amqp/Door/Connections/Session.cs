@@ -81,7 +81,11 @@ internal sealed class Session
         else
         {
             _hasSentClose = true;
-            if (IsInterrupted && _leases.IsFifthRelease) { Batches.Add(new(Method.None, null)).Interrupt(); }
+            if (IsInterrupted && _leases.IsFifthRelease)
+            {
+                Batches.Add(new(Method.None, null, StepTraits.Internal)).Interrupt();
+            }
+
             Channels.CloseAll();
             Batches.Add(new(Method.ConnectionClose, null)).CloseConnection();
             Batches.Propose(hasMore: false);
