@@ -229,6 +229,12 @@ public interface IStateMachine
     /// </summary>
     bool IsBulk(ReadOnlySpan<byte> key) => false;
 
+    /// <summary>
+    /// Allows the engine to keep a large value in a value file, and returns how many of its first bytes must stay in
+    /// the table, as its <see cref="ValueHead"/>. Null forbids it. Jobs call this, so it reads no state.
+    /// </summary>
+    int? HeadLength(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => null;
+
     /// <summary>Says which records a compaction may drop, or null to keep all. Called when a compaction starts.</summary>
     /// <param name="store">The store as of now; read what is needed before returning.</param>
     ICompactionFilter? CreateCompactionFilter(IStoreReader store);
@@ -280,7 +286,7 @@ public interface ICompactionFilter
 {
     /// <summary>True to keep the record.</summary>
     /// <param name="key">Greater than the key before.</param>
-    /// <param name="value">Its newest value; may be empty if the key is bulk (<see cref="IStateMachine.IsBulk"/>): merges do not read such values.</param>
+    /// <param name="value">Its newest value, or only the <see cref="ValueHead"/> if it is in a value file.</param>
     /// <param name="isBottommost">
     /// True only if every older record under the key's filter prefix (<see cref="IStateMachine.FilterPrefixLength"/>) takes part
     /// in this compaction. No older file in the range of its keys is not enough: a tombstone of a machine hides records that

@@ -421,6 +421,9 @@ public sealed record ShardStatus(
     /// <summary>Bytes of files that only reads under way still need; they are deleted then.</summary>
     public long HeldBytes { get; init; }
 
+    /// <summary>The part of DiskBytes that is garbage in value files. No quota counts it.</summary>
+    public long DeadBytes { get; init; }
+
     /// <summary>How far flushes and merges are behind, in thousandths: from 500 on writers are slowed, from 1000 on refused.</summary>
     public int WritePressure { get; init; }
 

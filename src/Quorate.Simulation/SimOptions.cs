@@ -288,7 +288,9 @@ public sealed record SimOptions
             },
             Raft = Raft,
             Wal = Wal,
-            Engine = Engine,
+
+            // No reply and no hash may depend on where a replica keeps its values.
+            Engine = Engine with { LargeValueBytes = new[] { 24, Engine.LargeValueBytes, 1 }[node.Value % 3] },
             LogRetainBytes = LogRetainBytes,
             CatchUpLogBytes = CatchUpLogBytes,
             FlushEntries = FlushEntries,

@@ -21,6 +21,23 @@ public interface IStoreReader
     bool TryGetFirst(
         ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from, out ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value);
 
+    /// <summary>As <see cref="TryGet"/>, for a caller that needs only the head of the value.</summary>
+    bool TryGetHead(ReadOnlySpan<byte> key, out ValueHead head)
+    {
+        bool isThere = TryGet(key, out ReadOnlySpan<byte> value);
+        head = new(value);
+        return isThere;
+    }
+
+    /// <summary>As <see cref="TryGetFirst"/>, for a caller that needs only the head of the value.</summary>
+    bool TryGetFirstHead(
+        ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from, out ReadOnlySpan<byte> key, out ValueHead head)
+    {
+        bool isThere = TryGetFirst(prefix, from, out key, out ReadOnlySpan<byte> value);
+        head = new(value);
+        return isThere;
+    }
+
     /// <summary>A cursor over the keys in [lower, upper).</summary>
     /// <param name="lower">Copied. Empty: from the first key.</param>
     /// <param name="upper">Copied. Empty: to the last key.</param>
@@ -51,6 +68,9 @@ public interface ICursor : IDisposable
 
     /// <summary>The value it stands on; valid until it moves.</summary>
     ReadOnlySpan<byte> Value { get; }
+
+    /// <summary>The head of that value; valid until it moves.</summary>
+    ValueHead Head => new(Value);
 
     /// <summary>Moves to the first key. False if there is none.</summary>
     bool SeekFirst();

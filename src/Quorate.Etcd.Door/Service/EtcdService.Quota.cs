@@ -34,7 +34,7 @@ internal sealed partial class EtcdService
 
     private bool ExceedsQuota(long bytes) =>
         Served.Quota is > 0 and var quota
-        && _node.StatusOf(_shard) is { } status && status.DiskBytes + bytes >= quota;
+        && _node.StatusOf(_shard) is { } status && status.DiskBytes - status.DeadBytes + bytes >= quota;
 
     // Whoever may not write may not raise it either.
     private async ValueTask<RpcResult> RefuseForSpace(RpcCall call, KvNeeds needs)

@@ -79,7 +79,11 @@ public static class DataDirectorySeed
     /// <summary>What an engine must know of the keys of a machine, and of the host's.</summary>
     internal static EngineKeys KeysOf(IStateMachine machine) => new(
         key => key[0] == 0 ? key.Length : machine.FilterPrefixLength(key), machine.CreateCompactionFilter,
-        WrittenAt: machine.SortsNewestFirst ? key => key[0] == 0 ? 0 : machine.WrittenAt(key) : null, IsBulk: key => key[0] != 0 && machine.IsBulk(key));
+        WrittenAt: machine.SortsNewestFirst ? key => key[0] == 0 ? 0 : machine.WrittenAt(key) : null,
+        IsBulk: key => key[0] != 0 && machine.IsBulk(key))
+    {
+        HeadLength = (key, value) => key[0] == 0 ? null : machine.HeadLength(key, value),
+    };
 
     /// <summary>Writes who belongs to a group that begins with these.</summary>
     internal static void PutMembership(StorageEngine engine, IEnumerable<ReplicaPlace> voters)

@@ -30,7 +30,8 @@ internal sealed class QuotaWatch(NodeCore node)
     {
         foreach (HeldShard held in load.Shards)
         {
-            if (held.IsLeader || !_reported.ContainsKey(held.Shard)) { _reported[held.Shard] = held.Bytes; }
+            if (!held.IsLeader && _reported.ContainsKey(held.Shard)) { continue; }
+            _reported[held.Shard] = held.Bytes - held.DeadBytes;
         }
 
         Gate.Forget();

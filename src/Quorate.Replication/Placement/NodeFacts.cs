@@ -12,6 +12,9 @@ public readonly record struct HeldShard(ShardId Shard, long Bytes, bool IsLeader
     /// <summary>Bytes a second that are written to it, as told by <see cref="WritePaces"/>.</summary>
     public long WritePace { get; init; }
 
+    /// <summary>See <see cref="ShardStatus.DeadBytes"/>.</summary>
+    public long DeadBytes { get; init; }
+
     /// <summary>The content of a volume; null for any other shard, and for a replica without a state.</summary>
     public VolumeSize? Volume { get; init; }
 }
@@ -31,6 +34,8 @@ public readonly record struct SentCopy(ShardId Shard, NodeId To, long Bytes, lon
 /// If the node has volumes, there follow n x (volume u8, and if it is 1: content bytes varuint | chunks varuint).
 /// If it proposes splits, that part is there too, and there follow m varuint, m x <see cref="SplitProposal"/>. Members
 /// know that from <see cref="FeatureLevel.AutomaticSplits"/> on.
+/// If a shard has dead bytes, that part is there too, and there follow n x dead bytes varuint. Members know that from
+/// <see cref="FeatureLevel.FifthRelease"/> on.
 /// </summary>
 /// <param name="TotalBytes">Of its disk; 0: not known.</param>
 /// <param name="FreeBytes">Of its disk.</param>
@@ -61,7 +66,8 @@ public sealed record NodeLoad(long TotalBytes, long FreeBytes, int Pressure, Imm
             writer.Bool(held.IsLeader);
         }
 
-        bool hasMore = !Splits.IsEmpty || Shards.Any(static held => held.Volume is not null);
+        bool hasDead = Shards.Any(static held => held.DeadBytes > 0);
+        bool hasMore = hasDead || !Splits.IsEmpty || Shards.Any(static held => held.Volume is not null);
         if (!hasMore && Sent.IsEmpty && Shards.All(static held => held.WritePace == 0)) { return; }
         foreach (HeldShard held in Shards) { writer.VarUInt((ulong)held.WritePace); }
         writer.VarUInt((ulong)Sent.Length);
@@ -83,9 +89,11 @@ public sealed record NodeLoad(long TotalBytes, long FreeBytes, int Pressure, Imm
             writer.VarUInt((ulong)held.Volume.Chunks);
         }
 
-        if (Splits.IsEmpty) { return; }
+        if (Splits.IsEmpty && !hasDead) { return; }
         writer.VarUInt((ulong)Splits.Length);
         foreach (SplitProposal split in Splits) { split.Write(writer); }
+        if (!hasDead) { return; }
+        foreach (HeldShard held in Shards) { writer.VarUInt((ulong)held.DeadBytes); }
     }
 
     // Null if a peer sends something else.
@@ -109,7 +117,7 @@ public sealed record NodeLoad(long TotalBytes, long FreeBytes, int Pressure, Imm
         {
             var read = new SplitProposal[reader.Count(reader.Remaining / SplitProposal.MinEncodedBytes)];
             for (int i = 0; i < read.Length; i++) { read[i] = SplitProposal.Read(ref reader); }
-            if (read.Length == 0) { return null; }
+            if (reader.Remaining > 0 ? !TryReadDead(ref reader, shards) : read.Length == 0) { return null; }
             splits = [.. read];
         }
 
@@ -118,6 +126,18 @@ public sealed record NodeLoad(long TotalBytes, long FreeBytes, int Pressure, Imm
         return isSound
             ? new((long)total, (long)free, pressure, [.. shards]) { Sent = [.. sent], Splits = splits }
             : null;
+    }
+
+    private static bool TryReadDead(ref ByteReader reader, HeldShard[] shards)
+    {
+        for (int i = 0; i < shards.Length; i++)
+        {
+            ulong dead = reader.VarUInt();
+            if (dead > (ulong)Math.Max(0, shards[i].Bytes)) { return false; }
+            shards[i] = shards[i] with { DeadBytes = (long)dead };
+        }
+
+        return shards.Any(static held => held.DeadBytes > 0);
     }
 
     private static bool TryReadVolumes(ref ByteReader reader, HeldShard[] shards)

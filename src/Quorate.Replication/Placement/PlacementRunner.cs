@@ -205,6 +205,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         HeldShard Held(Replica replica, ShardStatus now) => new(now.Shard, now.DiskBytes, now.Role == Role.Leader)
         {
             WritePace = tellsAll ? _paces.Of(replica.Shard, replica.AppliedBytes, node.Milliseconds) : 0,
+            DeadBytes = node.Level >= FeatureLevel.FifthRelease ? now.DeadBytes : 0,
             Volume = replica.Volume?.Size,
         };
     }

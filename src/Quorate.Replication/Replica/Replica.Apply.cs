@@ -244,7 +244,7 @@ internal sealed partial class Replica
     private void NoteLevel(int level)
     {
         if (level <= _level) { return; }
-        _level = level;
+        _engine.Level = _level = level;
         _scratch.Clear();
         _scratch.VarUInt((ulong)level);
         _engine.Put(HostRecords.LevelKey, _scratch.Written);
@@ -324,7 +324,7 @@ internal sealed partial class Replica
 
     private void ReadAppliedRecords()
     {
-        _level = _engine.TryGet(HostRecords.LevelKey, out ReadOnlySpan<byte> level)
+        _engine.Level = _level = _engine.TryGet(HostRecords.LevelKey, out ReadOnlySpan<byte> level)
             ? new ByteReader(level).Count(int.MaxValue)
             : FeatureLevel.First;
         _applied.Load(_engine, Directory, _clock);

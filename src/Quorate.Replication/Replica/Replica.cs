@@ -76,10 +76,10 @@ internal sealed partial class Replica
             throw new WrongDataDirectoryException(
                 $"{Shard} holds a state machine of kind {descriptor.Machine}, which this build does not know; use a newer build");
         if (descriptor.Slots != default) { _machine.Hold(descriptor.Slots); }
-        _keys = new(
-            FilterPrefixLength, CreateFilter, _machine.SortsNewestFirst, _machine.SortsNewestFirst ? WrittenAt : null,
-            IsBulk)
+        _keys = DataDirectorySeed.KeysOf(_machine) with
         {
+            CreateFilter = CreateFilter,
+            SortsNewestFirst = _machine.SortsNewestFirst,
             HasCacheReserve = descriptor.Shard == ShardId.First || descriptor.Shard == ShardId.Cluster,
         };
         _cluster = _machine as IClusterMachine;
@@ -615,15 +615,9 @@ internal sealed partial class Replica
         else { RequestFlush(); }
     }
 
-    private ulong WrittenAt(ReadOnlySpan<byte> key) => key[0] == 0 ? 0 : _machine.WrittenAt(key);
-
     // In a part of a dump, a filter would take the records whose owners are yet to come for garbage.
     private ICompactionFilter? CreateFilter(IStoreReader store) =>
         RestoreState.Read(store) is { IsFilling: true } ? null : _machine.CreateCompactionFilter(store);
-
-    private bool IsBulk(ReadOnlySpan<byte> key) => key[0] != 0 && _machine.IsBulk(key);
-
-    private int FilterPrefixLength(ReadOnlySpan<byte> key) => key[0] == 0 ? key.Length : _machine.FilterPrefixLength(key);
 
     private RaftState StateFrom(RecoveredShard? recovered, Membership membership)
     {

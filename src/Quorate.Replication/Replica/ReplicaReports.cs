@@ -81,6 +81,7 @@ internal sealed class ReplicaReports(
             Vote = now.Vote,
             LeaderChanges = _leaderChanges,
             HeldBytes = engine.HeldBytes,
+            DeadBytes = engine.DeadValueBytes,
             Checks = check.Counts,
             ScrubbedBytes = replica.ScrubbedBytes,
             ScrubDamage = replica.ScrubDamage,

@@ -170,8 +170,8 @@ internal sealed class MetricsPage
         page.One("etcd_mvcc_db_total_size_in_bytes", "gauge", "Size of the keyspace on disk, in bytes.", bytes);
         page.One(
             "etcd_mvcc_db_total_size_in_use_in_bytes", "gauge",
-            "Size of the keyspace on disk, in bytes. It equals the total size, because the files contain no free "
-            + "pages.", bytes);
+            "Size of the keyspace on disk without the garbage in value files, in bytes.",
+            bytes - (status?.DeadBytes ?? 0));
         OperationCounts done = status?.Operations ?? default;
         page.One("etcd_mvcc_put_total", "counter", "Keys written, by clients of all members.", done.Puts);
         page.One("etcd_mvcc_delete_total", "counter", "Deletions, by clients of all members.", done.Deletes);

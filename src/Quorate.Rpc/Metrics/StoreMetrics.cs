@@ -90,8 +90,8 @@ internal sealed class StoreMetrics(RpcServerOptions options)
         return size + keyspace.ShardsWhere(static role => role.KeepsFiles)
             .Sum(shard => node.Volumes.SizeOf(shard).ContentBytes);
 
-        long? BytesOf(ShardId shard) => node.StatusOf(shard)?.DiskBytes
-            ?? (held.TryGetValue(shard, out (NodeId Leader, long Bytes) elsewhere) ? elsewhere.Bytes : null);
+        long? BytesOf(ShardId shard) => node.StatusOf(shard) is { } local ? local.DiskBytes - local.DeadBytes
+            : held.TryGetValue(shard, out (NodeId Leader, long Bytes) elsewhere) ? elsewhere.Bytes : null;
     }
 
     private sealed record Row(Keyspace Keyspace, ShardStatus[] Replicas, long LeaderChanges);

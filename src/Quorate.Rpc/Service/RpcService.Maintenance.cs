@@ -36,7 +36,7 @@ internal sealed partial class RpcService
         if (_node.StatusOf(_shard) is { } status)
         {
             response.DbSize = status.DiskBytes + status.HeldBytes;
-            response.DbSizeInUse = status.DiskBytes;
+            response.DbSizeInUse = status.DiskBytes - status.DeadBytes;
             response.Leader = status.LeaderNode.Value;
             response.RaftIndex = status.Commit.Value;
             response.RaftTerm = status.Term.Value;

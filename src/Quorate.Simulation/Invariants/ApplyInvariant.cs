@@ -143,6 +143,8 @@ internal sealed class ApplyInvariant(SimCluster cluster)
 
         public bool IsBulk(ReadOnlySpan<byte> key) => machine.IsBulk(key);
 
+        public int? HeadLength(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => machine.HeadLength(key, value);
+
         public bool ChangesMembers(ReadOnlySpan<byte> command) => machine.ChangesMembers(command);
 
         public bool BindsMembers(ReadOnlySpan<byte> command) =>

@@ -173,7 +173,7 @@ public sealed class CommandCost(long revision)
             Keys++;
             if (part.IsDeleted) { DeletedBytes += DeletionBytes + (2L * scan.StoreKey.Length); }
             if (query.CountOnly || (!isSorted && _count == limit)) { continue; }
-            var version = VersionValue.Read(scan.StoreValue);
+            VersionValue version = scan.Read(withValue: !query.KeysOnly);
             if (!query.PassesFilters(version.CreateRevision, VersionKeys.Revision(scan.StoreKey))) { continue; }
             long size = RecordBytes + scan.StoreKey.Length + (query.KeysOnly ? 0 : version.Value.Length);
             (_count, _largest) = (_count + 1, Math.Max(_largest, size));

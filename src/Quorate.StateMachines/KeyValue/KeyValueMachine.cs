@@ -255,6 +255,10 @@ public sealed class KeyValueMachine(KeyCacheMemory memory, Catalog? catalog = nu
         : key.Length;
 
     /// <inheritdoc/>
+    public int? HeadLength(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
+        VersionKeys.IsVersion(key) ? VersionValue.HeadLength(value) : null;
+
+    /// <inheritdoc/>
     public ICompactionFilter? CreateCompactionFilter(IStoreReader store)
     {
         // The least revision of a version is 2.

@@ -149,7 +149,7 @@ public sealed class KvImport : KeyspaceImport
         using var scan = new VersionScan(_store, from.Length == 0 ? [0] : from, [0], long.MaxValue);
         while (scan.MoveNext())
         {
-            var version = VersionValue.Read(scan.StoreValue);
+            VersionValue version = scan.Read(withValue: true);
             if (version.Lease == 0) { continue; }
             ReadOnlySpan<byte> prefix = VersionKeys.Prefix(scan.StoreKey);
             if (_userKey.Length < prefix.Length) { _userKey = new byte[prefix.Length * 2]; }

@@ -37,20 +37,32 @@ internal static class RangeReader
     /// <param name="revision">The revision.</param>
     /// <param name="modRevision">The version's revision.</param>
     /// <param name="version">Valid as long as the store's answers.</param>
+    /// <param name="withValue">False leaves the version's value empty, and reads no value file.</param>
     public static bool TryFind(
-        IStoreReader store, Span<byte> prefix, long revision, out long modRevision, out VersionValue version)
+        IStoreReader store, Span<byte> prefix, long revision, out long modRevision, out VersionValue version,
+        bool withValue = true)
     {
         VersionKeys.WriteSuffix(revision, VersionKeys.LastSub, prefix[^VersionKeys.SuffixBytes..]);
-        bool found = store.TryGetFirst(
-            VersionKeys.Prefix(prefix), prefix, out ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value);
+        bool found;
+        ReadOnlySpan<byte> key;
+        if (withValue)
+        {
+            found = store.TryGetFirst(VersionKeys.Prefix(prefix), prefix, out key, out ReadOnlySpan<byte> value);
+            version = found ? VersionValue.Read(value) : default;
+        }
+        else
+        {
+            found = store.TryGetFirstHead(VersionKeys.Prefix(prefix), prefix, out key, out ValueHead head);
+            version = found ? VersionValue.Read(head) : default;
+        }
+
         modRevision = found ? VersionKeys.Revision(key) : 0;
-        version = found ? VersionValue.Read(value) : default;
         return found && !version.IsTombstone;
     }
 
     /// <summary>True if a key exists at a revision.</summary>
     public static bool Exists(IStoreReader store, ReadOnlySpan<byte> userKey, long revision) =>
-        TryFind(store, VersionKeys.PrefixOf(userKey, VersionKeys.SuffixBytes), revision, out _, out _);
+        TryFind(store, VersionKeys.PrefixOf(userKey, VersionKeys.SuffixBytes), revision, out _, out _, false);
 
     /// <summary>No answer.</summary>
     public static RangeResult Refused(long current, KvRefusal refusal) => new([], More: false, Count: 0, current, refusal);
@@ -60,7 +72,8 @@ internal static class RangeReader
         int most = VersionKeys.MaxLength(query.Key.Length);
         Span<byte> buffer = query.Key.Length <= StackKeyBytes ? stackalloc byte[most] : new byte[most];
         buffer = buffer[..(VersionKeys.WritePrefix(query.Key.Span, buffer) + VersionKeys.SuffixBytes)];
-        if (!TryFind(store, buffer, revision, out long modRevision, out VersionValue version))
+        bool withValue = !query.CountOnly && !query.KeysOnly;
+        if (!TryFind(store, buffer, revision, out long modRevision, out VersionValue version, withValue))
         {
             return new RangeResult([], More: false, Count: 0, current, KvRefusal.None);
         }

@@ -102,7 +102,7 @@ public sealed class RangeWalk
     // False: nothing more is wanted.
     private bool TryTake(in VersionScan scan)
     {
-        var version = VersionValue.Read(scan.StoreValue);
+        VersionValue version = scan.Read(withValue: !_query.KeysOnly || _query.SortTarget == KvSortTarget.Value);
         if (!_query.PassesFilters(version.CreateRevision, VersionKeys.Revision(scan.StoreKey))) { return true; }
         if (_passed == _most) { return HasMore(); }
         if (_sorted is not null)

@@ -8,13 +8,14 @@ internal static class TxnConditions
     /// <summary>True if every key of the condition's range satisfies it at the revision. Means nothing once the cost is too much.</summary>
     public static bool Holds(IStoreReader store, long revision, in KvCompare compare, CommandCost? cost = null)
     {
+        bool withValue = compare.Target == KvCompareTarget.Value;
         if (compare.RangeEnd.IsEmpty)
         {
             int most = VersionKeys.MaxLength(compare.Key.Length);
             Span<byte> prefix = compare.Key.Length <= RangeReader.StackKeyBytes ? stackalloc byte[most] : new byte[most];
             prefix = prefix[..(VersionKeys.WritePrefix(compare.Key.Span, prefix) + VersionKeys.SuffixBytes)];
-            return RangeReader.TryFind(store, prefix, revision, out long modRevision, out VersionValue version)
-                ? Holds(compare, modRevision, version)
+            return RangeReader.TryFind(store, prefix, revision, out long changed, out VersionValue version, withValue)
+                ? Holds(compare, changed, version)
                 : HoldsWithoutKeys(compare);
         }
 
@@ -25,7 +26,7 @@ internal static class TxnConditions
             hasKeys = true;
             cost?.Look();
             if (cost is { IsTooMuch: true }) { return false; }
-            if (!Holds(compare, VersionKeys.Revision(scan.StoreKey), VersionValue.Read(scan.StoreValue))) { return false; }
+            if (!Holds(compare, VersionKeys.Revision(scan.StoreKey), scan.Read(withValue))) { return false; }
         }
 
         return hasKeys || HoldsWithoutKeys(compare);

@@ -169,7 +169,7 @@ internal sealed class TxnRun
         using var scan = new VersionScan(_store, query.Key.Span, query.RangeEnd.Span, revision);
         while (bytes <= CommittedCommand.ShortReplyBytes && (query.Limit <= 0 || count < query.Limit) && scan.MoveNext())
         {
-            var version = VersionValue.Read(scan.StoreValue);
+            VersionValue version = scan.Read(withValue: !query.KeysOnly);
             if (!query.PassesFilters(version.CreateRevision, VersionKeys.Revision(scan.StoreKey))) { continue; }
             (bytes, count) = (bytes + LeastRecordBytes + (query.KeysOnly ? 0 : version.Value.Length), count + 1);
         }

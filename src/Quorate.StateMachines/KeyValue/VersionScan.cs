@@ -42,8 +42,9 @@ internal ref struct VersionScan
     /// <summary>The store key of the version it stands on.</summary>
     public readonly ReadOnlySpan<byte> StoreKey => _cursor.Key;
 
-    /// <summary>The store value of the version it stands on.</summary>
-    public readonly ReadOnlySpan<byte> StoreValue => _cursor.Value;
+    /// <summary>Reads the version it stands on. Without its value, that needs no read of a value file.</summary>
+    public readonly VersionValue Read(bool withValue) =>
+        withValue ? VersionValue.Read(_cursor.Value) : VersionValue.Read(_cursor.Head);
 
     /// <summary>Moves to the next key that exists. False at the end, and when it pauses.</summary>
     public bool MoveNext()
@@ -52,7 +53,7 @@ internal ref struct VersionScan
         _started = true;
         while (isValid)
         {
-            ReadOnlySpan<byte> value = _cursor.Value;
+            ValueHead value = _cursor.Head;
             if (BytesLeft <= 0)
             {
                 IsPaused = true;
@@ -64,7 +65,7 @@ internal ref struct VersionScan
             {
                 isValid = MoveToOlderVersion();
             }
-            else if (VersionValue.IsTombstoneValue(value))
+            else if (VersionValue.IsTombstoneValue(value.Bytes))
             {
                 isValid = MoveToNextKey();
             }

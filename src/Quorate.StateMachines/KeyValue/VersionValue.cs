@@ -36,6 +36,17 @@ internal readonly ref struct VersionValue
         return value;
     }
 
+    /// <summary>Reads all but <see cref="Value"/>, which stays empty.</summary>
+    public static VersionValue Read(ValueHead head) => Read(head.Bytes) with { Value = default };
+
+    /// <summary>Returns the bytes before the user's value, or null if there is no such value.</summary>
+    public static int? HeadLength(ReadOnlySpan<byte> bytes)
+    {
+        var reader = new ByteReader(bytes);
+        _ = (reader.U8(), reader.VarUInt(), reader.VarUInt(), reader.VarInt());
+        return reader.Failed ? null : reader.Offset;
+    }
+
     public static bool IsTombstoneValue(ReadOnlySpan<byte> bytes) => bytes.Length == 1 && bytes[0] == Tombstone;
 
     public static void Write(ByteWriter writer, long createRevision, long version, long lease, ReadOnlySpan<byte> value)

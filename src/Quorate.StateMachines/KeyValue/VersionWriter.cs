@@ -97,7 +97,8 @@ internal sealed class VersionWriter(KeyCacheMemory memory)
             return KvRefusal.None;
         }
 
-        bool exists = RangeReader.TryFind(Store, key, long.MaxValue, out long modRevision, out VersionValue old);
+        bool exists = RangeReader.TryFind(
+            Store, key, long.MaxValue, out long modRevision, out VersionValue old, put.PrevKv || put.IgnoreValue);
         VersionValue kept = old;
         if ((put.IgnoreValue || put.IgnoreLease) && !exists
             && !RangeReader.TryFind(Store, key, _before, out _, out kept)) // Deleted by this very transaction: as it was before.
@@ -207,7 +208,7 @@ internal sealed class VersionWriter(KeyCacheMemory memory)
             {
                 for (uint collected = _changes - start; collected < most && _deleted.Length < CollectedBytes && (hasMore = scan.MoveNext()); collected++)
                 {
-                    var version = VersionValue.Read(scan.StoreValue);
+                    VersionValue version = scan.Read(withValue: _previous is not null);
                     _deleted.VarInt(version.Lease);
                     _deleted.Bytes(VersionKeys.Prefix(scan.StoreKey));
                     if (_previous is not null && _previous.Length < _mostPrevious) { WriteRecord(scan.StoreKey, version, _previous); }
@@ -232,7 +233,8 @@ internal sealed class VersionWriter(KeyCacheMemory memory)
     private void DeleteOne(KvCommand.DeleteRange delete, ByteWriter reply)
     {
         Span<byte> key = KeyFor(delete.Key.Span);
-        bool exists = RangeReader.TryFind(Store, key, long.MaxValue, out long modRevision, out VersionValue old);
+        bool exists = RangeReader.TryFind(
+            Store, key, long.MaxValue, out long modRevision, out VersionValue old, delete.PrevKv);
         if (exists && delete.PrevKv)
         {
             KvReply.WriteRecord(

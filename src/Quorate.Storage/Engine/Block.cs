@@ -11,6 +11,7 @@ internal sealed unsafe class Block : Shared
 {
     private const int Grain = 1024; // So that blocks of nearly one size use each other's memory.
     private const int FineGrain = 256; // A full block is a little longer than 4 KiB, and would waste most of a grain.
+    private const int ValueGrain = 64; // For shorter ones, which are mostly single values.
     private const int FineGrainAbove = 4096;
 
     private readonly BlockPool? _home;
@@ -39,8 +40,9 @@ internal sealed unsafe class Block : Shared
 
     public Span<byte> Span => new(_bytes, Length);
 
-    // True if its memory can hold so many bytes, and less than a grain stays unused.
-    public bool Fits(int length) => length <= Capacity && Capacity - length < Grain;
+    // True if its memory can hold so many bytes, and little stays unused.
+    public bool Fits(int length) =>
+        length <= Capacity && Capacity - length < Math.Clamp(length / 4, ValueGrain, Grain);
 
     // For its pool only, when nobody holds it.
     public void Reuse(int length)
@@ -76,7 +78,7 @@ internal sealed unsafe class Block : Shared
         Invariant.Holds(length >= 0, $"a block of {length} bytes");
         if (!Fits(length))
         {
-            int grain = length > FineGrainAbove ? FineGrain : Grain;
+            int grain = length > FineGrainAbove ? FineGrain : ValueGrain;
             int capacity = checked((length + grain - 1) / grain * grain);
             FreeMemory();
             _bytes = (byte*)NativeMemory.Alloc((nuint)capacity);

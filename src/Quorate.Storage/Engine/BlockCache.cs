@@ -131,10 +131,10 @@ public sealed class BlockCache
     internal BlockPool PoolFor(ulong file, long offset) => ShardOf(new BlockKey(file, offset)).Pool;
 
     // Keeps a block, with a reference of its own.
-    internal void Add(ulong file, long offset, Block block, bool isScanned)
+    internal void Add(ulong file, long offset, Block block, bool isScanned, int overhead = 0)
     {
         var key = new BlockKey(file, offset);
-        ShardOf(key).Add(key, block, isScanned ? 0 : 1);
+        ShardOf(key).Add(key, block, isScanned ? 0 : 1, block.Capacity + overhead);
     }
 
     // Drops the blocks of a file that is never read again. Each takes the lock again, so readers wait for one at most.
@@ -221,19 +221,20 @@ public sealed class BlockCache
             }
         }
 
-        public void Add(BlockKey key, Block block, int chances)
+        public void Add(BlockKey key, Block block, int chances, int bytes)
         {
             long budget = Budget; // Another thread may lower it meanwhile: then there would be nothing left to evict, and no end.
-            if (block.Capacity > budget) { return; }
+            if (bytes > budget) { return; }
             using (Exclusive.Enter(_gate))
             {
                 if (_slotOf.ContainsKey(key)) { return; } // Two readers missed it at once.
-                while (Bytes + block.Capacity > budget) { EvictOne(); }
-                Bytes += block.Capacity;
-                if (key.HasReserve) { _reservedBytes += block.Capacity; }
+                while (Bytes + bytes > budget) { EvictOne(); }
+                Bytes += bytes;
+                if (key.HasReserve) { _reservedBytes += bytes; }
                 block.Acquire();
                 int older = _newestOf.GetValueOrDefault(key.File, NoSlot);
                 var slot = new Slot { Key = key, Block = block, Chances = chances, Older = older, Newer = NoSlot };
+                slot.Bytes = bytes;
                 if (_empty.TryPop(out int at)) { _slots[at] = slot; }
                 else
                 {
@@ -284,8 +285,8 @@ public sealed class BlockCache
             else { _newestOf.Remove(slot.Key.File); }
 
             Block block = slot.Block!;
-            Bytes -= block.Capacity;
-            if (slot.Key.HasReserve) { _reservedBytes -= block.Capacity; }
+            Bytes -= slot.Bytes;
+            if (slot.Key.HasReserve) { _reservedBytes -= slot.Bytes; }
             _slotOf.Remove(slot.Key);
             _empty.Push(at);
             slots[at] = default;
@@ -297,6 +298,7 @@ public sealed class BlockCache
     {
         public BlockKey Key;
         public Block? Block;
+        public int Bytes;
         public int Chances;
         public int Older; // Its neighbors among the partition's slots of the same file.
         public int Newer;

@@ -51,7 +51,7 @@ internal sealed class Compaction
     // Those that the results will meet when they go down; of a merge within level 0, none yet.
     public ImmutableArray<TableFile> Below => ToLevel == 0 ? [] : _others.Skip(ToLevel + 1).FirstOrDefault(static level => !level.IsEmpty, []);
 
-    public long Bytes => Inputs.Sum(static table => table.Bytes);
+    public long Bytes => Inputs.Sum(static table => table.LevelBytes);
 
     public ImmutableArray<TableFile> InputsOf(int level) => _inputs[level];
 

@@ -78,18 +78,6 @@ internal static class CompactionPicker
         return null;
     }
 
-    // A file that points into a value file of which most is dead, to be rewritten in the same way, if value files take too much.
-    public static Compaction? PickSparse(TableSet tables)
-    {
-        for (int level = 0; tables.Values.AreWasteful && level < TableSet.LevelCount; level++)
-        {
-            TableFile? found = tables.Levels[level].FirstOrDefault(table => table.Values.Any(file => tables.Values.IsSparse(file.Number)));
-            if (found is not null) { return Rewrite(tables, level, found); }
-        }
-
-        return null;
-    }
-
     // Files at the bottom of which newer deleted ranges hide most, to be rewritten without that.
     public static Compaction? PickHidden(TableSet tables) =>
         tables.MostlyHidden.IsEmpty ? null : Merge(tables, TableSet.Bottom, tables.MostlyHidden, TableSet.Bottom);
@@ -133,7 +121,8 @@ internal static class CompactionPicker
     {
         foreach (TableFile table in tables.Levels[0])
         {
-            if (table.Bytes < options.FileBytes / 2 || tables.Levels[0].Count(other => Meet(table, other)) > 1) { continue; }
+            if (table.LevelBytes < options.FileBytes / 2) { continue; }
+            if (tables.Levels[0].Count(other => Meet(table, other)) > 1) { continue; }
             Compaction alone = Merge(tables, 0, [table], toLevel);
             if (alone.IsMove) { return alone; }
         }
@@ -187,9 +176,13 @@ internal static class CompactionPicker
             for (int last = first; last < upper.Length; last++)
             {
                 TableFile table = upper[last];
-                bytes += table.Bytes;
+                bytes += table.LevelBytes;
                 if (last > first && bytes > groupBytes) { break; }
-                for (; at < lower.Length && StartsBeforeEnd(lower[at], table); at++) { rewritten += lower[at].Bytes; }
+                for (; at < lower.Length && StartsBeforeEnd(lower[at], table); at++)
+                {
+                    rewritten += lower[at].LevelBytes;
+                }
+
                 weight += tables.WeightOf(table);
                 long cost = rewritten * 1000 / weight;
                 if (cost >= least) { continue; }
@@ -249,5 +242,5 @@ internal static class CompactionPicker
     private static bool StartsBeforeEnd(TableFile one, TableFile other) =>
         one.Info.Smallest.AsSpan().SequenceCompareTo(other.Info.End) < 0;
 
-    private static long BytesOf(ImmutableArray<TableFile> tables) => tables.Sum(static table => table.Bytes);
+    private static long BytesOf(ImmutableArray<TableFile> tables) => tables.Sum(static table => table.LevelBytes);
 }

@@ -31,6 +31,9 @@ internal abstract class EngineFile(IFileSystem files, IFile opened) : Shared
     // Counts bytes that are good, and tells where to go on; null at the end.
     public abstract byte[]? Check(byte[] from, long most, ref long bytes);
 
+    // For a file that is deleted: its blocks would stay in the cache until that is full.
+    public abstract void DropCachedBlocks();
+
     // On the owner's thread: no version will name this file again.
     public void MarkUnused(Action<EngineFile> whenUnused) => _whenUnused = whenUnused;
 

@@ -42,6 +42,12 @@ public sealed record EngineOptions
     /// <summary>Bytes from which on a value whose key is bulk stays out of merges, in a file of its own. Default: 256; of smaller ones the place is no longer little beside them.</summary>
     public int BulkBytes { get; init; } = 256;
 
+    /// <summary>
+    /// The size from which a value goes to a value file, if its machine names a head for it. Default: 512, because
+    /// smaller values would slow down scans more than they speed up compactions.
+    /// </summary>
+    public int LargeValueBytes { get; init; } = 512;
+
     /// <summary>Bits of Bloom filter per key. Default: 10: about 1 % false positives.</summary>
     public int BloomBitsPerKey { get; init; } = 10;
 
@@ -60,6 +66,9 @@ public sealed record EngineOptions
     /// </summary>
     internal int SkipRecords { get; init; } = 16 * 1024;
 
+    /// <summary>Value files that a compaction's inputs may point into before it gathers scattered values.</summary>
+    internal int MaxScatteredFiles => Math.Clamp(FileBytes / 1024, 8, 256);
+
     /// <summary>True if the table has at least <see cref="SkipRecords"/> records.</summary>
     internal bool IsSkippable(TableFile table) => table.Info.Records >= (ulong)SkipRecords;
 
@@ -75,6 +84,7 @@ public sealed record EngineOptions
         if (CompressFromLevel is < 0 or > TableSet.LevelCount) { yield return $"engine.compressFromLevel is {CompressFromLevel}; it must be 0 to {TableSet.LevelCount}."; }
         if (MaxDebtBytes < Level1Bytes) { yield return $"engine.maxDebtBytes is {MaxDebtBytes}; the least is engine.level1Bytes, {Level1Bytes}."; }
         if (BulkBytes < 1) { yield return $"engine.bulkBytes is {BulkBytes}; the least is 1."; }
+        if (LargeValueBytes < 1) { yield return $"engine.largeValueBytes is {LargeValueBytes}; the least is 1."; }
         if (BloomBitsPerKey is < 0 or > 32) { yield return $"engine.bloomBitsPerKey is {BloomBitsPerKey}; it must be 0 to 32."; }
         if (ManifestBytes < 4096) { yield return $"engine.manifestBytes is {ManifestBytes}; the least is 4096."; }
     }
@@ -99,7 +109,13 @@ public sealed record EngineKeys(
 {
     /// <summary>True if the engine uses the reserve of the <see cref="BlockCache"/>. Default: false.</summary>
     public bool HasCacheReserve { get; init; }
+
+    /// <summary>See <see cref="IStateMachine.HeadLength"/>. Default: null, so no value has a head.</summary>
+    public HeadLength? HeadLength { get; init; }
 }
+
+/// <summary>Returns how many bytes of a large value stay in its table, or null if all of them do.</summary>
+public delegate int? HeadLength(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value);
 
 /// <summary>Cuts the part of a key that goes into filters.</summary>
 public delegate int FilterPrefixLength(ReadOnlySpan<byte> key);

@@ -97,7 +97,7 @@ internal sealed class GarbageJudge : IDisposable
     {
         _shown.Clear();
         _shown.Raw(record.Key);
-        return _filter!.Keep(record.Key, record.Place.IsNone ? record.Value : default, isAlone);
+        return _filter!.Keep(record.Key, record.Head.Bytes, isAlone);
     }
 
     private bool OlderMayHold(ReadOnlySpan<byte> key, ReadOnlySpan<byte> prefix)

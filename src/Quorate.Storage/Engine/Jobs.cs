@@ -9,6 +9,13 @@ internal sealed record EngineContext(IFileSystem Files, string Directory, Engine
     public TableFile OpenTable(TableInfo info, ValueFiles values) =>
         TableFile.Open(Files, Directory, info, Cache, values, Keys.HasCacheReserve);
 
+    // False while a member may run a release that cannot read tables with heads.
+    public bool SeparatesLargeValues { get; init; }
+
+    // The length of the head, if the value goes to a value file as a large one.
+    public int? HeadLength(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
+        SeparatesLargeValues && value.Length >= Options.LargeValueBytes ? Keys.HeadLength?.Invoke(key, value) : null;
+
     // True if a value is to be kept out of merges.
     public bool IsBulk(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => value.Length >= Options.BulkBytes && Keys.IsBulk?.Invoke(key) == true;
 }
@@ -24,137 +31,6 @@ internal sealed record TableChange(
         {
             if (!Removed.Contains(table)) { table.Release(); }
         }
-    }
-}
-
-/// <summary>Writes a job's table files, one after another, from numbers reserved for it; and the values that it is to write apart, for each table into a file with the table's number.</summary>
-internal sealed class TableOutputs(EngineContext context, int level, ulong firstNumber, int reserved) : IDisposable
-{
-    private readonly ValueFiles _values = new(context.Files, context.Directory); // All that its tables point into.
-    private TableWriter? _writer;
-    private ValueWriter? _valueWriter;
-    private byte[] _from = []; // Where the file being written takes over from the one before.
-    private int _passed; // How many of the skipped files lie before that key.
-    private long _streak; // Records in the file being written since the compaction last returned to the lower level.
-    private bool _isLower; // The current record comes from the lower level.
-
-    // Files that stay in the level, in key order. No output may span one, so each needs a reserved number.
-    public ImmutableArray<TableFile> Skipped { get; init; } = [];
-
-    // After a streak of this many records, a file ends before the next record of the lower level.
-    public long MaxStreak { get; init; } = long.MaxValue;
-
-    // To be written too: to the files that have the keys around them.
-    public KeyRanges Ranges { get; set; } = KeyRanges.None;
-
-    // What the files may be called, complete or not: to be deleted if the job fails.
-    public int Begun { get; private set; }
-
-    public List<TableFile> Tables { get; } = [];
-
-    public ulong FirstNumber => firstNumber;
-
-    // Of all files.
-    public long Bytes { get; private set; }
-
-    // Places of its values may be added.
-    public void Know(ValueFile file) => _values.Add(file);
-
-    // Called for each record that a compaction reads. A streak is old rows followed by new ones, as at a queue's tail.
-    public void NoteSource(bool isLower)
-    {
-        if (isLower && !_isLower && _streak < MaxStreak) { _streak = 0; }
-        _isLower = isLower;
-    }
-
-    public void Add(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool isTombstone, long endAtBytes)
-    {
-        if (isTombstone && Ranges.Contains(key)) { return; }
-        TableFor(key, endAtBytes).Add(key, value, isTombstone);
-    }
-
-    // The value goes to a value file.
-    public void AddApart(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long endAtBytes)
-    {
-        TableWriter writer = TableFor(key, endAtBytes);
-        _valueWriter ??= new(context.Files, context.Directory, firstNumber + (ulong)Begun - 1);
-        writer.Add(key, _valueWriter.Add(value));
-    }
-
-    // The value stays where it is.
-    public void Add(ReadOnlySpan<byte> key, ValuePlace place, long endAtBytes) => TableFor(key, endAtBytes).Add(key, place);
-
-    private TableWriter TableFor(ReadOnlySpan<byte> key, long endAtBytes)
-    {
-        while (_passed < Skipped.Length && key.SequenceCompareTo(Skipped[_passed].Info.Smallest) >= 0)
-        {
-            TableInfo skipped = Skipped[_passed++].Info;
-            Invariant.Holds(!skipped.MayHold(key), $"a record lies within the skipped table {skipped.Number}");
-            EndBefore(skipped.End);
-        }
-
-        // The last number that no skipped file needs takes all the rest, however much it is.
-        bool isFull = _writer is not null && (_writer.Bytes >= endAtBytes || (_isLower && _streak >= MaxStreak));
-        if (isFull && Begun + Skipped.Length - _passed < reserved && MayEndBefore(key, endAtBytes)) { EndBefore(key); }
-        _streak++;
-        return _writer ??= Begin();
-    }
-
-    public void Finish()
-    {
-        while (_passed < Skipped.Length) { EndBefore(Skipped[_passed++].Info.End); }
-        EndBefore(default);
-        if (Begun > 0) { context.Files.SyncDirectory(context.Directory); }
-        _values.Dispose();
-    }
-
-    // After a failure: closes what is open. The files are deleted by another job.
-    public void Dispose()
-    {
-        _writer?.Dispose();
-        _writer = null;
-        _valueWriter?.Dispose();
-        _valueWriter = null;
-        _values.Dispose();
-        foreach (TableFile table in Tables) { table.Release(); }
-        Tables.Clear();
-    }
-
-    // Records of one filter prefix stay together, within reason: then filters of the machine may drop them sooner.
-    private bool MayEndBefore(ReadOnlySpan<byte> key, long endAtBytes) =>
-        _writer!.Bytes / 4 >= endAtBytes
-        || (_isLower && _streak / 4 >= MaxStreak)
-        || !key.StartsWith(EngineFiles.FilterPrefix(context.Keys.FilterPrefixLength, _writer.LastKey));
-
-    private TableWriter Begin() => new(
-        context.Files, context.Directory, firstNumber + (ulong)Begun++, context.Options, context.Keys, level,
-        mayHaveMore: !Ranges.IsEmpty || context.Keys.IsBulk is not null || _values.All.Any());
-
-    // Writes the records and deleted ranges before a key that are in no finished file yet. An empty key means all.
-    private void EndBefore(ReadOnlySpan<byte> key)
-    {
-        KeyRanges ranges = Ranges.Within(_from, key);
-        if (!ranges.IsEmpty) { _writer ??= Begin(); }
-        if (_writer is not null) { EndFile(ranges); }
-        _from = key.ToArray();
-        _streak = 0;
-    }
-
-    private void EndFile(KeyRanges ranges)
-    {
-        if (_valueWriter is not null)
-        {
-            long length = _valueWriter.Finish();
-            _valueWriter.Dispose();
-            Bytes += _values.Open(_valueWriter.Number, length).Length;
-            _valueWriter = null;
-        }
-
-        TableInfo info = _writer!.Finish(ranges, _values);
-        _writer.Dispose();
-        _writer = null;
-        Tables.Add(context.OpenTable(info, _values));
-        Bytes += info.Length;
     }
 }
 
@@ -185,12 +61,7 @@ internal sealed class FlushJob : EngineJob
         {
             Outputs.Ranges = _memTable.ReadRanges();
             var cursor = new MemTableCursor(_memTable, ulong.MaxValue);
-            for (cursor.SeekFirst(); cursor.IsValid; cursor.Next())
-            {
-                if (_context.IsBulk(cursor.Key, cursor.Value)) { Outputs.AddApart(cursor.Key, cursor.Value, long.MaxValue); }
-                else { Outputs.Add(cursor.Key, cursor.Value, cursor.IsTombstone, long.MaxValue); }
-            }
-
+            for (cursor.SeekFirst(); cursor.IsValid; cursor.Next()) { Outputs.Add(cursor, isDeleted: false); }
             Outputs.Finish();
         }
         catch
@@ -203,12 +74,10 @@ internal sealed class FlushJob : EngineJob
     internal override void ReleaseInputs() => _memTable.Release();
 }
 
-/// <summary>Merges files of a level with those below them into new files of the level below. Values in files of their own stay there, unless those are small, or dead for the most part.</summary>
+/// <summary>Merges files of a level with those below them into new files of the level below.</summary>
 internal sealed class CompactJob : EngineJob
 {
-    private const long MostMovedBytes = 64L * 1024 * 1024; // Of values: what waits behind a merge must not wait for long. The next one goes on.
-    private const int SmallPart = 4; // Of what a file should have: shards that are flushed for the log's sake would have thousands of files.
-    private const int LeastPart = 16; // The same, of a file that ends before a gap.
+    private const int LeastPart = 16; // Of the target size: what a file must have to end before a gap.
     private const int MostSpanned = 4; // Files of the level below, in a gap between two records.
 
     private readonly EngineContext _context;
@@ -217,7 +86,6 @@ internal sealed class CompactJob : EngineJob
     private readonly ByteWriter _prefix = new(); // Of the key before, with what is known of it.
     private bool _hasPrefix;
     private bool _holdsAllOfPrefix;
-    private long _movedBytes;
     private int _below; // Of the files below, the first that does not end before the last record.
 
     public CompactJob(EngineContext context, TableSet tables, Compaction compaction, ICompactionFilter? filter, ulong firstNumber, int reserved)
@@ -246,6 +114,7 @@ internal sealed class CompactJob : EngineJob
     {
         MergingCursor cursor = Compaction.OpenCursor(out KeyRanges ranges);
         Outputs.Ranges = ranges;
+        Outputs.Evacuated = ValueCollector.GatheredBy(Compaction, _context.Options);
         ImmutableArray<TableFile> below = Compaction.Below;
         try
         {
@@ -253,15 +122,12 @@ internal sealed class CompactJob : EngineJob
             for (cursor.SeekFirst(); cursor.IsValid; cursor.Next())
             {
                 Outputs.NoteSource(isLower: cursor.IsInOldest);
-                ValuePlace place = cursor.Place;
-                bool drop = cursor.IsTombstone || !IsKept(cursor.Key, place.IsNone ? cursor.Value : default);
+                bool drop = cursor.IsTombstone || !IsKept(cursor);
                 if (drop && Compaction.IsBottommost) { continue; }
 
                 // Where an older record of the key may be below, leaving this one out would bring that one back.
                 long endAtBytes = IsBehindGap(cursor.Key, below) ? _context.Options.FileBytes / LeastPart : _context.Options.FileBytes;
-                if (drop || place.IsNone) { Outputs.Add(cursor.Key, drop ? default : cursor.Value, drop, endAtBytes); }
-                else if (IsToMove(place)) { Outputs.AddApart(cursor.Key, cursor.Value, endAtBytes); }
-                else { Outputs.Add(cursor.Key, place, endAtBytes); }
+                Outputs.Add(cursor, drop, endAtBytes);
             }
 
             Outputs.Finish();
@@ -288,18 +154,10 @@ internal sealed class CompactJob : EngineJob
         return _below - before > MostSpanned;
     }
 
-    private bool IsToMove(ValuePlace place)
-    {
-        LiveValues values = _tables.Values;
-        bool isWorthIt = values.LengthOf(place.File) < _context.Options.FileBytes / SmallPart || (values.AreWasteful && values.IsSparse(place.File));
-        if (!isWorthIt || _movedBytes >= MostMovedBytes) { return false; }
-        _movedBytes += place.StoredBytes;
-        return true;
-    }
-
-    private bool IsKept(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    private bool IsKept(MergingCursor record)
     {
         if (_filter is null) { return true; }
+        ReadOnlySpan<byte> key = record.Key;
         ReadOnlySpan<byte> prefix = EngineFiles.FilterPrefix(_context.Keys.FilterPrefixLength, key);
         if (!_hasPrefix || !prefix.SequenceEqual(_prefix.Written))
         {
@@ -309,7 +167,7 @@ internal sealed class CompactJob : EngineJob
             _holdsAllOfPrefix = Compaction.HoldsAllOf(prefix);
         }
 
-        return _filter.Keep(key, value, _holdsAllOfPrefix);
+        return _filter.Keep(key, record.Head.Bytes, _holdsAllOfPrefix);
     }
 }
 
@@ -383,7 +241,7 @@ internal sealed class CleanJob(EngineContext context, IReadOnlyList<EngineFile> 
         foreach (EngineFile file in files)
         {
             file.Close();
-            if (file is TableFile table) { table.DropCachedBlocks(); }
+            file.DropCachedBlocks();
             Delete(file.Name);
         }
 

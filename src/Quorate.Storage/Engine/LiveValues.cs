@@ -8,7 +8,6 @@ internal sealed class LiveValues
     public static readonly LiveValues None = new([]);
 
     private readonly ImmutableArray<(ValueFile File, long Live)> _files; // In the order of their numbers.
-    private readonly long _live;
 
     private LiveValues(ImmutableArray<(ValueFile File, long Live)> files)
     {
@@ -16,7 +15,6 @@ internal sealed class LiveValues
         foreach ((ValueFile file, long live) in files)
         {
             Bytes += file.Length;
-            _live += live;
             DeadBytes += DeadOf(file, live);
         }
     }
@@ -29,9 +27,6 @@ internal sealed class LiveValues
     // The bytes that no table points to.
     public long DeadBytes { get; }
 
-    // More of them is dead than alive: then some file is sparse.
-    public bool AreWasteful => DeadBytes > _live;
-
     // As EngineFile.Rest.
     public bool Rest()
     {
@@ -40,15 +35,8 @@ internal sealed class LiveValues
         return wereOpen;
     }
 
-    // More of the file is dead than alive: to copy what lives gives more space than it takes.
-    public bool IsSparse(ulong number)
-    {
-        int at = Find(number);
-        return at >= 0 && DeadOf(_files[at].File, _files[at].Live) > _files[at].Live;
-    }
-
-    // The files to empty next, and their garbage. None unless one such part of all bytes is dead. The first file counts
-    // whatever its size, and the others as long as no more than maxLive bytes have to be copied.
+    // The sorted numbers of the files to empty, and their garbage. None unless one such part of all bytes is dead.
+    // The sparsest counts whatever its size, and the others as long as at most maxLive bytes have to be copied.
     public (ImmutableArray<ulong> Files, long Dead) Sparsest(int part, long minDead, long maxLive)
     {
         if (DeadBytes < Math.Max(minDead, Bytes / part)) { return ([], 0); }
@@ -62,10 +50,8 @@ internal sealed class LiveValues
             dead += DeadOf(file, live);
         }
 
-        return ([.. files], dead);
+        return ([.. files.Order()], dead);
     }
-
-    public long LengthOf(ulong number) => _files[Find(number)].File.Length;
 
     // Files that another set, which came out of this one, does not have.
     public IEnumerable<ValueFile> GoneFrom(LiveValues next)
@@ -111,19 +97,4 @@ internal sealed class LiveValues
     }
 
     private static long DeadOf(ValueFile file, long live) => file.Length - ValueFormat.HeaderBytes - live;
-
-    private int Find(ulong number)
-    {
-        int low = 0;
-        int high = _files.Length - 1;
-        while (low <= high)
-        {
-            int middle = (low + high) / 2;
-            if (_files[middle].File.Number == number) { return middle; }
-            if (_files[middle].File.Number < number) { low = middle + 1; }
-            else { high = middle - 1; }
-        }
-
-        return -1;
-    }
 }

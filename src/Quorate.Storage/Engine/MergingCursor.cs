@@ -1,3 +1,5 @@
+using Quorate.Core;
+
 namespace Quorate.Storage.Engine;
 
 /// <summary>Merges sources into one. The newest source comes first: of a key that several have, it gives that one's record, unless a newer one has deleted a range with it.</summary>
@@ -20,6 +22,10 @@ internal sealed class MergingCursor(SourceCursor[] sources, bool showsHidden = f
     public override bool IsTombstone => sources[_current].IsTombstone;
 
     public override ValuePlace Place => sources[_current].Place;
+
+    public override ValueHead Head => sources[_current].Head;
+
+    public override ReadOnlySpan<byte> StoredValue => sources[_current].StoredValue;
 
     // True if the current record comes from the last source, so no other source has its key.
     public bool IsInOldest => _current == sources.Length - 1;

@@ -13,6 +13,7 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter)
     private const int MostHeld = 32; // Half a MiB of blocks.
     private const int MostComing = 64;
     private const int MaxSkips = 4; // Deleted keys that TryGetFirst looks behind before it opens a cursor.
+    private const int MaxDemand = 64;
 
     private readonly TableCursor _cursor = new(BlockUse.Point);
     private readonly ByteWriter _best = new();
@@ -22,6 +23,9 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter)
     private int _heldCount;
     private TableFile? _apart; // Whose record was found last, if its value is in a value file: that is read only when it is wanted.
     private ValuePlace _place;
+    private readonly ByteWriter _headKey = new(); // Of the last lookup, if that returned only a head,
+    private (ReadState? State, ulong Sequence) _headOf; // and what it has read.
+    private int _demand = MaxDemand; // Above 0 while callers ask for at least a quarter of the separated values.
     private readonly ulong[] _coming = new ulong[MostComing]; // Keys that will be asked for.
     private int _comingCount;
 
@@ -29,7 +33,7 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter)
     public void Release()
     {
         _cursor.Release();
-        _apart = null;
+        (_apart, _headOf) = (null, default);
         _copies.Clear();
         _comingCount = 0;
         foreach (Block block in _held.AsSpan(0, _heldCount)) { block.Release(); }
@@ -45,20 +49,59 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter)
         _coming[_comingCount++] = hash;
     }
 
-    // Asks the cache first, and tells it what was found elsewhere.
-    public bool TryGet(ReadState state, ulong sequence, RecordCache records, ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
+    public bool TryGet(
+        ReadState state, ulong sequence, RecordCache? records, ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
     {
-        // What says where the records are has come meanwhile.
-        foreach (ulong coming in _coming.AsSpan(0, _comingCount)) { records.PrefetchRecord(coming); }
-        _comingCount = 0;
-        ulong hash = RecordCache.HashOf(key);
-        if (records.TryGet(hash, sequence, key, _copies, out value)) { return true; }
-        if (!TryGet(state, sequence, key, out value)) { return false; }
-        records.Add(hash, sequence, key, value);
+        // A caller that has just seen the head needs no second lookup.
+        if (_headOf != (state, sequence) || !key.SequenceEqual(_headKey.Written))
+        {
+            bool isThere = TryGetHead(state, sequence, records, key, out ValueHead head);
+            value = head.Bytes;
+            if (head.IsWhole) { return isThere; }
+        }
+
+        value = ReadApart();
+        records?.Add(RecordCache.HashOf(key), sequence, key, value);
         return true;
     }
 
-    public bool TryGet(ReadState state, ulong sequence, ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
+    // Asks the cache first, and tells it what was found elsewhere.
+    public bool TryGetHead(
+        ReadState state, ulong sequence, RecordCache? records, ReadOnlySpan<byte> key, out ValueHead head)
+    {
+        counter?.Add(1);
+        (_apart, _headOf) = (null, default);
+        ulong hash = 0;
+        if (records is not null)
+        {
+            // What says where the records are has come meanwhile.
+            foreach (ulong coming in _coming.AsSpan(0, _comingCount)) { records.PrefetchRecord(coming); }
+            _comingCount = 0;
+            hash = RecordCache.HashOf(key);
+            if (records.TryGet(hash, sequence, key, _copies, out ReadOnlySpan<byte> cached))
+            {
+                head = new(cached);
+                return true;
+            }
+        }
+
+        bool isThere = TryFind(state, sequence, key, out ReadOnlySpan<byte> found);
+        head = HeadOf(found);
+        if (!head.IsWhole)
+        {
+            _headOf = (state, sequence);
+            _headKey.Clear();
+            _headKey.Raw(key);
+        }
+        else if (isThere) { records?.Add(hash, sequence, key, found); }
+
+        return isThere;
+    }
+
+    // Returns the whole value for the head that was found last.
+    public ReadOnlySpan<byte> Complete(ValueHead head) => head.IsWhole ? head.Bytes : ReadApart();
+
+    private bool TryFind(ReadState state, ulong sequence, ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
     {
         ulong hash = BloomFilter.Hash(EngineFiles.FilterPrefix(keys.FilterPrefixLength, key));
         if (TryFindInMemory(state, sequence, hash, key, out value, out bool isTombstone)) { return !isTombstone; }
@@ -70,7 +113,6 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter)
             int at = TableSet.FirstNotBefore(run, key);
             if (at < run.Length && TryFindInTable(run[at], hash, key, out value, out isTombstone))
             {
-                if (_apart is not null) { value = ReadApart(); }
                 return !isTombstone;
             }
 
@@ -80,25 +122,20 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter)
         return false;
     }
 
-    public bool TryGetFirst(
+    public bool TryGetFirstHead(
         IStoreReader store, ReadState state, ulong sequence, ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from,
-        out ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
+        out ReadOnlySpan<byte> key, out ValueHead head)
     {
         Invariant.Holds(from.StartsWith(prefix), $"from is {from.Length} bytes and does not start with the prefix of {prefix.Length}");
         counter?.Add(1);
-        if (state.HasRangesIn(prefix, sequence)) { return TryWalkToFirst(store, prefix, from, out key, out value); }
+        _headOf = default;
+        if (state.HasRangesIn(prefix, sequence)) { return TryWalkToFirst(store, prefix, from, out key, out head); }
         for (int skips = 0; skips < MaxSkips; skips++)
         {
-            if (!TryFindFirst(state, sequence, prefix, from, out key, out value, out bool isTombstone))
-            {
-                return false;
-            }
-
-            if (!isTombstone)
-            {
-                if (_apart is not null) { value = ReadApart(); }
-                return true;
-            }
+            bool isThere = TryFindFirst(
+                state, sequence, prefix, from, out key, out ReadOnlySpan<byte> found, out bool isTombstone);
+            head = HeadOf(found);
+            if (!isTombstone) { return isThere; }
 
             // The least key behind a deleted one.
             _from.Clear();
@@ -107,7 +144,7 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter)
             from = _from.Written;
         }
 
-        return TryWalkToFirst(store, prefix, from, out key, out value);
+        return TryWalkToFirst(store, prefix, from, out key, out head);
     }
 
     // Asks the disk for the block of the newest source that may have the prefix. Callers look up either a whole key or
@@ -127,9 +164,26 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter)
             int at = TableSet.FirstNotBefore(run, from);
             if (at == run.Length || !Compaction.StartsAtOrBefore(run[at].Info.Smallest, prefix) || !run[at].MayContain(hash)) { continue; }
             if (!_cursor.On(run[at]).TryLocate(from, out BlockHandle block)) { continue; }
-            run[at].Prefetch(block);
+            if (!run[at].IsCached(block)) { run[at].Prefetch(block); }
+            else if (run[at].HasLargeValues && _demand > 0) { PrefetchValue(prefix, from); }
             return;
         }
+    }
+
+    private void PrefetchValue(ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from)
+    {
+        _cursor.Seek(from);
+        if (_cursor.IsValid && _cursor.Key.StartsWith(prefix) && _cursor.Place is { IsLarge: true } place)
+        {
+            _cursor.Table.FileOf(place).Prefetch(place);
+        }
+    }
+
+    private ValueHead HeadOf(ReadOnlySpan<byte> found)
+    {
+        if (_apart is null) { return new(found); }
+        _demand = Math.Max(-MaxDemand, _demand - 1);
+        return new(found, _place.ValueLength);
     }
 
     private static unsafe bool TryFindInMemory(
@@ -162,14 +216,14 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter)
     // dead runs.
     private bool TryWalkToFirst(
         IStoreReader store, ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from,
-        out ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
+        out ReadOnlySpan<byte> key, out ValueHead head)
     {
         using ICursor cursor = store.OpenCursor(from, EngineFiles.EndOf(prefix));
         bool found = cursor.SeekFirst();
         _best.Clear();
         _best.Raw(found ? cursor.Key : default);
         key = _best.Written;
-        value = found ? ByteArrays.Copy(cursor.Value) : default;
+        head = found ? new(ByteArrays.Copy(cursor.Value)) : default;
         return found;
     }
 
@@ -193,17 +247,13 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter)
 
     private ulong WrittenAt(ReadOnlySpan<byte> key) => keys.WrittenAt is { } writtenAt ? writtenAt(key) : 0;
 
-    // The value under the cursor, for as long as the reader is not released.
+    // The value under the cursor, or its head, for as long as the reader is not released.
     private ReadOnlySpan<byte> HeldValue()
     {
-        if (_cursor.IsElsewhere)
-        {
-            (_apart, _place) = (_cursor.Table, _cursor.Place);
-            return default;
-        }
-
-        _apart = null;
-        ReadOnlySpan<byte> value = _cursor.Value;
+        _apart = _cursor.IsElsewhere ? _cursor.Table : null;
+        ReadOnlySpan<byte> value;
+        if (_apart is null) { value = _cursor.Value; }
+        else { _place = _cursor.ReadPointer(out value); }
         Block block = _cursor.Block;
         if (value.IsEmpty || _held.AsSpan(0, _heldCount).Contains(block)) { return value; }
         if (_heldCount == MostHeld) { return ByteArrays.Copy(value); }
@@ -214,9 +264,11 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter)
 
     private ReadOnlySpan<byte> ReadApart()
     {
-        Block block = _apart!.ReadValue(_place);
-        _apart = null;
-        ReadOnlySpan<byte> value = block.Span[ValueFormat.HeadBytes..];
+        ValueFile file = _apart!.FileOf(_place);
+        Block block = file.FindCached(_place) ?? file.Load(_place);
+        _demand = Math.Min(MaxDemand, _demand + 4);
+        (_apart, _headOf) = (null, default);
+        ReadOnlySpan<byte> value = block.Span[ValueFormat.PrefixBytes..];
         if (_heldCount < MostHeld)
         {
             _held[_heldCount++] = block;

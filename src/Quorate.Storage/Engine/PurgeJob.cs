@@ -12,9 +12,10 @@ namespace Quorate.Storage.Engine;
 /// <param name="level">Its level.</param>
 /// <param name="evacuated">The value files out of which it copies the table's values.</param>
 /// <param name="number">Of the new table. In level 0 it is greater than those of all files there.</param>
+/// <param name="reserved">How many numbers it may use. All but the first are for further value files.</param>
 internal sealed class PurgeJob(
-    EngineContext context, ReadView view, TableFile table, int level, ImmutableArray<ulong> evacuated, ulong number)
-    : EngineJob
+    EngineContext context, ReadView view, TableFile table, int level, ImmutableArray<ulong> evacuated, ulong number,
+    int reserved) : EngineJob
 {
     public override string Name => "purge";
 
@@ -24,7 +25,7 @@ internal sealed class PurgeJob(
 
     public int Level => level;
 
-    public TableOutputs Outputs { get; } = new(context, level, number, reserved: 1);
+    public TableOutputs Outputs { get; } = new(context, level, number, reserved) { Evacuated = evacuated };
 
     public override void Run()
     {
@@ -52,7 +53,7 @@ internal sealed class PurgeJob(
                 Verdict verdict = judge.Judge(rows);
                 if (verdict == Verdict.Drop) { continue; }
                 CopyCovered(newer, ref range, before: rows.Key);
-                Add(rows, isDeleted: verdict == Verdict.Delete);
+                Outputs.Add(rows, isDeleted: verdict == Verdict.Delete);
             }
 
             CopyCovered(newer, ref range, before: table.Info.End);
@@ -94,18 +95,9 @@ internal sealed class PurgeJob(
             else if (newer.Key.SequenceCompareTo(ranges[range].Lower) < 0) { newer.Seek(ranges[range].Lower); }
             else
             {
-                Add(newer, isDeleted: false);
+                Outputs.Add(newer, isDeleted: false);
                 newer.Next();
             }
         }
-    }
-
-    private void Add(SourceCursor record, bool isDeleted)
-    {
-        ValuePlace place = record.Place;
-        if (isDeleted || record.IsTombstone) { Outputs.Add(record.Key, default, isTombstone: true, long.MaxValue); }
-        else if (place.IsNone) { Outputs.Add(record.Key, record.Value, isTombstone: false, long.MaxValue); }
-        else if (evacuated.Contains(place.File)) { Outputs.AddApart(record.Key, record.Value, long.MaxValue); }
-        else { Outputs.Add(record.Key, place, long.MaxValue); }
     }
 }

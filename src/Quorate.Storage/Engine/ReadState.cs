@@ -120,15 +120,27 @@ internal sealed class ReadView(PointReaders readers) : IReadView
 
     public bool TryGet(ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
     {
-        readers.Counter?.Add(1);
-        if (_records is { } records) { return Reader.TryGet(State, _sequence, records, key, out value); }
-        readers.Looks++;
-        return Reader.TryGet(State, _sequence, key, out value);
+        if (_records is null) { readers.Looks++; }
+        return Reader.TryGet(State, _sequence, _records, key, out value);
+    }
+
+    public bool TryGetHead(ReadOnlySpan<byte> key, out ValueHead head)
+    {
+        if (_records is null) { readers.Looks++; }
+        return Reader.TryGetHead(State, _sequence, _records, key, out head);
     }
 
     public bool TryGetFirst(
-        ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from, out ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value) =>
-        Reader.TryGetFirst(this, State, _sequence, prefix, from, out key, out value);
+        ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from, out ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
+    {
+        bool isThere = TryGetFirstHead(prefix, from, out key, out ValueHead head);
+        value = Reader.Complete(head);
+        return isThere;
+    }
+
+    public bool TryGetFirstHead(
+        ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from, out ReadOnlySpan<byte> key, out ValueHead head) =>
+        Reader.TryGetFirstHead(this, State, _sequence, prefix, from, out key, out head);
 
     public ICursor OpenCursor(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) =>
         new StoreCursor(State, _sequence, lower, upper, _dead, readers.Counter);

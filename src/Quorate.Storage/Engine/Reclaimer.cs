@@ -6,15 +6,18 @@ namespace Quorate.Storage.Engine;
 /// <summary>
 /// Decides when the engine returns the space of deleted rows, although nothing is written that would cause a merge. A
 /// pass surveys the store, flushes, purges tables, empties sparse value files, and repeats while the store shrinks.
+/// Value files with much garbage are also emptied outside a pass.
 /// </summary>
 internal sealed class Reclaimer(EngineOptions options)
 {
     private const int MinPart = 2;
+    private const int LargeValuePart = 4;
+    private const int IdlePart = 8;
     private const int MaxPart = 32;
     private const int SmallStoreFiles = 16;
 
     private readonly Queue<ulong> _victims = [];
-    private ImmutableArray<ulong> _evacuated = [];
+    private readonly ValueCollector _values = new(options);
     private Step _step;
     private LogIndex _flushThrough;
     private int _part = MaxPart;
@@ -23,7 +26,9 @@ internal sealed class Reclaimer(EngineOptions options)
     private bool _isWanted = true; // An earlier run may have left garbage.
     private bool _isShortOfSpace;
     private bool _hasMergeFailed;
-    private bool _hasPurgeFailed;
+    private bool _hasCollectionFailed;
+    private bool _isCollecting; // The purge that was offered last empties value files.
+    private bool _isThorough;
 
     private enum Step
     {
@@ -38,8 +43,14 @@ internal sealed class Reclaimer(EngineOptions options)
     /// <summary>True during a pass.</summary>
     public bool IsUnderWay => _step != Step.None;
 
+    /// <summary>True if the disk is nearly full, or the last merge may have failed for that reason.</summary>
+    public bool LacksSpace => _isShortOfSpace || _hasMergeFailed;
+
     /// <summary>Rows were deleted, or a filter may drop more than before.</summary>
     public void NoteGarbage() => _isWanted = true;
+
+    /// <summary>A full compaction has ended. Large values are now collected as in an idle store.</summary>
+    public void NoteFullCompaction() => _isThorough = true;
 
     /// <summary>A merge has ended. If it lacked room, purges go first, because they need less.</summary>
     public void Merged(bool failed) => (_hasMergeFailed, _isWanted) = (failed, _isWanted || failed);
@@ -56,9 +67,10 @@ internal sealed class Reclaimer(EngineOptions options)
         // Under load, merges by size drop garbage anyway, and a purge would duplicate their work.
         bool isBusy = !isShortOfSpace && written >= options.MemTableBytes / 64;
         _part = isBusy ? (written >= options.MemTableBytes ? MinPart : 4)
-            : isShortOfSpace || stored <= (long)SmallStoreFiles * options.FileBytes ? MaxPart : 8;
+            : isShortOfSpace || stored <= (long)SmallStoreFiles * options.FileBytes ? MaxPart : IdlePart;
         _isWanted |= (isShortOfSpace && !_isShortOfSpace) || (isBusy && IsUnderWay);
-        _isShortOfSpace = isShortOfSpace;
+        if (isShortOfSpace && !_isShortOfSpace) { _values.Abandon(); }
+        (_isShortOfSpace, _hasCollectionFailed) = (isShortOfSpace, false);
         if (_step == Step.Flush)
         {
             // The flush may lack the room that a purge would free.
@@ -66,7 +78,7 @@ internal sealed class Reclaimer(EngineOptions options)
         }
         else if (_step == Step.None && _isWanted)
         {
-            (_isWanted, _hasPurgeFailed) = (isBusy, false);
+            _isWanted = isBusy;
             if (stored >= options.MinGarbageBytes) { _step = Step.SurveyAll; }
         }
     }
@@ -105,42 +117,49 @@ internal sealed class Reclaimer(EngineOptions options)
     /// <summary>Returns the table to purge next, or null. It returns the same one until <see cref="Purged"/>.</summary>
     public (TableFile Table, int Level, ImmutableArray<ulong> Evacuated)? NextPurge(TableSet tables)
     {
-        if (_step != Step.Purge) { return null; }
-        for (; _victims.Count > 0 || TryEvacuate(tables); _victims.Dequeue())
+        if (_step != Step.Purge) { return NextCollection(tables); }
+        _isCollecting = false;
+        for (; _victims.Count > 0; _victims.Dequeue())
         {
             for (int level = 0; level < TableSet.LevelCount; level++)
             {
                 TableFile? table = tables.Levels[level].FirstOrDefault(one => one.Info.Number == _victims.Peek());
-                if (table is not null) { return (table, level, _evacuated); }
+                if (table is not null) { return (table, level, []); }
             }
         }
 
+        if (NextCollection(tables, _part) is { } collection) { return collection; }
         bool hasShrunk = tables.Bytes + tables.Values.Bytes <= _surveyedBytes - options.MinGarbageBytes;
-        (_step, _hasPurgeFailed) = (hasShrunk ? Step.SurveyFiles : Step.None, false);
+        _step = hasShrunk ? Step.SurveyFiles : Step.None;
+        _hasCollectionFailed &= !hasShrunk;
         return null;
+    }
+
+    /// <summary>The same, but only for value files.</summary>
+    public (TableFile Table, int Level, ImmutableArray<ulong> Evacuated)? NextCollection(
+        TableSet tables, int part = MinPart)
+    {
+        // The values of a stream tend to die soon by themselves, so it pays to wait longer for them.
+        if (tables.HasLargeValues) { part = Math.Max(part, _isThorough ? IdlePart : LargeValuePart); }
+        if (_hasCollectionFailed || _values.Next(tables, part, LacksSpace) is not { } next)
+        {
+            _isThorough = false;
+            return null;
+        }
+
+        _isCollecting = true;
+        return (next.Table, next.Level, _values.Files);
     }
 
     /// <summary>A purge has ended. After a failure the next table gets its turn, and may make room.</summary>
     public void Purged(bool failed)
     {
-        _victims.Dequeue();
-        if (failed) { (_isWanted, _hasPurgeFailed) = (true, true); }
-    }
-
-    // A value file goes when all tables that point into it have copied their values. So a few files go at a time.
-    private bool TryEvacuate(TableSet tables)
-    {
-        bool isStuck = _hasPurgeFailed && !_evacuated.IsEmpty;
-        _evacuated = [];
-        if (isStuck) { return false; }
-        long maxLive = _isShortOfSpace || _hasMergeFailed ? options.FileBytes / 4 : 4L * options.FileBytes;
-        (ImmutableArray<ulong> files, long dead) = tables.Values.Sparsest(_part, options.MinGarbageBytes, maxLive);
-        if (files.IsEmpty) { return false; }
-        TableFile[] holders = [.. tables.Levels.SelectMany(static level => level)
-            .Where(table => table.Values.Any(file => files.Contains(file.Number)))];
-        if (holders.Sum(static table => table.Bytes) / _part > dead) { return false; }
-        _evacuated = files;
-        foreach (TableFile table in holders) { _victims.Enqueue(table.Info.Number); }
-        return true;
+        _isWanted |= failed;
+        if (!_isCollecting) { _victims.Dequeue(); }
+        else if (failed)
+        {
+            _hasCollectionFailed = true;
+            _values.Abandon();
+        }
     }
 }

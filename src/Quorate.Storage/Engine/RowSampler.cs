@@ -35,12 +35,12 @@ public static class RowSampler
         }
 
         TableSet tables = read.State.Tables;
-        long stride = 1 + ((tables.Bytes + tables.Values.Bytes) / Samples);
+        long stride = 1 + ((tables.Bytes + tables.ValueBytes) / Samples);
         for (int run = 0; run < tables.Runs.Length; run++)
         {
             foreach (TableFile table in tables.Runs[run])
             {
-                long weight = table.Bytes + table.Properties.Values.Sum(static use => use.Bytes);
+                long weight = table.Bytes + table.ValueBytes;
                 Sample(table, 1 + (weight / stride), hidden, weigh);
             }
 

@@ -1,3 +1,5 @@
+using Quorate.Core;
+
 namespace Quorate.Storage.Engine;
 
 /// <summary>
@@ -18,6 +20,11 @@ internal abstract class SourceCursor
 
     // Where the value is, if it does not stand in its table. Only Value reads it.
     public virtual ValuePlace Place => default;
+
+    public virtual ValueHead Head => new(Value);
+
+    // The value as its value file stores it. Only for a record with a place.
+    public virtual ReadOnlySpan<byte> StoredValue => Value;
 
     public abstract void SeekFirst();
 

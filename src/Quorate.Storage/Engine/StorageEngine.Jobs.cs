@@ -29,6 +29,7 @@ public sealed partial class StorageEngine
     private long _writtenBytes; // Since the last look for garbage. The active memtable's bytes are still to be added.
     private bool _isFlushing;    // From the job until its edit is durable; the same for the others.
     private bool _isCompacting;
+    private bool _wasPurgeLast;
     private bool _isManifestOut;
     private bool _hasEditFailed;
     private bool _isCleaning;
@@ -87,6 +88,13 @@ public sealed partial class StorageEngine
     // A pass cannot advance during a spill, and the command that spills may wait for a merge.
     private bool PurgesGoFirst => !IsSpilling && _reclaimer.IsUnderWay && _reclaimer.GoesFirst(Pressure);
 
+    // Under a load that always has a compaction due, the two take turns, so that the garbage stays bounded.
+    private bool CollectionGoesFirst =>
+        !IsSpilling && (!_wasPurgeLast || _tables.Level0Runs < _context.Options.Level0Files);
+
+    // A job keeps the level with which it has started.
+    private EngineContext JobContext => _context with { SeparatesLargeValues = Level >= FeatureLevel.FifthRelease };
+
     /// <summary>The next work to be run, or null. Several jobs may be out at once; the engine gives only such as may overlap.</summary>
     /// <exception cref="CorruptFileException">A file that a compaction filter reads is damaged.</exception>
     /// <exception cref="DiskException">A file that a compaction filter reads could not be read.</exception>
@@ -94,7 +102,7 @@ public sealed partial class StorageEngine
     {
         if (_isDisposed) { return null; }
         EngineJob? job = NextFlush();
-        job ??= PurgesGoFirst ? NextPurge() : null;
+        job ??= PurgesGoFirst ? NextPurge() : CollectionGoesFirst ? NextPurge(onlyValues: true) : null;
         job ??= NextCompaction();
         job ??= NextPurge();
         job ??= NextSurvey();
@@ -163,7 +171,7 @@ public sealed partial class StorageEngine
                 _level0End = _nextFile += (ulong)Compaction.ReservedNumbers(_tables.BytesOf(0), _context.Options);
             }
 
-            return new FlushJob(_context, table, position, _nextFile++);
+            return new FlushJob(JobContext, table, position, _nextFile++);
         }
 
         // Entries without effect: only the position moves.
@@ -189,7 +197,7 @@ public sealed partial class StorageEngine
         if (compaction is null)
         {
             _settled = _tables;
-            compaction = NextReclaim() ?? CompactionPicker.PickHiding(_tables) ?? CompactionPicker.PickSparse(_tables) ?? CompactionPicker.PickHidden(_tables);
+            compaction = NextReclaim() ?? CompactionPicker.PickHiding(_tables) ?? CompactionPicker.PickHidden(_tables);
         }
 
         if (compaction is null)
@@ -208,7 +216,7 @@ public sealed partial class StorageEngine
             filter = _context.Keys.CreateFilter(flushed);
         }
 
-        _isCompacting = true;
+        (_isCompacting, _wasPurgeLast) = (true, false);
         if (compaction.IsMove && filter is null && !isRewrite && !compaction.HasIdleDeletions)
         {
             Probes.FileMoved.Hit();
@@ -219,7 +227,7 @@ public sealed partial class StorageEngine
         _compactAllRequested = false;
         if (compaction.ToLevel == 0) { Probes.MergedWithinLevel0.Hit(); }
         ref ulong next = ref (isBehindFlush ? ref _level0Next : ref _nextFile);
-        var job = new CompactJob(_context, _tables, compaction, filter, next, (int)reserved);
+        var job = new CompactJob(JobContext, _tables, compaction, filter, next, (int)reserved);
         next += reserved;
         if (compaction.ToLevel == 0 && _reclaimLevel == 0) { _reclaimBefore = Math.Max(_reclaimBefore, next); } // What was to go down is in the new files now.
         return job;
@@ -254,6 +262,7 @@ public sealed partial class StorageEngine
         {
             ulong before = _tables.IsLowest(_reclaimLevel) ? _reclaimStart : _reclaimBefore;
             if (CompactionPicker.PickOld(_tables, _reclaimLevel, before) is { } compaction) { return compaction; }
+            if (_reclaimLevel == TableSet.Bottom) { _reclaimer.NoteFullCompaction(); }
         }
 
         return null;
@@ -270,23 +279,28 @@ public sealed partial class StorageEngine
         return new(_context, view, survey.Part, survey.Seed);
     }
 
-    private PurgeJob? NextPurge()
+    private PurgeJob? NextPurge(bool onlyValues = false)
     {
-        if (!_reclaimer.IsUnderWay || _isCompacting || _isCleaning) { return null; }
+        if (_isCompacting || (!_reclaimer.IsUnderWay && _tables.Values.DeadBytes == 0)) { return null; }
         using (Exclusive.Enter(_gate))
         {
-            if (_unused.Count + _leftOver.Count > 0) { return null; } // The purge may need the room of these files.
+            // The purge may need the room of these files. A collection that waited for it would lose its turn.
+            bool mayWait = !onlyValues || _reclaimer.LacksSpace;
+            if (mayWait && (_isCleaning || _unused.Count + _leftOver.Count > 0)) { return null; }
         }
 
-        if (_reclaimer.NextPurge(_tables) is not { } purge) { return null; }
+        var next = onlyValues ? _reclaimer.NextCollection(_tables) : _reclaimer.NextPurge(_tables);
+        if (next is not { } purge) { return null; }
 
         // As in a merge within level 0, the new file must count as older than that of a flush that is out.
         bool isBehindFlush = purge.Level == 0 && _isFlushing;
         if (isBehindFlush && _level0Next == _level0End) { return null; }
-        _isCompacting = true;
-        ulong number = isBehindFlush ? _level0Next++ : _nextFile++;
+        (_isCompacting, _wasPurgeLast) = (true, true);
+        int reserved = isBehindFlush ? 1 : 1 + (int)(purge.Table.ValueBytes / _context.Options.FileBytes);
+        ulong number = isBehindFlush ? _level0Next++ : _nextFile;
+        if (!isBehindFlush) { _nextFile += (ulong)reserved; }
         if (purge.Level == 0 && _reclaimLevel == 0) { _reclaimBefore = Math.Max(_reclaimBefore, number + 1); }
-        return new(_context, OpenFlushed(), purge.Table, purge.Level, purge.Evacuated, number);
+        return new(JobContext, OpenFlushed(), purge.Table, purge.Level, purge.Evacuated, number, reserved);
     }
 
     private ReadView OpenFlushed() => new ReadView(_readers).Open(new ReadState(_tables), 0, Flushed.Index);

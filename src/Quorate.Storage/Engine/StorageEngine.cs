@@ -61,6 +61,9 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     /// <summary>Gets each key that is written or deleted, on the owner's thread. Default: null.</summary>
     public RowWeigher? WriteWatcher { get; set; }
 
+    /// <summary>The feature level that all members support. It decides which formats new files may have.</summary>
+    public int Level { get; set; } = FeatureLevel.First;
+
     /// <summary>Last position that is durable in files.</summary>
     public LogPosition Flushed { get; private set; }
 
@@ -82,7 +85,7 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     public long DiskBytes => _tables.Bytes + _tables.Values.Bytes;
 
     /// <summary>The part of <see cref="DiskBytes"/> that lies in value files, and that no table points to.</summary>
-    public long DeadValueBytes => _tables.Values.DeadBytes;
+    public long DeadValueBytes => _tables.Values.Bytes - _tables.ValueBytes;
 
     /// <summary>
     /// How far flushes and merges are behind, in thousandths: of the memtables that may wait besides the one being flushed, of
@@ -139,16 +142,26 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     public long DebtBytes { get; private set; }
 
     /// <inheritdoc/>
-    public bool TryGet(ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
-    {
-        _readers.Counter?.Add(1);
-        return _reader.TryGet(OwnState, _sequence, key, out value);
-    }
+    public bool TryGet(ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value) =>
+        _reader.TryGet(OwnState, _sequence, records: null, key, out value);
+
+    /// <inheritdoc/>
+    public bool TryGetHead(ReadOnlySpan<byte> key, out ValueHead head) =>
+        _reader.TryGetHead(OwnState, _sequence, records: null, key, out head);
 
     /// <inheritdoc/>
     public bool TryGetFirst(
-        ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from, out ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value) =>
-        _reader.TryGetFirst(this, OwnState, _sequence, prefix, from, out key, out value);
+        ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from, out ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
+    {
+        bool isThere = TryGetFirstHead(prefix, from, out key, out ValueHead head);
+        value = _reader.Complete(head);
+        return isThere;
+    }
+
+    /// <inheritdoc/>
+    public bool TryGetFirstHead(
+        ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from, out ReadOnlySpan<byte> key, out ValueHead head) =>
+        _reader.TryGetFirstHead(this, OwnState, _sequence, prefix, from, out key, out head);
 
     /// <inheritdoc/>
     /// <remarks>

@@ -36,6 +36,8 @@ internal sealed class StoreCursor : ICursor
 
     public ReadOnlySpan<byte> Value => _isValid ? _merged.Value : throw NoKey();
 
+    public ValueHead Head => _isValid ? _merged.Head : throw NoKey();
+
     public bool SeekFirst()
     {
         RequireOpen();

@@ -14,10 +14,10 @@ internal static class StoredBlock
     public const int ChecksumBytes = sizeof(uint);
     public const byte Raw = 0;
     public const byte Packed = 1;
+    public const long MostOfOneByte = 255; // That one byte of an LZ4 block can stand for.
 
     private const int LeastSaved = 8; // A block that does not shrink by an eighth is not worth the time to unpack it.
     private const int MostLengthBytes = 5;
-    private const long MostOfOneByte = 255; // That one byte of an LZ4 block can stand for.
 
     /// <summary>Bytes in the file, of a handle's length.</summary>
     public static int BytesOf(uint version, int length) => checked(length + (version == TableFormat.PlainVersion ? 0 : 1) + ChecksumBytes);

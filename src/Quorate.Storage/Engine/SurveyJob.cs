@@ -39,7 +39,7 @@ internal sealed class SurveyJob(EngineContext context, ReadView view, int part, 
     public override void Run()
     {
         TableSet tables = view.State.Tables;
-        long total = tables.Bytes + tables.Values.Bytes;
+        long total = tables.Bytes + tables.ValueBytes;
         long minInMemory = Math.Max(MinBytes, (total + _memoryBytes) / part);
         FoundInMemory = _memoryBytes >= minInMemory && _memoryBytes - LiveInMemory() >= minInMemory;
         KeyRanges hidden = KeyRanges.None;
@@ -58,18 +58,17 @@ internal sealed class SurveyJob(EngineContext context, ReadView view, int part, 
 
     internal override void ReleaseInputs() => view.Dispose();
 
-    private static long ValueBytesOf(TableFile table) => table.Properties.Values.Sum(static use => use.Bytes);
-
     private void Look(TableFile table, int run, KeyRanges hidden, long total)
     {
-        long weight = table.Bytes + ValueBytesOf(table);
+        long weight = table.Bytes + table.ValueBytes;
 
         // A table that compactions skip can be small, and only a purge removes its garbage.
         long minBytes = context.Options.IsSkippable(table) ? Math.Min(MinBytes, 1 + (table.Bytes / 8)) : MinBytes;
         if (weight < minBytes) { return; }
 
         // A purge writes only the table, whatever its values weigh. So the table's own bytes are the cost.
-        long worthwhile = Math.Max(minBytes, table.Bytes / part);
+        // Large values need more garbage than that, because their files return the space only when much is dead.
+        long worthwhile = Math.Max(minBytes, Math.Max(table.Bytes, table.LevelBytes / 2) / part);
         long blockBytes = 1 + (table.Length / (long)Math.Max(1, table.Properties.DataBlocks));
         long stride = 1 + (total / Math.Clamp(context.Options.FileBytes / blockBytes, MinSamples, MaxSamples));
         int first = (int)Math.Min(TableSamples, (weight + _random.Between(0, stride - 1)) / stride);

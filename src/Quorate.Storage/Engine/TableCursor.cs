@@ -11,7 +11,7 @@ internal sealed class TableCursor(BlockUse use) : SourceCursor
     private readonly List<BlockCursor> _path = []; // The index from its top down, then the data block.
     private TableFile? _table;
     private ReadAhead? _ahead;
-    private ValueReader? _values;
+    private CursorValues? _values;
     private int _depth;
     private bool _isCut;
 
@@ -19,13 +19,23 @@ internal sealed class TableCursor(BlockUse use) : SourceCursor
 
     public override ReadOnlySpan<byte> Key => _path[_depth].Key;
 
-    public override ReadOnlySpan<byte> Value => IsElsewhere ? ReadValue() : _path[_depth].Value;
+    public override ReadOnlySpan<byte> Value => IsElsewhere ? Values.Read(Table, Place) : _path[_depth].Value;
 
     public override bool IsTombstone => _path[_depth].IsTombstone;
 
-    public override ValuePlace Place => !IsElsewhere ? default
-        : ValuePlace.TryRead(_path[_depth].Value, out ValuePlace place) ? place
-        : throw new CorruptFileException(_table!.Path, BlockOffset, "a record points to no value");
+    public override ValuePlace Place => IsElsewhere ? ReadPointer(out _) : default;
+
+    public override ValueHead Head
+    {
+        get
+        {
+            if (!IsElsewhere) { return new(_path[_depth].Value); }
+            int length = ReadPointer(out ReadOnlySpan<byte> head).ValueLength;
+            return new(head, length);
+        }
+    }
+
+    public override ReadOnlySpan<byte> StoredValue => Values.ReadStored(Table, Place);
 
     public bool IsElsewhere => _path[_depth].IsElsewhere;
 
@@ -35,6 +45,8 @@ internal sealed class TableCursor(BlockUse use) : SourceCursor
 
     // Where the value is, unless it is elsewhere.
     public Block Block => _path[_depth].Block;
+
+    private CursorValues Values => _values ??= new();
 
     public TableCursor On(TableFile table)
     {
@@ -114,11 +126,10 @@ internal sealed class TableCursor(BlockUse use) : SourceCursor
         Clip();
     }
 
-    private ReadOnlySpan<byte> ReadValue()
-    {
-        ValuePlace place = Place;
-        return (_values ??= new()).Read(_table!.FileOf(place), place);
-    }
+    public ValuePlace ReadPointer(out ReadOnlySpan<byte> head) =>
+        ValuePlace.TryRead(_path[_depth].Value, out ValuePlace place, out head)
+            ? place
+            : throw new CorruptFileException(_table!.Path, BlockOffset, "a record points to no value");
 
     // What lies outside of the bounds is not there.
     private void Clip()

@@ -53,6 +53,8 @@ internal sealed class TableFile : EngineFile
         Ranges = IsCut ? Properties.Ranges.Within(info.Smallest, info.End) : Properties.Ranges;
         Bytes = IsCut ? BytesSeen() : info.Length;
         Values = [.. Properties.Values.Select(use => values.Open(use.File, use.Length))];
+        ValueBytes = (long)((Int128)Properties.Values.Sum(static use => use.Bytes) * Bytes / info.Length);
+        foreach (ValueFile held in Values) { held.UseCache(cache, hasReserve); }
         foreach (ValueFile held in Values) { held.Acquire(); } // Last: now nothing can fail.
     }
 
@@ -73,6 +75,14 @@ internal sealed class TableFile : EngineFile
 
     // Bytes of what can be seen, to the nearest block.
     public long Bytes { get; }
+
+    // Bytes of value files that it points to. For a cut table this is an estimate.
+    public long ValueBytes { get; }
+
+    public bool HasLargeValues => Footer.Version >= TableFormat.HeadsVersion;
+
+    // Its size in the eyes of the picker. Large values count, or their pointers would shadow garbage for too long.
+    public long LevelBytes => Bytes + (HasLargeValues ? ValueBytes : 0);
 
     // Ranges deleted here: they hide what is older.
     public KeyRanges Ranges { get; }
@@ -140,7 +150,9 @@ internal sealed class TableFile : EngineFile
     }
 
     // The file that has a value of this table.
-    public ValueFile FileOf(ValuePlace place)
+    public ValueFile FileOf(ValuePlace place) => Values[IndexOf(place)];
+
+    public int IndexOf(ValuePlace place)
     {
         int low = 0;
         int high = Values.Length;
@@ -152,18 +164,15 @@ internal sealed class TableFile : EngineFile
         }
 
         return low < Values.Length && Values[low].Number == place.File
-            ? Values[low]
+            ? low
             : throw new CorruptFileException(Path, 0, $"a value is said to be in file {place.File:x16}, which the properties do not name");
     }
 
-    // A value of this table, behind its head. The cache does not take it: values that are large or read once would drive all else out.
-    public Block ReadValue(ValuePlace place) => FileOf(place).Read(place, _cache.PoolFor(_cacheFile, place.Offset));
+    public bool IsCached(BlockHandle handle) => _cache.Contains(_cacheFile, handle.Offset);
 
     // Lets the disk begin with a block that will be asked for.
-    public void Prefetch(BlockHandle handle)
-    {
-        if (!_cache.Contains(_cacheFile, handle.Offset)) { File.Prefetch(handle.Offset, StoredBlock.BytesOf(Footer.Version, handle.Length)); }
-    }
+    public void Prefetch(BlockHandle handle) =>
+        File.Prefetch(handle.Offset, StoredBlock.BytesOf(Footer.Version, handle.Length));
 
     // The same, but never from the cache: what is on the disk now.
     public Block ReadFromDisk(BlockHandle handle, string what)
@@ -217,8 +226,7 @@ internal sealed class TableFile : EngineFile
         return base.Rest();
     }
 
-    // For a table that is deleted: its blocks would stay in the cache until that is full.
-    public void DropCachedBlocks() => _cache.DropFile(_cacheFile);
+    public override void DropCachedBlocks() => _cache.DropFile(_cacheFile);
 
     protected override void LetGo()
     {

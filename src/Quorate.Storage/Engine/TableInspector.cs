@@ -173,7 +173,10 @@ public static class TableInspector
             if (_lastKey is not null && cursor.Key.SequenceCompareTo(_lastKey) <= 0) { Tell(offset, "a record is out of order"); }
             _lastKey = cursor.Key.ToArray();
             if (!cursor.IsElsewhere) { onRecord?.Invoke(new(_lastKey, cursor.IsTombstone ? (ReadOnlyMemory<byte>?)null : cursor.Value.ToArray())); }
-            else if (!ValuePlace.TryRead(cursor.Value, out ValuePlace place)) { Tell(offset, "a record points to no value"); }
+            else if (!ValuePlace.TryRead(cursor.Value, out ValuePlace place, out _))
+            {
+                Tell(offset, "a record points to no value");
+            }
             else { onRecord?.Invoke(new(_lastKey, null, new(ValueFormat.NameOf(place.File), place.Offset, place.Length))); }
         }
 

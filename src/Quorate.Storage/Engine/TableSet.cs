@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Quorate.Core;
 
 namespace Quorate.Storage.Engine;
 
@@ -25,12 +26,14 @@ internal sealed class TableSet : Shared
             foreach (TableFile table in levels[level])
             {
                 table.Acquire();
-                _bytes[level] += table.Bytes;
+                _bytes[level] += table.LevelBytes;
+                Bytes += table.Bytes;
+                ValueBytes += table.ValueBytes;
+                HasLargeValues |= table.HasLargeValues;
                 Records += (long)table.Info.Records;
             }
         }
 
-        Bytes = _bytes.Sum();
         _bottomRecordBytes = levels[Bottom].IsEmpty ? 0 : _bytes[Bottom] / levels[Bottom].Sum(static table => (long)table.Info.Records);
         for (int level = 1; level < Bottom; level++) { _weights[level] = levels[level].Sum(table => WeightOf(table)); }
         ImmutableArray<ImmutableArray<TableFile>> level0 = RunsOf(levels[0]);
@@ -79,6 +82,11 @@ internal sealed class TableSet : Shared
 
     public long Bytes { get; }
 
+    // Bytes of value files that the tables point to.
+    public long ValueBytes { get; }
+
+    public bool HasLargeValues { get; }
+
     public long Records { get; }
 
     // True if no other set, and no job, has any of its tables.
@@ -105,11 +113,13 @@ internal sealed class TableSet : Shared
     // True if no level below has files.
     public bool IsLowest(int level) => Levels.Skip(level + 1).All(static below => below.IsEmpty);
 
+    // As TableFile.LevelBytes counts them.
     public long BytesOf(int level) => _bytes[level];
 
     // Its bytes, and if most of it are deleted keys also what those will free below, about: by its size alone such a file would wait for long.
     public long WeightOf(TableFile table) =>
-        table.Bytes + (Math.Max(0, (2 * (long)table.Properties.Tombstones) - (long)table.Info.Records) * _bottomRecordBytes);
+        table.LevelBytes
+        + (Math.Max(0, (2 * (long)table.Properties.Tombstones) - (long)table.Info.Records) * _bottomRecordBytes);
 
     // Of all files of a level between the first and the last.
     public long WeightOf(int level) => _weights[level];
@@ -218,6 +228,10 @@ internal sealed class LevelCursor(ImmutableArray<TableFile> tables, BlockUse use
     public override bool IsTombstone => _cursor.IsTombstone;
 
     public override ValuePlace Place => _cursor.Place;
+
+    public override ValueHead Head => _cursor.Head;
+
+    public override ReadOnlySpan<byte> StoredValue => _cursor.StoredValue;
 
     public override void SeekFirst()
     {

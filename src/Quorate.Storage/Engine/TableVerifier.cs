@@ -33,7 +33,7 @@ internal static class TableVerifier
             records++;
             keyBytes += (ulong)cursor.Key.Length;
             ValuePlace place = cursor.Place;
-            valueBytes += (ulong)(place.IsNone ? cursor.Value.Length : place.Length);
+            valueBytes += (ulong)cursor.Head.Length;
             if (!place.IsNone)
             {
                 (long values, long bytes) = elsewhere.GetValueOrDefault(place.File);

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Quorate.Core;
 
 namespace Quorate.Storage.Engine;
@@ -6,8 +7,7 @@ namespace Quorate.Storage.Engine;
 internal sealed class TableWriter : IDisposable
 {
     private const int WriteBytes = 256 * 1024; // Bytes handed to the file system at a time.
-    private const int FailuresPerSkippedBlock = 4;
-    private const int MaxSkippedBlocks = 15;
+    private const int LargeValueFactor = 8; // A table points to at most this many times its target size.
 
     private readonly IFile _file;
     private readonly ulong _number;
@@ -21,7 +21,9 @@ internal sealed class TableWriter : IDisposable
     private readonly ByteWriter _handle = new();
     private readonly List<ulong> _hashes = [];
     private readonly ByteWriter _place = new();
-    private readonly SortedDictionary<ulong, (long Values, long Bytes)> _elsewhere = []; // By value file, what this one points to.
+    private readonly CompressionBackoff _backoff = new();
+    private readonly List<ValueUse> _elsewhere = []; // What this table points to, without the files' lengths.
+    private readonly Dictionary<ulong, int> _useOf = []; // By value file, its index in that list.
     private long _written;
     private byte[]? _smallest;
     private byte[] _largest = [];
@@ -31,8 +33,7 @@ internal sealed class TableWriter : IDisposable
     private ulong _keyBytes;
     private ulong _valueBytes;
     private ulong _newest;
-    private int _failuresInARow;
-    private int _blocksToSkip;
+    private long _largeBytes;
 
     // It may have more than records: deleted ranges, or values that are elsewhere.
     public TableWriter(IFileSystem files, string directory, ulong number, EngineOptions options, EngineKeys keys, int level, bool mayHaveMore = false)
@@ -49,8 +50,12 @@ internal sealed class TableWriter : IDisposable
     // Bytes of the blocks that are complete.
     public long Bytes => _written + _pending.Length;
 
+    // What counts toward the size at which the table ends. Large values count a little, which bounds the work of a
+    // purge. Counting them in full would make many tiny tables.
+    public long Size => Math.Max(Bytes, _largeBytes / LargeValueFactor);
+
     // The number of blocks that it has tried to compress.
-    public int CompressionAttempts { get; private set; }
+    public int CompressionAttempts => _backoff.Attempts;
 
     public ReadOnlySpan<byte> LastKey => _data.Count > 0 ? _data.LastKey : _largest;
 
@@ -62,14 +67,21 @@ internal sealed class TableWriter : IDisposable
     }
 
     // The value is in a value file.
-    public void Add(ReadOnlySpan<byte> key, ValuePlace place)
+    public void Add(ReadOnlySpan<byte> key, ValuePlace place, ReadOnlySpan<byte> head)
     {
         _place.Clear();
-        place.Write(_place);
+        place.Write(_place, head);
         _data.Add(key, _place.Written, isTombstone: false, isElsewhere: true);
-        (long values, long bytes) = _elsewhere.GetValueOrDefault(place.File);
-        _elsewhere[place.File] = (values + 1, bytes + place.StoredBytes);
-        Added(key, place.Length);
+        if (!_useOf.TryGetValue(place.File, out int at))
+        {
+            _useOf[place.File] = at = _elsewhere.Count;
+            _elsewhere.Add(new(place.File, 0, 0, 0));
+        }
+
+        ref ValueUse use = ref CollectionsMarshal.AsSpan(_elsewhere)[at];
+        use = use with { Values = use.Values + 1, Bytes = use.Bytes + place.StoredBytes };
+        if (place.IsLarge) { _largeBytes += place.StoredBytes; }
+        Added(key, place.ValueLength);
     }
 
     private void Added(ReadOnlySpan<byte> key, int valueBytes)
@@ -103,12 +115,15 @@ internal sealed class TableWriter : IDisposable
         BloomFilter.Build(_hashes, _options.BloomBitsPerKey, block);
         BlockHandle filter = WriteBlock(block.Written);
         block.Clear();
+        _elsewhere.Sort(static (a, b) => a.File.CompareTo(b.File));
         var properties = new TableProperties(_records, _tombstones, _blocks, _keyBytes, _valueBytes, _smallest!, _largest, ranges)
         {
             Newest = _keys.WrittenAt is null ? ulong.MaxValue : _newest,
-            Values = [.. _elsewhere.Select(use => new ValueUse(use.Key, values.LengthOf(use.Key), use.Value.Values, use.Value.Bytes))],
+            Values = [.. _elsewhere.Select(use => use with { Length = values.LengthOf(use.File) })],
         };
-        uint version = _elsewhere.Count > 0 ? TableFormat.ValuesVersion : ranges.IsEmpty ? _version : Math.Max(_version, TableFormat.RangesVersion);
+        uint version = _largeBytes > 0 ? TableFormat.HeadsVersion
+            : _elsewhere.Count > 0 ? TableFormat.ValuesVersion
+            : ranges.IsEmpty ? _version : Math.Max(_version, TableFormat.RangesVersion);
         properties.Write(block, version);
         BlockHandle written = WriteBlock(block.Written);
         new TableFooter(filter, written, index, _index.Count, version).Write(_pending, _number);
@@ -129,14 +144,11 @@ internal sealed class TableWriter : IDisposable
         AddToIndex(0, _largest, handle);
     }
 
-    // A failed compression takes as long as a successful one, so each series of failures makes the attempts rarer.
     private BlockHandle WriteDataBlock(ReadOnlySpan<byte> block)
     {
-        if (!_packsData || _blocksToSkip-- > 0) { return WriteBlock(block); }
-        CompressionAttempts++;
+        if (!_packsData || !_backoff.TakeTurn()) { return WriteBlock(block); }
         BlockHandle handle = WriteBlock(block, packs: true);
-        _failuresInARow = handle.Length < block.Length ? 0 : _failuresInARow + 1;
-        _blocksToSkip = Math.Min(_failuresInARow / FailuresPerSkippedBlock, MaxSkippedBlocks);
+        _backoff.Report(handle.Length < block.Length);
         return handle;
     }
 

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using K4os.Compression.LZ4;
 using Quorate.Core;
 
 namespace Quorate.Storage.Engine;
@@ -6,6 +7,11 @@ namespace Quorate.Storage.Engine;
 /// <summary>An open file of values that tables point to. Each table that does holds it; any thread reads it.</summary>
 internal sealed class ValueFile : EngineFile
 {
+    private const int CacheOverheadBytes = 128; // The objects and the slot of a cached value.
+
+    private BlockCache? _cache;
+    private ulong _cacheFile;
+
     private ValueFile(IFileSystem files, IFile file, ulong number, long length)
         : base(files, file)
     {
@@ -38,7 +44,48 @@ internal sealed class ValueFile : EngineFile
         }
     }
 
-    // One value, behind its head. The block is the caller's.
+    // The first table that points into the file calls this, before any reader knows the file.
+    public void UseCache(BlockCache cache, bool hasReserve)
+    {
+        if (_cache is null) { (_cache, _cacheFile) = (cache, cache.NewFile(hasReserve)); }
+    }
+
+    public override void DropCachedBlocks() => _cache?.DropFile(_cacheFile);
+
+    // This and the next two return a block for the caller, with the uncompressed value after ValueFormat.PrefixBytes.
+    public Block? FindCached(ValuePlace place) => place.IsLarge ? _cache!.Find(_cacheFile, place.Offset) : null;
+
+    // Bulk values bypass the cache, because a reader of history would evict everything else.
+    public Block Load(ValuePlace place)
+    {
+        Block block = Read(place, _cache!.PoolFor(_cacheFile, place.Offset));
+        if (!place.IsCompressed) { return place.IsLarge ? Keep(place, block) : block; }
+        try { return Cache(place, block.Span[ValueFormat.PrefixBytes..]); }
+        finally { block.Release(); }
+    }
+
+    // Takes the verified bytes of a large value.
+    public Block Cache(ValuePlace place, ReadOnlySpan<byte> stored)
+    {
+        Block block = _cache!.PoolFor(_cacheFile, place.Offset).Rent(ValueFormat.PrefixBytes + place.LargeLength);
+        Span<byte> value = block.Span[ValueFormat.PrefixBytes..];
+        if (!place.IsCompressed) { stored.CopyTo(value); }
+        else if (LZ4Codec.Decode(stored, value) != value.Length)
+        {
+            block.Release();
+            throw new CorruptFileException(Path, place.Offset, "the value cannot be decompressed");
+        }
+
+        return Keep(place, block);
+    }
+
+    // Starts the disk read of a value that a reader will ask for.
+    public void Prefetch(ValuePlace place)
+    {
+        if (!_cache!.Contains(_cacheFile, place.Offset)) { File.Prefetch(place.Offset, place.StoredBytes); }
+    }
+
+    // One stored value, after its prefix. The block is the caller's.
     public Block Read(ValuePlace place, BlockPool? pool = null)
     {
         try { return ReadOnce(place, pool); }
@@ -106,6 +153,13 @@ internal sealed class ValueFile : EngineFile
         return ValueFormat.CheckHeader(header[..EngineFiles.Read(file, 0, header, "the header")], number);
     }
 
+    // A value enters the cache as a scanned block does, because a block of pointers serves many more keys.
+    private Block Keep(ValuePlace place, Block block)
+    {
+        _cache!.Add(_cacheFile, place.Offset, block, isScanned: true, CacheOverheadBytes);
+        return block;
+    }
+
     private Block ReadOnce(ValuePlace place, BlockPool? pool)
     {
         int bytes = place.StoredBytes;
@@ -146,7 +200,7 @@ internal sealed class ValueScan(IFile file, ulong number, long length, long offs
         string? defect = Look(out int bytes);
         if (defect is not null)
         {
-            file.ForgetCached(Offset, Math.Max(bytes, ValueFormat.HeadBytes));
+            file.ForgetCached(Offset, Math.Max(bytes, ValueFormat.PrefixBytes));
             _count = 0;
             defect = Look(out bytes);
         }
@@ -159,11 +213,11 @@ internal sealed class ValueScan(IFile file, ulong number, long length, long offs
     private string? Look(out int bytes)
     {
         bytes = 0;
-        ReadOnlySpan<byte> head = Load(ValueFormat.HeadBytes);
+        ReadOnlySpan<byte> head = Load(ValueFormat.PrefixBytes);
         if (head.IsEmpty) { return "is cut short"; }
         uint said = BinaryPrimitives.ReadUInt32LittleEndian(head);
-        if (said > length - Offset - ValueFormat.HeadBytes || said > int.MaxValue - ValueFormat.HeadBytes) { return $"says it has {said} bytes"; }
-        bytes = ValueFormat.HeadBytes + (int)said;
+        if (said > length - Offset - ValueFormat.PrefixBytes || said > int.MaxValue - ValueFormat.PrefixBytes) { return $"says it has {said} bytes"; }
+        bytes = ValueFormat.PrefixBytes + (int)said;
         return ValueFormat.CheckValue(Load(bytes), number, Offset);
     }
 

@@ -5,30 +5,44 @@ namespace Quorate.Storage.Engine;
 
 /// <summary>Where a value is that does not stand in its table.</summary>
 /// <param name="File">Number of the value file.</param>
-/// <param name="Offset">Where its head begins.</param>
-/// <param name="Length">Bytes of the value alone; 0 if there is none.</param>
-internal readonly record struct ValuePlace(ulong File, long Offset, int Length)
+/// <param name="Offset">Where its length and checksum begin.</param>
+/// <param name="Length">Bytes of the value as it is stored; 0 if there is none.</param>
+/// <param name="LargeLength">The uncompressed length of a large value; 0 for a bulk value.</param>
+internal readonly record struct ValuePlace(ulong File, long Offset, int Length, int LargeLength = 0)
 {
     public bool IsNone => Length == 0;
 
-    // Bytes in the file, its head included.
-    public int StoredBytes => checked(ValueFormat.HeadBytes + Length);
+    // A large value has a head in the table, may be compressed, and is cached. A bulk value has none of that.
+    public bool IsLarge => LargeLength > 0;
 
-    public void Write(ByteWriter writer)
+    public bool IsCompressed => LargeLength > Length;
+
+    public int ValueLength => IsLarge ? LargeLength : Length;
+
+    // Bytes in the file, with the length and the checksum.
+    public int StoredBytes => checked(ValueFormat.PrefixBytes + Length);
+
+    public void Write(ByteWriter writer, ReadOnlySpan<byte> head)
     {
         writer.VarUInt(File);
         writer.VarUInt((ulong)Offset);
         writer.VarUInt((ulong)Length);
+        if (!IsLarge) { return; }
+        writer.VarUInt((ulong)(LargeLength - Length));
+        writer.Raw(head);
     }
 
-    public static bool TryRead(ReadOnlySpan<byte> bytes, out ValuePlace place)
+    public static bool TryRead(ReadOnlySpan<byte> bytes, out ValuePlace place, out ReadOnlySpan<byte> head)
     {
         var reader = new ByteReader(bytes);
         ulong file = reader.VarUInt();
         ulong offset = reader.VarUInt();
-        int length = reader.Count(int.MaxValue - ValueFormat.HeadBytes);
-        bool isPlace = reader.AtEnd && length > 0 && offset <= long.MaxValue / 2;
-        place = isPlace ? new(file, (long)offset, length) : default;
+        int length = reader.Count(BlockBuilder.Elsewhere - 1);
+        int large = reader.AtEnd ? 0 : length + reader.Count(BlockBuilder.Elsewhere - 1);
+        head = reader.Raw(reader.Remaining);
+        bool isPlace = !reader.Failed && length > 0 && offset <= long.MaxValue / 2
+            && head.Length <= large && large <= StoredBlock.MostOfOneByte * length;
+        place = isPlace ? new(file, (long)offset, length, large) : default;
         return isPlace;
     }
 }
@@ -37,7 +51,7 @@ internal readonly record struct ValuePlace(ulong File, long Offset, int Length)
 /// <param name="File">Its number.</param>
 /// <param name="Length">Its bytes.</param>
 /// <param name="Values">How many of its values the table points to.</param>
-/// <param name="Bytes">How much they take of it, their heads included.</param>
+/// <param name="Bytes">How much they take of it, their prefixes included.</param>
 internal readonly record struct ValueUse(ulong File, long Length, long Values, long Bytes)
 {
     public void Write(ByteWriter writer)
@@ -74,7 +88,7 @@ internal static class ValueFormat
     public const ulong Magic = 0x314C41564D4C5251; // "QRLMVAL1"
     public const uint Version = 1;
     public const int HeaderBytes = 24;
-    public const int HeadBytes = 8; // Of a value.
+    public const int PrefixBytes = 8; // The length and the checksum before each value.
     public const string Extension = ".val";
 
     public static string NameOf(ulong number) => $"{number:x16}{Extension}";
@@ -113,14 +127,14 @@ internal static class ValueFormat
         writer.Raw(value);
     }
 
-    // What is wrong with a value and its head, of "the value ..."; null if nothing is.
+    // What is wrong with a value and its prefix, of "the value ..."; null if nothing is.
     public static string? CheckValue(ReadOnlySpan<byte> stored, ulong number, long offset)
     {
-        if (stored.Length < HeadBytes) { return "is cut short"; }
+        if (stored.Length < PrefixBytes) { return "is cut short"; }
         uint length = BinaryPrimitives.ReadUInt32LittleEndian(stored);
-        if (length != (uint)(stored.Length - HeadBytes)) { return $"says it has {length} bytes, not {stored.Length - HeadBytes}"; }
+        if (length != (uint)(stored.Length - PrefixBytes)) { return $"says it has {length} bytes, not {stored.Length - PrefixBytes}"; }
         uint expected = BinaryPrimitives.ReadUInt32LittleEndian(stored[4..]);
-        return expected == Checksum(number, offset, stored[HeadBytes..]) ? null : "has a wrong checksum";
+        return expected == Checksum(number, offset, stored[PrefixBytes..]) ? null : "has a wrong checksum";
     }
 
     // It covers where the value belongs, so that one read from elsewhere is not taken for it.

@@ -57,7 +57,7 @@ public static class ValueInspector
             }
 
             values++;
-            bytes += scan.Offset - offset - ValueFormat.HeadBytes;
+            bytes += scan.Offset - offset - ValueFormat.PrefixBytes;
         }
 
         return new(path, length, number, values, bytes, [.. damage]);

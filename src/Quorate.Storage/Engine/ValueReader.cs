@@ -3,9 +3,10 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>Reads values for one cursor, when they are asked for. Who walks along a file gets the next ones with the same read.</summary>
-internal sealed class ValueReader
+/// <param name="maxBytes">The limit of one read, unless a value is larger.</param>
+internal sealed class ValueReader(int maxBytes)
 {
-    private const int MostBytes = 256 * 1024; // Read at once, but for larger values.
+    private const int MaxGapBytes = 8 * 1024; // Of overwritten values between two large ones that count as in order.
 
     private ValueFile? _file;
     private Block? _part; // Of the file, from an offset on.
@@ -18,7 +19,7 @@ internal sealed class ValueReader
     public ReadOnlySpan<byte> Read(ValueFile file, ValuePlace place)
     {
         if (place != _last) { Find(file, place); }
-        return _part!.Span.Slice((int)(place.Offset - _offset) + ValueFormat.HeadBytes, place.Length);
+        return _part!.Span.Slice((int)(place.Offset - _offset) + ValueFormat.PrefixBytes, place.Length);
     }
 
     public void Release()
@@ -30,11 +31,12 @@ internal sealed class ValueReader
     private void Find(ValueFile file, ValuePlace place)
     {
         int bytes = place.StoredBytes;
-        bool goesOn = file == _file && place.Offset == _last.Offset + _last.StoredBytes;
+        long gap = place.Offset - _last.Offset - _last.StoredBytes;
+        bool goesOn = file == _file && gap >= 0 && gap <= (place.IsLarge ? MaxGapBytes : 0);
         if (file != _file || place.Offset < _offset || place.Offset + bytes > _offset + _count)
         {
             // Of the next file as much as of the one before: flushes have about as much of each stream.
-            int ahead = Math.Min(goesOn ? 2 * _inOrder : _inOrder, MostBytes);
+            int ahead = Math.Min(goesOn ? 2 * _inOrder : _inOrder, maxBytes);
             Load(file, place.Offset, Math.Max(bytes, ahead));
         }
 
@@ -49,7 +51,7 @@ internal sealed class ValueReader
         }
 
         _last = place;
-        _inOrder = goesOn ? Math.Min(_inOrder, MostBytes) + Math.Min(bytes, MostBytes) : Math.Min(bytes, MostBytes);
+        _inOrder = goesOn ? Math.Min(_inOrder, maxBytes) + Math.Min(bytes, maxBytes) : Math.Min(bytes, maxBytes);
     }
 
     private void Load(ValueFile file, long offset, int bytes)

@@ -1,3 +1,4 @@
+using K4os.Compression.LZ4;
 using Quorate.Core;
 
 namespace Quorate.Storage.Engine;
@@ -9,6 +10,8 @@ internal sealed class ValueWriter : IDisposable
 
     private readonly IFile _file;
     private readonly ByteWriter _pending = new(WriteBytes + (WriteBytes / 4));
+    private readonly ByteWriter _compressed = new();
+    private readonly CompressionBackoff _backoff = new();
     private long _written;
 
     public ValueWriter(IFileSystem files, string directory, ulong number)
@@ -20,9 +23,21 @@ internal sealed class ValueWriter : IDisposable
 
     public ulong Number { get; }
 
+    public long Bytes => _written + _pending.Length;
+
+    // Compresses the value if that saves an eighth. Only the pointer records whether it did.
+    public ValuePlace AddCompressed(ReadOnlySpan<byte> value)
+    {
+        if (!_backoff.TakeTurn()) { return Add(value); }
+        _compressed.Clear();
+        int length = LZ4Codec.Encode(value, _compressed.Reserve(value.Length - 1 - (value.Length / 8)));
+        _backoff.Report(length > 0);
+        return Add(length > 0 ? _compressed.Written[..length] : value);
+    }
+
     public ValuePlace Add(ReadOnlySpan<byte> value)
     {
-        long offset = _written + _pending.Length;
+        long offset = Bytes;
         ValueFormat.WriteValue(_pending, Number, offset, value);
         if (_pending.Length >= WriteBytes) { WritePending(); }
         return new(Number, offset, value.Length);

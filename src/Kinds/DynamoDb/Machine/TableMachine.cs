@@ -51,6 +51,10 @@ public sealed partial class TableMachine : KindMachine, ISiteMachine
     public int FilterPrefixLength(ReadOnlySpan<byte> key) => key.Length;
 
     /// <inheritdoc/>
+    public int? HeadLength(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
+        TableRows.KindOf(key) is RowKind.Item or RowKind.Index or RowKind.StreamRecord ? 0 : null;
+
+    /// <inheritdoc/>
     public ICompactionFilter? CreateCompactionFilter(IStoreReader store) => new LiveRows(store);
 
     /// <inheritdoc/>

@@ -354,6 +354,12 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     public int FilterPrefixLength(ReadOnlySpan<byte> key) => StoreRows.FilterPrefixLength(key);
 
     /// <inheritdoc/>
+    public int? HeadLength(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
+        StoreRows.RowsIn(key) is not null ? 0
+        : key is [0x02, _, _, _, ..] && StoreRows.IsKey(key) && KeyHead.TryRead(value, out _, out int body) ? body
+        : null;
+
+    /// <inheritdoc/>
     public ICompactionFilter? CreateCompactionFilter(IStoreReader store) => null;
 
     /// <summary>Begins a command that runs at once, however long it takes.</summary>

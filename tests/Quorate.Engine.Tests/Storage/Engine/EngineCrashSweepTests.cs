@@ -28,6 +28,7 @@ public sealed class EngineCrashSweepTests
         ManifestBytes = 16384,
         CompressFromLevel = 7, // The script knows how large its files are.
         BulkBytes = 35,
+        LargeValueBytes = 30,
     };
 
     public static TheoryData<int> AllParts => [.. Enumerable.Range(0, Parts)];

@@ -16,6 +16,7 @@ public sealed class EngineFaultTests
         Level1Bytes = 2048,
         ManifestBytes = 16384,
         BulkBytes = 30,
+        LargeValueBytes = 25,
     };
 
     // Goal: wherever the power goes in a flush, a compaction or a change of manifest, the engine comes back as it was at one

@@ -76,6 +76,7 @@ public sealed class EnginePropertyTests
         BloomBitsPerKey = random.Below(12),
         ManifestBytes = (int)random.Between(4096, 40000),
         CompressFromLevel = random.Below(8),
+        LargeValueBytes = random.Chance(1, 4) ? 1000 : random.Below(50) + 1,
         BulkBytes = random.Chance(1, 4) ? 1000 : random.Below(50) + 1,
     };
 }

@@ -9,9 +9,12 @@ namespace Quorate.Engine.Tests.Storage.Engine;
 /// <summary>A sorted map beside an engine: every answer of the engine is compared with the map's, as text.</summary>
 internal sealed class EngineWorld : IDisposable
 {
-    // Every other key is bulk.
+    // Every other key is bulk, and two of three may be large.
     public static readonly EngineKeys Keys = new(
-        static key => Math.Min(2, key.Length), static _ => new CheckingFilter(), WrittenAt: WrittenAt, IsBulk: static key => key[^1] % 2 == 0);
+        static key => Math.Min(2, key.Length), static _ => new CheckingFilter(), WrittenAt: WrittenAt, IsBulk: static key => key[^1] % 2 == 0)
+    {
+        HeadLength = static (key, _) => HeadLength(key),
+    };
 
     private readonly SortedDictionary<ulong, SortedMap> _published; // What a crash may bring back, by index.
     private readonly List<(IReadView View, SortedMap Model, ulong Index)> _views = [];
@@ -71,6 +74,7 @@ internal sealed class EngineWorld : IDisposable
     public void Publish()
     {
         Index++;
+        Engine.Level = Index < 3 ? FeatureLevel.First : FeatureLevel.Newest;
         Engine.Publish(new(new(Index), new(7)));
         _published[Index] = Model.Copy();
     }
@@ -290,18 +294,29 @@ internal sealed class EngineWorld : IDisposable
 
     public static string Text(ReadOnlySpan<byte> bytes) => Encoding.Latin1.GetString(bytes);
 
-    public static string? Get(IStoreReader store, string key) => store.TryGet(Bytes(key), out ReadOnlySpan<byte> value) ? Text(value) : null;
+    public static string? Get(IStoreReader store, string key)
+    {
+        bool hasHead = store.TryGetHead(Bytes(key), out ValueHead head);
+        bool isThere = store.TryGet(Bytes(key), out ReadOnlySpan<byte> value);
+        return hasHead != isThere ? "a wrong head" : isThere ? Text(Bytes(key), head, value) : null;
+    }
 
-    public static string? First(IStoreReader store, string prefix, string from) =>
-        store.TryGetFirst(Bytes(prefix), Bytes(from), out ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
-            ? $"{Text(key)}={Text(value)}"
-            : null;
+    public static string? First(IStoreReader store, string prefix, string from)
+    {
+        bool hasHead = store.TryGetFirstHead(Bytes(prefix), Bytes(from), out _, out ValueHead head);
+        bool isThere = store.TryGetFirst(Bytes(prefix), Bytes(from), out var key, out var value);
+        return hasHead != isThere ? "a wrong head" : isThere ? $"{Text(key)}={Text(key, head, value)}" : null;
+    }
 
     public static string? Compare(IStoreReader store, SortedMap model, string lower, string upper)
     {
         using ICursor cursor = store.OpenCursor(Bytes(lower), Bytes(upper));
         var forward = new List<string>();
-        for (bool more = cursor.SeekFirst(); more; more = cursor.Next()) { forward.Add($"{Text(cursor.Key)}={Text(cursor.Value)}"); }
+        for (bool more = cursor.SeekFirst(); more; more = cursor.Next())
+        {
+            forward.Add($"{Text(cursor.Key)}={Text(cursor.Key, cursor.Head, cursor.Value)}");
+        }
+
         var backward = new List<string>();
         for (bool more = cursor.SeekLast(); more; more = cursor.Previous()) { backward.Add($"{Text(cursor.Key)}={Text(cursor.Value)}"); }
         backward.Reverse();
@@ -309,6 +324,13 @@ internal sealed class EngineWorld : IDisposable
         return Compare($"scan [{lower}, {upper})", string.Join(' ', forward), expected)
             ?? Compare($"scan back [{lower}, {upper})", string.Join(' ', backward), expected);
     }
+
+    // A bulk value has no head.
+    private static int? HeadLength(ReadOnlySpan<byte> key) => key[^1] % 3 == 0 ? null : 5 * (key[^1] % 2);
+
+    private static string Text(ReadOnlySpan<byte> key, ValueHead head, ReadOnlySpan<byte> value) =>
+        head.Length == value.Length && value.StartsWith(head.Bytes)
+        && (head.IsWhole || head.Bytes.Length >= (HeadLength(key) ?? 0)) ? Text(value) : "a wrong head";
 
     // As if those that sort first had been written last, which they were not: a store may be filled in any order.
     private static ulong WrittenAt(ReadOnlySpan<byte> key)

@@ -35,7 +35,7 @@ public sealed class StagedCopies(StagingOptions options)
         for (bool isValid = cursor.SeekFirst(); isValid; isValid = cursor.Next())
         {
             if (!slots.Contains(StoreRows.SlotIn(cursor.Key))) { continue; }
-            if (StoreRows.IsKey(cursor.Key)) { used.Add(KeyHead.Read(cursor.Value, out _).Rows); }
+            if (StoreRows.IsKey(cursor.Key)) { used.Add(KeyHead.Read(cursor.Head.Bytes, out _).Rows); }
             else if (StoreRows.RowsIn(cursor.Key) is { } rows && !used.Contains(rows)) { return true; }
         }
 

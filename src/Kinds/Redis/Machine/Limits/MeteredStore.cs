@@ -49,6 +49,15 @@ internal sealed class MeteredStore(IStoreWriter store, Pacer pacer) : IStoreWrit
     }
 
     /// <inheritdoc/>
+    public bool TryGetHead(ReadOnlySpan<byte> key, out ValueHead head)
+    {
+        bool isThere = store.TryGetHead(key, out head);
+        if (StoreRows.RowsIn(key) is not null) { Rows++; }
+        pacer.Spend(1 + (head.Bytes.Length / UnitBytes));
+        return isThere;
+    }
+
+    /// <inheritdoc/>
     public bool TryGetFirst(
         ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from, out ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
     {
@@ -74,6 +83,8 @@ internal sealed class MeteredStore(IStoreWriter store, Pacer pacer) : IStoreWrit
 
         public ReadOnlySpan<byte> Value => rows.Value;
 
+        public ValueHead Head => rows.Head;
+
         public bool SeekFirst() => Moved(rows.SeekFirst());
 
         public bool SeekLast() => Moved(rows.SeekLast());
@@ -90,7 +101,7 @@ internal sealed class MeteredStore(IStoreWriter store, Pacer pacer) : IStoreWrit
 
         private bool Moved(bool isValid)
         {
-            meter.Count(isValid ? rows.Key.Length + rows.Value.Length : 0);
+            meter.Count(isValid ? rows.Key.Length + rows.Head.Length : 0);
             return isValid;
         }
     }

@@ -233,7 +233,7 @@ internal sealed partial class Dataset
         {
             for (bool isValid = cursor.SeekFirst(); isValid && seen < most; isValid = cursor.Next(), seen++)
             {
-                KeyHead old = KeyHead.Read(cursor.Value, out _);
+                KeyHead old = KeyHead.Read(cursor.Head.Bytes, out _);
                 if (old.Rows != 0) { rows.Add(old.Rows); }
                 foreach (long time in (ReadOnlySpan<long>)[old.Deadline, old.FieldDeadline])
                 {

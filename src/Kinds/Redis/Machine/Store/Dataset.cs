@@ -466,7 +466,14 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
         KeyOf(entry);
         Cost += CostOfLook;
         if (Cache is { } cache && cache.TryGet(_row.Written, out long changed, out _)) { entry.SetPlain(new LogIndex((ulong)changed)); }
-        else if (store.TryGet(_row.Written, out ReadOnlySpan<byte> record)) { entry.Set(record); }
+        else if (store.TryGetHead(_row.Written, out ValueHead record))
+        {
+            // Commands of other types than strings expect a short body to outlive their writes.
+            entry.Set(record);
+            bool needsBody = !record.IsWhole && entry.Head.IsCollection && record.Length <= 2 * Entry.MostKept;
+            if (needsBody && store.TryGet(_row.Written, out ReadOnlySpan<byte> whole)) { entry.Set(new(whole)); }
+        }
+
         Draft?.NoteKey(entry);
         return entry;
     }

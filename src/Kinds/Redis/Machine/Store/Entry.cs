@@ -62,13 +62,14 @@ internal sealed class Entry(Dataset data)
         return true;
     }
 
-    /// <summary>Takes what the store has.</summary>
-    public void Set(ReadOnlySpan<byte> record)
+    /// <summary>Takes what the store has. A body that is missing is looked up if it is asked for.</summary>
+    public void Set(ValueHead record)
     {
-        _head = KeyHead.Read(record, out int offset);
+        _head = KeyHead.Read(record.Bytes, out int offset);
         Stored = _head;
         IsThere = true;
-        KeepBody(record[offset..]);
+        if (record.IsWhole) { KeepBody(record.Bytes[offset..]); }
+        else { _length = -1; }
     }
 
     /// <summary>It is a string without an end; what it holds is looked up if it is asked for.</summary>

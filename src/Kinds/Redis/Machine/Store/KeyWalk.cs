@@ -84,8 +84,8 @@ internal sealed class KeyWalk : IDisposable
         {
             _isBegun = true;
             if (_data.Head.IsSpread && !SkipOthers()) { return false; }
-            _head = KeyHead.Read(_cursor.Value, out _);
-            _data.Cost += _cursor.Key.Length + _cursor.Value.Length;
+            _head = KeyHead.Read(_cursor.Head.Bytes, out _);
+            _data.Cost += _cursor.Key.Length + _cursor.Head.Length;
             if (_head.Deadline == 0 || _head.Deadline > _data.Clock) { return true; }
         }
 

@@ -130,7 +130,7 @@ public sealed class MemoryLimit
             {
                 if (mostRows-- == 0) { return false; }
                 if (StoreRows.IsOutcome(cursor.Key)) { continue; }
-                long size = cursor.Key.Length + cursor.Value.Length;
+                long size = cursor.Key.Length + cursor.Head.Length;
                 Used += size;
                 if (StoreRows.RowsIn(cursor.Key) is { } rows) { sizes[rows] = sizes.GetValueOrDefault(rows) + size; }
             }
@@ -152,7 +152,8 @@ public sealed class MemoryLimit
     internal void NoteRow(IStoreWriter store, ReadOnlySpan<byte> key, int length)
     {
         if (key[0] != 0x02) { return; }
-        long difference = (length < 0 ? 0 : key.Length + length) - (store.TryGet(key, out ReadOnlySpan<byte> old) ? key.Length + old.Length : 0);
+        long difference = (length < 0 ? 0 : key.Length + length)
+            - (store.TryGetHead(key, out ValueHead old) ? key.Length + old.Length : 0);
         Note(store, key, difference);
     }
 

@@ -34,7 +34,7 @@ internal sealed class SizedWriter(IStoreWriter store, MemoryLimit limit) : IStor
             long bytes = 0;
             using (ICursor cursor = store.OpenCursor(lower, upper))
             {
-                for (bool isValid = cursor.SeekFirst(); isValid; isValid = cursor.Next()) { bytes += cursor.Key.Length + cursor.Value.Length; }
+                for (bool isValid = cursor.SeekFirst(); isValid; isValid = cursor.Next()) { bytes += cursor.Key.Length + cursor.Head.Length; }
             }
 
             limit.Note(store, lower, -bytes); // Of a collection, or of none.

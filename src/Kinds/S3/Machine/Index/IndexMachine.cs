@@ -80,6 +80,9 @@ public sealed class IndexMachine : KindMachine, IChunkIndexMachine, IStateMachin
     public bool IsBulk(ReadOnlySpan<byte> key) => IndexRows.KindOf(key) == RowKind.Inline;
 
     /// <inheritdoc/>
+    public int? HeadLength(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => IsBulk(key) ? 0 : null;
+
+    /// <inheritdoc/>
     public ICompactionFilter? CreateCompactionFilter(IStoreReader store) => null;
 
     /// <inheritdoc/>

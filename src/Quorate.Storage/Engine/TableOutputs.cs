@@ -1,0 +1,179 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+
+namespace Quorate.Storage.Engine;
+
+/// <summary>
+/// Writes a job's tables and value files, with the numbers that are reserved for it. The first value file of a table
+/// has the table's number.
+/// </summary>
+internal sealed class TableOutputs(EngineContext context, int level, ulong firstNumber, int reserved) : IDisposable
+{
+    private readonly ValueFiles _values = new(context.Files, context.Directory); // All that its tables point into.
+    private TableWriter? _writer;
+    private ValueWriter? _valueWriter;
+    private byte[] _from = []; // Where the file being written takes over from the one before.
+    private int _passed; // How many of the skipped files lie before that key.
+    private long _streak; // Records in the file being written since the compaction last returned to the lower level.
+    private bool _isLower; // The current record comes from the lower level.
+
+    // Files that stay in the level, in key order. No output may span one, so each needs a reserved number.
+    public ImmutableArray<TableFile> Skipped { get; init; } = [];
+
+    // The sorted numbers of the value files out of which values are copied.
+    public ImmutableArray<ulong> Evacuated { get; set; } = [];
+
+    // After a streak of this many records, a file ends before the next record of the lower level.
+    public long MaxStreak { get; init; } = long.MaxValue;
+
+    // To be written too: to the files that have the keys around them.
+    public KeyRanges Ranges { get; set; } = KeyRanges.None;
+
+    // What the files may be called, complete or not: to be deleted if the job fails.
+    public int Begun { get; private set; }
+
+    public List<TableFile> Tables { get; } = [];
+
+    public ulong FirstNumber => firstNumber;
+
+    // Of all files.
+    public long Bytes { get; private set; }
+
+    // The last number that no skipped file needs takes all the rest, however much it is.
+    private bool HasSpareNumber => Begun + Skipped.Length - _passed < reserved;
+
+    // Places of its values may be added.
+    public void Know(ValueFile file) => _values.Add(file);
+
+    // Called for each record that a compaction reads. A streak is old rows followed by new ones, as at a queue's tail.
+    public void NoteSource(bool isLower)
+    {
+        if (isLower && !_isLower && _streak < MaxStreak) { _streak = 0; }
+        _isLower = isLower;
+    }
+
+    // Writes the record on which a cursor stands, or a tombstone in its place.
+    public void Add(SourceCursor record, bool isDeleted, long endAtBytes = long.MaxValue)
+    {
+        ReadOnlySpan<byte> key = record.Key;
+        if (isDeleted || record.IsTombstone)
+        {
+            if (!Ranges.Contains(key)) { TableFor(key, endAtBytes).Add(key, default, isTombstone: true); }
+            return;
+        }
+
+        TableWriter table = TableFor(key, endAtBytes);
+        ValuePlace place = record.Place;
+        if (place.IsNone)
+        {
+            AddValue(table, key, record.Value);
+            return;
+        }
+
+        if (Evacuated.AsSpan().BinarySearch(place.File) >= 0)
+        {
+            place = OpenValues().Add(record.StoredValue) with { LargeLength = place.LargeLength };
+        }
+
+        table.Add(key, place, record.Head.Bytes);
+    }
+
+    private void AddValue(TableWriter table, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    {
+        if (context.HeadLength(key, value) is { } head && head < value.Length)
+        {
+            bool compresses = context.Options.CompressFromLevel < TableSet.LevelCount;
+            ValuePlace place = compresses ? OpenValues().AddCompressed(value) : OpenValues().Add(value);
+            table.Add(key, place with { LargeLength = value.Length }, value[..head]);
+        }
+        else if (context.IsBulk(key, value)) { table.Add(key, OpenValues().Add(value), head: default); }
+        else { table.Add(key, value, isTombstone: false); }
+    }
+
+    // Value files stay short, because a full disk needs room for the live values of one.
+    private ValueWriter OpenValues()
+    {
+        if (_valueWriter?.Bytes >= context.Options.FileBytes && HasSpareNumber)
+        {
+            EndValues();
+            Begun++;
+        }
+
+        return _valueWriter ??= new(context.Files, context.Directory, firstNumber + (ulong)Begun - 1);
+    }
+
+    private void EndValues()
+    {
+        if (_valueWriter is null) { return; }
+        long length = _valueWriter.Finish();
+        _valueWriter.Dispose();
+        Bytes += _values.Open(_valueWriter.Number, length).Length;
+        _valueWriter = null;
+    }
+
+    private TableWriter TableFor(ReadOnlySpan<byte> key, long endAtBytes)
+    {
+        while (_passed < Skipped.Length && key.SequenceCompareTo(Skipped[_passed].Info.Smallest) >= 0)
+        {
+            TableInfo skipped = Skipped[_passed++].Info;
+            Invariant.Holds(!skipped.MayHold(key), $"a record lies within the skipped table {skipped.Number}");
+            EndBefore(skipped.End);
+        }
+
+        bool isFull = _writer is not null && (_writer.Size >= endAtBytes || (_isLower && _streak >= MaxStreak));
+        if (isFull && HasSpareNumber && MayEndBefore(key, endAtBytes)) { EndBefore(key); }
+        _streak++;
+        return _writer ??= Begin();
+    }
+
+    public void Finish()
+    {
+        while (_passed < Skipped.Length) { EndBefore(Skipped[_passed++].Info.End); }
+        EndBefore(default);
+        if (Begun > 0) { context.Files.SyncDirectory(context.Directory); }
+        _values.Dispose();
+    }
+
+    // After a failure: closes what is open. The files are deleted by another job.
+    public void Dispose()
+    {
+        _writer?.Dispose();
+        _writer = null;
+        _valueWriter?.Dispose();
+        _valueWriter = null;
+        _values.Dispose();
+        foreach (TableFile table in Tables) { table.Release(); }
+        Tables.Clear();
+    }
+
+    // Records of one filter prefix stay together, within reason: then filters of the machine may drop them sooner.
+    private bool MayEndBefore(ReadOnlySpan<byte> key, long endAtBytes) =>
+        _writer!.Size / 4 >= endAtBytes
+        || (_isLower && _streak / 4 >= MaxStreak)
+        || !key.StartsWith(EngineFiles.FilterPrefix(context.Keys.FilterPrefixLength, _writer.LastKey));
+
+    private TableWriter Begin() => new(
+        context.Files, context.Directory, firstNumber + (ulong)Begun++, context.Options, context.Keys, level,
+        mayHaveMore: !Ranges.IsEmpty || context.Keys.IsBulk is not null || context.SeparatesLargeValues
+            || _values.All.Any());
+
+    // Writes the records and deleted ranges before a key that are in no finished file yet. An empty key means all.
+    private void EndBefore(ReadOnlySpan<byte> key)
+    {
+        KeyRanges ranges = Ranges.Within(_from, key);
+        if (!ranges.IsEmpty) { _writer ??= Begin(); }
+        if (_writer is not null) { EndFile(ranges); }
+        _from = key.ToArray();
+        _streak = 0;
+    }
+
+    private void EndFile(KeyRanges ranges)
+    {
+        EndValues();
+        TableInfo info = _writer!.Finish(ranges, _values);
+        _writer.Dispose();
+        _writer = null;
+        Tables.Add(context.OpenTable(info, _values));
+        Bytes += info.Length;
+    }
+}

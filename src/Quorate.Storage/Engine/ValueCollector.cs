@@ -1,0 +1,91 @@
+using System.Collections.Immutable;
+
+namespace Quorate.Storage.Engine;
+
+/// <summary>
+/// Chooses the value files whose live values are copied. A file goes only when no table points into it, and with random
+/// keys every table does. So a round takes several files, and purges their tables one by one.
+/// </summary>
+internal sealed class ValueCollector(EngineOptions options)
+{
+    private const int RoundPart = 8; // Of the live values: what a round may copy before it frees anything.
+    private const int SmallPart = 4; // Of the target size: a shorter file is merged with others.
+    private const int ScatteredPart = 16; // Of the target size: fewer bytes than this in one file are scattered.
+    private const int MaxGatheredFiles = 8; // Times the target size: what one compaction may copy.
+
+    private (TableSet Tables, int Part, bool IsShortOfSpace)? _settled;
+
+    /// <summary>The sorted numbers of the files of the current round.</summary>
+    public ImmutableArray<ulong> Files { get; private set; } = [];
+
+    /// <summary>
+    /// Returns the sorted numbers of the files whose values a compaction gathers. This bounds the number of files, and
+    /// that of the files that one table points into, which would otherwise grow with the store.
+    /// </summary>
+    public static ImmutableArray<ulong> GatheredBy(Compaction compaction, EngineOptions options)
+    {
+        var uses = new SortedDictionary<ulong, ValueUse>();
+        foreach (ValueUse use in compaction.Inputs.SelectMany(static table => table.Properties.Values))
+        {
+            uses[use.File] = use with { Bytes = use.Bytes + uses.GetValueOrDefault(use.File).Bytes };
+        }
+
+        bool isScattered =
+            uses.Count > options.MaxScatteredFiles && compaction.Inputs.Any(static table => table.HasLargeValues);
+        var chosen = new List<ValueUse>();
+        long bytes = 0;
+        foreach (ValueUse use in uses.Values.OrderBy(static use => use.Bytes))
+        {
+            bool isSmall = use.Length < options.FileBytes / SmallPart
+                || (isScattered && use.Bytes < options.FileBytes / ScatteredPart);
+            if (!isSmall || bytes >= (long)MaxGatheredFiles * options.FileBytes) { continue; }
+            chosen.Add(use);
+            bytes += use.Bytes;
+        }
+
+        // A file waits until the smaller ones add half of its size, so that each value is copied only a few times.
+        for (; chosen.Count > 0 && 3 * chosen[^1].Bytes > 2 * bytes; chosen.RemoveAt(chosen.Count - 1))
+        {
+            bytes -= chosen[^1].Bytes;
+        }
+
+        return [.. chosen.Select(static use => use.File).Order()];
+    }
+
+    /// <summary>Returns the table to purge next, or null. A round starts when one such part of all is dead.</summary>
+    public (TableFile Table, int Level)? Next(TableSet tables, int part, bool isShortOfSpace)
+    {
+        if (_settled == (tables, part, isShortOfSpace)) { return null; }
+        if (!HoldersOf(tables, Files).Any()) { Files = Choose(tables, part, isShortOfSpace); }
+        _settled = Files.IsEmpty ? (tables, part, isShortOfSpace) : null;
+        return Files.IsEmpty ? null : HoldersOf(tables, Files).First();
+    }
+
+    /// <summary>Ends the round, so that the next one can be smaller.</summary>
+    public void Abandon() => Files = [];
+
+    private ImmutableArray<ulong> Choose(TableSet tables, int part, bool isShortOfSpace)
+    {
+        long maxLive = Math.Max(2L * options.FileBytes, tables.ValueBytes / RoundPart);
+
+        // Where space is short, a round is only as large as it must be to pay for the rewriting of its tables.
+        for (long live = isShortOfSpace ? options.FileBytes / 4 : maxLive; live < 2 * maxLive; live *= 2)
+        {
+            (ImmutableArray<ulong> files, long dead) = tables.Values.Sparsest(part, options.MinGarbageBytes, live);
+            if (HoldersOf(tables, files).Sum(static holder => holder.Table.Bytes) / part <= dead) { return files; }
+        }
+
+        return [];
+    }
+
+    private static IEnumerable<(TableFile Table, int Level)> HoldersOf(TableSet tables, ImmutableArray<ulong> files)
+    {
+        for (int level = TableSet.Bottom; level >= 0 && !files.IsEmpty; level--)
+        {
+            foreach (TableFile table in tables.Levels[level])
+            {
+                if (table.Values.Any(file => files.BinarySearch(file.Number) >= 0)) { yield return (table, level); }
+            }
+        }
+    }
+}
