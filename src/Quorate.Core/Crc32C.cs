@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Numerics;
 using System.Runtime.InteropServices;
+using System.Runtime.Intrinsics;
 using System.Runtime.Intrinsics.X86;
 
 namespace Quorate.Core;
@@ -8,8 +9,8 @@ namespace Quorate.Core;
 /// <summary>CRC-32C (Castagnoli, RFC 3720 B.4): the checksum of every record, block and frame. "123456789" gives e3069283.</summary>
 public static class Crc32C
 {
-    private const int LaneBytes = 16 * 1024;
-    private const int StripeBytes = 4 * LaneBytes;
+    private const int Lanes = 4;
+    private const int MinStripeBytes = 512;
 
     /// <summary>Checksum of the bytes.</summary>
     public static uint Compute(ReadOnlySpan<byte> bytes) => Append(0, bytes);
@@ -17,10 +18,11 @@ public static class Crc32C
     /// <summary>Checksum of what <paramref name="crc"/> covers followed by <paramref name="bytes"/>.</summary>
     public static uint Append(uint crc, ReadOnlySpan<byte> bytes)
     {
-        while (bytes.Length >= StripeBytes && Sse42.X64.IsSupported)
+        while (bytes.Length >= MinStripeBytes && Sse42.X64.IsSupported && Pclmulqdq.IsSupported)
         {
-            crc = AppendStripe(crc, MemoryMarshal.Cast<byte, ulong>(bytes[..StripeBytes]));
-            bytes = bytes[StripeBytes..];
+            int stripe = 1 << BitOperations.Log2((uint)bytes.Length);
+            crc = AppendStripe(crc, MemoryMarshal.Cast<byte, ulong>(bytes[..stripe]));
+            bytes = bytes[stripe..];
         }
 
         crc = ~crc;
@@ -61,13 +63,13 @@ public static class Crc32C
     // native binary, BitOperations would test for the instruction at each word.
     private static uint AppendStripe(uint crc, ReadOnlySpan<ulong> words)
     {
-        const int Words = LaneBytes / sizeof(ulong);
-        ReadOnlySpan<ulong> first = words[..Words];
-        ReadOnlySpan<ulong> second = words.Slice(Words, Words);
-        ReadOnlySpan<ulong> third = words.Slice(2 * Words, Words);
-        ReadOnlySpan<ulong> fourth = words.Slice(3 * Words, Words);
+        int lane = words.Length / Lanes;
+        ReadOnlySpan<ulong> first = words[..lane];
+        ReadOnlySpan<ulong> second = words.Slice(lane, lane);
+        ReadOnlySpan<ulong> third = words.Slice(2 * lane, lane);
+        ReadOnlySpan<ulong> fourth = words.Slice(3 * lane, lane);
         (ulong a, ulong b, ulong c, ulong d) = (~crc, ~0u, ~0u, ~0u);
-        for (int i = 0; i < Words; i = unchecked(i + 1))
+        for (int i = 0; i < lane; i = unchecked(i + 1))
         {
             a = Sse42.X64.Crc32(a, first[i]);
             b = Sse42.X64.Crc32(b, second[i]);
@@ -75,7 +77,8 @@ public static class Crc32C
             d = Sse42.X64.Crc32(d, fourth[i]);
         }
 
-        return Combine(Combine(Combine(~(uint)a, ~(uint)b, LaneBytes), ~(uint)c, LaneBytes), ~(uint)d, LaneBytes);
+        uint shift = BytePowers[BitOperations.Log2((uint)lane * sizeof(ulong))];
+        return Multiply(shift, Multiply(shift, Multiply(shift, ~(uint)a) ^ ~(uint)b) ^ ~(uint)c) ^ ~(uint)d;
     }
 
     // x^(8 * 2^i) modulo the polynomial. Polynomials have their highest bit for x^0.
@@ -92,6 +95,14 @@ public static class Crc32C
 
     private static uint Multiply(uint a, uint b)
     {
+        if (Sse42.IsSupported && Pclmulqdq.IsSupported)
+        {
+            // The checksum instruction reduces the upper 32 powers of the product.
+            ulong wide = Pclmulqdq.CarrylessMultiply(
+                Vector128.CreateScalar((ulong)a), Vector128.CreateScalar((ulong)b), 0).ToScalar() << 1;
+            return Sse42.Crc32(0u, unchecked((uint)wide)) ^ (uint)(wide >> 32);
+        }
+
         uint product = 0;
         for (; a != 0; a <<= 1)
         {

@@ -94,8 +94,8 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
             throw;
         }
 
-        _sync = new SyncThread(_wal, new(options.Node), _syncLatency, Persisted, Fail);
         _pace = new JobPace(options.SyncTarget, _syncLatency, PressureOfMerges);
+        _sync = new SyncThread(_wal, new(options.Node), _syncLatency, _pace, Persisted, Fail);
         _jobs = new JobThreads(options.JobThreads, _loops.JobDone, _pace);
         Func<DiskSpace> measure = surroundings.Space ?? (() => disk.Reserve.Refill(disk.Space(), options.ReserveBytes));
         _space = new SpaceWatch(

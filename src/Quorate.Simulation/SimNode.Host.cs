@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.Replication;
+using Quorate.Storage.Wal;
 
 namespace Quorate.Simulation;
 
@@ -18,7 +19,6 @@ public sealed partial class SimNode
     private readonly Dictionary<int, long> _heardAt = [];
     private LogQueue _waiting = null!; // Each life has a new one.
     private bool _isSyncing;
-    private long _syncs;
     private long _tickMicros;
     private long _stalledUntil;
     private bool _hasSlowJobs = true;
@@ -281,17 +281,9 @@ public sealed partial class SimNode
         foreach (LogBatch batch in synced) { batch.NoteSynced(); }
         int bytes = synced.Sum(static batch => batch.Records.Bytes);
         _cluster.Trace(Index, "sync", (ulong)bytes, $"{bytes} bytes of {synced.Count} batches");
-        long number = ++_syncs;
         _isSyncing = _waiting.Count > 0;
         if (_isSyncing) { Later(_random.Between(1, 50), () => OnThread(BeginSync)); }
-        else
-        {
-            Later(IdleMicros, () =>
-            {
-                if (!_isSyncing && _syncs == number) { OnThread(Prepare); }
-            });
-        }
-
+        Later(0, () => OnThread(Prepare));
         ImmutableArray<SimLoop> loops = Loops;
         foreach (IGrouping<int, LogBatch> batches in synced.GroupBy(static batch => batch.Loop).ToArray())
         {
@@ -302,11 +294,20 @@ public sealed partial class SimNode
         }
     }
 
+    private void StartSegmentJob(SegmentJob job) => Later(
+        _random.Between(50, _cluster.Options.MaxJobMicros) * DiskSlowness,
+        () => WhenDiskAnswers(() => OnThread(() =>
+        {
+            job.Run();
+            if (!_isSyncing) { Prepare(); }
+        })));
+
     private void Prepare()
     {
         try
         {
-            if (!_log!.TryShrink()) { _log.PrepareNext(); }
+            _log!.StartJob ??= StartSegmentJob;
+            if (!_log.TryShrink()) { _log.PrepareNext(); }
         }
         catch (DiskException full) when (full.Fault == DiskFault.Full)
         {

@@ -23,7 +23,8 @@ internal sealed class EncryptedFileSystem(IFileSystem files, DataKeys keys) : Fo
     private static bool HasPages(ReadOnlySpan<char> path)
     {
         ReadOnlySpan<char> name = path[(path.LastIndexOf('/') + 1)..];
-        bool encryptsRecords = name.EndsWith(".wal") || name is "next.tmp" or "MANIFEST" or "MANIFEST.new";
+        bool encryptsRecords =
+            name.EndsWith(".wal") || name is "next.tmp" or "short.tmp" or "MANIFEST" or "MANIFEST.new";
         if (name.EndsWith(".tmp")) { name = name[..^4]; }
         bool hasNoUserData = name is "identity" or "peers" or "given-up" or "descriptor" or "damaged";
         return !encryptsRecords && !hasNoUserData && name is not (NodeCore.KeysFileName or NewestKeyFile.Name);

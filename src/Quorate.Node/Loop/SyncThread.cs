@@ -16,8 +16,7 @@ namespace Quorate.Node.Loop;
  */
 internal sealed class SyncThread
 {
-    // Long enough not to stand in the way of a client that asks again as soon as it is answered.
-    private static readonly TimeSpan IdleTime = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan FullDiskPause = TimeSpan.FromMilliseconds(20); // Between attempts at a segment.
 
     private static readonly TimeSpan QuickSync = TimeSpan.FromMilliseconds(0.5);
 
@@ -32,16 +31,16 @@ internal sealed class SyncThread
     private readonly Action<List<LogBatch>> _persisted;
     private readonly Action<Exception> _failed;
     private readonly LatencyCounter _latency;
+    private readonly JobPace _pace;
     private readonly Thread _thread;
     private readonly LogQueue _waiting;
     private readonly List<LogBatch> _taken = new(8);
     private bool _sleeps;
     private bool _isDoneElsewhere; // By a door's thread.
-    private bool _sleepsForLong; // For seconds, unless it is woken.
     private bool _isStopping;
-    private bool _isPrepared;
-    private bool _isShrinking;
-    private long _lastTaken;
+    private bool _mustPrepare = true; // Even if no batch arrives.
+    private long _foundFull; // When no segment did fit; 0 if the last attempt has succeeded.
+    private Thread? _job;
     private long _syncs;
     private long _cpuTicks;
     private long _periodBegan = Stopwatch.GetTimestamp();
@@ -49,11 +48,13 @@ internal sealed class SyncThread
     private volatile bool _hasFailed;
 
     public SyncThread(
-        WriteAheadLog log, LogQueue queue, LatencyCounter latency, Action<List<LogBatch>> persisted,
+        WriteAheadLog log, LogQueue queue, LatencyCounter latency, JobPace pace, Action<List<LogBatch>> persisted,
         Action<Exception> failed)
     {
         _waiting = queue;
         _log = log;
+        _log.StartJob = StartJob;
+        _pace = pace;
         _latency = latency;
         _persisted = persisted;
         _failed = failed;
@@ -98,7 +99,7 @@ internal sealed class SyncThread
             Monitor.Pulse(_gate);
         }
 
-        return _thread.Join(timeout);
+        return _thread.Join(timeout) && _job?.Join(timeout) != false;
     }
 
     // Who has promised to do it must wait for something else first.
@@ -117,7 +118,7 @@ internal sealed class SyncThread
         if (_lastSync > QuickSync) { DoorThread.WillWait(); } // Else the clients that come meanwhile are served sooner, and together, by this thread.
         for (int turn = 1; ; turn++)
         {
-            lock (_gate) { TakeNext(); }
+            lock (_gate) { _waiting.Take(_taken); }
             WriteTaken();
             lock (_gate)
             {
@@ -125,8 +126,7 @@ internal sealed class SyncThread
                 bool mayGoOn = turn < MostTurnsElsewhere && !DoorThread.IsOwing && !_isStopping && !_hasFailed;
                 if (_waiting.Count > 0 && mayGoOn) { continue; }
                 _isDoneElsewhere = false;
-                if (_waiting.Count == 0 && !_isStopping && !_hasFailed && !_sleepsForLong) { return; }
-                _sleepsForLong = false;
+                if (_waiting.Count == 0 && !_isStopping && !_hasFailed && !_mustPrepare) { return; }
                 Monitor.Pulse(_gate);
                 return;
             }
@@ -135,8 +135,11 @@ internal sealed class SyncThread
 
     private void Run()
     {
-        Prepare(); // While the rest of the node starts.
-        while (Take()) { WriteTaken(); }
+        while (Take())
+        {
+            if (_taken.Count > 0) { WriteTaken(); }
+            else { Prepare(); }
+        }
     }
 
     private void WriteTaken()
@@ -159,6 +162,7 @@ internal sealed class SyncThread
             if (began is { } since) { _cpuTicks += (Libc.ThreadTime() - since).Ticks * SyncsPerSample; }
             _persisted(_taken);
             _taken.Clear();
+            if (_foundFull == 0 || Stopwatch.GetElapsedTime(_foundFull) >= FullDiskPause) { Prepare(); }
         }
         catch (Exception e)
         {
@@ -173,17 +177,31 @@ internal sealed class SyncThread
         _failed(e);
     }
 
-    // The next segment is made ready while nobody waits for a sync.
-    private void PrepareOutside()
+    // The log has one job at a time. The job threads could all be busy with long compactions.
+    private void StartJob(SegmentJob job)
     {
-        Monitor.Exit(_gate);
-        try { Prepare(); }
-        finally { Monitor.Enter(_gate); }
+        _job = new Thread(RunJob) { IsBackground = true, Name = "quorate-segment" };
+        _job.Start();
+
+        void RunJob()
+        {
+            try { _pace.Run(job.Run); }
+            catch (Exception e) { Fail(e); }
+            PrepareAgain();
+        }
+    }
+
+    private void PrepareAgain()
+    {
+        lock (_gate)
+        {
+            _mustPrepare = true;
+            Monitor.Pulse(_gate);
+        }
     }
 
     private void Prepare()
     {
-        _isPrepared = true;
         try
         {
             if (IsPeriodOver)
@@ -192,13 +210,14 @@ internal sealed class SyncThread
                 _log.EndPeriod();
             }
 
-            _isShrinking = _log.TryShrink();
-            if (_isShrinking) { _isPrepared = false; }
+            if (_log.TryShrink()) { PrepareAgain(); }
             else { _log.PrepareNext(); }
+            _foundFull = 0;
         }
         catch (DiskException e) when (e.Fault == DiskFault.Full)
         {
             // The log is whole and has room yet; the watch of free space has refused new writes long before.
+            _foundFull = Stopwatch.GetTimestamp();
         }
         catch (Exception e)
         {
@@ -206,6 +225,7 @@ internal sealed class SyncThread
         }
     }
 
+    // Waits for work. It takes no batch if there is only the next segment to prepare.
     private bool Take()
     {
         lock (_gate)
@@ -213,25 +233,20 @@ internal sealed class SyncThread
             while ((_waiting.Count == 0 || _isDoneElsewhere) && !_hasFailed)
             {
                 if (_isStopping && !_isDoneElsewhere) { return false; }
+                if ((_mustPrepare || IsPeriodOver) && !_isDoneElsewhere)
+                {
+                    _mustPrepare = false;
+                    return true;
+                }
+
                 _sleeps = true;
-                _sleepsForLong = _isPrepared;
-                Monitor.Wait(_gate, _isPrepared ? ShrinkPeriod / 3 : IdleTime);
+                Monitor.Wait(_gate, ShrinkPeriod / 3);
                 _sleeps = false;
-                bool isIdle = _waiting.Count == 0 && !_isDoneElsewhere && Environment.TickCount64 - _lastTaken >= IdleTime.TotalMilliseconds;
-                bool isShrinkDue = _waiting.Count == 0 && !_isDoneElsewhere && (_isShrinking || IsPeriodOver);
-                if (((isIdle && !_isPrepared) || isShrinkDue) && !_isStopping && !_hasFailed) { PrepareOutside(); }
             }
 
             if (_hasFailed) { return false; }
-            TakeNext();
+            _waiting.Take(_taken);
             return true;
         }
-    }
-
-    private void TakeNext()
-    {
-        _isPrepared = false;
-        _lastTaken = Environment.TickCount64;
-        _waiting.Take(_taken);
     }
 }

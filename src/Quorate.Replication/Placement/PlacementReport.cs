@@ -128,7 +128,8 @@ public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFa
             foreach (HeldShard held in member.Load?.Shards ?? [])
             {
                 (NodeId leader, long bytes) = all.GetValueOrDefault(held.Shard);
-                all[held.Shard] = (leader == NodeId.None && held.IsLeader ? member.Node : leader, Math.Max(bytes, held.Bytes));
+                bytes = Math.Max(bytes, held.Bytes - held.DeadBytes);
+                all[held.Shard] = (leader == NodeId.None && held.IsLeader ? member.Node : leader, bytes);
             }
         }
 

@@ -10,8 +10,7 @@ internal sealed class ValueCollector(EngineOptions options)
 {
     private const int RoundPart = 8; // Of the live values: what a round may copy before it frees anything.
     private const int SmallPart = 4; // Of the target size: a shorter file is merged with others.
-    private const int ScatteredPart = 16; // Of the target size: fewer bytes than this in one file are scattered.
-    private const int MaxGatheredFiles = 8; // Times the target size: what one compaction may copy.
+    private const int MaxGatheredFiles = 16; // Times the target size: what one compaction may copy.
 
     private (TableSet Tables, int Part, bool IsShortOfSpace)? _settled;
 
@@ -32,12 +31,12 @@ internal sealed class ValueCollector(EngineOptions options)
 
         bool isScattered =
             uses.Count > options.MaxScatteredFiles && compaction.Inputs.Any(static table => table.HasLargeValues);
+        long minShare = isScattered ? compaction.Bytes / options.MaxScatteredFiles : 0;
         var chosen = new List<ValueUse>();
         long bytes = 0;
         foreach (ValueUse use in uses.Values.OrderBy(static use => use.Bytes))
         {
-            bool isSmall = use.Length < options.FileBytes / SmallPart
-                || (isScattered && use.Bytes < options.FileBytes / ScatteredPart);
+            bool isSmall = use.Length < options.FileBytes / SmallPart || use.Bytes < minShare;
             if (!isSmall || bytes >= (long)MaxGatheredFiles * options.FileBytes) { continue; }
             chosen.Add(use);
             bytes += use.Bytes;

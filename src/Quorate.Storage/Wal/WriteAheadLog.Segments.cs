@@ -6,13 +6,15 @@ namespace Quorate.Storage.Wal;
 public sealed partial class WriteAheadLog
 {
     private const int MaxBatchBytes = 1024 * 1024 * 1024;
-    private const int FillBytes = 16 * 1024; // Each write becomes a folio of Linux, and a later write into it walks all its blocks.
     private const int BulkSyncBytes = 48 * 1024; // Zeros speed up only smaller syncs.
     private const int CopyWindowBytes = 16 * 1024; // The batches of a quiet shard lie far apart.
-    private const string UnfinishedName = "next.tmp";
+    private const string JobFileName = "next.tmp";
+    private const string OwnFileName = "short.tmp";
 
     private int _firstInChain; // Of _chain: the first segment that is still needed.
     private WalSegment? _next; // Has its full length and a durable name; holds no batch of its own.
+    private SegmentJob? _job;
+    private long _lateBytes; // The length of the last segment that a job did not finish in time.
     private long _periodBytes; // Written since the last EndPeriod.
     private bool _isShrinking;
     private bool _mayShorten; // The current shrink has not replaced a long segment yet.
@@ -21,8 +23,14 @@ public sealed partial class WriteAheadLog
     private bool _isShortOfSpace; // From a segment that did not fit until one of a quarter of the full length does.
 
     /// <summary>
-    /// Does ahead what a later <see cref="Write"/> would have to do itself: makes the next segment ready, deletes segments
-    /// beyond the spare ones, copies the entries of laggards out of the oldest segment. For the sync thread when it is idle.
+    /// Runs a job on another thread, and calls <see cref="PrepareNext"/> on the log's thread afterwards. The job must
+    /// have ended before the directory is opened again. Default: null, so the log does that work itself.
+    /// </summary>
+    public Action<SegmentJob>? StartJob { get; set; }
+
+    /// <summary>
+    /// Makes the next segment ready, and deletes segments beyond the spare ones. With <see cref="StartJob"/> it only
+    /// renames a file, unless the disk is full, so the owner calls it after each <see cref="Sync"/>.
     /// </summary>
     /// <exception cref="DiskException">
     /// With <see cref="DiskFault.Full"/> there is no room for another segment: the log is whole and may be used on, but a
@@ -34,7 +42,12 @@ public sealed partial class WriteAheadLog
         if (_isOutOfSpace) { ReleaseOldSegments(); }
         try
         {
-            if (_next is null) { PrepareSegmentThatFits(NextBytes, least: 0); }
+            TakeJobResult();
+            if (_job is not null) { return; }
+            if (_next is null && (HasJobs ? SpareFor(least: 0) : NextBytes) is { } length)
+            {
+                PrepareSegmentThatFits(length, least: 0);
+            }
         }
         catch (DiskException e) when (e.Fault == DiskFault.Full)
         {
@@ -48,8 +61,8 @@ public sealed partial class WriteAheadLog
 
         try
         {
-            TrimSpares(keepsShort: false);
-            if (_chain.Count - 1 >= _options.MaxSegmentsBehind) { CopyOldest(); }
+            Tidy(TakeSurplus(), createsNext: _next is null);
+            if (!HasJobs && _chain.Count - 1 >= _options.MaxSegmentsBehind) { CopyOldest(); }
         }
         catch
         {
@@ -64,16 +77,16 @@ public sealed partial class WriteAheadLog
     /// </summary>
     public void EndPeriod()
     {
-        _isShrinking = _mayShorten = _periodBytes < _options.SegmentBytes / 8
+        _isShrinking = _mayShorten = _periodBytes < Math.Min(_options.SegmentBytes / 8, _options.LeastSegmentBytes)
             && DiskBytes > 4 * Math.Max(_options.LeastSegmentBytes, _periodBytes);
         _periodBytes = 0;
     }
 
     /// <summary>
-    /// Takes one short step to return the space of a quiet log: deletes a spare segment, continues in a short segment,
-    /// or copies the live entries out of the oldest one. Call <see cref="PrepareNext"/> once it has returned false.
+    /// Takes one short step to return the space of a quiet log: deletes the spare segments, continues in a short
+    /// one, or copies the live entries out of the oldest. Call <see cref="PrepareNext"/> once it has returned false.
     /// </summary>
-    /// <returns>False if there was nothing to do.</returns>
+    /// <returns>False if there was nothing to do, or if a job has to end first.</returns>
     /// <exception cref="DiskException">The log may not be used any more.</exception>
     /// <exception cref="CorruptFileException">An old segment is damaged. The log may not be used any more.</exception>
     public bool TryShrink()
@@ -81,7 +94,9 @@ public sealed partial class WriteAheadLog
         FailIfUnusable();
         try
         {
-            return _isShrinking = _isShrinking && (TryDeleteSpare() || TryShorten() || TryReleaseOldest());
+            TakeJobResult();
+            if (_job is not null) { return false; }
+            return _isShrinking = _isShrinking && (TryDeleteSpares() || TryShorten() || TryReleaseOldest());
         }
         catch
         {
@@ -90,11 +105,11 @@ public sealed partial class WriteAheadLog
         }
     }
 
-    private bool TryDeleteSpare()
+    private bool TryDeleteSpares()
     {
         if (_free.Count == 0) { return false; }
-        _files.Delete(_free[^1].Path);
-        _free.RemoveAt(_free.Count - 1);
+        Tidy([.. _free], createsNext: false);
+        _free.Clear();
         return true;
     }
 
@@ -102,7 +117,7 @@ public sealed partial class WriteAheadLog
     private bool TryShorten()
     {
         if (!_mayShorten) { return false; }
-        _mayShorten = false;
+        (_mayShorten, _lateBytes) = (false, 0);
         _own.Clear();
         _state.AddCheckpointTo(_own);
         long live = _state.Shards.Sum(static shard => shard.Runs.Sum(static run => run.Bytes));
@@ -141,8 +156,14 @@ public sealed partial class WriteAheadLog
         return true;
     }
 
+    // On a full disk the segments are short, and a deletion must free its space at once.
+    private bool HasJobs => StartJob is not null && !_isShortOfSpace;
+
+    private bool Allocates => _bytesPerSync >= BulkSyncBytes;
+
     // As long as all there are, up to what is set: a log that holds little neither takes nor fills 128 MiB when it begins.
-    private long OrdinaryBytes => Math.Clamp(DiskBytes, _options.LeastSegmentBytes, _options.SegmentBytes);
+    private long OrdinaryBytes =>
+        Math.Clamp(Math.Max(DiskBytes, 2 * _lateBytes), _options.LeastSegmentBytes, _options.SegmentBytes);
 
     // After a shortage the segments grow by doubling, so that the next one does not take all the room that was freed.
     private long NextBytes => _isShortOfSpace ? Math.Min(OrdinaryBytes, 2 * Current.Length) : OrdinaryBytes;
@@ -173,11 +194,15 @@ public sealed partial class WriteAheadLog
 
         if (_next is null)
         {
-            long length = Math.Max(NextBytes, (least + 4095) / 4096 * 4096);
+            // A write does not wait for a long segment that is late.
+            TakeJobResult();
+            _lateBytes = _job?.Created?.Length ?? _lateBytes;
+            long wanted = HasJobs ? SpareFor(least) ?? _options.LeastSegmentBytes : NextBytes;
+            long length = Math.Max(wanted, (least + 4095) / 4096 * 4096);
             Invariant.Holds(length <= int.MaxValue, $"a segment of {length} bytes");
             if (length > _options.SegmentBytes) { Probes.LargeSegment.Hit(); }
             PrepareSegmentThatFits(length, least);
-            TrimSpares(keepsShort: !_isShortOfSpace);
+            if (!HasJobs) { Tidy(TakeSurplus(), createsNext: false); }
         }
 
         if (_file is not null) { _unsynced.Add(_file); }
@@ -222,21 +247,8 @@ public sealed partial class WriteAheadLog
         }
         else
         {
-            string unfinished = $"{_directory}/{UnfinishedName}";
-            if (_files.Exists(unfinished)) { _files.Delete(unfinished); }
-            try
-            {
-                using IFile file = _files.Open(unfinished, OpenMode.Create);
-                if (_bytesPerSync < BulkSyncBytes || !file.TryAllocate(length)) { WriteZeros(file, length); }
-                file.Sync();
-            }
-            catch (DiskException e) when (e.Fault == DiskFault.Full)
-            {
-                // Others need the room too. If there was no room for its name, it is not there.
-                if (_files.Exists(unfinished)) { _files.Delete(unfinished); }
-                throw;
-            }
-
+            string unfinished = $"{_directory}/{OwnFileName}";
+            SegmentJob.Create(_files, unfinished, length, Allocates);
             _files.Rename(unfinished, path);
         }
 
@@ -245,28 +257,47 @@ public sealed partial class WriteAheadLog
         _next = new WalSegment(_highestSequence, path, length) { IsIndexed = true };
     }
 
-    private static void WriteZeros(IFile file, long length)
+    // The length of a spare segment that can be the next one. The file of a job has no sequence number yet.
+    private long? SpareFor(long least)
     {
-        byte[] zeros = new byte[(int)Math.Min(length, FillBytes)];
-        for (long offset = 0; offset < length; offset += zeros.Length)
-        {
-            file.Write(offset, zeros.AsSpan(0, (int)Math.Min(zeros.Length, length - offset)));
-        }
+        long wanted = NextBytes;
+        return _free.Find(one => one.Length >= least && (one.Length == wanted || one.Sequence == 0))?.Length;
     }
 
-    // A deletion may take tens of milliseconds, so a write leaves the short segments of a young log to PrepareNext.
-    // Together they take at most the space of an ordinary one.
-    private void TrimSpares(bool keepsShort)
+    private void TakeJobResult()
+    {
+        if (_job is not { IsDone: true } job) { return; }
+        _job = null;
+        if (job.Failure is { Fault: DiskFault.Full }) { _isShortOfSpace = true; }
+        else if (job.Failure is { } failure) { throw failure; }
+        else if (job.Created is { } created) { _free.Insert(0, created); }
+    }
+
+    // Removes the spare segments that the log will not reuse from its list.
+    private WalSegment[] TakeSurplus()
     {
         int spares = _isShortOfSpace ? 0 : _options.SpareSegments;
-        long shortBytes = keepsShort ? _options.SegmentBytes : 0;
-        foreach (WalSegment victim in Enumerable.Reverse(_free).ToArray())
+        WalSegment[] surplus = [];
+        for (int i = _free.Count - 1; i >= 0; i--)
         {
-            bool isKept = victim.Length == _options.SegmentBytes ? spares-- > 0
-                : victim.Length < _options.SegmentBytes && (shortBytes -= victim.Length) >= 0;
-            if (isKept) { continue; }
-            _files.Delete(victim.Path);
-            _free.Remove(victim);
+            if (_free[i].Length == _options.SegmentBytes && spares-- > 0) { continue; }
+            surplus = [.. surplus, _free[i]];
+            _free.RemoveAt(i);
+        }
+
+        return surplus;
+    }
+
+    private void Tidy(WalSegment[] surplus, bool createsNext)
+    {
+        if (!HasJobs)
+        {
+            foreach (WalSegment segment in surplus) { _files.Delete(segment.Path); }
+        }
+        else if (createsNext || surplus.Length > 0)
+        {
+            WalSegment? created = createsNext ? new(0, $"{_directory}/{JobFileName}", NextBytes) : null;
+            StartJob!(_job = new(_files, created, Allocates, surplus));
         }
     }
 

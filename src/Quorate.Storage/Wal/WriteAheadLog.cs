@@ -7,8 +7,8 @@ namespace Quorate.Storage.Wal;
 /// survives a power cut. Used by one thread at a time (the sync thread).
 /// </summary>
 /// <remarks>
-/// The rhythm: any number of <see cref="Write"/>, then one <see cref="Sync"/>; <see cref="PrepareNext"/> when there is nothing
-/// to write. Format, recovery and reasons: DESIGN.md beside this file.
+/// The rhythm: any number of <see cref="Write"/>, then one <see cref="Sync"/>, then <see cref="PrepareNext"/>.
+/// Format, recovery and reasons: DESIGN.md beside this file.
 /// </remarks>
 public sealed partial class WriteAheadLog : IDisposable
 {
@@ -196,6 +196,8 @@ public sealed partial class WriteAheadLog : IDisposable
     // Nothing that recovery relied on is touched before the first batch of the new segment is durable.
     private void Begin(LogRecovery found)
     {
+        string unfinished = $"{_directory}/{JobFileName}";
+        if (_files.Exists(unfinished)) { _files.Delete(unfinished); }
         _files.SyncDirectory(_directory);
         _own.Clear();
         _state.AddCheckpointTo(_own);

@@ -6,6 +6,19 @@ namespace Quorate.Engine.Tests.Storage;
 
 public class Crc32CTests
 {
+    [Fact]
+    public void Lanes_give_the_same_checksum_as_single_bytes_for_every_length()
+    {
+        byte[] bytes = new byte[9000];
+        new Prng(7).Fill(bytes);
+        uint expected = 0;
+        for (int length = 1; length <= bytes.Length; length++)
+        {
+            expected = Crc32C.Append(expected, bytes.AsSpan(length - 1, 1));
+            Assert.Equal(expected, Crc32C.Compute(bytes.AsSpan(0, length)));
+        }
+    }
+
     [Theory]
     [InlineData(0, 0)]
     [InlineData(1, 0)]

@@ -121,13 +121,11 @@ public sealed class LargeValueTests
         EngineOptions tiny = Small with { MemTableBytes = 32 * 1024, FileBytes = 32 * 1024, Level1Bytes = 128 * 1024 };
         using StorageEngine engine = Open(tiny);
         Fill(engine, 10_000);
-        engine.RequestReclaim();
-        Settle(engine);
         double average = _disk.List("s").Where(TableFormat.IsName)
             .Average(name => TableInspector.Inspect(_disk, $"s/{name}").Elsewhere.Length);
 
         // A table has 256 values, and without gathering they lie in about 200 files.
-        Assert.InRange(average, 1, 128);
+        Assert.InRange(average, 1, 2 * tiny.MaxScatteredFiles);
     }
 
     [Fact]

@@ -226,6 +226,7 @@ public class WalCrashTests
         private readonly WalWorkload _workload = new(seed);
         private WalBatch _batch = new();
         private WriteAheadLog? _log;
+        private (WriteAheadLog? Log, SegmentJob? Work) _job;
 
         public SimDisk Disk { get; } = new();
 
@@ -313,7 +314,11 @@ public class WalCrashTests
         {
             try
             {
-                _log!.PrepareNext();
+                // The job of an earlier call runs late, unless its log has ended meanwhile.
+                if (_job.Log == _log) { _job.Work?.Run(); }
+                _job = default;
+                _log!.StartJob = job => _job = (_log, job);
+                _log.PrepareNext();
             }
             catch (DiskException e) when (e.Fault == DiskFault.Full)
             {

@@ -26,23 +26,25 @@ public sealed class WalShrinkTests
     }
 
     [Fact]
-    public void Writes_leave_the_short_segments_of_a_young_log_to_an_idle_moment()
+    public void Writes_leave_the_short_segments_of_a_young_log_to_a_job()
     {
         var disk = new SimDisk();
         using WriteAheadLog log = WriteAheadLog.Open(disk, "wal", Options, out _);
         var batch = new WalBatch();
         var model = new WalModel();
-        for (ulong index = 1; index <= 200; index++)
+        log.StartJob = static job => job.Run();
+        for (ulong index = 1; index <= 300; index++)
         {
             batch.Clear();
             model.Entry(batch, 1, index, 1, new byte[5000]);
             batch.AddRelease(new(1), new(new(index), new(1)));
+            int files = disk.List("wal").Count;
             log.Write(batch);
             log.Sync();
+            Assert.Equal(files, disk.List("wal").Count);
+            log.PrepareNext();
         }
 
-        Assert.Contains(disk.List("wal"), name => LengthOf(name) < Options.SegmentBytes);
-        log.PrepareNext();
         Assert.All(disk.List("wal"), name => Assert.Equal(Options.SegmentBytes, LengthOf(name)));
 
         long LengthOf(string name)

@@ -172,6 +172,51 @@ public sealed class WriteAheadLogTests
         Assert.Equal(21, kinds.Count(kind => kind == SimIoKind.Write)); // One for each batch, one for the checkpoint.
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(30)]
+    public void With_jobs_a_write_deletes_nothing_and_fills_only_short_segments(int writesPerJob)
+    {
+        var options = new WalOptions { SegmentBytes = 1024 * 1024 };
+        var jobs = new Queue<SegmentJob>();
+        using var log = WriteAheadLog.Open(_disk, "wal", options, out _);
+        log.StartJob = jobs.Enqueue;
+        long longest = 0;
+        for (int i = 1; i <= 1500; i++)
+        {
+            _model.Entry(_batch, 1, (ulong)i, 1, new byte[4000]);
+            if (i > 2) { _model.Release(_batch, 1, (ulong)i - 2, 1); }
+            long before = _disk.UsedBytes();
+            WriteSync(log);
+            log.PrepareNext();
+            Assert.InRange(_disk.UsedBytes() - before, 0, options.LeastSegmentBytes);
+            if (i % writesPerJob == 0 && jobs.TryDequeue(out SegmentJob? job))
+            {
+                job.Run();
+                longest = Math.Max(longest, job.Created?.Length ?? 0);
+            }
+        }
+
+        Assert.Equal(options.SegmentBytes, longest);
+        Assert.InRange(_disk.UsedBytes(), 1, 4 * options.SegmentBytes);
+        Assert.Equal(_model.Text(), WalModel.Text(WriteAheadLog.Read(_disk, "wal")));
+    }
+
+    [Fact]
+    public void A_job_that_finds_the_disk_full_leaves_the_log_usable()
+    {
+        using WriteAheadLog log = Open(out _);
+        log.StartJob = static job => job.Run();
+        _disk.QuotaBytes = _disk.UsedBytes();
+        log.PrepareNext();
+        Assert.Equal(DiskFault.Full, Assert.Throws<DiskException>(log.PrepareNext).Fault);
+        _model.Entry(_batch, 1, 1, 1, [1]);
+        WriteSync(log);
+        _disk.QuotaBytes = long.MaxValue;
+        log.PrepareNext();
+        Assert.Equal(2 * Small.SegmentBytes, log.DiskBytes);
+    }
+
     // Goal: a log takes about what it holds, and one that holds much has few segments, each as long as was asked for.
     [Fact]
     public void Segments_grow_with_what_the_log_holds()
