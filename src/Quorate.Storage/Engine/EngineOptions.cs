@@ -67,7 +67,7 @@ public sealed record EngineOptions
     internal int SkipRecords { get; init; } = 16 * 1024;
 
     /// <summary>Value files that a compaction's inputs may point into before it gathers scattered values.</summary>
-    internal int MaxScatteredFiles => Math.Clamp(FileBytes / 1024, 32, 1024);
+    internal int MaxScatteredFiles { get; init; } = 1024;
 
     /// <summary>True if the table has at least <see cref="SkipRecords"/> records.</summary>
     internal bool IsSkippable(TableFile table) => table.Info.Records >= (ulong)SkipRecords;

@@ -61,7 +61,8 @@ public sealed partial class WriteAheadLog
 
         try
         {
-            Tidy(TakeSurplus(), createsNext: _next is null);
+            long nextBytes = _next is null ? NextBytes : 0; // The surplus counts, so that a busy log grows.
+            Tidy(TakeSurplus(), nextBytes);
             if (!HasJobs && _chain.Count - 1 >= _options.MaxSegmentsBehind) { CopyOldest(); }
         }
         catch
@@ -108,7 +109,7 @@ public sealed partial class WriteAheadLog
     private bool TryDeleteSpares()
     {
         if (_free.Count == 0) { return false; }
-        Tidy([.. _free], createsNext: false);
+        Tidy([.. _free]);
         _free.Clear();
         return true;
     }
@@ -202,7 +203,7 @@ public sealed partial class WriteAheadLog
             Invariant.Holds(length <= int.MaxValue, $"a segment of {length} bytes");
             if (length > _options.SegmentBytes) { Probes.LargeSegment.Hit(); }
             PrepareSegmentThatFits(length, least);
-            if (!HasJobs) { Tidy(TakeSurplus(), createsNext: false); }
+            if (!HasJobs) { Tidy(TakeSurplus()); }
         }
 
         if (_file is not null) { _unsynced.Add(_file); }
@@ -288,15 +289,15 @@ public sealed partial class WriteAheadLog
         return surplus;
     }
 
-    private void Tidy(WalSegment[] surplus, bool createsNext)
+    private void Tidy(WalSegment[] surplus, long nextBytes = 0)
     {
         if (!HasJobs)
         {
             foreach (WalSegment segment in surplus) { _files.Delete(segment.Path); }
         }
-        else if (createsNext || surplus.Length > 0)
+        else if (nextBytes > 0 || surplus.Length > 0)
         {
-            WalSegment? created = createsNext ? new(0, $"{_directory}/{JobFileName}", NextBytes) : null;
+            WalSegment? created = nextBytes > 0 ? new(0, $"{_directory}/{JobFileName}", nextBytes) : null;
             StartJob!(_job = new(_files, created, Allocates, surplus));
         }
     }

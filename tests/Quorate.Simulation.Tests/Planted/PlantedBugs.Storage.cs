@@ -29,6 +29,8 @@ internal static partial class PlantedBugs
         },
     ];
 
+    private const string LargeValues = "Quorate.Engine.Tests.Storage.Engine.LargeValueTests.";
+
     private static ImmutableArray<PlantedBug> InEngine =>
     [
         new("new-table-is-not-synced", 10, "TableWriter.Finish", "_file.Sync();", "") { Scenario = "recovery" },
@@ -39,5 +41,27 @@ internal static partial class PlantedBugs
             "files.Rename(path, FinalPath);\nfiles.SyncDirectory(directory);", "files.Rename(path, FinalPath);") { Scenario = "recovery" },
         new("compaction-keeps-the-older-version", 0, "Compaction.OpenCursor",
             "foreach (TableFile table in _inputs[0])", "foreach (TableFile table in _inputs[0].Reverse())") { Scenario = "recovery" },
+        new("value-file-is-not-synced", 10, "ValueWriter.Finish", "_file.Sync();", "") { Scenario = "recovery" },
+        new("value-file-is-deleted-under-a-view", 0, "StorageEngine.Retire",
+            "file.MarkUnused(AddUnused);",
+            "if (file is ValueFile) { AddUnused(file); } else { file.MarkUnused(AddUnused); }")
+        {
+            Test = new(
+                EngineTests, LargeValues + "A_view_keeps_the_files_of_overwritten_values",
+                "few simulated views outlive a compaction"),
+        },
+        new("head-of-a-value-is-stale", 0, "PointReader.TryGet",
+            "_headOf != (state, sequence)", "_headOf.State != state")
+        {
+            Test = new(
+                EngineTests, LargeValues + "A_value_that_is_written_after_a_lookup_of_its_head_is_not_stale",
+                "simulated commands seldom read a key again right after they have overwritten it"),
+        },
+        new("heads-are-written-below-their-level", 0, "EngineContext.HeadLength", "SeparatesLargeValues && ", "")
+        {
+            Test = new(
+                EngineTests, LargeValues + "No_value_is_separated_below_the_feature_level",
+                "simulated members of an older release can read every table"),
+        },
     ];
 }

@@ -53,7 +53,7 @@ internal static class EngineBenchRunner
         EngineStore? store = null;
         try
         {
-            foreach (EngineWorkload workload in plan.Workloads)
+            foreach ((int step, EngineWorkload workload) in plan.Workloads.Index())
             {
                 if (workload.StartsEmpty)
                 {
@@ -67,7 +67,7 @@ internal static class EngineBenchRunner
                 {
                     case EngineWork.Compact: store.Compact(); break;
                     case EngineWork.Wait: store.WaitForJobs(); break;
-                    default: done(Measure(store, workload, plan)); break;
+                    default: done(Measure(store, workload, plan, step)); break;
                 }
             }
         }
@@ -77,9 +77,9 @@ internal static class EngineBenchRunner
         }
     }
 
-    private static EngineBenchResult Measure(EngineStore store, EngineWorkload workload, EngineBenchPlan plan)
+    private static EngineBenchResult Measure(EngineStore store, EngineWorkload workload, EngineBenchPlan plan, int step)
     {
-        var seeds = new Prng(plan.Seed).Split((ulong)plan.Workloads.ToList().IndexOf(workload));
+        var seeds = new Prng(plan.Seed).Split((ulong)step);
         EngineWorker[] workers = [.. Enumerable.Range(0, plan.Threads).Select(i => new EngineWorker(store, plan, workload.Work, seeds.Split((ulong)i)))];
         EngineWorker? writer = workload.HasWriter
             ? new EngineWorker(store, plan, EngineWork.WriteRandom, seeds.Split((ulong)plan.Threads)) { RunsUntilStopped = true }

@@ -77,6 +77,7 @@ public sealed class EnginePropertyTests
         ManifestBytes = (int)random.Between(4096, 40000),
         CompressFromLevel = random.Below(8),
         LargeValueBytes = random.Chance(1, 4) ? 1000 : random.Below(50) + 1,
+        MaxScatteredFiles = 2 + random.Below(10),
         BulkBytes = random.Chance(1, 4) ? 1000 : random.Below(50) + 1,
     };
 }

@@ -98,6 +98,25 @@ public sealed class LargeValueTests
     }
 
     [Fact]
+    public void A_view_keeps_the_files_of_overwritten_values()
+    {
+        using StorageEngine engine = Open();
+        Fill(engine, 500);
+        string[] files = [.. _disk.List("s").Where(ValueInspector.IsName)];
+        using (IReadView view = engine.OpenReadView())
+        {
+            Fill(engine, 500);
+            engine.RequestReclaim();
+            Settle(engine);
+            Assert.Empty(files.Except(_disk.List("s")));
+            Assert.Equal(500, Scan(view));
+        }
+
+        Settle(engine);
+        Assert.Empty(files.Intersect(_disk.List("s")));
+    }
+
+    [Fact]
     public void A_cold_scan_reads_many_values_at_once_although_neighbors_lie_in_different_files()
     {
         using StorageEngine engine = Open();
@@ -119,13 +138,13 @@ public sealed class LargeValueTests
     public void A_table_points_into_a_bounded_number_of_files()
     {
         EngineOptions tiny = Small with { MemTableBytes = 32 * 1024, FileBytes = 32 * 1024, Level1Bytes = 128 * 1024 };
-        using StorageEngine engine = Open(tiny);
+        using StorageEngine engine = Open(tiny with { MaxScatteredFiles = 32 });
         Fill(engine, 10_000);
         double average = _disk.List("s").Where(TableFormat.IsName)
             .Average(name => TableInspector.Inspect(_disk, $"s/{name}").Elsewhere.Length);
 
         // A table has 256 values, and without gathering they lie in about 200 files.
-        Assert.InRange(average, 1, 2 * tiny.MaxScatteredFiles);
+        Assert.InRange(average, 1, 64);
     }
 
     [Fact]
@@ -152,10 +171,10 @@ public sealed class LargeValueTests
         return key;
     }
 
-    private static int Scan(StorageEngine engine)
+    private static int Scan(IStoreReader store)
     {
         int count = 0;
-        using ICursor rows = engine.OpenCursor([], []);
+        using ICursor rows = store.OpenCursor([], []);
         for (bool more = rows.SeekFirst(); more; more = rows.Next(), count++)
         {
             Assert.Equal(ValueBytes, rows.Value.Length);
