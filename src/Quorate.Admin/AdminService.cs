@@ -18,6 +18,8 @@ internal sealed class AdminService : IAdminService
 {
     private readonly ServedKeyspace _served;
     private readonly LocalLogins _localLogins;
+    private readonly UserSpreader _spreader;
+    private readonly ClusterKeyAdmin _keys;
     private readonly RecentVerdict _verdict;
 
     private AdminService(
@@ -27,7 +29,9 @@ internal sealed class AdminService : IAdminService
         _served = served;
         var records = new ClusterRecords(served);
         Passwords = new Passwords(served.Member.Kinds.Find(served.Machine)?.PasswordForm ?? PasswordForm.Hash);
-        var spreader = new UserSpreader(served.Node);
+        UserSpreader spreader = _spreader = new(served.Node, machine =>
+            served.Member.Kinds.Find(machine)?.Commands.Any(static one => ClusterKeyAdmin.Serves(one.Name)) == true);
+        _keys = new ClusterKeyAdmin(served.Node, spreader);
         var safety = new SafetySurvey(served.Member);
         _verdict = new RecentVerdict(safety, served.Node.Time);
         Members = new MemberAdmin(served, records, safety);
@@ -40,12 +44,13 @@ internal sealed class AdminService : IAdminService
         var deletion = new KeyspaceDeletion(served, records, Transactions);
         Keyspaces = new KeyspaceAdmin(served, records, Placement, Sites, spreader, Restores, deletion, Limits);
         Listing = new KeyspaceListing(served, records);
-        Kind = new KindAdmin(served);
+        Kind = new KindAdmin(served, _keys);
         Exposure = new ExposureAdmin(served, survey);
         Shards = new ShardAdmin(served, records);
         Recovery = new RecoveryAdmin(served);
         Schedule = new ScheduleAdmin(served, checkLocation, hasBackupKey);
         Users = new UserAdmin(served, Passwords, spreader);
+        Rotation = new PasswordAdmin(served, Passwords, Users, spreader);
         Logins = new Logins(served, Passwords, Users, spreader);
         _localLogins = new LocalLogins(served, Logins);
         ClusterLogins = new ClusterLogins(served.Node, Logins);
@@ -95,6 +100,9 @@ internal sealed class AdminService : IAdminService
 
     /// <summary>Manages users and roles.</summary>
     public UserAdmin Users { get; }
+
+    /// <summary>Changes, rotates and retires passwords.</summary>
+    public PasswordAdmin Rotation { get; }
 
     /// <summary>Manages the lock, and the rights of roles in keyspaces.</summary>
     public ClusterAccessAdmin Access { get; }
@@ -154,6 +162,7 @@ internal sealed class AdminService : IAdminService
             : AccessQuestions.IsQuestion(question.Span)
                 ? AccessQuestions.AnswerAsync(_served, shard, question, stop)
             : ClusterLogins.IsQuestion(question.Span) ? ClusterLogins.AnswerAsync(question, stop)
+            : ClusterKeyAdmin.IsQuestion(question.Span) ? _keys.AnswerAsync(question, stop)
             : GroupDump.AnswerAsync(node, _served.Kinds, shard, question, stop);
     }
 
@@ -163,7 +172,7 @@ internal sealed class AdminService : IAdminService
     /// <inheritdoc/>
     public IAsyncDisposable Start()
     {
-        var reconciler = new UserReconciler(_served.Node);
+        var reconciler = new UserReconciler(_served.Node, _spreader);
         reconciler.Start();
         return reconciler;
     }

@@ -40,9 +40,19 @@ public sealed class UsersTests(Site site, OneMember member) : IClassFixture<OneM
         }
 
         await page.PushAsync($"Password: {Name}");
+        await page.Named(AriaRole.Combobox, "Keep the old one").SelectOptionAsync("until-retired");
         await SendPasswordAsync("second", "Change password");
-        await Expect(page.Locator("[data-title='Status']")).ToContainTextAsync("Inactive");
-        await page.Named(AriaRole.Table, "Access keys").GetByRole(AriaRole.Button).ClickAsync();
+        await Expect(page.GetByText("Changed the password")).ToBeVisibleAsync();
+        await page.PushAsync($"End rotation: {Name}");
+        await page.PushAsync("Retire password");
+        await Expect(page.GetByText("has only the newest password")).ToBeVisibleAsync();
+        ILocator buttons = page.Named(AriaRole.Table, "Access keys").Locator(".actions button");
+        await buttons.First.ClickAsync();
+        await page.Named(AriaRole.Combobox, "Expires").SelectOptionAsync("86400");
+        await page.PushAsync("Set expiry");
+        await Expect(page.Locator("[data-title='Expires']")).Not.ToHaveTextAsync("Never");
+        await Expect(page.Locator("[data-title='Status']")).ToHaveTextAsync("Active");
+        await buttons.Last.ClickAsync();
         await page.PushAsync("Delete access key");
         await Expect(page.GetByText("There are no access keys")).ToBeVisibleAsync();
         await page.PushAsync($"Roles: {Name}");

@@ -243,7 +243,8 @@ public sealed class DashboardServer : IFrontDoor
         HttpContext context, DashboardRoute route, DashboardSession session, JsonElement body, string? problem)
     {
         if (problem is not null) { return DashboardAnswer.Refuse(StatusCodes.Status400BadRequest, problem); }
-        if (route.IsAction && !session.IsRoot && !session.HasGrant(RequestBody.Text(body, "keyspace")))
+        bool isOwn = route.IsForEveryUser && session.User.Length > 0;
+        if (route.IsAction && !isOwn && !session.IsRoot && !session.HasGrant(RequestBody.Text(body, "keyspace")))
         {
             return DashboardAnswer.Refuse(StatusCodes.Status403Forbidden, RightsSource.NoGrant);
         }

@@ -12,20 +12,44 @@ namespace Quorate.Admin;
 
 /// <summary>Runs the commands that the kind of a keyspace defines (keyspacepb.Keyspaces/Command).</summary>
 /// <param name="served">The keyspace that is called.</param>
-internal sealed class KindAdmin(ServedKeyspace served)
+/// <param name="keys">Serves the commands about the cluster's access keys, which default has too.</param>
+internal sealed class KindAdmin(ServedKeyspace served, ClusterKeyAdmin keys)
 {
     private const int MaxAttempts = 32;
 
-    public async ValueTask<RpcResult> Run(KindCommandRequest request, RpcCall call, int attempt = 1)
+    public ValueTask<RpcResult> Run(KindCommandRequest request, RpcCall call) =>
+        Run(request, call, served.Node.AgreedTime.ToUnixTimeMilliseconds(), attempt: 1);
+
+    private static RpcResult Answer(ReadOnlyMemory<byte> reply) =>
+        RpcResult.Of(new KindCommandResponse { Payload = UnsafeByteOperations.UnsafeWrap(reply) });
+
+    private async ValueTask<RpcResult> Run(KindCommandRequest request, RpcCall call, long now, int attempt)
     {
+        bool isOfCluster = served.IsDefault && ClusterKeyAdmin.Serves(request.Command);
         DoorKind? kind = served.Member.Kinds.Find(served.Machine);
         KindCommand? command =
             kind?.Name == request.Kind ? kind.Commands.FirstOrDefault(one => one.Name == request.Command) : null;
-        KvNeeds needs = command is { IsForEveryUser: true } ? KvNeeds.User : KvNeeds.Root;
+        KvNeeds needs = isOfCluster || command is { IsForEveryUser: true } ? KvNeeds.User : KvNeeds.Root;
         (IReadView? opened, RpcError? error) =
             await served.Read(ReadLevel.Linearizable, call, allowedOnLearner: false, needs).ConfigureAwait(false);
         using IReadView? view = opened;
         if (view is null) { return error!; }
+        if (isOfCluster || request.HasExpiresInMs)
+        {
+            await ClusterSetUp.WaitForLevelAsync(served.Node, call.Stop).ConfigureAwait(false);
+            error = Lifetimes.Objection(served.Node, "cluster-wide and expiring access keys", request.ExpiresInMs);
+            if (error is not null) { return error; }
+        }
+
+        string sender = SenderOf(view, call);
+        long? expires = request.HasExpiresInMs ? now + request.ExpiresInMs : null;
+        if (isOfCluster)
+        {
+            (ReadOnlyMemory<byte> list, error) =
+                await keys.RunAsync(OrderOf(AuthQueries.User(view, sender)), call.Stop).ConfigureAwait(false);
+            return error is null ? Answer(list) : error;
+        }
+
         if (command is null || served.Node.Keyspaces.Find(served.Shard) is not { } keyspace)
         {
             return new RpcError(
@@ -42,14 +66,23 @@ internal sealed class KindAdmin(ServedKeyspace served)
                 {
                     User = request.User,
                     Key = request.Key,
-                    Sender = SenderOf(view, call),
+                    Sender = sender,
+                    Expires = expires,
+                    OnClusterKeys = served.Node.Level >= FeatureLevel.FifthRelease
+                        && ClusterUsers.FindQualified(view, sender) is { } copied
+                        ? () => OnClusterKeysAsync(OrderOf(copied.AsUser), call.Stop)
+                        : null,
                     IsAdministrator = served.Access.Gate.Check(view, call, KvNeeds.Root) == KvRefusal.None,
                 }).ConfigureAwait(false);
-            return RpcResult.Of(new KindCommandResponse { Payload = UnsafeByteOperations.UnsafeWrap(reply) });
+            return Answer(reply);
+        }
+        catch (ClusterKeyException e)
+        {
+            return e.Error;
         }
         catch (KindCommandException e) when (e.IsOutdated && attempt < MaxAttempts)
         {
-            return await Run(request, call, attempt + 1).ConfigureAwait(false);
+            return await Run(request, call, now, attempt + 1).ConfigureAwait(false);
         }
         catch (KindCommandException e)
         {
@@ -58,6 +91,18 @@ internal sealed class KindAdmin(ServedKeyspace served)
                 ? RpcErrors.Of(outcome == RequestOutcome.NoShard ? RequestOutcome.NoLeader : outcome)
                 : new RpcError(e.IsDenied ? GrpcStatus.PermissionDenied : GrpcStatus.FailedPrecondition, e.Message);
         }
+
+        KeyOrder OrderOf(KvUser? user) => new(
+            request.Command, served.Name, served.IsDefault ? sender : ClusterUser.Shown(sender),
+            user?.Password ?? default, request.User, request.Key, request.Payload.ToStringUtf8(), expires);
+    }
+
+    private async ValueTask<ReadOnlyMemory<byte>> OnClusterKeysAsync(KeyOrder order, CancellationToken stop)
+    {
+        (ReadOnlyMemory<byte> reply, RpcError? error) = await keys.RunAsync(order, stop).ConfigureAwait(false);
+        return error is null || error == ClusterKeyAdmin.NotOwn || error == ClusterKeyAdmin.NoSuchKey
+            ? reply
+            : throw new ClusterKeyException(error);
     }
 
     private string SenderOf(IReadView view, RpcCall call)
@@ -65,5 +110,10 @@ internal sealed class KindAdmin(ServedKeyspace served)
         if (!served.AsksForUsers(view)) { return ""; }
         KvCaller caller = served.Access.Gate.Identify(call, view).Caller;
         return (caller.IsCertified ? ClusterUsers.Find(view, caller.User)?.QualifiedName : null) ?? caller.User;
+    }
+
+    private sealed class ClusterKeyException(RpcError error) : Exception(error.Message)
+    {
+        public RpcError Error { get; } = error;
     }
 }

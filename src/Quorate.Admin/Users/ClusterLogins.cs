@@ -95,7 +95,7 @@ internal sealed class ClusterLogins(INodeClient node, Logins logins)
         if (view is null) { return (null, RpcErrors.Of(read.Outcome)); }
 
         // The password may be newer than this member's state.
-        return AuthQueries.User(view, name) is { } user && user.PasswordRevision <= revision
+        return AuthQueries.User(view, name) is { } user && user.OldestRevision <= revision
             ? (UserRights.Of(view, user) with { PasswordRevision = revision }, null)
             : (null, RpcErrors.AuthFailed);
     }

@@ -49,7 +49,7 @@ internal sealed class Logins(ServedKeyspace served, Passwords passwords, UserAdm
             using (view)
             {
                 (state, header) = (_auth.StateOf(view), served.Header(served.RevisionOf(view)));
-                found = AuthQueries.Candidates(view, request.Name);
+                found = AuthQueries.Candidates(view, request.Name, _node.AgreedTime.ToUnixTimeMilliseconds());
                 otherwise = AuthenticateProtocolUser(view, state, request);
                 bool mayBeOfCluster = state.TrustsCluster && _auth.ProtocolUsers?.RequireLogin(view) == true;
                 if (!state.IsEnabled && !mayBeOfCluster) { return otherwise; }
@@ -62,8 +62,8 @@ internal sealed class Logins(ServedKeyspace served, Passwords passwords, UserAdm
                 found, new(served.Name, request.Name, request.Password), _member.Auth.PasswordCost, call.Stop)
                 .ConfigureAwait(false);
             if (user is null) { return otherwise; }
-            if (state.IsSource && await users.AddVerifiers(user.Name, user.Password, request.Password, call.Stop)
-                .ConfigureAwait(false))
+            if (state.IsSource && !user.UsesOldPassword
+                && await users.AddVerifiers(user.Name, user.Password, request.Password, call.Stop).ConfigureAwait(false))
             {
                 // The login succeeds even if a keyspace is down.
                 _ = await spreader.TrySpreadAsync(call.Stop).ConfigureAwait(false);
@@ -114,7 +114,7 @@ internal sealed class Logins(ServedKeyspace served, Passwords passwords, UserAdm
             _shard, hasLeader ? ReadLevel.Linearizable : ReadLevel.Local, stop).ConfigureAwait(false);
         if (read.View is not { } view) { return (0, RpcErrors.Of(read.Outcome)); }
         LoginCandidates found;
-        using (view) { found = AuthQueries.Candidates(view, name); }
+        using (view) { found = AuthQueries.Candidates(view, name, _node.AgreedTime.ToUnixTimeMilliseconds()); }
 
         // Callers go on with the name alone, which means the cluster's user if there is one.
         if (found.OfCluster is not null) { found = found with { Own = null }; }

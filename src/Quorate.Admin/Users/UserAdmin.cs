@@ -79,9 +79,11 @@ internal sealed class UserAdmin(ServedKeyspace served, Passwords passwords, User
         // Nobody can log in with an empty one any more (etcd).
         (byte[] password, RpcError? error) =
             await Hash(request.Password.Length > 0 ? request.Password : null, call.Stop).ConfigureAwait(false);
+        KvCommand.Auth change = served.Node.Level >= FeatureLevel.FifthRelease
+            ? new KvCommand.PasswordChange(request.Name, password, Replaced: 0, KeepsOldUntil: 0, Verifiers: [])
+            : new KvCommand.UserSetPassword(request.Name, password);
         return error is not null ? error : await Administer(
-            new KvCommand.UserSetPassword(request.Name, password), call,
-            static header => new AuthUserChangePasswordResponse { Header = header },
+            change, call, static header => new AuthUserChangePasswordResponse { Header = header },
             () => AddVerifiers(request.Name, password, request.Password, call.Stop)).ConfigureAwait(false);
     }
 

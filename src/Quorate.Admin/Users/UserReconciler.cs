@@ -5,10 +5,12 @@ namespace Quorate.Admin;
 
 /// <summary>
 /// Keeps the copies of the cluster's users up to date while this member leads the default keyspace. It completes what a
-/// command could not, and serves the keyspaces that servers create, restore or recover.
+/// command could not, and serves the keyspaces that servers create, restore or recover. It also runs
+/// <see cref="PasswordExpiry"/>.
 /// </summary>
 /// <param name="node">This member.</param>
-internal sealed class UserReconciler(INodeClient node) : IAsyncDisposable
+/// <param name="spreader">Copies the users.</param>
+internal sealed class UserReconciler(INodeClient node, UserSpreader spreader) : IAsyncDisposable
 {
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(500);
 
@@ -17,7 +19,8 @@ internal sealed class UserReconciler(INodeClient node) : IAsyncDisposable
     private static readonly TimeSpan MorePerKeyspace = TimeSpan.FromMilliseconds(10);
 
     private readonly CancellationTokenSource _stop = new();
-    private readonly UserSpreader _spreader = new(node);
+    private readonly UserSpreader _spreader = spreader;
+    private readonly PasswordExpiry _expiry = new(node);
     private Task _running = Task.CompletedTask;
 
     /// <summary>Starts the background task.</summary>
@@ -40,6 +43,7 @@ internal sealed class UserReconciler(INodeClient node) : IAsyncDisposable
         while (true)
         {
             await Task.Delay(Period, node.Time.Upkeep, stop).ConfigureAwait(false);
+            await _expiry.RetireAsync(stop).ConfigureAwait(false);
             if (!_spreader.LeadsDefault || !await _spreader.IsInUseAsync(stop).ConfigureAwait(false)) { continue; }
             KeyspaceList list = node.Keyspaces;
             long? revision = (await _spreader.StateAsync(stop).ConfigureAwait(false))?.Revision;

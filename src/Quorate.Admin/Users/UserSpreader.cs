@@ -17,7 +17,8 @@ namespace Quorate.Admin;
 /// once: the state machines refuse a stale copy. ClusterUsers.md explains why. Any thread.
 /// </summary>
 /// <param name="node">A member with a replica of the default keyspace.</param>
-internal sealed class UserSpreader(INodeClient node)
+/// <param name="takesKeys">True for the id of a kind that checks access keys. No other kind gets their secrets.</param>
+internal sealed class UserSpreader(INodeClient node, Func<int, bool> takesKeys)
 {
     private const int MaxParallel = 128;
     private const int MaxBytesInFlight = 4 * 1024 * 1024;
@@ -118,7 +119,7 @@ internal sealed class UserSpreader(INodeClient node)
         }
 
         // A restored data directory can have grants before all members have reported the level that they need.
-        if (source is null || (source.HasNarrowGrants && node.Level < FeatureLevel.NarrowGrants))
+        if (source is null || node.Level < source.Level)
         {
             return Blocked([KeyspaceRules.DefaultName, .. keyspaces.Select(static each => each.Name)]);
         }
@@ -151,7 +152,7 @@ internal sealed class UserSpreader(INodeClient node)
         foreach (IGrouping<(string Name, int Machine), Keyspace> alike in
             keyspaces.GroupBy(keyspace => (source.GrantedName(keyspace.Name), keyspace.Machine)))
         {
-            var copy = new WantedCopy(source, alike.Key.Name, alike.Key.Machine, isLocked);
+            var copy = new WantedCopy(source, alike.Key.Name, alike.Key.Machine, isLocked, takesKeys(alike.Key.Machine));
             foreach (ShardId shard in alike.Select(static keyspace => keyspace.Shard))
             {
                 wanted[shard] = copy;
@@ -201,14 +202,8 @@ internal sealed class UserSpreader(INodeClient node)
         return reply is KvReply.AuthDone;
     }
 
-    private ValueTask<ProposeResult> LockDefaultAsync(CancellationToken stop)
-    {
-        var plain = new ByteWriter();
-        new KvCommand.ClusterLock(IsLocked: true).Encode(plain);
-        var command = new ByteWriter();
-        KvCommand.EncodeFrom(command, KvCaller.Member, plain.Written);
-        return node.ProposeAsync(ShardId.First, command.WrittenMemory, stop);
-    }
+    private ValueTask<ProposeResult> LockDefaultAsync(CancellationToken stop) =>
+        node.ProposeAsync(ShardId.First, new KvCommand.ClusterLock(IsLocked: true).From(KvCaller.Member), stop);
 
     private static Task ForEachAsync(Keyspace[] keyspaces, int atOnce, Func<Keyspace, ValueTask> work) =>
         Parallel.ForEachAsync(

@@ -12,23 +12,28 @@ internal sealed class WantedCopy
 {
     private readonly ILookup<int, CopiedUser> _users;
     private readonly ILookup<int, CopiedRole> _roles;
+    private readonly ILookup<int, AccessKey> _keys;
     private readonly int[] _bytes = new int[ClusterUsers.Parts];
     private readonly AccessMark _mark;
 
-    public WantedCopy(UserSource source, string keyspace, int machine, bool isLocked)
+    public WantedCopy(UserSource source, string keyspace, int machine, bool isLocked, bool hasKeys = false)
     {
         (ImmutableArray<CopiedUser> users, ImmutableArray<CopiedRole> roles) = source.CopyFor(keyspace, machine);
         _users = users.ToLookup(static user => ClusterUsers.PartOf(user.Name));
         _roles = roles.ToLookup(static role => ClusterUsers.PartOf(role.Name));
+        _keys = users.SelectMany(user => hasKeys ? source.KeysOf(user.Name) : [])
+            .ToLookup(static key => ClusterUsers.PartOf(key.Id));
         var content = new ByteWriter();
         ulong[] parts = new ulong[ClusterUsers.Parts];
         for (int part = 0; part < parts.Length; part++)
         {
-            if (!_users.Contains(part) && !_roles.Contains(part)) { continue; }
+            if (!_users.Contains(part) && !_roles.Contains(part) && !_keys.Contains(part)) { continue; }
             content.Clear();
             content.VarUInt((ulong)_users[part].Count());
             foreach (CopiedUser user in _users[part]) { user.Write(content); }
             foreach (CopiedRole role in _roles[part]) { role.Write(content); }
+            foreach (AccessKey key in _keys[part]) { key.Write(content); }
+            foreach (CopiedUser user in _users[part]) { user.History?.Write(content); }
             parts[part] = BinaryPrimitives.ReadUInt64LittleEndian(SHA256.HashData(content.Written));
             _bytes[part] = content.Length;
         }
@@ -49,7 +54,10 @@ internal sealed class WantedCopy
     public KvCommand.UsersCopy? After(AccessMark mark) => mark.Digest == _mark.Digest ? null : new(
         _mark with { Sequence = mark.Sequence + 1 }, mark.Digest,
         Changed(mark).Aggregate(0UL, static (bits, part) => bits | (1UL << part)),
-        [.. Changed(mark).SelectMany(part => _users[part])], [.. Changed(mark).SelectMany(part => _roles[part])]);
+        [.. Changed(mark).SelectMany(part => _users[part])], [.. Changed(mark).SelectMany(part => _roles[part])])
+    {
+        Keys = [.. Changed(mark).SelectMany(part => _keys[part])],
+    };
 
     private IEnumerable<int> Changed(AccessMark mark) => Enumerable.Range(0, ClusterUsers.Parts)
         .Where(part => _mark.Parts[part] != mark.Parts.ElementAtOrDefault(part));

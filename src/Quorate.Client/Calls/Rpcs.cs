@@ -241,6 +241,14 @@ internal static class Rpcs
     public static Rpc<PublicBucketRequest, AccessResponse> SetPublic { get; } =
         new("accesspb.Access", "SetPublic", AccessResponse.Parser);
 
+    /// <summary>Changes or rotates a password.</summary>
+    public static Rpc<SetPasswordRequest, AuthUserChangePasswordResponse> SetPassword { get; } =
+        new("accesspb.Access", "SetPassword", AuthUserChangePasswordResponse.Parser);
+
+    /// <summary>Ends the old password of a rotation.</summary>
+    public static Rpc<RetirePasswordRequest, AuthUserChangePasswordResponse> RetirePassword { get; } =
+        new("accesspb.Access", "RetirePassword", AuthUserChangePasswordResponse.Parser);
+
     /// <summary>Grants a role a right in a keyspace.</summary>
     public static Rpc<KeyspaceGrantRequest, AccessResponse> KeyspaceGrant { get; } =
         new("accesspb.Access", "Grant", AccessResponse.Parser);

@@ -25,6 +25,9 @@ internal abstract class KeyAuthenticator(string door, KeyspaceHandle keyspace, I
     private KeyOwner? _owner;
     private string? _auditedKey;
 
+    /// <summary>The time by which keys and old passwords expire, in Unix milliseconds.</summary>
+    protected long AgreedTime => keyspace.Node.AgreedTime.ToUnixTimeMilliseconds();
+
     /// <inheritdoc/>
     public void Dispose() => _signingKey?.Dispose();
 
@@ -40,17 +43,17 @@ internal abstract class KeyAuthenticator(string door, KeyspaceHandle keyspace, I
     protected KeyCaller WithoutUser(KvAuthState state) =>
         state.IsEnabled || keyspace.Node.Keyspaces.IsLocked ? KeyCaller.Anonymous : KeyCaller.Open;
 
-    /// <summary>Returns a user with its rights, or null if it no longer has this binding.</summary>
-    protected KeyCaller? CallerOf(
-        IStoreReader view, ShardId shard, KvAuthState state, string user, ReadOnlyMemory<byte> binding)
+    /// <summary>Returns the user of a key with its rights; null if the key has expired or its user is gone.</summary>
+    protected KeyCaller? CallerOf(IStoreReader view, ShardId shard, KvAuthState state, AccessKey key)
     {
-        if (_ownerOf != (shard, state, user))
+        if (key.Expires is { } end && end <= AgreedTime) { return null; }
+        if (_ownerOf != (shard, state, key.User))
         {
-            _owner = KeyOwner.Find(view, user);
-            _ownerOf = (shard, state, user);
+            _owner = KeyOwner.Find(view, key.User);
+            _ownerOf = (shard, state, key.User);
         }
 
-        return _owner?.Has(binding) == true ? _owner.Caller : null;
+        return _owner?.Has(key) == true ? _owner.Caller : null;
     }
 
     /// <summary>Returns a signing key, which is valid until the next call.</summary>

@@ -56,8 +56,10 @@ internal abstract class CallAuthenticator(
             return new(InvalidSignature, $"{problem}: its time is more than 15 minutes from {call.Now:s}Z");
         }
 
-        AccessKey? key = KeyFormat.IsId(signature.KeyId) ? keys.Find(view, signature.KeyId) : null;
-        if (key is null || CallerOf(view, call.Shard, state, key.User, key.Binding) is not { } caller)
+        AccessKey? key = KeyFormat.IsId(signature.KeyId)
+            ? keys.Find(view, signature.KeyId) ?? ClusterKeys.FindCopied(view, signature.KeyId)
+            : null;
+        if (key is null || CallerOf(view, call.Shard, state, key) is not { } caller)
         {
             return UnknownKey(key?.User ?? "", key?.Id);
         }

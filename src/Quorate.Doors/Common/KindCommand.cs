@@ -37,6 +37,15 @@ internal sealed record KindRequest(
 
     /// <summary>True if the sender may do everything in the keyspace.</summary>
     public bool IsAdministrator { get; init; }
+
+    /// <summary>When the subject of the command is to expire, in Unix milliseconds; null for never.</summary>
+    public long? Expires { get; init; }
+
+    /// <summary>
+    /// Runs the same command on the access keys of the cluster. The reply is empty if the sender may not do that, or if
+    /// there is no such key. This is null unless the sender is a user of the cluster and all members have such keys.
+    /// </summary>
+    public Func<ValueTask<ReadOnlyMemory<byte>>>? OnClusterKeys { get; init; }
 }
 
 /// <summary>A <see cref="KindCommand"/> was refused, or could not be served.</summary>

@@ -9,6 +9,9 @@ internal sealed record PasswordForm(Func<string, int, byte[]> Make, Func<int, by
     /// <summary>The default of <c>--bcrypt-cost</c>.</summary>
     public const int DefaultCost = 10;
 
+    /// <summary>Replaces <see cref="Make"/> if the result depends on a stored password that stays valid.</summary>
+    public Func<string, ReadOnlyMemory<byte>, byte[]>? MakeBeside { get; init; }
+
     /// <summary>A hash that takes long.</summary>
     public static PasswordForm Hash { get; } = new(PasswordHash.Make, PasswordHash.OfNone, static (hash, password) => PasswordHash.IsOf(hash.Span, password));
 }

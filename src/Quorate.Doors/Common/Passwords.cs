@@ -56,6 +56,12 @@ internal sealed class Passwords
     public Task<byte[]> Hash(LoginAttempt login, int cost, CancellationToken stop) =>
         Turns.RunAsync(login, () => _form.Make(login.Password, cost), stop);
 
+    /// <summary>What is to be stored of a password that is valid beside an old one.</summary>
+    public Task<byte[]> HashBeside(ReadOnlyMemory<byte> old, LoginAttempt login, int cost, CancellationToken stop) =>
+        _form.MakeBeside is { } make
+            ? Turns.RunAsync(login, () => make(login.Password, old), stop)
+            : Hash(login, cost, stop);
+
     /// <summary>True if the hash was made of the password.</summary>
     /// <param name="hash">Empty for who has none, or is not there: no password is right, and the time that takes does not tell.</param>
     /// <param name="login">What the client has sent.</param>
@@ -80,9 +86,9 @@ internal sealed class Passwords
         LoginCandidates users, LoginAttempt login, int cost, CancellationToken stop)
     {
         (ClusterUser? copied, KvUser? own, ReadOnlyMemory<byte> anyPassword) = users;
-        if (await IsRightFor(copied, login, stop).ConfigureAwait(false)) { return copied!.AsUser; }
-        ReadOnlyMemory<byte> hash = own is { HasPassword: true } ? own.Password : default;
-        if (!await IsRight(hash, login, cost, stop).ConfigureAwait(false) || hash.IsEmpty)
+        if (await MatchCopied(copied, login, stop).ConfigureAwait(false) is { } ofCluster) { return ofCluster; }
+        own = await Match(own, login, cost, stop).ConfigureAwait(false);
+        if (own is null)
         {
             await HideAbsenceAsync(copied, anyPassword, login, stop).ConfigureAwait(false);
             return null;
@@ -92,13 +98,14 @@ internal sealed class Passwords
         return own;
     }
 
-    /// <summary>True if the password is that of a user of the cluster.</summary>
-    public static async ValueTask<bool> IsRightFor(ClusterUser? user, LoginAttempt login, CancellationToken stop) =>
+    /// <summary>Returns a user of the cluster with the password that the login has; null if it has neither.</summary>
+    public static async ValueTask<KvUser?> MatchCopied(ClusterUser? user, LoginAttempt login, CancellationToken stop) =>
         user is { Password.IsEmpty: false }
-        && await OfCluster.IsRight(user.Password, login, cost: 0, stop).ConfigureAwait(false);
+            ? await OfCluster.Match(user.AsUser, login, cost: 0, stop).ConfigureAwait(false)
+            : null;
 
     /// <summary>
-    /// Does the work that <see cref="IsRightFor"/> has skipped for a missing user, so that the duration of a failed
+    /// Does the work that <see cref="MatchCopied"/> has skipped for a missing user, so that the duration of a failed
     /// login does not reveal which names the cluster has.
     /// </summary>
     /// <param name="user">The cluster's user with the name.</param>
@@ -118,6 +125,19 @@ internal sealed class Passwords
     public static void NoteOwnLogin(ClusterUser? copied, string password)
     {
         if (copied is not null) { OfCluster.Remember(~OfCluster.ProofOf(copied.Password.Span, password)); }
+        if (copied?.History?.Old is { } old) { OfCluster.Remember(~OfCluster.ProofOf(old.Hash.Span, password)); }
+    }
+
+    private async ValueTask<KvUser?> Match(KvUser? user, LoginAttempt login, int cost, CancellationToken stop)
+    {
+        ReadOnlyMemory<byte> hash = user is { HasPassword: true } ? user.Password : default;
+        if (await IsRight(hash, login, cost, stop).ConfigureAwait(false) && !hash.IsEmpty) { return user; }
+        KvUser? old = user?.WithOldPassword();
+        if (old is null || !await IsRight(old.Password, login, cost, stop).ConfigureAwait(false)) { return null; }
+
+        // Clients that still use the old password must not pay for a comparison with the new one at each login.
+        Remember(~ProofOf(hash.Span, login.Password));
+        return old;
     }
 
     private bool Compare(ReadOnlyMemory<byte> hash, string password, UInt128 owner, UInt128 proof)

@@ -103,4 +103,7 @@ public sealed record DashboardRoute(string Path, Func<DashboardRequest, ValueTas
 
     /// <summary>A POST that changes nothing: what it asks for may be too long for an address. It is allowed to whoever is logged in.</summary>
     public bool OnlyAsks { get; init; }
+
+    /// <summary>True for an action that checks the rights of every user who has logged in by itself.</summary>
+    public bool IsForEveryUser { get; init; }
 }

@@ -33,6 +33,8 @@ internal static class AuditedRpcs
         ["/accesspb.Access/SetLock"] = "auth-lock",
         ["/accesspb.Access/SetTrust"] = "auth-trust",
         ["/accesspb.Access/SetPublic"] = "auth-allow-public",
+        ["/accesspb.Access/SetPassword"] = "user-password",
+        ["/accesspb.Access/RetirePassword"] = "user-retire-password",
         ["/accesspb.Access/Grant"] = "role-grant-keyspace",
         ["/accesspb.Access/Revoke"] = "role-revoke-keyspace",
         ["/etcdserverpb.Cluster/MemberAdd"] = "member-add",

@@ -44,7 +44,8 @@ internal sealed record PartLogin(KvCaller? Caller, (string User, string Password
             : protocolRequiresLogin || (gate.ProtocolUsers is not null && credentials.IsOfPart);
         PartLogin? otherwise = hasProtocolUsers ? new(null, (name, password)) : hasUsers ? null : Anonymous;
         if (!hasUsers) { return otherwise; }
-        LoginCandidates found = AuthQueries.Candidates(view, name);
+        long now = service.Served.Node.AgreedTime.ToUnixTimeMilliseconds();
+        LoginCandidates found = AuthQueries.Candidates(view, name, now);
         if (hasProtocolUsers)
         {
             if (found.OfCluster is null) { return otherwise; }
@@ -56,7 +57,7 @@ internal sealed record PartLogin(KvCaller? Caller, (string User, string Password
             .ConfigureAwait(false);
 
         // Like a token, this caller is refused by a shard that has a newer password.
-        return user is null ? otherwise : new(new KvCaller(KvCredential.Token, user.Name, state.Revision));
+        return user is null ? otherwise : new(new KvCaller(KvCredential.Token, user.Name, user.SessionRevision(state)));
     }
 
     private static PartLogin? Identify(AuthGate gate, IReadView view, KvAuthState state, PartCredentials credentials)

@@ -173,7 +173,7 @@ public sealed class KeyValueMachine(KeyCacheMemory memory, Catalog? catalog = nu
             => CommandUrgency.FreesSpace,
 
         // Next to no space; and who cannot log in can delete nothing either.
-        >= KvCommand.Kind.AuthEnable and <= KvCommand.Kind.PublicBucketSet => CommandUrgency.FreesSpace,
+        >= KvCommand.Kind.AuthEnable and <= KvCommand.Kind.AccessKeySet => CommandUrgency.FreesSpace,
         _ => CommandUrgency.Ordinary,
     };
 

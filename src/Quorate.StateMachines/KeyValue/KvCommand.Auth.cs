@@ -13,6 +13,15 @@ public abstract partial record KvCommand
         private protected Auth()
         {
         }
+
+        /// <summary>Returns the command's payload with a sender.</summary>
+        public ReadOnlyMemory<byte> From(in KvCaller caller)
+        {
+            var writer = new ByteWriter();
+            EncodeFrom(writer, caller, []);
+            Encode(writer);
+            return writer.WrittenMemory;
+        }
     }
 
     /// <summary>From now on requests are judged by who sends them. Refused without a user root that has the role root.</summary>
@@ -35,6 +44,53 @@ public abstract partial record KvCommand
     /// <param name="Name">Who.</param>
     /// <param name="Password">See <see cref="KvUser.Password"/>.</param>
     public sealed record UserSetPassword(string Name, ReadOnlyMemory<byte> Password) : Auth;
+
+    /// <summary>Changes a user's password, and keeps its access keys.</summary>
+    /// <param name="Name">The user.</param>
+    /// <param name="Password">See <see cref="KvUser.Password"/>.</param>
+    /// <param name="Replaced">The command is refused unless the present password has this revision. 0: any.</param>
+    /// <param name="KeepsOldUntil">As <see cref="OldPassword.Until"/>. With 0, all sessions of the user end.</param>
+    /// <param name="Verifiers">The new password in the forms of other kinds.</param>
+    public sealed record PasswordChange(
+        string Name, ReadOnlyMemory<byte> Password, long Replaced, long KeepsOldUntil,
+        ImmutableArray<(int Machine, ReadOnlyMemory<byte> Verifier)> Verifiers) : Auth
+    {
+        internal static PasswordChange Read(ref ByteReader from)
+        {
+            var change = new PasswordChange(from.Text(), from.Bytes().ToArray(), from.VarInt(), from.VarInt(), []);
+            List<(int, ReadOnlyMemory<byte>)> verifiers = [];
+            for (int n = from.Count(from.Remaining / 2); n > 0; n--)
+            {
+                verifiers.Add((from.Count(ClusterUsers.OfOldPassword - 1), from.Bytes().ToArray()));
+            }
+
+            return change with { Verifiers = [.. verifiers] };
+        }
+
+        internal void Write(ByteWriter to)
+        {
+            to.Text(Name);
+            to.Bytes(Password.Span);
+            to.VarInt(Replaced);
+            to.VarInt(KeepsOldUntil);
+            to.VarUInt((ulong)Verifiers.Length);
+            foreach ((int machine, ReadOnlyMemory<byte> verifier) in Verifiers)
+            {
+                to.VarUInt((ulong)machine);
+                to.Bytes(verifier.Span);
+            }
+        }
+    }
+
+    /// <summary>Removes a user's old password, and ends the sessions that were opened with it.</summary>
+    /// <param name="Name">The user.</param>
+    /// <param name="Revision">The command is refused unless the old password has this revision.</param>
+    public sealed record PasswordRetire(string Name, long Revision) : Auth;
+
+    /// <summary>Changes one of the <see cref="ClusterKeys"/>. Only for the default keyspace.</summary>
+    /// <param name="Key">The key. Its user may send the command without the role root.</param>
+    /// <param name="Action">What to do with it.</param>
+    public sealed record AccessKeySet(AccessKey Key, KeyAction Action) : Auth;
 
     /// <summary>Gives a user a role. One that it has already changes nothing.</summary>
     /// <param name="User">Who.</param>
@@ -111,6 +167,9 @@ public abstract partial record KvCommand
         AccessMark Mark, UInt128 Previous, ulong Parts, ImmutableArray<CopiedUser> Users,
         ImmutableArray<CopiedRole> Roles) : Auth
     {
+        /// <summary>All access keys of those parts.</summary>
+        public ImmutableArray<AccessKey> Keys { get; init; } = [];
+
         internal static UsersCopy Read(ref ByteReader reader)
         {
             (AccessMark mark, UInt128 previous) = (AccessMark.Read(ref reader), new(reader.U64(), reader.U64()));
@@ -118,7 +177,17 @@ public abstract partial record KvCommand
             (List<CopiedUser> users, List<CopiedRole> roles) = ([], []);
             for (int n = reader.Count(reader.Remaining / 4); n > 0; n--) { users.Add(CopiedUser.Read(ref reader)); }
             for (int n = reader.Count(reader.Remaining / 2); n > 0; n--) { roles.Add(CopiedRole.Read(ref reader)); }
-            return new(mark, previous, parts, [.. users], [.. roles]);
+            List<AccessKey> keys = [];
+            if (reader.Remaining > 0)
+            {
+                for (int n = reader.Count(reader.Remaining / 5); n > 0; n--) { keys.Add(AccessKey.Read(ref reader)); }
+                for (int i = 0; i < users.Count; i++)
+                {
+                    if (reader.Bool()) { users[i] = users[i] with { History = PasswordHistory.Read(ref reader) }; }
+                }
+            }
+
+            return new(mark, previous, parts, [.. users], [.. roles]) { Keys = [.. keys] };
         }
 
         internal void Write(ByteWriter writer)
@@ -131,6 +200,14 @@ public abstract partial record KvCommand
             foreach (CopiedUser user in Users) { user.Write(writer); }
             writer.VarUInt((ulong)Roles.Length);
             foreach (CopiedRole role in Roles) { role.Write(writer); }
+            if (Keys.IsEmpty && Users.All(static user => user.History is null)) { return; }
+            writer.VarUInt((ulong)Keys.Length);
+            foreach (AccessKey key in Keys) { key.Write(writer); }
+            foreach (CopiedUser user in Users)
+            {
+                writer.Bool(user.History is not null);
+                user.History?.Write(writer);
+            }
         }
     }
 
@@ -145,7 +222,7 @@ public abstract partial record KvCommand
 
     /// <summary>True if a payload is a command about users. Those work on a full disk.</summary>
     internal static bool IsAboutUsers(ReadOnlySpan<byte> payload) =>
-        KindOf(payload) is >= Kind.AuthEnable and <= Kind.PublicBucketSet;
+        KindOf(payload) is >= Kind.AuthEnable and <= Kind.AccessKeySet;
 
     /// <summary>
     /// True if what a client may do by this command is decided where it is applied, or by the leader that judges it, so that it must say who sends it. The others are the
@@ -206,6 +283,20 @@ public abstract partial record KvCommand
                 writer.U8((byte)Kind.UserSetPassword);
                 writer.Text(set.Name);
                 writer.Bytes(set.Password.Span);
+                break;
+            case PasswordChange change:
+                writer.U8((byte)Kind.PasswordChange);
+                change.Write(writer);
+                break;
+            case PasswordRetire retire:
+                writer.U8((byte)Kind.PasswordRetire);
+                writer.Text(retire.Name);
+                writer.VarInt(retire.Revision);
+                break;
+            case AccessKeySet set:
+                writer.U8((byte)Kind.AccessKeySet);
+                set.Key.Write(writer);
+                writer.U8((byte)set.Action);
                 break;
             case UserGrantRole grant:
                 writer.U8((byte)Kind.UserGrantRole);
@@ -293,6 +384,9 @@ public abstract partial record KvCommand
         Kind.UserAdd => new UserAdd(reader.Text(), Bytes(ref reader, payload), reader.Bool()),
         Kind.UserDelete => new UserDelete(reader.Text()),
         Kind.UserSetPassword => new UserSetPassword(reader.Text(), Bytes(ref reader, payload)),
+        Kind.PasswordChange => PasswordChange.Read(ref reader),
+        Kind.PasswordRetire => new PasswordRetire(reader.Text(), reader.VarInt()),
+        Kind.AccessKeySet => new AccessKeySet(AccessKey.Read(ref reader), (KeyAction)reader.U8()),
         Kind.UserGrantRole => new UserGrantRole(reader.Text(), reader.Text()),
         Kind.UserRevokeRole => new UserRevokeRole(reader.Text(), reader.Text()),
         Kind.RoleAdd => new RoleAdd(reader.Text()),

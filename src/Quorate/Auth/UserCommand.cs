@@ -2,10 +2,11 @@ using System.CommandLine;
 using Quorate.Cli;
 using Quorate.Client.Calls;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.StateMachines.Cluster;
 
 namespace Quorate.Auth;
 
-/// <summary><c>quorate user create|list|get|delete|passwd|grant-role|revoke-role</c>.</summary>
+/// <summary><c>quorate user</c> and its commands.</summary>
 internal static class UserCommand
 {
     /// <summary>Creates the verb.</summary>
@@ -13,7 +14,8 @@ internal static class UserCommand
         "user", "Manage users. Clients must log in after 'quorate auth enable'.",
         "quorate user create alice", "quorate user grant-role alice readers", "quorate kv get greeting --user alice")
     {
-        Add(), List(), Get(), Delete(), Password(), GrantRole(), RevokeRole(),
+        Add(), List(), Get(), Delete(), PasswordCommands.Change(), PasswordCommands.Retire(), GrantRole(), RevokeRole(),
+        AccessKeyCommands.Create("user", "S3, DynamoDB and SQS", KeyspaceRules.DefaultName),
     };
 
     private static Verb Add()
@@ -77,7 +79,7 @@ internal static class UserCommand
     {
         Argument<string> user = User();
         return new Verb(
-            "delete", "Delete a user and invalidate its tokens. Exit code 3 if it does not exist.",
+            "delete", "Delete a user and invalidate its tokens and access keys. Exit code 3 if it does not exist.",
             "quorate user delete alice")
         {
             user,
@@ -85,22 +87,6 @@ internal static class UserCommand
             Rpcs.UserDelete,
             parsed => new AuthUserDeleteRequest { Name = parsed.GetValue(user)! },
             (output, parsed, _) => output.WriteLine($"User {parsed.GetValue(user)} deleted"));
-    }
-
-    private static Verb Password()
-    {
-        Argument<string> user = User();
-        return new Verb(
-            "passwd",
-            "Change a user's password and invalidate its tokens. The command prompts for the password or reads it from "
-            + "standard input.",
-            "quorate user passwd alice --user root")
-        {
-            user,
-        }.With(
-            Rpcs.UserChangePassword,
-            parsed => new AuthUserChangePasswordRequest { Name = parsed.GetValue(user)!, Password = PasswordInput.New(parsed.GetValue(user)!) },
-            static (output, _, _) => output.WriteLine("Password updated"));
     }
 
     private static Verb GrantRole()

@@ -7,9 +7,11 @@ using Quorate.StateMachines.Common;
 
 namespace Quorate.Cli;
 
-/// <summary><c>quorate KIND key create|list|delete</c>.</summary>
+/// <summary><c>quorate KIND key create|list|expire|delete</c>, and the same under <c>quorate user</c>.</summary>
 internal static class AccessKeyCommands
 {
+    private const string Never = "never";
+
     /// <summary>Creates the command.</summary>
     /// <param name="parent">The command that it belongs to.</param>
     /// <param name="title">The protocol's name.</param>
@@ -19,7 +21,8 @@ internal static class AccessKeyCommands
         $"Manage the access keys with which {title} clients sign requests. A key has the permissions of its user.",
         $"quorate {parent} key create alice", $"quorate {parent} key list")
     {
-        CreateKey(parent, kind ?? parent), List(parent, kind ?? parent), Delete(parent, kind ?? parent),
+        CreateKey(parent, kind ?? parent), List(parent, kind ?? parent), Expire(parent, kind ?? parent),
+        Delete(parent, kind ?? parent),
     };
 
     private static Verb CreateKey(string parent, string kind)
@@ -34,26 +37,30 @@ internal static class AccessKeyCommands
             Description = "Import a key with this access key ID. The secret comes from a prompt or standard input.",
             HelpName = "id",
         };
+        var lifetime = new LifetimeOption(
+            "--expires-in", Never, "Let the key expire after this time, such as 90d. Default: never.");
         var verb = new Verb(
             "create",
-            "Create an access key and print its secret, which is shown only once. The key stops working when its user "
-            + "is deleted or gets a new password. Exit code 3 if the user does not exist or the ID is in use.",
+            "Create an access key and print its secret, which is shown only once. The key of a user of the cluster "
+            + "works for all AWS APIs. Exit code 3 if the user does not exist or the ID is in use.",
             $"quorate {parent} key create alice", $"quorate {parent} key create alice --id backup-agent --user root")
         {
-            user, id,
+            user, id, lifetime,
         };
         var calls = new KindCalls(verb, kind);
         verb.SetAction(async (parsed, stop) =>
         {
+            long? expiresIn = lifetime.Milliseconds(parsed);
             string? imported = parsed.GetValue(id);
             string secret = imported is null ? KeyFormat.NewSecret() : PasswordInput.New(imported, "secret");
             var request = new KindCommandRequest
             {
-                Command = KeyAdmin.Create,
+                Command = expiresIn is null ? KeyAdmin.Create : KeyAdmin.CreateExpiring,
                 User = parsed.GetValue(user) ?? "",
                 Key = imported ?? KeyFormat.NewId(),
                 Payload = ByteString.CopyFromUtf8(secret),
             };
+            if (expiresIn is { } time) { request.ExpiresInMs = time; }
             KeyInfo key = KeyInfo.Read((await calls.CallAsync(parsed, request, isWrite: true, stop)).Span)[0];
             JsonObject json = Json(key);
             if (imported is null) { json["secretAccessKey"] = secret; }
@@ -61,6 +68,12 @@ internal static class AccessKeyCommands
                 calls.IsJson(parsed) ? json.ToJsonString()
                 : imported is null ? $"AWS_ACCESS_KEY_ID={key.Id}\nAWS_SECRET_ACCESS_KEY={secret}"
                 : $"Access key {key.Id} imported");
+            if (ClusterUser.IsQualified(key.User) && !key.IsOfCluster)
+            {
+                parsed.InvocationConfiguration.Error.WriteLine(
+                    "Note: This key works only in this keyspace. For one that works in all, run 'quorate user key "
+                    + "create' as its user or as root.");
+            }
         });
         return verb;
     }
@@ -80,7 +93,40 @@ internal static class AccessKeyCommands
             {
                 output.WriteLine(new JsonObject { ["keys"] = new JsonArray([.. keys.Select(Json)]) }.ToJsonString());
             }
-            else { Table.Write(output, [["ID", "USER", "SCOPE", "CREATED", "STATUS"], .. keys.Select(Row)]); }
+            else
+            {
+                string[] titles = ["ID", "USER", "SCOPE", "CREATED", "STATUS", "EXPIRES", "KEYSPACES"];
+                Table.Write(output, [titles, .. keys.Select(Row)]);
+            }
+        });
+        return verb;
+    }
+
+    private static Verb Expire(string parent, string kind)
+    {
+        var id = new Argument<string>("id") { Description = "The access key ID." };
+        var lifetime = new LifetimeOption("--in", Never, "The time from now on, such as 24h, or 'never'.")
+        {
+            Required = true,
+        };
+        var verb = new Verb(
+            "expire",
+            "Set when an access key and its presigned URLs stop working. To rotate a key, create a new one and let the "
+            + "old one expire. Exit code 3 if it does not exist.",
+            $"quorate {parent} key expire backup-agent --in 24h")
+        {
+            id, lifetime,
+        };
+        var calls = new KindCalls(verb, kind);
+        verb.SetAction(async (parsed, stop) =>
+        {
+            var request = new KindCommandRequest { Command = KeyAdmin.Expire, Key = parsed.GetValue(id) };
+            if (lifetime.Milliseconds(parsed) is { } time) { request.ExpiresInMs = time; }
+            KeyInfo key = KeyInfo.Read((await calls.CallAsync(parsed, request, isWrite: true, stop)).Span)[0];
+            parsed.InvocationConfiguration.Output.WriteLine(
+                calls.IsJson(parsed) ? Json(key).ToJsonString()
+                : key.Expires is { } end ? $"Access key {key.Id} expires at {Date(end)}"
+                : $"Access key {key.Id} never expires");
         });
         return verb;
     }
@@ -91,7 +137,7 @@ internal static class AccessKeyCommands
         var verb = new Verb(
             "delete",
             "Delete an access key. Everything that was signed with it stops working. Exit code 3 if it does not exist.",
-            $"quorate {parent} key delete backup-agent", $"quorate {parent} key delete backup-agent --keyspace media")
+            $"quorate {parent} key delete backup-agent", $"quorate {parent} key delete backup-agent --user root")
         {
             id,
         };
@@ -107,14 +153,18 @@ internal static class AccessKeyCommands
     }
 
     private static string[] Row(KeyInfo key) =>
-        [.. Json(key).Select(static field => TerminalText.Clean(field.Value!.GetValue<string>()))];
+        [.. Json(key).Select(static field => TerminalText.Clean(field.Value?.GetValue<string>() ?? Never))];
 
     private static JsonObject Json(KeyInfo key) => new()
     {
         ["accessKeyId"] = key.Id,
         ["user"] = ClusterUser.Shown(key.User),
         ["scope"] = ClusterUser.IsQualified(key.User) ? "cluster" : "keyspace",
-        ["created"] = $"{DateTimeOffset.FromUnixTimeMilliseconds(key.Created):s}Z",
-        ["status"] = key.IsValid ? "active" : "inactive",
+        ["created"] = Date(key.Created),
+        ["status"] = key.IsValid ? "active" : key.HasExpired ? "expired" : "inactive",
+        ["expires"] = key.Expires is { } end ? Date(end) : null,
+        ["keyspaces"] = key.IsOfCluster ? "all" : "this",
     };
+
+    private static string Date(long time) => $"{DateTimeOffset.FromUnixTimeMilliseconds(time):s}Z";
 }

@@ -101,7 +101,7 @@ internal sealed class ApiServer : DoorScheduler, IBodyStore, IAsyncDisposable
             Apply(new KvCommand.RoleGrant(name, new(type, first, (byte[])[.. first[..^1], (byte)(first[^1] + 1)])));
         }
 
-        byte[] binding = KeyOwner.BindingOf(new(name, password, HasPassword: true, 0, []));
+        ReadOnlyMemory<byte> binding = new KvUser(name, password, HasPassword: true, 0, []).Binding;
         Apply(new PutAccessKey(new AccessKey(name, "secret", name, binding)).ToBytes());
         KindConnection client = Connect();
         client.User = new(name, "secret");

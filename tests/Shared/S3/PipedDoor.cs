@@ -96,7 +96,7 @@ internal sealed class PipedDoor : DoorScheduler, IDisposable
             Done(Node.ProposeAsync(FakeNode.Shard, bytes.WrittenMemory));
         }
 
-        byte[] binding = KeyOwner.BindingOf(new("root", password ?? [1], HasPassword: true, 0, []));
+        ReadOnlyMemory<byte> binding = new KvUser("root", password ?? [1], HasPassword: true, 0, []).Binding;
         Apply(new PutAccessKey(new AccessKey(KeyId, Secret, "root", binding)));
         return this;
     }

@@ -35,7 +35,8 @@ internal sealed class QueueLogins(QueueKeyspace keyspace)
         if (read.View is not { } view) { return new(read.Outcome, null); }
         KvAuthState state;
         LoginCandidates users;
-        using (view) { (state, users) = (AuthQueries.State(view), AuthQueries.Candidates(view, name)); }
+        long now = keyspace.Node.AgreedTime.ToUnixTimeMilliseconds();
+        using (view) { (state, users) = (AuthQueries.State(view), AuthQueries.Candidates(view, name, now)); }
 
         bool isOpen = !state.IsEnabled && !keyspace.Node.Keyspaces.IsLocked;
         KvUser? user = name.Length == 0 || (isOpen && users is (null, null, _))
@@ -50,7 +51,8 @@ internal sealed class QueueLogins(QueueKeyspace keyspace)
         {
             Reason = user is null ? "ACCESS_REFUSED" : null,
         });
-        return new(RequestOutcome.Done, user is null ? null : new(KvCredential.Token, user.Name, state.Revision));
+        return new(
+            RequestOutcome.Done, user is null ? null : new(KvCredential.Token, user.Name, user.SessionRevision(state)));
     }
 
     /// <summary>Checks the HTTP Basic credentials of a request. Without them, the client is anonymous.</summary>

@@ -55,7 +55,8 @@ internal sealed class AccessGate(RedisKeyspace keyspace)
             {
                 if (session.User is not { } old || old.Version >= state.UsersVersion) { continue; }
                 if (!users.TryGetValue(old.Name, out AccessUser? user)) { users[old.Name] = user = state.FindUser(old.Name); }
-                if (user?.Made != old.Made)
+                user = user?.ForSession(old.Made);
+                if (user is null)
                 {
                     ended.Add(session);
                     continue;

@@ -16,7 +16,8 @@ internal sealed class RedisLogin
 
     /// <param name="state">The keyspace's first shard. It is not read after the constructor.</param>
     /// <param name="name">The name, with a character for each byte; null if the client gave only a password.</param>
-    public RedisLogin(StructureReader state, string? name)
+    /// <param name="now">The agreed time in Unix milliseconds. Without it, no old password counts.</param>
+    public RedisLogin(StructureReader state, string? name, long now = long.MaxValue)
     {
         if (name is not null) { _anyPassword = ClusterUsers.AnyPassword(state.Store); }
         _name = name ??= AccessUser.Default;
@@ -24,7 +25,7 @@ internal sealed class RedisLogin
         ClusterUser? copied = ClusterUsers.Find(state.Store, Encoding.UTF8.GetString(Encoding.Latin1.GetBytes(name)));
         if (copied is null) { return; }
         _ofCluster = state.FindUser(Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(copied.QualifiedName)));
-        _copied = _ofCluster is null ? null : copied;
+        _copied = _ofCluster is null ? null : copied with { History = copied.History?.At(now) };
     }
 
     /// <summary>True if any user has the name.</summary>
@@ -38,7 +39,11 @@ internal sealed class RedisLogin
     {
         string text = Encoding.UTF8.GetString(password);
         var login = new LoginAttempt(keyspace, _name, text);
-        if (await Passwords.IsRightFor(_copied, login, stop).ConfigureAwait(false)) { return _ofCluster; }
+        if (await Passwords.MatchCopied(_copied, login, stop).ConfigureAwait(false) is { } user)
+        {
+            return _ofCluster!.ForSession((ulong)user.PasswordRevision);
+        }
+
         if (_own?.Takes(password) != true)
         {
             await Passwords.HideAbsenceAsync(_copied, _anyPassword, login, stop).ConfigureAwait(false);

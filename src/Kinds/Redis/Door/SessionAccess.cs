@@ -69,7 +69,8 @@ internal sealed class SessionAccess(RedisSession session)
             RedisLogin login;
             using (view)
             {
-                login = new(new StructureReader(view, read.Clock, unixTime: 0, seed: 0), name > 0 ? asked : null);
+                long now = _keyspace.Node.AgreedTime.ToUnixTimeMilliseconds();
+                login = new(new StructureReader(view, read.Clock, unixTime: 0, seed: 0), name > 0 ? asked : null, now);
             }
 
             if (name == 0 && login.NeedsNoPassword)
@@ -119,7 +120,8 @@ internal sealed class SessionAccess(RedisSession session)
             if (read.View is not { } view) { return false; }
             AccessUser? user;
             using (view) { user = new StructureReader(view, read.Clock, unixTime: 0, seed: 0).FindUser(name); }
-            if (user?.Made != made) { return false; }
+            user = user?.ForSession(made);
+            if (user is null) { return false; }
             if (!_keyspace.Access.TryEnter(session, user)) { continue; }
             _isNew = false;
             return true;

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Google.Protobuf;
@@ -12,11 +13,15 @@ namespace Quorate.Admin.Dashboard.Users;
 /// <summary>Translates the requests of the Users page into the RPCs that the command line calls.</summary>
 /// <param name="client">Has logged in to the keyspace.</param>
 /// <param name="fields">The page's request.</param>
-internal sealed class UserCalls(AdminClient client, JsonElement fields)
+/// <param name="sender">The name with which the client has logged in, if any.</param>
+internal sealed class UserCalls(AdminClient client, JsonElement fields, string? sender)
 {
     private const int MaxUsers = 100; // Each one takes a call for its roles.
 
     private string User => Required("user");
+
+    private string UserOrSender =>
+        RequestBody.Text(fields, "current") is null ? User : RequestBody.Text(fields, "user") ?? sender ?? User;
 
     public async Task<DashboardAnswer> ListAsync()
     {
@@ -44,9 +49,34 @@ internal sealed class UserCalls(AdminClient client, JsonElement fields)
             "UserAdd", new AuthUserAddRequest { Name = User, Password = Required("password") },
             $"Created the user {User}.");
 
-    public Task<DashboardAnswer> SetPasswordAsync() => ChangeAsync(
-        "UserChangePassword", new AuthUserChangePasswordRequest { Name = User, Password = Required("password") },
-        $"Changed the password of {User}.");
+    public async Task<DashboardAnswer> SetPasswordAsync()
+    {
+        var request = new SetPasswordRequest
+        {
+            User = UserOrSender,
+            Password = Required("password"),
+            CurrentPassword = RequestBody.Text(fields, "current") ?? "",
+            KeepOld = RequestBody.Text(fields, "keepOld") == "until-retired",
+        };
+        if (!request.KeepOld && Lifetime("keepOld") is { } time) { request.KeepOldMs = time; }
+
+        // The call may be forwarded to a member of an earlier release, which has only this one.
+        bool isPlain = request is { KeepOld: false, HasKeepOldMs: false, CurrentPassword: "" };
+        await client.CallAsync(
+            isPlain ? "/etcdserverpb.Auth/UserChangePassword" : "/accesspb.Access/SetPassword",
+            isPlain ? new AuthUserChangePasswordRequest { Name = request.User, Password = request.Password } : request,
+            AuthUserChangePasswordResponse.Parser).ConfigureAwait(false);
+        return DashboardAnswer.Done($"Changed the password of {request.User}.");
+    }
+
+    public async Task<DashboardAnswer> RetirePasswordAsync()
+    {
+        string current = RequestBody.Text(fields, "current") ?? "";
+        var request = new RetirePasswordRequest { User = UserOrSender, CurrentPassword = current };
+        await client.CallAsync("/accesspb.Access/RetirePassword", request, AuthUserChangePasswordResponse.Parser)
+            .ConfigureAwait(false);
+        return DashboardAnswer.Done($"{request.User} has only the newest password.");
+    }
 
     public Task<DashboardAnswer> GrantRoleAsync() => ChangeAsync(
         "UserGrantRole", new AuthUserGrantRoleRequest { User = User, Role = Required("role") },
@@ -71,7 +101,7 @@ internal sealed class UserCalls(AdminClient client, JsonElement fields)
         string secret = KeyFormat.NewSecret();
         List<KeyInfo> keys = await KeysAsync(new()
         {
-            Command = KeyAdmin.Create,
+            Command = Lifetime("expiresIn") is null ? KeyAdmin.Create : KeyAdmin.CreateExpiring,
             User = RequestBody.Text(fields, "user") ?? "",
             Key = KeyFormat.NewId(),
             Payload = ByteString.CopyFromUtf8(secret),
@@ -79,6 +109,12 @@ internal sealed class UserCalls(AdminClient client, JsonElement fields)
         JsonObject key = Describe(keys[0]);
         key["secret"] = secret;
         return DashboardAnswer.Json(key) with { Outcome = $"Created the access key {keys[0].Id}." };
+    }
+
+    public async Task<DashboardAnswer> ExpireKeyAsync()
+    {
+        await KeysAsync(new() { Command = KeyAdmin.Expire, Key = Required("id") }).ConfigureAwait(false);
+        return DashboardAnswer.Done($"Changed the expiry of the access key {Required("id")}.");
     }
 
     public async Task<DashboardAnswer> DeleteKeyAsync()
@@ -99,7 +135,17 @@ internal sealed class UserCalls(AdminClient client, JsonElement fields)
         ["isOfCluster"] = ClusterUser.IsQualified(key.User),
         ["created"] = key.Created,
         ["isActive"] = key.IsValid,
+        ["expires"] = key.Expires,
+        ["hasExpired"] = key.HasExpired,
+        ["worksEverywhere"] = key.IsOfCluster,
     };
+
+    // The page sends seconds. The result is in milliseconds, or null for an absent or empty field.
+    private long? Lifetime(string name) =>
+        fields.ValueKind != JsonValueKind.Object || !fields.TryGetProperty(name, out JsonElement field)
+            || field.ToString() is not { Length: > 0 } text ? null
+        : uint.TryParse(text, CultureInfo.InvariantCulture, out uint seconds) ? seconds * 1000L
+        : throw Invalid($"'{name}' must be a number of seconds.");
 
     private string Required(string name) =>
         RequestBody.Text(fields, name) is { Length: > 0 } text ? text : throw Invalid($"'{name}' must not be empty.");
@@ -129,6 +175,7 @@ internal sealed class UserCalls(AdminClient client, JsonElement fields)
     private async Task<List<KeyInfo>> KeysAsync(KindCommandRequest request)
     {
         request.Kind = Required("kind");
+        if (Lifetime("expiresIn") is { } time) { request.ExpiresInMs = time; }
         KindCommandResponse response = await client
             .CallAsync("/keyspacepb.Keyspaces/Command", request, KindCommandResponse.Parser).ConfigureAwait(false);
         return KeyInfo.Read(response.Payload.Span);

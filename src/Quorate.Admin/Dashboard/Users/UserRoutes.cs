@@ -16,11 +16,13 @@ internal static class UserRoutes
         ["users/list"] = static calls => calls.ListAsync(),
         ["users/create"] = static calls => calls.CreateAsync(),
         ["users/password"] = static calls => calls.SetPasswordAsync(),
+        ["users/retire-password"] = static calls => calls.RetirePasswordAsync(),
         ["users/grant-role"] = static calls => calls.GrantRoleAsync(),
         ["users/revoke-role"] = static calls => calls.RevokeRoleAsync(),
         ["users/delete"] = static calls => calls.DeleteAsync(),
         ["access-keys/list"] = static calls => calls.ListKeysAsync(),
         ["access-keys/create"] = static calls => calls.CreateKeyAsync(),
+        ["access-keys/expire"] = static calls => calls.ExpireKeyAsync(),
         ["access-keys/delete"] = static calls => calls.DeleteKeyAsync(),
     };
 
@@ -33,6 +35,7 @@ internal static class UserRoutes
         {
             IsAction = IsAction(path),
             OnlyAsks = !IsAction(path),
+            IsForEveryUser = IsForEveryUser(path),
         }),
     ];
 
@@ -43,11 +46,16 @@ internal static class UserRoutes
 
     private static bool IsAction(string path) => !path.EndsWith("/list", StringComparison.Ordinal);
 
+    // The RPCs confine a user without the role root to its own password and keys.
+    private static bool IsForEveryUser(string path) =>
+        path.EndsWith("password", StringComparison.Ordinal) || path.StartsWith("access-keys", StringComparison.Ordinal);
+
     private static async ValueTask<DashboardAnswer> ServeAsync(DoorHost host, string path, DashboardRequest request)
     {
         string keyspace = RequestBody.Text(request.Body, "keyspace") ?? KeyspaceRules.DefaultName;
         DashboardSession session = request.Session;
-        if (!session.IsRoot && !session.HasGrant(keyspace))
+        bool isOwn = keyspace == KeyspaceRules.DefaultName && session.User.Length > 0 && IsForEveryUser(path);
+        if (!isOwn && !session.IsRoot && !session.HasGrant(keyspace))
         {
             // The session of the admin token becomes a user's with a login.
             return session.User.Length == 0 ? DashboardAnswer.AskForLogin(keyspace) : DashboardAnswer.Refuse(
@@ -66,7 +74,7 @@ internal static class UserRoutes
         try
         {
             if (login is not null) { await client.LoginAsync(login).ConfigureAwait(false); }
-            return await Handlers[path](new(client, request.Body)).ConfigureAwait(false);
+            return await Handlers[path](new(client, request.Body, login?.Name)).ConfigureAwait(false);
         }
         catch (RefusedException e)
         {
@@ -99,6 +107,8 @@ internal static class UserRoutes
         string text = error.Message.Replace("etcdserver: ", "", StringComparison.Ordinal).TrimEnd('.');
         string sentence = error switch
         {
+            _ when error == RpcErrors.PermissionDenied && keyspace == KeyspaceRules.DefaultName =>
+                $"This needs the role root, which {login?.Name} does not have.",
             _ when error == RpcErrors.PermissionDenied =>
                 $"Only an administrator of the keyspace {keyspace} can manage its users, and {login?.Name} is not one.",
             _ when error == RpcErrors.NoSpace =>

@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.Text;
 using System.Text.Unicode;
 using Quorate.Core;
@@ -8,7 +9,10 @@ namespace Quorate.StateMachines.Common;
 /// <param name="Id">The access key id.</param>
 /// <param name="Secret">The secret itself, which is needed to check signatures.</param>
 /// <param name="User">The user that it stands for.</param>
-/// <param name="Binding">Distinguishes that user from a later one with the same name.</param>
+/// <param name="Binding">
+/// The user's <see cref="KvUser.Binding"/>, followed by <see cref="Expires"/> if the key expires. A release that knows
+/// no expiry thus refuses such a key.
+/// </param>
 /// <param name="Created">Its creation time in Unix milliseconds.</param>
 public sealed record AccessKey(
     string Id, string Secret, string User, ReadOnlyMemory<byte> Binding = default, long Created = 0)
@@ -16,9 +20,31 @@ public sealed record AccessKey(
     /// <summary>The maximum number of access keys in a keyspace.</summary>
     public const int MaxCount = 10_000;
 
+    private const int OwnerBytes = 32;
     private const int MaxFieldBytes = 255;
     private const int MaxUserBytes = 64 * 1024;
     private const long MaxCreated = 253_402_300_799_999; // The end of the year 9999.
+
+    /// <summary>True for one of the <see cref="ClusterKeys"/>, which is deleted with its user.</summary>
+    public bool IsOfCluster { get; init; }
+
+    /// <summary>The user's part of <see cref="Binding"/>.</summary>
+    public ReadOnlyMemory<byte> Owner => Binding[..Math.Min(OwnerBytes, Binding.Length)];
+
+    /// <summary>When the key expires, in Unix milliseconds; null if it does not.</summary>
+    public long? Expires => Binding.Length == OwnerBytes + sizeof(long)
+        ? BinaryPrimitives.ReadInt64LittleEndian(Binding.Span[OwnerBytes..])
+        : null;
+
+    /// <summary>Returns the key with another <see cref="Expires"/>.</summary>
+    public AccessKey Expiring(long? time)
+    {
+        if (time is null) { return this with { Binding = Owner }; }
+        byte[] binding = new byte[OwnerBytes + sizeof(long)];
+        Owner.CopyTo(binding);
+        BinaryPrimitives.WriteInt64LittleEndian(binding.AsSpan(OwnerBytes), time.Value);
+        return this with { Binding = binding };
+    }
 
     /// <summary>Returns the id, so that the secret never reaches a log.</summary>
     public override string ToString() => Id;
@@ -33,8 +59,10 @@ public sealed record AccessKey(
         return key;
     }
 
-    internal void Write(ByteWriter to)
+    /// <summary>Appends the key, with its secret.</summary>
+    public void Write(ByteWriter to)
     {
+        ArgumentNullException.ThrowIfNull(to);
         to.Text(Id);
         to.Text(Secret);
         to.Text(User);

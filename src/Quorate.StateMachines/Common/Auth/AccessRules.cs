@@ -42,6 +42,7 @@ public static class AccessRules
         return command switch
         {
             KvCommand.LeaseGrant => KvRefusal.None,
+            KvCommand.AccessKeySet set when set.Key.User == caller.User => KvRefusal.None,
             KvCommand.Compact or KvCommand.Auth or KvCommand.MemberUpdate or KvCommand.Alarm
                 or KvCommand.KeyspaceSetLimits or KvCommand.KeyspaceSites
                 or KvCommand.KeyspaceLabel or KvCommand.KeyspaceAutoSplit
@@ -69,7 +70,7 @@ public static class AccessRules
         KvCredential.None => KvRefusal.UserNameEmpty,
         KvCredential.Certificate => KvRefusal.None,
         KvCredential.SignedToken => caller.Revision == state.Revision ? KvRefusal.None : KvRefusal.OldAuthRevision,
-        KvCredential.Token => user is not null && caller.Revision >= Math.Max(user.PasswordRevision, state.TokensSince)
+        KvCredential.Token => user is not null && caller.Revision >= Math.Max(user.OldestRevision, state.TokensSince)
             ? KvRefusal.None
             : KvRefusal.InvalidAuthToken,
         _ => KvRefusal.InvalidAuthToken,

@@ -67,6 +67,12 @@ internal sealed class AuthBook
                 return DeleteUser(delete.Name, store);
             case KvCommand.UserSetPassword set:
                 return SetPassword(set, store);
+            case KvCommand.PasswordChange change:
+                return ChangedUnless(PasswordRules.Change(change, _state, store), store);
+            case KvCommand.PasswordRetire retire:
+                return ChangedUnless(PasswordRules.Retire(retire, _state, store), store);
+            case KvCommand.AccessKeySet set:
+                return ChangedUnless(ClusterKeys.Apply(set, store), store);
             case KvCommand.UserGrantRole grant:
                 return GrantRole(grant.User, grant.Role, store);
             case KvCommand.UserRevokeRole revoke:
@@ -145,6 +151,7 @@ internal sealed class AuthBook
         if (AuthStore.FindUser(store, name) is null) { return KvRefusal.UserNotFound; }
         AuthStore.DeleteUser(store, name);
         ClusterUsers.DeleteVerifiers(store, name);
+        ClusterKeys.DeleteAllOf(store, name);
         Changed(store);
         return KvRefusal.None;
     }
@@ -153,6 +160,7 @@ internal sealed class AuthBook
     {
         if (AuthStore.FindUser(store, set.Name) is not { } user) { return KvRefusal.UserNotFound; }
         ClusterUsers.DeleteVerifiers(store, set.Name);
+        if (user.History is { } history) { user = user with { History = history with { Old = null } }; }
         Changed(store);
         AuthStore.WriteUser(store, user with { Password = user.HasPassword ? set.Password : default, PasswordRevision = _state.Revision });
         return KvRefusal.None;
@@ -237,8 +245,9 @@ internal sealed class AuthBook
         }
 
         // The password was compared before the command was proposed, and may have been changed since.
-        if (user.PasswordRevision != add.PasswordRevision) { return KvRefusal.OldAuthRevision; }
-        _tokens.Add(add, _state.Revision, clock, store);
+        KvUser? compared = user.PasswordRevision == add.PasswordRevision ? user : user.WithOldPassword();
+        if (compared?.PasswordRevision != add.PasswordRevision) { return KvRefusal.OldAuthRevision; }
+        _tokens.Add(add, compared.SessionRevision(_state), clock, store);
         return KvRefusal.None;
     }
 
@@ -309,10 +318,11 @@ internal sealed class AuthBook
             : copy.Mark.IsLocked && (_state.TrustsCluster || !(_state.IsEnabled || ProtocolRequiresLogin(store)))
                 ? ClusterTrust.UntilUnlock
             : ClusterTrust.None;
-        bool hasChanged = ClusterUsers.WriteCopy(store, copy, _state.Revision + 1);
+        long revision = _state.Revision + (copy.Users.Any(static user => user.History?.Old is not null) ? 2 : 1);
+        bool hasChanged = ClusterUsers.WriteCopy(store, copy, revision);
         Mark = copy.Mark with { RequiresLogin = _state.IsEnabled };
         KvAuthState state = _state.WithCopy(Mark.IsLocked) with { Trust = trust };
-        if (hasChanged || state != _state) { SetState(state with { Revision = state.Revision + 1 }, store); }
+        if (hasChanged || state != _state) { SetState(state with { Revision = revision }, store); }
         return KvRefusal.None;
     }
 
@@ -329,6 +339,12 @@ internal sealed class AuthBook
         _state = _state with { Trust = trust };
         Changed(store);
         return KvRefusal.None;
+    }
+
+    private KvRefusal ChangedUnless(KvRefusal refusal, IStoreWriter store)
+    {
+        if (refusal == KvRefusal.None) { Changed(store); }
+        return refusal;
     }
 
     private void Changed(IStoreWriter store) => SetState(_state with { Revision = _state.Revision + 1 }, store);

@@ -14,13 +14,19 @@ public static class AuthQueries
     public static KvUser? User(IStoreReader view, string name) => AuthStore.FindUser(view, name);
 
     /// <summary>The users that a login with this name may mean.</summary>
-    public static LoginCandidates Candidates(IStoreReader view, string name)
+    /// <param name="view">The keyspace.</param>
+    /// <param name="name">The name.</param>
+    /// <param name="now">The agreed time in Unix milliseconds. Without it, no old password counts.</param>
+    public static LoginCandidates Candidates(IStoreReader view, string name, long now = long.MaxValue)
     {
-        if (!State(view).HasCopy) { return new(null, User(view, name), default); }
+        KvUser? own = User(view, name);
+        if (own?.History is { } history) { own = own with { History = history.At(now) }; }
+        if (!State(view).HasCopy) { return new(null, own, default); }
+        ClusterUser? copied = ClusterUsers.Find(view, name);
+        if (copied?.History is { } ofCopied) { copied = copied with { History = ofCopied.At(now) }; }
 
         // A user of the keyspace with a qualified name would pass for a user of the cluster.
-        KvUser? own = ClusterUser.IsQualified(name) ? null : User(view, name);
-        return new(ClusterUsers.Find(view, name), own, ClusterUsers.AnyPassword(view));
+        return new(copied, ClusterUser.IsQualified(name) ? null : own, ClusterUsers.AnyPassword(view));
     }
 
     /// <summary>All users, in order of the bytes of their names.</summary>

@@ -17,6 +17,9 @@ internal static class AuthStore
     /// <summary>Of the state, and of the rows of <see cref="ClusterUsers"/>, whose keys are longer.</summary>
     public const byte StateKind = 7;
 
+    /// <summary>The format of an access key's row, which releases that would ignore the row refuse.</summary>
+    public const byte AccessKeyFormat = 3;
+
     private const byte UserKind = 8;
     private const byte RoleKind = 9;
     /// <summary>Of tokens and their agenda: they end by this shard's clock, and mean nothing elsewhere.</summary>
@@ -53,8 +56,13 @@ internal static class AuthStore
         if (key is [StateKind]) { _ = ReadState(EmptyStore.Instance, value); }
         else if (key[0] == UserKind) { _ = ReadUser("", value); }
         else if (key[0] == RoleKind) { _ = ReadRole("", value); }
+        else if (ClusterKeys.IsSourceRow(key)) { _ = ClusterKeys.Decode(value); }
         else { _ = Begin(value); }
     }
+
+    /// <summary>True for a well-formed record of any kind that has a key of the cluster or a history.</summary>
+    public static bool NeedsFifthRelease(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
+        ClusterKeys.IsSourceRow(key) || (key[0] == UserKind && ReadUser("", value).History is not null);
 
     public static KvAuthState ReadState(IStoreReader store, ReadOnlySpan<byte> value)
     {
@@ -93,6 +101,7 @@ internal static class AuthStore
         value.Bytes(user.Password.Span);
         value.VarUInt((ulong)user.Roles.Length);
         foreach (string role in user.Roles) { value.Text(role); }
+        user.History?.Write(value);
         store.Put(Key(UserKind, user.Name), value.Written);
     }
 
@@ -189,8 +198,9 @@ internal static class AuthStore
         byte[] password = reader.Bytes().ToArray();
         string[] roles = new string[reader.Count(reader.Remaining)];
         for (int i = 0; i < roles.Length; i++) { roles[i] = reader.Text(); }
+        PasswordHistory? history = reader.Remaining > 0 ? PasswordHistory.Read(ref reader) : null;
         End(reader, value);
-        return new KvUser(name, password, hasPassword, passwordRevision, [.. roles]);
+        return new KvUser(name, password, hasPassword, passwordRevision, [.. roles]) { History = history };
     }
 
     private static KvRole ReadRole(string name, ReadOnlySpan<byte> value)

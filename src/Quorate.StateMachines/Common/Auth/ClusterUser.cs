@@ -15,15 +15,24 @@ public sealed record ClusterUser(
     /// <summary>The revision of the keyspace's users at which this password arrived.</summary>
     public long PasswordRevision { get; init; }
 
+    /// <inheritdoc cref="KvUser.History"/>
+    public PasswordHistory? History { get; init; }
+
     /// <summary>True if the user may do everything in the keyspace.</summary>
     public bool IsAdministrator => Grants.Any(static grant => grant.Right == KeyspaceRight.Admin);
 
     /// <summary>The name in tokens and commands, which tells it from a user of the keyspace with that name.</summary>
-    public string QualifiedName => Qualifier + Name;
+    public string QualifiedName => Qualified(Name);
 
     /// <summary>The user in the form of a keyspace's own users.</summary>
     public KvUser AsUser => new(
-        QualifiedName, Password, HasPassword: true, PasswordRevision, IsAdministrator ? [KvUser.Root] : []);
+        QualifiedName, Password, HasPassword: true, PasswordRevision, IsAdministrator ? [KvUser.Root] : [])
+    {
+        History = History,
+    };
+
+    /// <summary>Returns the <see cref="QualifiedName"/> of a user of the cluster.</summary>
+    public static string Qualified(string name) => Qualifier + name;
 
     /// <summary>True if a name is a <see cref="QualifiedName"/>.</summary>
     public static bool IsQualified(string name) => name is [Qualifier, ..];

@@ -14,6 +14,9 @@ public static class ClusterUsers
     /// <summary>The number of parts of a copy. A change of a user or a role replaces only its part.</summary>
     public const int Parts = 64;
 
+    /// <summary>Added to the id of a kind, it selects the verifier of a user's old password.</summary>
+    internal const int OfOldPassword = 0x4000;
+
     private const byte Source = 1;
     private const byte Copy = 2;
     private const byte GrantsKind = (byte)'g';
@@ -21,9 +24,9 @@ public static class ClusterUsers
     private const byte RoleKind = (byte)'r';
     private const byte UserKind = (byte)'u';
 
-    private static ReadOnlySpan<byte> LockRow => [AuthStore.StateKind, Source];
+    internal static ReadOnlySpan<byte> LockRow => [AuthStore.StateKind, Source];
 
-    private static ReadOnlySpan<byte> MarkRow => [AuthStore.StateKind, Copy];
+    internal static ReadOnlySpan<byte> MarkRow => [AuthStore.StateKind, Copy];
 
     /// <summary>True for a row that has a meaning only in the default keyspace.</summary>
     public static bool IsSourceRow(ReadOnlySpan<byte> key) => key.StartsWith(LockRow);
@@ -87,7 +90,11 @@ public static class ClusterUsers
 
         (CopiedUser user, long revision) = ReadUser(value);
         IEnumerable<KeyspaceGrant> grants = user.Roles.SelectMany(role => CopiedGrantsOf(store, role)).Distinct();
-        return new(user.Name, user.Password, user.Verifier, [.. grants]) { PasswordRevision = revision };
+        return new(user.Name, user.Password, user.Verifier, [.. grants])
+        {
+            PasswordRevision = revision,
+            History = user.History,
+        };
     }
 
     /// <summary>The hash of some password in a keyspace's copy; empty if no user that counts has one.</summary>
@@ -150,11 +157,12 @@ public static class ClusterUsers
     }
 
     /// <summary>Deletes the verifiers of a user, or with null those of all users.</summary>
-    internal static void DeleteVerifiers(IStoreWriter source, string? user)
+    internal static void DeleteVerifiers(IStoreWriter source, string? user, bool onlyOld = false)
     {
         byte[] first = user is null ? [.. LockRow, VerifierKind] : VerifierRows(user);
         var rows = new List<byte[]>();
-        using (ICursor cursor = source.OpenCursor(first, [.. first, 0xFF]))
+        byte[] lower = onlyOld ? [.. first, .. MachineKey(OfOldPassword)] : first;
+        using (ICursor cursor = source.OpenCursor(lower, [.. first, 0xFF]))
         {
             for (bool isValid = cursor.SeekFirst(); isValid; isValid = cursor.Next()) { rows.Add([.. cursor.Key]); }
         }
@@ -172,7 +180,7 @@ public static class ClusterUsers
     /// <summary>Replaces parts of a keyspace's copy.</summary>
     /// <param name="store">The keyspace's store.</param>
     /// <param name="copy">The new mark and parts.</param>
-    /// <param name="revision">The revision that new passwords get.</param>
+    /// <param name="revision">The revision that new passwords get. Unknown old ones get the one before.</param>
     /// <returns>True if a user or role was added, changed or removed.</returns>
     internal static bool WriteCopy(IStoreWriter store, KvCommand.UsersCopy copy, long revision)
     {
@@ -181,7 +189,7 @@ public static class ClusterUsers
         for (byte part = 0; part < Parts; part++)
         {
             if ((copy.Parts & (1UL << part)) == 0) { continue; }
-            foreach (byte kind in (byte[])[RoleKind, UserKind])
+            foreach (byte kind in (byte[])[ClusterKeys.Kind, RoleKind, UserKind])
             {
                 using ICursor rows = store.OpenCursor([.. MarkRow, kind, part], [.. MarkRow, kind, (byte)(part + 1)]);
                 for (bool isValid = rows.SeekFirst(); isValid; isValid = rows.Next())
@@ -192,16 +200,15 @@ public static class ClusterUsers
         }
 
         bool hasChanged = false;
+        long tokensSince = AuthStore.ReadState(store).TokensSince;
         foreach (CopiedUser user in copy.Users)
         {
             byte[] row = CopiedRow(UserKind, user.Name);
             (CopiedUser? known, long since) = old.TryGetValue(row, out byte[]? stored) ? ReadUser(stored) : default;
-            ByteWriter value = AuthStore.NewValue();
-            value.VarUInt((ulong)(known?.Password.Span.SequenceEqual(user.Password.Span) == true ? since : revision));
-            user.Write(value);
-            Replace(row, value);
+            Replace(row, ValueOf(user, known, since, revision, tokensSince));
         }
 
+        foreach (AccessKey key in copy.Keys) { Replace(CopiedRow(ClusterKeys.Kind, key.Id), ClusterKeys.ValueOf(key)); }
         foreach (CopiedRole role in copy.Roles) { Replace(CopiedRow(RoleKind, role.Name), ValueOf(role.Grants)); }
         foreach (byte[] row in old.Keys) { store.Delete(row); }
         ByteWriter mark = AuthStore.NewValue();
@@ -225,7 +232,32 @@ public static class ClusterUsers
     {
         ByteReader reader = AuthStore.Begin(value);
         long passwordRevision = (long)reader.VarUInt();
-        return (CopiedUser.Read(ref reader), passwordRevision);
+        var user = CopiedUser.Read(ref reader);
+        if (reader.Remaining > 0) { user = user with { History = PasswordHistory.Read(ref reader) }; }
+        return (user, passwordRevision);
+    }
+
+    // A password that the keyspace knows keeps its revision, and thereby its sessions.
+    private static ByteWriter ValueOf(CopiedUser user, CopiedUser? known, long since, long revision, long tokensSince)
+    {
+        (PasswordHistory? history, OldPassword? before) = (user.History, known?.History?.Old);
+        bool isKnown = AreEqual(known?.Password, user.Password);
+        if (history?.Old is { } old)
+        {
+            isKnown &= AreEqual(before?.Hash, old.Hash);
+            long ofOld = isKnown ? before!.Revision : AreEqual(known?.Password, old.Hash) ? since : revision - 1;
+            history = history with { Old = old with { Revision = ofOld } };
+        }
+        else if (before is not null && tokensSince >= since) { isKnown = false; } // See PasswordRules.Retire.
+
+        ByteWriter value = AuthStore.NewValue();
+        value.VarUInt((ulong)(isKnown ? since : revision));
+        user.Write(value);
+        history?.Write(value);
+        return value;
+
+        static bool AreEqual(ReadOnlyMemory<byte>? one, ReadOnlyMemory<byte> other) =>
+            one?.Span.SequenceEqual(other.Span) == true;
     }
 
     private static ByteWriter ValueOf(ImmutableArray<KeyspaceGrant> grants)
@@ -242,7 +274,7 @@ public static class ClusterUsers
         return KeyspaceGrant.ReadAll(ref reader);
     }
 
-    private static byte[] CopiedRow(byte kind, string name) =>
+    internal static byte[] CopiedRow(byte kind, string name) =>
         [.. MarkRow, kind, (byte)PartOf(name), .. Encoding.UTF8.GetBytes(name)];
 
     private static byte[] GrantsRow(string role) => [.. LockRow, GrantsKind, .. Encoding.UTF8.GetBytes(role)];

@@ -11,7 +11,10 @@ namespace Quorate.StateMachines.Common;
 public sealed record CopiedUser(
     string Name, ReadOnlyMemory<byte> Password, ReadOnlyMemory<byte> Verifier, ImmutableArray<string> Roles)
 {
-    /// <summary>Appends the user.</summary>
+    /// <inheritdoc cref="KvUser.History"/>
+    public PasswordHistory? History { get; init; }
+
+    /// <summary>Appends the user without its history.</summary>
     public void Write(ByteWriter writer)
     {
         ArgumentNullException.ThrowIfNull(writer);

@@ -1,4 +1,7 @@
 using System.Collections.Immutable;
+using System.Globalization;
+using System.Security.Cryptography;
+using System.Text;
 
 namespace Quorate.StateMachines.Common;
 
@@ -74,6 +77,28 @@ public sealed record KvUser(
 
     /// <summary>True if the user may do everything.</summary>
     public bool IsRoot => Roles.Contains(Root);
+
+    /// <summary>What is left of earlier passwords; null if the password was never changed.</summary>
+    public PasswordHistory? History { get; init; }
+
+    /// <summary>The revision of the oldest password whose sessions are still valid.</summary>
+    public long OldestRevision => History?.Old?.Revision ?? PasswordRevision;
+
+    /// <summary>Distinguishes the user from an earlier or later one with its name, as passwords are salted.</summary>
+    public ReadOnlyMemory<byte> Binding => History?.Binding ?? SHA256.HashData(Password.IsEmpty
+        ? Encoding.UTF8.GetBytes(PasswordRevision.ToString(CultureInfo.InvariantCulture))
+        : Password.Span);
+
+    /// <summary>True for the result of <see cref="WithOldPassword"/>.</summary>
+    public bool UsesOldPassword => History?.Old?.Revision == PasswordRevision;
+
+    /// <summary>Returns the user as a login with the old password finds it; null if there is none.</summary>
+    public KvUser? WithOldPassword() =>
+        History?.Old is { } old ? this with { Password = old.Hash, PasswordRevision = old.Revision } : null;
+
+    /// <summary>Returns the <see cref="KvCaller.Revision"/> of a session that ends with this password.</summary>
+    public long SessionRevision(in KvAuthState state) =>
+        UsesOldPassword ? Math.Max(PasswordRevision, state.TokensSince) : state.Revision;
 }
 
 /// <summary>A role.</summary>

@@ -23,7 +23,7 @@ public sealed class KvUserAccess
         ArgumentNullException.ThrowIfNull(user);
         _of = (user, permissions, grants);
         IsRoot = user.IsRoot;
-        PasswordRevision = user.PasswordRevision;
+        (PasswordRevision, OldestRevision) = (user.PasswordRevision, user.OldestRevision);
         _read = KeysWith(KvPermissionType.Read, Privileges.Read);
         _write = KeysWith(KvPermissionType.Write, Privileges.Write);
         _manage = KeysWith(KvPermissionType.Write, Privileges.Manage);
@@ -44,6 +44,9 @@ public sealed class KvUserAccess
 
     /// <summary>As <see cref="KvUser.PasswordRevision"/>.</summary>
     public long PasswordRevision { get; }
+
+    /// <inheritdoc cref="KvUser.OldestRevision"/>
+    public long OldestRevision { get; }
 
     /// <summary>The user of the cluster that this stands for; null for a user of the keyspace itself.</summary>
     public ClusterUser? OfCluster { get; init; }

@@ -9,6 +9,7 @@ public sealed class UserSource
     private readonly ImmutableArray<(KvUser User, Dictionary<int, ReadOnlyMemory<byte>> Verifiers)> _users;
     private readonly ImmutableArray<CopiedRole> _roles;
     private readonly HashSet<string> _named;
+    private readonly ILookup<string, AccessKey> _keys;
 
     /// <param name="view">The default keyspace. It is not read after the constructor.</param>
     /// <param name="machines">The ids of the kinds for which copies will be made.</param>
@@ -21,9 +22,11 @@ public sealed class UserSource
         ImmutableArray<KvUser> users = state is { IsEnabled: true, IsSource: true } ? AuthQueries.Users(view) : [];
         _users =
         [
-            .. users.Select(user =>
-                (user, machines.ToDictionary(static id => id, id => ClusterUsers.VerifierOf(view, user, id)))),
+            .. users.Select(user => (user, machines
+                .Concat(user.History?.Old is null ? [] : machines.Select(static id => id | ClusterUsers.OfOldPassword))
+                .ToDictionary(static id => id, id => ClusterUsers.VerifierOf(view, user, id)))),
         ];
+        _keys = ClusterKeys.All(view).ToLookup(static key => key.User);
         _roles =
         [
             .. users.SelectMany(static user => user.Roles).Append(PublicBuckets.Role).Distinct()
@@ -39,8 +42,11 @@ public sealed class UserSource
     /// <inheritdoc cref="ClusterUsers.ReleasedLock"/>
     public ulong Released { get; }
 
-    /// <summary>True if a copy may have a grant that needs <see cref="FeatureLevel.NarrowGrants"/>.</summary>
-    public bool HasNarrowGrants => _roles.Any(static role => role.Grants.Any(static grant => grant.IsNarrow));
+    /// <summary>The feature level that a copy may need.</summary>
+    public int Level =>
+        _keys.Count > 0 || _users.Any(static one => one.User.History is not null) ? FeatureLevel.FifthRelease
+        : _roles.Any(static role => role.Grants.Any(static grant => grant.IsNarrow)) ? FeatureLevel.NarrowGrants
+        : FeatureLevel.ClusterUsers;
 
     /// <summary>The name by which a keyspace has its rights. Those that no grant names all have the same.</summary>
     public string GrantedName(string keyspace) => _named.Contains(keyspace) ? keyspace : KeyspaceGrant.All;
@@ -56,7 +62,16 @@ public sealed class UserSource
         HashSet<string> names = [.. roles.Select(static role => role.Name)];
         IEnumerable<CopiedUser> users = _users.Where(one => one.User.Roles.Any(names.Contains)).Select(one =>
             new CopiedUser(
-                one.User.Name, one.User.Password, one.Verifiers[machine], [.. one.User.Roles.Where(names.Contains)]));
+                one.User.Name, one.User.Password, one.Verifiers[machine], [.. one.User.Roles.Where(names.Contains)])
+            {
+                History = one.User.History is ({ } binding, { } old)
+                    ? new(binding, old with { Verifier = one.Verifiers[machine | ClusterUsers.OfOldPassword] })
+                    : one.User.History,
+            });
         return ([.. users], roles);
     }
+
+    /// <summary>The access keys of a user, in the form of a copy.</summary>
+    public IEnumerable<AccessKey> KeysOf(string user) =>
+        _keys[user].Select(static key => key with { User = ClusterUser.Qualified(key.User) });
 }

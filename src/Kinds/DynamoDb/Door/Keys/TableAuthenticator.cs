@@ -74,7 +74,7 @@ internal sealed class TableAuthenticator(TableKeyspace keyspace, IPAddress clien
                 && header.StartsWith(Basic, StringComparison.Ordinal);
             if (!isLogin || LoginOf(header) is not var (name, password)) { return Verify(call, view, state, hasBody); }
             KvUser? user = await RecognizeAsync(
-                call.Keyspace.Passwords, AuthQueries.Candidates(view, name), name, password, call.Gone)
+                call.Keyspace.Passwords, AuthQueries.Candidates(view, name, AgreedTime), name, password, call.Gone)
                 .ConfigureAwait(false);
             if (user is null || KeyOwner.Find(view, user.Name) is not { } owner) { return UnknownKey(name, null); }
             Audit(refusal: null, name, keyId: null);

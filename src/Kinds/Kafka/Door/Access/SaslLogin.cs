@@ -31,6 +31,7 @@ internal sealed class SaslLogin(KafkaSession session, KafkaKeyspace keyspace)
     private ScramExchange? _exchange;
     private string _name = ""; // What the client claims, for the audit log.
     private KvUser? _user; // Whom the exchange is with.
+    private ScramSecret? _oldSecret; // Of that user's old password.
 
     /// <summary>What clients can choose.</summary>
     public static ImmutableArray<string> Mechanisms { get; } = [Plain, .. Scram.All.Select(Scram.NameOf)];
@@ -102,7 +103,9 @@ internal sealed class SaslLogin(KafkaSession session, KafkaKeyspace keyspace)
 
         // The challenge has the salt of one password, so the cluster's user hides one of the keyspace with its name.
         _user = copied is { Verifier.IsEmpty: false } ? copied.AsUser with { Password = copied.Verifier } : own;
-        ScramSecret? secret = ScramSecret.ReadAll(_user is null ? default : _user.Password.Span).FirstOrDefault(one => one.Mechanism == mechanism);
+        ScramSecret? secret = ScramPasswords.SecretIn(_user?.Password, mechanism);
+        OldPassword? old = _user?.History?.Old;
+        _oldSecret = ScramPasswords.SecretIn(old is { Verifier.IsEmpty: false } ? old.Verifier : old?.Hash, mechanism);
 
         // Who is not there has a salt too, the same each time and at each node.
         _exchange = exchange;
@@ -112,6 +115,7 @@ internal sealed class SaslLogin(KafkaSession session, KafkaKeyspace keyspace)
     private byte[]? Finish(ReadOnlySpan<byte> token)
     {
         byte[]? proof = _exchange!.Finish(token);
+        if (proof is null) { (proof, _user) = (_exchange.Finish(token, _oldSecret), _user?.WithOldPassword()); }
         _exchange = null;
         return proof is not null && _user is not null ? LetIn(_user, proof) : null;
     }
@@ -131,7 +135,7 @@ internal sealed class SaslLogin(KafkaSession session, KafkaKeyspace keyspace)
         _name = name;
         using IReadView? view = await keyspace.ReadAsync(ReadLevel.Linearizable, session.Gone).ConfigureAwait(false);
         if (view is null) { throw new OperationCanceledException("Nobody can say now whether he is right: clients take a refusal for good, but connect again."); }
-        LoginCandidates users = AuthQueries.Candidates(view, name);
+        LoginCandidates users = AuthQueries.Candidates(view, name, keyspace.Node.AgreedTime.ToUnixTimeMilliseconds());
         ReadOnlyMemory<byte> ofRoot = AuthQueries.User(view, KvUser.Root)?.Password ?? default;
         return (users, users.AnyPassword.IsEmpty ? ofRoot : users.AnyPassword);
     }

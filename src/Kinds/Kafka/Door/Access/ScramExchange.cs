@@ -43,6 +43,13 @@ internal sealed class ScramExchange
         return Encoding.UTF8.GetBytes(_challenge);
     }
 
+    /// <summary>Checks the second message against another secret that has the challenge's salt.</summary>
+    public byte[]? Finish(ReadOnlySpan<byte> message, ScramSecret? other)
+    {
+        _secret = other;
+        return Finish(message);
+    }
+
     /// <summary>The answer to the second one, which proves that we know the password; null if the client does not.</summary>
     public byte[]? Finish(ReadOnlySpan<byte> message)
     {

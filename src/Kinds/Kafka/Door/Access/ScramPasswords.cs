@@ -13,13 +13,24 @@ internal static class ScramPasswords
     private const int SaltBytes = 16;
 
     /// <summary>How they are made and compared.</summary>
-    public static PasswordForm Form { get; } = new(static (password, _) => Make(password), static _ => OfNone(), IsOf);
+    public static PasswordForm Form { get; } =
+        new(static (password, _) => Make(password, old: default), static _ => OfNone(), IsOf) { MakeBeside = Make };
 
-    private static byte[] Make(string password) => ScramSecret.WriteAll([.. Scram.All.Select(mechanism =>
-    {
-        byte[] salt = RandomNumberGenerator.GetBytes(SaltBytes);
-        return Scram.SecretOf(mechanism, Scram.Salt(mechanism, password, salt, Scram.MostIterations), salt, Scram.MostIterations);
-    })]);
+    // The server sends one salt before it knows which password the client has, so both passwords must share it.
+    private static byte[] Make(string password, ReadOnlyMemory<byte> old) => ScramSecret.WriteAll(
+    [
+        .. Scram.All.Select(mechanism =>
+        {
+            ScramSecret? model = SecretIn(old, mechanism);
+            ReadOnlyMemory<byte> salt = model?.Salt ?? RandomNumberGenerator.GetBytes(SaltBytes);
+            int iterations = model?.Iterations ?? Scram.MostIterations;
+            return Scram.SecretOf(mechanism, Scram.Salt(mechanism, password, salt.Span, iterations), salt, iterations);
+        }),
+    ]);
+
+    /// <summary>Returns the secret of a stored password for one mechanism, or null.</summary>
+    public static ScramSecret? SecretIn(ReadOnlyMemory<byte>? stored, ScramMechanism mechanism) =>
+        ScramSecret.ReadAll(stored.GetValueOrDefault().Span).FirstOrDefault(one => one.Mechanism == mechanism);
 
     private static byte[] OfNone() => ScramSecret.WriteAll([.. Scram.All.Select(static mechanism => Pretend(mechanism, RandomNumberGenerator.GetBytes(SaltBytes)))]);
 

@@ -77,7 +77,8 @@ public sealed class AccessBook
     {
         bool isCertified = caller.Password == StreamCaller.Certificate;
         KvUserAccess? user = caller.User.Length > 0 ? _users.Find(store, state.Users, caller.User, isCertified) : null;
-        return isCertified || caller.Password == user?.PasswordRevision ? user : null;
+        bool hasPassword = caller.Password == user?.PasswordRevision || caller.Password == user?.OldestRevision;
+        return isCertified || hasPassword ? user : null;
     }
 
     /// <summary>True if a grant of a user of the cluster allows an operation.</summary>

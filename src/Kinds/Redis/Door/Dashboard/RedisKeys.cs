@@ -194,7 +194,7 @@ internal sealed class RedisKeys(DoorHost host, INodeClient node, Keyspace keyspa
         AccessUser? user = state.FindUser(AccessUser.Default);
         if (request.Login is { } login)
         {
-            user = await new RedisLogin(state, Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(login.Name)))
+            user = await new RedisLogin(state, Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(login.Name)), now)
                 .TryAsync(keyspace.Name, Encoding.UTF8.GetBytes(login.Password), request.Stop).ConfigureAwait(false);
             if (user is null) { return RedisErrors.WrongPassword(keyspace.Name); }
         }

@@ -62,7 +62,8 @@ internal sealed class MemberQuery(RedisKeyspace keyspace, QueryCode code, ReadOn
         using IReadView? view = read.View;
         return view is not null &&
             new StructureReader(view, clock: 0, unixTime: 0, seed: 0).FindUser(request.User) is { } user &&
-            user.Made == request.Made && (user.IsOpen || !request.IsNew) && user.Judge(spec, request.Words) is null;
+            user.ForSession(request.Made) is not null && (user.IsOpen || !request.IsNew) &&
+            user.Judge(spec, request.Words) is null;
     }
 
     private sealed record Request(NodeId Member, long ClientId, string User, ulong Made, bool IsNew, Arguments Words)

@@ -100,7 +100,8 @@ internal sealed class WaitQuery(
             return Declined;
         }
 
-        AccessDenial? denial = user?.Made == made ? user.Judge(spec, words) : new AccessDenial(AccessReason.User, "");
+        AccessDenial? denial =
+            user?.ForSession(made) is not null ? user.Judge(spec, words) : new AccessDenial(AccessReason.User, "");
         if (denial is null) { return null; }
         var reply = new ByteWriter();
         reply.U8((byte)database);

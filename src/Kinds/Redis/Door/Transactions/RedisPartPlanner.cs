@@ -116,7 +116,8 @@ internal sealed class RedisPartPlanner : IPartPlanner
     // Only users of the cluster have rights to Redis keys. A token ends when its user's password changes.
     private static ClusterUser? ClusterUserOf(IReadView view, KvCaller caller) =>
         caller.IsCertified ? ClusterUsers.Find(view, caller.User)
-        : ClusterUsers.FindQualified(view, caller.User) is { } user && caller.Revision >= user.PasswordRevision ? user
+        : ClusterUsers.FindQualified(view, caller.User) is { } user && caller.Revision >= user.AsUser.OldestRevision
+            ? user
         : null;
 
     private static string Latin1(string text) => Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(text));

@@ -81,7 +81,8 @@ internal static class AccessBook
     public static AccessUser Renew(IStoreReader store, StateHead head, AccessUser? known, string name, ulong made, bool isNew)
     {
         AccessUser? user = known?.Version == head.UsersVersion ? known : Find(store, head, name);
-        return user is null || (isNew ? !user.IsOpen : user.Made != made) ? AccessUser.Nobody : user;
+        if (isNew) { return user is { IsOpen: true } ? user : AccessUser.Nobody; }
+        return user?.ForSession(made) ?? AccessUser.Nobody;
     }
 
     /// <summary>All users, in order of name.</summary>

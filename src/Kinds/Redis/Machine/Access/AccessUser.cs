@@ -46,6 +46,9 @@ public sealed class AccessUser
     /// <summary>The version of users that made him: one of the same name who was made later is another.</summary>
     public ulong Made { get; }
 
+    /// <summary>During a rotation, the same user of the cluster with the revision of its other password.</summary>
+    internal AccessUser? Twin { get; set; }
+
     /// <summary>The version of users when this was read.</summary>
     public ulong Version { get; }
 
@@ -128,6 +131,9 @@ public sealed class AccessUser
 
     /// <summary>True if he may read every key by a command, whatever it names.</summary>
     internal bool MayReadAll(CommandSpec spec, Arguments words) => _selectors.Exists(selector => selector.AllowsReadingAll && selector.Judge(spec, words) is null);
+
+    /// <summary>Returns the user for a session with this <see cref="Made"/>; null if that session has ended.</summary>
+    public AccessUser? ForSession(ulong made) => made == Made ? this : made == Twin?.Made ? Twin : null;
 
     /// <summary>A new user, who may do nothing.</summary>
     internal static AccessUser New(string name, ulong made, bool hasAllChannels) => new(name, made, made, hasAllChannels);

@@ -25,8 +25,16 @@ internal static class ClusterRules
         + "+function|delete +function|flush +function|kill +function|list +function|stats";
 
     /// <summary>The Redis user that stands for a user of the cluster. It has no password that Redis checks.</summary>
-    public static AccessUser UserOf(ClusterUser user, ulong version) => AccessUser.Read(
-        Latin1(user.QualifiedName), made: (ulong)user.PasswordRevision, version,
+    public static AccessUser UserOf(ClusterUser user, ulong version)
+    {
+        AccessUser current = UserOf(user, user.PasswordRevision, version);
+        if (user.History?.Old is not { } old) { return current; }
+        current.Twin = UserOf(user, old.Revision, version);
+        return current.Twin.Twin = current;
+    }
+
+    private static AccessUser UserOf(ClusterUser user, long password, ulong version) => AccessUser.Read(
+        Latin1(user.QualifiedName), made: (ulong)password, version,
         user.IsAdministrator ? "on ~* &* +@all" : "on " + RulesOf(user.Grants) + NarrowRulesOf(user.Grants));
 
     // One selector must allow all keys of a command, so the one for writes has the readable keys too.

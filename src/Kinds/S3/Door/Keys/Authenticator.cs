@@ -15,7 +15,7 @@ internal sealed class Authenticator(S3Keyspace keyspace, IPAddress client)
     : KeyAuthenticator(S3Kind.Machine.Name, keyspace, client)
 {
     private AccessKey? _key; // Of the current request.
-    private ReadOnlyMemory<byte> _binding;
+    private KvUser? _login; // Of the current request, if it has a password instead.
 
     /// <summary>Verifies the chunks of the current request. It is null without a signature of version 4.</summary>
     public SignatureChain? Chain { get; private set; }
@@ -75,9 +75,24 @@ internal sealed class Authenticator(S3Keyspace keyspace, IPAddress client)
             return;
         }
 
-        bool hasKey = _key is null || AccessKeyQueries.Find(exchange.View, _key.Id)?.Secret == _key.Secret;
-        exchange.Caller = (hasKey ? CallerOf(exchange.View, exchange.Shard, state, before.User, _binding) : null)
+        exchange.Caller = CurrentCaller(exchange, state)
             ?? throw Refuse(S3Error.InvalidAccessKeyId, before.User, _key?.Id);
+    }
+
+    private static AccessKey? Find(S3Exchange exchange, string id) =>
+        AccessKeyQueries.Find(exchange.View, id) ?? ClusterKeys.FindCopied(exchange.View, id);
+
+    private KeyCaller? CurrentCaller(S3Exchange exchange, KvAuthState state)
+    {
+        if (_key is null)
+        {
+            KeyCaller? caller = KeyOwner.Find(exchange.View, _login!.Name)?.Caller;
+            return caller?.Access?.OldestRevision <= _login.PasswordRevision ? caller : null;
+        }
+
+        return Find(exchange, _key.Id) is { } key && (key.User, key.Secret) == (_key.User, _key.Secret)
+            ? CallerOf(exchange.View, exchange.Shard, state, key)
+            : null;
     }
 
     private S3Exception Refuse(S3Error error, string user, string? keyId)
@@ -88,8 +103,8 @@ internal sealed class Authenticator(S3Keyspace keyspace, IPAddress client)
 
     private void Verify(S3Exchange exchange, KvAuthState state, RequestSignature signature, string? policy)
     {
-        AccessKey? key = KeyFormat.IsId(signature.KeyId) ? AccessKeyQueries.Find(exchange.View, signature.KeyId) : null;
-        if (key is null || CallerOf(exchange.View, exchange.Shard, state, key.User, key.Binding) is not { } caller)
+        AccessKey? key = KeyFormat.IsId(signature.KeyId) ? Find(exchange, signature.KeyId) : null;
+        if (key is null || CallerOf(exchange.View, exchange.Shard, state, key) is not { } caller)
         {
             throw Refuse(S3Error.InvalidAccessKeyId, key?.User ?? "", key?.Id);
         }
@@ -101,7 +116,7 @@ internal sealed class Authenticator(S3Keyspace keyspace, IPAddress client)
         }
 
         AuditUse(key);
-        (exchange.Caller, _key, _binding) = (caller, key, key.Binding);
+        (exchange.Caller, _key) = (caller, key);
     }
 
     private S3Exception? MismatchOf(S3Exchange exchange, RequestSignature signature, string secret, string? policy)
@@ -126,11 +141,11 @@ internal sealed class Authenticator(S3Keyspace keyspace, IPAddress client)
     private async ValueTask LogInAsync(S3Exchange exchange, string header)
     {
         (string name, string password) = LoginOf(header) ?? throw new S3Exception(S3Error.AuthorizationHeaderMalformed);
-        LoginCandidates users = AuthQueries.Candidates(exchange.View, name);
+        LoginCandidates users = AuthQueries.Candidates(exchange.View, name, AgreedTime);
         exchange.ReleaseView();
         KvUser user = await RecognizeAsync(exchange.Keyspace.Passwords, users, name, password, exchange.Gone)
             .ConfigureAwait(false) ?? throw Refuse(S3Error.InvalidAccessKeyId, name, keyId: null);
-        (exchange.Caller, _binding) = (new KeyCaller(user.Name, null), KeyOwner.BindingOf(user));
+        (exchange.Caller, _login) = (new KeyCaller(user.Name, null), user);
         await exchange.ReauthenticateAsync().ConfigureAwait(false);
         Audit(refusal: null, name, keyId: null);
     }

@@ -8,21 +8,20 @@ import { askAs } from "../parts/keys/ask.js";
 import { Login } from "../parts/keys/login.js";
 import { usePolled } from "../parts/polling.js";
 import { AccessKeys } from "../parts/users/access-keys.js";
-import { UserList } from "../parts/users/list.js";
+import { OwnPassword, UserList } from "../parts/users/list.js";
 
 // The page of a kind says whether its keyspaces have etcd's users, and gives the title of their access keys, if any.
 const usersOf = (kind) => (kind === "etcd" ? { kind } : kindPages.find((page) => page.users?.kind === kind)?.users);
-const withKeys = new Intl.ListFormat("en", { type: "disjunction" })
-  .format(kindPages.flatMap((page) => page.users?.accessKeys ?? []));
 
 export function Users({ state, route }) {
   const kinds = new Map(Object.values(state.groups ?? {}).filter((shard) => usersOf(shard.kind))
     .map((shard) => [shard.keyspace, shard.kind]));
   const [keyspace = "default"] = route.rest;
+  const users = keyspace === "default" ? { kind: "etcd", accessKeys: "AWS" } : usersOf(kinds.get(keyspace));
   return html`
     <div class="head"><h1>Users</h1>
       <${KeyspaceChoice} page="users" names=${[...new Set(["default", ...kinds.keys()])]} value=${keyspace} /></div>
-    <${OfKeyspace} key=${keyspace} keyspace=${keyspace} ...${usersOf(kinds.get(keyspace))}
+    <${OfKeyspace} key=${keyspace} keyspace=${keyspace} ...${users}
       find=${route.query.find ?? ""} can=${state.can} />`;
 }
 
@@ -52,6 +51,5 @@ function OfKeyspace({ keyspace, kind, accessKeys, find, can }) {
       ${value && html`<${UserList} store=${store} list=${value} />`}</section>
     ${accessKeys && !error?.login && html`
       <${AccessKeys} store=${store} kind=${kind} title=${accessKeys} list=${value} />`}
-    ${keyspace === "default" && html`<p class="quiet">
-      Access keys belong to a keyspace. To manage them, choose a keyspace above that serves ${withKeys}.</p>`}`;
+    ${keyspace === "default" && error && !error.login && store.mayChange && html`<${OwnPassword} store=${store} />`}`;
 }

@@ -6,7 +6,7 @@ import { Choice } from "../forms.js";
 import { Form, TextField } from "../keys/editor.js";
 import { Table } from "../table.js";
 
-const forms = { Password: NewPassword, Roles, Delete };
+const forms = { Password: NewPassword, "End rotation": Retire, Roles, Delete };
 
 export function UserList({ store, list }) {
   const [open, setOpen] = useState(null); // { user, form }, without a user for a new one
@@ -58,11 +58,46 @@ function NewUser({ store, done, cancel }) {
     ${fields}<//>`;
 }
 
+const keepTimes = {
+  "": "Not at all", 3600: "For an hour", 86400: "For a day", 604800: "For a week", "until-retired": "Until retired",
+};
+
+// Without a user, a form is about the user who has logged in, and asks for the current password.
+function useCurrent(user) {
+  const [current, setCurrent] = useState("");
+  return user ? [null, { user: user.name }] : [html`<${TextField} label="Current password" type="password"
+    autocomplete="current-password" required value=${current} set=${setCurrent} />`, { current }];
+}
+
 function NewPassword({ store, user, done, cancel }) {
+  const [proof, whose] = useCurrent(user);
   const [fields, password] = usePassword();
-  const send = () => store.call("users/password", { user: user.name, password: password() });
+  const [keepOld, setKeepOld] = useState("");
+  const send = () => store.call("users/password", { ...whose, password: password(), keepOld });
   return html`<${Form} label="Change password" action="Change password" send=${send} done=${done} cancel=${cancel}>
-    ${fields}<p class="warn">The user's sessions end, and the user's access keys stop working.</p><//>`;
+    ${proof}${fields}<${Choice} label="Keep the old one" value=${keepOld} set=${setKeepOld} options=${keepTimes} />
+    <p class="warn">Sessions end with the password that opened them. Access keys stay valid.</p><//>`;
+}
+
+function Retire({ store, user, done, cancel }) {
+  const [proof, whose] = useCurrent(user);
+  const send = () => store.call("users/retire-password", whose);
+  return html`<${Form} label="Retire password" action="Retire password" send=${send} done=${done} cancel=${cancel}>
+    ${proof}<p class="warn">The old password of a rotation stops working, and its sessions end.</p><//>`;
+}
+
+/** The forms for a user who may change only its own password. */
+export function OwnPassword({ store }) {
+  const [open, setOpen] = useState(null);
+  const done = (answer) => {
+    setOpen(null);
+    store.changed(answer);
+  };
+  return html`<section class="card key"><h2>Your password</h2>
+    ${open ? html`<${forms[open]} store=${store} done=${done} cancel=${() => setOpen(null)} />` : html`
+      <p class="key-buttons">${["Password", "End rotation"].map((form) => html`
+        <button key=${form} onClick=${() => setOpen(form)}>${form === "Password" ? "Change" : form}</button>`)}</p>`}
+  </section>`;
 }
 
 function Roles({ store, user, roles, flag, done, cancel }) {
