@@ -16,6 +16,9 @@ public sealed record MachineKind(int Id, string Name, int Level, Func<ShardId, M
     /// <summary>What is in its dumps. Default: all records.</summary>
     public DumpContent Dumps { get; init; } = new RecordDumpContent(slots: null);
 
+    /// <summary>The credentials and rights in its dumps. Default: only the users that every kind has.</summary>
+    public AccessRows AccessRows { get; init; } = new();
+
     /// <summary>
     /// Writes the command that makes an empty keyspace a cache of so many bytes, with an eviction policy; null if there
     /// is no such policy. Default: null, the kind has no caches.

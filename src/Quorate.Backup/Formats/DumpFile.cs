@@ -13,6 +13,9 @@ internal readonly record struct DumpSummary(DumpHeader Header, ulong Records)
 {
     /// <summary>What it says of each group, if the keyspace has several.</summary>
     public required ImmutableArray<DumpHeader> Groups { get; init; }
+
+    /// <summary>What its records say about access, if they were parsed.</summary>
+    public DumpedAccess Access { get; init; }
 }
 
 /// <summary>A file with a dump, and behind it the SHA-256 that the server sent last, as <c>etcdctl snapshot save</c> writes it.</summary>
@@ -21,10 +24,11 @@ internal sealed class DumpFile : IDisposable
     private const int BlockBytes = 512;
 
     private readonly Stream _file;
+    private readonly string _path;
 
     private DumpFile(Stream file, Func<Span<byte>, int> read, string path)
     {
-        _file = file;
+        (_file, _path) = (file, path);
         Dump = new DumpReader(new BufferedStream(new CallbackStream(read), 256 * 1024), path);
     }
 
@@ -148,7 +152,8 @@ internal sealed class DumpFile : IDisposable
     /// <param name="catalog">If it has the dump's kind, each record is parsed too, and its chunks are read.</param>
     public DumpSummary ReadToEnd(Catalog? catalog)
     {
-        DumpContent? content = catalog?.Find(Dump.Header.Machine)?.Dumps;
+        MachineKind? kind = catalog?.Find(Dump.Header.Machine);
+        (DumpContent? content, DumpedAccess access) = (kind?.Dumps, DumpedAccess.None);
         List<DumpHeader> groups = [];
         byte[] buffer = content?.Chunks is null ? [] : new byte[ExternalChunk.MaxLength];
         do
@@ -157,6 +162,7 @@ internal sealed class DumpFile : IDisposable
             while (Dump.MoveNext())
             {
                 if (content is not null) { Dump.VerifyRecord(content); }
+                if (kind is not null && groups.Count == 1) { access |= Inspect(kind); }
                 foreach (ExternalChunk chunk in content?.Chunks?.ChunksOf(Dump.Key, Dump.Value) ?? [])
                 {
                     Dump.ReadChunk(chunk, buffer.AsMemory(0, chunk.Length));
@@ -164,7 +170,16 @@ internal sealed class DumpFile : IDisposable
             }
         }
         while (Dump.NextGroup());
-        return new(groups[0], Dump.Records) { Groups = groups.Count > 1 ? [.. groups] : [] };
+        return new(groups[0], Dump.Records) { Groups = groups.Count > 1 ? [.. groups] : [], Access = access };
+    }
+
+    private DumpedAccess Inspect(MachineKind kind)
+    {
+        try { return kind.AccessRows.Inspect(Dump.Key, Dump.Value); }
+        catch (Exception defect) when (MalformedRecord.MayCause(defect))
+        {
+            throw new CorruptFileException(_path, 0, "a record of its users is malformed");
+        }
     }
 
     public void Dispose() => _file.Dispose();

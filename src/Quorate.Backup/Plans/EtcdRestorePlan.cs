@@ -34,10 +34,15 @@ internal sealed record EtcdRestorePlan(string Path, bool SkipHash, bool HadAuth,
         {
             long last = Math.Max(1, file.CompactRevision);
             foreach (EtcdVersionRecord version in file.Versions()) { last = Math.Max(last, version.Main); }
-            _ = file.Leases().Count() + file.Roles().Count();
+            _ = file.Leases().Count();
+            (int users, int roles) = (file.Users().Count(), file.Roles().Count());
             if (revision == 0) { revision = last; }
             Demand(path, Math.Max(1, file.CompactRevision), last, revision);
-            return new EtcdRestorePlan(path, skipHash, file.IsAuthEnabled, file.Users().Count(), revision, file.CompactRevision);
+            return new EtcdRestorePlan(path, skipHash, file.IsAuthEnabled, users, revision, file.CompactRevision)
+            {
+                Access = (users + roles > 0 ? DumpedAccess.Credentials : default)
+                    | (file.IsAuthEnabled ? DumpedAccess.OwnLogin : default),
+            };
         }
         catch (BboltException e)
         {

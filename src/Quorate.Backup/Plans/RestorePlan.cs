@@ -55,6 +55,7 @@ internal abstract record RestorePlan(long Revision, long Compacted)
         {
             Kind = KindOf(catalog, name, header),
             Groups = found.Groups,
+            Access = found.Access,
             Newest = header,
             Replicas = header.Replicas,
             QuotaBytes = header.QuotaBytes,
@@ -76,6 +77,9 @@ internal abstract record RestorePlan(long Revision, long Compacted)
 
     /// <summary>What the keyspace is. Default: an etcd.</summary>
     public MachineKind Kind { get; init; } = Catalog.KeyValue;
+
+    /// <summary>What the source says about access to the keyspace.</summary>
+    public DumpedAccess Access { get; init; }
 
     /// <summary>As <see cref="DumpHeader.Clock"/>.</summary>
     public long Clock => Newest?.Clock ?? 0;
@@ -176,8 +180,9 @@ internal abstract record RestorePlan(long Revision, long Compacted)
 
             if (!Has(entries[first].Header, entries[last].Header.Revision, revision)) { continue; }
             ImmutableArray<BackupEntry> chain = entries[first..(last + 1)];
-            ImmutableArray<DumpHeader> groups = [];
-            foreach (BackupEntry entry in chain) { groups = directory.Verify(entry, catalog).Groups; }
+            DumpSummary found = default;
+            foreach (BackupEntry entry in chain) { found = directory.Verify(entry, catalog); }
+            ImmutableArray<DumpHeader> groups = found.Groups;
             var plan = new DumpRestorePlan(
                 [.. chain.Select(entry => (Func<DumpFile>)(() => DumpFile.Open(directory.PathOf(entry), keys: keys)))],
                 revision,
@@ -187,6 +192,7 @@ internal abstract record RestorePlan(long Revision, long Compacted)
                 Continued = entries[^1].Header.Cluster,
                 Kind = KindOf(catalog, path, entries[last].Header),
                 Groups = groups,
+                Access = found.Access,
                 Newest = entries[last].Header,
                 Replicas = entries[last].Header.Replicas,
                 QuotaBytes = entries[last].Header.QuotaBytes,

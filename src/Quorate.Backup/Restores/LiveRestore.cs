@@ -31,6 +31,9 @@ internal sealed record RestoreTarget(string Name)
     /// <summary>True if it has a change topic.</summary>
     public bool Changes { get; init; }
 
+    /// <summary>What protects it without the backup's credentials and rights. Null restores those too.</summary>
+    public RestoredLogin? Login { get; init; }
+
     /// <summary>The number of revisions to skip.</summary>
     public long BumpRevision { get; init; }
 
@@ -246,10 +249,12 @@ internal sealed class LiveRestore
         KeyspaceImport? import = null;
         var batches = new RecordBatches(_plan.Kind.Dumps, batchBytes, Send, RequireLevel);
         var upload = new ChunkUpload(_client, _target.Name, _id, batchBytes, _timeout, _stop);
+        PutOnlyStore store = _target.Login is { } login ? new DataOnly(_plan.Kind.AccessRows, login, batches) : batches;
         import = _plan.Kind.Dumps.Chunks is { } layout
-            ? new ChunkImport(batches, layout, SendChunk)
-            : _plan.Kind.Dumps.Import(batches, _plan.Revision);
+            ? new ChunkImport(store, layout, SendChunk)
+            : _plan.Kind.Dumps.Import(store, _plan.Revision);
         read(import);
+        if (shard == 0 && _target.Login == RestoredLogin.Closed) { _plan.Kind.AccessRows.Close(_plan.Access, batches); }
         var seal = new RestoreSealRequest
         {
             Name = _target.Name,
@@ -357,5 +362,10 @@ internal sealed class LiveRestore
             CliException.CodeOf(failure, isWrite: _hasReachedCluster),
             $"Keyspace {_target.Name} could not be restored: {reason}. {outcome}",
             failure);
+    }
+
+    private sealed class DataOnly(AccessRows rows, RestoredLogin login, IStoreWriter next) : PutOnlyStore
+    {
+        public override void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => rows.Put(key, value, login, next);
     }
 }

@@ -13,7 +13,7 @@ namespace Quorate.Backup;
 /// <param name="send">Takes the number of a batch, its bytes, and whether the next batch continues its record.</param>
 /// <param name="requireLevel">Takes the feature level of each record first, and throws to refuse it.</param>
 internal sealed class RecordBatches(
-    DumpContent content, int maxBytes, Action<ulong, ByteString, bool> send, Action<int> requireLevel) : IStoreWriter
+    DumpContent content, int maxBytes, Action<ulong, ByteString, bool> send, Action<int> requireLevel) : PutOnlyStore
 {
     private const int LengthBytes = 10; // Of a key and a value together, at most.
 
@@ -27,29 +27,15 @@ internal sealed class RecordBatches(
         return _count;
     }
 
-    public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    public override void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         if (content.IsDerived(key)) { return; }
-        requireLevel(content.LevelOf(key, value));
+        requireLevel(Math.Max(content.LevelOf(key, value), AccessRows.LevelOf(key, value)));
         if (_batch.Length > 0 && _batch.Length + LengthBytes + key.Length + value.Length > maxBytes) { Send(); }
         _batch.Bytes(key);
         _batch.Bytes(value);
         if (_batch.Length >= maxBytes) { Send(); }
     }
-
-    public void Delete(ReadOnlySpan<byte> key) => throw OnlyPuts();
-
-    public void DeleteRange(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) => throw OnlyPuts();
-
-    public bool TryGet(ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value) => throw OnlyPuts();
-
-    public bool TryGetFirst(
-        ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from, out ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value) =>
-        throw OnlyPuts();
-
-    public ICursor OpenCursor(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) => throw OnlyPuts();
-
-    private static InvariantException OnlyPuts() => new("an import only puts records before it is finished");
 
     private void Send()
     {

@@ -154,6 +154,11 @@ internal sealed class OfflineRestore
         progress.Clear();
         foreach (string line in lines) { parsed.InvocationConfiguration.Output.WriteLine(line); }
         if (main.Advice is { } advice) { parsed.InvocationConfiguration.Error.WriteLine(advice); }
+        if (plans.Values.Append(main).OfType<DumpRestorePlan>()
+            .Any(static plan => plan.Access.HasFlag(DumpedAccess.Credentials)))
+        {
+            parsed.InvocationConfiguration.Error.WriteLine(RestoreAccess.Warning);
+        }
     }
 
     // Like a new member, this accepts a directory with unrelated files, such as lost+found.

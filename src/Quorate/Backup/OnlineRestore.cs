@@ -22,6 +22,12 @@ internal sealed class OnlineRestore(RpcClient client, TextWriter output, TextWri
     // The members of a new cluster need a moment to report that they encrypt.
     private static readonly TimeSpan ReportTime = TimeSpan.FromSeconds(10);
 
+    private readonly RestoreAccess _access = new(client, StepTime);
+    private bool _isRebuild;
+
+    /// <summary>True to restore the credentials and rights of the backup too.</summary>
+    public bool RestoresCredentials { get; init; }
+
     /// <summary>The replication factor for all keyspaces, in place of their own. Default: null.</summary>
     public int? Replicas { get; init; }
 
@@ -60,12 +66,13 @@ internal sealed class OnlineRestore(RpcClient client, TextWriter output, TextWri
     {
         Dictionary<string, KeyspaceInfo> present = await ListAsync(stop);
 
-        // The users of default replace those of the running cluster, after which this command may lack a login.
+        // The users of default may replace those of the running cluster, after which this command may lack a login.
         KeyspaceBackup[] keyspaces =
             [.. backup.Manifest.Keyspaces.OrderBy(static one => one.Settings.Name == KeyspaceRules.DefaultName)];
         Dictionary<string, (RestorePlan Plan, RestoreTarget Target)> pending = [];
 
-        // A cluster that is in use most likely refuses default, so that keyspace is checked first.
+        // A cluster that is in use most likely refuses default, so that keyspace is checked first. It also shows
+        // whether this is a rebuild.
         foreach (KeyspaceBackup keyspace in Enumerable.Reverse(keyspaces))
         {
             (string name, ulong identity) = (keyspace.Settings.Name, backup.IdentityOf(keyspace));
@@ -75,8 +82,7 @@ internal sealed class OnlineRestore(RpcClient client, TextWriter output, TextWri
             }
 
             RestorePlan plan = backup.Plan(keyspace, revision: 0, catalog, progress, stop);
-            pending[name] = (plan, TargetOf(name, plan) with { Source = identity });
-            await LiveRestore.CheckAsync(client, plan, pending[name].Target, StepTime, stop);
+            pending[name] = (plan, await CheckAsync(plan, TargetOf(name, plan) with { Source = identity }, stop));
         }
 
         foreach (string name in keyspaces.Select(static one => one.Settings.Name))
@@ -89,6 +95,7 @@ internal sealed class OnlineRestore(RpcClient client, TextWriter output, TextWri
         }
 
         Say(output, $"Restored backup {backup.Manifest.Id}: {ClusterBackupListing.Summary(backup.Manifest)}.");
+        if (pending.Values.Any(static one => Revives(one.Plan, one.Target))) { Say(error, RestoreAccess.Warning); }
     }
 
     /// <summary>Restores one keyspace.</summary>
@@ -98,8 +105,30 @@ internal sealed class OnlineRestore(RpcClient client, TextWriter output, TextWri
     /// <param name="stop">Cancels the restore.</param>
     public async Task KeyspaceAsync(RestorePlan plan, string name, bool showsRecords, CancellationToken stop)
     {
-        await FillAsync(plan, TargetOf(name, plan), showsRecords, stop);
-        if (plan.Advice is { } advice) { Say(error, advice); }
+        RestoreTarget target = await CheckAsync(plan, TargetOf(name, plan), stop);
+        await FillAsync(plan, target, showsRecords, stop);
+        if (Revives(plan, target)) { Say(error, RestoreAccess.Warning); }
+
+        // The advice for a snapshot of etcd is about its users.
+        if (plan.Advice is { } advice && (target.Login is null || plan is not EtcdRestorePlan)) { Say(error, advice); }
+    }
+
+    private static bool Revives(RestorePlan plan, RestoreTarget target) =>
+        target.Login is null && plan is DumpRestorePlan && plan.Access.HasFlag(DumpedAccess.Credentials);
+
+    // Changes nothing, and returns the target with the decision about its credentials.
+    private async Task<RestoreTarget> CheckAsync(RestorePlan plan, RestoreTarget target, CancellationToken stop)
+    {
+        await LiveRestore.CheckAsync(client, plan, target, StepTime, stop);
+        if (target.Name == KeyspaceRules.DefaultName)
+        {
+            KeyspaceInfo? present = (await ListAsync(stop)).GetValueOrDefault(target.Name);
+            _isRebuild = await _access.IsRebuildAsync(plan, present, stop);
+        }
+
+        return RestoresCredentials || _isRebuild
+            ? target
+            : target with { Login = await _access.LoginAsync(target.Name, plan, stop) };
     }
 
     private async Task<Dictionary<string, KeyspaceInfo>> ListAsync(CancellationToken stop)
@@ -115,7 +144,7 @@ internal sealed class OnlineRestore(RpcClient client, TextWriter output, TextWri
             throw new CliException(
                 ExitCode.Failed,
                 $"The cluster refused the restore: {e.Message}. Pass its root user as --user. Once a restore has "
-                + "finished, that is the root user of the backup.", e);
+                + "rebuilt a cluster, that is the root user of the backup.", e);
         }
         catch (RpcFailure e)
         {
@@ -154,7 +183,11 @@ internal sealed class OnlineRestore(RpcClient client, TextWriter output, TextWri
         }
 
         if (plan.Kind.RestoreWarning is { } loss) { Say(error, $"Warning: keyspace {target.Name}: {loss}"); }
-        if (result.KeptUsers)
+        if (target.Login is { } login)
+        {
+            foreach (string note in RestoreAccess.Notes(target.Name, plan, login)) { Say(error, note); }
+        }
+        else if (result.KeptUsers)
         {
             Say(error, "Note: Authentication was off in the backup, so the cluster keeps its current users.");
         }

@@ -48,6 +48,12 @@ internal sealed class RestoreCommand
         Description = "Restore into a cluster below feature level 18, which reuses the identifiers of lost writes.",
     };
 
+    private readonly Option<bool> _withCredentials = new(RestoreAccess.Flag)
+    {
+        Description = "Also restore users, access keys, ACLs and policies, including those that were revoked since the "
+            + "backup. Default: only when a whole backup is restored into a new cluster.",
+    };
+
     private readonly Option<bool> _ignoreClock = new("--ignore-clock")
     {
         Description = "Restore although the clock is earlier than the backup, because the backup's time is wrong.",
@@ -90,7 +96,7 @@ internal sealed class RestoreCommand
 
     private RestoreCommand(Catalog catalog) => _catalog = catalog;
 
-    private Option[] OnlineOptions => [_keyspace, _as, _replicas, _allowReuse];
+    private Option[] OnlineOptions => [_keyspace, _as, _replicas, _allowReuse, _withCredentials];
 
     /// <summary>Creates the command.</summary>
     public static Command Create(Catalog catalog) => new RestoreCommand(catalog).Build();
@@ -236,6 +242,7 @@ internal sealed class RestoreCommand
             BumpRevision = request.BumpRevision,
             IgnoresClock = request.IgnoresClock,
             AllowsReuse = parsed.GetValue(_allowReuse),
+            RestoresCredentials = parsed.GetValue(_withCredentials),
         };
         RestorePlan plan;
         if (backup is null) { (plan, keyspace) = PlanOfOne(request, keyspace, name, progress); }

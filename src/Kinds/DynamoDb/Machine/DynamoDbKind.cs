@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.DynamoDb.Machine.Keys;
 using Quorate.DynamoDb.Machine.Transactions;
 using Quorate.StateMachines;
 
@@ -11,6 +12,7 @@ public static class DynamoDbKind
     public static MachineKind Machine { get; } =
         new(7, "dynamodb", FeatureLevel.TableKeyspaces, static (_, _) => new TableMachine())
         {
+            AccessRows = new AccessKeyRows(ChangeAccessKey.Keys),
             Dumps = new TableDumps(new SlotLayout()),
             Slots = new SlotLayout(),
             AllowsSites = true,

@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.Kafka.Machine.Access;
 using Quorate.Kafka.Machine.Commits;
 using Quorate.Kafka.Machine.Shards;
 using Quorate.StateMachines;
@@ -15,6 +16,7 @@ public static class KafkaKind
     public static MachineKind WithListeners(Func<ShardId, PartitionListener?> listeners) =>
         new(4, "kafka", FeatureLevel.KafkaKeyspaces, (shard, _) => new KafkaMachine(listeners(shard)))
         {
+            AccessRows = new AclRows(),
             Dumps = new RecordDumpContent(
                 new ShardSlots(), DumpedRows.IsWellFormed, TopicSync.CompleteRestore, DumpedRows.LevelOf),
             Slots = new ShardSlots(),

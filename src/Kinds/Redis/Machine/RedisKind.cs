@@ -21,6 +21,7 @@ public static class RedisKind
         3, "redis", FeatureLevel.RedisKeyspaces,
         (shard, shared) => new RedisMachine(shared.KeyCache, listeners(shard)) { Budgets = budgets })
     {
+        AccessRows = new AclRows(),
         Dumps = new RecordDumpContent(new SlotLayout(), DumpedRows.IsWellFormed, levelOf: DumpedRows.LevelOf),
         Slots = new SlotLayout(),
         Journal = new Journal(),

@@ -13,6 +13,7 @@ public static class S3Kind
     public static MachineKind Machine { get; } =
         new(5, "s3", FeatureLevel.ObjectKeyspaces, static (_, _) => new IndexMachine())
         {
+            AccessRows = new IndexAccessRows(),
             Dumps = new IndexDumpContent(),
             Volumes = VolumeMachine.Kind,
             WhyOneGroup = "the index cannot be split yet, and large objects are spread over volumes anyway",

@@ -59,6 +59,9 @@ public sealed class AccessKeyTable(byte[] prefix)
         return keys;
     }
 
+    /// <summary>True for the row of an access key.</summary>
+    internal bool HasRow(ReadOnlySpan<byte> row) => row.StartsWith(prefix);
+
     /// <summary>Checks a row of a dump.</summary>
     internal bool IsWellFormed(ReadOnlySpan<byte> row, ReadOnlySpan<byte> value)
     {

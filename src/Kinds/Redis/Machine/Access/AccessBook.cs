@@ -37,6 +37,18 @@ internal static class AccessBook
     public static bool RequiresLogin(IStoreReader store) =>
         Find(store, StateHead.New(secret: 0), AccessUser.Default) is not { IsOpen: true, HasAllCommandsAndKeys: true };
 
+    /// <summary>True for the row of the default user, if it denies anything to a client without a password.</summary>
+    public static bool RequiresLogin(ReadOnlySpan<byte> row, ReadOnlySpan<byte> value) =>
+        IsRow(row) && row.SequenceEqual(Row(AccessUser.Default))
+        && Read(AccessUser.Default, value, StateHead.New(secret: 0), hasAllChannels: false)
+            is not { IsOpen: true, IsUnlimited: true };
+
+    /// <summary>True for the row of a user.</summary>
+    public static bool IsRow(ReadOnlySpan<byte> row) => row is [0x03, Kind, ..];
+
+    /// <summary>Writes a default user who accepts no password until <c>requirepass</c> sets one.</summary>
+    public static void CloseDefault(IStoreWriter store) => store.Put(Row(AccessUser.Default), "\0on ~* &* +@all"u8);
+
     /// <summary>Follows a change of the cluster's users.</summary>
     /// <param name="data">The state.</param>
     /// <param name="isNewlyLocked">
