@@ -40,7 +40,7 @@ public sealed class RestoreKeyspaceTests : IDisposable
 
         string data = Path.Combine(_path, "data");
         (int code, string output, string error) = await RunAsync("restore", "--keyspace-from", $"team={team}", "--keyspace-from", $"cache={dump}", "--data-dir", data);
-        Assert.Equal((0, ""), (code, error));
+        Assert.Equal((0, RestoreAccess.Warning), (code, error.TrimEnd()));
         Assert.Contains("Restored 3 records as of entry 3 as the tiny keyspace cache.", output, StringComparison.Ordinal);
         Assert.Contains("Restored 1 versions as of revision 2 as the etcd keyspace team.", output, StringComparison.Ordinal);
 
@@ -149,7 +149,7 @@ public sealed class RestoreKeyspaceTests : IDisposable
 
         string data = Path.Combine(_path, "data");
         (int code, _, string error) = await RunAsync("restore", directory.Files.Root, "--data-dir", data);
-        Assert.Equal((0, ""), (code, error));
+        Assert.Equal((0, RestoreAccess.Warning), (code, error.TrimEnd()));
         using NodeCore node = Open(data);
         using IReadView restored = node.OpenLocalView(ShardId.First)!;
         Assert.Equal(2, KvQueries.CurrentRevision(restored));

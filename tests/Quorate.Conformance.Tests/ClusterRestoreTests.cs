@@ -101,7 +101,7 @@ public sealed class ClusterRestoreTests
         Assert.Equal(3, site.Run(["restore", In("all"), .. team]).ExitCode);
         foreach (string source in new[] { "all", "export", "chain", "snapshot" })
         {
-            site.Run(["restore", In(source), .. team, "--as", source]).Succeeded();
+            site.Run(["restore", In(source), .. team, "--as", source, "--with-credentials"]).Succeeded();
             string[] get = ["kv", "get", "key", "--keyspace", source];
             Assert.Equal(source is "chain" or "snapshot", site.Run(get).ExitCode == 0);
             Assert.Contains("saved", site.Run([.. get, "--user", "root:own"]).Succeeded());

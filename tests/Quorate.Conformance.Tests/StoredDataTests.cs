@@ -136,7 +136,8 @@ public sealed class StoredDataTests
         if (release == Release.First[..7]) { return; } // It had no other kinds.
         foreach (string name in ports.Keyspaces)
         {
-            Tool.Quorate(["restore", stored["kinds-backups/" + name], "--keyspace", name, .. cluster]).Succeeded();
+            string source = stored["kinds-backups/" + name];
+            Tool.Quorate(["restore", source, "--keyspace", name, "--with-credentials", .. cluster]).Succeeded();
         }
 
         await stored.DemandClientOutputAsync(ports);

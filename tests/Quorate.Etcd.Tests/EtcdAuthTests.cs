@@ -115,6 +115,8 @@ public class EtcdAuthTests
         ["Auth/RoleRevokePermission"] = "denied",
         ["Access/SetLock"] = "denied",
         ["Access/SetTrust"] = "denied",
+        ["Access/SetPassword"] = "denied",
+        ["Access/RetirePassword"] = "denied",
         ["Access/SetPublic"] = "denied",
         ["Access/Grant"] = "denied",
         ["Access/Revoke"] = "denied",

@@ -5,6 +5,7 @@ using Quorate.Doors.Kinds;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Replication;
 using Quorate.Rpc;
+using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 
@@ -27,8 +28,9 @@ internal sealed class KindAdmin(ServedKeyspace served, ClusterKeyAdmin keys)
     {
         bool isOfCluster = served.IsDefault && ClusterKeyAdmin.Serves(request.Command);
         DoorKind? kind = served.Member.Kinds.Find(served.Machine);
-        KindCommand? command =
-            kind?.Name == request.Kind ? kind.Commands.FirstOrDefault(one => one.Name == request.Command) : null;
+        bool fits = kind?.Name == request.Kind
+            || (request.Kind == KeyspaceRules.DefaultName && ClusterKeyAdmin.Serves(request.Command)); // "user key"
+        KindCommand? command = fits ? kind?.Commands.FirstOrDefault(one => one.Name == request.Command) : null;
         KvNeeds needs = isOfCluster || command is { IsForEveryUser: true } ? KvNeeds.User : KvNeeds.Root;
         (IReadView? opened, RpcError? error) =
             await served.Read(ReadLevel.Linearizable, call, allowedOnLearner: false, needs).ConfigureAwait(false);

@@ -53,7 +53,8 @@ internal sealed record KeyOrder(
 internal sealed class ClusterKeyAdmin(INodeClient node, UserSpreader spreader)
 {
     /// <summary>The key does not exist, or the sender may not see it.</summary>
-    public static readonly RpcError NoSuchKey = Refusal("the access key does not exist; see 'quorate user key list'");
+    public static readonly RpcError NoSuchKey = Refusal(
+        "the access key does not exist; see 'quorate user key list', and add --keyspace for a key of one keyspace");
 
     /// <summary>The sender has asked for a key of another user without the role root.</summary>
     public static readonly RpcError NotOwn =

@@ -63,7 +63,8 @@ internal sealed class Logins(ServedKeyspace served, Passwords passwords, UserAdm
                 .ConfigureAwait(false);
             if (user is null) { return otherwise; }
             if (state.IsSource && !user.UsesOldPassword
-                && await users.AddVerifiers(user.Name, user.Password, request.Password, call.Stop).ConfigureAwait(false))
+                && await users.AddVerifiers(user.Name, user.Password, request.Password, call.Stop)
+                    .ConfigureAwait(false))
             {
                 // The login succeeds even if a keyspace is down.
                 _ = await spreader.TrySpreadAsync(call.Stop).ConfigureAwait(false);

@@ -152,7 +152,8 @@ internal sealed class UserSpreader(INodeClient node, Func<int, bool> takesKeys)
         foreach (IGrouping<(string Name, int Machine), Keyspace> alike in
             keyspaces.GroupBy(keyspace => (source.GrantedName(keyspace.Name), keyspace.Machine)))
         {
-            var copy = new WantedCopy(source, alike.Key.Name, alike.Key.Machine, isLocked, takesKeys(alike.Key.Machine));
+            (string name, int machine) = alike.Key;
+            var copy = new WantedCopy(source, name, machine, isLocked, takesKeys(machine));
             foreach (ShardId shard in alike.Select(static keyspace => keyspace.Shard))
             {
                 wanted[shard] = copy;

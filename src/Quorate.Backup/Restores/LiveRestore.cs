@@ -254,7 +254,11 @@ internal sealed class LiveRestore
             ? new ChunkImport(store, layout, SendChunk)
             : _plan.Kind.Dumps.Import(store, _plan.Revision);
         read(import);
-        if (shard == 0 && _target.Login == RestoredLogin.Closed) { _plan.Kind.AccessRows.Close(_plan.Access, batches); }
+        if (shard == 0 && _target.Login == RestoredLogin.Closed)
+        {
+            _plan.Kind.AccessRows.Close(_plan.Access, batches);
+        }
+
         var seal = new RestoreSealRequest
         {
             Name = _target.Name,

@@ -118,7 +118,8 @@ public sealed class KindLockTests
         foreach (KindSample kind in Kinds)
         {
             string there = $" --keyspace {kind.Name}";
-            await cluster.RunAsync($"restore {cluster.PathOf("all")}{there} --as {kind.Name}-copy{AsRoot}");
+            await cluster.RunAsync(
+                $"restore {cluster.PathOf("all")}{there} --as {kind.Name}-copy --with-credentials{AsRoot}");
             await Eventually.HoldsAsync(() => cluster.RunAsync($"user list{there}-copy{AsRoot}"));
             await cluster.RunAsync($"auth trust{there}{AsRoot}", $"user delete root{there}{AsRoot}");
             await RefusedAsync(cluster, $"user list{there} --user root:other", "authentication failed");

@@ -7,7 +7,8 @@ public sealed class SecurityRoutines : Routine
 {
     [Fact]
     [Follows("users.md", "Lock the cluster", "Grant rights in keyspaces", "Review the users of single keyspaces")]
-    [Follows("users.md", "Allow a public bucket", "Reset a lost root password", "S3 access keys")]
+    [Follows("users.md", "Allow a public bucket", "Reset a lost root password", "Access keys")]
+    [Follows("users.md", "Change or rotate a password")]
     [Follows("exposure.md", "Find open ports and keyspaces")]
     public async Task A_cluster_is_locked_and_unlocked()
     {
@@ -20,7 +21,10 @@ public sealed class SecurityRoutines : Routine
         Follow("Review the users of single keyspaces");
         Follow("Allow a public bucket");
         Type("quorate role grant-keyspace shop read s3 --user root");
-        Shows("photo-app", Follow("S3 access keys"));
+        Shows("photo-app", Follow("Access keys"));
+        Type("echo previous | quorate user passwd alice --user root");
+        Terminal.Placeholders["24h --user alice"] = "24h --user alice:previous";
+        Shows("only its newest password", Follow("Change or rotate a password"));
         Shows("peer port", Follow("Find open ports and keyspaces"));
 
         Type("echo forgotten | quorate user passwd root --user root");

@@ -133,7 +133,8 @@ public sealed class PublicBucketTests
         {
             await cluster.CreateAsync();
             await cluster.RunAsync(
-                "user add root:pw", "user grant-role root root", "auth lock", $"restore {place} --keyspace s3{AsRoot}");
+                "user add root:pw", "user grant-role root root", "auth lock",
+                $"restore {place} --keyspace s3 --with-credentials{AsRoot}");
         }
 
         using KindConnection anyone = cluster.Connect(_kind, "r");

@@ -46,7 +46,10 @@ public sealed class S3AccessKeyTests
 
         await cluster.RunAsync([$"user delete alice {root}", .. addAlice]);
         Assert.Equal(["InvalidAccessKeyId"], (await client.CallAsync("GET /box/k")).All("Code"));
-        Assert.Contains("inactive", await cluster.RunAsync("s3 key list --user root:pw"));
+        string remaining = await cluster.RunAsync("s3 key list --user root:pw");
+        if (scope == "cluster") { Assert.DoesNotContain(key.Name, remaining); }
+        else { Assert.Contains("inactive", remaining); }
+
         await ImportAsync(key);
         await client.SucceedAsync("GET /box/k");
         await cluster.RunAsync($"s3 key delete {key.Name} --user root:pw");

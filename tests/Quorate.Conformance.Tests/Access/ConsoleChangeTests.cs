@@ -67,7 +67,7 @@ public sealed class ConsoleChangeTests : IDisposable
         foreach (string route in (string[])
         [
             "tables/write", "users/create", "users/password", "users/grant-role", "users/revoke-role", "users/delete",
-            "access-keys/create", "access-keys/delete",
+            "users/retire-password", "access-keys/create", "access-keys/expire", "access-keys/delete",
         ])
         {
             string refusal = await CallAsync(HttpStatusCode.Forbidden, ReadOnly, route, "one", "\"user\":\"u0\"");

@@ -16,7 +16,7 @@ using static Quorate.Fixtures.KindChecks;
 namespace Quorate.Server.Tests.Kinds;
 
 /// <summary>What every kind of keyspace promises. DESIGN.md says what a new kind supplies.</summary>
-public sealed class KindContractTests
+public sealed partial class KindContractTests
 {
     private static readonly string[] Names = [.. DoorTable.Kinds.Catalog.All.Select(static kind => kind.Name)];
     private static readonly string[] Three = ["a", "b", "c"];

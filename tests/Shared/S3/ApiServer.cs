@@ -5,7 +5,6 @@ using System.Net.Sockets;
 using System.Text;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
-using Quorate.Doors.AccessKeys;
 using Quorate.Doors.Common;
 using Quorate.S3.Door;
 using Quorate.S3.Door.Chunks;

@@ -4,7 +4,6 @@ using System.Net;
 using System.Text;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
-using Quorate.Doors.AccessKeys;
 using Quorate.Doors.Common;
 using Quorate.Doors.Host;
 using Quorate.S3.Door;

@@ -51,5 +51,5 @@ function OfKeyspace({ keyspace, kind, accessKeys, find, can }) {
       ${value && html`<${UserList} store=${store} list=${value} />`}</section>
     ${accessKeys && !error?.login && html`
       <${AccessKeys} store=${store} kind=${kind} title=${accessKeys} list=${value} />`}
-    ${keyspace === "default" && error && !error.login && store.mayChange && html`<${OwnPassword} store=${store} />`}`;
+    ${keyspace === "default" && error && !error.login && html`<${OwnPassword} store=${store} />`}`;
 }

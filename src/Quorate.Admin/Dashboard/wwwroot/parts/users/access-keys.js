@@ -30,7 +30,7 @@ export function AccessKeys({ store, kind, title, list }) {
     store.changed();
   };
   const status = (key) => (key.isActive ? "Active"
-    : html`<span class="warn">${key.hasExpired ? "Expired" : "Inactive: its user is gone or has no rights here"}</span>`);
+    : html`<span class="warn">${key.hasExpired ? "Expired" : "Inactive: its user is gone or has no rights"}</span>`);
   const button = ({ id }) => store.mayChange && html`<span class="actions">${["Expiry", "Delete"].map((form) => html`
     <button key=${form} aria-label=${`${form}: ${id}`} onClick=${() => setOpen({ id, form })}>${form}</button>`)}
   </span>`;
