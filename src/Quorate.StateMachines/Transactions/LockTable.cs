@@ -132,6 +132,10 @@ public static class LockTable
         }
     }
 
+    /// <summary>True if a wanted lock shares a name with one that is held, in any mode.</summary>
+    internal static bool Overlaps(IStoreReader store, LockSet wanted) => Blocks(store, WholeShard, isWrite: true)
+        || wanted.All.Keys.Any(name => name.Length == 0 || Blocks(store, name, isWrite: true));
+
     internal static void Take(IStoreWriter store, LockSet wanted, AttemptId attempt, ulong age)
     {
         foreach ((byte[] name, bool isExclusive) in wanted.All)

@@ -173,7 +173,10 @@ public sealed class TransactionBook : IShardTransactions
         Reply(TransactionStatus.Invalid, Encoding.UTF8.GetBytes(what));
 
     private static PartRun RunOf(PartMode mode, AttemptId attempt, long clock, HybridTime stampedAt) =>
-        new(mode, clock, stampedAt, unchecked((attempt.Sequence * 0x9E3779B97F4A7C15) ^ attempt.Driver));
+        new(mode, clock, stampedAt, HashOf(attempt));
+
+    private static ulong HashOf(AttemptId attempt) =>
+        unchecked((attempt.Sequence * 0x9E3779B97F4A7C15) ^ attempt.Driver);
 
     private static TransactionReply ApplyResolve(AttemptId attempt, IStoreWriter store)
     {
@@ -228,6 +231,11 @@ public sealed class TransactionBook : IShardTransactions
         LockTable.Take(store, locks, prepare.Attempt, prepare.Age);
         _preparedAt.Add(prepare.Attempt, command.Clock);
         _locks += count;
+        if (reserved?.Part.Span.SequenceEqual(prepare.Part.Span) == true && command.Level >= FeatureLevel.FifthRelease)
+        {
+            NoteRenewal(reserved.Header.Attempt, prepare.Attempt);
+        }
+
         return Vote(part);
     }
 
@@ -309,6 +317,9 @@ public sealed class TransactionBook : IShardTransactions
         {
             // A gate that drains the locks lets a transaction finish that has some already.
             if (reserved is not null && gate.Level == GateLevel.Prepare) { continue; }
+
+            // The locks cannot drain before a slow command ends, so until then other keys stay available.
+            if (AwaitsReservation(gate) && !LockTable.Overlaps(store, locks)) { continue; }
             if (gate.Level >= level && (gate.Age == 0 || age > gate.Age)) { return TransactionStatus.Conflict; }
         }
 
@@ -317,6 +328,19 @@ public sealed class TransactionBook : IShardTransactions
         if (name is not null) { NoteConflict(name, isLocked: true, now); }
         return status;
     }
+
+    // A gate awaits only one reservation. Slow commands that overlap could otherwise keep it open for ever.
+    private void NoteRenewal(AttemptId earlier, AttemptId attempt)
+    {
+        foreach (Gate gate in _head.Gates)
+        {
+            if (!gate.IsDrain || (gate.Awaited != 0 && gate.Awaited != HashOf(earlier))) { continue; }
+            _head = _head with { Gates = _head.Gates.Replace(gate, gate with { Awaited = HashOf(attempt) }) };
+        }
+    }
+
+    private bool AwaitsReservation(Gate gate) =>
+        gate is { IsDrain: true, Awaited: not 0 } && _preparedAt.Keys.Select(HashOf).Contains(gate.Awaited);
 
     private TransactionStatus Run(
         in CommittedCommand command, ReadOnlyMemory<byte> part, in PartRun run, ITransactionParts parts,
@@ -410,6 +434,12 @@ public sealed class TransactionBook : IShardTransactions
                 && (other.Age < close.Age || (other.Age == close.Age && !renews))))
             {
                 return Done;
+            }
+
+            Gate earlier = _head.Gates.FirstOrDefault(static other => other.IsDrain);
+            if (gate.IsDrain && (earlier.Age == gate.Age || AwaitsReservation(earlier)))
+            {
+                gate = gate with { Awaited = earlier.Awaited };
             }
         }
 

@@ -28,6 +28,19 @@ public readonly record struct Gate(ulong Owner, GateLevel Level, ulong Age, long
 
     /// <summary>For <see cref="GateLevel.Write"/>: the last entry that closed the gate or passed it.</summary>
     public LogIndex ChangedIn { get; init; }
+
+    /// <summary>
+    /// For the gate of <see cref="DrainOwner"/>: the hash of the attempt that holds the first reservation which was
+    /// renewed behind it, or 0. It is stored in the place of <see cref="ChangedIn"/>.
+    /// </summary>
+    internal ulong Awaited
+    {
+        get => ChangedIn.Value;
+        init => ChangedIn = new(value);
+    }
+
+    /// <summary>True if it only drains the locks for a starving request or a split.</summary>
+    internal bool IsDrain => Owner == DrainOwner && Level == GateLevel.Prepare;
 }
 
 /// <summary>The row that summarizes a shard's transactions. A shard without any has no such row.</summary>

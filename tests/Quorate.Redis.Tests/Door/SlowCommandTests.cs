@@ -45,6 +45,24 @@ public sealed class SlowCommandTests
         Assert.Equal(2, _slowRuns);
     });
 
+    [Fact]
+    public Task A_writer_that_waits_for_a_slow_command_does_not_hold_up_other_keys() => OnOneThread(async () =>
+    {
+        Task<string> slow = SlowClient(Slow).Do("RENAME a b");
+        await new RespClient(_keyspace).Do("INCR a");
+        await PassUntilAsync(_time.DelayAsync(Slow + TimeSpan.FromSeconds(1)));
+        Task<string> write = new RespClient(_keyspace).Do("INCR a");
+        for (int i = 0; i < 5; i++)
+        {
+            await PassUntilAsync(_time.DelayAsync(TimeSpan.FromSeconds(1)));
+            await PassUntilAsync(new RespClient(_keyspace).Do("MSET {a}1 1 {b}1 1 {b}2 1"));
+            Assert.False(write.IsCompleted);
+        }
+
+        await PassUntilAsync(Task.WhenAll(slow, write));
+        Assert.Equal(("+OK", ":1"), (await slow, await write));
+    });
+
     [Theory]
     [InlineData("INCR a", 0)]
     [InlineData("MSET a 1 b 1", 9)]

@@ -77,9 +77,10 @@ internal sealed class CrossSlotQueue(RedisKeyspace keyspace)
             return;
         }
 
-        if (turn is null)
+        // A job that bypasses the queue may wait long for a lock, and must not hold up those with free keys.
+        if (turn is null || turn.Bypasses != isBlocked)
         {
-            turns.Add(turn = new(waiter.Job.MayShare));
+            turns.Add(turn = new(waiter.Job.MayShare) { Bypasses = isBlocked });
             _turns++;
         }
 
@@ -236,6 +237,8 @@ internal sealed class CrossSlotQueue(RedisKeyspace keyspace)
     private sealed class Turn(bool isShared)
     {
         public bool IsShared => isShared;
+
+        public bool Bypasses { get; init; }
 
         public List<Waiter> Waiters { get; } = [];
 
