@@ -22,6 +22,12 @@ internal sealed class LargeCommandTurn(SemaphoreSlim? gate)
     {
     }
 
+    /// <summary>Only one of the claims that share a line queues at a time, so they cannot crowd others out.</summary>
+    public SemaphoreSlim? Line { get; init; }
+
+    /// <summary>Creates a <see cref="Line"/>.</summary>
+    public static SemaphoreSlim NewLine() => new(1, 1);
+
     /// <summary>
     /// The gate for the loops of one node. Even on a large heap, only one of them runs a large command.
     /// </summary>
@@ -35,7 +41,7 @@ internal sealed class LargeCommandTurn(SemaphoreSlim? gate)
     }
 
     /// <summary>Joins the queue, unless the caller is in it. The task ends when the caller has the turn.</summary>
-    public Task Claim() => gate is null ? Task.CompletedTask : _claim ??= gate.WaitAsync();
+    public Task Claim() => gate is null ? Task.CompletedTask : _claim ??= QueueAsync(gate);
 
     /// <summary>Passes the turn on, now or as soon as it arrives.</summary>
     public void Return()
@@ -45,5 +51,12 @@ internal sealed class LargeCommandTurn(SemaphoreSlim? gate)
         _ = claim.ContinueWith(
             _ => gate!.Release(), CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously,
             TaskScheduler.Default);
+    }
+
+    private async Task QueueAsync(SemaphoreSlim turn)
+    {
+        if (Line is not null) { await Line.WaitAsync().ConfigureAwait(false); }
+        await turn.WaitAsync().ConfigureAwait(false);
+        Line?.Release();
     }
 }

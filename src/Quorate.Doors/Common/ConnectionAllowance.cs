@@ -10,7 +10,9 @@ namespace Quorate.Doors.Common;
 /// <param name="Bytes">A power of two, at most <see cref="RequestMemory.SmallBytes"/>.</param>
 internal sealed record ConnectionAllowance(int Bytes)
 {
-    private const int MinBytes = 4096;
+    /// <summary>The allowance of all but the first few hundred connections on a small heap.</summary>
+    public const int MinBytes = 4096;
+
     private const int HeapParts = 96; // A busy connection has about ten buffers of this size.
 
     /// <summary>Returns the allowance of a new connection.</summary>

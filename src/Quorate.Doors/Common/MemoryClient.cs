@@ -3,6 +3,8 @@ namespace Quorate.Doors.Common;
 /// <summary>A connection as the memory budget sees it: what it holds, and whether its client reads.</summary>
 internal sealed class MemoryClient : IDisposable
 {
+    private const int MinKeptBytes = 256;
+
     private readonly string _address;
     private readonly Action _disconnect;
     private long _blockedSince;
@@ -27,7 +29,7 @@ internal sealed class MemoryClient : IDisposable
     public MemoryClient(KeyspaceHandle keyspace, string address, Action disconnect)
         : this(keyspace.Memory, keyspace.Scheduler, address, disconnect) => Keyspace = keyspace.Name;
 
-    /// <summary>The keyspace in whose turn it waits. It is empty at etcd's ports, which serve several.</summary>
+    /// <summary>The keyspace in whose turn it waits. It is empty for transactions across keyspaces.</summary>
     public string Keyspace { get; init; } = "";
 
     /// <summary>The budget of all doors.</summary>
@@ -38,6 +40,12 @@ internal sealed class MemoryClient : IDisposable
 
     /// <summary>Its <see cref="ConnectionAllowance"/>. The door sets it before it creates a buffer.</summary>
     public int SmallBytes { get; set; } = RequestMemory.SmallBytes;
+
+    /// <summary>The size up to which it keeps an empty buffer for the next request.</summary>
+    public int KeptBytes => SmallBytes > ConnectionAllowance.MinBytes ? SmallBytes : MinKeptBytes;
+
+    /// <summary>Its part of the <see cref="InputWindow"/>, if any. The door sets it before it takes memory.</summary>
+    public InputWindow.Turn? Input { get; set; }
 
     /// <summary>The memory of its <see cref="ReceiveBuffer"/>.</summary>
     public MemoryShare Requests { get; }
@@ -69,14 +77,17 @@ internal sealed class MemoryClient : IDisposable
         set => _isWriting = value;
     }
 
+    /// <summary>True if its replies may hold the only copy of a job, so that they must not be dropped.</summary>
+    public bool TakesJobs { get; set; }
+
     /// <summary>True while the connection cannot send, because its client does not read.</summary>
     public bool IsBlocked => _isBlocked;
 
     /// <summary>The sum of all past waits for the client to read.</summary>
     public TimeSpan BlockedTime { get; private set; }
 
-    /// <summary>True if the connection has been unable to send for the stall timeout.</summary>
-    public bool HasStoppedReading => _isBlocked && IsOverdue(Volatile.Read(ref _blockedSince));
+    /// <summary>True if the connection has been unable to send for the stall timeout, and may be closed.</summary>
+    public bool HasStoppedReading => _isBlocked && !TakesJobs && IsOverdue(Volatile.Read(ref _blockedSince));
 
     /// <summary>True if the stall timeout has passed since a timestamp.</summary>
     public bool IsOverdue(long since) => Scheduler.GetElapsedTime(since) >= MemoryQueue.StallTimeout;

@@ -25,8 +25,10 @@ internal sealed class MemoryQueue(RequestMemory memory, long maxBytes, bool hold
     private readonly List<(MemoryShare Share, long Bytes, Signal Granted, long Turn)> _queue = [];
     private readonly HashSet<MemoryShare> _holders = [];
     private readonly FairLimit _charged = new(maxBytes);
+    private readonly FairLimit _overdrawn = new(memory.Bytes);
     private MemoryShare? _overdraft;
-    private long _overdrawn;
+    private MemoryShare? _secondOverdraft; // Of another keyspace, while the first one is slow.
+    private long _overdraftSince;
     private ITimer? _check; // One timer serves all connections that wait.
     private bool _hasOrdinaryWaiter;
     private volatile bool _hasQueue;
@@ -35,7 +37,11 @@ internal sealed class MemoryQueue(RequestMemory memory, long maxBytes, bool hold
     public bool HasQueue => _hasQueue;
 
     /// <summary>The bytes that shares hold beyond the budget.</summary>
-    public long Overdrawn => Volatile.Read(ref _overdrawn);
+    public long Overdrawn => _overdrawn.Total;
+
+    /// <summary>True if a keyspace should run no further request whose reply will overdraw.</summary>
+    public bool IsExhaustedBy(string keyspace) =>
+        Overdrawn > memory.Bytes && _overdrawn.HeldBy(keyspace) > memory.Bytes / 8;
 
     /// <inheritdoc cref="MemoryShare.TryGrow"/>
     public bool TryGrow(MemoryShare share, long bytes, bool isAhead = false)
@@ -72,14 +78,16 @@ internal sealed class MemoryQueue(RequestMemory memory, long maxBytes, bool hold
     }
 
     /// <inheritdoc cref="MemoryShare.TryOverdraw"/>
-    public bool TryOverdraw(MemoryShare share, long bytes)
+    public bool TryOverdraw(MemoryShare share, long bytes, bool isForced = false)
     {
         lock (_gate)
         {
             if (share.IsClosed) { return false; }
             if (bytes <= share.Bytes || TryCharge(share, bytes)) { return true; }
-            long others = _overdrawn - share.Overdrawn - (_overdraft == share ? 0 : _overdraft?.Overdrawn ?? 0);
-            if (others < (bytes > OrdinaryBytes ? memory.Bytes / 2 : memory.Bytes))
+            long others = Overdrawn - share.Overdrawn - (_overdraft == share ? 0 : _overdraft?.Overdrawn ?? 0);
+            bool hasReserve = _overdrawn.HeldBy(share.Client.Keyspace) + bytes - share.Bytes <= memory.Bytes / 8
+                && others < memory.Bytes + (memory.Bytes / 4);
+            if (isForced || hasReserve || others < (bytes > OrdinaryBytes ? memory.Bytes / 2 : memory.Bytes))
             {
                 Set(share, bytes, share.Charged);
                 return true;
@@ -112,11 +120,17 @@ internal sealed class MemoryQueue(RequestMemory memory, long maxBytes, bool hold
             stalled = [.. _holders.Where(static holder => holder.IsStalled)];
 
             // A command that blocks keeps its memory, but must not hold up the queue. Few may do so beyond the budget.
-            if (holdersMayBlock && _overdraft is { IsOverdue: true, IsStalled: false } blocked
-                && blocked.Client is { IsQueued: false, IsWriting: false })
+            if (_overdraft is { IsOverdue: true, IsStalled: false, Client.IsQueued: false } blocked)
             {
-                if (_overdrawn - blocked.Overdrawn > maxBytes) { stalled.Add(blocked); }
-                _overdraft = null;
+                if (blocked.Client is { TakesJobs: true, IsBlocked: true })
+                {
+                    if (Overdrawn <= maxBytes / 2) { PassOverdraft(); }
+                }
+                else if (holdersMayBlock && !blocked.Client.IsWriting)
+                {
+                    if (Overdrawn - blocked.Overdrawn > maxBytes) { stalled.Add(blocked); }
+                    PassOverdraft();
+                }
             }
 
             _holders.ExceptWith(stalled);
@@ -133,7 +147,7 @@ internal sealed class MemoryQueue(RequestMemory memory, long maxBytes, bool hold
     private void Enqueue(MemoryShare share, long bytes, Signal granted)
     {
         long first = _queue.Count > 0 ? _queue[0].Turn : 0;
-        if (share == _overdraft)
+        if (share == _overdraft || share == _secondOverdraft)
         {
             _queue.Insert(0, (share, bytes, granted, first));
             return;
@@ -146,6 +160,7 @@ internal sealed class MemoryQueue(RequestMemory memory, long maxBytes, bool hold
 
     private void Grant()
     {
+        if (_queue.Count > 0) { GrantSecondOverdraft(); }
         bool hasLargeWaiter = false;
         _hasOrdinaryWaiter = false;
         for (int i = 0; i < _queue.Count && !_hasOrdinaryWaiter;)
@@ -170,6 +185,28 @@ internal sealed class MemoryQueue(RequestMemory memory, long maxBytes, bool hold
             _check ??= _queue[0].Share.Client.Scheduler.CreateTimer(
                 static self => ((MemoryQueue)self!).EndStalls(), this, CheckInterval, Timeout.InfiniteTimeSpan);
         }
+    }
+
+    // A slow client may keep the overdraft for any time, and other keyspaces must not wait for that.
+    private void GrantSecondOverdraft()
+    {
+        if (_secondOverdraft is not null || _overdraft?.Client is not { } first
+            || first.Scheduler.GetElapsedTime(_overdraftSince) < (first.IsWriting ? StallTimeout : CheckInterval))
+        {
+            return;
+        }
+
+        int next = _queue.FindIndex(waiting => waiting.Share.Client.Keyspace != first.Keyspace);
+        if (next < 0) { return; }
+        (_secondOverdraft, long bytes, Signal granted, _) = _queue[next];
+        _queue.RemoveAt(next);
+        Enqueue(_secondOverdraft, bytes, granted);
+    }
+
+    private void PassOverdraft()
+    {
+        (_overdraft, _secondOverdraft) = (_secondOverdraft, null);
+        _overdraftSince = _overdraft?.Client.Scheduler.GetTimestamp() ?? 0;
     }
 
     private void StopTimer()
@@ -204,7 +241,8 @@ internal sealed class MemoryQueue(RequestMemory memory, long maxBytes, bool hold
 
     private bool TryTakeOverdraft(MemoryShare share, long bytes)
     {
-        if ((_overdraft ??= share) != share) { return false; }
+        if (_overdraft is null) { (_overdraft, _overdraftSince) = (share, share.Client.Scheduler.GetTimestamp()); }
+        if (share != _overdraft && share != _secondOverdraft) { return false; }
         Set(share, bytes, share.Charged);
         return true;
     }
@@ -217,10 +255,12 @@ internal sealed class MemoryQueue(RequestMemory memory, long maxBytes, bool hold
             _holders.Add(share);
         }
 
+        if (holdersMayBlock && (bytes > 0) != (share.Bytes > 0)) { share.Client.Input?.CountHolds(bytes > 0 ? 1 : -1); }
         _charged.Add(share.Client.Keyspace, charged - share.Charged);
-        _overdrawn += bytes - charged - share.Overdrawn;
+        _overdrawn.Add(share.Client.Keyspace, bytes - charged - share.Overdrawn);
         (share.Bytes, share.Charged) = (bytes, charged);
         if (bytes == 0) { _holders.Remove(share); }
-        if (bytes == charged && _overdraft == share) { _overdraft = null; }
+        if (bytes == charged && _secondOverdraft == share) { _secondOverdraft = null; }
+        if (bytes == charged && _overdraft == share) { PassOverdraft(); }
     }
 }

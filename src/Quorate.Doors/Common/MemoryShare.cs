@@ -55,6 +55,9 @@ internal sealed class MemoryShare(MemoryQueue queue, MemoryClient client) : IDis
     /// </summary>
     public bool TryOverdraw(long bytes) => bytes <= Bytes || queue.TryOverdraw(this, bytes);
 
+    /// <summary>The same without a limit, for a reply whose request has waited for room before it ran.</summary>
+    public void Overdraw(long bytes) => queue.TryOverdraw(this, bytes, isForced: true);
+
     /// <summary>Returns the memory above this size.</summary>
     public void Shrink(long bytes)
     {

@@ -165,6 +165,11 @@ internal sealed class ReceiveBuffer(MemoryClient client) : IDisposable
     {
         if (Length == 0 && _bytes.Length > SmallBytes / IdlePart) { MoveTo([]); }
         else if (IsLarge) { Shrink(); }
+        if (_share.Client.Input is { IsFree: false } && !IsLarge && Length > 0 && SizeFor(Length) < _bytes.Length / 2)
+        {
+            MoveTo(Allocate(SizeFor(Length))); // Thousands may wait for their turns with the start of a request.
+        }
+
         if (HoldsMemory) { _share.NoteWaitForClient(); }
     }
 

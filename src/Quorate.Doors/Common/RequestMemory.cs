@@ -1,4 +1,5 @@
 using Quorate.Node.Logging;
+using Quorate.StateMachines.Cluster;
 
 namespace Quorate.Doors.Common;
 
@@ -21,12 +22,12 @@ public sealed class RequestMemory
     private readonly LineLimiter _limiter = new(TimeSpan.FromSeconds(10));
     private readonly Lock _connecting = new();
     private readonly FairLimit _registered;
+    private readonly FairLimit _unread;
+    private readonly FairLimit _ranges;
     private long _taken;
     private long _connections;
     private long _yielded; // What the queues, and also the block cache, leave to connections.
     private long _unreserved;
-    private long _unread;
-    private long _ofDefault;
 
     /// <summary>Creates a budget of this size. Default: 256 MiB.</summary>
     public RequestMemory(long bytes = 256 * 1024 * 1024)
@@ -38,6 +39,8 @@ public sealed class RequestMemory
         Scratch = new MemoryQueue(this, bytes / 8);
         Pushes = new PushMemory(this, bytes - QueuedBytes);
         _registered = new FairLimit(MaxRegisteredBytes);
+        _unread = new FairLimit(MaxRegisteredBytes);
+        _ranges = new FairLimit(bytes);
     }
 
     /// <summary>What there is.</summary>
@@ -95,10 +98,16 @@ public sealed class RequestMemory
     }
 
     /// <summary>
-    /// Counts what replies of the keyspace <c>default</c> hold, or with a negative number release. Returns true if they
-    /// hold at most their reserve, an eighth of the budget, which they get even if others hold the whole budget.
+    /// Counts what the replies of an etcd keyspace hold, or with a negative number release. Returns true if they
+    /// hold at most their reserve, which they get even if others hold the whole budget.
     /// </summary>
-    internal bool CountForDefault(long amount) => Interlocked.Add(ref _ofDefault, amount) <= Bytes / 8;
+    internal bool CountRange(string keyspace, long amount)
+    {
+        _ranges.Add(keyspace, amount);
+        return keyspace == KeyspaceRules.DefaultName
+            ? _ranges.HeldBy(keyspace) <= Bytes / 8
+            : _ranges.HeldBy(keyspace) <= Bytes / 16 && Taken + amount <= Bytes + (Bytes / 4);
+    }
 
     /// <summary>Gives back what was taken.</summary>
     public void Give(long amount) => Interlocked.Add(ref _taken, -amount);
@@ -127,10 +136,16 @@ public sealed class RequestMemory
     }
 
     /// <summary>The same for unread requests of streaming calls.</summary>
+    /// <param name="keyspace">The keyspace of the calls.</param>
     /// <param name="amount">The bytes to count or to release.</param>
     /// <param name="held">What the connection holds. Large holders leave half of the limit to the others.</param>
-    internal bool TryCountUnread(long amount, long held) =>
-        TryCount(ref _unread, amount, held > LargeUnreadBytes ? MaxRegisteredBytes / 2 : MaxRegisteredBytes);
+    internal bool TryCountUnread(string keyspace, long amount, long held)
+    {
+        bool isExcess = amount > 0 && held > LargeUnreadBytes && _unread.Total + amount > MaxRegisteredBytes / 2;
+        if ((isExcess && !_unread.HasReserve(keyspace, amount)) || !_unread.TryAdd(keyspace, amount)) { return false; }
+        Add(amount);
+        return true;
+    }
 
     /// <inheritdoc cref="MemoryClient.TryBeginUnreserved"/>
     internal bool TryBeginUnreserved()
@@ -150,17 +165,5 @@ public sealed class RequestMemory
         Log.Write(
             LogSeverity.Warning, "client-disconnected", new("client", client), new("reason", reason),
             new("limit", $"--request-memory-bytes is {Bytes}"), new("suppressed", suppressed));
-    }
-
-    private bool TryCount(ref long counter, long amount, long limit)
-    {
-        if (Interlocked.Add(ref counter, amount) > limit && amount > 0)
-        {
-            Interlocked.Add(ref counter, -amount);
-            return false;
-        }
-
-        Add(amount);
-        return true;
     }
 }

@@ -7,7 +7,9 @@ namespace Quorate.Doors.Host;
 /// <summary>Shares the connections of a member among its ports and keyspaces, as Ports.md says. Thread-safe.</summary>
 internal sealed class ConnectionBudget
 {
-    private const int HeapBytesPerConnection = 32 * 1024;
+    /// <summary>A member serves one connection for so many bytes of its heap.</summary>
+    public const int HeapBytesPerConnection = 32 * 1024;
+
     private const int UsualConnections = 12 * 1024; // One keyspace then gets Redis' default of 10,000.
     private const int SpareFiles = 2048;
     private const int PoolFactor = 16; // A keyspace may hold this many times what is free in the pool.

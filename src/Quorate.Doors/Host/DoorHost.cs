@@ -12,6 +12,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Quorate.Doors.Common;
 using Quorate.Doors.Limits;
 using Quorate.Doors.Sockets;
 using Quorate.Doors.Traces;
@@ -26,7 +27,10 @@ namespace Quorate.Doors.Host;
 /// <summary>What all doors of a node need, once: ports in the clear and over TLS, a limit on connections, and an end that lets requests end.</summary>
 public sealed class DoorHost : IAsyncDisposable
 {
+    private const int HeapPartOfInput = 192;
+
     private readonly INodeLog _log;
+    private readonly FairLimit _connections; // Also those that other members forward.
     private readonly LineLimiter _limiter = new(TimeSpan.FromMinutes(1));
     private readonly List<IFrontDoor> _doors = [];
     private readonly Http1Transport _http1 = new();
@@ -42,6 +46,8 @@ public sealed class DoorHost : IAsyncDisposable
         Slow = new SlowRequests { Traces = options.Traces };
         Transactions = new() { Traces = options.Traces };
         _log = log;
+        Input = new(options.HeapBytes / HeapPartOfInput, options.Time.Connections);
+        _connections = new(options.HeapBytes / ConnectionBudget.HeapBytesPerConnection);
     }
 
     /// <summary>Limits and certificates.</summary>
@@ -52,6 +58,9 @@ public sealed class DoorHost : IAsyncDisposable
 
     /// <summary>Requests of all doors that took long or were refused.</summary>
     public SlowRequests Slow { get; }
+
+    /// <summary>Limits the input that the connections of all doors hold.</summary>
+    internal InputWindow Input { get; }
 
     /// <summary>Counts and traces the transactions of all doors.</summary>
     internal TransactionMeter Transactions { get; }
@@ -144,6 +153,21 @@ public sealed class DoorHost : IAsyncDisposable
         finally { Interlocked.Add(ref _transfers, -weight); }
     }
 
+    /// <summary>Counts a connection that another member forwards. Returns null if there is no memory for it.</summary>
+    internal ConnectionAllowance? TryEnterForwarded(string keyspace)
+    {
+        if (!_connections.TryAdd(keyspace, 1)) { return null; }
+        Options.Memory?.CountConnections(1);
+        return ConnectionAllowance.For((int)_connections.Total - 1, Options.HeapBytes);
+    }
+
+    /// <summary>Ends what <see cref="TryEnterForwarded"/> has begun.</summary>
+    internal void LeaveForwarded(string keyspace)
+    {
+        _connections.Add(keyspace, -1);
+        Options.Memory?.CountConnections(-1);
+    }
+
     /// <summary>Takes a connection of another member: it is served, and ends, as those of clients do.</summary>
     internal void Take(CallConnection connection)
     {
@@ -187,6 +211,9 @@ public sealed class DoorHost : IAsyncDisposable
     internal Task ServeHttp1Async(ConnectionContext connection, RequestDelegate serve) =>
         _http1.TakeAsync(connection, serve, Options.Time.Connections);
 
+    private static string KeyspaceOf(DoorPort? port) =>
+        port is { Role: PortRole.Pages } ? "" : port?.Keyspace ?? KeyspaceRules.DefaultName;
+
     private async Task StartAsync(CancellationToken cancellationToken)
     {
         if (Options.Tls is null && _doors.SelectMany(static door => door.Ports).FirstOrDefault(static port => port.IsTls) is { } encrypted)
@@ -200,7 +227,12 @@ public sealed class DoorHost : IAsyncDisposable
         {
             Func<EndPoint, SocketThreads> threads = StartSocketThreads();
             builder.Services.AddSingleton<IConnectionListenerFactory>(
-                services => new SocketTransport(threads, services.GetRequiredService<IMemoryPoolFactory<byte>>().Create(new MemoryPoolOptions { Owner = "quorate" })));
+                services => new SocketTransport(threads, services.GetRequiredService<IMemoryPoolFactory<byte>>().Create(new MemoryPoolOptions { Owner = "quorate" }))
+                {
+                    Window = Input,
+                    KeyspaceOf = address => KeyspaceOf(_doors.SelectMany(static door => door.Ports)
+                        .FirstOrDefault(port => ReferenceEquals(port.Address, address))),
+                });
         }
 
         builder.Services.AddSingleton<IConnectionListenerFactory>(_http1);
@@ -281,6 +313,7 @@ public sealed class DoorHost : IAsyncDisposable
             return;
         }
 
+        bool hasMemory = _connections.TryAdd(KeyspaceOf(port), 1);
         try
         {
             Options.Memory?.CountConnections(1);
@@ -289,13 +322,14 @@ public sealed class DoorHost : IAsyncDisposable
 
             // Connections to the default keyspace count from their first data request, so the operator can connect.
             bool hasRoom = port.Keyspace is null or KeyspaceRules.DefaultName
-                || keyspaces?.TryJoin(Options.Throttles!.Keep(port.Keyspace)) != false;
+                || (hasMemory && keyspaces?.TryJoin(Options.Throttles!.Keep(port.Keyspace)) != false);
             if (hasRoom) { await next(connection).ConfigureAwait(false); }
             else { await ServeAsync(() => SendRefusalAsync(connection, door, port)).ConfigureAwait(false); }
         }
         finally
         {
             Options.Memory?.CountConnections(-1);
+            if (hasMemory) { _connections.Add(KeyspaceOf(port), -1); }
             leave();
         }
     }

@@ -41,6 +41,9 @@ public sealed record DoorHostOptions
     /// <summary>The connections that all ports share.</summary>
     internal long TotalConnections { get; init; } = ConnectionBudget.OfProcess();
 
+    /// <summary>The heap from which the limits for input and for forwarded connections follow.</summary>
+    internal long HeapBytes { get; init; } = ServerMemory.Available;
+
     /// <summary>Counts and limits the connections of keyspaces. Default: null, they are not counted.</summary>
     internal KeyspaceThrottles? Throttles { get; init; }
 

@@ -31,6 +31,7 @@ internal class HttpSession : IDisposable
         Memory = new(keyspace, Address, connection.Abort)
         {
             SmallBytes = ConnectionAllowance.Of(connection),
+            Input = connection.Features.Get<InputWindow.Turn>(),
         };
         Transport = new HttpTransport(connection, Memory, known.IsEmpty ? known : known[1..], stops);
         Response = new HttpResponse(Transport, BeforeSending);

@@ -290,7 +290,8 @@ internal sealed class HttpTransport : ByteSource, IDisposable
     // One slow timer serves all waits, so a request only writes its deadlines into a field.
     private void Check()
     {
-        if (_memory.Scheduler.GetTimestamp() >= Volatile.Read(ref _deadline)) { _gone.Cancel(); }
+        bool waitsForRoom = _memory.Input is { IsWaiting: true } && !_memory.IsBlocked;
+        if (!waitsForRoom && _memory.Scheduler.GetTimestamp() >= Volatile.Read(ref _deadline)) { _gone.Cancel(); }
         else if (!_gone.IsCancellationRequested) { _timer.Change(CheckInterval, Timeout.InfiniteTimeSpan); }
     }
 }

@@ -11,6 +11,9 @@ internal sealed class ConnectionKeyspaces(KeyspaceThrottles throttles) : IDispos
     private volatile Dictionary<string, KeyspaceThrottle> _joined = []; // Replaced, never changed.
     private bool _hasEnded;
 
+    /// <summary>True if the member knows a keyspace.</summary>
+    public bool Exists(string keyspace) => throttles.Find(keyspace) is not null;
+
     /// <summary>True if the connection counts for a keyspace.</summary>
     public bool Has(string keyspace) => _joined.ContainsKey(keyspace);
 

@@ -1,5 +1,6 @@
 using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
+using Quorate.Doors.Common;
 
 namespace Quorate.Doors.Sockets;
 
@@ -21,6 +22,9 @@ internal sealed class InputBypass(PipeReader pipe)
 
     /// <summary>The pipe that it bypasses. A layer such as TLS gives its user another one.</summary>
     public PipeReader Pipe => pipe;
+
+    /// <summary>Learns when the reader waits here.</summary>
+    public InputWindow.Turn? Turn { get; init; }
 
     /// <summary>True while the reader waits here.</summary>
     public bool IsWaiting => Volatile.Read(ref _state) == Waiting;
@@ -85,6 +89,7 @@ internal sealed class InputBypass(PipeReader pipe)
         public void UnsafeOnCompleted(Action continuation)
         {
             bypass._continuation = continuation;
+            bypass.Turn?.NoteDrained();
             if (Interlocked.CompareExchange(ref bypass._state, Waiting, Empty) == Empty) { return; }
             ThreadPool.UnsafeQueueUserWorkItem(static next => next(), continuation, preferLocal: false);
         }

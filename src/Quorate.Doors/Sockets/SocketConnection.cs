@@ -59,6 +59,7 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
     private readonly Pipe _output;
     private readonly InputBypass _bypass;
     private readonly SocketWriter _writer;
+    private readonly InputWindow.Turn? _turn;
     private readonly CancellationTokenSource _closed = new();
     private readonly TaskCompletionSource _hasReceivedAll = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile TaskCompletionSource _isWritable = new();
@@ -78,7 +79,8 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
 
     /// <summary>Takes a connected socket over.</summary>
     /// <exception cref="IOException">The system has no room for it; the socket is the caller's still.</exception>
-    public SocketConnection(Socket socket, SocketThreads threads, MemoryPool<byte> memory)
+    public SocketConnection(
+        Socket socket, SocketThreads threads, MemoryPool<byte> memory, InputWindow? window = null, string keyspace = "")
     {
         MemoryPool = memory;
         _socket = socket;
@@ -90,18 +92,20 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
         _bulkRoom = (allowance.Bytes / 2) + 1; // The pool rounds this up to the allowance.
         _burstBytes = Math.Min(allowance.Bytes, MaxBurstBytes);
         Features.Set(allowance);
-        _bypass = new InputBypass(_input.Reader);
-        Features.Set(_bypass);
         _writer = new SocketWriter(_output.Writer, socket.SafeHandle);
-        Transport = new Ends(_input.Reader, _writer);
         LocalEndPoint = socket.LocalEndPoint;
         RemoteEndPoint = socket.RemoteEndPoint;
         ConnectionClosed = _closed.Token;
         Features.Set<IInlineSocket>(this);
         Features.Set<IMemoryPoolFeature>(this);
-        _id = threads.Add(this); // Last: what throws before it, as for a client that is gone already, leaves nothing behind.
+        _id = threads.Add(this); // What throws before it, as for a client that is gone already, leaves nothing behind.
         ConnectionId = $"socket {_id}";
         Interlocked.Increment(ref _open);
+        _turn = window?.Open(keyspace, allowance.Bytes, () => ServeAside(SocketCalls.Readable));
+        Features.Set(_turn);
+        Transport = new Ends(_turn is null ? _input.Reader : new SocketReader(_input.Reader, _turn), _writer);
+        _bypass = new InputBypass(Transport.Input) { Turn = _turn };
+        Features.Set(_bypass);
     }
 
     /// <inheritdoc/>
@@ -125,7 +129,12 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
     /// <inheritdoc/>
     public bool ReceivesBulk
     {
-        set => _leastRoom = value ? _bulkRoom : LeastRoom;
+        set
+        {
+            if (value == (_leastRoom == _bulkRoom)) { return; }
+            _leastRoom = value ? _bulkRoom : LeastRoom;
+            _turn?.CountHolds(value ? 1 : -1);
+        }
     }
 
     /// <inheritdoc/>
@@ -189,6 +198,7 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
         if (!Interlocked.Exchange(ref _isDisposed, true))
         {
             Interlocked.Decrement(ref _open);
+            _turn?.Close();
             if (_hasClientClosed || _abortReason is not null) { _socket.Dispose(); }
             else { _ = LingeringClose.RunAsync(_socket); }
         }
@@ -207,6 +217,7 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
     {
         if ((events & (SocketCalls.Writable | SocketCalls.Broken)) != 0) { _isWritable.TrySetResult(); }
         if ((events & SocketCalls.Ended) != 0) { _isEnding = true; }
+        if (_isEnding) { _turn?.NoteClientEnded(); }
         if ((events & (SocketCalls.Readable | SocketCalls.Ended | SocketCalls.Broken)) != 0 && _isStarted && !_isPaused && !Volatile.Read(ref _hasEnded)) { Receive(); }
     }
 
@@ -241,11 +252,15 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
             return false;
         }
 
+        if (_turn is { IsFree: false } && !MayReceive(_turn)) { return false; }
         int received;
         bool isFull;
 
         // The pipe would keep its block if nothing has come, as is usual right after the connection was accepted.
-        byte[]? direct = _bypass.IsWaiting || !_hasReceived ? (_bypassBuffer ??= new byte[BypassBytes]) : null;
+        // Thousands of connections cannot afford that at any time.
+        byte[]? direct = _bypass.IsWaiting || !_hasReceived || _burstBytes == BypassBytes
+            ? _bypassBuffer ??= new byte[BypassBytes]
+            : null;
         try
         {
             Span<byte> room = direct is null ? _input.Writer.GetSpan(_leastRoom) : direct.AsSpan();
@@ -258,6 +273,7 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
             return false;
         }
 
+        _turn?.NoteReceived(Math.Max(0, received), hasMore: isFull);
         if (received == -SocketCalls.WouldBlock) { return false; }
         if (received == -SocketCalls.Interrupted) { return true; }
         if (received <= 0)
@@ -280,6 +296,15 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
         return false;
     }
 
+    private bool MayReceive(InputWindow.Turn turn)
+    {
+        try { return turn.TryReceive(_socket.Available); }
+        catch (Exception e) when (e is ObjectDisposedException or SocketException)
+        {
+            return true; // The receive finds the socket closed.
+        }
+    }
+
     // Returns false if the socket is empty. The next receive handles the end of a closed or broken connection.
     private bool ReceiveRestOfBurst(int total)
     {
@@ -289,6 +314,7 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
             int received;
             try { received = SocketCalls.Receive(_socket.SafeHandle, room); }
             catch (ObjectDisposedException) { return true; }
+            _turn?.NoteReceived(Math.Max(0, received), hasMore: received == room.Length);
             if (received <= 0) { return received != -SocketCalls.WouldBlock; }
             _input.Writer.Advance(received);
             if (received < room.Length) { return false; }

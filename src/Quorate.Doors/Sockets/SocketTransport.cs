@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
+using Quorate.Doors.Common;
 
 namespace Quorate.Doors.Sockets;
 
@@ -12,6 +13,12 @@ internal sealed class SocketTransport(Func<EndPoint, SocketThreads> threadsOf, M
     : IConnectionListenerFactory, IConnectionListenerFactorySelector
 {
     private const int Backlog = 512; // As Kestrel's.
+
+    /// <summary>Limits the input of all connections together. Default: nothing does.</summary>
+    public InputWindow? Window { get; init; }
+
+    /// <summary>Returns the keyspace that an address serves.</summary>
+    public Func<EndPoint, string> KeyspaceOf { get; init; } = static _ => "";
 
     /// <inheritdoc/>
     public bool CanBind(EndPoint endpoint) => endpoint is IPEndPoint;
@@ -31,10 +38,12 @@ internal sealed class SocketTransport(Func<EndPoint, SocketThreads> threadsOf, M
             throw new AddressInUseException(e.Message, e);
         }
 
-        return new(new Listener(socket, threadsOf(endpoint), memory));
+        return new(new Listener(socket, threadsOf(endpoint), memory, Window, KeyspaceOf(endpoint)));
     }
 
-    private sealed class Listener(Socket socket, SocketThreads threads, MemoryPool<byte> memory) : IConnectionListener
+    private sealed class Listener(
+        Socket socket, SocketThreads threads, MemoryPool<byte> memory, InputWindow? window, string keyspace)
+        : IConnectionListener
     {
         private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
@@ -49,7 +58,7 @@ internal sealed class SocketTransport(Func<EndPoint, SocketThreads> threadsOf, M
                 {
                     accepted = await socket.AcceptAsync(cancellationToken).ConfigureAwait(false);
                     accepted.NoDelay = true;
-                    var connection = new SocketConnection(accepted, threads, memory);
+                    var connection = new SocketConnection(accepted, threads, memory, window, keyspace);
                     connection.Start();
                     return connection;
                 }

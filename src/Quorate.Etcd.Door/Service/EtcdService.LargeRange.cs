@@ -52,7 +52,7 @@ internal sealed partial class EtcdService
         }
     }
 
-    private RequestShare NewShare() => new(_options.Memory, _options.Shard == ShardId.First);
+    private RequestShare NewShare() => new(_options.Memory, Served.Name);
 
     private RpcError ErrorOf(KvRefusal refusal) =>
         refusal == KvRefusal.TooLargeToSort ? RpcErrors.NoMemory(_options.Memory.Bytes) : RpcErrors.Of(refusal);

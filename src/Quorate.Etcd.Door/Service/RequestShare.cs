@@ -5,8 +5,8 @@ namespace Quorate.Etcd.Door;
 
 /// <summary>What one request has taken of the <see cref="RequestMemory"/>. One thread at a time, but for the end.</summary>
 /// <param name="memory">The budget of all doors.</param>
-/// <param name="isDefault">True in the keyspace <c>default</c>, which has a reserve.</param>
-internal sealed class RequestShare(RequestMemory memory, bool isDefault = false) : IReadMemory, IDisposable
+/// <param name="keyspace">The keyspace of the request, which has a reserve.</param>
+internal sealed class RequestShare(RequestMemory memory, string keyspace = "") : IReadMemory, IDisposable
 {
     // Taken in advance, so that not every record is a matter of all. Nobody is asked for the first page.
     private const long StepBytes = EtcdService.PageBytes;
@@ -24,10 +24,10 @@ internal sealed class RequestShare(RequestMemory memory, bool isDefault = false)
         if (Used + bytes > _mayUse)
         {
             long more = Math.Max(Used + bytes - _mayUse, StepBytes);
-            if (isDefault && memory.CountForDefault(more)) { memory.Add(more); }
+            if (memory.CountRange(keyspace, more)) { memory.Add(more); }
             else if (!TryTakeShared(more))
             {
-                if (isDefault) { memory.CountForDefault(-more); }
+                memory.CountRange(keyspace, -more);
                 return false;
             }
 
@@ -43,7 +43,8 @@ internal sealed class RequestShare(RequestMemory memory, bool isDefault = false)
     public void Dispose()
     {
         long taken = Interlocked.Exchange(ref _taken, 0);
-        if (isDefault) { memory.CountForDefault(-taken); }
+        if (taken == 0) { return; }
+        memory.CountRange(keyspace, -taken);
         memory.Give(taken);
     }
 

@@ -107,8 +107,8 @@ public sealed partial class ShardLoop
 
     internal SparePieces SparePieces { get; } = new();
 
-    /// <summary>The one long command of this loop that may hold much memory; null if there is none.</summary>
-    internal CommandSteps? LargeCommand { get; set; }
+    /// <summary>The long commands of this loop that need much memory, in order. Only the first may run.</summary>
+    internal List<CommandSteps> LargeCommands { get; } = [];
 
     private bool IsLogIdle => SystemLog.IsIdle && DataLog.IsIdle;
 

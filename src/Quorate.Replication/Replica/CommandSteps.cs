@@ -37,7 +37,7 @@ internal sealed class CommandSteps(ShardLoop loop, Replica replica) : ICommandSt
     private long MaxStallTicks => 10L * loop.Config.RequestTicks;
 
     private bool WaitsForMemory =>
-        _needsMemory && loop.LargeCommand is { } holder && (holder != this || !loop.Host.ClaimLargeMemory());
+        _needsMemory && (loop.LargeCommands[0] != this || !loop.Host.ClaimLargeMemory());
 
     /// <inheritdoc/>
     public void Defer(Action rest)
@@ -49,6 +49,7 @@ internal sealed class CommandSteps(ShardLoop loop, Replica replica) : ICommandSt
     /// <inheritdoc/>
     public void Pause(bool needsMemory)
     {
+        if (needsMemory && !_needsMemory) { loop.LargeCommands.Add(this); }
         _needsMemory |= needsMemory;
         _fiber!.Suspend();
     }
@@ -58,8 +59,6 @@ internal sealed class CommandSteps(ShardLoop loop, Replica replica) : ICommandSt
     public bool TryFinish()
     {
         if (IsWaiting) { return false; }
-        if (_needsMemory) { loop.LargeCommand = this; }
-        if (WaitsForMemory) { return false; }
         _lastStepTick = loop.Now;
         if (_fiber!.Run())
         {
@@ -82,9 +81,8 @@ internal sealed class CommandSteps(ShardLoop loop, Replica replica) : ICommandSt
     {
         _fiber?.Dispose();
         (_fiber, _needsMemory) = (null, false);
-        if (loop.LargeCommand != this) { return; }
-        loop.LargeCommand = null;
-        loop.Host.ReturnLargeMemory();
+        if (loop.LargeCommands.IndexOf(this) == 0) { loop.Host.ReturnLargeMemory(); }
+        loop.LargeCommands.Remove(this);
     }
 
     // Views keep older memtables alive meanwhile, so only one may wait for its flush.

@@ -368,6 +368,8 @@ internal sealed class Http2Caller : IAsyncDisposable
             call.MustEnd &= !isLast;
         }
 
+        int unserved = _initialSendWindow - call.SendWindow;
+        call.Input?.SetInFlight(unserved < Http2Connection.MinReportedBytes ? 0 : unserved);
         call.Sending?.TrySetResult();
         call.Sending = null;
     }

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using System.IO.Pipelines;
+using Quorate.Doors.Common;
 
 namespace Quorate.Rpc.Http2;
 
@@ -13,8 +14,10 @@ internal sealed partial class Http2Connection
     /// <summary>Bytes before a gRPC message: compressed or not, and its length.</summary>
     public const int GrpcPrefixBytes = 5;
 
+    /// <summary>The least input that <see cref="NoteDrained"/> reports.</summary>
+    public const int MinReportedBytes = 512;
+
     private const int MaxBacklogBytes = 8 * 1024 * 1024;
-    private const int MostInBacklog = 256 * 1024; // Answers beyond it wait for the client.
     private const int MostAtOnce = 64 * 1024;
 
     // A client that opens no window for so long has no answer coming; watches may wait for ever.
@@ -37,6 +40,15 @@ internal sealed partial class Http2Connection
 
     // The block of an answer's headers: field 8 (status 200), then a literal without indexing by the name of field 31, content-type.
     private static readonly byte[] AnswerBlock = [0x88, 0x0F, 0x10, 16, .. "application/grpc"u8];
+
+    private int MostInBacklog => 4 * _allowance; // Answers beyond it wait for the client.
+
+    private int MaxSpareStreams => _allowance switch
+    {
+        RequestMemory.SmallBytes => int.MaxValue,
+        ConnectionAllowance.MinBytes => 1,
+        _ => _allowance / 1024,
+    };
 
     private static ReadOnlySpan<byte> StatusName => "grpc-status"u8;
 
@@ -265,6 +277,12 @@ internal sealed partial class Http2Connection
         }
     }
 
+    /// <summary>Shows a forwarding member that its client's input is served, by opening the window early.</summary>
+    public void NoteDrained(Http2Stream stream)
+    {
+        lock (_gate) { CreditStream(stream, isDue: stream.Uncredited >= MinReportedBytes); }
+    }
+
     /// <summary>Whoever served the call is done with it, and with the object. Every call that was opened is released once.</summary>
     public void Release(Http2Stream stream)
     {
@@ -273,6 +291,8 @@ internal sealed partial class Http2Connection
         lock (_gate)
         {
             _running--;
+            _turn?.SetInFlight(_inFlightBytes -= stream.InFlightBytes);
+            stream.InFlightBytes = 0;
             ends = _running == 0 && (_isClosing || _readingHasEnded);
             if (stream.Requests is not null)
             {
@@ -288,7 +308,8 @@ internal sealed partial class Http2Connection
                 FlushLater();
             }
 
-            if (stream.TryReset() && !_isDead) { _spare.Push(stream); }
+            if (stream.TryReset() && !_isDead && _spare.Count < MaxSpareStreams) { _spare.Push(stream); }
+            if (_running == _streaming && MaxSpareStreams == 1) { _streams.TrimExcess(_streams.Count + 4); }
         }
 
         if (!ends) { return; }
@@ -323,10 +344,10 @@ internal sealed partial class Http2Connection
     }
 
     // Under the lock, as all below. So early that the largest request still fits into what the client thinks that it may send.
-    private void CreditStream(Http2Stream stream)
+    private void CreditStream(Http2Stream stream, bool isDue = false)
     {
         int known = stream.ReceiveWindow - stream.Uncredited;
-        bool isDue = stream.Uncredited >= stream.WindowSize / 2
+        isDue |= stream.Uncredited >= stream.WindowSize / 2
             || (stream.Uncredited > 0 && known < stream.WindowSize / 2);
         if (!isDue || stream.RemoteHasEnded || stream.HasEnded) { return; }
         WriteWindowUpdate(stream.Id, stream.Uncredited);
@@ -600,6 +621,7 @@ internal sealed partial class Http2Connection
 
     private void CheckSilence()
     {
+        if (_turn is { IsWaiting: true }) { return; } // The answer to a ping would not be read.
         long heard = Volatile.Read(ref _lastHeard);
         long silent = _limits.Clock.CoarseMilliseconds - heard;
         lock (_gate)

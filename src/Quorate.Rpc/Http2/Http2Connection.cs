@@ -7,10 +7,12 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http.Features;
 using Quorate.Core;
+using Quorate.Doors.Common;
 using Quorate.Doors.Host;
 using Quorate.Doors.Limits;
 using Quorate.Doors.Sockets;
 using Quorate.Node.Loop;
+using Quorate.StateMachines.Cluster;
 
 namespace Quorate.Rpc.Http2;
 
@@ -33,6 +35,8 @@ internal sealed partial class Http2Connection
 
     private readonly ConnectionContext _context;
     private readonly IInlineSocket? _inline;
+    private readonly InputWindow.Turn? _turn;
+    private readonly int _allowance;
     private readonly IHttp2Server _server;
     private readonly ConnectionLimits _limits;
     private readonly HpackDecoder _headers;
@@ -56,6 +60,7 @@ internal sealed partial class Http2Connection
     private int _answered; // In this second.
     private int _running; // Calls that have not ended, whether or not the client still waits for them.
     private int _streaming; // Of them.
+    private int _inFlightBytes; // What unary calls count against the input window.
     private bool _isClosing;
     private bool _isDead;
     private bool _readingHasEnded;
@@ -64,6 +69,7 @@ internal sealed partial class Http2Connection
     {
         _context = context;
         _inline = context.Features.Get<IInlineSocket>();
+        _turn = context.Features.Get<InputWindow.Turn>();
         _server = server;
         _limits = limits;
         _headers = new HpackDecoder(limits.MaxHeaderBytes);
@@ -72,6 +78,7 @@ internal sealed partial class Http2Connection
         User = context.Features.Get<CertificateUser>()?.Name;
         Keyspaces = context.Features.Get<ConnectionKeyspaces>();
         IsOfMember = context.Features.Get<CallingMember>() is not null;
+        _allowance = IsOfMember ? RequestMemory.SmallBytes : ConnectionAllowance.Of(context);
         _partial = new PartialBodies(context, IsOfMember ? null : limits.Memory, limits.Clock);
     }
 
@@ -413,6 +420,7 @@ internal sealed partial class Http2Connection
             return;
         }
 
+        NoteKeyspace(stream.Keyspace ?? Port?.Keyspace ?? KeyspaceRules.DefaultName);
         if (call.IsStreaming)
         {
             stream.IsDispatched = true;
@@ -425,6 +433,14 @@ internal sealed partial class Http2Connection
         {
             Dispatch(stream, default, isWhole: false, hasMore: true);
         }
+    }
+
+    // A connection waits for memory in the turn of the keyspace that it has used last.
+    private void NoteKeyspace(string keyspace)
+    {
+        if (keyspace == _partial.Keyspace || Keyspaces?.Exists(keyspace) == false) { return; }
+        _partial.Keyspace = keyspace;
+        _turn?.Keyspace = keyspace;
     }
 
     // After its first headers a client may send others to end its request.
@@ -557,6 +573,12 @@ internal sealed partial class Http2Connection
 
     private void Dispatch(Http2Stream stream, in ReadOnlySequence<byte> message, bool isWhole, bool hasMore)
     {
+        if (_turn is not null)
+        {
+            stream.InFlightBytes = InputWindow.RequestBytes + (int)Math.Min(message.Length, _allowance);
+            lock (_gate) { _turn.SetInFlight(_inFlightBytes += stream.InFlightBytes); }
+        }
+
         stream.IsDispatched = true;
         stream.Call!.Start(stream, message, isWhole, othersWait: hasMore);
         // From here on the stream may be another call's; its body was the loop's alone.

@@ -120,6 +120,8 @@ internal sealed class Http2Stream : IHeaderSink
 
     internal int HeldBytes { get; set; } // What the request counts against the budget, until the call ends.
 
+    internal int InFlightBytes { get; set; } // The same for the input window.
+
     internal ReadOnlyMemory<byte> Body => _body.AsMemory(0, BodyBytes);
 
     /// <summary>Ends the call's time after a while, unless it has ended by then.</summary>

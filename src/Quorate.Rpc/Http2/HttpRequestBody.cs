@@ -17,9 +17,16 @@ internal sealed class HttpRequestBody(Http2Stream stream) : PipeReader, IRequest
     /// <inheritdoc/>
     public PipeReader Reader => this;
 
+    /// <summary>True for a forwarded connection; see <see cref="Http2Connection.NoteDrained"/>.</summary>
+    public bool ReportsDrains { get; set; }
+
     /// <inheritdoc/>
-    public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default) =>
-        Show(await _pipe.ReadAsync(cancellationToken).ConfigureAwait(false));
+    public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
+    {
+        ValueTask<ReadResult> read = _pipe.ReadAsync(cancellationToken);
+        if (ReportsDrains && !read.IsCompleted) { stream.Connection.NoteDrained(stream); }
+        return Show(await read.ConfigureAwait(false));
+    }
 
     /// <inheritdoc/>
     public override bool TryRead(out ReadResult result)

@@ -21,7 +21,11 @@ internal sealed class PartialBodies(ConnectionContext context, RequestMemory? me
     private MemoryClient? _client;
     private long _heldBytes; // Of requests that arrive or run.
     private long _unreadBytes;
+    private string _unreadKeyspace = "";
     private bool _hasGrown;
+
+    /// <summary>The keyspace for which it takes memory, once it holds none for another.</summary>
+    public string Keyspace { get; set; } = "";
 
     /// <summary>The bytes of the requests that are not whole yet.</summary>
     public int Bytes { get; private set; }
@@ -30,7 +34,11 @@ internal sealed class PartialBodies(ConnectionContext context, RequestMemory? me
     public long MaxHeldBytes => memory is null ? long.MaxValue : Math.Max(MinLimitBytes, memory.Bytes / Copies);
 
     // Growth restarts the stall timeout, so the share grows in steps that a client which only trickles does not reach.
-    private long Needed => _heldBytes / RequestMemory.SmallBytes * RequestMemory.SmallBytes * Copies;
+    private long Needed => Copies * (_heldBytes < RequestMemory.SmallBytes
+        ? _heldBytes / Allowance * Allowance
+        : _heldBytes / RequestMemory.SmallBytes * RequestMemory.SmallBytes);
+
+    private int Allowance => field > 0 ? field : field = ConnectionAllowance.Of(context);
 
     /// <summary>True if the other requests of the connection leave no room for this one.</summary>
     public bool Exceeds(Http2Stream stream) => Volatile.Read(ref _heldBytes) - stream.HeldBytes > MaxHeldBytes;
@@ -73,9 +81,9 @@ internal sealed class PartialBodies(ConnectionContext context, RequestMemory? me
 
     private bool TryChangeUnread(long bytes)
     {
-        const int Step = RequestMemory.SmallBytes;
-        long steps = ((_unreadBytes + bytes) / Step) - (_unreadBytes / Step);
-        if (steps != 0 && memory?.TryCountUnread(steps * Step, _unreadBytes) == false) { return false; }
+        if (_unreadBytes < Allowance) { _unreadKeyspace = Keyspace; }
+        long change = (((_unreadBytes + bytes) / Allowance) - (_unreadBytes / Allowance)) * Allowance;
+        if (change != 0 && memory?.TryCountUnread(_unreadKeyspace, change, _unreadBytes) == false) { return false; }
         _unreadBytes += bytes;
         return true;
     }
@@ -88,7 +96,12 @@ internal sealed class PartialBodies(ConnectionContext context, RequestMemory? me
         lock (_gate)
         {
             if ((needed = Needed) == 0) { return; }
-            _client ??= new(budget, clock, $"{context.RemoteEndPoint}", context.Abort);
+            if (_client is { Requests.Bytes: 0 } && _client.Keyspace != Keyspace) { _client = null; }
+            _client ??= new(budget, clock, $"{context.RemoteEndPoint}", context.Abort)
+            {
+                Keyspace = Keyspace,
+                Input = context.Features.Get<InputWindow.Turn>(),
+            };
             share = _client.Requests;
         }
 

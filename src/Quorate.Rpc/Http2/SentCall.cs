@@ -1,5 +1,6 @@
 using System.Threading.Tasks.Sources;
 using Quorate.Core;
+using Quorate.Doors.Common;
 
 namespace Quorate.Rpc.Http2;
 
@@ -54,6 +55,9 @@ internal sealed class SentCall(Http2Caller caller, int id, int sendWindow)
     private ReadOnlyMemory<byte> _trailers;
     private bool _hasNews;
     private bool _isAwaited;
+
+    /// <summary>Counts the bytes that the other member has not served yet. It is set before any are sent.</summary>
+    public InputWindow.Turn? Input { get; set; }
 
     // What follows is the connection's, under its lock.
     internal int Id { get; } = id;
@@ -163,6 +167,7 @@ internal sealed class SentCall(Http2Caller caller, int id, int sendWindow)
     internal void EndWith(SentCallEnd end)
     {
         End = end;
+        Input?.SetInFlight(0);
         _hasNews = true;
         Unsent = default;
         MustEnd = false;
@@ -173,6 +178,7 @@ internal sealed class SentCall(Http2Caller caller, int id, int sendWindow)
     {
         _hasNews = false;
         (_come, _shown) = (_shown, _come);
+        if (Input is { IsFree: false }) { _come = null; }
         _come?.Clear();
         var part = new AnswerPart(_head, _shown?.WrittenMemory ?? default, _trailers, End);
         HasShownHead |= !_head.IsEmpty;

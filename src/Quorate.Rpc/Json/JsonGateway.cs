@@ -110,7 +110,11 @@ internal sealed class JsonGateway
             using var memory = new MemoryClient(
                 _service.Served.Member.Memory, _service.Served.Member.Scheduler,
                 $"{context.Connection.RemoteIpAddress}",
-                context.Abort);
+                context.Abort)
+            {
+                Keyspace = _service.Keyspace,
+                Input = context.Features.Get<InputWindow.Turn>(),
+            };
             StreamRead read = await ReadMessage(context.Request, rpc, memory.Requests, throttle, call.Stop);
             memory.Requests.NoteProgress();
             subject = new MessageSubject(read.Request);

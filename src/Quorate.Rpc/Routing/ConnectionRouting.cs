@@ -56,6 +56,7 @@ internal sealed class ConnectionRouting(CallRouter router, INodeClient node, Doo
             var sent = new RoutedConnection(router.Callers, connection, Paths + door.Name, client, stop.Token)
             {
                 Transfer = transfer,
+                Input = node.Level < FeatureLevel.FifthRelease ? null : connection.Features.Get<InputWindow.Turn>(),
             };
             SentCallEnd end = await router.RouteAsync(sent, isConnection: true).ConfigureAwait(false);
             if (sent.GivenBack is { } back) { client = client with { Known = back }; }
@@ -74,18 +75,28 @@ internal sealed class ConnectionRouting(CallRouter router, INodeClient node, Doo
         RoutedClient? client = await RoutedClient.ReadAsync(context.Request.BodyReader, context.RequestAborted).ConfigureAwait(false);
         bool isShown = client is not null && node.Keyspaces.Find(client.Keyspace) is { } keyspace
             && node.Shows(keyspace.Shard) && !KeyspaceHandle.IsHeldByOthers(node, client.Keyspace);
-        if (!isShown || host.Doors.FirstOrDefault(door => door.Name == name) is not IMovingDoor door)
+        if (!isShown || host.Doors.FirstOrDefault(door => door.Name == name) is not IMovingDoor door
+            || host.TryEnterForwarded(client!.Keyspace) is not { } allowance)
         {
             HttpExchange.Decline(context);
             return;
         }
 
+        try { await ServeTakenAsync(context, door, client, allowance).ConfigureAwait(false); }
+        finally { host.LeaveForwarded(client.Keyspace); }
+    }
+
+    private async Task ServeTakenAsync(
+        HttpContext context, IMovingDoor door, RoutedClient client, ConnectionAllowance allowance)
+    {
+        if (context.Request.BodyReader is HttpRequestBody body) { body.ReportsDrains = true; }
         context.Features.GetRequiredFeature<IHttpMinResponseDataRateFeature>().MinDataRate = null; // He may take nothing for as long as he likes.
         await context.Response.StartAsync(context.RequestAborted).ConfigureAwait(false); // From here on he is ours.
-        var port = new DoorPort(client!.Port.Split('/')[0], new IPEndPoint(IPAddress.None, 0)) { Keyspace = client.Keyspace, NameElsewhere = client.Port };
+        var port = new DoorPort(client.Port.Split('/')[0], new IPEndPoint(IPAddress.None, 0)) { Keyspace = client.Keyspace, NameElsewhere = client.Port };
         using var closed = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
         var connection = new TakenConnection(context, client) { ConnectionClosed = closed.Token };
         connection.Features.Set(port);
+        connection.Features.Set(allowance);
         connection.Features.Set(context.Features.Get<CallingMember>());
         if (client.User.Length > 0) { connection.Features.Set(new CertificateUser(client.User)); }
         if (client.Tls is { } version) { connection.Features.Set(new TlsVersion(version)); }

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
+using Quorate.Doors.Common;
 using Quorate.Rpc.Http2;
 
 namespace Quorate.Rpc.Routing;
@@ -30,6 +31,9 @@ internal sealed class RoutedConnection(MemberCallers callers, ConnectionContext 
 
     /// <summary>Follows the requests of a door that has transfers; null for other doors.</summary>
     public RoutedTransfer? Transfer { get; init; }
+
+    /// <inheritdoc cref="SentCall.Input"/>
+    public InputWindow.Turn? Input { get; init; }
 
     /// <inheritdoc/>
     protected override ReadOnlyMemory<byte> Request => _told;
@@ -88,6 +92,7 @@ internal sealed class RoutedConnection(MemberCallers callers, ConnectionContext 
     protected override async Task SendRestAsync(PipeReader requests, SentCall call)
     {
         TaskCompletionSource unread = _unread = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        call.Input = Input;
         await base.SendRestAsync(requests, call).ConfigureAwait(false);
         if (call.HasEnded && _given is null) { unread.SetResult(); }
     }

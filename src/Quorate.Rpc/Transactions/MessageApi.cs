@@ -78,7 +78,10 @@ internal sealed class MessageApi(
             return new(RequestOutcome.NoShard, default);
         }
 
-        using var memory = new MemoryClient(Planning.Memory, scheduler, question.Login.From, static () => { });
+        using var memory = new MemoryClient(Planning.Memory, scheduler, question.Login.From, static () => { })
+        {
+            Keyspace = keyspace.Name,
+        };
         TransactionAnswer answer =
             await GuardAsync(stop => ServeAsync(keyspace, question, memory.Replies, stop), gone).ConfigureAwait(false);
         var reply = new ByteWriter(StatusBytes + answer.Body.Length);
@@ -151,6 +154,7 @@ internal sealed class MessageApi(
         (Keyspace? keyspace, PlanAnswer? missing) =
             await Planning.FindAsync(question.Login, stop).ConfigureAwait(false);
         if (keyspace is null) { return TransactionAnswer.Of(missing!.Error!); }
+        if (question.Action == MessageAction.Receive) { memory.Client.Input?.NoteDrained(); }
         var router = ShardClient.ForAnyMember(node, TransactionDoor.DoorName);
         if (!router.IsAway(keyspace.Shard)
             || await router.ForwardAsync(keyspace.Shard, question.Encode(), bytes => memory.TryOverdraw(bytes), stop)

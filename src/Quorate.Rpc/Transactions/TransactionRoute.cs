@@ -42,6 +42,7 @@ internal sealed class TransactionRoute(ServedKeyspace served)
         using var memory = new MemoryClient(
             served.Member.Memory, served.Member.Scheduler, $"{context.Connection.RemoteIpAddress}", context.Abort);
         memory.SmallBytes = context.Features.Get<ConnectionAllowance>()?.Bytes ?? RequestMemory.SmallBytes;
+        memory.Input = context.Features.Get<InputWindow.Turn>();
         try
         {
             TransactionAnswer answer = await AnswerAsync(context, memory);

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Quorate.Conformance.Tests.Redis;
 
-/// <summary>Workers that all move a job at once, at a member with 512 MiB. REDIS_WORKERS sets their number.</summary>
+/// <summary>Workers that all send at once, at a member with 512 MiB. REDIS_WORKERS sets their number.</summary>
 [Trait("Category", "Long")]
 public sealed class RedisWorkerTests
 {
@@ -22,15 +22,7 @@ public sealed class RedisWorkerTests
     public void Each_job_reaches_one_worker(int shards, bool blocks, bool sharesQueue)
     {
         using var redis = new RedisCluster(count: 1, shards);
-        ServerProcess server = redis.Cluster.Servers[0];
-        server.Stop();
-        server.Launch = static start =>
-        {
-            start.Environment["DOTNET_GCTotalPhysicalMemory"] = "20000000"; // As in a container with 512 MiB.
-            return Process.Start(start)!;
-        };
-        server.Start();
-        server.WaitUntilReady();
+        ServerProcess server = RestartSmall(redis);
 
         // The producer is the first worker, because a keyspace accepts 10,000 clients.
         List<RedisClient> workers = [];
@@ -72,6 +64,49 @@ public sealed class RedisWorkerTests
                 Assert.All(jobs, _ => Assert.Matches(@"^\d+$", workers[0].Read()));
             }
         }
+    }
+
+    [Theory]
+    [InlineData(8)]
+    [InlineData(1)]
+    public void Deep_pipelines_wait_for_room(int shards)
+    {
+        const int Depth = 1500;
+        using var redis = new RedisCluster(count: 1, shards);
+        ServerProcess server = RestartSmall(redis);
+        string[][] pipeline = [.. Enumerable.Range(0, Depth).Select(static i => new[] { "SET", $"k{i}", "1" })];
+        List<RedisClient> clients = [];
+        try
+        {
+            while (clients.Count < Workers * 9 / 10)
+            {
+                clients.Add(new(redis.PortOf(0), timeoutSeconds: 600));
+                Assert.Equal("PONG", clients[^1].Do("PING"));
+            }
+
+            clients.ForEach(client => client.SendAll(pipeline));
+            clients.ForEach(client => Assert.Equal(Depth, pipeline.Count(_ => client.Read() == "OK")));
+            TestContext.Current.TestOutputHelper!.WriteLine($"The member took {server.PeakResidentBytes >> 20} MiB.");
+            Assert.InRange(server.PeakResidentBytes >> 20, 0, 512);
+        }
+        finally
+        {
+            clients.ForEach(static client => client.Dispose());
+        }
+    }
+
+    private static ServerProcess RestartSmall(RedisCluster redis)
+    {
+        ServerProcess server = redis.Cluster.Servers[0];
+        server.Stop();
+        server.Launch = static start =>
+        {
+            start.Environment["DOTNET_GCTotalPhysicalMemory"] = "20000000"; // As in a container with 512 MiB.
+            return Process.Start(start)!;
+        };
+        server.Start();
+        server.WaitUntilReady();
+        return server;
     }
 
     private static int NumberOf(string job)

@@ -205,6 +205,8 @@ public sealed class DeliveryTests
     [InlineData("BRPOP a 0")]
     [InlineData("RPOP a")]
     [InlineData("MULTI;LPOP a;EXEC")]
+    [InlineData("EVAL return(redis.call('RPOP',KEYS[1])) 1 a")]
+    [InlineData("MULTI;EVAL return(redis.call(ARGV[1],KEYS[1])) 1 a lpop;EXEC")]
     [InlineData("MULTI;LMOVE a b LEFT LEFT;EXEC")]
     public async Task Nothing_is_popped_for_a_client_that_has_closed_behind_a_limit(string lines)
     {
@@ -223,6 +225,23 @@ public sealed class DeliveryTests
         await pop;
         Assert.Contains(RedisSession.LeftError, await worker.DoTogether());
         Assert.Equal(":1", await producer.Do("LLEN a"));
+    }
+
+    [Fact]
+    public async Task The_loaded_scripts_of_a_closed_client_run_unless_they_pop()
+    {
+        using var gone = new CancellationTokenSource();
+        var worker = new RespClient(_door, gone: gone.Token);
+        string push = (await worker.Do("SCRIPT LOAD return(redis.call('rpush',KEYS[1],1))"))[^40..];
+        string pop = (await worker.Do("SCRIPT LOAD return(redis.call('lpop',KEYS[1]))"))[^40..];
+        foreach (string hash in (string[])[push, pop, push])
+        {
+            await worker.Session.TakeAsync(RespClient.Words($"EVALSHA {hash} 1 a"));
+        }
+
+        worker.Session.WasDelayed = true;
+        await gone.CancelAsync();
+        Assert.Equal($":1 -{RedisSession.LeftError} :2", await worker.DoTogether());
     }
 
     [Fact]

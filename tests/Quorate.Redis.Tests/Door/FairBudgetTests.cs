@@ -2,6 +2,7 @@ using System.IO.Pipelines;
 using Quorate.Doors.Common;
 using Quorate.Doors.Transactions;
 using Quorate.Fixtures;
+using Quorate.Node;
 using Quorate.Redis.Door;
 using Quorate.Redis.Machine;
 using Xunit;
@@ -32,6 +33,37 @@ public sealed class FairBudgetTests
         var budget = new BacklogBudget(_memory);
         budget.Add("a", budget.MostBytes);
         Assert.Equal((false, true), (budget.HasRoom("a"), budget.HasRoom("b")));
+    }
+
+    [Fact]
+    public void Thousands_of_unread_pipelines_do_not_all_get_the_guarantee()
+    {
+        var budget = new BacklogBudget(_memory);
+        budget.Add("a", budget.MostBytes);
+        Assert.True(budget.Guarantees(4096));
+        budget.Add("a", 2 * MiB);
+        Assert.False(budget.Guarantees(4096));
+    }
+
+    [Fact]
+    public void Overdrawn_replies_and_unread_streams_leave_room_for_another_keyspace()
+    {
+        Assert.True(ClientOf("a").Replies.TryOverdraw(_memory.Bytes));
+        Assert.True(_memory.TryCountUnread("a", _memory.MaxRegisteredBytes, held: 0));
+        _memory.Add(_memory.Bytes);
+        Assert.Equal([false, true], "ab".Select(name => ClientOf($"{name}").Replies.TryOverdraw(MiB)).ToList());
+        Assert.Equal([false, true], "ab".Select(name => _memory.TryCountUnread($"{name}", MiB, held: 0)).ToList());
+    }
+
+    [Fact]
+    public async Task A_large_read_does_not_wait_for_all_those_of_another_keyspace()
+    {
+        using SemaphoreSlim gate = new(1, 1), line = LargeCommandTurn.NewLine();
+        List<LargeCommandTurn> turns = [.. "aaaa".Select(_ => new LargeCommandTurn(gate) { Line = line }), new(gate)];
+        List<Task> claims = turns.ConvertAll(static turn => turn.Claim());
+        turns[0].Return();
+        turns[1].Return();
+        Assert.Same(claims[^1], await Task.WhenAny(claims[2..]));
     }
 
     [Fact]

@@ -58,6 +58,37 @@ public sealed class WaitForRoomTests
         Assert.Equal((":1", Budget, 0L), (await _client.Do("LLEN a"), _memory.Taken, _memory.Overdrawn));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public Task A_pop_that_blocks_at_another_member_keeps_its_job_and_its_place(bool isShort) => Task.Run(async () =>
+    {
+        var time = new SteppedScheduler();
+        var cluster = new DoorCluster(time);
+        cluster.Members[2].LacksSecondShard = true;
+        RequestMemory memory = cluster.Members[2].Door.Memory;
+        using var other = new MemoryClient(memory, time, "other", static () => { });
+        await other.Replies.GrowAsync(isShort ? memory.Bytes : 0, CancellationToken.None);
+        memory.Add(isShort ? memory.Bytes : 0);
+        Task<string> first = Do(2, "BLPOP a 0");
+        Task<string>? second = isShort ? null : Do(0, "BLPOP a 0");
+        Assert.Equal(":1", await Do(0, $"RPUSH a {Job}"));
+        cluster.Members[0].Door.Blocked.Wake(0, "a"u8, "rpush"u8); // These shards report no changes.
+        time.Clock.Advance(TimeSpan.FromSeconds(1));
+        Assert.Equal(isShort ? ":1" : ":0", await Do(0, "LLEN a"));
+        other.Dispose();
+        time.Clock.Advance(TimeSpan.FromSeconds(1));
+        Assert.Equal((true, false), (first.IsCompleted, second is { IsCompleted: true }));
+        Assert.EndsWith(Job, await first, StringComparison.Ordinal);
+
+        Task<string> Do(int member, string line)
+        {
+            Task<string> reply = cluster.Connect(member).Do(line);
+            time.Clock.Advance(TimeSpan.FromSeconds(1));
+            return reply;
+        }
+    }, TestContext.Current.CancellationToken);
+
     // The size of each group depends on the memory that the group before it has released. Real threads would race.
     [Fact]
     public Task Large_moves_from_one_queue_share_commits() => Task.Run(static async () =>

@@ -195,6 +195,41 @@ public sealed class ReceiveBufferTests : IDisposable
             client.Replies.GrowAsync(mebibytes * MiB, CancellationToken.None).AsTask();
     }
 
+    [Fact]
+    public void A_slow_holder_of_the_overdraft_does_not_stop_another_keyspace()
+    {
+        MemoryClient[] clients = WaitForReplies("aaabb", static () => { });
+        _scheduler.Advance(TimeSpan.FromSeconds(1));
+        Assert.Equal([true, false, false, true, false], clients.Select(static one => one.Replies.Bytes > 0));
+        clients[3].Dispose();
+        Assert.Equal([true, false, false, false, true], clients.Select(static one => one.Replies.Bytes > 0));
+    }
+
+    [Fact]
+    public void A_worker_that_does_not_read_keeps_its_job_and_loses_the_overdraft()
+    {
+        int closed = 0;
+        MemoryClient[] clients = WaitForReplies("aa", () => closed++);
+        clients[0].TakesJobs = true;
+        _ = clients[0].WatchAsync(new ValueTask<int>(new TaskCompletionSource<int>().Task)).AsTask();
+        _scheduler.Advance(2 * MemoryQueue.StallTimeout);
+        Assert.Equal((0, true), (closed, clients[1].Replies.Bytes > 0));
+    }
+
+    private MemoryClient[] WaitForReplies(string keyspaces, Action close)
+    {
+        _memory.Add(_memory.Bytes);
+        MemoryClient[] clients =
+            [.. keyspaces.Select(name => new MemoryClient(_memory, _scheduler, "", close) { Keyspace = $"{name}" })];
+        foreach (MemoryClient client in clients)
+        {
+            _scheduler.Begin(() => _ = client.Replies.GrowAsync(300 * KiB, CancellationToken.None).AsTask());
+        }
+
+        _scheduler.Run();
+        return clients;
+    }
+
     // Every client sends the same endless stream, whose period is no divisor of a buffer's size.
     private static byte[] Stream(long offset, int length)
     {

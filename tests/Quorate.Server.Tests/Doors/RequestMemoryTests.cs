@@ -89,7 +89,10 @@ public sealed class RequestMemoryTests
 
         using var other = new RequestShare(memory);
         Assert.False(other.TryTake(Megabyte));
-        using var own = new RequestShare(memory, isDefault: true);
+        Assert.Equal((true, false), (other.TryTake(Megabyte / 2), other.TryTake(Megabyte / 2)));
+        using var third = new RequestShare(memory, "third");
+        Assert.True(third.TryTake(Megabyte / 2));
+        using var own = new RequestShare(memory, "default");
         Assert.False(own.TryTake(2 * Megabyte));
         Assert.True(own.TryTake(Megabyte));
     }

@@ -94,6 +94,46 @@ public sealed class KindMemoryTests
         await Eventually.TrueAsync(() => _memory.Taken + _memory.Overdrawn == 0, "the release of all memory");
     }
 
+    [Theory]
+    [MemberData(nameof(Kinds))]
+    public async Task Connections_wait_for_room_for_their_input_and_are_all_served(string name)
+    {
+        Assert.SkipUnless(Platform.HasEpoll, "this transport needs epoll; other systems use Kestrel's");
+        KindSample kind = KindSample.All.Single(one => one.Name == name);
+        await using KindDoor door = await KindDoor.OpenAsync(kind, _memory, new() { HeapBytes = 3 * MiB });
+        using KindConnection client = door.Connect();
+        await new Ledger(kind).BeginAsync(client);
+        InputWindow window = door.Host.Input;
+        InputWindow.Turn stuck = window.Open("other", MiB, static () => { });
+        stuck.SetInFlight(MiB);
+
+        var gate = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        door.Node.Gate = gate.Task;
+        Task<Answer[][]> writes = Task.WhenAll(Enumerable.Range(0, Clients).Select(async i =>
+        {
+            using KindConnection one = door.Connect();
+            return await Ledger.SendAsync(kind, one, [.. "abc".Select(part => $"{part}{i}:".PadRight(3000, 'v'))]);
+        }));
+
+        // An AMQP client sends no message before the log has its connection.
+        if (name != "amqp") { await Eventually.TrueAsync(() => window.Waiting > Clients / 2, "connections that wait"); }
+        gate.SetResult();
+        Assert.All((await writes).SelectMany(static answers => answers), static one => Assert.Equal(Answer.Done, one));
+        stuck.Close();
+        await Eventually.TrueAsync(() => window.Total == 0, "an empty window");
+    }
+
+    [Fact]
+    public async Task Forwarded_connections_count_and_leave_room_for_other_keyspaces()
+    {
+        await using KindDoor door = await KindDoor.OpenAsync(KindSample.All[0], _memory, new() { HeapBytes = MiB });
+        Assert.Equal((32, 4), (EnterAll("a"), EnterAll("b")));
+        door.Host.LeaveForwarded("b");
+        Assert.Equal((0, 1), (EnterAll("a"), EnterAll("b")));
+
+        int EnterAll(string name) => Enumerable.Range(0, 99).Count(_ => door.Host.TryEnterForwarded(name) is not null);
+    }
+
     // GC.GetTotalMemory would also count the garbage that the door's threads make after the collection.
     private static long LiveBytes()
     {

@@ -21,6 +21,7 @@ namespace Quorate.Kafka.Door;
 /// </summary>
 internal sealed class KafkaConnection
 {
+    private const int CallBytes = 1024; // Half of the objects of a request in flight.
     private const int MostAhead = 1024 * 1024; // Room made for a request before it has come.
     private const int MostOfStrangers = 64 * 1024; // Whoever has yet to log in gets little memory.
     private const int MostBegunBytes = 8 * 1024 * 1024; // Then the client has to wait, before the node refuses: its own buffer is the place for that.
@@ -49,6 +50,8 @@ internal sealed class KafkaConnection
 
     // The length of the next request without its own four bytes, or 0 if they have not arrived.
     private int NextLength => _buffer.Length < 4 ? 0 : BinaryPrimitives.ReadInt32BigEndian(_buffer.Held.Span);
+
+    private int KeptBytes => _begunBytes + (_begun.Count * CallBytes);
 
     private bool HasFrame => _buffer.Length - 4 >= NextLength;
 
@@ -93,6 +96,7 @@ internal sealed class KafkaConnection
         {
             using MemoryClient memory = session.Memory;
             memory.SmallBytes = ConnectionAllowance.Of(connection);
+            memory.Input = connection.Features.Get<InputWindow.Turn>();
             using var buffer = new ReceiveBuffer(memory) { Throttle = keyspace.Throttle };
             var served = new KafkaConnection(session, connection.Transport, buffer, deadline, mostBytes);
             if (!known.IsEmpty) { buffer.Adopt(session.GoOn(known)); }
@@ -126,7 +130,7 @@ internal sealed class KafkaConnection
         {
             if (_buffer.HasAdopted) { _buffer.TakeAdopted(isTrusted: !_session.IsStranger); }
             bool mustMove = _buffer.Length > 0 && _session.MustMove; // Once what was begun here is answered.
-            _buffer.KeepOnly(_begunBytes);
+            _buffer.KeepOnly(KeptBytes);
             while (!mustMove && _begunBytes < MostBegunBytes && TryTakeFrame(out ReadOnlyMemory<byte> frame))
             {
                 await BeginAsync(frame).ConfigureAwait(false);
@@ -156,6 +160,7 @@ internal sealed class KafkaConnection
                 // Clients retry, and ask for metadata, on the connection that they have.
                 if (_wasUnavailable && _buffer.Length == 0 && _session.IsStranded) { return null; }
                 _buffer.Trim();
+                if (_begun.Capacity > _session.Memory.KeptBytes / 32) { _begun.TrimExcess(); }
                 if (_session.AwaitedOffsets is { } offsets && await IsStuckAsync(offsets).ConfigureAwait(false))
                 {
                     return null; // The client reconnects, and looks for the group coordinator again.
@@ -241,7 +246,7 @@ internal sealed class KafkaConnection
             throw new MalformedRequestException($"the request has {(uint)length} bytes; the maximum is {most}");
         }
 
-        if (_buffer.Length - 4 < length || !_buffer.TryKeep(_begunBytes + length)) { return false; }
+        if (_buffer.Length - 4 < length || !_buffer.TryKeep(KeptBytes + length)) { return false; }
         frame = _buffer.Held.Slice(4, length);
         _buffer.Consume(4 + length);
         return true;
@@ -275,8 +280,12 @@ internal sealed class KafkaConnection
         Task done = KafkaCalls.ServeAsync(call);
         _begun.Enqueue((call, done, frame.Length));
         _begunBytes += frame.Length;
+        if (!call.Api.Waits) { NoteInFlight(); }
         if (call.Reading is { } reading) { await Task.WhenAny(reading, done).ConfigureAwait(false); }
     }
+
+    private void NoteInFlight() => _session.Memory.Input?.SetInFlight(
+        Math.Min(_begunBytes, _session.Memory.SmallBytes) + (_begun.Count * InputWindow.RequestBytes));
 
     private ValueTask<FlushResult> FlushAsync()
     {
@@ -311,6 +320,7 @@ internal sealed class KafkaConnection
         (KafkaCall call, Task done, int bytes) = _begun.Dequeue();
         _begunBytes -= bytes;
         await done.ConfigureAwait(false);
+        NoteInFlight();
         _session.Throttle.Count(call, bytes);
         if (call.HasAnswer && call.Answer.Bytes.Length > _session.Memory.SmallBytes)
         {

@@ -25,6 +25,7 @@ namespace Quorate.Kafka.Door;
 /// <param name="local">The address that it came to.</param>
 internal sealed class KafkaSession(KafkaKeyspace keyspace, string listener, EndPoint? remote, CancellationToken gone, EndPoint? local = null) : IInlineCaller
 {
+    private const int WriterBytes = 256; // About the size of a spare writer.
     private const byte Format = 1; // Of what members tell each other.
 
     private readonly Stack<WireWriter> _writers = [];
@@ -185,7 +186,7 @@ internal sealed class KafkaSession(KafkaKeyspace keyspace, string listener, EndP
     {
         writer.Bytes.Clear();
         writer.Trim(Memory);
-        _writers.Push(writer);
+        if (_writers.Count < Memory.KeptBytes / WriterBytes) { _writers.Push(writer); }
         Memory.Replies.Shrink(0);
     }
 

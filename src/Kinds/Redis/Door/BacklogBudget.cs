@@ -8,9 +8,10 @@ namespace Quorate.Redis.Door;
 /// <param name="stallTimeout">How long a connection may stay at the limit before its client gets an error.</param>
 internal sealed class BacklogBudget(RequestMemory memory, long mostBytes, TimeSpan stallTimeout)
 {
-    /// <summary>A connection may always hold this much, so that one client cannot use up the room of all.</summary>
+    /// <summary>A connection may hold this much beyond the limit, so one client cannot use up all room.</summary>
     public const int GuaranteedBytes = RequestMemory.SmallBytes;
 
+    private const int MinGuaranteedBytes = 256;
     private const long DefaultBytes = 1024 * 1024 * 1024; // Redis' client-query-buffer-limit.
 
     private readonly FairLimit _held = new(mostBytes);
@@ -29,6 +30,10 @@ internal sealed class BacklogBudget(RequestMemory memory, long mostBytes, TimeSp
 
     /// <summary>The bytes that connections hold now.</summary>
     public long Used => _held.Total;
+
+    /// <summary>True if a connection that holds so much may read on. Thousands cannot all have the guarantee.</summary>
+    public bool Guarantees(long held) =>
+        held < (Used < mostBytes + (memory.Bytes / 16) ? GuaranteedBytes : MinGuaranteedBytes);
 
     /// <summary>True if a connection may hold more than the guaranteed bytes.</summary>
     public bool HasRoom(string keyspace) =>

@@ -28,10 +28,13 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
     /// <summary>The commands, or the words of one, that any thread may run over a view.</summary>
     public const int MaxBrief = 64;
 
+    private const int UncountedCommands = 256;
+    private const int PlannedCommandBytes = 96; // Half of the objects with which a command is routed.
+
     private readonly RedisKeyspace _keyspace = session.Keyspace;
     private readonly ByteWriter _bytes = reply.Bytes;
     private readonly ProposalBuffers _buffers = new() { AdmitsReply = bytes => Admits(session, bytes) };
-    private readonly ReplyRoom _room = new(session.Output.Client.Replies, reply.Bytes);
+    private readonly ReplyRoom _room = new(session.Keyspace, session.Output.Client.Replies, reply.Bytes);
     private readonly LogReplyRoom _logRoom = new(session);
     private List<CommandSpec> _specs = [];
     private LocalReceivers? _receivers;
@@ -56,6 +59,11 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
 
     /// <summary>The commands that have not run yet.</summary>
     public CommandBatch Batch { get; private set; } = new();
+
+    /// <summary>The size that <see cref="Batch"/> counts against the memory for requests.</summary>
+    public int HeldBytes => Batch.Count > UncountedCommands && _keyspace.Sharded is not null
+        ? Batch.Length + ((Batch.Count - UncountedCommands) * PlannedCommandBytes)
+        : Batch.Length;
 
     /// <summary>Chooses the route of <see cref="Batch"/> in a sharded keyspace.</summary>
     public BatchRouter Router { get; } = new(session);
@@ -419,7 +427,7 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
         _crossesSlots = CommandBatch.CrossesSlotsIn(answer);
         if (!isLocked || part > 0 || _crossesSlots) { EndLockWait(); }
         _bytes.Raw(isPart ? answer[1..^4] : answer[1..]);
-        _buffers.Reply.Clear(mostKept: session.Output.SmallBytes);
+        _buffers.Reply.Clear(mostKept: session.Output.Client.KeptBytes);
         return true;
     }
 
@@ -449,6 +457,7 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
     private static bool Admits(RedisSession session, int bytes)
     {
         MemoryClient client = session.Output.Client;
+        if (client.TakesJobs) { client.Replies.Overdraw(bytes); }
         if (client.Replies.TryOverdraw(bytes)) { return true; }
         client.Report($"its reply needs {bytes} bytes at once, and other replies have used up the memory");
         return false;
@@ -493,10 +502,11 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
 
     private void ClearBatch()
     {
-        Batch.Clear(session.Output.SmallBytes);
+        Batch.Clear(session.Output.Client.KeptBytes);
         ReleaseCommand();
         EndLockWait();
         _specs.Clear();
+        if (_specs.Capacity > session.Output.Client.KeptBytes / sizeof(long)) { _specs.Capacity = 0; }
         (_riding, _returnsData) = (0, false);
         (_isBrief, _isPolling, _hasScripts) = (true, false, false);
     }
@@ -515,7 +525,7 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
 
     private void ReleaseCommand()
     {
-        _buffers.Command.Clear(mostKept: session.Output.SmallBytes);
+        _buffers.Command.Clear(mostKept: session.Output.Client.KeptBytes);
         session.Output.Client.IsWriting = false;
         session.Output.Client.EndUnreserved();
     }
@@ -542,7 +552,7 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
     private void WriteCommand(CommandBatch batch, bool isTransaction)
     {
         SessionAccess access = session.Access;
-        _buffers.Command.Clear(mostKept: session.Output.SmallBytes);
+        _buffers.Command.Clear(mostKept: session.Output.Client.KeptBytes);
         batch.Origin = session.Tracking.Origin;
         batch.MaxReplyBytes = isTransaction || _returnsData ? _logRoom.Begin() : null;
         batch.Write(_buffers.Command, session.Database, session.Protocol, isTransaction, access.Caller, access.IsNew);
@@ -617,7 +627,7 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
         CountReceivers();
         session.Audit.Take(_bytes.Written);
         if (!session.IsMute) { session.Output.Take(_bytes); }
-        _bytes.Clear(mostKept: session.Output.SmallBytes);
+        _bytes.Clear(mostKept: session.Output.Client.KeptBytes);
     }
 
     private void RefuseAll(string error, int replies)

@@ -19,6 +19,8 @@ internal sealed class BlockedClients(DoorScheduler scheduler)
     private const string PopQueue = "pop";
     private const string ReadQueue = "read";
 
+    private static readonly TimeSpan PlaceKeptFor = TimeSpan.FromMilliseconds(500);
+
     private readonly DoorScheduler _scheduler = scheduler;
     private readonly Lock _gate = new();
     private readonly Dictionary<(int Database, string Key), Dictionary<string, LinkedList<Waiter>>> _waiters = [];
@@ -26,6 +28,7 @@ internal sealed class BlockedClients(DoorScheduler scheduler)
     private readonly HashSet<Waiter> _trying = [];
     private readonly HashSet<Waiter> _heldBack = []; // They have met a wrong type, and have other keys too.
     private readonly Dictionary<long, Waiter> _byClient = [];
+    private readonly Dictionary<long, (Waiter Waiter, ITimer End)> _kept = [];
     private bool _isCalling;
     private volatile int _count;
     private volatile int _tryingCount;
@@ -89,6 +92,31 @@ internal sealed class BlockedClients(DoorScheduler scheduler)
     public void Name(Waiter waiter, long clientId)
     {
         lock (_gate) { _byClient[waiter.ClientId = clientId] = waiter; }
+    }
+
+    /// <summary>
+    /// Takes over the waiter of another member's client that needs more memory for its element. For a short time, the
+    /// clients behind it are not called for that element.
+    /// </summary>
+    public void KeepPlace(Waiter waiter, long clientId)
+    {
+        lock (_gate)
+        {
+            ReleasePlace(clientId);
+            _kept[clientId] = (waiter, _scheduler.CreateTimer(
+                _ => ReleasePlace(clientId), null, PlaceKeptFor, Timeout.InfiniteTimeSpan));
+        }
+    }
+
+    /// <summary>Ends what <see cref="KeepPlace"/> has begun for a client, if anything.</summary>
+    public void ReleasePlace(long clientId)
+    {
+        lock (_gate)
+        {
+            if (!_kept.Remove(clientId, out (Waiter Waiter, ITimer End) kept)) { return; }
+            kept.End.Dispose();
+            kept.Waiter.Dispose();
+        }
     }
 
     /// <summary>Wakes the clients that wait for the keys of a database.</summary>

@@ -43,7 +43,8 @@ internal sealed class ClientLimits(RedisKeyspace keyspace)
         if (timeout == 0) { return; }
         foreach ((_, RedisSession session) in keyspace.Sessions)
         {
-            bool isIdle = session.IdleSince < now - timeout || session.Output.StalledTime.TotalMilliseconds > timeout;
+            bool isIdle = (session.IdleSince < now - timeout && session.Output.Client.Input is not { IsWaiting: true })
+                || session.Output.StalledTime.TotalMilliseconds > timeout;
             if (isIdle && !session.IsSentinel && !session.IsSubscribed && !keyspace.Monitors.Has(session))
             {
                 session.Kill();

@@ -1,5 +1,4 @@
 using System.Numerics;
-using Quorate.Core;
 using Quorate.Doors.Common;
 using Quorate.Redis.Machine;
 
@@ -23,7 +22,7 @@ internal sealed class LogReplyRoom(RedisSession session)
     public long Bytes => Math.Max(_client.SmallBytes, _client.Replies.Bytes);
 
     /// <summary>True if the next command needs a limit. Otherwise it is one of the few that run without.</summary>
-    public bool NeedsLimit() => session.Keyspace.Node.Level >= FeatureLevel.FifthRelease
+    public bool NeedsLimit() => session.Keyspace.LimitsReplies
         && (_client.Memory.Replies.Overdrawn > 0 || !_client.TryBeginUnreserved());
 
     /// <summary>

@@ -51,6 +51,7 @@ internal static class RedisConnection
             Reset();
         });
         client.SmallBytes = ConnectionAllowance.Of(connection);
+        client.Input = connection.Features.Get<InputWindow.Turn>();
         var output = new RespOutput(connection.Transport.Output, client)
         {
             Input = input,
@@ -211,7 +212,7 @@ internal static class RedisConnection
                 buffer.Consume(length);
                 received += length;
                 bool isSettled = buffer.TrySettle(length);
-                int kept = session.Runner.Batch.Length + session.Transaction.Bytes + length;
+                int kept = session.Runner.HeldBytes + session.Transaction.Bytes + length;
                 if (!buffer.TryKeep(kept)) { await buffer.KeepAsync(kept, stops).ConfigureAwait(false); }
                 session.RequestBytes = length;
                 if (parser.Words.Count == 0) { continue; }

@@ -19,6 +19,7 @@ internal sealed class RedisKeyspace : KeyspaceHandle
     private static readonly TimeSpan BetweenRefreshes = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan BetweenLooks = TimeSpan.FromMilliseconds(20);
 
+    private readonly SemaphoreSlim _largeReads = LargeCommandTurn.NewLine();
     private readonly ShardListeners _listeners;
     private readonly Lock _attaching = new();
     private readonly Lock _settingsGate = new();
@@ -263,6 +264,12 @@ internal sealed class RedisKeyspace : KeyspaceHandle
         TryFind(out _, out _)
             ? ShardClient.AnswerAsync(RedisQueries.Table, this, shard, request, stop)
             : new(new ProposeResult(RequestOutcome.NoShard, default));
+
+    /// <summary>True if writes wait for the memory of their replies, so that none has to be dropped.</summary>
+    public bool LimitsReplies => Node.Level >= FeatureLevel.FifthRelease;
+
+    /// <summary>Creates a claim on the turn for large commands. Only one of a keyspace queues at a time.</summary>
+    public LargeCommandTurn NewLargeTurn() => new() { Line = _largeReads };
 
     /// <summary>Opens an account for the memory of one answer to another member.</summary>
     public MemoryClient NewMemberClient() => new(this, "a client of another member", static () => { });

@@ -77,9 +77,12 @@ internal sealed class RedisServer(RedisServerOptions options)
         {
             RedisKeyspace served = KeyspaceOf(keyspace.Name);
             ProposeResult answer = await served.AnswerAsync(shard, question, stops.Token).ConfigureAwait(false);
-            return answer.Reply.Length <= RequestMemory.SmallBytes
-                ? new(answer.Outcome, answer.Reply)
-                : InPieces(served.NewMemberClient(), answer.Reply, stop);
+            if (answer.Reply.Length <= RequestMemory.SmallBytes) { return new(answer.Outcome, answer.Reply); }
+
+            // The other member has taken the memory for the reply to a write, which bounds such replies here too.
+            MemoryClient member = served.NewMemberClient();
+            if (served.LimitsReplies && MayHavePopped(question)) { member.Replies.Overdraw(answer.Reply.Length); }
+            return InPieces(member, answer.Reply, stop);
         }
         catch (OperationCanceledException) when (!stop.IsCancellationRequested)
         {
@@ -122,6 +125,13 @@ internal sealed class RedisServer(RedisServerOptions options)
                 keyspace, Interval, shard => TryPublishAsync(keyspace.Node, shard, host, number)));
         }
     }
+
+    private static bool MayHavePopped(ReadOnlyMemory<byte> question) => (QueryCode)question.Span[0] switch
+    {
+        QueryCode.Wait or QueryCode.WaitAsClient => true,
+        QueryCode.Run => !CommandQuery.OnlyReads(question[1..]),
+        _ => false,
+    };
 
     // The reply counts against the memory budget until the other member has taken it.
     private static ShardAnswer InPieces(MemoryClient member, ReadOnlyMemory<byte> reply, CancellationToken stop)

@@ -112,8 +112,8 @@ internal sealed class RedisSession
     /// True if nothing may be popped for the client, because it has closed. A client that only stops sending looks the
     /// same, so commands that run at once are exempt.
     /// </summary>
-    public bool HasLeft => Gone.IsCancellationRequested
-        && (WasDelayed || Keyspace.Scheduler.CoarseMilliseconds - ReceivedAt > HalfCloseMilliseconds);
+    public bool HasLeft => Output.Client.Input is { IsAbandoned: true } || (Gone.IsCancellationRequested
+        && (WasDelayed || Keyspace.Scheduler.CoarseMilliseconds - ReceivedAt > HalfCloseMilliseconds));
 
     /// <summary>Ends a wait for memory. A client that has only stopped sending still gets its replies.</summary>
     public CancellationToken Stops { get; init; }
@@ -236,7 +236,7 @@ internal sealed class RedisSession
 
     /// <inheritdoc cref="HasAbandoned(CommandBatch)"/>
     public bool HasAbandoned(IEnumerable<Arguments> commands) =>
-        HasLeft && commands.Any(static words => CommandTable.Resolve(words) is { IsPoll: true });
+        HasLeft && commands.Any(words => PoppingCommands.Include(Keyspace, words));
 
     /// <summary>What the client may send.</summary>
     public RespLimits LimitsOf(RespLimits limits) => User is null ? RespLimits.Unauthenticated : limits;
@@ -262,6 +262,7 @@ internal sealed class RedisSession
         }
 
         LastCommand = spec.Name;
+        if (PoppingCommands.MayInclude(spec)) { Output.Client.TakesJobs = Keyspace.LimitsReplies; }
         if (Keyspace.Monitors.HasAny) { Keyspace.Monitors.Tell(this, spec, words); }
         if ((spec.Flags & CommandFlags.Admin) != 0) { words = PasswordArguments.Hash(spec, words); }
         if ((spec.IsSubcommand || spec.HasAny(CommandTraits.Scripting)) && CrossSlotRunner.Serves(this))
@@ -377,7 +378,7 @@ internal sealed class RedisSession
         bool isSkipped = Skipped > 0;
         if (isSkipped) { Skipped--; }
         if (Subscriptions.IsConfirming || (!IsMute && !isSkipped)) { Output.Take(_bytes); }
-        _bytes.Clear(mostKept: Output.SmallBytes);
+        _bytes.Clear(mostKept: Output.Client.KeptBytes);
         Tracking.End();
         Subscriptions.NoteSent();
     }
@@ -425,7 +426,8 @@ internal sealed class RedisSession
         string? error = Protocol == 2 && IsSubscribed && !spec.HasAny(CommandTraits.AllowedWhileSubscribed)
             ? $"ERR Can't execute '{spec.Name}': " +
                 "only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context"
-            : HasLeft && (spec.IsPoll || (spec.Name == "exec" && Transaction.TryAbandon())) ? LeftError
+            : HasLeft && (spec.Name == "exec" ? Transaction.TryAbandon() : PoppingCommands.Include(Keyspace, words))
+                ? LeftError
             : Access.Objection(spec, words);
         if (error is null) { return false; }
         _reply.Error(error);

@@ -7,9 +7,10 @@ using Quorate.Redis.Machine;
 namespace Quorate.Redis.Door;
 
 /// <summary>Takes the memory for replies over a view from the budget, and then allocates it in one piece.</summary>
+/// <param name="keyspace">The keyspace.</param>
 /// <param name="share">Holds the memory until the replies are sent.</param>
 /// <param name="replies">Gets the replies.</param>
-internal sealed class ReplyRoom(MemoryShare share, ByteWriter replies) : IReplyRoom
+internal sealed class ReplyRoom(RedisKeyspace keyspace, MemoryShare share, ByteWriter replies) : IReplyRoom
 {
     private LargeCommandTurn? _turn;
 
@@ -48,7 +49,7 @@ internal sealed class ReplyRoom(MemoryShare share, ByteWriter replies) : IReplyR
     /// <inheritdoc/>
     public bool TryTakeTurn()
     {
-        NeedsTurn = !(_turn ??= new()).TryTake();
+        NeedsTurn = !(_turn ??= keyspace.NewLargeTurn()).TryTake();
         return !NeedsTurn;
     }
 

@@ -177,7 +177,7 @@ internal sealed class RespInput(PipeReader pipe, BacklogBudget budget, TimeProvi
         return isWanted && !isFull && !read.IsCompleted;
     }
 
-    private bool HasRoom() => _held < BacklogBudget.GuaranteedBytes || (budget.HasRoom(Keyspace) && IsTrusted());
+    private bool HasRoom() => budget.Guarantees(_held) || (budget.HasRoom(Keyspace) && IsTrusted());
 
     private void OnStall(object? wait)
     {

@@ -86,6 +86,7 @@ internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTa
     /// <summary>Adds replies, and empties their writer. A large buffer is taken over without a copy.</summary>
     public void Take(ByteWriter replies)
     {
+        if (replies.Length > SmallBytes && client.TakesJobs) { client.Replies.Overdraw(replies.Length); }
         if (replies.Length <= SmallBytes) { Write(replies.Written); }
         else if (!client.Replies.TryOverdraw(replies.Length)) { Drop("its reply did not fit into the memory"); }
         else
@@ -97,7 +98,7 @@ internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTa
             }
         }
 
-        replies.Clear(mostKept: SmallBytes);
+        replies.Clear(mostKept: client.KeptBytes);
     }
 
     /// <summary>Sends a message that the client does not wait for.</summary>
@@ -170,7 +171,7 @@ internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTa
         {
             _isEnded = true;
             while (_chunks.Count > 0) { Dequeue(); }
-            _last.Clear(SmallBytes);
+            _last.Clear(client.KeptBytes);
         }
     }
 
@@ -269,7 +270,7 @@ internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTa
         int sent = pipe is SocketWriter socket ? socket.SendNow(_last.Written) : 0;
         bool needsFlush = sent == 0 || sent < _last.Length;
         if (needsFlush) { pipe.Write(_last.Written[sent..]); }
-        _last.Clear(SmallBytes);
+        _last.Clear(client.KeptBytes);
         (_lastHasMessage, _replyBytes) = (false, 0);
         return needsFlush;
     }
@@ -294,7 +295,7 @@ internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTa
         byte[] bytes = _last.ToArray();
         Add(bytes, _lastHasMessage ? new PushMessage(bytes) : null);
         _lastHasMessage = false;
-        _last.Clear(SmallBytes);
+        _last.Clear(client.KeptBytes);
     }
 
     private void Add(ReadOnlyMemory<byte> bytes, PushMessage? message)

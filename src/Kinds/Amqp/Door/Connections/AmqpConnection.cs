@@ -270,6 +270,7 @@ internal sealed class AmqpConnection
         }
 
         if (_isStalled && (isBlocked || !_client.Memory.IsBlocked)) { _lastHeard = _turns.Now; }
+        if (_client.Input.WaitsForClient && _client.Memory.Input is { IsWaiting: true }) { _lastHeard = _turns.Now; }
         bool isListening = _isStalled || _client.Input.WaitsForClient;
         if (_client.Heartbeat > 0 && _turns.IsDue(_lastHeard + (2L * _client.Heartbeat)) && isListening)
         {
@@ -280,6 +281,7 @@ internal sealed class AmqpConnection
     private void Trim()
     {
         Output.Trim();
+        _client.Memory.Input?.SetInFlight(Session?.Batches.InFlightBytes ?? 0);
         _client.Input.Trim(
             Session?.Trim() ?? 0, isIdle: Session?.Batches.IsIdle ?? true, _client.RequestPacer.IsWaiting);
     }

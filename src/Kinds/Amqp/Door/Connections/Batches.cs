@@ -14,6 +14,7 @@ namespace Quorate.Amqp.Door.Connections;
 internal sealed class Batches(Session session)
 {
     private const int MaxWeight = 4096;
+    private const int StepBytes = 48; // Half of what a request takes beside its operation.
     private const int MaxBulkWeight = 64; // What the machine leaves for later is logged again.
     private const int MaxWaitingBytes = 1024 * 1024;
     private const int MaxFlyingBytes = 4 * 1024 * 1024; // Beside a larger batch nothing waits, so a command holds all.
@@ -57,6 +58,12 @@ internal sealed class Batches(Session session)
 
     /// <summary>The size of all requests.</summary>
     public int Bytes => _flying.Bytes + _next.Bytes + _held.Bytes;
+
+    /// <summary>What the steps of all requests count against the memory budget.</summary>
+    public int OverheadBytes => StepBytes * (_flying.Weight + _next.Weight + _held.Weight);
+
+    /// <summary>What the requests count against the input window. The budget covers large ones.</summary>
+    public int InFlightBytes => Math.Min(Bytes + OverheadBytes, 4 * _client.Memory.SmallBytes);
 
     /// <summary>True if the next batch has room for a settlement.</summary>
     public bool MaySettle => _next.Weight < MaxWeight;
@@ -143,14 +150,19 @@ internal sealed class Batches(Session session)
         int Kept(ref Batch batch)
         {
             int capacity = batch.Buffers.Command.Capacity;
-            if (capacity <= small / 2) { return batch.Bytes; }
+            if (capacity <= small / 2)
+            {
+                if (batch.IsEmpty && capacity > _client.Memory.KeptBytes) { batch = new(session.Id); }
+                return batch.Bytes;
+            }
+
             bool isNeeded = !batch.IsEmpty || (capacity <= MaxFlyingBytes && !_client.Memory.Requests.IsContended
                 && !_client.Turns.IsDue(_lastFinished + LingerMilliseconds));
             if (!isNeeded) { batch = new(session.Id); }
             return isNeeded ? Math.Max(batch.Bytes, capacity / 2) : 0;
         }
 
-        return Kept(ref _flying) + Kept(ref _next) + Kept(ref _held);
+        return Kept(ref _flying) + Kept(ref _next) + Kept(ref _held) + OverheadBytes;
     }
 
     private static bool HasOperations(Batch batch) => !batch.Steps.IsEmpty && batch.Writer.Count > 0;

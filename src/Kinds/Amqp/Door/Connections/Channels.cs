@@ -35,7 +35,8 @@ internal sealed class Channels(Session session)
         bool hasRoom = method is Method.BasicAck or Method.BasicNack or Method.BasicReject
             ? batches.MaySettle
             : batches.HasRoom && session.Client.Input.TryKeep(
-                batches.Bytes + UnfinishedBytes + frame.Length, mayWait: !batches.IsFlying && !batches.HasNext);
+                batches.Bytes + batches.OverheadBytes + UnfinishedBytes + frame.Length,
+                mayWait: !batches.IsFlying && !batches.HasNext);
         if (!hasRoom) { return false; }
         Channel? channel = _byNumber.GetValueOrDefault(frame.Channel);
         if (channel is null or { IsClosing: true })

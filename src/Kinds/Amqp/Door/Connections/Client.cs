@@ -25,6 +25,7 @@ internal sealed class Client : IInlineCaller
         Memory = new(keyspace, Address, connection.Abort)
         {
             SmallBytes = ConnectionAllowance.Of(connection),
+            Input = connection.Features.Get<InputWindow.Turn>(),
         };
         Input = new(connection.Transport.Input, Memory, keyspace.Throttle, turns.Wake, Gone);
         Output = new(connection.Transport.Output, Memory, turns, Gone);

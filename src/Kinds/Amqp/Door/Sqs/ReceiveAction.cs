@@ -60,6 +60,7 @@ internal static class ReceiveAction
             if (left <= TimeSpan.Zero) { return hasWork ? await TryAsync().ConfigureAwait(false) : []; }
             if (hasWork) { continue; }
             hasWaited = true;
+            call.Memory.Input?.NoteDrained();
             List<Entry> taken = await keyspace.Part(static owner => new LongPolls(owner))
                 .WaitAsync(queue.Id, request.Most, left, TryAsync, ends.Token)
                 .ConfigureAwait(false);
@@ -76,6 +77,7 @@ internal static class ReceiveAction
 
             // The client may have closed while the request waited for the keyspace's limits, or for a view.
             if (call.Session.Connection.ConnectionClosed.IsCancellationRequested) { return []; }
+            if (call.Memory.Input is { IsAbandoned: true }) { return []; }
             return await TakeAsync(call, request).ConfigureAwait(false);
         }
     }

@@ -35,10 +35,25 @@ internal sealed class CommandQuery(RedisKeyspace keyspace, ReadOnlyMemory<byte> 
             if (view is null) { return new(read.Outcome, default); }
             var reply = new ByteWriter();
             using MemoryClient member = keyspace.NewMemberClient();
-            (reads.Room, reads.ConsumerPolls) = (new ShardReplyRoom(member.Replies, reply), keyspace.ConsumerPolls);
+            var room = new ShardReplyRoom(keyspace, member.Replies, reply);
+            (reads.Room, reads.ConsumerPolls) = (room, keyspace.ConsumerPolls);
             (long now, ulong seed) = (keyspace.UnixMilliseconds, (ulong)keyspace.Scheduler.GetTimestamp());
             int enough = 1 + keyspace.Budgets.UnsentBytes; // The reply begins with a byte of flags.
             if (reads.TryRun(view, read.Clock, now, seed, enough, reply)) { return Done(reply.WrittenMemory); }
+            if (room.NeedsTurn)
+            {
+                await room.TakeTurnAsync().ConfigureAwait(false);
+                try
+                {
+                    reply.Clear();
+                    if (reads.TryRun(view, read.Clock, now, seed, enough, reply)) { return Done(reply.WrittenMemory); }
+                }
+                finally
+                {
+                    room.ReturnScratch();
+                }
+            }
+
             source.Stop.ThrowIfCancellationRequested(); // The client of a pop may have closed during the read.
             if (reads.LacksRoom) { return new(RequestOutcome.TooBusy, default); }
         }

@@ -37,8 +37,30 @@ internal sealed class WaitQuery(
     public override async ValueTask<QueryResult<ReadOnlyMemory<byte>>> RunAsync(QuerySource source)
     {
         CommandSpec spec = CommandTable.Resolve(words)!;
+        BlockedClients.Waiter? waiter = keyspace.Blocked.Add(database, spec, words);
+        try
+        {
+            QueryResult<ReadOnlyMemory<byte>> result = await WaitAsync(source, spec, waiter).ConfigureAwait(false);
+            if (clientId is not { } id) { return result; }
+            keyspace.Blocked.ReleasePlace(id);
+            if (result is { IsDone: true, Value.Length: > 1 } && ReplyLimit.NeededIn(result.Value.Span) > 0)
+            {
+                keyspace.Blocked.KeepPlace(waiter, id);
+                waiter = null;
+            }
+
+            return result;
+        }
+        finally
+        {
+            waiter?.Dispose();
+        }
+    }
+
+    private async ValueTask<QueryResult<ReadOnlyMemory<byte>>> WaitAsync(
+        QuerySource source, CommandSpec spec, BlockedClients.Waiter waiter)
+    {
         long begun = keyspace.Scheduler.GetTimestamp();
-        using BlockedClients.Waiter waiter = keyspace.Blocked.Add(database, spec, words);
         for (bool isFirst = true; ; isFirst = false)
         {
             source.Stop.ThrowIfCancellationRequested();
@@ -53,9 +75,6 @@ internal sealed class WaitQuery(
 
             // The node forwards commands for a shard that has just left, but no change would wake the client here.
             if (!source.Node.Shows(source.Shard)) { return Declined; }
-
-            // Later elements come only as fast as they are pushed, and a refusal would cost the client its place.
-            if (isFirst) { command = ReplyLimit.Without(command); }
             if (clientId is { } id) { keyspace.Blocked.Name(waiter, id); }
             await waiter.WaitAsync(TimeSpan.FromMilliseconds(Math.Min(left, int.MaxValue)), source.Stop)
                 .ConfigureAwait(false);

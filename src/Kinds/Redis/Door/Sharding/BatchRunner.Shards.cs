@@ -13,6 +13,8 @@ namespace Quorate.Redis.Door;
 // The routes of a sharded keyspace. A method that runs commands returns false if their outcome is unknown.
 internal sealed partial class BatchRunner
 {
+    private static readonly TimeSpan OverdrawnPause = TimeSpan.FromMilliseconds(100);
+
     private bool ScriptsMayCrossSlots => _hasScripts && CrossSlotRunner.Drafts(session);
 
     // RunAsync takes Route.OneShard itself, with the code that serves a keyspace without shards.
@@ -148,6 +150,7 @@ internal sealed partial class BatchRunner
     private async Task<bool> RunPartAsync(ShardBatch part)
     {
         if (_isPolling && part.IsWriting && FindsNothing(part)) { part.IsWriting = false; }
+        ShardReplyRoom? room = null;
         while (part.Batch.Count > 0 && part.Unsent < _keyspace.Budgets.UnsentBytes)
         {
             part.ForgetSent();
@@ -164,7 +167,12 @@ internal sealed partial class BatchRunner
             }
             else if (await OpenAsync(part).ConfigureAwait(false) is { } read)
             {
-                outcome = read.View is { } view ? Read(part, view, read.Clock) : read.Outcome;
+                if (room is not { NeedsTurn: true })
+                {
+                    room = new(_keyspace, session.Output.Client.Replies, part.Replies);
+                }
+                else if (read.View is not null) { await room.TakeTurnAsync().ConfigureAwait(false); }
+                outcome = read.View is { } view ? Read(part, room, view, read.Clock) : read.Outcome;
             }
             else
             {
@@ -205,6 +213,13 @@ internal sealed partial class BatchRunner
             : null;
         if (room is not null)
         {
+            // The replies of parts overdraw, and those with jobs are never dropped.
+            while (session.Output.Client is { TakesJobs: true, Replies.Bytes: 0 }
+                && _keyspace.Memory.Replies.IsExhaustedBy(_keyspace.Name))
+            {
+                await _keyspace.Scheduler.DelayAsync(OverdrawnPause, session.Stops).ConfigureAwait(false);
+            }
+
             await room.GrowAsync(part.Batch.MaxReplyBytes!.Value, session.Stops).ConfigureAwait(false);
         }
 
@@ -269,7 +284,7 @@ internal sealed partial class BatchRunner
         }
     }
 
-    private RequestOutcome Read(ShardBatch part, IReadView view, long clock)
+    private RequestOutcome Read(ShardBatch part, ShardReplyRoom room, IReadView view, long clock)
     {
         using (view)
         {
@@ -282,14 +297,14 @@ internal sealed partial class BatchRunner
                 var reader = new StructureReader(
                     view, clock, now, seed, session.Access.Caller, isNew: false, KindOf(batch), batch.LastSlot);
                 var replies = new ReplyWriter(part.Replies) { Protocol = session.Protocol };
-                reader.Room = new ShardReplyRoom(session.Output.Client.Replies, part.Replies);
+                reader.Room = room;
                 (reader.IsLinearizable, reader.ConsumerPolls) = (true, _keyspace.ConsumerPolls);
                 reader.Budgets = _keyspace.Budgets;
                 reader.Run(
                     batch, CollectionsMarshal.AsSpan(part.Specs)[^batch.Count..], session.Database, replies,
                     part.Sent + _keyspace.Budgets.UnsentBytes, out bool isDone);
                 if (isDone) { batch.Clear(); }
-                if (reader.LacksRoom) { part.Refuse(Refusal = ShardReplyRoom.Refusal); }
+                if (reader.LacksRoom && !room.NeedsTurn) { part.Refuse(Refusal = ShardReplyRoom.Refusal); }
                 part.IsWriting = reader.NeedsLog;
                 part.WasSplit = reader.IsElsewhere;
                 Report(reader);
@@ -300,6 +315,10 @@ internal sealed partial class BatchRunner
                 part.Replies.Truncate(begin);
                 _keyspace.Node.Damaged(part.Shard, damage);
                 return RequestOutcome.NoShard;
+            }
+            finally
+            {
+                room.ReturnScratch();
             }
         }
     }

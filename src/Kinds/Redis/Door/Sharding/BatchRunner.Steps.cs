@@ -24,8 +24,11 @@ internal sealed partial class BatchRunner
         var units = new List<PipelineUnit>();
         for (ReadOnlySpan<CommandSpec> rest = Specs[^Batch.Count..]; !rest.IsEmpty; rest = rest[units[^1].Count..])
         {
-            (int count, bool pops) = (1, rest[0].IsPoll);
-            while (rest[0].Name == "multi" && rest[count - 1].Name != "exec") { pops |= rest[count++].IsPoll; }
+            (int count, bool pops) = (1, PoppingCommands.MayInclude(rest[0]));
+            while (rest[0].Name == "multi" && rest[count - 1].Name != "exec")
+            {
+                pops |= PoppingCommands.MayInclude(rest[count++]);
+            }
 
             // The route only gives each pop a step of its own, which then comes back here.
             units.Add(new(rest[0], pops ? Route.CrossSlot : Route.OneShard, Shard: default, count, Bytes: 0));

@@ -10,16 +10,20 @@ namespace Quorate.Redis.Door;
 /// Takes the memory for one shard's part of a batch. The parts hold their replies until all are done, so they would
 /// wait for each other if they queued for memory. They overdraw instead.
 /// </summary>
+/// <param name="keyspace">The keyspace.</param>
 /// <param name="share">Holds the memory of all parts.</param>
 /// <param name="replies">Gets the replies of this part.</param>
 [SuppressMessage("Design", "CA1001", Justification = "The reader returns the scratch memory after each command.")]
-internal sealed class ShardReplyRoom(MemoryShare share, ByteWriter replies) : IReplyRoom
+internal sealed class ShardReplyRoom(RedisKeyspace keyspace, MemoryShare share, ByteWriter replies) : IReplyRoom
 {
     /// <summary>The reply to commands that get no room.</summary>
     public const string Refusal = "TRYAGAIN other replies have used up the memory (--request-memory-bytes)";
 
     private MemoryShare? _scratch;
     private LargeCommandTurn? _turn;
+
+    /// <inheritdoc cref="ReplyRoom.NeedsTurn"/>
+    public bool NeedsTurn { get; private set; }
 
     /// <inheritdoc/>
     public long Bytes { get; private set; } = Math.Max(replies.Capacity, RequestMemory.SmallBytes);
@@ -46,7 +50,18 @@ internal sealed class ShardReplyRoom(MemoryShare share, ByteWriter replies) : IR
         (_scratch ??= new MemoryShare(share.Client.Memory.Scratch, share.Client)).TryOverdraw(bytes);
 
     /// <inheritdoc/>
-    public bool TryTakeTurn() => (_turn ??= new()).TryTake();
+    public bool TryTakeTurn()
+    {
+        NeedsTurn = !(_turn ??= keyspace.NewLargeTurn()).TryTake();
+        return !NeedsTurn;
+    }
+
+    /// <summary>Waits for the turn. The caller has its view already, and calls <see cref="ReturnScratch"/>.</summary>
+    public Task TakeTurnAsync()
+    {
+        NeedsTurn = false;
+        return _turn!.Claim();
+    }
 
     /// <inheritdoc/>
     public void ReturnScratch()

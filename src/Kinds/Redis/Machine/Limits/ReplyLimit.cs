@@ -42,12 +42,6 @@ public static class ReplyLimit
         }
     }
 
-    /// <summary>Returns an encoded batch without its limit.</summary>
-    public static ReadOnlyMemory<byte> Without(ReadOnlyMemory<byte> command) =>
-        command.Span is [var format, var flags, var database, _, .. var rest] && (database & Flag) != 0
-            ? (byte[])[format, flags, (byte)(database & ~Flag), .. rest]
-            : command;
-
     /// <summary>Returns the limit that the rest of a batch needs; 0 if the limit has not stopped it.</summary>
     public static long NeededIn(ReadOnlySpan<byte> reply)
     {
