@@ -11,6 +11,8 @@ RUN eng/package.sh ${RELEASE:+--version "$RELEASE"} --only native /out && mkdir 
 FROM mcr.microsoft.com/dotnet/runtime-deps:10.0-noble-chiseled
 COPY --from=build /out/quorate /usr/local/bin/quorate
 COPY --from=build --chown=$APP_UID:$APP_UID /data /data
+# An empty directory for "quorate init", so that a volume at this path belongs to the user.
+COPY --from=build --chown=$APP_UID:$APP_UID /data /cluster
 USER $APP_UID
 # Clients, members. Variables such as QUORATE_REDIS_LISTEN and QUORATE_AMQP_LISTEN open further ports.
 EXPOSE 2379 2380

@@ -42,7 +42,13 @@ public sealed class RpcServer : IShardDoor
 
         var limiter = new LineLimiter(TimeSpan.FromMinutes(1));
         Ports = options.Ports;
-        options = options with { Doors = host.Doors, Slow = host.Slow, Audit = host.Options.Audit };
+        options = options with
+        {
+            Doors = host.Doors,
+            Slow = host.Slow,
+            Audit = host.Options.Audit,
+            Opened = host.Options.Opened,
+        };
         _doors = new KeyspaceDoors(options, services, log, (rpc, exception) =>
         {
             if (!limiter.MayWrite(rpc, out long suppressed)) { return; }

@@ -15,6 +15,7 @@ using Quorate.DynamoDb.Verbs;
 using Quorate.DynamoDb.Verbs.Cap;
 using Quorate.Health;
 using Quorate.Host;
+using Quorate.Init;
 using Quorate.Inspect;
 using Quorate.Kafka.Verbs;
 using Quorate.Keyspaces;
@@ -48,6 +49,7 @@ internal static class CommandLine
         root.Add("Run Quorate",
         [
             DevCommand.Create(CapLab.Experiment),
+            InitCommand.Create(),
             StartCommand.Create(),
             EtcdCommand.Create(),
         ]);

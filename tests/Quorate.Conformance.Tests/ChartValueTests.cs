@@ -92,6 +92,43 @@ public sealed class ChartValueTests
             == pod.Containers[0].VolumeMounts.Single(mount => $"{mount.MountPath}/{file}" == variables[variable]).Name);
     }
 
+    [Fact]
+    public void Secure_generates_the_unnamed_secrets_and_only_at_the_installation()
+    {
+        V1Secret[] secrets = [.. DeployFileTests.Render("secure=true,tlsSecret=mine").OfType<V1Secret>()];
+        Assert.Equal(["no-secure-backup", "no-secure-master", "no-secure-root"], secrets.Select(static s => s.Name()));
+        Assert.NotEqual(secrets[0].Data["keys"], secrets[1].Data["keys"]);
+        Assert.All(
+            secrets,
+            static one => Assert.Equal((true, "keep"), (one.Immutable, one.GetAnnotation("helm.sh/resource-policy"))));
+        Assert.Contains(
+            "An upgrade creates no keys", DeployFileTests.Template("secure=true", "--is-upgrade").Error,
+            StringComparison.Ordinal);
+        Assert.DoesNotContain(DeployFileTests.Render("replicas=3"), static one => one is V1Secret or V1NetworkPolicy);
+    }
+
+    [Theory]
+    [InlineData("secure=true")]
+    [InlineData("networkPolicy.enabled=true")]
+    public void The_network_policy_leaves_the_peer_port_to_the_members_and_the_job(string value)
+    {
+        List<object> objects = DeployFileTests.Render(
+            $"{value},networkPolicy.clients[0].podSelector.matchLabels.app=shop,s3Port=9000,"
+            + "environment.QUORATE_KEYSPACE_LISTEN=a=rediss://0.0.0.0:6380");
+        V1NetworkPolicySpec policy = objects.OfType<V1NetworkPolicy>().Single().Spec;
+        V1StatefulSetSpec members = objects.OfType<V1StatefulSet>().Single().Spec;
+        Assert.Equal(members.Selector.MatchLabels, policy.PodSelector.MatchLabels);
+        Assert.Equal(
+            ["", "2378 2379 6379 6380 9000 9092", "2379 2381"],
+            policy.Ingress.Select(rule => string.Join(' ', (rule.Ports ?? []).Select(one => one.Port.Value).Order())));
+        V1LabelSelector[] sources = [.. policy.Ingress.Select(static rule => rule.FromProperty.Single().PodSelector)];
+        V1LabelSelectorRequirement names = sources[0].MatchExpressions.Single();
+        V1PodTemplateSpec[] pods = [members.Template, objects.OfType<V1Job>().Single().Spec.Template];
+        Assert.Equal(pods.Select(pod => pod.GetLabel(names.Key)), names.Values);
+        Assert.All(pods, pod => Assert.Contains(sources[0].MatchLabels.Single(), pod.Metadata.Labels));
+        Assert.Equal("shop", sources[1].MatchLabels["app"]);
+    }
+
     // "helm upgrade --reuse-values" passes none of the values that the installed chart did not have.
     [Fact]
     public void Absent_values_and_those_of_a_parent_chart_are_accepted() => Assert.Equal(
@@ -99,7 +136,7 @@ public sealed class ChartValueTests
         DeployFileTests.Render(
             "serviceAccount=null,affinity=null,podLabels=null,commonLabels=null,topologySpreadConstraints=null,"
             + "tolerations=null,image.digest=null,environment=null,global.domain=example,enabled=true,"
-            + "encryptionKeySecret=null,backupKeySecret=null,webIdentity=null")
+            + "encryptionKeySecret=null,backupKeySecret=null,webIdentity=null,secure=null,networkPolicy=null")
             .OfType<V1StatefulSet>().Single().Spec.Template.Spec.TopologySpreadConstraints.Single().TopologyKey);
 
     [Theory]

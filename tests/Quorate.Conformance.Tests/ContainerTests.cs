@@ -4,8 +4,6 @@ using System.Text.RegularExpressions;
 using Quorate.Client;
 using Quorate.Conformance.Tests.Faults;
 using Xunit;
-using YamlDotNet.Core;
-using YamlDotNet.Serialization;
 
 namespace Quorate.Conformance.Tests;
 
@@ -19,20 +17,14 @@ public sealed partial class ContainerTests
     // Goal: the members of the compose file make a cluster that serves the host on all published ports, and a writer
     // sees no failure when the leader is stopped as "docker stop" does.
     [Fact]
-    public Task The_compose_file_makes_a_cluster()
-    {
-        using StreamReader text = File.OpenText(PathOf("docker", "compose.yaml"));
-        var file = new DeserializerBuilder().Build().Deserialize<Dictionary<string, object>>(new MergingParser(new Parser(text)));
-        return RunAsync(
-        [
-            .. Map(file["services"]).Select(static service => new Member(
-                $"{service.Key}",
-                Map(Map(service.Value)["environment"]).ToDictionary(static v => $"{v.Key}", static v => $"{v.Value}"),
-                [.. ((List<object>)Map(service.Value)["ports"]).Cast<string>()])),
-        ]);
-
-        static Dictionary<object, object> Map(object node) => (Dictionary<object, object>)node;
-    }
+    public Task The_compose_file_makes_a_cluster() => RunAsync(
+    [
+        .. DeployFileTests.Compose().Where(static service => service.Key != "init").Select(static service => new Member(
+            service.Key,
+            service.Value!["environment"].Deserialize<Dictionary<string, string>>()!,
+            [.. service.Value["ports"]!.AsArray()
+                .Select(static p => $"{p!["host_ip"]}:{p["published"]}:{p["target"]}")])),
+    ]);
 
     // Goal: the addresses and the link that dev prints work from outside its network, with published ports or without.
     [Theory]

@@ -1,10 +1,9 @@
+using System.Text;
 using System.Text.Json.Nodes;
 using k8s;
 using k8s.Models;
 using Quorate.Settings;
 using Xunit;
-using YamlDotNet.Core;
-using YamlDotNet.Serialization;
 
 namespace Quorate.Conformance.Tests;
 
@@ -13,29 +12,17 @@ public sealed class DeployFileTests
 {
     // Compose reads "a:/data" as a path on a Windows drive, on every system.
     [Fact]
-    public void Each_member_of_the_compose_file_has_a_named_volume()
-    {
-        using StreamReader text = File.OpenText(Path.Combine(Sources.Directory, "deploy", "docker", "compose.yaml"));
-        var file = new DeserializerBuilder().Build()
-            .Deserialize<Dictionary<string, Dictionary<object, object>>>(new MergingParser(new Parser(text)));
-        string[] volumes = [.. file["volumes"].Keys.Cast<string>()];
-        Assert.All(volumes, static volume => Assert.True(volume.Length > 1, volume));
-        Assert.Equal(
-            volumes.Select(static volume => $"{volume}:/data"),
-            file["services"].Values.Cast<Dictionary<object, object>>()
-                .Select(static service => (string)Assert.Single((List<object>)service["volumes"])));
-    }
+    public void Each_member_of_the_compose_file_has_a_named_volume() => Assert.Equal(
+        ["volume data-a", "volume data-b", "volume data-c"],
+        Compose().SelectMany(static one => one.Value!["volumes"]!.AsArray())
+            .Where(static one => $"{one!["target"]}" == "/data")
+            .Select(static one => $"{one!["type"]} {one["source"]}"));
 
     [Fact]
-    public void Compose_accepts_its_file_and_publishes_ports_only_on_loopback()
-    {
-        string file = Path.Combine(Sources.Directory, "deploy", "docker", "compose.yaml");
-        string json = Tool.Run(Tool.Find("docker-compose"), ["-f", file, "config", "--format", "json"]).Succeeded();
-        Assert.Equal(
-            Enumerable.Repeat("127.0.0.1", 3 * 7),
-            JsonNode.Parse(json)!["services"]!.AsObject().SelectMany(static one => one.Value!["ports"]!.AsArray())
-                .Select(static port => $"{port!["host_ip"]}"));
-    }
+    public void Compose_accepts_its_file_and_publishes_ports_only_on_loopback() => Assert.Equal(
+        Enumerable.Repeat("127.0.0.1", 3 * 7),
+        Compose().SelectMany(static one => one.Value!["ports"]?.AsArray() ?? [])
+            .Select(static port => $"{port!["host_ip"]}"));
 
     [Fact]
     public void The_workflow_passes_the_linter()
@@ -47,6 +34,7 @@ public sealed class DeployFileTests
     // ChartPodTests and the part "kubernetes" of .ci/soak run the chart. These tests only render it.
     [Theory]
     [InlineData("replicas=3")]
+    [InlineData("secure=true,amqpPort=5671")]
     [InlineData("join=true,joinSecret=login")] // Values of chart 0.1.0.
     [InlineData("replicas=1,redisPort=0,kafkaPort=19092,s3Port=9000,dashboardPort=0,storage.className=fast")]
     [InlineData("replicas=1,dynamodbPort=8000,amqpPort=5672")]
@@ -109,12 +97,23 @@ public sealed class DeployFileTests
             static variable => variable.Name,
             variable => variable.ValueFrom?.ConfigMapKeyRef is { } key
                 ? objects.OfType<V1ConfigMap>().Single(map => map.Name() == key.Name).Data[key.Key]
+                : variable.ValueFrom?.SecretKeyRef is { } entry
+                    && objects.OfType<V1Secret>().SingleOrDefault(one => one.Name() == entry.Name) is { } secret
+                ? Encoding.UTF8.GetString(secret.Data[entry.Key])
                 : (variable.Value ?? "").Replace("$(POD_NAME)", pod, StringComparison.Ordinal));
+
+    /// <summary>The services of the Compose file, as Compose reads them.</summary>
+    internal static JsonObject Compose(string secure = "")
+    {
+        string file = Path.Combine(Sources.Directory, "deploy", "docker", "compose.yaml");
+        string[] command = [$"SECURE={secure}", Tool.Find("docker-compose"), "-f", file, "config", "--format", "json"];
+        return JsonNode.Parse(Tool.Run(Tool.Find("env"), command).Succeeded())!["services"]!.AsObject();
+    }
 
     private static string Chart => Path.Combine(Sources.Directory, "deploy", "helm", "quorate");
 
-    internal static Tool.Result Template(string values) =>
-        Tool.Run(Tool.Find("helm"), ["template", "no", Chart, "--set", values]);
+    internal static Tool.Result Template(string values, params string[] flags) =>
+        Tool.Run(Tool.Find("helm"), ["template", "no", Chart, "--set", values, .. flags]);
 
     // Strict parsing refuses a field that Kubernetes does not know.
     internal static List<object> Render(string values)

@@ -2,6 +2,10 @@
 # 0 stops all pods and removes no member.
 replicas: 3
 
+# TLS, a root login, the lock, encryption at rest, a backup key and a NetworkPolicy. Choose it at the installation.
+# The chart generates each of the four Secrets below that you do not name, and never changes or deletes it.
+secure: false
+
 image:
   repository: quorate
   tag: ""              # Default: the chart's appVersion.
@@ -23,11 +27,11 @@ amqpPort:              # closed; usually 5672, or 5671 with TLS; also for SQS
 dashboardPort:         # 2378, for the console
 
 # A Secret with tls.crt, tls.key and ca.crt. The certificate must cover *.NAME-members.NAMESPACE.svc.
-# Without it, no connection is encrypted.
+# Without it or secure, no connection is encrypted.
 tlsSecret: ""
 
 # A Secret whose key "password" holds the password of the user root. With authentication enabled, the chart needs it
-# to add, replace and remove members. Setting it does not enable authentication.
+# to add, replace and remove members. Only secure enables authentication.
 rootSecret: ""
 
 # A Secret whose key "keys" holds the master keys for encryption at rest: base64, one on each line. Set it at the
@@ -36,6 +40,12 @@ encryptionKeySecret: ""
 
 # A Secret whose key "keys" holds the keys for backups: base64, one on each line. The first key encrypts.
 backupKeySecret: ""
+
+# Only the members reach the peer port. Both lists have the form of a NetworkPolicy's "from".
+networkPolicy:
+  enabled:             # Default: the value of secure.
+  clients: []          # Who reaches the protocols and the console. Default: the pods of this namespace.
+  monitoring: []       # Who reaches the ports 2379 and 2381. Default: the pods of this namespace.
 
 # Temporary credentials for backups to S3. The members exchange a token of their service account for them.
 webIdentity:

@@ -5,6 +5,7 @@ using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Node;
 using Quorate.Replication;
 using Quorate.Rpc;
+using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 
@@ -168,10 +169,21 @@ internal sealed class ClusterAccessAdmin(ServedKeyspace served, UserAdmin users)
         {
             response.PublicBuckets.AddRange(
                 PublicBuckets.All(view).Select(static one => $"{one.Keyspace}/{one.Bucket}"));
+            await AddAbsentMembersAsync(response, call.Stop).ConfigureAwait(false);
             await AddClosedBucketsAsync(response, call.Stop).ConfigureAwait(false);
         }
 
         return result;
+    }
+
+    private async ValueTask AddAbsentMembersAsync(AccessResponse response, CancellationToken stop)
+    {
+        ReadResult read = await _node.ReadAsync(_node.ClusterShard, ReadLevel.Local, stop).ConfigureAwait(false);
+        using IReadView? view = read.View;
+        if (view is null) { return; }
+        response.AbsentMembers.AddRange(MemberQueries.All(view)
+            .Where(member => member.Name.Length > 0 && !_node.IsConnectedTo(new NodeId(member.Id)))
+            .Select(static member => member.Name));
     }
 
     private async ValueTask AddClosedBucketsAsync(AccessResponse response, CancellationToken stop)

@@ -281,6 +281,7 @@ public sealed class DoorHost : IAsyncDisposable
         kestrel.Listen(_members, endpoint =>
         {
             endpoint.Protocols = HttpProtocols.Http1; // Never reached, as below.
+            endpoint.Use(OnceOpened);
             endpoint.Run(connection => ServeAsync(() => ServeMember!(connection)));
         });
         var tls = Options.Tls is { } keeper
@@ -296,10 +297,23 @@ public sealed class DoorHost : IAsyncDisposable
                 {
                     endpoint.Protocols = HttpProtocols.Http1; // Never reached: the door ends the pipeline.
                     endpoint.Use(next => connection => AdmitAsync(connection, door, port, budget, next));
+                    if (port.Role != PortRole.Pages) { endpoint.Use(OnceOpened); }
                     if (port.IsTls) { tls!.AddTo(endpoint, port, door.TlsProtocols); }
                     endpoint.Run(connection => ServeAsync(connection, door, port));
                 });
             }
+        }
+    }
+
+    private ConnectionDelegate OnceOpened(ConnectionDelegate next)
+    {
+        return connection => Options.Opened.IsCompletedSuccessfully ? next(connection) : WaitAsync(connection);
+
+        async Task WaitAsync(ConnectionContext connection)
+        {
+            await Options.Opened.WaitAsync(Options.FirstBytesTimeout, Options.Time.Connections)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (Options.Opened.IsCompletedSuccessfully) { await next(connection).ConfigureAwait(false); }
         }
     }
 

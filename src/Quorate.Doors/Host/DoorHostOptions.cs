@@ -38,6 +38,12 @@ public sealed record DoorHostOptions
     /// </summary>
     internal TimeSpan TransferTimeout { get; init; } = TimeSpan.FromSeconds(40);
 
+    /// <summary>
+    /// Until this succeeds, only the ports for metrics and health checks serve. Other connections wait for
+    /// <see cref="FirstBytesTimeout"/>, and are then closed.
+    /// </summary>
+    internal Task Opened { get; init; } = Task.CompletedTask;
+
     /// <summary>The connections that all ports share.</summary>
     internal long TotalConnections { get; init; } = ConnectionBudget.OfProcess();
 

@@ -68,6 +68,12 @@ internal abstract class DoorKind
     /// <summary>A shell command that writes something through a local port. <c>dev</c> prints it.</summary>
     public abstract string Example(int port);
 
+    /// <summary>
+    /// A shell command that uses a TLS port as root, for <c>init</c>. It may read the variables of the command line,
+    /// and must keep the password out of a program's arguments.
+    /// </summary>
+    public abstract string SecureExample(Uri url);
+
     /// <summary>False while clients of a scheme would not yet learn a member's addresses from the keyspace.</summary>
     public virtual bool IsAdvertised(
         UrlScheme scheme, IReadView keyspace, NodeId member, IReadOnlyList<(string Host, int Port)> addresses) => true;
@@ -77,6 +83,11 @@ internal abstract class DoorKind
 
     /// <summary>The calls of its own dashboard page, which lies in its folder wwwroot/kinds.</summary>
     public virtual ImmutableArray<KindRoute> Routes => [];
+
+    /// <summary>The <see cref="SecureExample"/> of a protocol whose clients sign with an access key.</summary>
+    protected static string AwsExample(string service, string command, Uri url) =>
+        $"key=$(quorate {service} key create) && export $key && aws {service} {command} "
+        + $"--endpoint-url https://{url.Authority} --ca-bundle \"$QUORATE_CACERT\" --region us-east-1";
 }
 
 /// <summary>A call of a kind's dashboard page.</summary>

@@ -19,6 +19,7 @@ internal sealed class MetricsAccess(MemberServices member, IAdminService admin)
 {
     private const string Scheme = "Basic ";
 
+    private static readonly TimeSpan StartWait = TimeSpan.FromSeconds(2);
     private static readonly byte[] HashKey = RandomNumberGenerator.GetBytes(32);
 
     private static readonly UserRights WithoutLock =
@@ -30,6 +31,9 @@ internal sealed class MetricsAccess(MemberServices member, IAdminService admin)
     /// <summary>Returns the reader's rights, or else the status of the refusal.</summary>
     public async ValueTask<(UserRights? Rights, int Status)> JudgeAsync(HttpContext context)
     {
+        await member.Opened.WaitAsync(StartWait, member.Node.Time, context.RequestAborted)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!member.Opened.IsCompletedSuccessfully) { return (null, StatusCodes.Status503ServiceUnavailable); }
         if (!member.Node.Keyspaces.IsLocked) { return (WithoutLock, StatusCodes.Status200OK); }
         string header = context.Request.Headers.Authorization.ToString();
         if (!header.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase)

@@ -48,6 +48,9 @@ public abstract record MemberServices
     /// <summary>Records logins and administrative calls. Default: nothing is recorded.</summary>
     internal AuditLog Audit { get; init; } = AuditLog.None;
 
+    /// <summary>Succeeds once a starting member may trust what it knows of the cluster's lock.</summary>
+    internal Task Opened { get; init; } = Task.CompletedTask;
+
     /// <summary>The clock by which requests wait for the locks of transactions.</summary>
     internal DoorScheduler Scheduler { get => field ??= DoorScheduler.Of(Node); init; }
 

@@ -6,8 +6,8 @@ namespace Quorate.Certs;
 /// <summary>Pairs of files, <c>NAME.crt</c> and <c>NAME.key</c>; only their owner may read the key.</summary>
 internal static class CertificateFiles
 {
-    private const UnixFileMode KeyMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-    private const UnixFileMode CertificateMode = KeyMode | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
+    public const UnixFileMode KeyMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+    public const UnixFileMode CertificateMode = KeyMode | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
 
     // One that would end while nobody looks is made anew when the server starts.
     private static readonly TimeSpan LeastLeft = TimeSpan.FromDays(30);
@@ -68,11 +68,13 @@ internal static class CertificateFiles
         }
     }
 
-    private static void Write(string path, string text, UnixFileMode mode)
+    /// <summary>Writes a file that must not exist, and flushes it to disk.</summary>
+    public static void Write(string path, string text, UnixFileMode mode)
     {
         var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
         if (!Platform.IsWindows) { options.UnixCreateMode = mode; }
         using var stream = new FileStream(path, options);
-        stream.Write(Encoding.ASCII.GetBytes(text));
+        stream.Write(Encoding.UTF8.GetBytes(text));
+        stream.Flush(flushToDisk: true);
     }
 }

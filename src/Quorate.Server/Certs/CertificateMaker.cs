@@ -7,7 +7,7 @@ namespace Quorate.Certs;
 /// <summary>A certificate and its key as PEM.</summary>
 internal sealed record CertificatePem(string Certificate, string Key);
 
-/// <summary>Makes certificates for development and for <c>--auto-tls</c>: ECDSA over P-256, signed with SHA-256, 16 random bytes of serial number.</summary>
+/// <summary>Makes certificates: ECDSA over P-256, signed with SHA-256, 16 random bytes of serial number.</summary>
 internal static class CertificateMaker
 {
     private const string ServerUsage = "1.3.6.1.5.5.7.3.1";
@@ -41,6 +41,18 @@ internal static class CertificateMaker
         DateTimeOffset from = Max(now - Before, authority.NotBefore.ToUniversalTime());
         using X509Certificate2 certificate = request.Create(authority, from, Min(now + validity, authority.NotAfter.ToUniversalTime()), NewSerial());
         return new CertificatePem(certificate.ExportCertificatePem() + "\n", key.ExportPkcs8PrivateKeyPem() + "\n");
+    }
+
+    /// <summary>Issues a certificate again, with the same name, key and hosts. Returns it as PEM.</summary>
+    public static string Renew(X509Certificate2 authority, X509Certificate2 old, DateTimeOffset now, TimeSpan validity)
+    {
+        var request = new CertificateRequest(
+            old.SubjectName, old.PublicKey, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
+        foreach (X509Extension extension in old.Extensions) { request.CertificateExtensions.Add(extension); }
+        using X509Certificate2 certificate = request.Create(
+            authority, Max(now - Before, authority.NotBefore.ToUniversalTime()),
+            Min(now + validity, authority.NotAfter.ToUniversalTime()), NewSerial());
+        return certificate.ExportCertificatePem();
     }
 
     /// <summary>A certificate that vouches for itself, for a server of these hosts.</summary>

@@ -60,7 +60,7 @@ internal static class DoorTable
     /// <exception cref="IOException">An address cannot be listened on.</exception>
     public static Task<DoorHost> OpenAsync(
         ServerSettings settings, ClusterStart cluster, NodeRuntime node, DoorKinds kinds, NodeSource dashboard,
-        RequestTraces? traces, ServerCertificates tls, INodeLog log, BackupLocations backups)
+        RequestTraces? traces, ServerCertificates tls, INodeLog log, BackupLocations backups, Task opened)
     {
         var memory = new RequestMemory(settings.RequestMemoryBytes) { Log = log, YieldCache = node.YieldCache };
         var audit = new AuditLog(AuditDestination.Open(settings.Door.AuditLog), node.Node.Value, log, node.Time)
@@ -71,6 +71,7 @@ internal static class DoorTable
             new DoorHostOptions
             {
                 Tls = tls.Client,
+                Opened = opened,
                 Traces = traces,
                 Supervisor = node.Supervisor,
                 Time = node.Time,

@@ -247,13 +247,15 @@ internal static class ClusterJoin
             ? status
             : null;
 
-    private static RpcClient Connect(ServerSettings settings) => new(settings.Join.Select(static url => new Uri(url.Text)), tls: TlsOf(settings), user: User());
+    private static RpcClient Connect(ServerSettings settings) =>
+        new(settings.Join.Select(static url => new Uri(url.Text)), tls: TlsOf(settings), user: User(settings));
 
     // Logs in as the verbs do. A password has no place among settings, which others can read.
-    private static UserLogin? User()
+    private static UserLogin? User(ServerSettings settings)
     {
         string[] parts = Environment.GetEnvironmentVariable(UserVariable)?.Split(':', 2) ?? [""];
-        return parts[0].Length == 0 ? null : new(parts[0], parts.ElementAtOrDefault(1) ?? Environment.GetEnvironmentVariable(PasswordVariable) ?? "");
+        if (parts[0].Length == 0) { return RootPassword.Read(settings) is { } root ? new("root", root) : null; }
+        return new(parts[0], parts.ElementAtOrDefault(1) ?? Environment.GetEnvironmentVariable(PasswordVariable) ?? "");
     }
 
     // What this member shows to the others, whose certificates are for calling too; and the authority that it is told to trust.

@@ -33,7 +33,7 @@ internal static class ServerEncryption
 
     /// <summary>Lists what lets other people learn a key, each with its remedy.</summary>
     public static IEnumerable<string> Exposures(ServerSettings settings, MasterKeys? keys) =>
-        KeyFiles(settings).Distinct()
+        KeyFiles(settings).Append(settings.InitialRootPasswordFile).Distinct()
             .Where(static file =>
                 !Platform.IsWindows && File.Exists(file) && File.GetUnixFileMode(file).HasFlag(UnixFileMode.OtherRead))
             .Select(static file => $"all users may read the key file {file}; restrict it with 'chmod 600'")

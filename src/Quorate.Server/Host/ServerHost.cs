@@ -40,7 +40,9 @@ internal static class ServerHost
         GivenUpWatch givenUp;
         PeerOptions peer;
         BackupLocations locations;
+        ClientGate gate;
         bool isForced;
+        NodeRuntime? started = null;
         NodeReport? report = null;
         var events = new EventLog(log);
         log = events;
@@ -66,6 +68,8 @@ internal static class ServerHost
             {
                 log.Write(LogSeverity.Warning, "key-exposed", new LogField("message", exposure));
             }
+
+            string? rootPassword = RootPassword.Read(settings);
 
             // A pod may set its directory aside. Without its key, it would then start a member in plaintext.
             if (settings.StatefulSetReplicas > 0) { KeysFile.Read(new RealFileSystem(settings.DataDir), masterKeys); }
@@ -99,12 +103,16 @@ internal static class ServerHost
             {
                 Answer = question => FeatureLevelPoller.Answer(question.Span) ?? identity.Answer(question.Span)
                     ?? givenUp.Answer(question.Span) ?? EncryptionQuestion.Answer(question.Span, settings)
-                    ?? table.Answer(question),
+                    ?? LockQuestion.Answer(question.Span, started) ?? table.Answer(question),
                 AnswerMember = question => report?.Answer(question.Span),
             };
-            node = NodeRuntime.Start(
+            bool hadData = NodeCore.OwnerOf(files) is { HasData: true };
+            node = started = NodeRuntime.Start(
                 NodeOptions(settings, start, kinds.Catalog, answering) with { EncryptionKeys = masterKeys }, log,
                 surroundings.Machine, held);
+            gate = new(
+                node, hadData, rootPassword is null ? null : new(node, kinds, rootPassword, settings.Door.BcryptCost),
+                () => LockQuestion.AskAsync(peer.Streams, ClientGate.PeersOf(start, runs), start.Cluster), log);
             report = new NodeReport(node, node.Counters, events, BuildInfo.Version)
             {
                 Kinds = kinds.Catalog,
@@ -145,7 +153,7 @@ internal static class ServerHost
             await using RequestTraces? traces = ServerTraces.Start(settings, node, report, peer.Streams, exporter);
             return await ServeAsync(
                 settings, start, node, kinds, table, levels, identity.Doubt, source, traces, tls,
-                locations, isForced, log, surroundings, stop);
+                locations, gate, isForced, log, surroundings, stop);
         }
     }
 
@@ -237,7 +245,8 @@ internal static class ServerHost
     private static async Task<ExitCode> ServeAsync(
         ServerSettings settings, ClusterStart start, NodeRuntime node, DoorKinds kinds, PeerTable table,
         FeatureLevelPoller levels, Task<string> doubt, NodeSource source, RequestTraces? traces, ServerCertificates tls,
-        BackupLocations locations, bool isForced, INodeLog log, ServerSurroundings surroundings, CancellationToken stop)
+        BackupLocations locations, ClientGate gate, bool isForced, INodeLog log, ServerSurroundings surroundings,
+        CancellationToken stop)
     {
         ServiceManager manager = surroundings.IsGuest ? ServiceManager.None : ServiceManager.OfThisProcess;
         node.IsCatchingUp = true;
@@ -246,7 +255,8 @@ internal static class ServerHost
         DoorHost doors;
         try
         {
-            doors = await DoorTable.OpenAsync(settings, start, node, kinds, source, traces, tls, log, locations);
+            doors = await DoorTable.OpenAsync(
+                settings, start, node, kinds, source, traces, tls, log, locations, gate.Opened);
             source.Report.Host = doors;
             if (surroundings.BeforeRound is { } observe)
             {
@@ -275,9 +285,10 @@ internal static class ServerHost
             using var ready = CancellationTokenSource.CreateLinkedTokenSource(stop);
             var misplaced = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             using IDisposable? unencrypted = ServerEncryption.Watch(settings, node, log, misplaced);
+            Task opening = node.Supervisor.RunAsync("client-gate", () => gate.RunAsync(ready.Token), ready.Token);
             Task announcing = node.Supervisor.RunAsync(
                 "readiness",
-                () => AnnounceReadyAsync(settings, start, node, levels, log, misplaced, Ready, ready.Token),
+                () => AnnounceReadyAsync(settings, start, node, levels, gate, log, misplaced, Ready, ready.Token),
                 ready.Token);
             var recovery = new ForcedRecovery(settings, node, log);
             Task recovering = node.Supervisor.RunAsync(
@@ -297,7 +308,7 @@ internal static class ServerHost
             Task first =
                 await Task.WhenAny(node.Fatal, stopping.Task, table.Removed, misplaced.Task, doubt, node.GivenUp);
             await ready.CancelAsync();
-            await Task.WhenAll(announcing, recovering);
+            await Task.WhenAll(opening, announcing, recovering);
             if (first == node.Fatal)
             {
                 // Said already, with its reason. Nothing is acknowledged any more, so nobody is waited for.
@@ -373,12 +384,12 @@ internal static class ServerHost
     // A server is ready once it has served a linearizable read, all members know where clients reach it,
     // and it serves everything else that is configured.
     private static async Task AnnounceReadyAsync(
-        ServerSettings settings, ClusterStart start, NodeRuntime node, FeatureLevelPoller levels, INodeLog log,
-        TaskCompletionSource misplaced, Action ready, CancellationToken stop)
+        ServerSettings settings, ClusterStart start, NodeRuntime node, FeatureLevelPoller levels, ClientGate gate,
+        INodeLog log, TaskCompletionSource misplaced, Action ready, CancellationToken stop)
     {
         try
         {
-            var member = new StartingMember(settings, start, node, levels, log);
+            var member = new StartingMember(settings, start, node, levels, gate, log);
             var waiter = new ReadinessWaiter(node, member, node.Time, log);
             await waiter.WaitAsync(isJoining: !settings.Join.IsEmpty, member.Keyspaces, stop);
 

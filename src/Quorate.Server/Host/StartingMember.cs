@@ -11,8 +11,8 @@ namespace Quorate.Host;
 
 /// <summary>Connects <see cref="ReadinessWaiter"/> to a server's settings, links and background tasks.</summary>
 internal sealed class StartingMember(
-    ServerSettings settings, ClusterStart start, NodeRuntime node, FeatureLevelPoller levels, INodeLog log)
-    : IStartingMember
+    ServerSettings settings, ClusterStart start, NodeRuntime node, FeatureLevelPoller levels, ClientGate gate,
+    INodeLog log) : IStartingMember
 {
     /// <summary>One entry for each port of a keyspace.</summary>
     public ImmutableArray<ConfiguredKeyspace> Keyspaces =>
@@ -38,7 +38,11 @@ internal sealed class StartingMember(
         return true;
     }
 
-    public Task PromoteAsync(CancellationToken stop) => ClusterJoin.PromoteAsync(settings, node, log, stop);
+    public async Task PromoteAsync(CancellationToken stop)
+    {
+        await gate.Opened.WaitAsync(stop); // The member must not become ready while its ports are closed.
+        await ClusterJoin.PromoteAsync(settings, node, log, stop);
+    }
 
     // Clients of some protocols connect to the addresses that the keyspace has on record.
     public bool IsAdvertised(int position, Keyspace keyspace, IReadView view)

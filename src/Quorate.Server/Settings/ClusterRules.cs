@@ -3,6 +3,9 @@ namespace Quorate.Settings;
 /// <summary>What is wrong with the members that a server is told of. Looks at nothing but the settings.</summary>
 internal static class ClusterRules
 {
+    /// <summary>The maximum number of members in <c>--initial-cluster</c>.</summary>
+    public const int MaxFounders = 9;
+
     /// <summary>What is wrong, in the operator's words.</summary>
     public static IEnumerable<string> Problems(ServerSettings settings)
     {
@@ -49,9 +52,10 @@ internal static class ClusterRules
                 + "equal, or set --initial-advertise-peer-urls to the address at which peers reach this member.";
         }
 
-        if (settings.InitialCluster.Select(m => m.Name).Distinct().Count() is > 9 and var members)
+        if (settings.InitialCluster.Select(m => m.Name).Distinct().Count() is > MaxFounders and var members)
         {
-            yield return $"{cluster} has {members} members, but the maximum is 9. Start with 3 or 5 members.";
+            yield return $"{cluster} has {members} members, but the maximum is {MaxFounders}. "
+                + "Start with 3 or 5 members.";
         }
     }
 

@@ -7,6 +7,9 @@ namespace Quorate.Settings;
 /// <summary>Reads the file given with <c>--config</c>: one JSON object, comments and trailing commas allowed.</summary>
 internal static class JsonSettings
 {
+    /// <summary>At the start of a path, this stands for the directory of the file.</summary>
+    public const string Here = "${configDir}/";
+
     private static readonly JsonReaderOptions Options = new()
     {
         AllowTrailingCommas = true,
@@ -73,6 +76,11 @@ internal static class JsonSettings
                 }
                 else
                 {
+                    if (key.Value == "path" && value.StartsWith(Here, StringComparison.Ordinal))
+                    {
+                        value = Path.Join(Path.GetDirectoryName(Path.GetFullPath(path)), value.AsSpan(Here.Length));
+                    }
+
                     found.Add(new RawSetting(key, value, $"{path} line {line}, {name}"));
                 }
             }

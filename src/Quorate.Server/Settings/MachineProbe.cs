@@ -32,6 +32,11 @@ internal static class MachineProbe
             yield return $"{settings.Written(key)} {objection}.";
         }
 
+        if (!misnamed.Contains(SettingKeys.InitialRootPasswordFile) && RootPassword.Problem(settings, out _) is { } why)
+        {
+            yield return why;
+        }
+
         foreach (string problem in TlsProblems(settings, misnamed)) { yield return problem; }
         if (!misnamed.Contains(SettingKeys.AuthToken) && JwtProblem(settings) is { } jwt) { yield return jwt; }
         if (!misnamed.Contains(SettingKeys.DataDir) && DirectoryProblem(settings.Written(SettingKeys.DataDir), settings.DataDir) is { } directory) { yield return directory; }

@@ -77,6 +77,9 @@ internal sealed record ServerSettings
     /// <summary>The number of pods before a shrink that has not finished.</summary>
     public int StatefulSetFormerReplicas { get; init; }
 
+    /// <summary>The file with the password of root, if the cluster is to be locked from its start.</summary>
+    public string InitialRootPasswordFile { get; init; } = "";
+
     /// <summary>The file with the master keys of the data directory; empty: none.</summary>
     public string EncryptionKeyFile { get; init; } = "";
 

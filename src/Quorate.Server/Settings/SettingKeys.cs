@@ -399,6 +399,12 @@ internal static class SettingKeys
         Range = ("1s", null),
     };
 
+    public static readonly SettingKey InitialRootPasswordFile = new(
+        "initial-root-password-file", "path", "none",
+        "Serve no client until the cluster is locked. If it has never been locked, the member locks it, and without "
+        + "authentication first creates the user `root` with the password in this file. `--join` logs in with it "
+        + "unless `QUORATE_USER` is set.");
+
     public static readonly SettingKey AuthToken = new(
         "auth-token", "type", "simple",
         "The type of token that etcd clients receive when they log in: `simple`, or JSON Web Tokens with "
@@ -625,7 +631,7 @@ internal static class SettingKeys
             MaxConcurrentStreams, WatchProgressInterval, KeepAliveInterval, KeepAliveTimeout),
         new(
             "Authentication and browser access",
-            AuthToken, AuthTokenTtl, BcryptCost, ProtectMemberList, Cors, HostWhitelist),
+            InitialRootPasswordFile, AuthToken, AuthTokenTtl, BcryptCost, ProtectMemberList, Cors, HostWhitelist),
         new(
             "Client TLS",
             CertFile, KeyFile, TrustedCaFile, ClientCertAuth, ClientCrlFile, ClientCertAllowedHostname, AutoTls),

@@ -60,7 +60,7 @@ internal sealed class SettingsBuilder
         ServerSettings settings = new SettingsBuilder(given, problems).Settings(defaults);
         problems.AddRange(settings.Problems());
 
-        // A script with an unset variable must not turn encryption off.
+        // A script with an unset variable must not turn encryption or the lock off.
         problems.AddRange(given.Values
             .Where(static raw => raw.Value.Length == 0 && NamesKeys(raw.Key))
             .Select(static raw => $"{raw.WrittenAs} is empty. Give it a value, or remove it."));
@@ -131,6 +131,7 @@ internal sealed class SettingsBuilder
             StatefulSetReplicas = _read.Number(SettingKeys.StatefulSetReplicas, plain.StatefulSetReplicas),
             StatefulSetFormerReplicas =
                 _read.Number(SettingKeys.StatefulSetFormerReplicas, plain.StatefulSetFormerReplicas),
+            InitialRootPasswordFile = _read.Text(SettingKeys.InitialRootPasswordFile, ""),
             EncryptionKeyFile = _read.Text(SettingKeys.EncryptionKeyFile, ""),
             EncryptionKeyCommand = _read.Text(SettingKeys.EncryptionKeyCommand, ""),
             ConfirmIdentity = _read.Text(SettingKeys.ConfirmIdentity, ""),
@@ -229,7 +230,8 @@ internal sealed class SettingsBuilder
 
     private static bool NamesKeys(SettingKey key) =>
         key == SettingKeys.EncryptionKeyFile || key == SettingKeys.EncryptionKeyCommand
-        || key == SettingKeys.BackupKeyFile || key == SettingKeys.BackupKeyCommand;
+        || key == SettingKeys.BackupKeyFile || key == SettingKeys.BackupKeyCommand
+        || key == SettingKeys.InitialRootPasswordFile;
 
     private TlsSettings Tls(TlsSettingKeys keys) => new()
     {

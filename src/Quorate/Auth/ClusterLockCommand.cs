@@ -17,6 +17,14 @@ internal static class ClusterLockCommand
         Rpcs.SetLock, static _ => new LockClusterRequest { Locked = true }, static (output, _, response) =>
         {
             output.WriteLine("The cluster is locked. Every keyspace requires a login.");
+            if (response.AbsentMembers.Count > 0)
+            {
+                output.WriteLine(
+                    $"These members are unreachable: {Names(response.AbsentMembers)}. If one has missed the lock, "
+                    + "anyone can read its old data while it reaches no other member. To prevent that, start it with "
+                    + "--initial-root-password-file.");
+            }
+
             if (response.Keyspaces.Count + response.ClusterUsers.Count > 0)
             {
                 output.WriteLine("These users can log in besides root. Delete any that you do not know:");

@@ -1,31 +1,49 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Net;
+using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Quorate.Cli;
 using Quorate.Node.Tls;
 
 namespace Quorate.Certs;
 
-/// <summary><c>quorate cert ca|node|client</c>: certificates for development, without another tool.</summary>
+/// <summary><c>quorate cert ca|member|client|renew</c>: certificates without another tool.</summary>
 internal static class CertCommand
 {
+    public const int AuthorityDays = 3650;
+    public const int CertificateDays = 365;
+
     private const string AuthorityName = "ca";
 
     /// <summary>Creates the verb.</summary>
     public static Command Create() => new Verb(
         "cert",
-        "Create a certificate authority (CA) and TLS certificates for development. The keys are ECDSA P-256 in PEM "
+        "Create a certificate authority (CA) and TLS certificates. The keys are ECDSA P-256 in PEM "
         + "format, readable only by their owner.",
         "quorate cert ca --dir certs", "quorate cert member a --hosts localhost,127.0.0.1 --dir certs", "quorate cert client alice --dir certs")
     {
-        Authority(), Node(), Client(),
+        Authority(), Node(), Client(), Renew(),
     };
+
+    /// <summary>Parses the value of <c>--hosts</c>.</summary>
+    public static string[] ParseHosts(string text)
+    {
+        string[] all = text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        if (all.Length == 0)
+        {
+            throw new CliException(ExitCode.Usage, "--hosts is empty; a server certificate needs at least one host.");
+        }
+
+        return all.FirstOrDefault(static one => !IsHost(one)) is { } host
+            ? throw new CliException(ExitCode.Usage, $"--hosts has '{host}', which is not a host name or IP address.")
+            : all;
+    }
 
     private static Verb Authority()
     {
         Option<string> directory = Directory();
-        Option<long> days = Days(3650);
+        Option<long> days = Days(AuthorityDays);
         var name = new Option<string>("--name")
         {
             Description = "Common name of the CA. Default: quorate development CA.",
@@ -51,7 +69,7 @@ internal static class CertCommand
     private static Verb Node()
     {
         Option<string> directory = Directory();
-        Option<long> days = Days(365);
+        Option<long> days = Days(CertificateDays);
         Argument<string> name = Name("The member's name, which becomes the certificate's common name.");
         var hosts = new Option<string>("--hosts")
         {
@@ -67,18 +85,7 @@ internal static class CertCommand
         };
         verb.SetAction(parsed =>
         {
-            string[] all = parsed.GetValue(hosts)!.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
-            if (all.Length == 0)
-            {
-                throw new CliException(
-                    ExitCode.Usage, "--hosts is empty; a server certificate needs at least one host.");
-            }
-
-            foreach (string host in all.Where(h => !IsHost(h)))
-            {
-                throw new CliException(ExitCode.Usage, $"--hosts has '{host}', which is not a host name or IP address.");
-            }
-
+            string[] all = ParseHosts(parsed.GetValue(hosts)!);
             (string where, string file) = Issue(parsed, directory, name, all, days);
             string ca = CertificateFiles.Certificate(where, AuthorityName);
             string pair = $"cert-file {CertificateFiles.Certificate(where, file)}";
@@ -95,7 +102,7 @@ internal static class CertCommand
     private static Verb Client()
     {
         Option<string> directory = Directory();
-        Option<long> days = Days(365);
+        Option<long> days = Days(CertificateDays);
         Argument<string> name = Name("The user's name, which becomes the certificate's common name.");
         var verb = new Verb(
             "client", "Create a client certificate: NAME.crt and NAME.key.", "quorate cert client alice --dir certs")
@@ -111,6 +118,49 @@ internal static class CertCommand
             output.WriteLine("Pass these flags to etcdctl, or to any quorate command that connects to a server:");
             output.WriteLine($"  --endpoints https://HOST:2379 {options}");
             return (int)ExitCode.Ok;
+        });
+        return verb;
+    }
+
+    private static Verb Renew()
+    {
+        Option<string> directory = Directory();
+        Option<long> days = Days(CertificateDays);
+        var files = new Argument<string[]>("files")
+        {
+            Description = "Certificates that the CA in --dir has issued.",
+            Arity = ArgumentArity.OneOrMore,
+        };
+        var verb = new Verb(
+            "renew",
+            "Replace certificates with new ones for the same keys, names and hosts. Running members need no restart.",
+            "quorate cert renew cluster/a/member.crt cluster/b/member.crt --dir cluster")
+        {
+            files, directory, days,
+        };
+        verb.SetAction(parsed =>
+        {
+            (string where, string[] all) = (parsed.GetValue(directory)!, parsed.GetValue(files)!);
+            try
+            {
+                using X509Certificate2 authority = TlsFiles.ReadPair(
+                    CertificateFiles.Certificate(where, AuthorityName),
+                    CertificateFiles.Key(where, AuthorityName)).Item1;
+                string[] texts =
+                    [.. all.Select(one => CertificateRenewal.Renew(one, authority, Validity(parsed, days)))];
+                foreach ((string file, string text) in all.Zip(texts))
+                {
+                    CertificateRenewal.Replace(file, text);
+                    using var renewed = X509Certificate2.CreateFromPem(text);
+                    parsed.InvocationConfiguration.Output.WriteLine(
+                        $"{file}: {renewed.Subject}, valid to {renewed.NotAfter.ToUniversalTime():u}");
+                }
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException
+                or CryptographicException or ArgumentException)
+            {
+                throw new CliException(ExitCode.Precondition, $"The CA in {where} cannot renew: {e.Message}", e);
+            }
         });
         return verb;
     }

@@ -6,11 +6,12 @@ namespace Quorate.Cli.Tests.Routines;
 public sealed class MemberRoutines : Routine
 {
     [Fact]
-    [Follows("deploy.md", "Start a cluster", "Add a member", "Replace a member that lost its disk", "Remove a member")]
+    [Follows("deploy.md", "Start an open cluster", "Add a member")]
+    [Follows("deploy.md", "Replace a member that lost its disk", "Remove a member")]
     public async Task Members_are_added_removed_and_replaced()
     {
         const string Cluster = "a=http://host1:2380,b=http://host2:2380,c=http://host3:2380";
-        Follow("Start a cluster", ("quorate health", () => Type(
+        Follow("Start an open cluster", ("quorate health", () => Type(
             $"quorate start --name b --initial-cluster {Cluster}",
             $"quorate start --name c --initial-cluster {Cluster}")));
         await Data.CreateAsync();

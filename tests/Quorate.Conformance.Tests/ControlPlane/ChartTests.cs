@@ -1,4 +1,5 @@
 using System.Net;
+using System.Text;
 using System.Text.RegularExpressions;
 using k8s;
 using k8s.Autorest;
@@ -146,6 +147,29 @@ public sealed class ChartTests : IAsyncLifetime
         await _release.WaitForPodsAsync();
         Assert.Equal("orders-2", Assert.Single((await _release.MembersAsync(3)).Intersect(members)).Key);
         await _release.WriteAndCheckAsync();
+    }
+
+    [Fact]
+    public async Task A_secure_release_keeps_its_keys()
+    {
+        await _release.InstallAsync("replicas=1", "secure=true");
+        Dictionary<string, string> first = await SecretsAsync();
+        await File.WriteAllTextAsync(Path.Combine(_release.Certificates, "ca.crt"), first["orders-secure-tls/ca.crt"]);
+        _release.Password = first["orders-secure-root/password"];
+        await _release.WriteAndCheckAsync();
+        await _release.UpgradeAsync("replicas=3");
+        Assert.Contains("Add --set secure=true", (await _release.HelmAsync("upgrade", "--set", "replicas=3")).Error);
+        await _release.UpgradeAsync("replicas=1");
+        (await _release.HelmAsync("uninstall", "--wait")).Succeeded();
+        await _release.InstallAsync("replicas=1", "secure=true");
+        Assert.Equal(first, await SecretsAsync());
+        await _release.WriteAndCheckAsync();
+
+        async Task<Dictionary<string, string>> SecretsAsync() => (
+            from secret in (await _release.Core.ListNamespacedSecretAsync(ChartRelease.Namespace)).Items
+            where secret.Immutable == true
+            from entry in secret.Data
+            select ($"{secret.Metadata.Name}/{entry.Key}", Encoding.UTF8.GetString(entry.Value))).ToDictionary();
     }
 
     [Fact]

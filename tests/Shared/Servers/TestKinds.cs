@@ -24,5 +24,7 @@ internal static class TestKinds
         public override IFrontDoor Open(DoorContext context) => throw new NotSupportedException();
 
         public override string Example(int port) => throw new NotSupportedException();
+
+        public override string SecureExample(Uri url) => Example(url.Port);
     }
 }

@@ -10,7 +10,17 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- with .Values.commonLabels }}{{ toYaml . | nindent 0 }}{{ end }}
 {{- end }}
 
-{{- define "quorate.scheme" }}{{ if .Values.tlsSecret }}https{{ else }}http{{ end }}{{ end }}
+{{- /* The Secrets in use, by their values, as a YAML map. With secure=true, secrets.yaml has the unset ones. */ -}}
+{{- define "quorate.secrets" -}}
+{{- $words := dict "tlsSecret" "tls" "rootSecret" "root" "encryptionKeySecret" "master" "backupKeySecret" "backup" }}
+{{- range $value, $word := $words }}
+{{- with get $.Values $value | default (and $.Values.secure (printf "%s-secure-%s" $.Release.Name $word)) }}
+{{ $value }}: {{ quote . }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- define "quorate.scheme" }}{{ if or .Values.secure .Values.tlsSecret }}https{{ else }}http{{ end }}{{ end }}
 
 {{- define "quorate.domain" }}{{ .Release.Name }}-members.{{ .Release.Namespace }}.svc{{ end }}
 
@@ -41,9 +51,10 @@ imagePullPolicy: {{ .Values.image.pullPolicy }}
 
 {{- /* The variables with which a container logs in as root. Chart 0.1.0 had joinSecret, with a key "user". */ -}}
 {{- define "quorate.login" -}}
-{{- with or .Values.rootSecret .Values.joinSecret }}
+{{- $root := (include "quorate.secrets" . | fromYaml).rootSecret }}
+{{- with or $root .Values.joinSecret }}
 - name: QUORATE_USER
-{{- if $.Values.rootSecret }}
+{{- if $root }}
   value: root
 {{- else }}
   valueFrom:

@@ -1,4 +1,5 @@
 {{- $ports := include "quorate.ports" . | fromYaml }}
+{{- $secrets := include "quorate.secrets" . | fromYaml }}
 {{- $scheme := include "quorate.scheme" . }}
 {{- $host := print "$(POD_NAME)." (include "quorate.domain" .) }}
 {{- $self := print $scheme "://" $host }}
@@ -29,11 +30,11 @@
 {{- end }}
 {{- /* The read-only volumes by name. Each is mounted at /NAME. */}}
 {{- $volumes := dict }}
-{{- with .Values.encryptionKeySecret }}
+{{- with $secrets.encryptionKeySecret }}
 {{- $_ := set $volumes "encryption-keys" (include "quorate.keyVolume" . | fromYaml) }}
 {{- $_ := set $variables "QUORATE_ENCRYPTION_KEY_FILE" "/encryption-keys/keys" }}
 {{- end }}
-{{- with .Values.backupKeySecret }}
+{{- with $secrets.backupKeySecret }}
 {{- $_ := set $volumes "backup-keys" (include "quorate.keyVolume" . | fromYaml) }}
 {{- $_ := set $variables "QUORATE_BACKUP_KEY_FILE" "/backup-keys/keys" }}
 {{- end }}
@@ -46,8 +47,8 @@
   "AWS_ROLE_ARN" (required "webIdentity.stsEndpoint needs webIdentity.roleArn" $identity.roleArn)
   "AWS_ENDPOINT_URL_STS" (required "webIdentity.roleArn needs webIdentity.stsEndpoint" $identity.stsEndpoint)) }}
 {{- end }}
-{{- if .Values.tlsSecret }}
-{{- $_ := set $volumes "tls" (dict "secret" (dict "secretName" .Values.tlsSecret)) }}
+{{- if $secrets.tlsSecret }}
+{{- $_ := set $volumes "tls" (dict "secret" (dict "secretName" $secrets.tlsSecret)) }}
 {{- /* Members recognize each other by the certificate authority. Clients log in as users. */}}
 {{- $variables = merge $variables (dict
   "QUORATE_CERT_FILE" "/tls/tls.crt"
@@ -57,12 +58,22 @@
   "QUORATE_PEER_TRUSTED_CA_FILE" "/tls/ca.crt"
   "QUORATE_CACERT" "/tls/ca.crt") }}
 {{- end }}
+{{- if .Values.secure }}
+{{- $_ := set $volumes.tls.secret "defaultMode" 288 }}
+{{- $_ := set $volumes "root-login" (dict "secret" (dict "secretName" $secrets.rootSecret "defaultMode" 288)) }}
+{{- $_ := set $variables "QUORATE_INITIAL_ROOT_PASSWORD_FILE" "/root-login/password" }}
+{{- $_ := set $variables "QUORATE_PROTECT_MEMBER_LIST" "true" }}
+{{- end }}
 {{- range $name, $value := .Values.environment }}{{ $_ := set $variables $name $value }}{{ end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ .Release.Name | quote }}
   labels: {{- include "quorate.allLabels" . | nindent 4 }}
+  {{- if .Values.secure }}
+  annotations:
+    quorate/secure: "true"
+  {{- end }}
 spec:
   replicas: {{ .Values.replicas }}
   serviceName: {{ .Release.Name }}-members

@@ -1,5 +1,6 @@
 {{- /* Three hooks that run before the StatefulSet changes. src/Quorate.Server/Host/StatefulSet.md explains them. */}}
 {{- $replicas := int .Values.replicas }}
+{{- $secrets := include "quorate.secrets" . | fromYaml }}
 {{- $name := .Release.Name }}
 {{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
 {{- $pods := int (dig "spec" "replicas" 0 $installed) }}
@@ -109,7 +110,7 @@ spec:
             - name: QUORATE_ENDPOINTS
               value: {{ join "," $endpoints | quote }}
             {{- with include "quorate.login" . }}{{ . | trim | nindent 12 }}{{ end }}
-            {{- if .Values.tlsSecret }}
+            {{- if $secrets.tlsSecret }}
             - name: QUORATE_CACERT
               value: /tls/ca.crt
             - name: QUORATE_CERT
@@ -127,10 +128,10 @@ spec:
               memory: 64Mi
             limits:
               memory: 256Mi
-      {{- if .Values.tlsSecret }}
+      {{- if $secrets.tlsSecret }}
       volumes:
         - name: tls
           secret:
-            secretName: {{ .Values.tlsSecret | quote }}
+            secretName: {{ $secrets.tlsSecret | quote }}
       {{- end }}
 {{- end }}

@@ -46,4 +46,6 @@ internal sealed class DynamoDbDoorKind : DoorKind
 
     public override string Example(int port) =>
         $"aws dynamodb list-tables --endpoint-url http://127.0.0.1:{port} --region local --no-sign-request";
+
+    public override string SecureExample(Uri url) => AwsExample("dynamodb", "list-tables", url);
 }

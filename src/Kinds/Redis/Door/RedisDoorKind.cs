@@ -53,6 +53,10 @@ internal sealed class RedisDoorKind : DoorKind
 
     public override string Example(int port) => $"redis-cli -p {port} set greeting hello";
 
+    public override string SecureExample(Uri url) =>
+        $"REDISCLI_AUTH=\"$QUORATE_PASSWORD\" redis-cli -h {url.IdnHost} -p {url.Port} --tls "
+        + "--cacert \"$QUORATE_CACERT\" --user root set greeting hello";
+
     public override bool IsAdvertised(
         UrlScheme scheme, IReadView keyspace, NodeId member, IReadOnlyList<(string Host, int Port)> addresses) =>
         scheme != ClusterScheme || addresses.Any(address => ServingNodes.Find(keyspace, member) == address);

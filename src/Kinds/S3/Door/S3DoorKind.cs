@@ -73,4 +73,6 @@ internal sealed class S3DoorKind : DoorKind
 
     public override string Example(int port) =>
         $"aws s3 mb s3://greetings --endpoint-url http://127.0.0.1:{port} --no-sign-request";
+
+    public override string SecureExample(Uri url) => AwsExample("s3", "ls", url);
 }

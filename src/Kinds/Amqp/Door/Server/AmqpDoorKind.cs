@@ -56,4 +56,6 @@ internal sealed class AmqpDoorKind : DoorKind
     }
 
     public override string Example(int port) => $"amqp-declare-queue -u amqp://127.0.0.1:{port} -d -q greetings";
+
+    public override string SecureExample(Uri url) => AwsExample("sqs", "list-queues", url);
 }

@@ -1,0 +1,66 @@
+using Quorate.Certs;
+using Quorate.Cli;
+using Quorate.Doors;
+using Quorate.Settings;
+
+namespace Quorate.Init;
+
+/// <summary>What <c>init</c> prints. Indented lines are commands for a POSIX shell, and none shows a secret.</summary>
+internal static class InitInstructions
+{
+    public static void Write(TextWriter output, ClusterFiles files, PlannedMember[] members, bool joins)
+    {
+        string root = Quoted(files.Root);
+        Section(
+            $"{files.Root} holds the cluster's secrets. Keep a safe copy: without its keys, no data or backup can be "
+            + "read.");
+        Section(
+            "Copy each member's own directory to its host, and start it there, with its data on another disk.\n"
+            + (joins
+                ? $"It joins as root. If that password has changed, update its {ClusterFiles.Password} first."
+                : "The cluster serves clients once all members have started."),
+            members.Select(member => $"quorate start --config {Quoted(files.PathOf(member.Name, ClusterFiles.Config))} "
+                + $"--data-dir {member.Name}.quorate"));
+        Table.Write(
+            output,
+            [
+                ["TLS port", .. members.Select(static member => member.Name)],
+                Row("etcd", static member => member.Client),
+                .. DoorTable.Kinds.All.Select(kind => Row(kind.Protocols, member => member.UrlOf(kind))),
+                Row("console", static member => member.Console),
+                Row("peers", static member => member.Peer),
+            ]);
+        output.WriteLine();
+        Section(
+            "Connect as root:",
+            [
+                $"export QUORATE_ENDPOINTS={Quoted(string.Join(',', members.Select(static one => one.Client)))}",
+                $"export QUORATE_CACERT={Quoted(Path.GetFullPath(files.PathOf(ClusterFiles.Authority)))}",
+                $"export QUORATE_USER=root QUORATE_PASSWORD=\"$(cat {Quoted(files.PathOf(ClusterFiles.Password))})\"",
+                "quorate auth status",
+                "ETCDCTL_USER=\"root:$QUORATE_PASSWORD\" etcdctl --endpoints \"$QUORATE_ENDPOINTS\" "
+                    + "--cacert \"$QUORATE_CACERT\" put greeting hello",
+                .. DoorTable.Kinds.All.Select(kind => kind.SecureExample(new Uri(members[0].UrlOf(kind).Text))),
+            ]);
+        Section("To prepare another member:", $"quorate init NAME=HOST --join --dir {root}");
+        output.WriteLine(
+            $"The certificates last {CertCommand.CertificateDays} days. Renew them in time, and copy each "
+            + $"{ClusterFiles.Certificate} to its host:");
+        output.WriteLine($"  quorate cert renew {root}/*/{ClusterFiles.Certificate} --dir {root}");
+
+        string[] Row(string title, Func<PlannedMember, ServerUrl> url) =>
+            [title, .. members.Select(member => url(member).Text.Split("://")[1])];
+
+        void Section(string text, params IEnumerable<string> commands)
+        {
+            output.WriteLine(text);
+            foreach (string command in commands) { output.WriteLine($"  {command}"); }
+            output.WriteLine();
+        }
+    }
+
+    private static string Quoted(string word) =>
+        word.All(static c => char.IsAsciiLetterOrDigit(c) || c is '/' or '.' or ',' or ':' or '-' or '_')
+            ? word
+            : $"'{word.Replace("'", @"'\''", StringComparison.Ordinal)}'";
+}

@@ -1,0 +1,84 @@
+using System.Net;
+using Quorate.Fixtures;
+using Quorate.Settings;
+using Xunit;
+
+namespace Quorate.Cli.Tests.Doors;
+
+/// <summary>A starting member serves no client from a state that lacks the cluster's lock.</summary>
+[Trait("Category", "Long")]
+public sealed class LockAtStartTests
+{
+    private const string Get = "kv get greeting --serializable";
+
+    // Two of four members elect no leader, so the returning member cannot catch up.
+    [Fact]
+    public async Task A_member_that_was_down_during_the_lock_learns_of_it_from_any_other()
+    {
+        await using var servers = new HostedServers();
+        string[] names = ["a", "b", "c", "d"];
+        HostedServer[] all = await Task.WhenAll(names.Select(name => Start(name).ReadyAsync()));
+        await DoAsync(servers, "d", "kv put greeting hello", "user add root:secret", "user grant-role root root");
+        await all[3].StopAsync();
+        await Eventually.HoldsAsync(async () => Assert.Contains(
+            "unreachable: d.", (await RunAsync(servers, "a", "auth lock --user root:secret", seconds: 120)).Output,
+            StringComparison.Ordinal));
+        await Task.WhenAll(all[1].StopAsync(), all[2].StopAsync());
+        await Eventually.TrueAsync(() => all[0].Node!.Statuses.All(static status => status.Leader.IsNone));
+
+        HostedServer late = Start("d");
+        await Eventually.TrueAsync(() => late.Node is not null);
+        Assert.NotEqual(0, (await RunAsync(servers, "d", Get, seconds: 2)).Code);
+        using var http = new HttpClient();
+        using HttpResponseMessage page = await http.GetAsync(new Uri($"{servers.ClientUrl("d pages")}/metrics"));
+        Assert.Equal(HttpStatusCode.ServiceUnavailable, page.StatusCode);
+        await Task.WhenAll(Start("b").ReadyAsync(), late.ReadyAsync());
+        await Eventually.HoldsAsync(() => DoAsync(servers, "d", $"{Get} --user root:secret"));
+
+        HostedServer Start(string name) => servers.Start(
+            name, servers.Founders(names), (SettingKeys.BcryptCost, "4"),
+            (SettingKeys.ListenMetricsUrls, servers.ClientUrl($"{name} pages")));
+    }
+
+    [Theory]
+    [InlineData("auth status", "initial")]
+    [InlineData("auth enable", "former")]
+    public async Task The_initial_password_locks_once_and_keeps_only_a_protected_root(string before, string password)
+    {
+        await using var servers = new HostedServers();
+        string file = servers.DirectoryOf("password");
+        await File.WriteAllTextAsync(file, "initial\r\n");
+        HostedServer server = await servers.Start("a", (SettingKeys.BcryptCost, "4")).ReadyAsync();
+        await DoAsync(servers, "a", "user add root:former", "user grant-role root root", before);
+        await RestartAsync();
+        Assert.True(server.Node!.Keyspaces.IsLocked);
+        await DoAsync(servers, "a", $"auth unlock --user root:{password}", $"auth disable --user root:{password}");
+        await RestartAsync();
+        await DoAsync(servers, "a", "kv put greeting hello");
+        Assert.Contains("an operator has unlocked the cluster", server.Log, StringComparison.Ordinal);
+
+        async Task RestartAsync()
+        {
+            await server.StopAsync();
+            server = await servers.Start(
+                "a", (SettingKeys.BcryptCost, "4"), (SettingKeys.InitialRootPasswordFile, file)).ReadyAsync();
+        }
+    }
+
+    private static async Task DoAsync(HostedServers servers, string member, params string[] commands)
+    {
+        foreach (string command in commands)
+        {
+            (int code, string output) = await RunAsync(servers, member, command, seconds: 120);
+            Assert.True(code == 0, $"{command}: {output}");
+        }
+    }
+
+    private static async Task<(int Code, string Output)> RunAsync(
+        HostedServers servers, string member, string command, int seconds)
+    {
+        using var output = new StringWriter();
+        string[] words = [.. command.Split(' '), "--endpoints", servers.ClientUrl(member), "--timeout", $"{seconds}"];
+        return (await CommandLine.RunAsync(words, output, output), output.ToString());
+    }
+}
