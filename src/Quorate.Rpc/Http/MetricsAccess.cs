@@ -35,13 +35,7 @@ internal sealed class MetricsAccess(MemberServices member, IAdminService admin)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!member.Opened.IsCompletedSuccessfully) { return (null, StatusCodes.Status503ServiceUnavailable); }
         if (!member.Node.Keyspaces.IsLocked) { return (WithoutLock, StatusCodes.Status200OK); }
-        string header = context.Request.Headers.Authorization.ToString();
-        if (!header.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase)
-            || RequestBody.Login(header[Scheme.Length..]) is not { } login)
-        {
-            return (null, StatusCodes.Status401Unauthorized);
-        }
-
+        if (LoginOf(context) is not { } login) { return (null, StatusCodes.Status401Unauthorized); }
         string from = context.Connection.RemoteIpAddress?.ToString() ?? "";
         (UserRights? rights, RpcError? error) = await member.Audit.WatchLoginAsync(
             admin.LoginAsync(login.Name, login.Password, context.RequestAborted),
@@ -67,4 +61,18 @@ internal sealed class MetricsAccess(MemberServices member, IAdminService admin)
         _accepted.TryRemove(login.Name, out _);
         return (null, isWrong ? StatusCodes.Status401Unauthorized : StatusCodes.Status503ServiceUnavailable);
     }
+
+    /// <summary>Records that a reader was refused the metrics of a keyspace.</summary>
+    public void RecordRefusal(HttpContext context, string keyspace) => member.Audit.Write(new(
+        "metrics", "metrics", keyspace, LoginOf(context)?.Name ?? "",
+        context.Connection.RemoteIpAddress?.ToString() ?? "", AuditOutcome.Denied)
+    {
+        Class = AuditClass.Session,
+    });
+
+    private static DashboardLogin? LoginOf(HttpContext context) =>
+        context.Request.Headers.Authorization.ToString() is var header
+        && header.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase)
+            ? RequestBody.Login(header[Scheme.Length..])
+            : null;
 }

@@ -82,6 +82,7 @@ internal sealed class StatusPages
         }
         else
         {
+            _access.RecordRefusal(context, _service.Keyspace);
             context.Response.Headers.WWWAuthenticate = "Basic realm=\"quorate\"";
             await Write(
                 context, reader is null ? status : StatusCodes.Status403Forbidden, PlainText,

@@ -48,6 +48,8 @@ public sealed class KindAuditTests
         await cluster.RunAsync("queue vhost add a/b --keyspace amqp", "queue vhost delete a/b --keyspace amqp --yes");
         using KindConnection management = cluster.Connect(RightsCluster.Sample("amqp"), "a");
         Assert.Equal(201, (await management.InsistAsync("PUT /api/vhosts/shop")).Status);
+        byte[] policy = [.. """{"pattern":"^a","definition":{"message-ttl":5}}"""u8];
+        Assert.Equal(201, (await management.InsistAsync("PUT /api/policies/shop/p", policy)).Status);
         Line[] lines = await StopAsync(cluster, "a");
         Assert.DoesNotContain(lines, static line => line is { Class: not "admin", Outcome: "ok", Event: not "login" });
         Assert.All(Kinds, kind => Assert.Empty(Changes[kind.Name].Split(' ')
@@ -57,7 +59,8 @@ public sealed class KindAuditTests
             "delete-range ok key=list/ range_end=list0", "delete-topics ok topic=list", "create-bucket ok bucket=list",
             "delete-table ok table=list", "queue-delete ok vhost=/ queue=list",
             "keyspace-command ok kind=amqp command=vhost-delete vhost=a/b",
-            "management ok method=PUT path=/api/vhosts/shop");
+            "management ok method=PUT path=/api/vhosts/shop",
+            """management ok method=PUT path=/api/policies/shop/p pattern=^a definition={"message-ttl":5}""");
     }
 
     [Fact]
@@ -77,11 +80,14 @@ public sealed class KindAuditTests
         }
 
         using var http = new HttpClient();
-        using HttpResponseMessage state =
-            await http.GetAsync(new Uri($"{rights.ConsoleUrl}/api/state"), TestContext.Current.CancellationToken);
-        Assert.Equal(HttpStatusCode.Unauthorized, state.StatusCode);
+        foreach (string url in (string[])[$"{rights.ConsoleUrl}/api/state", $"{rights.Cluster.ClientUrl("a")}/metrics"])
+        {
+            using HttpResponseMessage page = await http.GetAsync(new Uri(url), TestContext.Current.CancellationToken);
+            Assert.Equal(HttpStatusCode.Unauthorized, page.StatusCode);
+        }
+
         Line[] lines = await StopAsync(rights.Cluster, "a");
-        Expect(lines, "dashboard-request denied path=/api/state");
+        Expect(lines, "dashboard-request denied path=/api/state", "metrics denied ");
         Assert.All(Kinds, kind =>
         {
             Line[] denied = [.. lines.Where(line => line.Keyspace == kind.Name && line.Outcome == "denied")];
