@@ -84,9 +84,10 @@ public static class Tool
             return ["--command-timeout=60s", "--dial-timeout=60s", .. given];
         }
 
+        int words = given is ["user", "key", _, ..] ? 3 : 2;
         return program == ServerProcess.Binary && !given.Contains("--timeout")
             && given is ["auth" or "keyspace" or "kv" or "lease" or "member" or "role" or "user", not (['-', ..] or "watch" or "drain" or "replace"), ..]
-            ? [given[0], given[1], "--timeout", "60", .. given[2..]]
+            ? [.. given[..words], "--timeout", "60", .. given[words..]]
             : given;
     }
 

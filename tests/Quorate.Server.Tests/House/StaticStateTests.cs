@@ -27,6 +27,9 @@ public sealed class StaticStateTests
         "CommandSpec.Index", "CommandSpec.Level", "CommandSpec.ScriptHandler", "CommandSpec.Spread",
         "CommandSpec.Subcommands", "CommandSpec.Traits", "CommandTable.Lookup", "Lexer.Keywords",
 
+        // Only ClusterRules sets it, on two users that it has just created.
+        "AccessUser.Twin",
+
         // These are constants that consist of zeros.
         "AttributeValue.Bytes", "KvPermission.RangeEnd", "LuaTable.Missing", "LuaTable.NoNodes",
 
