@@ -237,6 +237,7 @@ public sealed class CrossSlotTests
         Assert.Equal("$1 2", await new RespClient(_keyspace).Do("GET b"));
     }
 
+    // The clock skips a timeout as short as that of BLPOP, so a pop that overlooks the lock returns at once.
     [Theory]
     [InlineData("GET a", "$1 5")]
     [InlineData("INCR {a}2|INCR a|INCR {a}2", ":1 :6 :2")]
@@ -244,7 +245,7 @@ public sealed class CrossSlotTests
     [InlineData("MGET b a", "*2 $-1 $1 5")]
     [InlineData("MULTI|INCR {a}2|INCR a|EXEC", "+OK +QUEUED +QUEUED *2 :1 :6")]
     [InlineData("WATCH a|MULTI|INCR a|EXEC", "+OK +OK +QUEUED *1 :6")]
-    [InlineData("BLPOP {a}list 5", "*2 $7 {a}list $1 x")]
+    [InlineData("BLPOP {a}list 0.01", "*2 $7 {a}list $1 x")]
     public async Task Commands_wait_for_a_prepared_transaction_on_any_member(string lines, string replies)
     {
         foreach (bool isAway in new[] { false, true })
