@@ -5,9 +5,6 @@ namespace Quorate.Doors.Shards;
 /// <summary>Work that a command leaves in its shard, and that must be done before the command is answered.</summary>
 internal interface ICommandFollowUp
 {
-    /// <summary>Returns the position of that work before a command is proposed.</summary>
-    ulong PositionOf(ShardId shard);
-
-    /// <summary>Does the work that was added since. False makes the outcome of the command unknown.</summary>
-    ValueTask<bool> TryCompleteAsync(ShardId shard, ulong position);
+    /// <summary>Does the work that waits. False makes the outcome of the command unknown.</summary>
+    ValueTask<bool> TryCompleteAsync(ShardId shard);
 }

@@ -194,12 +194,11 @@ internal sealed class ShardClient(INodeClient node, string door)
         {
             if (!IsAway(shard))
             {
-                ulong position = FollowUp?.PositionOf(shard) ?? 0;
                 ProposeResult result = buffers is null
                     ? await ProposeHereAsync(shard, command, caller, stop).ConfigureAwait(false)
                     : await ProposeHereAsync(shard, buffers, caller, stop).ConfigureAwait(false);
                 if (result.Outcome == RequestOutcome.Done && FollowUp is { } work
-                    && !await work.TryCompleteAsync(shard, position).ConfigureAwait(false))
+                    && !await work.TryCompleteAsync(shard).ConfigureAwait(false))
                 {
                     return new(RequestOutcome.Unknown, default);
                 }

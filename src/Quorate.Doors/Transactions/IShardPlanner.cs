@@ -17,7 +17,23 @@ internal interface IShardPlanner : IPartPlanner
 
     /// <summary>Answers a question of <see cref="PlannerShards.AskAsync"/>; null if this shard cannot.</summary>
     byte[]? Answer(IReadView shard, ReadOnlySpan<byte> question);
+
+    /// <summary>True if a committed part needs <see cref="CompleteAsync"/>.</summary>
+    bool NeedsCompletion(CommittedPart part) => false;
+
+    /// <summary>Does what must precede the client's answer. It runs on any member, also for a repeated id.</summary>
+    /// <exception cref="PartRefusedException">A shard is unavailable, so the caller tries again.</exception>
+    /// <returns>False if the time has run out.</returns>
+    ValueTask<bool> CompleteAsync(CommittedPart part, PlannerShards shards, LockWait wait) => new(true);
 }
+
+/// <summary>One shard's part of a transaction that has committed.</summary>
+/// <param name="Keyspace">The keyspace.</param>
+/// <param name="Shard">The shard. Unless it is the coordinator, it may not have applied the part yet.</param>
+/// <param name="Coordinator">The shard that has decided.</param>
+/// <param name="Results">The part's results; empty if they are lost.</param>
+internal sealed record CommittedPart(
+    Keyspace Keyspace, ShardId Shard, ShardId Coordinator, ReadOnlyMemory<byte> Results);
 
 /// <summary>
 /// Lets a planner reach the shards of its keyspace. If a shard does not answer, its methods throw a
@@ -42,6 +58,9 @@ internal sealed class PlannerShards(INodeClient node, IShardPlanner planner, Can
                 .ConfigureAwait(false);
         return ReplyOf(new(answer.Outcome, answer.Value));
     }
+
+    /// <summary>True if this member holds a shard.</summary>
+    public bool Holds(ShardId shard) => node.Shows(shard);
 
     /// <summary>Proposes a command to a shard that this member holds. It must tolerate duplicates.</summary>
     public async ValueTask<ReadOnlyMemory<byte>> ProposeAsync(ShardId shard, ReadOnlyMemory<byte> command) =>

@@ -53,6 +53,8 @@ internal sealed class TransactionApi(
     public const string HowToLogIn =
         "Send an Authorization header, or give the part a \"token\", or a \"user\" and a \"password\".";
 
+    private readonly PartCompletion _completion = new(node, scheduler, planning);
+
     /// <inheritdoc cref="TransactionRequest.BeforeRound"/>
     public Func<ImmutableArray<ShardCommand>, ValueTask>? BeforeRound { get; set; }
 
@@ -135,6 +137,7 @@ internal sealed class TransactionApi(
     {
         ulong seed = id is { } known ? (ulong)(known.Id >> 64) : scheduler.NextRandom();
         TransactionError? error = null;
+        ImmutableArray<PlannedPart> plan = [];
         TraceHeaders? trace = TraceHeaders.Parse(call.TraceParent, call.TraceState);
         TransactionOutcome outcome = await driver.RunAsync(new(PlanAsync)
         {
@@ -146,7 +149,7 @@ internal sealed class TransactionApi(
             OnTraced = span => trace = TraceHeaders.Of(span, trace?.State),
             BeforeRound = BeforeRound,
         }).ConfigureAwait(false);
-        return (outcome, error);
+        return (await _completion.RunAsync(outcome, plan).ConfigureAwait(false), error);
 
         async ValueTask<TransactionPlan> PlanAsync()
         {
@@ -163,7 +166,7 @@ internal sealed class TransactionApi(
 
             bool isTransient = error is { IsTransient: true } && !call.Stop.IsCancellationRequested;
             return error is null
-                ? new([.. parts])
+                ? new(plan = [.. parts])
                 : new([], new(isTransient ? TransactionStatus.Unavailable : TransactionStatus.Invalid, []));
         }
     }

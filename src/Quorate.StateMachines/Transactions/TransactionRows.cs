@@ -89,6 +89,9 @@ public readonly record struct PreparedPart(
         return parts;
     }
 
+    /// <summary>Reads its content from the store that lists it.</summary>
+    public ReadOnlyMemory<byte> ReadPayload(IStoreReader store) => StoredPart.Find(store, Attempt)!.Part;
+
     internal static PreparedPart Read(AttemptId attempt, ref ByteReader reader) =>
         new(attempt, new(reader.VarUInt()), new(reader.VarUInt()), reader.VarInt(), reader.Count(int.MaxValue));
 }

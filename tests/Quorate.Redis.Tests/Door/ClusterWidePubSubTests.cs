@@ -1,6 +1,10 @@
+using System.Text.Json;
 using Quorate.Core;
+using Quorate.Doors.Transactions;
 using Quorate.Fixtures;
+using Quorate.Redis.Door;
 using Quorate.Replication;
+using Quorate.StateMachines.Transactions;
 using Xunit;
 
 namespace Quorate.Redis.Tests.Door;
@@ -136,6 +140,47 @@ public sealed class ClusterWidePubSubTests
         string[] counts = ["PUBLISH news x", "PUBSUB NUMSUB news"];
         Assert.Equal(":1 *2 $4 news :1", await _cluster.Connect(0, isCluster: true).DoTogether(counts));
         Assert.Equal(":2 *2 $4 news :2", await _cluster.Connect(0).DoTogether(counts));
+    }
+
+    [Theory]
+    [InlineData("EVAL return(redis.call('publish','news','x')) 1 a")]
+    [InlineData("MULTI;SET a 1;PUBLISH news x;EXEC")]
+    [InlineData("SET a 1;MULTI;SET a 1;PUBLISH news x;EXEC")]
+    public async Task Scripts_and_transactions_at_a_cluster_port_count_the_subscribers_of_all_members(string commands)
+    {
+        await _cluster.Connect(0).DoTogether("SUBSCRIBE news", "PSUBSCRIBE n*");
+        RespClient client = _cluster.Connect(2, isCluster: true);
+        Task<string> first = client.DoTogether(commands.Split(';'));
+        await Eventually.TrueAsync(() =>
+        {
+            _cluster.Members[0].Door.RenewLeases();
+            return first.IsCompleted;
+        });
+        Assert.EndsWith(":2", await first);
+        await _cluster.Connect(1).Do("SUBSCRIBE news");
+        Assert.EndsWith(":3", await client.DoTogether(commands.Split(';')));
+    }
+
+    [Fact]
+    public async Task A_script_of_the_transaction_API_counts_the_subscribers_of_all_members()
+    {
+        await _cluster.Connect(0).Do("SUBSCRIBE news");
+        (RedisKeyspace door, var planner) = (_cluster.Members[1].Door, new RedisPartPlanner());
+        Assert.Equal(
+            TransactionStatus.Unavailable,
+            (await Assert.ThrowsAsync<PartRefusedException>(PlanAsync)).Status);
+        await _cluster.Members[0].Door.Subscriptions.RegisterAsync();
+        var outcome = await door.Driver.RunAsync(new(() => new(PlanAsync())));
+        Assert.Equal("1", planner.ResultsOf(outcome.Results[0].Bytes).Single()!.ToString());
+
+        async Task<TransactionPlan> PlanAsync()
+        {
+            var script = JsonElement.Parse("""["EVAL","return redis.call('publish','news','x')",1,"a"]""");
+            Keyspace keyspace = door.Node.Keyspaces.Find("cache")!;
+            using IReadView view = door.ShardClient.OpenNow(keyspace.Shard)!;
+            var shards = new PlannerShards(door.Node, planner, TestContext.Current.CancellationToken);
+            return new([(await planner.PlanAsync(view, new(keyspace, [], [script]), shards))[0].Part]);
+        }
     }
 
     [Fact]

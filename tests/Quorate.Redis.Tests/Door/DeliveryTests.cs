@@ -3,10 +3,12 @@ using System.Text.RegularExpressions;
 using Quorate.Core;
 using Quorate.Doors.Common;
 using Quorate.Doors.Limits;
+using Quorate.Doors.Transactions;
 using Quorate.Fixtures;
 using Quorate.Redis.Door;
 using Quorate.Redis.Machine;
 using Quorate.Replication;
+using Quorate.StateMachines.Transactions;
 using Xunit;
 
 namespace Quorate.Redis.Tests.Door;
@@ -50,6 +52,50 @@ public sealed class DeliveryTests
             "SET {a}1 x", "PUBLISH c {c}2", "EVAL redis.call('publish','c','{c}3') 1 a", "MSET {a}4 x {b}5 x {a}6 x",
             "MULTI", "SET {a}7 x", "PUBLISH c {c}8", "SET {a}9 x", "EXEC");
         Assert.Equal("123456789", string.Concat((await subscriber.Do("PING")).Split('}')[1..].Select(one => one[0])));
+    }
+
+    [Theory]
+    [InlineData("GET a", true)]
+    [InlineData("MGET a b", true)]
+    [InlineData("INCR a", true)]
+    [InlineData("DBSIZE", true)]
+    [InlineData("GET d", false)]
+    public async Task A_command_waits_for_the_message_of_a_script_whose_write_it_sees(string command, bool waits)
+    {
+        _node[1].OtherLeader = new(9); // No leader relays the message here.
+        var subscriber = new RespClient(_door);
+        await subscriber.Do("SUBSCRIBE c");
+        (var batch, var script) = (new CommandBatch(), new ByteWriter());
+        batch.Add(RespClient.Words("EVAL redis.call('incr','a')redis.call('publish','c','first') 1 a"));
+        batch.Write(script, database: 0, protocol: 2, isTransaction: false);
+        await _node.ProposeAsync(new(3), script.WrittenMemory, TestContext.Current.CancellationToken);
+        await new RespClient(_door).Do(command);
+        Assert.Equal(waits, (await subscriber.Do("PING")).Contains("first", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData(0, "PUBLISH c first")]
+    [InlineData(0, "SET {b}first x")]
+    [InlineData(1, "SET {a}first x")]
+    [InlineData(1, "EVAL redis.call('publish','c','first') 1 a")]
+    public async Task The_transaction_API_waits_for_the_messages_of_a_participant(int place, string command)
+    {
+        _node[1].OtherLeader = new(9);
+        var subscriber = new RespClient(_door);
+        await subscriber.DoTogether("CONFIG SET notify-keyspace-events E$", "PSUBSCRIBE *");
+        (KeyspaceGroup group, var planner) = (_door.Sharded!.Groups[place], new RedisPartPlanner());
+        (AttemptId attempt, CancellationToken stop) = (new(1, 1), TestContext.Current.CancellationToken);
+        var part = new RedisPart(group.Slots.Last) { Steps = { new PartStep.Command(0, RespClient.Words(command)) } };
+        TransactionReply vote = await _node.SendAsync(
+            group.Shard, new TransactionCommand.Prepare(attempt, 1, ShardId.First, part.Encode()), stop);
+        var committed = new CommittedPart(_door.Sharded, group.Shard, ShardId.First, vote.Results[0].Bytes);
+        Assert.True(planner.NeedsCompletion(committed));
+        using LockWait wait = _door.NewLockWait();
+        Task<bool> completion = planner.CompleteAsync(committed, new(_node, planner, stop), wait).AsTask();
+        Assert.False(completion.IsCompleted);
+        await _node.SendAsync(group.Shard, new TransactionCommand.Settle([new(attempt, vote.PreparedIn)]), stop);
+        Assert.True(await completion);
+        Assert.Contains("first", await subscriber.Do("PING"));
     }
 
     [Fact]

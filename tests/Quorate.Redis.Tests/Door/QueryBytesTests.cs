@@ -132,7 +132,7 @@ public sealed class QueryBytesTests
         await cluster.Connect(1).Do("SPUBLISH a x");
         cluster.Members[0].LacksSecondShard = true;
         await cluster.Connect(0).Do("CLIENT TRACKING on BCAST");
-        await cluster.Members[0].Door.Messages.TryCompleteAsync(new(3), position: 0);
+        await cluster.Members[0].Door.Messages.TryCompleteAsync(new(3));
         Assert.Equal(
             [
                 "once 4601000000000000000103", "Done 00",

@@ -148,7 +148,7 @@ internal static partial class PlantedBugs
         new("a-subscriber-outlives-a-snapshot", 0, "RedisMachine.OpenOwn",
             "if (!_hasSplit) {", "if (_hasSplit) {") { Scenario = "slots" },
         new("a-reply-overtakes-its-messages", 0, "MessageOrder.TryCompleteAsync",
-            "PositionOf(shard) != position", "PositionOf(shard) < position") { Scenario = "slots" },
+            "OutboxOf(shard).Last)", "OutboxOf(shard).Trimmed)") { Scenario = "slots" },
         new("nobody-calls-who-waits-for-a-key", 0, "RedisKeyspace.Changed",
             "if (Blocked.HasAny) { Blocked.Wake(database, key, name); }", "") { Scenario = "redis" },
     ];

@@ -39,6 +39,7 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
     private List<CommandSpec> _specs = [];
     private LocalReceivers? _receivers;
     private (int Reply, long Scratch) _missing; // The memory that the last read over a view has lacked.
+    private ulong _usedSlots; // The slots that it has used.
     private CrossSlotRunner? _crossSlot;
     private EarlierCrossSlotRunner? _earlierCrossSlot;
     private bool _hasScripts;
@@ -237,6 +238,7 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
             if (sharded is not null)
             {
                 string? refusal = await session.Access.ObjectionToUserAsync(shard).ConfigureAwait(false);
+                if (_hasScripts || _hasTransactions) { refusal ??= await CopyErrorAsync(Batch).ConfigureAwait(false); }
                 if (refusal is not null) { return RefuseUser(refusal); }
                 if (_callsUnloadedScript) { await LoadScriptsAsync().ConfigureAwait(false); }
                 Keyspace current = _keyspace.Sharded!;
@@ -270,9 +272,18 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
 
                 if (_room.NeedsTurn) { await _room.TakeTurnAsync(view, session.Stops).ConfigureAwait(false); }
                 if (!_isBrief && _keyspace.Scheduler.HasThreads) { await default(PoolThread); }
+                (int asked, int database) = (Batch.Count, session.Database);
                 if (!TryReadView(shard, view, read.Clock, out bool isDone, out bool needsLog))
                 {
                     return Fail(RequestOutcome.NoShard, Batch.Count);
+                }
+
+                if (sharded is not null
+                    && !await _keyspace.Messages.TryCompleteReadAsync(shard, _usedSlots).ConfigureAwait(false))
+                {
+                    _bytes.Clear();
+                    session.Select(database);
+                    return Fail(RequestOutcome.NoLeader, asked);
                 }
 
                 if (isDone) { return true; }
@@ -586,7 +597,7 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
             int enough = _keyspace.Budgets.UnsentBytes;
             session.Select(reader.Run(Batch, specs, session.Database, reply, enough, out isDone));
             _room.Trim();
-            needsLog = reader.NeedsLog;
+            (needsLog, _usedSlots) = (reader.NeedsLog, reader.UsedSlots);
             IsElsewhere = reader.IsElsewhere;
             _missing = (reader.MissingBytes, reader.MissingScratch);
             Report(reader);
@@ -654,7 +665,8 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
         Keyspace? sharded = _keyspace.Sharded;
         if (sharded is not null)
         {
-            if (await session.Access.ObjectionToUserAsync(shard).ConfigureAwait(false) is { } refused)
+            if ((await session.Access.ObjectionToUserAsync(shard).ConfigureAwait(false)
+                ?? await CopyErrorAsync(transaction).ConfigureAwait(false)) is { } refused)
             {
                 reply.Error(refused);
                 return null;

@@ -31,7 +31,6 @@ internal static class RedisConnection
         ReadOnlyMemory<byte> known, CancellationToken stops)
     {
         await keyspace.LookAsync().ConfigureAwait(false);
-        if (isCluster) { keyspace.HasClusterClients = true; }
         using var ends = CancellationTokenSource.CreateLinkedTokenSource(stops);
         using var gone = CancellationTokenSource.CreateLinkedTokenSource(connection.ConnectionClosed, ends.Token);
         IInlineSocket? socket = connection.Features.Get<IInlineSocket>();

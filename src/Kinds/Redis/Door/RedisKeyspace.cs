@@ -58,7 +58,7 @@ internal sealed class RedisKeyspace : KeyspaceHandle
         ConsumerPolls = new ConsumerPolls(Scheduler);
         Tracking = new KeyTracking(this);
         Flushes = new ShardFlushes(this);
-        ShardClient.FollowUp = Messages = new MessageOrder(this);
+        ShardClient.FollowUp = Messages = new MessageOrder(this, listeners);
         (ChangeSenders, RemoteChanges) = (new(this), new(this));
         Evictor = new CacheEvictor(this);
         Access = new AccessGate(this);
@@ -148,9 +148,6 @@ internal sealed class RedisKeyspace : KeyspaceHandle
 
     /// <summary>The setting <c>notify-keyspace-events</c>.</summary>
     public EventChoice Events => _events;
-
-    /// <summary>True once this member has served a client at a cluster port.</summary>
-    public bool HasClusterClients { get; set; }
 
     /// <summary>Returns the advertised address of this member's first port with a scheme, if it has one.</summary>
     public Func<string, (string Host, int Port)?> AddressOf { get; init; } = static _ => null;
@@ -440,6 +437,7 @@ internal sealed class RedisKeyspace : KeyspaceHandle
             Access.Renew(new StructureReader(view, read.Clock, unixTime: 0, seed: 0));
         }
 
+        Subscriptions.Refresh();
         return true;
     }
 

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Numerics;
 using Quorate.Core;
 using Quorate.Redis.Machine;
 
@@ -21,11 +22,15 @@ public sealed class ShardListeners
     /// <summary>Returns the state of a shard's outbox, as this member's replica has last reported it.</summary>
     internal OutboxHead OutboxOf(ShardId shard) => RelayOf(shard).Outbox;
 
+    /// <summary>Returns the last message of that outbox on which the state of some slots may depend.</summary>
+    internal ulong LastMessageBefore(ShardId shard, ulong slots) => RelayOf(shard).LastMessageBefore(slots);
+
     private Relay RelayOf(ShardId shard) => _relays.GetOrAdd(shard, static id => new Relay(id));
 
     // The shards of a keyspace are applied in parallel, so the state of the command in progress is kept here.
     private sealed class Relay(ShardId shard) : IChangeListener
     {
+        private readonly ulong[] _followed = new ulong[64];
         private volatile RedisKeyspace? _to;
         private volatile OutboxHead _outbox = OutboxHead.Empty;
         private ulong _origin;
@@ -63,6 +68,25 @@ public sealed class ShardListeners
         {
             _outbox = head;
             if (head.Last > head.Trimmed) { _to?.Messages.NoteStored(shard); }
+        }
+
+        public void SlotsFollow(ulong slots, ulong message)
+        {
+            for (; slots != 0; slots &= slots - 1)
+            {
+                Volatile.Write(ref _followed[BitOperations.TrailingZeroCount(slots)], message);
+            }
+        }
+
+        public ulong LastMessageBefore(ulong slots)
+        {
+            ulong last = 0;
+            for (; slots != 0; slots &= slots - 1)
+            {
+                last = Math.Max(last, Volatile.Read(ref _followed[BitOperations.TrailingZeroCount(slots)]));
+            }
+
+            return last;
         }
 
         public void Missed()

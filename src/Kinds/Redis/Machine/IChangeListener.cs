@@ -59,6 +59,11 @@ public interface IChangeListener
     {
     }
 
+    /// <summary>The state of these <see cref="Dataset.UsedSlots"/> follows the outbox's messages up to one.</summary>
+    void SlotsFollow(ulong slots, ulong message)
+    {
+    }
+
     /// <summary>Says whether the next changes come from a draft, which has published their keyspace events.</summary>
     void SkipEvents(bool skips)
     {

@@ -269,6 +269,8 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
         Pacer.Yielded();
         _outbox.Write(store);
         if (_data is not { } data) { return; }
+        _outbox.NoteUsed(data.UsedSlots);
+        data.UsedSlots = 0;
         if (data.Limit is { IsChanged: true } limit)
         {
             limit.Write(store);
@@ -330,7 +332,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
         [
             (StoreRows.Head.ToArray(), above.Encode()),
             .. Settings.RowsOfEveryShard(store),
-            .. _outbox.RowsOfNewShard(),
+            .. _outbox.RowsOfNewShard(below.Slots.First),
             .. FunctionBook.Rows(store),
             .. ScriptBook.Rows(store, MostScriptBytes),
             .. WatchBook.RowsFrom(store, slot),
@@ -603,6 +605,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
             Listener = _outbox,
             Deletions = _head!.IsSpread ? listener : null,
             IsHeadChanged = isHeadChanged,
+            UsedSlots = _data?.UsedSlots ?? 0,
             Watches = new WatchBook(store),
         };
 

@@ -76,6 +76,9 @@ public sealed class StructureReader
         set => _data.Budgets = value;
     }
 
+    /// <inheritdoc cref="Dataset.UsedSlots"/>
+    public ulong UsedSlots => _data.UsedSlots;
+
     /// <summary>True if a transaction across shards has locked any key.</summary>
     public bool HasLocks => _data.Head.HasLocks;
 

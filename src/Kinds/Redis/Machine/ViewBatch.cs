@@ -41,6 +41,9 @@ public sealed class ViewBatch
     /// <summary>True if the last run has stopped because a reply got no room.</summary>
     public bool LacksRoom { get; private set; }
 
+    /// <inheritdoc cref="Dataset.UsedSlots"/>
+    public ulong UsedSlots { get; private set; }
+
     /// <summary>Reads one; null if the log has to do it.</summary>
     public static ViewBatch? Of(ReadOnlyMemory<byte> command)
     {
@@ -100,7 +103,7 @@ public sealed class ViewBatch
         reply.U8(0);
         (reader.Room, reader.IsLinearizable, reader.ConsumerPolls) = (Room, true, ConsumerPolls);
         int database = reader.Run(_batch, _specs.ToArray(), _database, new ReplyWriter(reply) { Protocol = _protocol }, enough, out bool isDone);
-        LacksRoom = reader.LacksRoom;
+        (LacksRoom, UsedSlots) = (reader.LacksRoom, reader.UsedSlots);
         int left = isDone ? 0 : _batch.Count;
         if (left == count) { return false; }
         if (reply.Length - 1 is var size && size > _batch.MaxReplyBytes)

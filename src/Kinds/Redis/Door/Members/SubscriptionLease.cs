@@ -30,9 +30,8 @@ internal sealed class SubscriptionLease(RedisKeyspace keyspace, ShardId shard, i
     /// <summary>The shard.</summary>
     public ShardId Shard => shard;
 
-    // A script or transaction at a cluster port counts its receivers in the shard of its keys.
     private bool NeedsAllNames =>
-        keyspace.Sharded?.Shard == shard || keyspace.HasClusterClients || !keyspace.Messages.IsOn;
+        keyspace.Sharded?.Shard == shard || keyspace.Subscriptions.KeepsCopies || !keyspace.Messages.IsOn;
 
     /// <summary>Notes that the number of subscribers of a name has changed.</summary>
     public void NoteChange(ChannelKind kind, string name)

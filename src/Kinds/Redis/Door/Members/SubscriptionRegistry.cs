@@ -1,5 +1,6 @@
 using Quorate.Core;
 using Quorate.Doors.Common;
+using Quorate.Doors.Transactions;
 using Quorate.Node;
 using Quorate.Redis.Machine;
 using Quorate.Replication;
@@ -18,6 +19,14 @@ internal sealed class SubscriptionRegistry(RedisKeyspace keyspace)
 
     private readonly Lock _gate = new();
     private volatile SubscriptionLease[] _leases = []; // The first shard's comes first.
+    private volatile bool _keepsCopies;
+    private volatile bool _areCopiesComplete;
+
+    /// <summary>True if this member registers all subscriptions in every shard.</summary>
+    public bool KeepsCopies => _keepsCopies;
+
+    /// <summary>True if a script must await <see cref="TryCopyAsync"/> to count receivers in its own shard.</summary>
+    public bool LacksCopies => !_areCopiesComplete && keyspace.Messages.IsOn;
 
     /// <summary>Notes that the number of subscribers of a name has changed on this member.</summary>
     public void NoteChange(ChannelKind kind, string name)
@@ -29,9 +38,48 @@ internal sealed class SubscriptionRegistry(RedisKeyspace keyspace)
     /// <returns>False if the first shard, which answers PUBLISH and PUBSUB, could not be reached.</returns>
     public async Task<bool> RegisterAsync()
     {
+        bool hasCopied = _keepsCopies;
         Task<bool>[] shards = [.. Leases().Select(static lease => lease.RegisterAsync())];
         await keyspace.Feeds.SubscribeAsync().ConfigureAwait(false);
-        return await Task.WhenAll(shards).ConfigureAwait(false) is [] or [true, ..];
+        bool isDone = await Task.WhenAll(shards).ConfigureAwait(false) is [] or [true, ..];
+        if (!isDone || !Holds(SubscriberCopies.AreRequested)) { return isDone; }
+        if (!hasCopied)
+        {
+            _keepsCopies = true;
+            return await RegisterAsync().ConfigureAwait(false);
+        }
+
+        if (Holds(OwesCopies))
+        {
+            await ProposeAsync(SubscriberCopies.ConfirmCommand(keyspace.Node.Node)).ConfigureAwait(false);
+        }
+
+        return true;
+    }
+
+    /// <summary>Has all members keep <see cref="SubscriberCopies"/>. Returns false if that takes too long.</summary>
+    public async ValueTask<bool> TryCopyAsync()
+    {
+        using var wait = new LockWait(keyspace.Node, keyspace.Scheduler);
+        do
+        {
+            if (!Holds(SubscriberCopies.AreRequested))
+            {
+                await ProposeAsync(SubscriberCopies.RequestCommand()).ConfigureAwait(false);
+            }
+
+            if (Holds(SubscriberCopies.AreComplete)) { return _areCopiesComplete = true; }
+        }
+        while (await wait.PauseAsync(locked: null).ConfigureAwait(false));
+
+        return false;
+    }
+
+    /// <summary>Follows a request for copies, or a new state of the first shard.</summary>
+    public void Refresh()
+    {
+        _areCopiesComplete = false;
+        if (Holds(OwesCopies)) { _ = RegisterAsync(); }
     }
 
     /// <summary>Renews the leases and retries what has failed. To be called once a second.</summary>
@@ -39,6 +87,7 @@ internal sealed class SubscriptionRegistry(RedisKeyspace keyspace)
     {
         if (_leases.Length == 0 && !keyspace.Channels.HasAny) { return; }
         foreach (SubscriptionLease lease in Leases()) { lease.Renew(); }
+        if (Holds(OwesCopies)) { _ = RegisterAsync(); }
     }
 
     /// <summary>Shows the subscriptions that a client's port reports: those of the cluster or of this member.</summary>
@@ -62,6 +111,30 @@ internal sealed class SubscriptionRegistry(RedisKeyspace keyspace)
         {
             keyspace.ReportDamage(damage, shard);
             throw new IOException("The replica is damaged, and a part of the reply may have been written.", damage);
+        }
+    }
+
+    private bool OwesCopies(IStoreReader first) => SubscriberCopies.AreOwedBy(first, keyspace.Node.Node);
+
+    private async ValueTask ProposeAsync(byte[] command)
+    {
+        if (keyspace.Find() is not { } first) { return; }
+        await keyspace.ShardClient.ProposeAsync(first, command).ConfigureAwait(false);
+    }
+
+    // Tests this member's replica of the first of several shards.
+    private bool Holds(Func<IStoreReader, bool> condition)
+    {
+        if (keyspace.Sharded is not { } sharded) { return false; }
+        try
+        {
+            using IReadView? view = keyspace.ShardClient.OpenNow(sharded.Shard);
+            return view is not null && condition(view);
+        }
+        catch (IOException failure) when (failure is CorruptFileException or DiskException)
+        {
+            if (failure is CorruptFileException damage) { keyspace.ReportDamage(damage, sharded.Shard); }
+            return false;
         }
     }
 

@@ -10,7 +10,8 @@ namespace Quorate.Redis.Door;
 /// Machine/Messages/Messages.md describes the design. Thread-safe.
 /// </summary>
 /// <param name="keyspace">The keyspace.</param>
-internal sealed class MessageOrder(RedisKeyspace keyspace) : ICommandFollowUp
+/// <param name="listeners">Know the outboxes of this member's replicas.</param>
+internal sealed class MessageOrder(RedisKeyspace keyspace, ShardListeners listeners) : ICommandFollowUp
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(7);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(100);
@@ -25,11 +26,19 @@ internal sealed class MessageOrder(RedisKeyspace keyspace) : ICommandFollowUp
         IsOn && keyspace.Sharded is { } sharded ? keyspace.OutboxOf(sharded.Shard).Events : EventChoice.None;
 
     /// <inheritdoc/>
-    public ulong PositionOf(ShardId shard) => keyspace.OutboxOf(shard).Last;
+    public ValueTask<bool> TryCompleteAsync(ShardId shard) =>
+        Waits(shard, keyspace.OutboxOf(shard).Last) || (keyspace.IsRemote(shard) && IsOn)
+            ? RelayAsync(shard)
+            : new(true);
 
-    /// <inheritdoc/>
-    public ValueTask<bool> TryCompleteAsync(ShardId shard, ulong position) =>
-        PositionOf(shard) != position || (keyspace.IsRemote(shard) && IsOn) ? RelayAsync(shard) : new(true);
+    /// <summary>
+    /// Delivers the messages of the writes that a read of this member's replica may have seen. Its client could
+    /// otherwise react with a message that overtakes them. Returns false if that keeps failing.
+    /// </summary>
+    /// <param name="shard">The shard.</param>
+    /// <param name="slots">The read's <see cref="StructureReader.UsedSlots"/>.</param>
+    public ValueTask<bool> TryCompleteReadAsync(ShardId shard, ulong slots = ulong.MaxValue) =>
+        Waits(shard, listeners.LastMessageBefore(shard, slots)) ? RelayAsync(shard) : new(true);
 
     /// <summary>
     /// Prepares the commit of a draft that publishes. The messages of the writes that it has seen are delivered first.
@@ -88,6 +97,9 @@ internal sealed class MessageOrder(RedisKeyspace keyspace) : ICommandFollowUp
         return true;
     }
 
-    private OutboxRelay RelayOf(ShardId shard) =>
+    private bool Waits(ShardId shard, ulong message) => message > 0 && !RelayOf(shard).IsDelivered(message);
+
+    /// <summary>Returns the relay of a shard.</summary>
+    public OutboxRelay RelayOf(ShardId shard) =>
         _relays.GetOrAdd(shard, static (id, owner) => new(owner, id), keyspace);
 }

@@ -32,11 +32,22 @@ internal sealed class OutboxRelay
     private bool Leads => _keyspace.Node.StatusOf(_shard)?.LeaderNode == _keyspace.Node.Node;
 
     /// <summary>Delivers what this member's replica has stored so far. Without one, it delivers everything.</summary>
-    public ValueTask<bool> TryRelayAsync()
+    public ValueTask<bool> TryRelayAsync() =>
+        !_keyspace.IsRemote(_shard) && IsDelivered(_keyspace.OutboxOf(_shard).Last)
+            ? new(true)
+            : new(_relay.RunAsync());
+
+    /// <summary>True if this member knows that the first shard has a message of its replica's outbox.</summary>
+    public bool IsDelivered(ulong message)
     {
         (OutboxHead head, OutboxHead delivered) = (_keyspace.OutboxOf(_shard), _delivered);
-        bool isDone = head.Last == head.Trimmed || (head.Epoch == delivered.Epoch && head.Last <= delivered.Last);
-        return isDone && !_keyspace.IsRemote(_shard) ? new(true) : new(_relay.RunAsync());
+        if (message <= head.Trimmed || (head.Epoch == delivered.Epoch && message <= delivered.Last)) { return true; }
+
+        // Another member may have relayed it.
+        (ulong epoch, ulong number) = _keyspace.Sharded is { } sharded ? ReadCursor(sharded.Shard) : default;
+        if (epoch != head.Epoch || number < message) { return false; }
+        _delivered = head with { Last = Math.Min(number, head.Last) };
+        return true;
     }
 
     /// <summary>Has the leader deliver the messages that no client waits for, such as those of expired keys.</summary>
@@ -89,12 +100,14 @@ internal sealed class OutboxRelay
 
     private async Task<bool> RelayAsync()
     {
-        if (_keyspace.Node.Keyspaces.Find(_shard)?.Shard is not { } first) { return false; }
+        if (_keyspace.Node.Keyspaces.Find(_shard) is not { Shard: var first } sharded) { return false; }
         (ulong Epoch, ulong Number) cursor = ReadCursor(first);
         OutboxHead? goal = null;
         do
         {
             if (await ReadAsync(cursor).ConfigureAwait(false) is not { IsDone: true, Value: var page }
+                || (OutboxFormat.ParentSlotIn(page.Command.Span) is { } slot
+                    && !await _keyspace.Messages.RelayOf(sharded.ShardOf(slot))._relay.RunAsync().ConfigureAwait(false))
                 || !(page.Command.IsEmpty || await TryProposeAsync(first, page.Command).ConfigureAwait(false)))
             {
                 return false;

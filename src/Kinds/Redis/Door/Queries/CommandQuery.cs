@@ -39,14 +39,14 @@ internal sealed class CommandQuery(RedisKeyspace keyspace, ReadOnlyMemory<byte> 
             (reads.Room, reads.ConsumerPolls) = (room, keyspace.ConsumerPolls);
             (long now, ulong seed) = (keyspace.UnixMilliseconds, (ulong)keyspace.Scheduler.GetTimestamp());
             int enough = 1 + keyspace.Budgets.UnsentBytes; // The reply begins with a byte of flags.
-            if (reads.TryRun(view, read.Clock, now, seed, enough, reply)) { return Done(reply.WrittenMemory); }
-            if (room.NeedsTurn)
+            bool isRead = reads.TryRun(view, read.Clock, now, seed, enough, reply);
+            if (!isRead && room.NeedsTurn)
             {
                 await room.TakeTurnAsync().ConfigureAwait(false);
                 try
                 {
                     reply.Clear();
-                    if (reads.TryRun(view, read.Clock, now, seed, enough, reply)) { return Done(reply.WrittenMemory); }
+                    isRead = reads.TryRun(view, read.Clock, now, seed, enough, reply);
                 }
                 finally
                 {
@@ -54,14 +54,20 @@ internal sealed class CommandQuery(RedisKeyspace keyspace, ReadOnlyMemory<byte> 
                 }
             }
 
+            if (isRead)
+            {
+                return await keyspace.Messages.TryCompleteReadAsync(shard, reads.UsedSlots).ConfigureAwait(false)
+                    ? Done(reply.WrittenMemory)
+                    : new(RequestOutcome.NoLeader, default);
+            }
+
             source.Stop.ThrowIfCancellationRequested(); // The client of a pop may have closed during the read.
             if (reads.LacksRoom) { return new(RequestOutcome.TooBusy, default); }
         }
 
-        ulong position = keyspace.Messages.PositionOf(shard);
         ProposeResult result = await keyspace.ShardClient.ProposeHereOrWaitAsync(shard, command).ConfigureAwait(false);
         bool isKnown = result.Outcome != RequestOutcome.Done
-            || await keyspace.Messages.TryCompleteAsync(shard, position).ConfigureAwait(false);
+            || await keyspace.Messages.TryCompleteAsync(shard).ConfigureAwait(false);
         return isKnown ? ResultOf(result) : new(RequestOutcome.Unknown, default);
     }
 

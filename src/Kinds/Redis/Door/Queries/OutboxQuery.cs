@@ -33,7 +33,7 @@ internal sealed class OutboxQuery(RedisKeyspace keyspace, (ulong Epoch, ulong Nu
     {
         if (keyspace.Scheduler.HasThreads) { await default(PoolThread); }
         var head = OutboxHead.Read(source.View);
-        ulong last = Math.Max(head.Trimmed, cursor.Epoch == head.Epoch ? cursor.Number : 0);
+        ulong last = head.DeliveredAt(cursor);
         var command = new ByteWriter();
         if (last < head.Last)
         {

@@ -23,10 +23,11 @@ internal static class RedisQueries
         source => KeyExport.Answer(body.Span, source.View, source.Read.Clock, keyspace.UnixMilliseconds));
 
     /// <inheritdoc cref="QueryCode.Rows"/>
-    public static BytesQuery Rows(ReadOnlyMemory<byte> body, Func<int, bool>? admits = null) =>
+    public static BytesQuery Rows(RedisKeyspace keyspace, ReadOnlyMemory<byte> body, Func<int, bool>? admits = null) =>
         new ViewQuery(QueryCode.Rows, () => body, source => RowFetch.Answer(body.Span, source.View))
         {
             AdmitsReply = admits,
+            Messages = keyspace.Messages,
         };
 
     /// <inheritdoc cref="QueryCode.Confirm"/>
@@ -43,7 +44,7 @@ internal static class RedisQueries
         QueryCode.Page => Page(body),
         QueryCode.Export => Export(keyspace, body),
         QueryCode.Turn or QueryCode.Notice => new TurnQuery(keyspace, code, body),
-        QueryCode.Rows => Rows(body),
+        QueryCode.Rows => Rows(keyspace, body),
         QueryCode.Confirm => ReadCheck.Decode(body) is { } check ? Confirm(keyspace, check) : null,
         QueryCode.Outbox => OutboxQuery.Decode(keyspace, body.Span),
         >= QueryCode.Command => new MemberQuery(keyspace, code, body),
@@ -54,8 +55,13 @@ internal static class RedisQueries
         QueryCode code, Func<ReadOnlyMemory<byte>> encode, Func<QuerySource, ReadOnlyMemory<byte>> answer)
         : BytesQuery((byte)code, ReadLevel.Linearizable)
     {
-        public override ValueTask<QueryResult<ReadOnlyMemory<byte>>> RunAsync(QuerySource source) =>
-            new(Done(answer(source)));
+        /// <summary>If set, the answer waits for the messages of the writes that it shows.</summary>
+        public MessageOrder? Messages { get; init; }
+
+        public override async ValueTask<QueryResult<ReadOnlyMemory<byte>>> RunAsync(QuerySource source) =>
+            Messages is null || await Messages.TryCompleteReadAsync(source.Shard).ConfigureAwait(false)
+                ? Done(answer(source))
+                : new(RequestOutcome.NoLeader, default);
 
         protected override void Write(ByteWriter to) => to.Raw(encode().Span);
     }

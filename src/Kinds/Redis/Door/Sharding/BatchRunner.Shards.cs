@@ -45,6 +45,16 @@ internal sealed partial class BatchRunner
         return true;
     }
 
+    // A cluster client's script or transaction counts the receivers of its messages in the shard of its keys.
+    private async ValueTask<string?> CopyErrorAsync(CommandBatch batch) =>
+        session.IsCluster && _keyspace.Subscriptions.LacksCopies && batch.First(batch.Count).Exists(MayCount)
+        && !await _keyspace.Subscriptions.TryCopyAsync().ConfigureAwait(false)
+            ? Explain(RequestOutcome.NoLeader)
+            : null;
+
+    private static bool MayCount(Arguments words) =>
+        CommandTable.Resolve(words) is { } spec && (spec.Name == "publish" || ScriptRoutes.Concerns(spec));
+
     private async ValueTask LoadScriptsAsync()
     {
         _callsUnloadedScript = false;
@@ -172,7 +182,12 @@ internal sealed partial class BatchRunner
                     room = new(_keyspace, session.Output.Client.Replies, part.Replies);
                 }
                 else if (read.View is not null) { await room.TakeTurnAsync().ConfigureAwait(false); }
-                outcome = read.View is { } view ? Read(part, room, view, read.Clock) : read.Outcome;
+                ulong slots = 0;
+                outcome = read.View is { } view ? Read(part, room, view, read.Clock, ref slots) : read.Outcome;
+                if (!await _keyspace.Messages.TryCompleteReadAsync(part.Shard, slots).ConfigureAwait(false))
+                {
+                    return false;
+                }
             }
             else
             {
@@ -284,7 +299,7 @@ internal sealed partial class BatchRunner
         }
     }
 
-    private RequestOutcome Read(ShardBatch part, ShardReplyRoom room, IReadView view, long clock)
+    private RequestOutcome Read(ShardBatch part, ShardReplyRoom room, IReadView view, long clock, ref ulong usedSlots)
     {
         using (view)
         {
@@ -307,6 +322,7 @@ internal sealed partial class BatchRunner
                 if (reader.LacksRoom && !room.NeedsTurn) { part.Refuse(Refusal = ShardReplyRoom.Refusal); }
                 part.IsWriting = reader.NeedsLog;
                 part.WasSplit = reader.IsElsewhere;
+                usedSlots = reader.UsedSlots;
                 Report(reader);
                 return RequestOutcome.Done;
             }

@@ -187,6 +187,14 @@ internal sealed partial class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[
         if (failure is not null) { return failure; }
         (Draft draft, DraftStatus status) = (_draft!, _status);
         if (status == DraftStatus.TooLarge) { return new(TransactionStatus.LacksMemory, draft.Error); }
+        foreach (ShardId shard in draft.LocalShards)
+        {
+            if (!await keyspace.Messages.TryCompleteReadAsync(shard, draft.UsedSlots).ConfigureAwait(false))
+            {
+                return new(TransactionStatus.Unavailable);
+            }
+        }
+
         if (status == DraftStatus.Done && (draft.MustCommit || (draft.NeedsReservation && _reservation is not null)))
         {
             return await CommitAsync(draft).ConfigureAwait(false);
@@ -340,7 +348,7 @@ internal sealed partial class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[
                 // An answer has at least one row, however large. Its buffer doubles as it arrives.
                 bool fits = true;
                 ReadOnlyMemory<byte> question = remote.Question(Allowance, keyspace.Budgets.FetchedBytes);
-                var query = RedisQueries.Rows(question, bytes => fits = bytes <= 2 * Allowance);
+                var query = RedisQueries.Rows(keyspace, question, bytes => fits = bytes <= 2 * Allowance);
                 var answer = await keyspace.ShardClient.QueryAsync(shard, query).ConfigureAwait(false);
                 if (!fits) { return new(TransactionStatus.LacksMemory, Draft.TooLarge); }
                 if (!answer.IsDone) { return Unread(answer.Outcome); }

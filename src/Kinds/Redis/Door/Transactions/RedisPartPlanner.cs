@@ -15,14 +15,45 @@ namespace Quorate.Redis.Door;
 /// <c>["HSET","cart:9","state","paid"]</c>, and a condition is
 /// <c>{"read":["HGET","cart:9","state"],"equals":"new"}</c>.
 /// </summary>
-internal sealed class RedisPartPlanner : IPartPlanner
+internal sealed class RedisPartPlanner : IShardPlanner
 {
     /// <inheritdoc/>
-    public ImmutableArray<ShardPlan> Plan(IReadView view, PartRequest request)
+    public ImmutableArray<ShardPlan> Plan(IReadView view, PartRequest request) => Plan(view, request, out _);
+
+    /// <inheritdoc/>
+    public async ValueTask<ImmutableArray<ShardPlan>> PlanAsync(
+        IReadView view, PartRequest request, PlannerShards shards)
+    {
+        ImmutableArray<ShardPlan> plans = Plan(view, request, out bool needsCopies);
+        if (!needsCopies || SubscriberCopies.AreComplete(view)) { return plans; }
+        if (!SubscriberCopies.AreRequested(view))
+        {
+            await shards.ProposeAsync(request.Keyspace.Shard, SubscriberCopies.RequestCommand()).ConfigureAwait(false);
+        }
+
+        // The driver plans again.
+        throw new PartRefusedException(
+            "A member has not yet registered its subscribers in all shards.", TransactionStatus.Unavailable);
+    }
+
+    /// <inheritdoc/>
+    public byte[]? Answer(IReadView shard, ReadOnlySpan<byte> question) => PartMessages.Answer(shard, question);
+
+    /// <inheritdoc/>
+    public bool NeedsCompletion(CommittedPart part) =>
+        (part.Shard != part.Keyspace.Shard || part.Shard != part.Coordinator)
+        && (part.Results.IsEmpty || RedisPart.HasMessages(part.Results.Span));
+
+    /// <inheritdoc/>
+    public ValueTask<bool> CompleteAsync(CommittedPart part, PlannerShards shards, LockWait wait) =>
+        PartMessages.DeliverAsync(part, shards, wait);
+
+    private static ImmutableArray<ShardPlan> Plan(IReadView view, PartRequest request, out bool needsCopies)
     {
         AccessUser? user = UserOf(view, request, out bool isAnonymous);
         Keyspace keyspace = request.Keyspace;
         bool isStrict = request.Level >= FeatureLevel.StableTransactionIds;
+        (bool hasShardScripts, ShardId? publisher) = (false, null);
 
         // The first key decides where a client id is stored, so the parts keep the order of their first keys.
         var parts = new OrderedDictionary<ShardId, (RedisPart Part, int Slot, List<int> If, List<int> Then)>();
@@ -32,9 +63,12 @@ internal sealed class RedisPartPlanner : IPartPlanner
         }
 
         foreach ((int i, JsonElement one) in request.Operations.Index()) { Add(new(0, WordsOf(one)), one, i); }
+        needsCopies = hasShardScripts;
+
+        // As the coordinator, the first shard publishes before any other shard shows the transaction's writes.
         return
         [
-            .. parts.Select(static one => new ShardPlan(
+            .. parts.OrderBy(one => one.Key != publisher).Select(static one => new ShardPlan(
                 new PlannedPart(one.Key, one.Value.Part.Encode()) { Slot = one.Value.Slot },
                 [.. one.Value.If], [.. one.Value.Then])),
         ];
@@ -57,6 +91,8 @@ internal sealed class RedisPartPlanner : IPartPlanner
                 if (user is not null) { planned.Part.SetUser(user, group.Shard == keyspace.Shard, isAnonymous); }
             }
 
+            hasShardScripts |= ScriptRoutes.Concerns(spec) && group.Shard != keyspace.Shard;
+            if (spec.Name == "publish" && request.Level >= FeatureLevel.FifthRelease) { publisher = group.Shard; }
             planned.Part.Steps.Add(step);
             (step.IsCondition ? planned.If : planned.Then).Add(position);
         }

@@ -77,6 +77,13 @@ public sealed class Draft : IChangeListener
     /// <summary>True if the stamps of its keys do not show every change that matters to the run.</summary>
     public bool NeedsReservation => _shards.Exists(static shard => shard.Part.NeedsReservation);
 
+    /// <summary>The shards that the run has read through views of this member.</summary>
+    public IEnumerable<ShardId> LocalShards =>
+        _shards.Where(static shard => shard.Source.Remote is null).Select(static shard => shard.Source.Group.Shard);
+
+    /// <inheritdoc cref="Dataset.UsedSlots"/>
+    public ulong UsedSlots => _data.UsedSlots;
+
     /// <summary>True if the run has messages for the first shard.</summary>
     public bool Publishes { get; private set; }
 

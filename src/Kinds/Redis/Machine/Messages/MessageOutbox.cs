@@ -35,12 +35,26 @@ internal sealed class MessageOutbox(IChangeListener? door) : IChangeListener
     /// <inheritdoc/>
     public bool WantsNewKeys => _head.Events.Has(EventKind.New) || door is { WantsNewKeys: true };
 
+    /// <summary>True if the first shard may lack messages of this one.</summary>
+    public bool HasMessages => _unwritten.Count > 0 || _head.Last > _head.Trimmed;
+
+    /// <summary>True if the changes of keys cause keyspace events.</summary>
+    public bool HasEvents(IStoreReader store) =>
+        (_isFirstShard ? Settings.ReadEvents(store) : _head.Events).Has(~EventKind.None);
+
     /// <summary>Reads the state of a store.</summary>
     public void Open(IStoreReader store, bool isFirstShard)
     {
         _unwritten.Clear();
         (_head, _isFirstShard, SkipsEvents) = (OutboxHead.Read(store), isFirstShard, false);
+        door?.SlotsFollow(ulong.MaxValue, _head.Last);
         door?.OutboxChanged(_head);
+    }
+
+    /// <summary>Reports the slots that commands have used, before a view shows what they have done.</summary>
+    public void NoteUsed(ulong slots)
+    {
+        if (slots != 0 && HasMessages) { door?.SlotsFollow(slots, _head.Last); }
     }
 
     /// <summary>Stores the messages since the last call. A command cannot, because it may have open cursors.</summary>
@@ -58,6 +72,12 @@ internal sealed class MessageOutbox(IChangeListener? door) : IChangeListener
     public bool TryApply(byte operation, ReadOnlySpan<byte> body, IStoreWriter store)
     {
         if (operation == OutboxFormat.Deliver) { return _isFirstShard && TryDeliver(body, store); }
+        if (operation == OutboxFormat.Copy)
+        {
+            if (SubscriberCopies.Apply(body, store)) { Configured(); }
+            return true;
+        }
+
         Write(store);
         var seen = OutboxHead.Decode(body);
         if (operation == OutboxFormat.Configure && seen.Version == _head.Version)
@@ -73,9 +93,14 @@ internal sealed class MessageOutbox(IChangeListener? door) : IChangeListener
         return true;
     }
 
-    /// <summary>Returns the rows with which the new shard of a split publishes the same events.</summary>
-    public (byte[] Key, byte[] Value)[] RowsOfNewShard() =>
-        _head.Version == 0 ? [] : [(OutboxHead.Row.ToArray(), (_head with { Trimmed = 0, Last = 0 }).Encode())];
+    /// <summary>Returns the rows with which the new shard of a split continues the events and messages.</summary>
+    public (byte[] Key, byte[] Value)[] RowsOfNewShard(int parentSlot)
+    {
+        (byte[], byte[]) head =
+            (OutboxHead.Row.ToArray(), (_head with { Trimmed = 0, Last = HasMessages ? 1UL : 0 }).Encode());
+        byte[] inherited = [OutboxFormat.Inherited, (byte)(parentSlot >> 8), (byte)parentSlot];
+        return HasMessages ? [head, (OutboxFormat.MessageRow(1), inherited)] : _head.Version == 0 ? [] : [head];
+    }
 
     /// <inheritdoc/>
     public void Changed(int database, ReadOnlySpan<byte> key, EventKind kind, ReadOnlySpan<byte> name)
@@ -127,10 +152,9 @@ internal sealed class MessageOutbox(IChangeListener? door) : IChangeListener
             var message = new ByteReader(from.Bytes());
             if (++number <= delivered) { continue; }
             if (message.Remaining == 0) { door?.Missed(); }
-            else
+            else if (message.U8() is not OutboxFormat.Inherited and var kind)
             {
-                bool isSharded = message.Bool();
-                Published(message.Bytes(), message.Bytes(), isSharded);
+                Published(message.Bytes(), message.Bytes(), isSharded: kind != 0);
             }
         }
 

@@ -10,6 +10,8 @@ public static class OutboxFormat
     internal const byte Deliver = 1;
     internal const byte Trim = 2;
     internal const byte Configure = 3;
+    internal const byte Copy = 4;
+    internal const byte Inherited = 2; // The first byte of a message that stands for those of a split shard.
 
     /// <summary>Returns the command that deletes the messages up to the last one of a head.</summary>
     public static byte[] TrimCommand(OutboxHead head) => [Format, Trim, .. head.Encode()];
@@ -37,6 +39,15 @@ public static class OutboxFormat
         return after;
     }
 
+    /// <summary>Returns a slot of the split shard whose messages must precede a delivery; null if none must.</summary>
+    public static int? ParentSlotIn(ReadOnlySpan<byte> delivery)
+    {
+        if (delivery.IsEmpty) { return null; }
+        var from = new ByteReader(delivery[2..]);
+        (_, _, ulong after) = (from.VarUInt(), from.VarUInt(), from.VarUInt());
+        return after == 0 && from.Bytes() is [Inherited, var high, var low] ? (high << 8) | low : null;
+    }
+
     /// <summary>Reads the last message of a shard that the first shard has delivered.</summary>
     public static (ulong Epoch, ulong Number) ReadCursor(IStoreReader first, ShardId shard)
     {
@@ -53,7 +64,8 @@ public static class OutboxFormat
         first.Put(Row('y', shard.Value), value.Written);
     }
 
-    internal static bool IsRow(ReadOnlySpan<byte> row) => row is [0x03, (byte)'Q' or (byte)'q' or (byte)'y', ..];
+    internal static bool IsRow(ReadOnlySpan<byte> row) =>
+        row is [0x03, (byte)'Q' or (byte)'q' or (byte)'y' or (byte)'Y', ..];
 
     internal static byte[] MessageRow(ulong number) => Row('q', number);
 

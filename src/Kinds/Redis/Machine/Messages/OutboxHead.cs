@@ -32,6 +32,10 @@ public sealed record OutboxHead(ulong Epoch, ulong Trimmed, ulong Last, ulong Ve
             new((EventKind)from.Count(int.MaxValue), from.Bool(), from.Bool()));
     }
 
+    /// <summary>Returns the last message that is delivered, given the first shard's cursor.</summary>
+    public ulong DeliveredAt((ulong Epoch, ulong Number) cursor) =>
+        Math.Max(Trimmed, cursor.Epoch == Epoch ? cursor.Number : 0);
+
     /// <summary>Returns the value of its row.</summary>
     public byte[] Encode()
     {

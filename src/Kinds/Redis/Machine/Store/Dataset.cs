@@ -56,6 +56,9 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
     public (long Rows, long WrittenBytes) Counts =>
         _writer is MeteredStore meter ? (meter.Rows, meter.WrittenBytes) : default;
 
+    /// <summary>The slots that commands have used, as one bit for each remainder modulo 64.</summary>
+    public ulong UsedSlots { get; set; }
+
     /// <summary>True if this is the log's turn, not a view.</summary>
     public bool CanWrite => _writer is not null;
 
@@ -161,7 +164,11 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
     }
 
     /// <summary>The records of the shards whose keys a command about a whole database covers.</summary>
-    public IReadOnlyList<StateHead> AllShards() => Draft?.ReadAll() ?? [head];
+    public IReadOnlyList<StateHead> AllShards()
+    {
+        UsedSlots = ulong.MaxValue;
+        return Draft?.ReadAll() ?? [head];
+    }
 
     /// <summary>Stores the changes of the current command, if somebody wants them.</summary>
     public void WriteJournal(IStoreWriter to) =>
@@ -193,7 +200,7 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
     public void Reopen(IReadView view, StateHead headThen)
     {
         (store, head, NeedsLog) = (view, headThen, false);
-        (Found, Missed) = (0, 0);
+        (Found, Missed, UsedSlots) = (0, 0, 0);
         _memory?.ForgetLimit();
         Begin();
     }
@@ -406,6 +413,7 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
         }
 
         Deletions?.DeletedAny(Index);
+        UsedSlots = ulong.MaxValue;
         if (head[database].Keys > 0) { Keep(database, "flushdb"u8); }
         bool isAll = _undo is null; // A script's flush can be undone: the keys go later.
         isAll &= !head.HasOutcomes; // They lie between the keys, and must stay.
@@ -461,6 +469,7 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
         Entry entry = _spare.Count > 0 ? _spare.Pop() : new Entry(this);
         _used.Add(entry);
         int slot = head.SlotOf(key.Span);
+        UsedSlots |= 1UL << (slot % 64);
         StateHead shard = Draft is null ? head : UseClockOf(Draft.ShardOf(slot).Head);
         entry.Begin(shard, database, key, slot, StoreRows.HashOf(key.Span, shard.Secret));
         KeyOf(entry);

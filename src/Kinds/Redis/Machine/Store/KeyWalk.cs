@@ -25,7 +25,7 @@ internal sealed class KeyWalk : IDisposable
 
     private KeyWalk(Dataset data, ulong from, int last)
     {
-        (_data, _end) = (data, last);
+        (_data, _end, data.UsedSlots) = (data, last, ulong.MaxValue);
         _cursor = OpenShard(from);
     }
 

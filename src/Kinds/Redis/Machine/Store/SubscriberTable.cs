@@ -55,6 +55,9 @@ public sealed class SubscriberTable : ISubscriptions
     /// <summary>True if a member has subscribers, or has had some during its lease.</summary>
     public bool HasMembers => _members.Count > 0;
 
+    /// <summary>The members that hold a lease.</summary>
+    internal IEnumerable<NodeId> Members => _members.Select(static member => new NodeId(member.Node));
+
     /// <summary>About how many bytes this instance has scanned.</summary>
     internal long Cost { get; private set; }
 

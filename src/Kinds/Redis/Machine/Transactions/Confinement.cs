@@ -17,6 +17,9 @@ internal sealed class Confinement(IReadOnlyDictionary<string, bool>? keys)
     /// <summary>What each PUBLISH has returned. Settle repeats the trial's numbers.</summary>
     public List<long> Receivers { get; init; } = [];
 
+    /// <summary>True if the results get the <see cref="RedisPart.MessagesMark"/>.</summary>
+    public bool MarksMessages { get; init; }
+
     /// <summary>Says why no transaction across shards can have a command; null if it can.</summary>
     public static string? ObjectionTo(CommandSpec spec) =>
         (spec.IsOfMachine && !spec.Keys.IsEmpty && spec.Name != "watch")

@@ -21,6 +21,9 @@ public sealed class RedisPart(int lastSlot)
     /// <summary>Takes the place of <see cref="Redis8Mark"/> from <see cref="FeatureLevel.ScriptCommands"/>.</summary>
     internal const long ScriptCommandsMark = long.MaxValue - 1;
 
+    /// <summary>Precedes those marks if the part may cause keyspace events, or follows waiting messages.</summary>
+    internal const long MessagesMark = long.MaxValue - 2;
+
     private const byte Format = 1;
     private const byte StrictFormat = 2;
 
@@ -70,6 +73,13 @@ public sealed class RedisPart(int lastSlot)
         ReadReceivers(results.Span, out int length);
         return results[length..];
     }
+
+    /// <summary>True if subscribers must get messages of a part's shard before its results are returned.</summary>
+    public static bool HasMessages(ReadOnlySpan<byte> results) =>
+        ReadReceivers(results, out _).Exists(static number => number <= MessagesMark);
+
+    /// <summary>True if a prepared payload is such a part, and not that of a draft.</summary>
+    public static bool IsPart(ReadOnlySpan<byte> payload) => payload is [Format or StrictFormat, ..];
 
     /// <summary>Names the sender. Without one, the part may do everything.</summary>
     /// <param name="user">The sender's user.</param>

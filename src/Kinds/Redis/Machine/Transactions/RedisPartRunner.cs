@@ -123,6 +123,8 @@ internal sealed class RedisPartRunner(RedisMachine machine, IChangeListener? lis
             {
                 IsSettling = isSettling,
                 Receivers = receivers,
+                MarksMessages = !isSettling && command.Level >= FeatureLevel.FifthRelease
+                    && (machine.Outbox.HasMessages || machine.Outbox.HasEvents(store)),
             },
         };
         if (isSettling) { data.Memory.OverrideLimit(2 * CommandMemory.MaxLimit); }
@@ -195,7 +197,8 @@ internal sealed class RedisPartRunner(RedisMachine machine, IChangeListener? lis
         }
 
         CheckCost();
-        runner.Confinement!.Receivers.AddRange(from one in Levels where one.Level == data.Level select one.Mark);
+        if (runner.Confinement!.MarksMessages) { runner.Confinement.Receivers.Add(RedisPart.MessagesMark); }
+        runner.Confinement.Receivers.AddRange(from one in Levels where one.Level == data.Level select one.Mark);
         RedisPart.WriteResults(results, runner.Confinement.Receivers, replies.Bytes.Written);
         return TransactionStatus.Done;
 

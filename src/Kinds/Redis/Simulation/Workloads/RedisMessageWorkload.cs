@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Quorate.Core;
 using Quorate.Redis.Machine;
 using Quorate.Simulation;
@@ -7,11 +8,13 @@ namespace Quorate.Redis.Simulation;
 /// <summary>
 /// Clients cause numbered messages in every way that Redis offers, and each node has a subscriber to all of them. As
 /// with one Redis, the subscribers must see one order that respects real time, and no gap on an open connection.
+/// A message has also happened once any client has read the write of its script.
 /// Earlier releases have no such order, so messages from before the end of an upgrade must only arrive at most once.
 /// </summary>
 public sealed record RedisMessageWorkload() : RedisWorkload("log")
 {
     private const string Publish = "redis.call('publish', ARGV[1], ARGV[2])";
+    private const string Store = "redis.call('set', KEYS[1], ARGV[2]) ";
     private const long SubscribeMicros = 3_000_000;
 
     private static readonly TimeSpan SettlesWithin = TimeSpan.FromSeconds(30);
@@ -25,6 +28,7 @@ public sealed record RedisMessageWorkload() : RedisWorkload("log")
     private readonly List<Message> _messages = [];
     private readonly List<Subscriber> _subscribers = [];
     private bool _hasEvents;
+    private bool _isSettling;
     private bool _isUpgrading; // It ends with a CONFIG SET, after which all shards know the choice of events.
     private int _firstOrdered; // The number of the first message after an upgrade.
 
@@ -48,6 +52,7 @@ public sealed record RedisMessageWorkload() : RedisWorkload("log")
     /// <inheritdoc/>
     public override void Settle(SimCluster cluster)
     {
+        _isSettling = true;
         foreach (SimRedisServer server in cluster.RedisOf(Shard).Servers) { server.Start(); }
         long end = cluster.Now + SubscribeMicros; // Every subscriber is then confirmed or has given up.
         cluster.RunUntil(_ => cluster.Now > end, SettlesWithin);
@@ -116,6 +121,12 @@ public sealed record RedisMessageWorkload() : RedisWorkload("log")
         (var commands, int first) = (new List<string[]>(), _messages.Count);
         bool hasOldNode = session.Cluster.Nodes.Any(static node => node.Core?.Level < FeatureLevel.FifthRelease);
         _isUpgrading |= hasOldNode;
+        if (!_isUpgrading && session.Random.Chance(1, 5))
+        {
+            Commit(session);
+            return;
+        }
+
         bool configures = (!_hasEvents || (_isUpgrading && !hasOldNode)) && session.Random.Chance(1, 4);
         if (configures) { commands.Add(["CONFIG", "SET", "notify-keyspace-events", "Eh"]); }
         var replies = new List<int>(); // For each message, the command whose reply shows its fate.
@@ -128,11 +139,12 @@ public sealed record RedisMessageWorkload() : RedisWorkload("log")
                 0 => [["PUBLISH", channel, Next()]],
                 1 => [["SPUBLISH", Either("a", "b"), Next()]],
                 2 => [["MULTI"], ["INCR", key], ["PUBLISH", channel, Next()], ["EXEC"]],
-                3 => [["EVAL", Publish, "1", key, channel, Next()]],
+                3 => [["EVAL", Store + Publish, "1", "s" + key, channel, Next()]],
                 4 => [["EVAL", "return " + Publish, "1", key, channel, Next()]],
                 5 => [["MULTI"], Event(), ["PUBLISH", channel, Next()], Event(), ["EXEC"]],
                 _ => new[] { Event() },
             });
+            if (form == 3 && !_isUpgrading) { React(session, "s" + key, _messages[^1]); }
             while (first + replies.Count < _messages.Count) { replies.Add(commands.Count - 1); }
 
             string[] Event() => ["HSET", Next(), "field", "value"];
@@ -154,7 +166,7 @@ public sealed record RedisMessageWorkload() : RedisWorkload("log")
                 for (int i = 0; i < replies.Count; i++)
                 {
                     Message message = _messages[first + i];
-                    (message.Fate, message.Answered) = (answers[replies[i]].Fate, session.Cluster.Now);
+                    message.Answer(answers[replies[i]].Fate, session.Cluster.Now);
                 }
 
                 session.Idle();
@@ -162,6 +174,72 @@ public sealed record RedisMessageWorkload() : RedisWorkload("log")
             [.. commands]);
 
         string Either(string one, string other) => session.Random.Chance(1, 2) ? one : other;
+    }
+
+    private Message AddMessage(SimCluster cluster, int form)
+    {
+        _messages.Add(new(_messages.Count, _messages.Count, form, cluster.Now));
+        return _messages[^1];
+    }
+
+    // Causes a message through the transaction API, and publishes another right after the answer.
+    private void Commit(Session session)
+    {
+        (SimCluster cluster, Prng random) = (session.Cluster, session.Random);
+        if (cluster.Created.Find(Shard) is not { } keyspace)
+        {
+            session.Idle();
+            return;
+        }
+
+        Message message = AddMessage(cluster, form: 8 + random.Below(_hasEvents ? 4 : 3));
+        string text = Text(message.Number);
+        var request = new SimTransaction { Id = random.Chance(1, 2) ? $"message {text}" : null };
+        request.Add(keyspace.Name, new("INCR", $"m{random.Below(8)}"));
+        request.Add(keyspace.Name, message.Form switch
+        {
+            8 => new JsonArray("PUBLISH", "news", text),
+            9 => new("SPUBLISH", "a", text),
+            10 => new("EVAL", Publish, 1, $"m{random.Below(8)}", "news", text),
+            _ => new("HSET", text, "field", "value"),
+        });
+        new SimTransactionClient(cluster, random, SubscribeMicros).Commit(request, answer =>
+        {
+            if (answer.Fate == CommitFate.Committed) { message.Answer(Fate.Done, cluster.Now); }
+            cluster.After(1, () =>
+            {
+                Message next = AddMessage(cluster, form: 0);
+                session.Send(
+                    answers =>
+                    {
+                        next.Answer(answers[0].Fate, cluster.Now);
+                        session.Idle();
+                    },
+                    [["PUBLISH", "news", Text(next.Number)]]);
+            });
+        });
+    }
+
+    // Another client polls the key that a script writes, and publishes as soon as it sees the write.
+    private void React(Session session, string key, Message message)
+    {
+        SimCluster cluster = session.Cluster;
+        var client = new SimRedisClient(cluster.RedisOf(Shard), session.Random.Split((ulong)message.Number + 2));
+        string[] read = session.Random.Chance(1, 2) ? ["MGET", key] : ["MGET", key, "other"];
+        Poll(left: 20);
+
+        void Poll(int left) => client.Send([read], SubscribeMicros, replies =>
+        {
+            if (replies is not [object?[] values] || left == 0 || _isSettling) { client.Close(); }
+            else if (values[0] as string != Text(message.Number)) { Poll(left - 1); }
+            else
+            {
+                message.Answer(Fate.Done, cluster.Now);
+                cluster.After(1, () => client.Send(
+                    [["PUBLISH", "news", Text(AddMessage(cluster, form: 0).Number)]], SubscribeMicros,
+                    _ => client.Close()));
+            }
+        });
     }
 
     private void KeepSubscribed(SimCluster cluster, SimNode node, Subscriber? last, Prng random, long end)
@@ -195,9 +273,14 @@ public sealed record RedisMessageWorkload() : RedisWorkload("log")
 
     private sealed record Message(int Number, int Pipeline, int Form, long Sent)
     {
-        public Fate Fate { get; set; } = Fate.Unknown;
+        public Fate Fate { get; private set; } = Fate.Unknown;
 
-        public long Answered { get; set; }
+        public long Answered { get; private set; }
+
+        public void Answer(Fate fate, long now)
+        {
+            if (Fate != Fate.Done) { (Fate, Answered) = (fate, now); }
+        }
 
         public bool Precedes(Message other) =>
             Pipeline == other.Pipeline ? Number < other.Number : Fate == Fate.Done && Answered < other.Sent;
