@@ -120,7 +120,8 @@ internal sealed class AuthGate
         && AccessOf(view, state, caller) is { OfCluster: not null }
         && Check(view, state with { IsEnabled = true }, caller, KvNeeds.Root) == KvRefusal.None;
 
-    private KvUserAccess? AccessOf(IReadView view, in KvAuthState state, in KvCaller caller)
+    /// <summary>Returns the rights of a caller; null if it is no user.</summary>
+    public KvUserAccess? AccessOf(IReadView view, in KvAuthState state, in KvCaller caller)
     {
         if (caller.User.Length == 0) { return null; }
         lock (_gate) { return _access.Find(view, state.Revision, caller.User, caller.IsCertified); }

@@ -98,7 +98,7 @@ public sealed class ClusterLockTests
             ("GET k", "-NOAUTH"), ("AUTH any", "-WRONGPASS"), ("AUTH guest any", "-WRONGPASS"),
             ("AUTH \0root of-cluster", "-WRONGPASS"), ("AUTH app a", "+OK"), ("SET a*1 v", "+OK"), ("SET a*2 v", "+OK"),
             ("SET a*3 v", "+OK"), ("SET ab v", "-NOPERM"), ("SET r v", "-NOPERM"), ("EXISTS r", ":0"),
-            ("PUBLISH r m", "-NOPERM"), ("PUBLISH a* m", ":0"), ("SCAN 0", "-NOPERM"), ("FLUSHALL", "-NOPERM"),
+            ("PUBLISH r m", "-NOPERM"), ("PUBLISH a* m", ":0"), ("DBSIZE", ":3"), ("FLUSHALL", "-NOPERM"),
             ("ACL USERS", "-NOPERM"), ("AUTH root of-cluster", "+OK"), ("ACL DELUSER root guest", ":2"),
             ("DBSIZE", ":3"), ("ACL WHOAMI", "$4"),
         ];

@@ -163,8 +163,23 @@ public sealed class DashboardAccessTests
         Assert.Contains(door.Log.All, static line => line.Contains("admin-action action=touch user=alice", StringComparison.Ordinal));
 
         // Of keys, what the user may read, and no more.
-        JsonObject own = new() { ["key64"] = Convert.ToBase64String("app/"u8) };
-        Assert.Equal((200, 403), ((await door.Ask("keys/list", alice, own)).Status, (await door.Ask("keys/list", alice, [])).Status));
+        foreach (string key in (string[])["a", "app/1", "b"])
+        {
+            JsonObject put = Key(key);
+            put["value64"] = "";
+            Assert.Equal(200, (await door.Ask("keys/put", root, put)).Status);
+        }
+
+        foreach (string prefix in (string[])["", "a", "app/", "app/1"])
+        {
+            JsonArray rows = (await door.Ask("keys/list", alice, Key(prefix))).Body["rows"]!.AsArray();
+            Assert.Equal(Convert.ToBase64String("app/1"u8), (string?)Assert.Single(rows)!["key64"]);
+        }
+
+        Assert.Equal(403, (await door.Ask("keys/list", alice, Key("b"))).Status);
+
+        static JsonObject Key(string key) =>
+            new() { ["key64"] = Convert.ToBase64String(System.Text.Encoding.UTF8.GetBytes(key)) };
     }
 
     [Fact]

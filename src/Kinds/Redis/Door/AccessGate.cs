@@ -1,5 +1,4 @@
 using Quorate.Redis.Machine;
-using Quorate.StateMachines.Common;
 
 namespace Quorate.Redis.Door;
 
@@ -43,18 +42,22 @@ internal sealed class AccessGate(RedisKeyspace keyspace)
     }
 
     /// <summary>Takes the users of a newer state: who was deleted is cut off, as is who listens to what he may not hear any more.</summary>
-    public void Renew(StructureReader state)
+    public void Renew(StructureReader state) =>
+        Revoke(state.UsersVersion, state.FindUser).ForEach(static session => session.Cut());
+
+    /// <summary>Does the same, but only stops their messages. Returns the clients that the caller must cut.</summary>
+    public List<RedisSession> Revoke(ulong version, Func<string, AccessUser?> find)
     {
         var ended = new List<RedisSession>();
         lock (_gate)
         {
-            if (state.UsersVersion <= _default.Version) { return; }
-            _default = state.FindUser(AccessUser.Default)!;
+            if (version <= _default.Version) { return ended; }
+            _default = find(AccessUser.Default)!;
             var users = new Dictionary<string, AccessUser?>(StringComparer.Ordinal) { [AccessUser.Default] = _default };
             foreach (RedisSession session in keyspace.Sessions.Values)
             {
-                if (session.User is not { } old || old.Version >= state.UsersVersion) { continue; }
-                if (!users.TryGetValue(old.Name, out AccessUser? user)) { users[old.Name] = user = state.FindUser(old.Name); }
+                if (session.User is not { } old || old.Version >= version) { continue; }
+                if (!users.TryGetValue(old.Name, out AccessUser? user)) { users[old.Name] = user = find(old.Name); }
                 user = user?.ForSession(old.Made);
                 if (user is null)
                 {
@@ -69,7 +72,8 @@ internal sealed class AccessGate(RedisKeyspace keyspace)
 
         ended.AddRange(keyspace.Sentinels.Values.Select(static sentinel => sentinel.Events).Append(keyspace.Channels)
             .SelectMany(static all => all.Find(static (session, kind, name) => !session.Access.MayHear(kind, name))));
-        foreach (RedisSession session in ended) { session.Cut(); }
+        foreach (RedisSession session in ended) { session.Access.IsRevoked = true; }
+        return ended;
     }
 
     /// <summary>The keyspace was replaced by another one of its name: nobody is anybody any more.</summary>
@@ -79,8 +83,12 @@ internal sealed class AccessGate(RedisKeyspace keyspace)
         foreach (RedisSession session in keyspace.Sessions.Values) { session.Cut(); }
     }
 
-    // MONITOR and client tracking are authorized only when they begin. As in Redis, they outlast a change of an ACL.
-    private bool LosesFeed(RedisSession session, AccessUser old, AccessUser now) =>
-        ClusterUser.IsQualified(now.Name) && !now.HasRightsOf(old)
-        && (keyspace.Monitors.Has(session) || session.Tracking.Mode is not null);
+    // MONITOR, SYNC and client tracking are authorized when they begin, so they end when the rights change.
+    private bool LosesFeed(RedisSession session, AccessUser old, AccessUser now)
+    {
+        if (now.IsUnlimited || now.HasRightsOf(old)) { return false; }
+        bool exports;
+        lock (keyspace.Exports) { exports = keyspace.Exports.Contains(session); }
+        return exports || keyspace.Monitors.Has(session) || session.Tracking.Mode is not null;
+    }
 }

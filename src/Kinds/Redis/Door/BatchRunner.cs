@@ -113,7 +113,7 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
         // The node refuses a batch as a whole, and deletions and reads must not fail with a write that takes space.
         if (IsWriting && _keyspace.IsShortOfSpace && spec != _specs[^1]) { return false; }
         RedisBudgets budgets = _keyspace.Budgets;
-        bool ridesAlong = IsWriting && isRead && (spec.Flags & CommandFlags.Fast) != 0 && _riding < budgets.RidingReads
+        bool ridesAlong = IsWriting && isRead && session.Access.Caller.IsFast(spec) && _riding < budgets.RidingReads
             && !(spec.HasAny(CommandTraits.ListsKeys) && IsScattered);
         if ((!ridesAlong && IsWriting == isRead) || Batch.Length + words.Length > budgets.BatchBytes) { return false; }
         if (_hasTransactions && IsScattered) { return false; }
@@ -194,7 +194,7 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
     /// </summary>
     public bool TryPrepare()
     {
-        if (_isPolling || _keyspace.Sharded is not null) { return false; }
+        if (_isPolling || _keyspace.Sharded is not null || IsReaderScript) { return false; }
         return _crossSlot is null && _earlierCrossSlot is null
             && TryFindShard(out _firstShard, out Keyspace? sharded, out _) && sharded is null;
     }
@@ -235,6 +235,7 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
                 return true;
             }
 
+            if (IsReaderScript && !HasFirstAnswer) { return await RunReaderScriptAsync(shard).ConfigureAwait(false); }
             if (sharded is not null)
             {
                 string? refusal = await session.Access.ObjectionToUserAsync(shard).ConfigureAwait(false);
@@ -407,7 +408,7 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
         }
         else
         {
-            if (CrossSlotRunner.Drafts(session))
+            if (CrossSlotRunner.Drafts(session) || _keyspace.Node.Level >= FeatureLevel.FifthRelease)
             {
                 await CrossSlot.RunTransactionAsync(transaction, watched, reply).ConfigureAwait(false);
                 session.Tracking.ForgetUnreadScriptKeys();
@@ -475,8 +476,8 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
     }
 
     // Over a view a poll only looks up its keys, but XAUTOCLAIM walks through pending entries.
-    private static bool IsBrief(CommandSpec spec, Arguments words) =>
-        spec.IsPoll ? words.Count <= MaxBrief && spec.Name != "xautoclaim" : (spec.Flags & CommandFlags.Fast) != 0;
+    private bool IsBrief(CommandSpec spec, Arguments words) =>
+        spec.IsPoll ? words.Count <= MaxBrief && spec.Name != "xautoclaim" : session.Access.Caller.IsFast(spec);
 
     // Begins an attempt. Of several shards, it finds the first.
     private bool TryFindShard(out ShardId shard, out Keyspace? sharded, out string objection)

@@ -127,6 +127,7 @@ internal sealed class Channels(Action<ChannelKind, string> changed) : ISubscript
         var encoded = new PushMessage?[2]; // For each protocol at most once, however many listen.
         foreach (RedisSession listener in listeners)
         {
+            if (!listener.Access.MayReceive(channel, message)) { continue; }
             int protocol = listener.Protocol;
             listener.Output.Push(encoded[protocol - 2] ??= Encode(protocol, kind, pattern, channel, message));
         }

@@ -20,7 +20,8 @@ internal sealed class Monitors(MemberFeeds feeds, TimeProvider clock)
     public bool HasAny => _all.Length > 0 || feeds.HasMonitors;
 
     /// <summary>The clients of this member that see the commands of all members.</summary>
-    public IEnumerable<RedisSession> ClusterWide => _all.Where(static session => session.AnswersForCluster);
+    public IEnumerable<RedisSession> ClusterWide =>
+        _all.Where(static session => session.AnswersForCluster && !session.Access.IsRevoked);
 
     /// <summary>True if a client looks.</summary>
     public bool Has(RedisSession session) => _all.Contains(session);
@@ -72,7 +73,11 @@ internal sealed class Monitors(MemberFeeds feeds, TimeProvider clock)
 
         byte[] bytes = Encoding.Latin1.GetBytes(line.Append("\r\n").ToString());
         var message = new PushMessage(bytes);
-        foreach (RedisSession session in _all) { session.Output.Push(message); }
+        foreach (RedisSession session in _all)
+        {
+            if (!session.Access.IsRevoked) { session.Output.Push(message); }
+        }
+
         feeds.Monitor(bytes);
     }
 

@@ -216,6 +216,10 @@ internal sealed class RedisKeyspace : KeyspaceHandle
     /// </summary>
     public Keyspace? Sharded => _sharded;
 
+    /// <summary>The keyspace as drafts see it. Without shards, it has one with only the slot 0.</summary>
+    public Keyspace? Drafted =>
+        _sharded ?? (_known is { } whole ? whole with { Groups = [new(whole.Shard, default)] } : null);
+
     /// <summary>Its shards; none if it is not there.</summary>
     public IEnumerable<ShardId> Shards => !TryFind(out ShardId shard, out _) ? [] : Sharded?.Shards ?? [shard];
 
@@ -513,6 +517,13 @@ internal sealed class RedisKeyspace : KeyspaceHandle
         else if (Blocked.HasAny) { Blocked.WakeDatabase(database); }
         Flushes.Note(shard);
         ChangeSenders.Send(shard, database, key: default, EventKind.Generic, name: default, origin: 0);
+    }
+
+    /// <inheritdoc cref="IChangeListener.UsersChanged"/>
+    public void UsersChanged(ShardId shard, ulong version, Func<string, AccessUser?> find)
+    {
+        if (shard != _attached || Access.Revoke(version, find) is not [_, ..] ended) { return; }
+        Scheduler.Begin(() => ended.ForEach(static session => session.Cut()));
     }
 
     /// <inheritdoc cref="IChangeListener.Missed"/>

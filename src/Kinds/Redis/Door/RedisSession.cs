@@ -287,6 +287,7 @@ internal sealed class RedisSession
         if ((spec.Flags & CommandFlags.Blocking) != 0) { return _blocking.RunAsync(spec, words); }
         if (spec.HasAny(CommandTraits.ChangesUsers)) { return ChangeUsersAsync(spec, words); }
         if (Skipped > 0 || Keyspace.Pause.IsOn || spec.HasAny(CommandTraits.ChangesSettings)
+            || (ScriptRoutes.Concerns(spec) && Access.DraftsScripts)
             || (spec.HasAny(CommandTraits.Publishes) && Keyspace.Memory.Pushes.IsCrowdedBy(Keyspace.Name)))
         {
             return TakeAloneAsync(spec, words);

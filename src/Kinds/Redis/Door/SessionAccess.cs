@@ -34,6 +34,18 @@ internal sealed class SessionAccess(RedisSession session)
     /// <summary>The user that batches name. A client without a user must not pass for the default user.</summary>
     public AccessUser Caller => _user ?? AccessUser.Nobody;
 
+    /// <summary>True if the client's scripts run as drafts, so that it cannot delay any write.</summary>
+    public bool DraftsScripts =>
+        _user is { IsUnlimited: false, OnlyReads: true } && _keyspace.Node.Level >= FeatureLevel.FifthRelease;
+
+    /// <summary>True once the client has lost the right to what it listens to. Nothing more is pushed to it.</summary>
+    public bool IsRevoked { get; set; }
+
+    /// <summary>True if the client may get a message of a channel to which it has subscribed.</summary>
+    public bool MayReceive(ReadOnlySpan<byte> channel, ReadOnlySpan<byte> message) => !IsRevoked
+        && (_user is not { HasHiddenKeys: true } user
+            || !EventChoice.TryFindKey(channel, message, out ReadOnlySpan<byte> key) || user.MayRead(key));
+
     /// <summary>Notes that the log or a linearizable view has let the client in.</summary>
     public void Confirm() => _isNew = false;
 

@@ -55,7 +55,13 @@ internal sealed class SessionTracking(RedisSession session)
     /// <param name="keys">The keys; null: all of them.</param>
     public void Invalidate(List<string>? keys)
     {
-        if (Mode is not { } mode) { return; }
+        if (Mode is not { } mode || session.Access.IsRevoked) { return; }
+        if (keys is not null && session.Access.Caller is { IsUnlimited: false } user)
+        {
+            keys = keys.FindAll(key => user.MayRead(Encoding.Latin1.GetBytes(key)));
+            if (keys.Count == 0) { return; }
+        }
+
         if (mode.RedirectTo == 0)
         {
             if (session.Protocol == 3) { Tell(Message(keys, protocol: 3)); }

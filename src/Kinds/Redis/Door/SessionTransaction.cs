@@ -54,6 +54,7 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
     /// <summary>True if the open transaction needs nothing but its place in a batch.</summary>
     public bool MayJoinBatch =>
         HeldReplies > 0 && _open is { Verbs.Count: 0, IsAudited: false, ChangesSettings: false }
+        && !(_open.HasScripts && session.Access.DraftsScripts)
         && Bytes <= _keyspace.Budgets.BatchBytes && !_keyspace.Pause.IsOn && !_keyspace.IsShortOfSpace;
 
     /// <summary>Begins to queue without a reply, if MULTI comes within a pipeline.</summary>
@@ -254,7 +255,8 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
 
         int slot = transaction.Slot;
         foreach ((_, byte[] key, _) in _watched) { slot = CommandSlot.Join(slot, KeySlot.Of(key)); }
-        bool isAcross = _keyspace.Sharded is not null && slot == CommandSlot.Several;
+        bool hasSlots = _keyspace.Sharded is not null && slot == CommandSlot.Several;
+        bool isAcross = hasSlots || (transaction.HasScripts && session.Access.DraftsScripts);
         bool hasShardScripts = !isAcross && transaction.HasScripts && CrossSlotRunner.Serves(session);
         PartStep.Watched[] watched = isAcross || hasShardScripts
             ? [.. _watched.Select(static one => new PartStep.Watched(one.Database, one.Key, one.Changed.Value))]
@@ -265,7 +267,7 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
         batch.MayCrossSlots = hasShardScripts && CrossSlotRunner.Drafts(session);
         foreach ((int database, byte[] key, LogIndex changed) in _watched) { batch.Watch(database, key, changed); }
         Unwatch();
-        if (isAcross && !CrossSlotRunner.IsAllowed(session))
+        if (hasSlots && !CrossSlotRunner.IsAllowed(session))
         {
             reply.Error(CommandSlot.Crossed);
             return;

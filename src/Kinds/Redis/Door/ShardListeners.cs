@@ -115,6 +115,9 @@ public sealed class ShardListeners
             }
         }
 
+        public void UsersChanged(ulong version, Func<string, AccessUser?> find) =>
+            _to?.UsersChanged(shard, version, find);
+
         public void Fills() => _to?.Evictor.Begin();
 
         public void Renewed() => _to?.Renewed();

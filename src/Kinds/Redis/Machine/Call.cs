@@ -42,6 +42,12 @@ internal sealed class Call(Dataset data, ReplyWriter reply)
     /// <summary>True if its user may read keys that the command does not name.</summary>
     public bool MayReadAll => Runner.User?.MayReadAll(Spec, Words) ?? true;
 
+    /// <summary>True if the commands that list or count keys must leave some out.</summary>
+    public bool HidesKeys => Runner.User is { HasHiddenKeys: true } && Data.Level >= FeatureLevel.FifthRelease;
+
+    /// <summary>True if they must leave out this key.</summary>
+    public bool Hides(ReadOnlySpan<byte> key) => HidesKeys && !Runner.User!.MayRead(key);
+
     /// <summary>True if a word is this option, in whatever case.</summary>
     public bool Is(int index, ReadOnlySpan<byte> option) => Ascii.EqualsIgnoreCase(Words[index], option);
 

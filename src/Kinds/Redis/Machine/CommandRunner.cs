@@ -149,7 +149,7 @@ internal sealed class CommandRunner(Dataset data, ulong seed, ScriptHost? script
             return;
         }
 
-        if (User?.Judge(spec, words) is { } denial)
+        if (User?.Judge(spec, words, data.Level) is { } denial)
         {
             denial = denial with { Context = Context };
             if (Denials.Count < MostDenials) { Denials.Add(denial); }

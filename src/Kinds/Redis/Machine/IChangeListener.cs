@@ -54,6 +54,13 @@ public interface IChangeListener
     {
     }
 
+    /// <summary>The cluster's users have changed. No later change or message has been reported yet.</summary>
+    /// <param name="version">The new <see cref="AccessUser.Version"/>.</param>
+    /// <param name="find">Reads a user. It is valid only during the call.</param>
+    void UsersChanged(ulong version, Func<string, AccessUser?> find)
+    {
+    }
+
     /// <summary>The shard's outbox was opened or has changed.</summary>
     void OutboxChanged(OutboxHead head)
     {

@@ -203,8 +203,12 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     protected override bool ProtocolRequiresLogin(IStoreReader store) => AccessBook.RequiresLogin(store);
 
     /// <inheritdoc/>
-    protected override void ClusterUsersChanged(in CommittedCommand command, IStoreWriter store, bool isNewlyLocked) =>
-        AccessBook.FollowCluster(BeginWithoutSteps(command, store), isNewlyLocked);
+    protected override void ClusterUsersChanged(in CommittedCommand command, IStoreWriter store, bool isNewlyLocked)
+    {
+        Dataset data = BeginWithoutSteps(command, store);
+        AccessBook.FollowCluster(data, isNewlyLocked);
+        listener?.UsersChanged(data.Head.UsersVersion, name => AccessBook.Find(store, data.Head, name));
+    }
 
     /// <inheritdoc/>
     protected override void TransactionApplied(in CommittedCommand command, IStoreWriter store, ByteWriter reply)

@@ -137,6 +137,9 @@ public sealed class StructureReader
     /// <summary>Scripts that EVALSHA knows.</summary>
     public int Scripts => ScriptBook.Count(_data.Store);
 
+    /// <summary>True if EVALSHA knows a script.</summary>
+    public bool HasScript(ReadOnlySpan<byte> script) => ScriptBook.Find(_data, ScriptBook.HashOf(script)) is not null;
+
     /// <summary>False if a script or a function says of itself that it only reads.</summary>
     public bool MayWrite(CommandSpec spec, Arguments words) => ScriptHeader.MayWrite(_data, spec.Name, words);
 

@@ -116,6 +116,10 @@ internal sealed class SlotInvariant(SimCluster cluster) : IKindInvariant
 
         public void SkipEvents(bool skips) => door.SkipEvents(skips);
 
+        public void SlotsFollow(ulong slots, ulong message) => door.SlotsFollow(slots, message);
+
+        public void UsersChanged(ulong version, Func<string, AccessUser?> find) => door.UsersChanged(version, find);
+
         public void OutboxChanged(OutboxHead head) => door.OutboxChanged(head);
 
         public void Fills() => door.Fills();

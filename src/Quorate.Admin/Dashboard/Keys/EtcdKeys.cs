@@ -3,10 +3,13 @@ using System.Text.Json.Nodes;
 using Google.Protobuf;
 using Microsoft.AspNetCore.Http;
 using Quorate.Admin.Dashboard.Users;
+using Quorate.Core;
 using Quorate.Doors.Dashboard;
 using Quorate.Doors.Dashboard.Keys;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Replication;
 using Quorate.Rpc;
+using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 
 namespace Quorate.Admin.Dashboard.Keys;
@@ -30,12 +33,21 @@ internal sealed class EtcdKeys(RpcServer door, RpcService service, IKeyService k
             return DashboardAnswer.Refuse(StatusCodes.Status400BadRequest, "'after' must be a response's 'next'.");
         }
 
-        var query = new RangeQuery { Key = from, RangeEnd = EndOf(question.Key), Limit = KeyQuestion.Rows, Revision = question.Revision ?? 0 };
+        var ranges = new Queue<(byte[], byte[])>(
+            await ReadableAsync(from, EndOf(question.Key), call).ConfigureAwait(false));
+        var query = new RangeQuery { Limit = KeyQuestion.Rows, Revision = question.Revision ?? 0 };
         var rows = new JsonArray();
         long bytes = 0;
+        bool isInRange = false;
         bool isMore;
         do
         {
+            if (!isInRange)
+            {
+                (byte[] key, byte[] end) = ranges.Dequeue();
+                query = query with { Key = key, RangeEnd = end };
+            }
+
             (RangeResult page, RpcError? error) = await keys.ReadSome(query, call).ConfigureAwait(false);
             if (error is not null) { return Refuse(error); }
             foreach (KeyValueRecord record in page.Records)
@@ -45,7 +57,7 @@ internal sealed class EtcdKeys(RpcServer door, RpcService service, IKeyService k
                 rows.Add((JsonNode)Describe(record, question.WithValues ? question.Most : 0));
             }
 
-            isMore = page.More;
+            (isInRange, isMore) = (page.More, page.More || ranges.Count > 0);
             query = query with { Key = from, Limit = KeyQuestion.Rows - rows.Count, Revision = page.Revision }; // All of one moment.
         }
         while (isMore && rows.Count < KeyQuestion.Rows && bytes < MostListedBytes);
@@ -145,6 +157,18 @@ internal sealed class EtcdKeys(RpcServer door, RpcService service, IKeyService k
     }
 
     private ValueTask<(RpcCall Call, DashboardAnswer? Refusal)> IdentifyAsync(DashboardRequest request) => EtcdCaller.IdentifyAsync(service, keyspace, request);
+
+    // Returns the parts of a range that the user may read. Without any it returns the range, which is then refused.
+    private async ValueTask<(byte[], byte[])[]> ReadableAsync(byte[] key, byte[] end, RpcCall call)
+    {
+        KeyspaceAccess access = service.Served.Access;
+        using IReadView? view =
+            (await access.Open(ReadLevel.Local, call, KvNeeds.User).ConfigureAwait(false)).Read.View;
+        KvUserAccess? user = view is not null && access.Gate.StateOf(view) is { IsEnabled: true } state
+            ? access.Gate.AccessOf(view, state, access.Gate.Identify(call, view).Caller)
+            : null;
+        return user?.ReadableWithin(key, end).ToArray() is [_, ..] readable ? readable : [(key, end)];
+    }
 
     // Seconds that the keys' leases are good for, as far as that is known soon.
     private async ValueTask AddLeasesAsync(IEnumerable<JsonNode?> rows, RpcCall call)

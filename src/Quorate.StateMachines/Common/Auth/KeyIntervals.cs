@@ -49,6 +49,17 @@ internal sealed class KeyIntervals
         return Cover(prefix, []) || (next < _intervals.Count && _intervals[next].Start.AsSpan().StartsWith(prefix));
     }
 
+    /// <summary>Returns the parts of a range that are in the set, in order. The end "\0" follows all keys.</summary>
+    public IEnumerable<(byte[] Key, byte[] RangeEnd)> Within(byte[] key, byte[] rangeEnd)
+    {
+        foreach ((byte[] start, byte[]? end) in _intervals)
+        {
+            byte[] lower = Reaches(start, key) ? start : key;
+            byte[]? upper = rangeEnd is not [0] && Reaches(end, rangeEnd) ? rangeEnd : end;
+            if (upper is null || !Reaches(lower, upper)) { yield return (lower, upper ?? [0]); }
+        }
+    }
+
     private static bool Reaches(byte[]? end, ReadOnlySpan<byte> key) => end is null || key.SequenceCompareTo(end) <= 0;
 
     private int LastAtOrBefore(ReadOnlySpan<byte> key)

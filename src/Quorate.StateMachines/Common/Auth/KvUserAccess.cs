@@ -60,6 +60,10 @@ public sealed class KvUserAccess
     /// <summary>True if all keys of the range may be read.</summary>
     public bool MayRead(ReadOnlySpan<byte> key, ReadOnlySpan<byte> rangeEnd) => IsRoot || _read.Cover(key, rangeEnd);
 
+    /// <summary>Returns the parts of a range that may be read, in order.</summary>
+    public IEnumerable<(byte[] Key, byte[] RangeEnd)> ReadableWithin(byte[] key, byte[] rangeEnd) =>
+        IsRoot ? [(key, rangeEnd)] : _read.Within(key, rangeEnd);
+
     /// <summary>The same for writing.</summary>
     public bool MayWrite(ReadOnlySpan<byte> key, ReadOnlySpan<byte> rangeEnd) => IsRoot || _write.Cover(key, rangeEnd);
 

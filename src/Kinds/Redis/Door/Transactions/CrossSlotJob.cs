@@ -22,8 +22,11 @@ internal sealed class CrossSlotJob
             HasScripts |= spec.HasAny(CommandTraits.Scripting);
             UsesAllShards |= spec.Keys.IsEmpty && spec.Spread is not (SpreadForm.Whole or SpreadForm.First);
             MayWrite |= RedisSession.MayWrite(spec, words, view: null);
-            IsBrief &= (spec.Flags & CommandFlags.Fast) != 0 && (count += words.Count) <= BatchRunner.MaxBrief;
+            IsBrief &= draft.User.IsFast(spec) && (count += words.Count) <= BatchRunner.MaxBrief;
         }
+
+        IsReaderScript = HasScripts && draft.User.OnlyReads;
+        MayWrite &= !IsReaderScript;
     }
 
     /// <summary>The commands, and where their replies go.</summary>
@@ -46,6 +49,9 @@ internal sealed class CrossSlotJob
 
     /// <summary>True if a command runs or manages scripts.</summary>
     public bool HasScripts { get; }
+
+    /// <summary>True if it has a script of a user who only reads. It takes no turn, so no writer waits.</summary>
+    public bool IsReaderScript { get; }
 
     /// <summary>True if a command concerns every shard, as DBSIZE and FLUSHDB do.</summary>
     public bool UsesAllShards { get; }

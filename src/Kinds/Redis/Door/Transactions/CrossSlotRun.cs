@@ -39,8 +39,8 @@ internal sealed partial class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[
     private int _attempts;
     private bool _isExtended;
     private bool _isSlow;
-    private bool _needsCurrentViews =
-        Array.Exists(jobs, static job => job.UsesAllShards || job.Allowance > CrossSlotJob.FreeBytes);
+    private bool _needsCurrentViews = Array.Exists(
+        jobs, static job => job.UsesAllShards || job.IsReaderScript || job.Allowance > CrossSlotJob.FreeBytes);
     private DraftStatus _status;
     private (Keyspace? Map, long Since) _outdated;
 
@@ -57,7 +57,7 @@ internal sealed partial class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[
         {
             for (int moves = 0; ;)
             {
-                if (!keyspace.TryFind(out _, out string objection) || keyspace.Sharded is not { } sharded)
+                if (!keyspace.TryFind(out _, out string objection) || keyspace.Drafted is not { } sharded)
                 {
                     return new(TransactionStatus.Moved, objection.Length > 0 ? objection : CommandSlot.Elsewhere);
                 }
@@ -200,6 +200,12 @@ internal sealed partial class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[
             return await CommitAsync(draft).ConfigureAwait(false);
         }
 
+        // A reservation would let an endless script hold back the writers of its keys.
+        if (status != DraftStatus.Done && jobs[0].IsReaderScript && (_isSlow || _conflicts >= FreeReadConflicts))
+        {
+            return new(TransactionStatus.Invalid, draft.Error);
+        }
+
         // A script may have reached a limit only because its keys were read at different moments.
         CommitResult? doubt = await ConfirmAsync(draft.Checks()).ConfigureAwait(false);
         bool meetsOwnLock = doubt == Locked && _reservation is { IsExclusive: true };
@@ -286,7 +292,11 @@ internal sealed partial class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[
                     sources.Pause = fiber is null ? null : fiber.Suspend;
                 }
 
-                if (fiber is null) { RunDraft(); }
+                if (fiber is null && jobs[0].IsReaderScript && clock.HasThreads)
+                {
+                    await keyspace.Interpreters.RunForReaderAsync(RunDraft).ConfigureAwait(false);
+                }
+                else if (fiber is null) { RunDraft(); }
                 else if (fiber.Run()) { ReturnFiber(); }
                 if (_copies.Wanted is not null && sources.Wanted.Count == 0) { break; }
             }

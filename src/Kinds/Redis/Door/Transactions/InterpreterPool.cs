@@ -9,6 +9,14 @@ internal sealed class InterpreterPool
 
     private readonly Stack<DraftScripts> _idle = [];
 
+    private readonly ConcurrentExclusiveSchedulerPair _readers =
+        new(TaskScheduler.Default, maxConcurrencyLevel: Math.Max(1, Environment.ProcessorCount / 4));
+
+    /// <summary>Runs the script of a user who only reads. All such scripts share a quarter of the processors.</summary>
+    public Task RunForReaderAsync(Action script) => Task.Factory.StartNew(
+        script, CancellationToken.None, TaskCreationOptions.RunContinuationsAsynchronously,
+        _readers.ConcurrentScheduler);
+
     /// <summary>Returns an interpreter that no other draft uses.</summary>
     public DraftScripts Rent()
     {

@@ -63,17 +63,24 @@ internal sealed class RecentScripts
     public async ValueTask LoadAsync(RedisKeyspace keyspace, Arguments call, AccessUser user)
     {
         if (!IsUnloaded(call) || Expand(call, user) is not { } eval) { return; }
-        (var load, var batch, var command) = (new Arguments(), new CommandBatch(), new ByteWriter());
-        load.Set("SCRIPT"u8.ToArray(), "LOAD"u8.ToArray(), eval[1].ToArray());
-        batch.Add(load);
-        batch.Write(command, database: 0, protocol: 2, isTransaction: false);
+        ReadOnlyMemory<byte> command = LoadCommand(eval[1]);
         Task[] loading =
         [
             .. keyspace.Shards.Select(
-                shard => keyspace.ShardClient.ProposeOrWaitAsync(shard, command.WrittenMemory).AsTask()),
+                shard => keyspace.ShardClient.ProposeOrWaitAsync(shard, command).AsTask()),
         ];
         foreach (Task one in loading) { await one.ConfigureAwait(false); }
         lock (_gate) { _unloaded.Remove(HashIn(call)!); }
+    }
+
+    /// <summary>Returns the log command that stores a script.</summary>
+    public static ReadOnlyMemory<byte> LoadCommand(ReadOnlySpan<byte> script)
+    {
+        (var load, var batch, var command) = (new Arguments(), new CommandBatch(), new ByteWriter());
+        load.Set("SCRIPT"u8.ToArray(), "LOAD"u8.ToArray(), script.ToArray());
+        batch.Add(load);
+        batch.Write(command, database: 0, protocol: 2, isTransaction: false);
+        return command.WrittenMemory;
     }
 
     /// <summary>Expands every call for a draft, as far as the copies of the scripts stay small.</summary>

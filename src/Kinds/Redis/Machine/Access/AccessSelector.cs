@@ -113,6 +113,20 @@ internal sealed class AccessSelector
     /// <summary>True if it allows to read every key.</summary>
     public bool AllowsReadingAll => _hasAllKeys || _keys.Find("*") is { IsRead: true };
 
+    /// <summary>True if it allows reading at least one key.</summary>
+    public bool AllowsReadingAny => _hasAllKeys || _keys.All.Any(static keys => keys.IsRead);
+
+    /// <summary>True if it allows reading a key.</summary>
+    public bool AllowsReading(ReadOnlySpan<byte> key) => _hasAllKeys || _keys.Match(key, isRead: true);
+
+    /// <summary>True if it allows any command that writes.</summary>
+    public bool AllowsWriting()
+    {
+        bool hasKeys = _hasAllKeys || _keys.All.Any(static keys => keys.IsWritten);
+        return CommandTable.WithSubcommands.Any(spec =>
+            (spec.Flags & CommandFlags.Write) != 0 && (hasKeys || spec.Keys.IsEmpty) && _commands.AllowAny(spec));
+    }
+
     /// <summary>True if it allows a channel, or a pattern of channels: that has to be named by the very rule.</summary>
     public bool AllowsChannel(ReadOnlySpan<byte> channel, bool isPattern) => _hasAllChannels
         || (isPattern ? _channels.Find(Encoding.Latin1.GetString(channel)) is not null : _channels.Match(channel));

@@ -23,6 +23,7 @@ public sealed class AccessUser
     private readonly List<string> _passwords = [];
     private readonly List<AccessSelector> _selectors;
     private string? _rights;
+    private int _writes; // 0 until it is known, and then 1 or -1.
     private string _payload = ""; // What RESTORE is to check. Here it checks always, and this is only kept.
 
     private AccessUser(string name, ulong made, ulong version, bool hasAllChannels)
@@ -67,6 +68,22 @@ public sealed class AccessUser
     /// <summary>True if the user may run every command on every key.</summary>
     public bool HasAllCommandsAndKeys => _selectors.Exists(static selector => selector.HasAllCommandsAndKeys);
 
+    /// <summary>True if the user may run no command that writes.</summary>
+    public bool OnlyReads
+    {
+        get
+        {
+            if (_writes == 0) { _writes = _selectors.Exists(static selector => selector.AllowsWriting()) ? 1 : -1; }
+            return _writes < 0;
+        }
+    }
+
+    /// <summary>
+    /// True for a user of the cluster whose grants hide keys from listings and keyspace events. As in Redis, the key
+    /// patterns of an ACL do not.
+    /// </summary>
+    public bool HasHiddenKeys => !IsUnlimited && ClusterUser.IsQualified(Name) && !_selectors[0].AllowsReadingAll;
+
     /// <summary>SHA-256 hashes of his passwords.</summary>
     internal IReadOnlyList<string> Passwords => _passwords;
 
@@ -105,9 +122,17 @@ public sealed class AccessUser
     }
 
     /// <summary>What he lacks for a command; null if he may run it.</summary>
-    public AccessDenial? Judge(CommandSpec spec, Arguments words)
+    public AccessDenial? Judge(CommandSpec spec, Arguments words, int level = FeatureLevel.Newest)
     {
         if (IsUnlimited) { return null; }
+
+        // The rules of a grant deny these, because earlier releases do not filter them.
+        if (spec.Name is "keys" or "scan" or "randomkey" && level >= FeatureLevel.FifthRelease && HasHiddenKeys
+            && _selectors[0].AllowsReadingAny)
+        {
+            return null;
+        }
+
         AccessDenial? nearest = null; // Of the selector that allows most of it.
         foreach (AccessSelector selector in _selectors)
         {
@@ -116,6 +141,21 @@ public sealed class AccessUser
         }
 
         return nearest ?? new(AccessReason.User, spec.Name);
+    }
+
+    /// <summary>True if a command takes little time for this user. DBSIZE may have to test every key.</summary>
+    public bool IsFast(CommandSpec spec) =>
+        (spec.Flags & CommandFlags.Fast) != 0 && !(HasHiddenKeys && spec.Name == "dbsize");
+
+    /// <summary>True if a key pattern lets the user read a key.</summary>
+    public bool MayRead(ReadOnlySpan<byte> key)
+    {
+        foreach (AccessSelector selector in _selectors)
+        {
+            if (selector.AllowsReading(key)) { return true; }
+        }
+
+        return false;
     }
 
     /// <summary>True if he may listen to a channel, or to all that match a pattern.</summary>

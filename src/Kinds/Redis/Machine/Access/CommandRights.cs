@@ -46,6 +46,9 @@ internal sealed class CommandRights
         return false;
     }
 
+    /// <summary>True if a command is allowed with some arguments.</summary>
+    public bool AllowAny(CommandSpec spec) => _allowed[spec.Index] || _firstArguments.ContainsKey(spec.Index);
+
     /// <summary>Takes a rule; else says what is wrong with it.</summary>
     /// <param name="name">Without its sign.</param>
     /// <param name="allows">True for a plus.</param>

@@ -140,7 +140,7 @@ internal static class AccessCommands
             Refuse(call, $"ERR Command '{Text(call, 3)}' not found");
         }
         else if (!spec.Takes(words.Count)) { call.Refuse(Errors.Arity(spec.Name)); }
-        else if (user.Judge(spec, words) is { } denial) { Bulk(call, denial.Sentence); }
+        else if (user.Judge(spec, words, call.Data.Level) is { } denial) { Bulk(call, denial.Sentence); }
         else { call.Reply.Ok(); }
     }
 

@@ -14,8 +14,17 @@ internal static class DatabaseCommands
 
     public static void FlushAll(Call call) => Flush(call, isAll: true);
 
-    public static void Size(Call call) =>
-        call.Reply.Integer(call.Data.AllShards().Sum(shard => shard[call.Data.Database].Keys));
+    public static void Size(Call call)
+    {
+        long count = call.Data.AllShards().Sum(shard => shard[call.Data.Database].Keys);
+        if (call.HidesKeys)
+        {
+            using var walk = new KeyWalk(call.Data, from: 0);
+            for (count = 0; walk.Next();) { count += call.Hides(walk.Key) ? 0 : 1; }
+        }
+
+        call.Reply.Integer(count);
+    }
 
     public static void Swap(Call call)
     {

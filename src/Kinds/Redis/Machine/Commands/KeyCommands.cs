@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using System.Numerics;
 using System.Text;
 using Quorate.Core;
 
@@ -359,7 +360,7 @@ internal static class KeyCommands
         using var walk = new KeyWalk(call.Data, from: 0);
         while (walk.Next())
         {
-            if (!isAll && !Glob.Matches(call[1], walk.Key)) { continue; }
+            if (call.Hides(walk.Key) || (!isAll && !Glob.Matches(call[1], walk.Key))) { continue; }
             call.Reply.Bulk(walk.Key);
             count++;
         }
@@ -374,15 +375,26 @@ internal static class KeyCommands
         var keys = new List<byte[]>();
         ulong last = 0;
         ulong next = 0;
-        for (long seen = 0; walk.Next(); seen++)
+        const int MinHiddenKeys = 1000; // A page passes so many, so that a small COUNT cannot locate each of them.
+        for (long seen = 0, hidden = 0; walk.Next();)
         {
-            if (seen >= scan.Count && walk.Place != last)
+            // Keys of one place are never on two pages.
+            if ((seen >= scan.Count || hidden >= Math.Max(scan.Count, MinHiddenKeys)) && walk.Place != last)
             {
-                next = walk.Place; // Keys of one place are never on two pages.
+                // A place shows the slot and hash of its key. The roundest number after the last place shows least.
+                int dropped = call.HidesKeys ? BitOperations.Log2(walk.Place ^ last) : 0;
+                next = walk.Place >> dropped << dropped;
                 break;
             }
 
             last = walk.Place;
+            if (call.Hides(walk.Key))
+            {
+                hidden++;
+                continue;
+            }
+
+            seen++;
             bool isWanted = scan.Matches(walk.Key) && (scan.Type.IsEmpty || Ascii.EqualsIgnoreCase(scan.Type.Span, KeyTypes.Name(walk.Head.Type)));
             if (isWanted) { keys.Add(call.Data.Memory.Copy(walk.Key)); }
         }
@@ -398,9 +410,12 @@ internal static class KeyCommands
         foreach (ulong from in (ReadOnlySpan<ulong>)[KeyWalk.AnyPlace(call.Data, call.Random), 0])
         {
             using var walk = new KeyWalk(call.Data, from);
-            if (!walk.Next()) { continue; }
-            call.Reply.Bulk(walk.Key);
-            return;
+            while (walk.Next())
+            {
+                if (call.Hides(walk.Key)) { continue; }
+                call.Reply.Bulk(walk.Key);
+                return;
+            }
         }
 
         call.Reply.Null();

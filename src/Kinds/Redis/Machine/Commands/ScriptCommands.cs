@@ -4,7 +4,7 @@ using Quorate.Redis.Machine.Lua;
 
 namespace Quorate.Redis.Machine;
 
-/// <summary>EVAL and its kin. Also those that only read go through the log: where their views come from nobody runs scripts.</summary>
+/// <summary>EVAL and its kin. They run in the log or in a draft, even if they only read.</summary>
 internal static class ScriptCommands
 {
     public const string WritesInReadOnly = "ERR Can not execute a script with write flag using *_ro command.";

@@ -11,7 +11,7 @@ internal static class SlotCommands
         if (!TrySlot(call, out long slot)) { return; }
         long count = 0;
         using var walk = KeyWalk.OfSlot(call.Data, (int)slot);
-        while (walk.Next()) { count += KeySlot.Of(walk.Key) == slot ? 1 : 0; }
+        while (walk.Next()) { count += KeySlot.Of(walk.Key) == slot && !call.Hides(walk.Key) ? 1 : 0; }
         call.Reply.Integer(count);
     }
 

@@ -58,7 +58,7 @@ public sealed class Draft : IChangeListener
         sources.BeginRun(this);
         var store = new DraftStore(this);
         Lookahead = new(sources, store);
-        _data = new Dataset(store, StateHead.ForDraft(options.Seed))
+        _data = new Dataset(store, StateHead.ForDraft(options.Seed, sources.Keyspace.Groups[^1].Slots.Last))
         {
             Draft = this,
             Listener = this,

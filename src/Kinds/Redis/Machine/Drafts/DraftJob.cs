@@ -53,7 +53,8 @@ public sealed class DraftJob(IReadOnlyList<Arguments> commands, ReplyWriter repl
 
     internal ReplyWriter Reply => reply;
 
-    internal AccessUser User => user;
+    /// <summary>The user who has sent the commands.</summary>
+    public AccessUser User => user;
 
     /// <summary>Removes the replies of the last run.</summary>
     public void Clear()

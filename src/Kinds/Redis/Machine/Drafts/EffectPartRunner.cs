@@ -21,7 +21,8 @@ internal sealed class EffectPartRunner(RedisMachine machine) : ITransactionParts
         }
 
         Dataset data = machine.BeginWithoutSteps(command, store);
-        if (decoded.LastSlot != data.Head.Slots.Last || !SlotsOf(decoded).All(data.Head.Slots.Contains))
+        if (decoded.LastSlot != data.Head.Slots.Last
+            || (data.Head.IsSpread && !SlotsOf(decoded).All(data.Head.Slots.Contains)))
         {
             return TransactionStatus.Moved;
         }

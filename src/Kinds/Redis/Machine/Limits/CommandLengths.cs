@@ -25,7 +25,7 @@ internal static class CommandLengths
         "set" or "setex" or "psetex" or "mset" or "msetnx" or "del" or "unlink" or "rename" or "setbit" or "setrange"
             or "bitfield" or "lset" or "lindex" or "lmove" or "rpoplpush" or "blmove" or "brpoplpush" or "blpop"
             or "brpop" or "geoadd" or "msetex" => CommandLength.Short,
-        "xackdel" or "xdelex" => CommandLength.Unknown,
+        "xackdel" or "xdelex" or "dbsize" => CommandLength.Unknown,
         _ when (spec.Flags & CommandFlags.Fast) != 0 => CommandLength.Short,
 
         // Some commands without keys, such as FLUSHALL, work differently under an undo log.

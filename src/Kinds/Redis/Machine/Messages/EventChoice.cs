@@ -23,6 +23,14 @@ public sealed record EventChoice(EventKind Kinds, bool ByKey, bool ByEvent)
         if (ByEvent) { to.Published(ChannelOf("keyevent", database, name), key, isSharded: false); }
     }
 
+    /// <summary>Finds the key that a message reports. Returns false if its channel is not one of events.</summary>
+    public static bool TryFindKey(ReadOnlySpan<byte> channel, ReadOnlySpan<byte> message, out ReadOnlySpan<byte> key)
+    {
+        bool isByKey = channel.StartsWith("__keyspace@"u8);
+        key = isByKey ? channel[(channel.IndexOf((byte)':') + 1)..] : message;
+        return isByKey || channel.StartsWith("__keyevent@"u8);
+    }
+
     private static byte[] ChannelOf(string sort, int database, ReadOnlySpan<byte> suffix) =>
         [.. Encoding.ASCII.GetBytes($"__{sort}@{database}__:"), .. suffix];
 }

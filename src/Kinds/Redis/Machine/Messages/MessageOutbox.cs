@@ -98,7 +98,7 @@ internal sealed class MessageOutbox(IChangeListener? door) : IChangeListener
     {
         (byte[], byte[]) head =
             (OutboxHead.Row.ToArray(), (_head with { Trimmed = 0, Last = HasMessages ? 1UL : 0 }).Encode());
-        byte[] inherited = [OutboxFormat.Inherited, (byte)(parentSlot >> 8), (byte)parentSlot];
+        byte[] inherited = [OutboxFormat.Inherited, (byte)(parentSlot >> 8), (byte)(parentSlot & 0xFF)];
         return HasMessages ? [head, (OutboxFormat.MessageRow(1), inherited)] : _head.Version == 0 ? [] : [head];
     }
 

@@ -353,7 +353,7 @@ internal sealed class ScriptHost
             throw Fail(call, "ERR Wrong number of args for redis.acl_check_cmd()");
         }
 
-        return call.Return(_runner.User?.Judge(spec, _words) is null);
+        return call.Return(_runner.User?.Judge(spec, _words, _runner.Data.Level) is null);
     }
 
     private int Execute(LuaCall call, bool isProtected)

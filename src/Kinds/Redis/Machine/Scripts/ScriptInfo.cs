@@ -69,13 +69,13 @@ internal static class ScriptInfo
         ],
         "Memory" =>
         [
-            $"used_memory:{data.Limit?.Used ?? 0}", $"maxmemory:{data.Limit?.Share ?? 0}",
-            $"maxmemory_policy:{MemoryLimit.NameOf(data.Limit?.Policy ?? EvictionPolicy.NoEviction)}",
+            $"used_memory:{LimitOf(data)?.Used ?? 0}", $"maxmemory:{LimitOf(data)?.Share ?? 0}",
+            $"maxmemory_policy:{MemoryLimit.NameOf(LimitOf(data)?.Policy ?? EvictionPolicy.NoEviction)}",
         ],
         "Persistence" => [$"loading:0", $"rdb_last_save_time:{data.UnixTime / 1000}", $"aof_enabled:1"],
         "Replication" => [$"role:master", $"connected_slaves:0"],
         "Cluster" => [$"cluster_enabled:0"],
-        _ => Databases(data.Head),
+        _ => Databases(data.AllShards()[0]),
     };
 
     private static IEnumerable<FormattableString> Databases(StateHead head)
@@ -85,4 +85,6 @@ internal static class ScriptInfo
             if (head[i].Keys > 0) { yield return $"db{i}:keys={head[i].Keys},expires={head[i].Expiring},avg_ttl=0"; }
         }
     }
+
+    private static MemoryLimit? LimitOf(Dataset data) => data.Draft is null ? data.Limit : MemoryLimit.Read(data.Store);
 }

@@ -91,9 +91,10 @@ internal sealed class StateHead
 
     /// <summary>The record of a draft, which has all slots, and gives provisional numbers to new collections.</summary>
     /// <param name="seed">Varies the numbers, because a stream's new consumer group keeps the one that it gets.</param>
-    public static StateHead ForDraft(ulong seed) => new(secret: 0)
+    /// <param name="lastSlot">The last slot of the keyspace.</param>
+    public static StateHead ForDraft(ulong seed, int lastSlot) => new(secret: 0)
     {
-        Slots = new(0, SlotRange.Count - 1),
+        Slots = new(0, lastSlot),
         Origin = 0,
         NextRows = FirstDraftedRows + (seed % (FirstDraftedRows / 2)),
     };

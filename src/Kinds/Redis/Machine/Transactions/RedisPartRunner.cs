@@ -15,6 +15,7 @@ internal sealed class RedisPartRunner(RedisMachine machine, IChangeListener? lis
 {
     private const long MaxCost = 64 * 1024 * 1024; // A part does not run in steps, so the node waits for it.
     private const long MaxReplyBytes = TransactionLimits.MaxResultBytes / 2;
+    private const long MaxReaderSteps = 500_000; // A user who only reads must not hold back the log.
 
     // The levels whose rules a part can follow, highest first, and how its results name them.
     private static readonly (int Level, long Mark)[] Levels =
@@ -129,6 +130,10 @@ internal sealed class RedisPartRunner(RedisMachine machine, IChangeListener? lis
         };
         if (isSettling) { data.Memory.OverrideLimit(2 * CommandMemory.MaxLimit); }
         else { (runner.MostReplyBytes, runner.ScriptSteps) = (MaxReplyBytes, ScriptHost.MostSteps / 2); }
+        if (!isSettling && command.Level >= FeatureLevel.FifthRelease && runner.User is { OnlyReads: true })
+        {
+            runner.ScriptSteps = MaxReaderSteps;
+        }
 
         // A trial bypasses the key cache. Undoing it would otherwise empty the cache.
         KeyCache? cache = data.Cache;
