@@ -21,7 +21,9 @@ public sealed class RemoteCostTests
     {
         var listeners = new ShardListeners();
         _all = new(4, listeners);
-        _all[3].Started = DateTimeOffset.FromUnixTimeSeconds(1_800_000_000); // It decides the order of the rows.
+
+        // The date decides the order of the rows.
+        _all[0].Started = _all[3].Started = DateTimeOffset.FromUnixTimeSeconds(1_800_000_000);
         var keyspace = new RedisKeyspace(_all, listeners, "cache", RedisKind.Machine.Id);
         _node = new(_all, keyspace) { Away = { new(5) } };
         _near = new(keyspace);
