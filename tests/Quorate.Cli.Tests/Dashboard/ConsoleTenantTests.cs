@@ -102,6 +102,32 @@ public sealed partial class ConsoleTenantTests
     }
 
     [Fact]
+    public async Task The_keys_page_lists_what_the_prefixes_of_a_user_cover()
+    {
+        await using var cluster = new KindCluster([RightsCluster.Sample("redis")], "a");
+        string console = cluster.ClientUrl("console");
+        cluster.Settings = [(SettingKeys.ListenAdminUrls, console), (SettingKeys.AdminActions, "true")];
+        await cluster.StartAsync(["a"]);
+        await cluster.RunAsync(
+            "keyspace create redis --kind redis", "keyspace create own", "user add root:x", "user grant-role root root",
+            "role add app", "user add tenant:x", "user grant-role tenant app",
+            "role grant-keyspace app read * --prefix b", "role grant-keyspace app read * --prefix d", "auth lock");
+        using HttpClient root = await LoginAsync(console, new("root", "x"));
+        using HttpClient tenant = await LoginAsync(console, new("tenant", "x"));
+        string[] keys = [.. "abcde".Select(static letter => Convert.ToBase64String([(byte)letter]))];
+        foreach (string keyspace in (string[])["redis", "own"])
+        {
+            foreach (string key in keys)
+            {
+                await AskAsync(root, "keys/put", $$"""{"keyspace":"{{keyspace}}","key64":"{{key}}","value64":""}""");
+            }
+
+            string page = (await AskAsync(tenant, "keys/list", $$"""{"keyspace":"{{keyspace}}"}""")).Text;
+            Assert.Equal([keys[1], keys[3]], keys.Where(key => page.Contains(key, StringComparison.Ordinal)));
+        }
+    }
+
+    [Fact]
     public async Task A_member_without_a_replica_accepts_a_correct_second_login()
     {
         KindSample redis = RightsCluster.Sample("redis");
