@@ -64,7 +64,7 @@ internal sealed class KafkaSample : KindSample
         return ErrorOfPartition(await AnswerAsync(connection), topic) == StreamError.None;
     }
 
-    private static async Task<bool> CreateAsync(KindConnection connection, string topic)
+    public static async Task<bool> CreateAsync(KindConnection connection, string topic)
     {
         await connection.SendAsync(Request("CreateTopics", to =>
         {
@@ -119,6 +119,28 @@ internal sealed class KafkaSample : KindSample
         }
     }
 
+    /// <summary>Returns a topic's start offset, or -1 if the server refuses.</summary>
+    public static async Task<long> StartOfAsync(KindConnection connection, string topic)
+    {
+        await connection.SendAsync(Request("ListOffsets", to =>
+        {
+            to.Int32(-1);
+            WritePartition(to, topic);
+            to.Int64(-2);
+        }));
+        WireReader answer = await AnswerAsync(connection);
+        (StreamError error, _, long offset) = (ErrorOfPartition(answer, topic), answer.Int64(), answer.Int64());
+        return error == StreamError.None ? offset : -1;
+    }
+
+    /// <summary>Fetches from a topic, and returns the whole response as text.</summary>
+    public static async Task<string> FetchTextAsync(KindConnection connection, string topic, long offset)
+    {
+        await connection.SendAsync(Fetches(1, offset, topic));
+        int length = BinaryPrimitives.ReadInt32BigEndian(await connection.ReadAsync(4));
+        return Encoding.Latin1.GetString(await connection.ReadAsync(length));
+    }
+
     public override byte[] Reads(int count) => Fetches(count, offset: 0);
 
     private static void AddValues(WireReader answer, List<string> values)
@@ -147,7 +169,7 @@ internal sealed class KafkaSample : KindSample
         Assert.Equal((1, Topic, StreamError.None), (answer.Count(), answer.String(), (StreamError)answer.Int16()));
     }
 
-    private static byte[] Fetches(int count, long offset) =>
+    private static byte[] Fetches(int count, long offset, string topic = Topic) =>
     [
         .. Enumerable.Range(0, count).SelectMany(_ => Request("Fetch", to =>
         {
@@ -156,7 +178,7 @@ internal sealed class KafkaSample : KindSample
             to.Int32(0);
             to.Int32(int.MaxValue);
             to.Int8(0);
-            WritePartition(to);
+            WritePartition(to, topic);
             to.Int64(offset);
             to.Int32(int.MaxValue);
         })),
