@@ -110,7 +110,7 @@ internal sealed class QueueState
     public QueueRights Rights { get; set; }
 
     /// <summary>The author of a <see cref="Route"/> that the command sets up; null if it needs none.</summary>
-    public string? Author => IsFifthRelease && !Rights.IsRoot ? Rights.User : null;
+    public string? Author => IsFifthRelease ? Route.AuthorOf(Rights) : null;
 
     /// <summary>The state of the keyspace's users.</summary>
     public KvAuthState Users => _usersOfStep ??= AuthQueries.State(Store);

@@ -1,13 +1,17 @@
 namespace Quorate.Amqp.Machine;
 
 /// <summary>A binding, a dead-letter target or an alternate exchange that depends on its author's rights.</summary>
-/// <param name="author">The user that has set it up, which was no administrator.</param>
+/// <param name="author">The user that has set it up, from <see cref="AuthorOf"/>.</param>
 /// <param name="host">The virtual host.</param>
 /// <param name="source">Where messages come from; null for a server-named queue, which needs no grant.</param>
 /// <param name="target">Where they go; null for a server-named queue.</param>
 public sealed class Route(string author, string host, string? source, string? target)
 {
-    internal string Author => author;
+    private const char AdministratorMark = '\u0001';
+
+    internal bool IsOfAdministrator => author is [AdministratorMark, ..];
+
+    internal string Author => IsOfAdministrator ? author[1..] : author;
 
     internal string Host => host;
 
@@ -17,4 +21,8 @@ public sealed class Route(string author, string host, string? source, string? ta
 
     /// <summary>The last verdict, and what identifies the rights that gave it. It only saves work.</summary>
     internal (object? Judge, bool IsPaused) Verdict { get; set; }
+
+    /// <summary>Returns the stored form of an author; null for a caller without a user.</summary>
+    internal static string? AuthorOf(in QueueRights rights) =>
+        rights is { IsRoot: true, User: { } user } ? AdministratorMark + user : rights.User;
 }

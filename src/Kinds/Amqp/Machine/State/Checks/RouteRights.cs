@@ -42,9 +42,17 @@ public sealed class RouteRights
         if (!lacksRead && !lacksWrite) { return false; }
 
         // Grants do not tell who uses a server-named queue, or the queues behind the default exchange.
-        return source is null || string.IsNullOrEmpty(target) || TenantsOf(view, host).Any(user =>
+        if (source is null || string.IsNullOrEmpty(target))
+        {
+            return !route.IsOfAdministrator || (author.IsKnown && author.MayEnter(host));
+        }
+
+        // What an administrator has given to others outlasts it, as its grants do. What it gave to itself does not.
+        return route.IsOfAdministrator ? Gains(author) : TenantsOf(view, host).Any(Gains);
+
+        bool Gains(QueueRights user) =>
             (lacksRead && user.MayRead(host, target) && !user.MayRead(host, source))
-            || (lacksWrite && user.MayWrite(host, source) && !user.MayWrite(host, target)));
+            || (lacksWrite && user.MayWrite(host, source) && !user.MayWrite(host, target));
     }
 
     private IEnumerable<QueueRights> TenantsOf(IStoreReader view, string host)
