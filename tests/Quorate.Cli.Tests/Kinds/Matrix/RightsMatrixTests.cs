@@ -33,12 +33,11 @@ public sealed class RightsMatrixTests
         new("root", Administrator | Need.Root),
     ];
 
-    // The kinds run at once, because each mostly waits for its election and for refused logins.
-    [Fact]
-    public Task Each_route_needs_the_right_to_its_source_for_as_long_as_it_flows() =>
-        Task.WhenAll(DoorTable.Kinds.Catalog.All.Select(static kind => CheckKindAsync(kind.Name)));
+    public static TheoryData<string> Kinds => [.. DoorTable.Kinds.Catalog.All.Select(static kind => kind.Name)];
 
-    private static async Task CheckKindAsync(string name)
+    [Theory]
+    [MemberData(nameof(Kinds))]
+    public async Task Each_route_needs_the_right_to_its_source_for_as_long_as_it_flows(string name)
     {
         KindRoutes rows = Assert.Single(
             typeof(KindRoutes).Assembly.GetTypes().Where(static type => type.IsSubclassOf(typeof(KindRoutes)))
@@ -97,7 +96,7 @@ public sealed class RightsMatrixTests
             {
                 if (member == "b" && !route.IsForwarded) { continue; }
                 Flow? flow = await UnlessRefusedAsync(route.OpenAsync(visitor));
-                opened.Add(new($"{name}: {route.Name} for {user.Name} at {member}", user, route.Need, flow));
+                opened.Add(new($"{route.Name} for {user.Name} at {member}", user, route.Need, flow));
             }
 
             return [.. opened];
