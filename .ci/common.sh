@@ -14,6 +14,7 @@ declare -A soak=(
   [ageing]='Full_keyspaces_serve_reads_for_a_month'
   [upgrades]='Older_releases_are_upgraded_directly Members_are_upgraded_one_after_the_other'
   [heap]='HeapReserveTests'
+  [rights]='RightsMatrixTests'
   [dev]='DevSoakTests'
   [seven-nodes]='SevenNodesTests'
   [kafka-shards]='Sharded_transactions_are_whole'
