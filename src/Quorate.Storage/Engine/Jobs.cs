@@ -37,12 +37,10 @@ internal sealed record TableChange(
 /// <summary>Writes a full memtable to a file of level 0. Of each key only the newest version: older ones are for views that hold the memtable.</summary>
 internal sealed class FlushJob : EngineJob
 {
-    private readonly EngineContext _context;
     private readonly MemTable _memTable;
 
     public FlushJob(EngineContext context, MemTable memTable, LogPosition position, ulong number)
     {
-        _context = context;
         _memTable = memTable;
         Position = position;
         Outputs = new(context, level: 0, number, reserved: 1);
