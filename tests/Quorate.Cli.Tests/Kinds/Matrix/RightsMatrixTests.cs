@@ -60,7 +60,7 @@ public sealed class RightsMatrixTests
                 from user in Users from member in (string[])["a", "b"] select OpenAsync(user, member));
             await CheckAsync("first-secret", static user => user.Has);
             await RunAsync(cluster, "role delete revoked", "user revoke-role demoted demoted", "user delete deleted");
-            await Task.Delay(rows.RevocationDelay, TestContext.Current.CancellationToken);
+            await RealTime.PassAsync((int)rows.RevocationDelay.TotalMilliseconds);
             await CheckAsync("later-secret", static user => user.Later ?? user.Has);
             Assert.False(cluster.NodeOf("b").Shows(cluster.NodeOf("b").Keyspaces.Find(name)!.Shard));
 
