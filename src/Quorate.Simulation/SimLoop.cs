@@ -241,6 +241,16 @@ internal sealed class SimLoop(SimCluster cluster, SimNode node, int index, Prng?
         for (long left = Math.Min(due, MostTicksAtOnce); left > 0; left--)
         {
             _loop.Tick(node.Clock.WallMillis, node.Clock.SteadyMillis);
+            CheckDeadlines();
+        }
+    }
+
+    private void CheckDeadlines()
+    {
+        foreach (Replica replica in _loop.Sleep.Awake)
+        {
+            if (replica.Quiet.FindOverdue() is not { } work) { continue; }
+            cluster.Demand(false, SimCheck.Liveness, $"member {node.Index + 1} delays {work} of {replica.Shard}");
         }
     }
 }

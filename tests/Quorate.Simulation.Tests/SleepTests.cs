@@ -159,6 +159,39 @@ public sealed class SleepTests
         cluster.RunUntil(static c => c.AllRest(), within: TimeSpan.FromSeconds(10));
     }
 
+    // A replica needs a visit for each heartbeat that it sends or answers, and a few for each write.
+    [Theory]
+    [InlineData(1, 6)]
+    [InlineData(3, 20)]
+    [InlineData(5, 20)]
+    public void A_lightly_used_shard_is_seldom_visited(int nodes, int maxVisitsPerSecond)
+    {
+        const int Seconds = 10;
+        using var cluster = SimCluster.Start(1, new SimOptions { Nodes = nodes, Shards = Shards });
+        cluster.RunUntil(AllSleep, within: TimeSpan.FromSeconds(20));
+        long[] before = [.. cluster.Nodes.Select(VisitsOf)];
+        var requests = new List<Request>();
+        for (int second = 0; second < Seconds; second++)
+        {
+            foreach (ShardId shard in cluster.Shards)
+            {
+                var request = new Request { Shard = shard, Command = SimKinds.Of(cluster.MachineOf(shard)).Idle };
+                requests.Add(request);
+                cluster.LeaderOf(shard)!.Do(core => core.Propose(request));
+                cluster.RunTo(cluster.Now + (1_000_000 / Shards));
+            }
+        }
+
+        Assert.All(requests, static request => Assert.Equal(RequestOutcome.Done, request.Outcome));
+        foreach (SimNode node in cluster.Nodes)
+        {
+            double visits = (double)(VisitsOf(node) - before[node.Index]) / Shards / Seconds;
+            Assert.InRange(visits, 1, maxVisitsPerSecond);
+        }
+
+        static long VisitsOf(SimNode node) => node.Core!.Loops.Sum(static loop => loop.Visits);
+    }
+
     private sealed class Request : ProposeRequest
     {
         public RequestOutcome? Outcome { get; private set; }

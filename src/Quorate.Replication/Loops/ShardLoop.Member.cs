@@ -57,6 +57,9 @@ public sealed partial class ShardLoop
         View = view;
         if (!IsSystem) { Hearing.Follow(view.Heard); }
         if (old.ReportedSizes != view.ReportedSizes) { Quota.Forget(); }
+        bool movesDeadlines = (old.Level, old.Standby, old.DiskNearlyFull, old.Space)
+            != (view.Level, view.Standby, view.DiskNearlyFull, view.Space);
+        if (movesDeadlines) { Sleep.EndQuiet(); }
         if (old.IsHeldBack && !view.IsHeldBack)
         {
             foreach (Replica replica in Replicas) { replica.AllowCampaigns(); }
@@ -85,6 +88,7 @@ public sealed partial class ShardLoop
     {
         if (level <= Level) { return; }
         if (!IsSystem) { _learnedLevel = level; }
+        Sleep.EndQuiet();
         Note(() => _member.Level = Math.Max(_member.Level, level));
     }
 

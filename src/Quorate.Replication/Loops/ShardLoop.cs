@@ -83,6 +83,9 @@ public sealed partial class ShardLoop
     /// <summary>Its replicas, including tombstones, ordered by shard.</summary>
     internal IEnumerable<Replica> Replicas => _member.Replicas.Where(replica => replica.Loop == this);
 
+    /// <summary>How often a flush has looked at a replica.</summary>
+    internal long Visits { get; private set; }
+
     internal int AssignedShards { get; set; }
 
     internal LogLane SystemLog { get; }
@@ -134,13 +137,16 @@ public sealed partial class ShardLoop
     public void Tick(long unixMilliseconds, long milliseconds)
     {
         Now++;
-        Age = Now + (Host.SkippedMilliseconds / Config.TickMilliseconds);
+        long age = Now + (Host.SkippedMilliseconds / Config.TickMilliseconds);
+        if (age > Age + 1) { Sleep.EndQuiet(); }
+        Age = age;
         Milliseconds = milliseconds;
         if (IsSystem) { _member.BeginTick(unixMilliseconds); }
         Quota.Forget();
         FirstElections.Tick();
         Sleep.Tick();
         WriteMemory.Tick(_member.Loops);
+        if (WriteMemory.IsShort) { Sleep.EndQuiet(); }
         Windows.Tick();
         Cleanup.Tick();
         if (IsSystem) { _member.EndTick(); }
@@ -201,6 +207,7 @@ public sealed partial class ShardLoop
     {
         if (IsSystem) { _member.RunControllers(); }
         List<Replica> dirty = TakeDirty();
+        Visits += dirty.Count;
         Collect(dirty, SystemLog);
         Collect(dirty, DataLog);
         SendFrames();

@@ -53,6 +53,12 @@ internal sealed class SleepWatch(ShardLoop loop)
         _toFlush.Enqueue(replica);
     }
 
+    /// <summary>Gives the next tick to all parts of all replicas, because their deadlines may have moved.</summary>
+    public void EndQuiet()
+    {
+        foreach (Replica replica in _awake) { replica.Quiet.End(); }
+    }
+
     /// <summary>A tick has passed.</summary>
     public void Tick()
     {

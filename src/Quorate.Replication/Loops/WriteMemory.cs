@@ -24,6 +24,9 @@ internal sealed class WriteMemory(NodeConfig config)
     /// <summary>The bytes of this loop's memtables at the last count. A gauge.</summary>
     public long UnflushedBytes => _use.Unflushed;
 
+    /// <summary>True while the lack of memory may throttle a replica.</summary>
+    public bool IsShort => _pressure > 0;
+
     /// <summary>
     /// How far a replica's flushes and merges are behind, in thousandths of what refuses writes. When the node is short
     /// of memory, that counts only against the replicas that hold more than their share.

@@ -16,12 +16,23 @@ internal sealed class ReachWatch(ShardLoop loop, Replica replica)
     private NodeId[] _reachable = [];
     private NodeId[]? _unreported;
 
+    private bool IsWatching =>
+        replica.Role == Role.Leader && !replica.IsHalted && loop.Level >= FeatureLevel.FifthRelease;
+
+    /// <summary>Runs in a tick that has no visit yet. Returns true if <see cref="Check"/> needs one.</summary>
+    public bool Tick()
+    {
+        if (IsWatching && HasChanged()) { return true; }
+        NoteLeader();
+        return false;
+    }
+
     /// <summary>Runs before the leader fills its next entry.</summary>
     public void Check()
     {
-        if (replica.Role != Role.Leader || replica.IsHalted || loop.Level < FeatureLevel.FifthRelease)
+        if (!IsWatching)
         {
-            if (!replica.Leader.IsNone) { (_lastLeader, _lastLedAt) = (replica.Leader, loop.Now); }
+            NoteLeader();
             return;
         }
 
@@ -47,6 +58,24 @@ internal sealed class ReachWatch(ShardLoop loop, Replica replica)
         {
             if (outcome == RequestOutcome.TooBusy) { Report(members); }
         }
+    }
+
+    private void NoteLeader()
+    {
+        if (!replica.Leader.IsNone) { (_lastLeader, _lastLedAt) = (replica.Leader, loop.Now); }
+    }
+
+    private bool HasChanged()
+    {
+        if (replica.Term != _checked.Term || _unreported is not null) { return true; }
+        int heard = 0;
+        foreach ((ReplicaId other, NodeId member) in replica.Members.Places)
+        {
+            if (!Hears(other)) { continue; }
+            if (heard == _reachable.Length || _reachable[heard++] != member) { return true; }
+        }
+
+        return heard != _reachable.Length;
     }
 
     private void Report(NodeId[] reachable) => _unreported = [.. reachable.Intersect(_unreported ?? reachable)];

@@ -17,6 +17,7 @@ internal sealed class EngineJobs(ShardLoop loop, Replica replica)
     public void Start()
     {
         if (IsPostponed || replica.IsHalted) { return; }
+        replica.Quiet.End(); // The engine's pressure may have changed.
         StorageEngine engine = replica.Engine;
         try
         {
@@ -53,6 +54,7 @@ internal sealed class EngineJobs(ShardLoop loop, Replica replica)
     private void Finished(StorageEngine engine, EngineJob job, Exception? failure)
     {
         loop.NoteStatus(replica);
+        replica.Quiet.End();
         if (!replica.Uses(engine))
         {
             // A snapshot has replaced that engine, and may have deleted the job's files.

@@ -5,6 +5,9 @@ internal sealed partial class Replica
 {
     private bool _hasReportedRecall;
 
+    /// <summary>True if the recall has ended, and the next visit logs its result.</summary>
+    public bool HasRecallToReport => !_hasReportedRecall && _raft.Recalled is not null;
+
     /// <summary>The member's <see cref="StartWait"/> has ended.</summary>
     public void AllowCampaigns()
     {

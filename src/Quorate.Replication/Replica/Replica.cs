@@ -144,6 +144,7 @@ internal sealed partial class Replica
         MemberChanges = new(loop, this, _raft, _cluster, _queue, _applied, _firstShard);
         Recovery = new(this, _raft);
         Sleep = new(loop, this, _raft, _clock, _jobs, _log);
+        Quiet = new(loop, this, _raft, _clock, _reports, _cleanup, _upkeep);
         if (used.Requests is not null) { ContinueAfter(used); }
         IsTombstoned = recovered?.Tombstones.Contains(Id) ?? false;
         _raft.IsHeldBack = loop.View.IsHeldBack;
@@ -197,6 +198,8 @@ internal sealed partial class Replica
     public ReplicaRecovery Recovery { get; }
 
     public ReplicaSleep Sleep { get; }
+
+    public ReplicaQuiet Quiet { get; }
 
     public ReplicaSplits Splits { get; }
 
@@ -266,12 +269,14 @@ internal sealed partial class Replica
     /// <inheritdoc cref="ReplicaSleep.IsAsleep"/>
     public bool IsAsleep => Sleep.IsAsleep;
 
-    /// <summary>True if none of its parts waits for a tick.</summary>
-    public bool IsIdle =>
+    /// <summary>True if one of its parts needs every tick, and a visit after it.</summary>
+    public bool HasWork => !(
         _admission.IsIdle && _proposals.IsIdle && _queue.IsIdle && _reads.IsIdle && _snapshots.IsIdle &&
-        _committed.Count == 0 && _handOvers.IsIdle && !_replies.HasHeld && _machine.NextDeadline is null &&
-        !_clock.WantsEntry && !_throttle.IsSlowed && _check.IsIdle && Damage is null && IsMended &&
-        !_jobs.IsPostponed;
+        _committed.Count == 0 && _handOvers.IsIdle && !_replies.HasHeld && !_clock.WantsEntry &&
+        !_throttle.IsSlowed && _check.IsIdle && Damage is null && IsMended && !_jobs.IsPostponed);
+
+    /// <summary>True if it needs no ticks at all, so that it may sleep.</summary>
+    public bool IsIdle => !HasWork && _machine.NextDeadline is null && !_check.IsDue;
 
     /// <summary>True if a leader should begin a comparison of the replicas or a cleanup.</summary>
     public bool IsPeriodicWorkDue => _check.IsDue || _cleanup.IsDue;
@@ -379,35 +384,51 @@ internal sealed partial class Replica
         }
 
         if (message is not AppendEntries || !Gate.IsFull) { _raft.Step(message); }
-        MarkDirty();
+        if (Quiet.IsOn && message is Heartbeat or HeartbeatReply) { Quiet.VisitIfNeeded(); }
+        else { MarkDirty(); }
     }
 
     public void Tick()
     {
-        if (!IsTombstoned)
+        if (IsTombstoned)
         {
-            _raft.Tick();
-            _isHeartbeatDue |= Now % Config.Raft.HeartbeatTicks == 0;
-            _steps.Tick();
-            Gate.Tick();
-            _proposals.Tick();
-            _reads.Tick();
-            if (_snapshots.TryEndCatchUp()) { ForgetLog(); } // The next flush may be far away.
-            _snapshots.Tick();
-            _clock.Tick(isStopped: _admission.HasNoRoom || IsHalted, _raft.Commit);
-            _throttle.Tick();
-            TickRepair();
-            _handOvers.Tick();
-            _replies.Tick();
-            _check.Tick();
-            _cleanup.Tick();
-            if (_upkeep.Tick()) { _jobs.Start(); }
-            if (Now % AdaptTicks == 0) { _engine.Adapt(least: Config.Buggify is null ? 0 : 16 * 1024); }
+            _jobs.Retry();
+            MarkDirty();
+            Sleep.BeginIfIdle();
+            return;
         }
 
-        _jobs.Retry();
-        MarkDirty();
+        _raft.Tick();
+        bool beginsInterval = Now % Config.Raft.HeartbeatTicks == 0;
+        _isHeartbeatDue |= beginsInterval;
+        if (Quiet.IsOn && !beginsInterval) { _clock.Tick(isStopped: false, _raft.Commit); }
+        else { TickParts(); }
+        if (Now % AdaptTicks == 0) { _engine.Adapt(least: Config.Buggify is null ? 0 : 16 * 1024); }
+        if (!IsDirty && _reach?.Tick() == true) { MarkDirty(); }
+        Quiet.VisitIfNeeded();
         Sleep.BeginIfIdle();
+    }
+
+    private void TickParts()
+    {
+        bool hadWork = !Quiet.IsOn && (IsDirty || HasWork); // Work that ends in this tick needs a last visit.
+        _steps.Tick();
+        Gate.Tick();
+        _proposals.Tick();
+        _reads.Tick();
+        if (_snapshots.TryEndCatchUp()) { ForgetLog(); } // The next flush may be far away.
+        _snapshots.Tick();
+        _clock.Tick(isStopped: _admission.HasNoRoom || IsHalted, _raft.Commit);
+        _throttle.Tick();
+        TickRepair();
+        _handOvers.Tick();
+        _replies.Tick();
+        _check.Tick();
+        _cleanup.Tick();
+        if (_upkeep.Tick()) { _jobs.Start(); }
+        _jobs.Retry();
+        if (hadWork || HasWork) { MarkDirty(); }
+        else { Quiet.BeginUnlessDue(); }
     }
 
     public void Disconnected(NodeId peer)
@@ -497,6 +518,7 @@ internal sealed partial class Replica
 
     public void MarkDirty()
     {
+        Quiet.End();
         Sleep.Wake();
         _loop.MarkDirty(this);
     }

@@ -24,8 +24,8 @@ internal sealed class ReplicaCheck(ShardLoop loop, Replica replica, IStateMachin
     /// <summary>What the checks have found so far.</summary>
     public CheckCounts Counts { get; private set; }
 
-    /// <summary>True if no check is under way or due.</summary>
-    public bool IsIdle => _hashing is null && _report is null && !_isCheckAsked && !_wantsFirstCheck && !IsDue;
+    /// <summary>True if no check is under way.</summary>
+    public bool IsIdle => _hashing is null && _report is null && !_isCheckAsked && !_wantsFirstCheck;
 
     /// <summary>
     /// True if this replica leads and is to ask for a check. Every replica counts from the last check that it has

@@ -16,6 +16,10 @@ internal sealed class ReplicaReports(
     /// <summary>The status that was made last; null before the first.</summary>
     public ShardStatus? LastStatus { get; private set; }
 
+    /// <summary>True if the role or the log has changed since it was last reported.</summary>
+    public bool HasNews => _reported != (raft.Term, raft.Leader, raft.Role)
+        || _progress != (raft.LastIndex, raft.DurableIndex, raft.Commit);
+
     /// <summary>
     /// The replica's state. It is the same object until something changes, because a node asks often.
     /// </summary>

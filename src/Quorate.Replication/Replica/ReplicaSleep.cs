@@ -65,7 +65,9 @@ internal sealed class ReplicaSleep(
 
         if (!raft.IsSleepDue) { return; }
         if (!replica.IsIdle) { return; }
-        if (raft.TryFallAsleep(replica.Peers.HearsNodeOf)) { Begin(); }
+        if (!raft.TryFallAsleep(replica.Peers.HearsNodeOf)) { return; }
+        replica.MarkDirty(); // The visit sends the announcement.
+        Begin();
     }
 
     /// <summary>Returns true if the message is the leader's announcement of sleep, and the replica follows.</summary>

@@ -14,17 +14,21 @@ internal sealed class StoreUpkeep(ShardLoop loop, Replica replica, IStateMachine
     private long _lookedTick;
     private long _forgotten;
 
-    /// <summary>Runs on each tick, and once in an election timeout while the replica sleeps.</summary>
+    private bool IsShortOfSpace => loop.View.DiskNearlyFull || loop.View.Space == SpaceLevel.Scarce;
+
+    /// <summary>True if the next look for garbage is at most so many ticks away.</summary>
+    public bool IsDueWithin(int ticks) =>
+        loop.Age + ticks - _lookedTick >= loop.Config.GarbageTicks / (IsShortOfSpace ? ShortagePart : 1);
+
+    /// <summary>Runs with the other parts, and once in an election timeout while the replica sleeps.</summary>
     /// <returns>True if the engine may have jobs now.</returns>
     public bool Tick()
     {
         if (replica.IsBlank || replica.IsHalted) { return false; }
         StorageEngine engine = replica.Engine;
         engine.LearnDeadRuns();
-        bool isShortOfSpace = loop.View.DiskNearlyFull || loop.View.Space == SpaceLevel.Scarce;
-        long period = loop.Config.GarbageTicks / (isShortOfSpace ? ShortagePart : 1);
-        if (loop.Age - _lookedTick < period) { return false; }
-        engine.LookForGarbage(hasForgotten: machine.Forgotten != _forgotten, isShortOfSpace);
+        if (!IsDueWithin(0)) { return false; }
+        engine.LookForGarbage(hasForgotten: machine.Forgotten != _forgotten, IsShortOfSpace);
         (_lookedTick, _forgotten) = (loop.Age, machine.Forgotten);
         return true; // This also deletes the files that readers have released meanwhile.
     }

@@ -183,6 +183,7 @@ internal sealed class SnapshotTransfers(
         int generation = ++LastGeneration;
         _receiver = new(replica, this, offer, from, ReplicaStore.Incoming(replica.Directory, generation), generation);
         _receiverFrom = from;
+        replica.Quiet.End();
     }
 
     // A snapshot that does not fit would fill the disk, fail, and be sent again without end. An offer without an answer

@@ -16,6 +16,9 @@ internal sealed class ReplicaCleanup(ShardLoop loop, Replica replica, ImmutableA
     /// <summary>True if this replica leads, and has a step to propose or to wait for.</summary>
     public bool IsDue => FindDue() is not null;
 
+    /// <summary>True if a step is at most so many ticks away.</summary>
+    public bool IsDueWithin(int ticks) => FindDue((long)ticks * loop.Config.TickMilliseconds) is not null;
+
     /// <summary>Proposes the step that is due.</summary>
     public void Tick()
     {
@@ -35,7 +38,7 @@ internal sealed class ReplicaCleanup(ShardLoop loop, Replica replica, ImmutableA
     }
 
     // The cleanup that has waited longest is next, so that a long pass delays no other.
-    private int? FindDue()
+    private int? FindDue(long ahead = 0)
     {
         if (replica.LeaderClock is null || replica.IsHalted || !replica.OwnsAllRows) { return null; }
         (long now, int? found) = (replica.ClockNow, null);
@@ -45,7 +48,7 @@ internal sealed class ReplicaCleanup(ShardLoop loop, Replica replica, ImmutableA
             long last = Math.Min(_ranAt[i] ?? now, now); // A restore may set the clock back.
             _ranAt[i] = last;
             bool isDue = !cleanup.Position.IsEmpty
-                || (cleanup.Due is { } due && now >= Math.Clamp(due, last + cleanup.Interval, last + MaxPause));
+                || (cleanup.Due is { } due && now + ahead >= Math.Clamp(due, last + cleanup.Interval, last + MaxPause));
             if (isDue && (found is not { } other || last < _ranAt[other])) { found = i; }
         }
 

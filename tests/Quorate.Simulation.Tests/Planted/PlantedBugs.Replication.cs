@@ -59,6 +59,10 @@ internal static partial class PlantedBugs
                 "Quorate.Simulation.Tests", "Quorate.Simulation.Tests.SleepTests.A_dead_node_wakes_only_the_groups_that_it_led",
                 "clients of the sweep's runs keep asking, and that wakes everybody"),
         },
+        new("quiet-replica-delays-a-timer", 0, "ReplicaQuiet.VisitIfNeeded",
+            "if (HasNews)", "if (HasNews && !clock.WantsEntry)") { Scenario = "leases" },
+        new("quiet-replica-misses-a-deadline", 0, "ReplicaQuiet.BeginUnlessDue",
+            "!upkeep.IsDueWithin(interval)", "true") { Scenario = "sleep" },
         new("node-that-lost-its-disk-votes", 7, "PeerDirectories.IsSame", "return known == directory;", "return known != 0;")
         {
             Test = new(
