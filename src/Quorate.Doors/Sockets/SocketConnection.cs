@@ -40,6 +40,7 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
     private const int BypassBytes = 4096; // A block of the pipe, and the minimum of a connection's allowance.
     private const uint Served = 1u << 30; // No event of epoll.
     private const int MostReceivesAtOnce = 8; // Then others have their turn.
+    private const int LargeReceiveCost = 4; // A large receive counts as this many of them.
     private const int MaxBurstBytes = 32 * 1024; // As much as those receives take.
     private const int UnreadAllowances = 4; // Outside the memory budget. The kernel buffers what follows.
 
@@ -72,6 +73,7 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
     private volatile bool _isEnding; // The end stands behind what is to be received.
     private volatile bool _isClosing; // Nothing more is sent, so the input ends too.
     private bool _hasReceived;
+    private bool _expectsMuch; // The last receive filled its room, or would have filled a block.
     private bool _hasClientClosed;
     private bool _hasEnded; // Nothing more is received.
     private bool _isDisposed;
@@ -145,6 +147,10 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
 
     /// <inheritdoc/>
     public bool HasUnsent => _writer.HasUnsent;
+
+    // Bursts and bodies have their own sizes.
+    private bool MayReceiveLarge =>
+        _bulkRoom > BypassBytes && _turn is not { IsFree: false } && !_receivesBursts && _leastRoom == LeastRoom;
 
     /// <inheritdoc/>
     public void LimitUnsent(int bytes)
@@ -227,9 +233,11 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
         int most = _receivesBursts ? MaxBurstBytes / _burstBytes : MostReceivesAtOnce;
         try
         {
-            for (int i = 0; i == 0 || (i < most && !DoorThread.IsOwing); i++)
+            for (int spent = 0; spent == 0 || (spent < most && !DoorThread.IsOwing);)
             {
-                if (!TryReceive()) { return; }
+                bool isLarge = _expectsMuch && MayReceiveLarge;
+                if (!TryReceive(isLarge)) { return; }
+                spent += isLarge ? LargeReceiveCost : 1;
             }
         }
         catch (OutOfMemoryException e)
@@ -244,7 +252,7 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
     }
 
     // False if there is no more now, or not before the reader has caught up.
-    private bool TryReceive()
+    private bool TryReceive(bool isLarge)
     {
         if (_isClosing)
         {
@@ -258,14 +266,15 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
 
         // The pipe would keep its block if nothing has come, as is usual right after the connection was accepted.
         // Thousands of connections cannot afford that at any time.
-        byte[]? direct = _bypass.IsWaiting || !_hasReceived || _burstBytes == BypassBytes
+        byte[]? direct = (_bypass.IsWaiting && !isLarge) || !_hasReceived || _burstBytes == BypassBytes
             ? _bypassBuffer ??= new byte[BypassBytes]
             : null;
         try
         {
-            Span<byte> room = direct is null ? _input.Writer.GetSpan(_leastRoom) : direct.AsSpan();
+            Span<byte> room = direct is null ? _input.Writer.GetSpan(isLarge ? _bulkRoom : _leastRoom) : direct;
             received = SocketCalls.Receive(_socket.SafeHandle, room);
             isFull = received == room.Length;
+            _expectsMuch = isFull || received >= BypassBytes;
         }
         catch (ObjectDisposedException)
         {

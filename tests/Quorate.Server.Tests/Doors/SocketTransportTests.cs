@@ -208,6 +208,32 @@ public sealed class SocketTransportTests : IAsyncDisposable
         await server.DisposeAsync().AsTask().WaitAsync(Longest);
     }
 
+    [Theory]
+    [InlineData(false, 2)]
+    [InlineData(true, 10)]
+    public async Task Receives_are_large_unless_the_window_is_full(bool isFull, int receives)
+    {
+        const int Sent = 40_000;
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        using var client = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        await client.ConnectAsync(listener.LocalEndpoint);
+        Socket accepted = await listener.AcceptSocketAsync();
+        await client.SendAsync(new byte[Sent]);
+        await Eventually.TrueAsync(() => accepted.Available == Sent);
+        var window = new InputWindow(isFull ? 1 : 1024 * 1024, TimeProvider.System);
+        await using var server = new SocketConnection(accepted, _threads, MemoryPool<byte>.Shared, window);
+        server.Features.Get<InputWindow.Turn>()!.CountHolds(1); // It need not wait for a turn.
+        server.Start();
+        await Eventually.TrueAsync(() => accepted.Available == 0);
+
+        // Each receive has filled one block.
+        ReadResult read = await server.Transport.Input.ReadAtLeastAsync(Sent).AsTask().WaitAsync(Longest);
+        int blocks = 0;
+        foreach (ReadOnlyMemory<byte> _ in read.Buffer) { blocks++; }
+        Assert.Equal(receives, blocks);
+    }
+
     // Goal: a slow disk stops those who read from it, and nobody else.
     [Fact]
     public async Task Threads_that_wait_for_the_disk_are_replaced()
