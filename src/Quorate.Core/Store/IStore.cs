@@ -116,6 +116,9 @@ public interface IStoreWriter : IStoreReader
     /// <summary>Sets a key's value. The first byte of a machine's keys is never 0: those are the host's.</summary>
     void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value);
 
+    /// <summary>Sets a key's value from two parts. The engine joins them without a further copy.</summary>
+    void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> head, ReadOnlySpan<byte> tail) => Put(key, [.. head, .. tail]);
+
     /// <summary>Removes a key; removing what is not there is allowed.</summary>
     void Delete(ReadOnlySpan<byte> key);
 

@@ -95,17 +95,21 @@ internal sealed unsafe class MemTable : Shared
     }
 
     // As Add, but reads may miss the record, and Bytes its share of the index, until LinkStaged.
-    public void Stage(ulong sequence, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool isTombstone)
+    // The tail is appended to the value.
+    public void Stage(
+        ulong sequence, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool isTombstone,
+        ReadOnlySpan<byte> tail = default)
     {
         unchecked
         {
-            byte* node = Allocate(checked(sizeof(Header) + key.Length + value.Length));
+            byte* node = Allocate(checked(sizeof(Header) + key.Length + value.Length + tail.Length));
             var header = (Header*)node;
             header->Sequence = sequence;
             header->KeyLength = key.Length;
-            header->ValueLength = isTombstone ? -1 : value.Length;
+            header->ValueLength = isTombstone ? -1 : value.Length + tail.Length;
             key.CopyTo(new Span<byte>(node + sizeof(Header), key.Length));
             value.CopyTo(new Span<byte>(node + sizeof(Header) + key.Length, value.Length));
+            if (!tail.IsEmpty) { tail.CopyTo(new(node + sizeof(Header) + key.Length + value.Length, tail.Length)); }
             _staged[_stagedCount++] = (nint)node;
             Count++;
         }

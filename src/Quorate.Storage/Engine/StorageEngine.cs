@@ -171,13 +171,16 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
         new StoreCursor(OwnState, _sequence, lower, upper, new(_dead, _dead.Runs, IsOwner: true), _readers.Counter);
 
     /// <inheritdoc/>
-    public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => Put(key, value, tail: default);
+
+    /// <inheritdoc/>
+    public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> head, ReadOnlySpan<byte> tail)
     {
         Invariant.Holds(key.Length > 0, $"an empty key");
         _records?.Written(RecordCache.HashOf(key), _sequence + 1);
         _dead.Written(key);
-        WriteWatcher?.Invoke(key, key.Length + value.Length);
-        _active.Stage(++_sequence, key, value, isTombstone: false);
+        WriteWatcher?.Invoke(key, key.Length + head.Length + tail.Length);
+        _active.Stage(++_sequence, key, head, isTombstone: false, tail);
     }
 
     /// <inheritdoc/>

@@ -14,9 +14,6 @@ namespace Quorate.Kafka.Machine;
 /// <param name="listener">Learns which partitions change.</param>
 internal sealed class StreamState(AuthBook users, Func<bool> hasLocks, PartitionListener? listener)
 {
-    private const int MostKeptBytes = 1024 * 1024;
-
-    private readonly ByteWriter _copy = new();
     private bool _isEpochDue;
 
     /// <summary>Reads and writes.</summary>
@@ -130,14 +127,6 @@ internal sealed class StreamState(AuthBook users, Func<bool> hasLocks, Partition
         if (!_isEpochDue) { return; }
         _isEpochDue = false;
         NewEpoch.Enter(this);
-    }
-
-    /// <summary>A copy of a part of the command, to be changed; valid until the next one.</summary>
-    public Span<byte> Copy(ReadOnlySpan<byte> bytes)
-    {
-        _copy.Clear(MostKeptBytes);
-        _copy.Raw(bytes);
-        return _copy.Patch(0, bytes.Length);
     }
 
     /// <summary>Something is to be looked at after some time.</summary>

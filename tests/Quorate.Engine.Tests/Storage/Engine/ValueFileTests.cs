@@ -1,5 +1,6 @@
 using Quorate.Checking.Disk;
 using Quorate.Core;
+using Quorate.Fixtures;
 using Quorate.Storage.Engine;
 using Xunit;
 
@@ -35,6 +36,17 @@ public sealed class ValueFileTests
         Assert.InRange(engine.FlushedBytes, 40 * 50 * RowBytes, 40 * 50 * RowBytes * 11 / 10);
         Assert.InRange(engine.MergedBytes, 1, engine.FlushedBytes / 4);
         Assert.Equal(40 * 50, ReadAll(engine));
+    }
+
+    [Fact]
+    public void A_value_in_two_parts_is_joined_only_in_the_memtable()
+    {
+        using StorageEngine engine = Filled(new SimDisk(), streams: 1, rows: 1);
+        byte[] tail = new byte[50_000];
+        new Random(1).NextBytes(tail);
+        Assert.InRange(Allocated.By(() => ((IStoreWriter)engine).Put("key"u8, "head"u8, tail)), 0, 1000);
+        Assert.True(engine.TryGet("key"u8, out ReadOnlySpan<byte> value));
+        Assert.Equal([.. "head"u8, .. tail], value.ToArray());
     }
 
     [Fact]

@@ -71,7 +71,7 @@ internal static class ReplaceBatches
         bool isGood = batch.IsEmpty || (BatchHeader.TryRead(batch, out BatchHeader header) && header.FirstOffset == old.FirstOffset && header.LastDelta == old.LastDelta);
         if (!isGood) { return false; }
         int epoch = BatchHeader.LeaderEpochOf(value);
-        if (!batch.IsEmpty) { state.Store.Put(row, BatchHeader.InEpoch(state, batch, epoch)); }
+        if (!batch.IsEmpty) { BatchHeader.PutInEpoch(state.Store, row, batch, epoch); }
         else
         {
             state.Store.Delete(row);

@@ -106,21 +106,22 @@ public readonly record struct BatchHeader(
     public static int LeaderEpochOf(ReadOnlySpan<byte> batch) =>
         BinaryPrimitives.ReadInt32BigEndian(batch[LengthEnd..]);
 
-    /// <summary>Returns a batch with this leader epoch. That may be a copy, which lasts until the next one.</summary>
-    internal static ReadOnlySpan<byte> InEpoch(StreamState state, ReadOnlySpan<byte> batch, int leaderEpoch)
+    /// <summary>Stores a batch with this leader epoch, or unchanged if the epoch is not positive.</summary>
+    internal static void PutInEpoch(
+        IStoreWriter store, ReadOnlySpan<byte> row, ReadOnlySpan<byte> batch, int leaderEpoch)
     {
-        if (leaderEpoch <= 0) { return batch; }
-        Span<byte> copy = state.Copy(batch);
-        BinaryPrimitives.WriteInt32BigEndian(copy[LengthEnd..], leaderEpoch);
-        return copy;
+        Span<byte> head = stackalloc byte[Bytes];
+        batch[..Bytes].CopyTo(head);
+        if (leaderEpoch > 0) { BinaryPrimitives.WriteInt32BigEndian(head[LengthEnd..], leaderEpoch); }
+        store.Put(row, head, batch[Bytes..]);
     }
 
     /// <summary>Gives all records of a batch the time of the append. The checksum covers that.</summary>
-    public static void Stamp(Span<byte> batch, long time)
+    public static void Stamp(Span<byte> head, ReadOnlySpan<byte> records, long time)
     {
-        batch[CheckedFrom + 1] |= (byte)BatchAttributes.LogAppendTime; // The attributes' lower byte.
-        BinaryPrimitives.WriteInt64BigEndian(batch[35..], time);
-        BinaryPrimitives.WriteUInt32BigEndian(batch[17..], Crc32C.Compute(batch[CheckedFrom..]));
+        head[CheckedFrom + 1] |= (byte)BatchAttributes.LogAppendTime; // The attributes' lower byte.
+        BinaryPrimitives.WriteInt64BigEndian(head[35..], time);
+        BinaryPrimitives.WriteUInt32BigEndian(head[17..], Crc32C.Append(Crc32C.Compute(head[CheckedFrom..]), records));
     }
 }
 

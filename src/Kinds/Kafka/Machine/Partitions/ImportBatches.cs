@@ -147,8 +147,7 @@ public static class ImportBatches
         StreamState state, Topic topic, Partition partition, ReadOnlySpan<byte> batch, long last, long time)
     {
         PartitionExtent before = partition.Extent;
-        state.Store.Put(
-            StreamRows.Batch(partition.Number, last), BatchHeader.InEpoch(state, batch, state.Epoch.Number));
+        BatchHeader.PutInEpoch(state.Store, StreamRows.Batch(partition.Number, last), batch, state.Epoch.Number);
         partition.Extent = before with { Next = last + 1, Bytes = before.Bytes + batch.Length };
         state.Partitions.Change(partition);
         Segment.Note(state, topic, partition, before.Next, batch.Length, time);

@@ -167,11 +167,13 @@ public static class Produce
         PartitionExtent extent = partition.Extent;
         long last = first + header.LastDelta;
         bool isAtEnd = first >= extent.Next;
-        Span<byte> placed = state.Copy(batch);
-        BatchHeader.Place(placed, first, isAtEnd ? state.Epoch.Number : EpochStart.EpochAt(partition.Epochs, first));
+        ReadOnlySpan<byte> records = batch[BatchHeader.Bytes..];
+        Span<byte> head = stackalloc byte[BatchHeader.Bytes];
+        batch[..BatchHeader.Bytes].CopyTo(head);
+        BatchHeader.Place(head, first, isAtEnd ? state.Epoch.Number : EpochStart.EpochAt(partition.Epochs, first));
         long time = topic.Rules.UsesAppendTime ? state.Time : -1;
-        if (time >= 0) { BatchHeader.Stamp(placed, time); }
-        state.Store.Put(StreamRows.Batch(partition.Number, last), placed);
+        if (time >= 0) { BatchHeader.Stamp(head, records, time); }
+        state.Store.Put(StreamRows.Batch(partition.Number, last), head, records);
         partition.Extent = extent with { Next = Math.Max(extent.Next, last + 1), Bytes = extent.Bytes + batch.Length };
         partition.QuotaLimit = null;
         state.Partitions.Change(partition);
