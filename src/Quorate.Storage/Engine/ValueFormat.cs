@@ -120,11 +120,10 @@ internal static class ValueFormat
         return named == number ? null : $"this is file {named:x16}, expected {number:x16}";
     }
 
-    public static void WriteValue(ByteWriter writer, ulong number, long offset, ReadOnlySpan<byte> value)
+    public static void WritePrefix(ByteWriter writer, ulong number, long offset, ReadOnlySpan<byte> value)
     {
         writer.U32((uint)value.Length);
         writer.U32(Checksum(number, offset, value));
-        writer.Raw(value);
     }
 
     // What is wrong with a value and its prefix, of "the value ..."; null if nothing is.

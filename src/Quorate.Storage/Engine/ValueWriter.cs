@@ -7,6 +7,7 @@ namespace Quorate.Storage.Engine;
 internal sealed class ValueWriter : IDisposable
 {
     private const int WriteBytes = 256 * 1024; // Bytes handed to the file system at a time.
+    private const int MinDirectBytes = 128 * 1024; // Copying a smaller value is cheaper than two system calls.
 
     private readonly IFile _file;
     private readonly ByteWriter _pending = new(WriteBytes + (WriteBytes / 4));
@@ -38,8 +39,18 @@ internal sealed class ValueWriter : IDisposable
     public ValuePlace Add(ReadOnlySpan<byte> value)
     {
         long offset = Bytes;
-        ValueFormat.WriteValue(_pending, Number, offset, value);
-        if (_pending.Length >= WriteBytes) { WritePending(); }
+        ValueFormat.WritePrefix(_pending, Number, offset, value);
+        if (value.Length >= MinDirectBytes)
+        {
+            WritePending();
+            Write(value);
+        }
+        else
+        {
+            _pending.Raw(value);
+            if (_pending.Length >= WriteBytes) { WritePending(); }
+        }
+
         return new(Number, offset, value.Length);
     }
 
@@ -55,8 +66,13 @@ internal sealed class ValueWriter : IDisposable
 
     private void WritePending()
     {
-        _file.Write(_written, _pending.Written);
-        _written += _pending.Length;
+        Write(_pending.Written);
         _pending.Clear();
+    }
+
+    private void Write(ReadOnlySpan<byte> bytes)
+    {
+        _file.Write(_written, bytes);
+        _written += bytes.Length;
     }
 }

@@ -39,6 +39,30 @@ public sealed class ValueFileTests
     }
 
     [Fact]
+    public void A_large_value_bypasses_the_write_buffer()
+    {
+        var disk = new SimDisk();
+        disk.CreateDirectory("values");
+        List<int> writes = [];
+        disk.Fault = io =>
+        {
+            if (io.Kind == SimIoKind.Write) { writes.Add(io.Bytes); }
+            return null;
+        };
+        using var writer = new ValueWriter(disk, "values", number: 1);
+        int[] lengths = [1000, 1000, 200_000, 1000];
+        ValuePlace[] places = [.. lengths.Select(length => writer.Add(Enumerable.Repeat((byte)7, length).ToArray()))];
+        writer.Finish();
+        Assert.Equal((3, 200_000), (writes.Count, writes[1]));
+        byte[] file = disk.ReadAll(Assert.Single(disk.Files()));
+        foreach ((ValuePlace place, int length) in places.Zip(lengths))
+        {
+            ReadOnlySpan<byte> stored = file.AsSpan((int)place.Offset, ValueFormat.PrefixBytes + length);
+            Assert.Null(ValueFormat.CheckValue(stored, number: 1, place.Offset));
+        }
+    }
+
+    [Fact]
     public void A_value_in_two_parts_is_joined_only_in_the_memtable()
     {
         using StorageEngine engine = Filled(new SimDisk(), streams: 1, rows: 1);
