@@ -9,6 +9,9 @@ public sealed class WalBatch
     // A batch that was once this large gives its buffer back when it is emptied. Our own choice.
     private const int KeepBytes = 8 * 1024 * 1024;
 
+    // Reading a smaller record twice is cheaper than combining checksums.
+    private const int MinCombinedBytes = 4096;
+
     private ByteWriter _bytes = new(4096);
     private WalRecord[] _records = new WalRecord[16];
     private int _count;
@@ -86,13 +89,22 @@ public sealed class WalBatch
     internal uint SealRecords()
     {
         int offset = BatchHeader.Bytes;
+        int covered = offset;
+        uint crc = 0;
         foreach (ref readonly WalRecord record in Records)
         {
-            WalRecord.Seal(_bytes.Patch(offset, record.Bytes));
+            Span<byte> bytes = _bytes.Patch(offset, record.Bytes);
+            if (bytes.Length < MinCombinedBytes) { WalRecord.Seal(bytes); }
+            else
+            {
+                crc = WalRecord.SealAndAppend(Crc32C.Append(crc, _bytes.Written[covered..offset]), bytes);
+                covered = offset + bytes.Length;
+            }
+
             offset += record.Bytes;
         }
 
-        return Crc32C.Compute(_bytes.Written[BatchHeader.Bytes..]);
+        return Crc32C.Append(crc, _bytes.Written[covered..]);
     }
 
     /// <summary>Header, records and padding, as they go to disk in one write.</summary>

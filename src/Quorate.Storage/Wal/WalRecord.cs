@@ -79,6 +79,16 @@ internal readonly record struct WalRecord(
     public static void Seal(Span<byte> record) =>
         BinaryPrimitives.WriteUInt32LittleEndian(record[4..], Checksum(record));
 
+    /// <summary>As <see cref="Seal"/>, and appends the record to its batch's checksum in the same pass.</summary>
+    public static uint SealAndAppend(uint batchCrc, Span<byte> record)
+    {
+        ReadOnlySpan<byte> body = record[PrefixBytes..];
+        uint bodyCrc = Crc32C.Compute(body);
+        BinaryPrimitives.WriteUInt32LittleEndian(
+            record[4..], Crc32C.Combine(Crc32C.Compute(record[..4]), bodyCrc, body.Length));
+        return Crc32C.Combine(Crc32C.Append(batchCrc, record[..PrefixBytes]), bodyCrc, body.Length);
+    }
+
     /// <summary>Reads the record at the start of these bytes.</summary>
     /// <returns>What is wrong with it; null if nothing is.</returns>
     public static string? Read(ReadOnlySpan<byte> from, out WalRecord record, out ReadOnlySpan<byte> payload)

@@ -34,6 +34,29 @@ public sealed class WalFormatTests
         Assert.All(bytes[(512 + 76 + 29)..], b => Assert.Equal(0, b));
     }
 
+    [Theory]
+    [InlineData(70_001, 5000, 4096)]
+    [InlineData(10, 70_001, 0)]
+    [InlineData(5000, 4000, 300_000)]
+    public void Combined_checksums_equal_those_of_the_bytes(int first, int second, int third)
+    {
+        var batch = new WalBatch();
+        foreach (int length in (int[])[first, second, third])
+        {
+            byte[] payload = new byte[length];
+            new Random(length).NextBytes(payload);
+            batch.AddEntry(new ShardId(7), new LogEntry(new LogIndex(1), new Term(5), EntryKind.Command, payload));
+        }
+
+        uint combined = batch.SealRecords();
+        Assert.Equal(Crc32C.Compute(batch.Body), combined);
+        for (ReadOnlySpan<byte> rest = batch.Body; !rest.IsEmpty;)
+        {
+            Assert.Null(WalRecord.Read(rest, out WalRecord record, out _));
+            rest = rest[record.Bytes..];
+        }
+    }
+
     // A log that an earlier build of this format wrote is read for ever.
     [Fact]
     public void Numbers_of_record_types_never_change()
