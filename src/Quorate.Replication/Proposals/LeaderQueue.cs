@@ -19,13 +19,11 @@ internal sealed class LeaderQueue(
     /// <summary>A command of more bytes is large.</summary>
     public const int MaxSmallBytes = 64 * 1024;
 
-    private const int MaxKeptBytes = 4 * 1024 * 1024;
-
     private readonly Queue<Item> _small = [];
     private readonly Queue<Item> _large = [];
     private readonly Queue<Item> _members = [];
     private readonly List<(NodeId Origin, ulong Sequence)> _refused = [];
-    private readonly ByteWriter _entry = new();
+    private readonly ByteWriter _head = new(); // Of an entry, or of one command.
 
     // A refused change of members is an ordinary command in the log. Until it is applied here, a second copy is not
     // recognized, and must not be judged differently. It first waits in the queue, then in the entry at this index.
@@ -173,9 +171,6 @@ internal sealed class LeaderQueue(
         _refused.Clear();
     }
 
-    /// <summary>Releases its buffer if that is larger than this.</summary>
-    public void Rest(int keptBytes) => _entry.Clear(keptBytes);
-
     private void Enqueue(in QueuedCommand command, NodeId origin, bool isOrdinary = false)
     {
         bool isJudged = !isOrdinary && replica.MemberChanges.IsMemberCommand(command.Command);
@@ -201,8 +196,8 @@ internal sealed class LeaderQueue(
             // The commands that wait here came before the timer, so the timer must not overtake them into an earlier
             // entry. No large command moves a deadline.
             bool isLast = !isLarge && count == queue.Count;
-            WriteEntry(queue, count, stamp, withTimer: isLast);
-            ProposeOutcome outcome = raft.Propose(PlaceEntry(), out LogPosition position);
+            ReadOnlyMemory<byte> entry = WriteEntry(queue, count, stamp, withTimer: isLast);
+            ProposeOutcome outcome = raft.Propose(entry, out LogPosition position);
             if (outcome == ProposeOutcome.TooMuchUncommitted) { return false; }
             if (outcome != ProposeOutcome.Appended)
             {
@@ -211,8 +206,7 @@ internal sealed class LeaderQueue(
             }
 
             payloads.Keep(position.Index);
-            throttle.NoteProposed(_entry.Length, isLarge);
-            _entry.Clear(MaxKeptBytes);
+            throttle.NoteProposed(entry.Length, isLarge);
             clock.Proposed(position.Index, stamp, withTimer: isLast);
             if (isLast && _isRefusalQueued) { (_isRefusalQueued, _refusedAt) = (false, position.Index); }
             for (int i = 0; i < count; i++)
@@ -233,10 +227,6 @@ internal sealed class LeaderQueue(
         return true;
     }
 
-    // A buffer above the kept size is never written again, so the log takes it without a copy.
-    private ReadOnlyMemory<byte> PlaceEntry() =>
-        _entry.Length > MaxKeptBytes ? payloads.Adopt(_entry.WrittenMemory) : payloads.Place(_entry.Written);
-
     private int CountForEntry(Queue<Item> queue, bool isLarge, long share)
     {
         int count = 0;
@@ -256,17 +246,44 @@ internal sealed class LeaderQueue(
         return count;
     }
 
-    private void WriteEntry(Queue<Item> queue, int count, HybridTime stamp, bool withTimer)
+    // Builds the entry in the memory where the log keeps it.
+    private Memory<byte> WriteEntry(Queue<Item> queue, int count, HybridTime stamp, bool withTimer)
     {
-        _entry.Clear(MaxKeptBytes);
+        _head.Clear();
         (long elapsed, long due) = clock.TimeForEntry(withTimer);
         int level = replica.Buggify("first-level") ? FeatureLevel.FloorOf(loop.Level) : loop.Level;
-        EntryPayload.Begin(_entry, stamp, elapsed, due, level, count, clock.Outage);
+        EntryPayload.Begin(_head, stamp, elapsed, due, level, count, clock.Outage);
+        Memory<byte> entry = payloads.Place(_head.Length + SizeOf(queue, count));
+        Span<byte> rest = Append(entry.Span, _head.Written);
         foreach ((QueuedCommand command, _) in queue)
         {
             if (count-- == 0) { break; }
-            EntryPayload.Add(_entry, command);
+            _head.Clear();
+            EntryPayload.AddHead(_head, command);
+            rest = Append(Append(rest, _head.Written), command.Command.Span);
         }
+
+        Invariant.Holds(rest.IsEmpty, $"{rest.Length} bytes of an entry were not written");
+        return entry;
+    }
+
+    private static int SizeOf(Queue<Item> queue, int count)
+    {
+        int bytes = 0;
+        foreach ((QueuedCommand command, _) in queue)
+        {
+            if (count-- == 0) { break; }
+            bytes += EntryPayload.SizeOf(command);
+        }
+
+        return bytes;
+    }
+
+    // Returns the room that is left.
+    private static Span<byte> Append(Span<byte> room, ReadOnlySpan<byte> bytes)
+    {
+        bytes.CopyTo(room);
+        return room[bytes.Length..];
     }
 
     // The origin is the member that forwarded the command, or none.

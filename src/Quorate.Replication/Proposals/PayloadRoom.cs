@@ -21,24 +21,16 @@ internal sealed class PayloadRoom(SparePieces spare, int pieceBytes)
 
     private int NewPieceBytes => Math.Min(pieceBytes, MaxNewPieceBytes);
 
-    /// <summary>Copies a payload to where it can stay. Without <see cref="Keep"/> the next one takes its place.</summary>
-    public ReadOnlyMemory<byte> Place(ReadOnlySpan<byte> payload)
+    /// <summary>Returns memory for a payload. Without <see cref="Keep"/> the next one takes its place.</summary>
+    public Memory<byte> Place(int bytes)
     {
         _placed = 0;
 
         // A large payload would leave too much of a piece unused.
-        if (payload.Length > NewPieceBytes / 2) { return ByteArrays.Copy(payload); }
-        if (payload.Length > _piece.Length - _used) { BeginPiece(payload.Length); }
-        _placed = payload.Length;
-        payload.CopyTo(_piece.AsSpan(_used));
-        return _piece.AsMemory(_used, _placed);
-    }
-
-    /// <summary>In place of <see cref="Place"/>, for a payload that has memory of its own.</summary>
-    public ReadOnlyMemory<byte> Adopt(ReadOnlyMemory<byte> payload)
-    {
-        _placed = 0;
-        return payload;
+        if (bytes > NewPieceBytes / 2) { return ByteArrays.AllocateUninitialized(bytes); }
+        if (bytes > _piece.Length - _used) { BeginPiece(bytes); }
+        _placed = bytes;
+        return _piece.AsMemory(_used, bytes);
     }
 
     /// <summary>The payload placed last is that of this entry: it stays until the entry is forgotten.</summary>

@@ -699,17 +699,15 @@ internal sealed partial class Replica
         MarkDirty();
     }
 
-    /// <summary>Flushes early and drops its entry buffer, because the node is short of memory.</summary>
+    /// <summary>Flushes early, because the node is short of memory.</summary>
     public void ReleaseMemory()
     {
         if (!IsHalted) { RequestFlush(); }
-        _queue.Rest(KeptBytes);
     }
 
     /// <summary>Releases the buffers and caches that its parts keep for the next request.</summary>
     public void ReleaseBuffers()
     {
-        _queue.Rest(KeptBytes);
         _applied.Rest(KeptBytes);
         _replies.Rest(KeptBytes);
         _applier.Rest(KeptBytes);

@@ -1,3 +1,4 @@
+using System.Numerics;
 using Quorate.Core;
 
 namespace Quorate.Replication;
@@ -51,11 +52,25 @@ internal static class EntryPayload
 
     public static void Add(ByteWriter writer, in QueuedCommand command)
     {
+        AddHead(writer, command);
+        writer.Raw(command.Command.Span);
+    }
+
+    /// <summary>Writes what precedes the command's own bytes.</summary>
+    public static void AddHead(ByteWriter writer, in QueuedCommand command)
+    {
         writer.U64(command.Session);
         writer.VarUInt(command.Sequence);
         writer.VarUInt(command.FirstIndex.Value);
-        writer.Bytes(command.Command.Span);
+        writer.VarUInt((ulong)command.Command.Length);
     }
+
+    /// <summary>The number of bytes that <see cref="Add"/> writes.</summary>
+    public static int SizeOf(in QueuedCommand command) =>
+        sizeof(ulong) + VarIntBytes(command.Sequence) + VarIntBytes(command.FirstIndex.Value)
+        + VarIntBytes((ulong)command.Command.Length) + command.Command.Length;
+
+    private static int VarIntBytes(ulong value) => (BitOperations.Log2(value) / 7) + 1;
 
     private static bool IsKnown(byte version) => version is VersionWithoutLevel or Version or VersionWithOutage;
 

@@ -39,6 +39,18 @@ public sealed class FrameTests
         Assert.False(reader.TryNext(out _, out _, out _, out _));
     }
 
+    [Fact]
+    public void The_size_of_a_command_is_known_before_it_is_written()
+    {
+        for (int bit = 0; bit < 64; bit++)
+        {
+            var command = new QueuedCommand(7, 1UL << bit, new((1UL << bit) - 1), new byte[bit * bit * 8]);
+            var writer = new ByteWriter();
+            EntryPayload.Add(writer, command);
+            Assert.Equal(writer.Length, EntryPayload.SizeOf(command));
+        }
+    }
+
     // The first release reads nothing else, and is led by this build while a cluster is upgraded.
     [Fact]
     public void An_entry_of_the_first_level_has_the_bytes_of_the_first_release()

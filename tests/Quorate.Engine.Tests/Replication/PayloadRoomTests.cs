@@ -24,7 +24,8 @@ public sealed class PayloadRoomTests
         for (int step = 0; step < 20_000; step++)
         {
             string text = $"{step}:{new string('x', random.Below(random.Chance(1, 20) ? 7_000 : 300))}";
-            ReadOnlyMemory<byte> payload = room.Place(Encoding.ASCII.GetBytes(text));
+            Memory<byte> payload = room.Place(text.Length);
+            Encoding.ASCII.GetBytes(text, payload.Span);
             if (random.Chance(1, 10)) { continue; } // Refused.
             if (random.Chance(1, 50) && last > 3)
             {
@@ -53,13 +54,12 @@ public sealed class PayloadRoomTests
     public void A_steady_stream_uses_the_same_memory_again()
     {
         var room = new PayloadRoom(_spare, 10_000);
-        byte[] payload = new byte[300];
         ulong index = 0;
         void Write(int entries)
         {
             for (int i = 0; i < entries; i++)
             {
-                room.Place(payload);
+                room.Place(300);
                 room.Keep(new LogIndex(++index));
                 if (index % 100 == 0) { room.Forget(new LogIndex(index - 50)); }
             }
