@@ -195,6 +195,9 @@ public sealed record NodeConfig
     /// <summary>For simulated runs. Default: null, as in production.</summary>
     public Buggify? Buggify { get; init; }
 
+    /// <summary>True in simulations and tests, so that a late read of a payload fails. Default: false.</summary>
+    public bool OverwritesFreedPayloads { get; init; }
+
     /// <summary>
     /// For simulated runs, whose machines are there before they are members: the id of the next one to be added, never one that
     /// was a member. Default: null, random ids.

@@ -268,6 +268,7 @@ public sealed record SimOptions
         NodeId node, Func<ShardId, int, IStateMachine?> machines, IEnumerable<ShardDescriptor> shards, Buggify? buggify) => new()
         {
             Buggify = buggify,
+            OverwritesFreedPayloads = true,
             DefersQuarantine = WindowsFiles,
             Cluster = Cluster,
             Node = node,

@@ -28,6 +28,7 @@ public sealed partial class ShardLoop
         (_member, Index, Host, _random) = (member, index, host, random);
         (Config, View) = (member.Config, member.View);
         _budget = new(host, Config.TurnMicroseconds);
+        SparePieces = new(Config.OverwritesFreedPayloads);
         SystemLog = new(host, index, isSystem: true);
         DataLog = new(host, index, isSystem: false);
         _urgent = new(this, member.DirectoryId, isUrgent: true);
@@ -108,7 +109,7 @@ public sealed partial class ShardLoop
 
     internal KeyspaceWindows Windows { get; }
 
-    internal SparePieces SparePieces { get; } = new();
+    internal SparePieces SparePieces { get; }
 
     /// <summary>The long commands of this loop that need much memory, in order. Only the first may run.</summary>
     internal List<CommandSteps> LargeCommands { get; } = [];

@@ -71,7 +71,8 @@ internal sealed class PayloadRoom(SparePieces spare, int pieceBytes)
 }
 
 /// <summary>Pieces that the logs of a node need no more and will need again: after a flush many are free at once.</summary>
-internal sealed class SparePieces
+/// <param name="overwrites">See <see cref="NodeConfig.OverwritesFreedPayloads"/>.</param>
+internal sealed class SparePieces(bool overwrites)
 {
     private const byte Nothing = 0xDD; // Whoever reads a payload too late must not find something that looks like one.
 
@@ -90,7 +91,7 @@ internal sealed class SparePieces
 
     public void Give(byte[] piece)
     {
-        piece.AsSpan().Fill(Nothing);
+        if (overwrites) { piece.AsSpan().Fill(Nothing); }
         _pieces.Push(piece);
     }
 

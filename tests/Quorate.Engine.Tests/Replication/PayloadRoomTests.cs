@@ -8,7 +8,7 @@ namespace Quorate.Engine.Tests.Replication;
 
 public sealed class PayloadRoomTests
 {
-    private readonly SparePieces _spare = new();
+    private readonly SparePieces _spare = new(overwrites: true);
 
     // Goal: whatever is proposed, refused and forgotten, in whatever sizes, an entry that the log has is never overwritten.
     [Theory]
@@ -67,6 +67,14 @@ public sealed class PayloadRoomTests
 
         Write(10_000);
         Assert.InRange(Allocated.By(() => Write(10_000)), 0, 10_000);
+    }
+
+    [Fact]
+    public void A_server_does_not_write_to_a_freed_piece()
+    {
+        byte[] piece = new byte[100];
+        new SparePieces(overwrites: false).Give(piece);
+        Assert.Equal(new byte[100], piece);
     }
 
     [Fact]

@@ -78,6 +78,7 @@ internal sealed class Nodes : IDisposable
         StopTimeout = TimeSpan.FromSeconds(30),
         Node = new NodeConfig
         {
+            OverwritesFreedPayloads = true,
             Cluster = PeerEnd.Cluster,
             Node = new NodeId((ulong)node),
             Bootstrap =
