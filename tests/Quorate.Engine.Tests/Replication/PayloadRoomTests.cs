@@ -50,8 +50,11 @@ public sealed class PayloadRoomTests
         }
     }
 
-    [Fact]
-    public void A_steady_stream_uses_the_same_memory_again()
+    [Theory]
+    [InlineData(300)]
+    [InlineData(6000)]
+    [InlineData(40_000)]
+    public void A_steady_stream_uses_the_same_memory_again(int bytes)
     {
         var room = new PayloadRoom(_spare, 10_000);
         ulong index = 0;
@@ -59,7 +62,7 @@ public sealed class PayloadRoomTests
         {
             for (int i = 0; i < entries; i++)
             {
-                room.Place(300);
+                room.Place(bytes);
                 room.Keep(new LogIndex(++index));
                 if (index % 100 == 0) { room.Forget(new LogIndex(index - 50)); }
             }
@@ -67,6 +70,14 @@ public sealed class PayloadRoomTests
 
         Write(10_000);
         Assert.InRange(Allocated.By(() => Write(10_000)), 0, 10_000);
+    }
+
+    [Fact]
+    public void A_piece_of_a_new_size_replaces_spare_ones()
+    {
+        for (int i = 0; i < 10; i++) { _spare.Give(new byte[100]); }
+        Assert.Equal(250, _spare.Take(250).Length);
+        Assert.Equal(7, _spare.Count);
     }
 
     [Fact]
@@ -83,13 +94,13 @@ public sealed class PayloadRoomTests
         for (int i = 0; i < 10; i++) { _spare.Give(new byte[100]); }
         _spare.Trim(); // They came since the last time.
         Assert.Equal(10, _spare.Count);
-        byte[][] taken = [_spare.Take()!, _spare.Take()!, _spare.Take()!];
+        byte[][] taken = [_spare.Take(100), _spare.Take(100), _spare.Take(100)];
         Assert.All(taken[0], static value => Assert.Equal(0xDD, value));
         Array.ForEach(taken, _spare.Give);
         _spare.Trim();
         Assert.Equal(3, _spare.Count);
         _spare.Trim();
         Assert.Equal(0, _spare.Count);
-        Assert.Null(_spare.Take());
+        Assert.DoesNotContain(_spare.Take(100), taken, ReferenceEqualityComparer.Instance);
     }
 }
