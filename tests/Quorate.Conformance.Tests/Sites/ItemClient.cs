@@ -25,6 +25,10 @@ internal sealed class ItemClient(string host, int port) : IDisposable
     /// <summary>Writes an item, with the keyspace's W or another.</summary>
     public Task PutAsync(string key, string? sites = null) => CallAsync("PutItem", $"\"Item\": {KeyOf(key)}", sites);
 
+    /// <summary>Writes an item with a text, which must need no escapes.</summary>
+    public Task PutTextAsync(string key, string text) =>
+        CallAsync("PutItem", $$""" "Item": {"k": {"S": "{{key}}"}, "v": {"S": "{{text}}"} }""");
+
     public Task DeleteAsync(string key) => CallAsync("DeleteItem", $"\"Key\": {KeyOf(key)}");
 
     /// <summary>Waits until a scan returns exactly these keys.</summary>
