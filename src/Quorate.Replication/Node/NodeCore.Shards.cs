@@ -45,7 +45,7 @@ public sealed partial class NodeCore
     }
 
     /// <summary>Starts to free the disk space of what a shard's machine has forgotten, on this node.</summary>
-    public void Reclaim(ShardId shard) => SendTo(shard, static replica => replica.Reclaim());
+    public void Reclaim(ShardId shard) => SendTo(shard, static replica => replica.Reclaim(erasesValues: true));
 
     /// <summary>Campaigns for a shard soon, unless it has a leader by then.</summary>
     public void GoFirst(ShardId shard) => SendTo(shard, static replica => replica.GoFirst());

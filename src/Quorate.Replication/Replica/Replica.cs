@@ -730,10 +730,10 @@ internal sealed partial class Replica
     public void ResetForgotten() => _forgottenBefore = _machine.Forgotten;
 
     /// <summary>Starts to give back the space of all that the machine has forgotten.</summary>
-    public void Reclaim()
+    public void Reclaim(bool erasesValues = false)
     {
         ResetForgotten();
-        _engine.RequestReclaim();
+        _engine.RequestReclaim(erasesValues);
         _jobs.StartAtNextTick();
         MarkDirty();
     }

@@ -21,6 +21,10 @@ internal sealed class LiveValues
 
     public IEnumerable<ValueFile> Files => _files.Select(static entry => entry.File);
 
+    // The files that have a dead value.
+    public IEnumerable<(ValueFile File, long Live)> WithGarbage =>
+        _files.Where(static entry => DeadOf(entry.File, entry.Live) > 0);
+
     // Of all of them.
     public long Bytes { get; }
 
@@ -42,7 +46,8 @@ internal sealed class LiveValues
         if (DeadBytes < Math.Max(minDead, Bytes / part)) { return ([], 0); }
         var files = new List<ulong>();
         long dead = 0;
-        foreach ((ValueFile file, long live) in _files.OrderBy(static entry => 1000 * entry.Live / entry.File.Length))
+        var sorted = _files.OrderByDescending(static one => 1000 * DeadOf(one.File, one.Live) / one.File.Length);
+        foreach ((ValueFile file, long live) in sorted)
         {
             maxLive -= live;
             if (files.Count > 0 && (maxLive < 0 || DeadOf(file, live) < file.Length / part)) { break; }

@@ -29,6 +29,7 @@ internal sealed class Reclaimer(EngineOptions options)
     private bool _hasCollectionFailed;
     private bool _isCollecting; // The purge that was offered last empties value files.
     private bool _isThorough;
+    private bool _isErasureWanted;
 
     private enum Step
     {
@@ -49,8 +50,15 @@ internal sealed class Reclaimer(EngineOptions options)
     /// <summary>Rows were deleted, or a filter may drop more than before.</summary>
     public void NoteGarbage() => _isWanted = true;
 
+    /// <summary>Asks that the next full compaction leave no dead large value.</summary>
+    public void RequestErasure() => _isErasureWanted = true;
+
     /// <summary>A full compaction has ended. Large values are now collected as in an idle store.</summary>
-    public void NoteFullCompaction() => _isThorough = true;
+    public void NoteFullCompaction(TableSet tables)
+    {
+        if (_isErasureWanted && tables.HasLargeValues) { _values.MarkGarbage(tables); }
+        (_isThorough, _isErasureWanted) = (true, false);
+    }
 
     /// <summary>A merge has ended. If it lacked room, purges go first, because they need less.</summary>
     public void Merged(bool failed) => (_hasMergeFailed, _isWanted) = (failed, _isWanted || failed);
@@ -117,7 +125,13 @@ internal sealed class Reclaimer(EngineOptions options)
     /// <summary>Returns the table to purge next, or null. It returns the same one until <see cref="Purged"/>.</summary>
     public (TableFile Table, int Level, ImmutableArray<ulong> Evacuated)? NextPurge(TableSet tables)
     {
-        if (_step != Step.Purge) { return NextCollection(tables); }
+        if (_step != Step.Purge)
+        {
+            if (NextCollection(tables) is { } due) { return due; }
+            bool erases = !LacksSpace && !_hasCollectionFailed && _values.TryBeginErasure(tables);
+            return erases ? NextCollection(tables) : null;
+        }
+
         _isCollecting = false;
         for (; _victims.Count > 0; _victims.Dequeue())
         {

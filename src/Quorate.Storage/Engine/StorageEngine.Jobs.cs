@@ -52,8 +52,10 @@ public sealed partial class StorageEngine
     /// Asks for a flush of everything published, and then that all files be merged down, a few at a time, so that all is dropped that
     /// can be. Merges that are needed more come first, and free space is needed for some files only. Asked again, it starts anew.
     /// </summary>
-    public void RequestReclaim()
+    /// <param name="erasesValues">True to rewrite every file with a dead large value too, whatever that costs.</param>
+    public void RequestReclaim(bool erasesValues = false)
     {
+        if (erasesValues) { _reclaimer.RequestErasure(); }
         RequestFlush();
         _reclaimAfter = Applied.Index;
     }
@@ -262,7 +264,7 @@ public sealed partial class StorageEngine
         {
             ulong before = _tables.IsLowest(_reclaimLevel) ? _reclaimStart : _reclaimBefore;
             if (CompactionPicker.PickOld(_tables, _reclaimLevel, before) is { } compaction) { return compaction; }
-            if (_reclaimLevel == TableSet.Bottom) { _reclaimer.NoteFullCompaction(); }
+            if (_reclaimLevel == TableSet.Bottom && _reclaimAfter is null) { _reclaimer.NoteFullCompaction(_tables); }
         }
 
         return null;

@@ -13,6 +13,7 @@ internal sealed class ValueCollector(EngineOptions options)
     private const int MaxGatheredFiles = 16; // Times the target size: what one compaction may copy.
 
     private (TableSet Tables, int Part, bool IsShortOfSpace)? _settled;
+    private ImmutableArray<ulong> _toErase = []; // Sorted.
 
     /// <summary>The sorted numbers of the files of the current round.</summary>
     public ImmutableArray<ulong> Files { get; private set; } = [];
@@ -60,15 +61,40 @@ internal sealed class ValueCollector(EngineOptions options)
         return Files.IsEmpty ? null : HoldersOf(tables, Files).First();
     }
 
+    /// <summary>Marks every file that has garbage now, however little, for <see cref="TryBeginErasure"/>.</summary>
+    public void MarkGarbage(TableSet tables) =>
+        _toErase = [.. tables.Values.WithGarbage.Select(static entry => entry.File.Number)];
+
+    /// <summary>Starts a round with some of the marked files. Returns false if none is left.</summary>
+    public bool TryBeginErasure(TableSet tables)
+    {
+        if (_toErase.IsEmpty) { return false; }
+        var files = new List<ulong>();
+        long room = RoundBytes(tables);
+        foreach ((ValueFile file, long live) in tables.Values.WithGarbage)
+        {
+            if (room <= 0 || _toErase.BinarySearch(file.Number) < 0) { continue; }
+            files.Add(file.Number);
+            room -= live;
+        }
+
+        if (files.Count == 0) { _toErase = []; }
+        (Files, _settled) = ([.. files], null);
+        return files.Count > 0;
+    }
+
     /// <summary>Ends the round, so that the next one can be smaller.</summary>
     public void Abandon() => Files = [];
 
+    private long RoundBytes(TableSet tables) => Math.Max(2L * options.FileBytes, tables.ValueBytes / RoundPart);
+
+    // A round grows until it pays for the rewriting of its tables, which may hold many small rows. Where space is
+    // short, it starts smaller and ends at the usual size.
     private ImmutableArray<ulong> Choose(TableSet tables, int part, bool isShortOfSpace)
     {
-        long maxLive = Math.Max(2L * options.FileBytes, tables.ValueBytes / RoundPart);
-
-        // Where space is short, a round is only as large as it must be to pay for the rewriting of its tables.
-        for (long live = isShortOfSpace ? options.FileBytes / 4 : maxLive; live < 2 * maxLive; live *= 2)
+        long usual = RoundBytes(tables);
+        long maxLive = isShortOfSpace ? usual : Math.Max(usual, tables.ValueBytes);
+        for (long live = isShortOfSpace ? options.FileBytes / 4 : usual; live < 2 * maxLive; live *= 2)
         {
             (ImmutableArray<ulong> files, long dead) = tables.Values.Sparsest(part, options.MinGarbageBytes, live);
             if (HoldersOf(tables, files).Sum(static holder => holder.Table.Bytes) / part <= dead) { return files; }

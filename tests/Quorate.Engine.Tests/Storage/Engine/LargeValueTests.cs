@@ -163,6 +163,40 @@ public sealed class LargeValueTests
         Assert.InRange(half.DiskBytes - half.DeadValueBytes, 300 * ValueBytes, 600 * ValueBytes);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Only_a_defragmentation_rewrites_files_for_a_few_deleted_values(bool erases)
+    {
+        using StorageEngine engine = Open();
+        Fill(engine, 1000);
+        for (int key = 0; key < 1000; key += 50) { engine.Delete(Key(key)); }
+        Publish(engine);
+        engine.RequestReclaim(erases);
+        Settle(engine);
+        Assert.Equal((erases, 980), (engine.DeadValueBytes < ValueBytes, Scan(engine)));
+    }
+
+    [Fact]
+    public void Garbage_is_collected_although_the_tables_hold_many_small_rows()
+    {
+        using StorageEngine engine = Open();
+        byte[] small = new byte[400];
+        for (int key = 2000; key < 10_000; key++)
+        {
+            _random.Fill(small);
+            engine.Put(Key(key), small);
+            Publish(engine);
+        }
+
+        Fill(engine, 2000);
+        for (int key = 0; key < 2000; key += 2) { engine.Delete(Key(key)); }
+        Publish(engine);
+        engine.RequestReclaim();
+        Settle(engine);
+        Assert.InRange(engine.DeadValueBytes, 0, engine.DiskBytes / 8);
+    }
+
     // As long as a Redis row's key, and in hash order.
     private static byte[] Key(int number)
     {
@@ -210,6 +244,11 @@ public sealed class LargeValueTests
         _random.Fill(value[..randomBytes]);
         BinaryPrimitives.WriteInt32LittleEndian(value, key);
         engine.Put(Key(key), value);
+        Publish(engine);
+    }
+
+    private void Publish(StorageEngine engine)
+    {
         engine.Publish(new(engine.Applied.Index + 1, new(1)));
         Settle(engine);
     }
