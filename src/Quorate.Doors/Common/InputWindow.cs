@@ -90,8 +90,9 @@ internal sealed class InputWindow(long limit, TimeProvider clock)
         for (int i = 0; _waiting > 0 && i < _lines.Count; i++)
         {
             Line line = _lines[i];
-            bool isStuck = _total >= 2 * limit && line.Turns.Count > LongLine;
-            bool hasRoom = _total < limit || line.Recent < (isStuck ? 1 : limit / Math.Max(16, 2 * _lines.Count));
+            long reserve = limit / Math.Max(16, 2 * _lines.Count);
+            bool isStuck = _total >= 2 * limit && line.Turns.Count > LongLine && line.Held >= reserve;
+            bool hasRoom = _total < limit || line.Recent < (isStuck ? 1 : reserve);
             if (!hasRoom || line.Turns.First is not { Value: var next }) { continue; }
             next.Admit();
             _lines.RemoveAt(i--);
@@ -105,6 +106,7 @@ internal sealed class InputWindow(long limit, TimeProvider clock)
         private volatile Phase _phase;
         private LinkedListNode<Turn>? _place;
         private Line? _line;
+        private Line? _admitter; // The line that has admitted it last.
         private (long Period, int Counted) _admitted = (-1, 0);
         private int _unread; // Received since the door last waited for input.
         private int _inFlight;
@@ -149,7 +151,7 @@ internal sealed class InputWindow(long limit, TimeProvider clock)
                 }
 
                 _line = window.LineOf(Keyspace, isShort: (long)available + _inFlight <= ShortBytes);
-                (_phase, _place, _run, _admitted) = (Phase.Queued, _line.Turns.AddLast(this), 0, (-1, 0));
+                (_phase, _place, _run) = (Phase.Queued, _line.Turns.AddLast(this), 0);
                 window._waiting++;
                 window.Grant();
                 return false;
@@ -235,7 +237,10 @@ internal sealed class InputWindow(long limit, TimeProvider clock)
         internal void Admit()
         {
             Dequeue();
-            (_phase, _admitted) = (Phase.Granted, (window._period, _counted));
+            Charge(-1);
+            int earlier = _admitted.Period == window._period ? Math.Min(_admitted.Counted, _counted) : _counted;
+            (_phase, _admitter, _admitted) = (Phase.Granted, _line, (window._period, earlier));
+            Charge(1);
             Count();
             resume();
         }
@@ -258,13 +263,17 @@ internal sealed class InputWindow(long limit, TimeProvider clock)
             int counted = _phase == Phase.Closed
                 ? 0
                 : (unread > FreeBytes ? unread : 0) + _inFlight + (_phase == Phase.Granted ? Growth * _wanted : 0);
-            if (_admitted.Period == window._period)
-            {
-                _line!.Recent += Math.Max(counted, _admitted.Counted) - Math.Max(_counted, _admitted.Counted);
-            }
-
+            Charge(-1);
             window._total += counted - _counted;
             _counted = counted;
+            Charge(1);
+        }
+
+        private void Charge(int sign)
+        {
+            if (_admitter is not { } line) { return; }
+            line.Held += sign * _counted;
+            if (_admitted.Period == window._period) { line.Recent += sign * Math.Max(0, _counted - _admitted.Counted); }
         }
     }
 
@@ -278,5 +287,8 @@ internal sealed class InputWindow(long limit, TimeProvider clock)
 
         // What the connections that it has admitted in this period still hold.
         public long Recent { get; set; }
+
+        // The same for all periods.
+        public long Held { get; set; }
     }
 }

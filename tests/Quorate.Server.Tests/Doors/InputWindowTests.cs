@@ -55,6 +55,27 @@ public sealed class InputWindowTests
     }
 
     [Fact]
+    public void A_door_that_reads_on_gets_its_reserve_back_while_another_keyspace_is_stuck()
+    {
+        Flood(10 * Step);
+        var client = new Client(this, "b", readsOn: true) { Unsent = 100 * Step };
+        client.Receive();
+        for (Resume(); client.Held > 0; Resume()) { client.Serve(); }
+        Assert.Equal(0, client.Unsent);
+    }
+
+    [Fact]
+    public void Many_clients_are_served_together_while_another_keyspace_is_stuck()
+    {
+        Flood(10 * Step)[0].Turn.SetInFlight(2 * Limit);
+        List<Client> clients = Flood(300, keyspace: "b");
+        List<Client> first = clients.FindAll(static one => one.Held > 0);
+        first.ForEach(static one => one.Serve());
+        Resume();
+        Assert.InRange(clients.Count(static one => one.Held > 0), 10, 20);
+    }
+
+    [Fact]
     public void Clients_that_never_pause_take_turns()
     {
         List<Client> clients = Flood(int.MaxValue);
@@ -82,9 +103,9 @@ public sealed class InputWindowTests
         Assert.Equal((0L, 0), (_window.Total, _window.Waiting));
     }
 
-    private List<Client> Flood(int bytes, bool readsOn = false)
+    private List<Client> Flood(int bytes, bool readsOn = false, string keyspace = "a")
     {
-        List<Client> clients = [.. Enumerable.Range(0, 100).Select(_ => new Client(this, "a", readsOn))];
+        List<Client> clients = [.. Enumerable.Range(0, 100).Select(_ => new Client(this, keyspace, readsOn))];
         clients.ForEach(one => one.Unsent = bytes);
         clients.ForEach(_resumed.Enqueue);
         Resume();
