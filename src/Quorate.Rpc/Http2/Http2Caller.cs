@@ -17,6 +17,8 @@ namespace Quorate.Rpc.Http2;
 internal sealed class Http2Caller : IAsyncDisposable
 {
     private const int StreamWindow = 256 * 1024; // What an answer may be ahead of its reader.
+    private const int MinStreamWindow = 4096;
+    private const int SharedWindow = 2 * 1024 * 1024; // Of all slow connections, once room is short.
     private const int ConnectionWindow = 1 << 30; // Streams and BytesUnderWay are the limits: a slow reader must not hold up the others.
     private const int CreditBytes = 1024 * 1024;
     private const int LastId = int.MaxValue - 2;
@@ -40,6 +42,7 @@ internal sealed class Http2Caller : IAsyncDisposable
     private long _lastUsed;
     private long _sendWindow = Http2.DefaultWindow;
     private int _initialSendWindow = Http2.DefaultWindow;
+    private int _streamWindow = StreamWindow;
     private int _uncredited;
     private long _turn; // Counts what was received together.
     private int _lastId = -1;
@@ -166,9 +169,7 @@ internal sealed class Http2Caller : IAsyncDisposable
             call.CountConsumed(bytes);
             Free(call, bytes);
             call.Uncredited += bytes;
-            if (call.End != SentCallEnd.None || call.Uncredited < StreamWindow / 2) { return; }
-            WriteNumber(FrameKind.WindowUpdate, call.Id, call.Uncredited);
-            call.Uncredited = 0;
+            Credit(call);
             Flush();
         }
     }
@@ -299,11 +300,12 @@ internal sealed class Http2Caller : IAsyncDisposable
         {
             WriteNumber(FrameKind.WindowUpdate, 0, _uncredited);
             _uncredited = 0;
+            if (!_underWay.HasRoomToWait) { FitWindows(); }
         }
 
         if (!_calls.TryGetValue(id, out SentCall? call)) { return; }
         if (call.Unread == 0) { call.FreshTurn = _turn; }
-        else if (call.FreshTurn != _turn && !_underWay.HasRoom)
+        else if (call.FreshTurn != _turn && !_underWay.HasRoom && !call.IsConnection)
         {
             // Whose reader had read all that came before is always let through: what comes together he could not have read yet.
             Reset(call, SentCallEnd.Broken);
@@ -413,13 +415,36 @@ internal sealed class Http2Caller : IAsyncDisposable
         lock (Gate)
         {
             _frames.Raw(Http2.Preface);
-            Span<byte> setting = stackalloc byte[6];
-            BinaryPrimitives.WriteUInt16BigEndian(setting, Http2.SettingInitialWindowSize);
-            BinaryPrimitives.WriteInt32BigEndian(setting[2..], StreamWindow);
-            WriteFrame(FrameKind.Settings, 0, 0, setting);
+            WriteStreamWindow();
             WriteNumber(FrameKind.WindowUpdate, 0, ConnectionWindow - Http2.DefaultWindow);
             Flush();
         }
+    }
+
+    private void FitWindows()
+    {
+        int slow = _calls.Values.Count(static call => call.IsConnection && call.Unread > 0);
+        int bytes = Math.Clamp(SharedWindow / Math.Max(1, slow), MinStreamWindow, StreamWindow);
+        if (bytes == _streamWindow) { return; }
+        _streamWindow = bytes;
+        WriteStreamWindow();
+        foreach (SentCall call in _calls.Values) { Credit(call); }
+    }
+
+    // A change also applies to the open calls (RFC 9113, 6.9.2).
+    private void WriteStreamWindow()
+    {
+        Span<byte> setting = stackalloc byte[6];
+        BinaryPrimitives.WriteUInt16BigEndian(setting, Http2.SettingInitialWindowSize);
+        BinaryPrimitives.WriteInt32BigEndian(setting[2..], _streamWindow);
+        WriteFrame(FrameKind.Settings, 0, 0, setting);
+    }
+
+    private void Credit(SentCall call)
+    {
+        if (call.End != SentCallEnd.None || call.Uncredited < _streamWindow / 2) { return; }
+        WriteNumber(FrameKind.WindowUpdate, call.Id, call.Uncredited);
+        call.Uncredited = 0;
     }
 
     private void WriteHeaders(int id, ReadOnlySpan<byte> block)
@@ -504,6 +529,12 @@ internal sealed class Http2Caller : IAsyncDisposable
             bool isIdle = _calls.Count == 0;
             isOver = isIdle ? _isClosing || now - _lastUsed > MostIdle.TotalMilliseconds : silent > MostSilence.TotalMilliseconds;
             _isClosing |= isOver;
+            if (_streamWindow < StreamWindow)
+            {
+                FitWindows();
+                Flush();
+            }
+
             if (!isOver && !isIdle && silent >= LookEvery.TotalMilliseconds)
             {
                 WriteFrame(FrameKind.Ping, 0, 0, [0, 0, 0, 0, 0, 0, 0, 0]);

@@ -59,6 +59,9 @@ internal sealed class SentCall(Http2Caller caller, int id, int sendWindow)
     /// <summary>Counts the bytes that the other member has not served yet. It is set before any are sent.</summary>
     public InputWindow.Turn? Input { get; set; }
 
+    /// <summary>True for a client's whole connection. It is never reset for room, because it may carry a job.</summary>
+    public bool IsConnection { get; set; }
+
     // What follows is the connection's, under its lock.
     internal int Id { get; } = id;
 

@@ -92,7 +92,7 @@ internal sealed class RoutedConnection(MemberCallers callers, ConnectionContext 
     protected override async Task SendRestAsync(PipeReader requests, SentCall call)
     {
         TaskCompletionSource unread = _unread = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        call.Input = Input;
+        (call.Input, call.IsConnection) = (Input, true);
         await base.SendRestAsync(requests, call).ConfigureAwait(false);
         if (call.HasEnded && _given is null) { unread.SetResult(); }
     }
