@@ -89,6 +89,20 @@ public sealed class WaitForRoomTests
         }
     }, TestContext.Current.CancellationToken);
 
+    [Theory]
+    [InlineData("EVAL return(1) 0", 1000, "GET b", false)]
+    [InlineData("LPOP a", 1000, "GET b", false)]
+    [InlineData("LPOP a", 999, "GET b", true)]
+    [InlineData("MULTI|LPOP a", 1000, "EXEC|GET b", true)]
+    public async Task Replies_are_protected_until_the_job_has_left(string first, int pause, string next, bool holds)
+    {
+        _client.Session.ReceivedAt = 0;
+        await _client.DoTogether(first.Split('|'));
+        _client.Session.ReceivedAt = pause;
+        await _client.DoTogether(next.Split('|'));
+        Assert.Equal(holds, _client.Session.Output.Client.TakesJobs);
+    }
+
     // The size of each group depends on the memory that the group before it has released. Real threads would race.
     [Fact]
     public Task Large_moves_from_one_queue_share_commits() => Task.Run(static async () =>

@@ -20,6 +20,7 @@ internal sealed class RedisSession
     public const string LeftError = "ERR the client closed its connection while this command waited; nothing was done";
 
     private const int HalfCloseMilliseconds = 250;
+    private const int JobTransitMilliseconds = 1000;
 
     // While subscribers are behind, a publisher pauses once, and once more for each of these bytes of its message.
     private const int BytesPerPause = 64 * 1024;
@@ -35,6 +36,7 @@ internal sealed class RedisSession
     private CommandSpec? _last; // Its last command, and how it wrote that.
     private readonly byte[] _lastName = new byte[32]; // No command is longer.
     private int _lastLength;
+    private long? _jobAskedAt; // As ReceivedAt.
     private long _batchBegun; // A timestamp.
     private TimeSpan _blockedBeforeBatch;
 
@@ -262,7 +264,7 @@ internal sealed class RedisSession
         }
 
         LastCommand = spec.Name;
-        if (PoppingCommands.MayInclude(spec)) { Output.Client.TakesJobs = Keyspace.LimitsReplies; }
+        NoteJobs(spec);
         if (Keyspace.Monitors.HasAny) { Keyspace.Monitors.Tell(this, spec, words); }
         if ((spec.Flags & CommandFlags.Admin) != 0) { words = PasswordArguments.Hash(spec, words); }
         if ((spec.IsSubcommand || spec.HasAny(CommandTraits.Scripting)) && CrossSlotRunner.Serves(this))
@@ -419,6 +421,20 @@ internal sealed class RedisSession
         _lastLength = _last is null ? 0 : words[0].Length;
         words[0][.._lastLength].CopyTo(_lastName);
         return spec;
+    }
+
+    // A pooled connection that has once run a script must not hold the memory of later replies for ever.
+    private void NoteJobs(CommandSpec spec)
+    {
+        MemoryClient client = Output.Client;
+        if (PoppingCommands.MayInclude(spec) || (client.TakesJobs && Transaction.IsOpen))
+        {
+            (client.TakesJobs, _jobAskedAt) = (Keyspace.LimitsReplies, ReceivedAt);
+        }
+        else if (client.TakesJobs && ReceivedAt - _jobAskedAt >= JobTransitMilliseconds)
+        {
+            client.TakesJobs = Runner.Batch.Count > 0 || Output.Waiting > 0 || client.IsBlocked;
+        }
     }
 
     // Writes the error if the client may not send this command now.
