@@ -96,7 +96,7 @@ public sealed class DefinitionsTests
 
     [Theory]
     [InlineData("other", "{}", "x-expires=1", 0)]
-    [InlineData("a", "{}", "x-max-length=10 x-overflow=reject-publish", 0)] // Only the highest priority applies.
+    [InlineData("a", "{}", "x-expires=1", 0)] // A classic queue skips a policy with a delivery limit.
     [InlineData("a", "{'x-queue-type':'quorum'}", "x-delivery-limit=3 x-max-length=7 x-overflow=reject-publish", 0)]
     [InlineData("a", "{'x-queue-type':'quorum','x-overflow':'drop-head'}", "x-delivery-limit=3 x-max-length=7", 1)]
     [InlineData("tie", "{}", "", 1)]

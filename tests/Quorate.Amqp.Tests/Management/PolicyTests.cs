@@ -55,6 +55,35 @@ public sealed class PolicyTests : IDisposable
         Assert.Equal(("c", "a b"), (Queues.Ready("q"), Queues.Ready("rest")));
     }
 
+    [Theory]
+    [InlineData("'delivery-limit':3", 5, 1)]
+    [InlineData("'dead-letter-strategy':'at-most-once'", 5, 1)]
+    [InlineData("'queue-mode':'lazy'", 1, 5)]
+    [InlineData("'queue-leader-locator':'balanced'", 1, 1)]
+    [InlineData("'max-age':'1D'", 5, 5)]
+    public void A_queue_skips_a_policy_with_a_key_of_another_type(string key, long classic, long quorum)
+    {
+        Queues.Declare("classic");
+        Queues.Declare("quorum", ("x-queue-type", "quorum"));
+        Put("low", "'pattern':'','definition':{'max-length':5}");
+        string policy = $"'vhost':'/','name':'high','pattern':'.','priority':1,'definition':{{'max-length':1,{key}}}";
+        HttpCall.Send(_door, "POST /api/definitions", $"{{'policies':[{{{policy}}}]}}");
+        Assert.Equal(2, StandingPolicy.Of(Queues.Store, "/").Length);
+        Assert.Equal([classic, quorum], Limits());
+    }
+
+    [Theory]
+    [InlineData("classic", "b")]
+    [InlineData("quorum", "a")]
+    public void A_policy_overrides_the_overflow_of_a_quorum_queue(string type, string kept)
+    {
+        Queues.Declare("q", ("x-queue-type", type), ("x-overflow", "drop-head"));
+        Put("p", "'pattern':'','definition':{'max-length':1,'overflow':'reject-publish'}");
+        Queues.Send("q", "a");
+        Queues.Run(static to => Publish(to, "", "q", "b"));
+        Assert.Equal(kept, Queues.Ready("q"));
+    }
+
     [Fact]
     public void Timers_finish_a_change_in_steps_without_its_client()
     {

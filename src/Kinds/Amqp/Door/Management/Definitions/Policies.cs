@@ -11,12 +11,6 @@ internal sealed class Policies(Findings findings)
     private const int MaxCount = 1000; // Each is matched against every name.
     private const string ExchangeKey = StandingPolicy.ExchangeKey;
 
-    private static readonly string[] StorageKeys =
-    [
-        "ha-", "queue-mode", "queue-version", "queue-master-locator", "queue-leader-locator", "max-in-memory-",
-        "target-group-size",
-    ];
-
     private readonly Dictionary<string, List<Policy>> _byVirtualHost = new(StringComparer.Ordinal);
     private readonly OrderedDictionary<Policy, int> _uses = new(ReferenceEqualityComparer.Instance);
     private readonly HashSet<Policy> _standing = new(ReferenceEqualityComparer.Instance);
@@ -42,7 +36,7 @@ internal sealed class Policies(Findings findings)
         {
             findings.Skip(
                 $"'{key}' of {policy.Subject}",
-                StorageKeys.Any(start => key.StartsWith(start, StringComparison.Ordinal))
+                StandingPolicy.IsOfStorage(key)
                     ? "These policy keys are not needed: every queue is replicated."
                     : "These policy keys have no equivalent argument.");
         }
@@ -57,13 +51,15 @@ internal sealed class Policies(Findings findings)
         {
             List<StandingPolicy> standing = all.ConvertAll(one => new StandingPolicy(
                 host, one.Name, one.Pattern.ToString(), one.ApplyTo, one.Priority,
-                tableOf(one.Subject, new(one.Definition.IntersectBy(StandingPolicy.Keys, static field => field.Key)))));
+                tableOf(one.Subject, new(one.Definition.Where(static field => IsKnown(field.Key))))));
             if (all.Exists(static one => one.IsOperator) || !StandingPolicy.Fit(standing)) { continue; }
             taken.AddRange(standing);
             _standing.UnionWith(all);
         }
 
         return taken;
+
+        static bool IsKnown(string key) => StandingPolicy.Keys.Contains(key) || StandingPolicy.IsOfStorage(key);
     }
 
     /// <summary>Returns what policies set for an exchange or a queue, under the names of the arguments.</summary>
@@ -76,6 +72,7 @@ internal sealed class Policies(Findings findings)
         foreach (Policy policy in Winners(resource, queueType))
         {
             if (keys.Any(policy.Definition.ContainsKey)) { _uses[policy]++; }
+            if (_standing.Contains(policy)) { continue; }
             foreach (string key in keys.Where(policy.Definition.ContainsKey))
             {
                 (string name, JsonElement value) = (queueType is null ? key : $"x-{key}", policy.Definition[key]);
@@ -86,7 +83,6 @@ internal sealed class Policies(Findings findings)
                         $"'{key}' of {policy.Subject} for {resource.Subject}",
                         "These policy keys override an argument in RabbitMQ. Here the argument applies.");
                 }
-                else if (_standing.Contains(policy)) { continue; }
                 else if (!added.TryGetValue(name, out JsonElement other)
                     || (StandingPolicy.Limits.Contains(key) ? LimitOf(value) < LimitOf(other) : policy.IsOperator))
                 {

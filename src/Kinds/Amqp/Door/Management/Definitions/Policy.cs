@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
 using System.Text.RegularExpressions;
+using Quorate.Amqp.Machine;
 
 namespace Quorate.Amqp.Door.Management.Definitions;
 
@@ -38,6 +39,11 @@ internal sealed record Policy(
         }
 
         Dictionary<string, JsonElement> definition = entry.Table("definition");
+        if (definition.Keys.Any(static key => key is "max-age" or "stream-max-segment-size-bytes"))
+        {
+            applyTo = "streams"; // RabbitMQ applies none of its keys to another type.
+        }
+
         if (Compile(pattern) is { } regex) { return new(entry.Subject, regex, applyTo, priority, definition); }
         entry.Error("its pattern is not a valid .NET regular expression");
         return null;
@@ -47,8 +53,9 @@ internal sealed record Policy(
     /// <exception cref="ManagementException">The pattern takes too long.</exception>
     public bool Matches(string name, string? queueType)
     {
-        bool selects = ApplyTo == "all"
-            || (queueType is null ? ApplyTo == "exchanges" : ApplyTo == "queues" || ApplyTo == $"{queueType}_queues");
+        bool selects = queueType is null
+            ? ApplyTo is "all" or "exchanges"
+            : StandingPolicy.QueueTypesOf(ApplyTo, Definition.Keys).Contains(queueType);
         try
         {
             return selects && Pattern.IsMatch(name);

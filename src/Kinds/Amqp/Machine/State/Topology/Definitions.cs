@@ -42,7 +42,7 @@ public sealed record ExchangeDefinition(
 {
     internal const string TraceName = "amq.rabbitmq.trace";
 
-    /// <summary>The user that has set up its <see cref="Route"/>; null for an administrator.</summary>
+    /// <summary>The user that has set up its <see cref="Route"/>; null without a login.</summary>
     internal string? Author { get; init; }
 
     internal string? Alternate => (Arguments["alternate-exchange"] ?? Policy["alternate-exchange"])?.Text;
@@ -106,7 +106,7 @@ public sealed record QueueDefinition(
     /// <remarks>It is optional in the encoding, so a definition must come last in its row.</remarks>
     internal string? Declarer { get; init; }
 
-    /// <summary>The user that has set up its <see cref="Route"/>; null for an administrator.</summary>
+    /// <summary>The user that has set up its <see cref="Route"/>; null without a login.</summary>
     internal string? Author { get; init; }
 
     internal bool NeedsFifthRelease => Author is not null || Applied is not null;
@@ -116,7 +116,13 @@ public sealed record QueueDefinition(
     internal long Weight => 1000 + (3 * (Name.Length + Arguments.Bytes.Length + Policy.Bytes.Length));
 
     /// <summary>Returns the settings that the arguments and the policy give together.</summary>
-    public QueueSettings Settings() => new(Arguments, EffectivePolicy(), Traits.HasFlag(Traits.Typed));
+    public QueueSettings Settings()
+    {
+        // This is the only argument that a policy overrides in RabbitMQ.
+        bool overrides = Applied?.Arguments["x-overflow"] is not null && Arguments["x-queue-type"]?.Text == "quorum";
+        FieldTable arguments = overrides ? Arguments.Without("x-overflow") : Arguments;
+        return new(arguments, EffectivePolicy(), Traits.HasFlag(Traits.Typed));
+    }
 
     /// <summary>Returns its own policy, with the values of the standing one in their place.</summary>
     public FieldTable EffectivePolicy() =>
@@ -173,7 +179,7 @@ public sealed record BindingDefinition(
     long Id, string VirtualHost, string Source, string Destination, bool IsToExchange, string RoutingKey,
     FieldTable Arguments)
 {
-    /// <summary>The user that has set up its <see cref="Route"/>; null for an administrator.</summary>
+    /// <summary>The user that has set up its <see cref="Route"/>; null without a login.</summary>
     internal string? Author { get; init; }
 
     internal byte[] Key =>

@@ -24,13 +24,21 @@ public sealed record StandingPolicy(
     // A declare matches its name against all policies of its virtual host.
     private const int MaxSizePerHost = 64 * 1024;
 
+    // These are the beginnings of keys.
+    private static readonly string[] OfClassic = ["ha-", "queue-mode", "queue-master-locator"];
+    private static readonly string[] OfQuorum =
+        ["delivery-limit", "dead-letter-strategy", "max-in-memory-", "target-group-size"];
+    private static readonly string[] OfStorage =
+        [.. OfClassic, "max-in-memory-", "target-group-size", "queue-version", "queue-leader-locator"];
+
+    private readonly string[] _queueTypes = QueueTypesOf(ApplyTo, Definition.Fields().Select(static one => one.Name));
     private readonly NamePattern? _pattern = NamePattern.Parse(Pattern);
 
     /// <summary>The keys for which the smallest value counts, whether it is an argument's or a policy's.</summary>
     public static ImmutableArray<string> Limits { get; } =
         ["message-ttl", "expires", "max-length", "max-length-bytes", "delivery-limit", "consumer-timeout"];
 
-    /// <summary>All keys.</summary>
+    /// <summary>The keys that have an effect.</summary>
     public static ImmutableArray<string> Keys { get; } =
         [.. Limits, "dead-letter-exchange", "dead-letter-routing-key", "dead-letter-strategy", "overflow", ExchangeKey];
 
@@ -39,8 +47,17 @@ public sealed record StandingPolicy(
     internal long Weight => 1000 + (3 * (Pattern.Length + Definition.Bytes.Length)) + (64 * (_pattern?.Size ?? 0));
 
     /// <summary>Returns the keys that a queue of a type obeys, or an exchange if the type is null.</summary>
-    public static IEnumerable<string> KeysFor(string? queueType) => queueType is null ? [ExchangeKey] : Keys.Except(
-        queueType == "quorum" ? [ExchangeKey] : [ExchangeKey, "delivery-limit", "dead-letter-strategy"]);
+    public static IEnumerable<string> KeysFor(string? queueType) =>
+        queueType is null ? [ExchangeKey] : Keys.Remove(ExchangeKey);
+
+    /// <summary>True for a key that tunes RabbitMQ's storage. Here it only selects the type of queues.</summary>
+    public static bool IsOfStorage(string key) => IsAmong(OfStorage, key);
+
+    /// <summary>Returns the types that a policy selects. As in RabbitMQ, a type must support all of its keys.</summary>
+    public static string[] QueueTypesOf(string applyTo, IEnumerable<string> keys) => Array.FindAll<string>(
+        ["classic", "quorum"],
+        type => (applyTo is "all" or "queues" || applyTo == $"{type}_queues")
+            && !keys.Any(key => IsAmong(type == "quorum" ? OfClassic : OfQuorum, key)));
 
     /// <summary>Returns the policies of a virtual host, in the order of their precedence.</summary>
     public static StandingPolicy[] Of(IStoreReader view, string virtualHost) =>
@@ -69,7 +86,7 @@ public sealed record StandingPolicy(
         new(from.Text(), from.Name(), from.Text(), from.Name(), from.VarInt(), from.Table());
 
     internal bool Matches(string queue, string type, ref int steps) =>
-        (ApplyTo is "all" or "queues" || ApplyTo == $"{type}_queues") && _pattern?.IsMatch(queue, ref steps) == true;
+        _queueTypes.Contains(type) && _pattern?.IsMatch(queue, ref steps) == true;
 
     internal FieldTable ArgumentsFor(string queueType) => FieldTable.Of(
         from key in KeysFor(queueType) where Definition[key] is not null select ($"x-{key}", Definition[key]!.Value));
@@ -80,7 +97,7 @@ public sealed record StandingPolicy(
         : _pattern is null ? $"its pattern is invalid or not supported; {NamePattern.Syntax}"
         : ApplyTo is not ("all" or "exchanges" or "queues" or "classic_queues" or "quorum_queues" or "streams")
             ? "'apply-to' must be all, exchanges, queues, classic_queues or quorum_queues"
-        : Definition.Fields().Find(static one => !Keys.Contains(one.Name)).Name is { } unknown
+        : Definition.Fields().Find(static one => !Keys.Contains(one.Name) && !IsOfStorage(one.Name)).Name is { } unknown
             ? $"'{unknown}' is not supported; the keys are {string.Join(", ", Keys)}"
         : QueueSettings.FindInvalid(ArgumentsFor("quorum")) is var (name, reason) ? $"'{name[2..]}': {reason}"
         : Definition["dead-letter-strategy"] is { Text: not ("at-most-once" or "at-least-once") }
@@ -95,4 +112,7 @@ public sealed record StandingPolicy(
         to.VarInt(Priority);
         to.Table(Definition);
     }
+
+    private static bool IsAmong(string[] starts, string key) =>
+        Array.Exists(starts, start => key.StartsWith(start, StringComparison.Ordinal));
 }
