@@ -51,14 +51,27 @@ public sealed class IndirectRightsTests
     }
 
     [Theory]
-    [InlineData("shop", "shop/prod", Outcome.Failed)]
-    [InlineData("shop/prod", "shop", Outcome.Failed)]
-    [InlineData("/", "//x", Outcome.Failed)]
-    [InlineData("/shop/test", "/shop/prod", Outcome.Done)]
-    public void A_new_virtual_host_cannot_overlap_another(string first, string second, Outcome outcome)
+    [InlineData("shop/", "prod/q", Outcome.Done)]
+    [InlineData("shop/prod/", "q", Outcome.Done)]
+    [InlineData("shop/prod/", "prod/q", Outcome.Failed)]
+    [InlineData("shop/prod/q", "prod/q", Outcome.Failed)]
+    public void Virtual_hosts_can_nest_unless_a_grant_on_existing_names_would_move(
+        string prefix, string queue, Outcome outcome)
     {
-        _queues.Run(to => to.AddVirtualHost(first));
-        Assert.Equal(outcome, _queues.Run(to => to.AddVirtualHost(second)).Outcome);
+        _users.Grant("boss", Admin);
+        Do("boss", static to => to.AddVirtualHost("shop/prod"));
+        Do("boss", static to => to.AddVirtualHost("shop"));
+        _users.As("boss", to => to.DeclareQueue(queue, Traits.Durable), "shop");
+        Change(static to => to.DeleteVirtualHost("shop/prod"));
+        Change(static to => to.AddVirtualHost("shop/prod"));
+
+        void Change(Action<BatchWriter> change)
+        {
+            _users.Grant("ann", Prefix(prefix));
+            Assert.Equal(outcome, _users.As("boss", change).Outcome);
+            _users.Grant("ann");
+            Do("boss", change);
+        }
     }
 
     [Fact]
@@ -133,7 +146,7 @@ public sealed class IndirectRightsTests
         Send("granted");
         _users.Grant("ann", Own);
         _users.As("ann", SetUp);
-        Send("revoked");
+        Send("revoked", isPaused: true);
         Assert.Equal(1, RouteRights.CountPaused(_queues.Store));
 
         _users.Grant("ann");
@@ -141,10 +154,12 @@ public sealed class IndirectRightsTests
         Send("replaced");
         _users.Grant("eve", Own);
         _queues.Reopen();
-        Send("leaked");
+        Send("leaked", isPaused: true);
         Do("bob", SetUp);
         Send("adopted");
-        Assert.Equal("granted replaced adopted", _queues.Ready(target));
+        Assert.Equal(
+            kind == "dead letters" ? "granted revoked replaced leaked adopted" : "granted replaced adopted",
+            _queues.Ready(target));
 
         void SetUp(BatchWriter to)
         {
@@ -154,12 +169,59 @@ public sealed class IndirectRightsTests
             else if (kind != "alternate") { to.Bind(source, target, "", isToExchange: kind == "exchange binding"); }
         }
 
-        void Send(string body)
+        void Send(string body, bool isPaused = false)
         {
             bool dies = kind == "dead letters";
-            Do("boss", to => Publish(to, dies ? "" : source, source, body, expiration: dies ? "0" : null));
-            _queues.Pass(1);
+            OpResult result =
+                _users.As("boss", to => Publish(to, dies ? "" : source, source, body, expiration: dies ? "0" : null));
+            _queues.Pass(DeadLetterLine.RetryMilliseconds);
+            Assert.Equal(isPaused && !dies ? ReplyCode.PreconditionFailed : ReplyCode.None, result.Code);
+            Assert.Equal(!isPaused, _queues.Ready(target).EndsWith(body, StringComparison.Ordinal));
         }
+    }
+
+    [Fact]
+    public void A_paused_binding_stops_a_message_for_several_queues_only_if_another_user_expects_it()
+    {
+        _queues.Declare("own");
+        _queues.Declare("other");
+        _queues.Run(static to => to.DeclareExchange("foreign", "fanout", default));
+        _queues.Run(static to => to.Bind("foreign", "other", ""));
+        _users.Grant("boss", Admin);
+        _users.Grant("producer", Foreign);
+        _users.Grant("ann", Own, Foreign);
+        Do("ann", static to => to.Bind("foreign", "own", ""));
+        _users.Grant("ann", Own);
+        Do("producer", static to => Publish(to, "foreign", "", "revoked"));
+        _users.Grant("ann");
+        Do("producer", static to => Publish(to, "foreign", "", "deleted"));
+        _users.Grant("worker", Own);
+        OpResult result = _users.As("producer", static to => Publish(to, "foreign", "", "expected"));
+        Assert.Contains("is paused", result.Text, StringComparison.Ordinal);
+        Do("boss", static to => to.Bind("foreign", "own", "another key"));
+        Do("producer", static to => Publish(to, "foreign", "", "bound"));
+        Assert.Equal(("bound", "revoked deleted bound"), (_queues.Ready("own"), _queues.Ready("other")));
+    }
+
+    [Fact]
+    public void Dead_letters_and_delayed_messages_wait_for_a_paused_binding()
+    {
+        _queues.Declare("own");
+        _queues.Declare("work", (DeadLetters, "foreign"), ("x-message-ttl", 10), ("x-expires", 100));
+        _queues.Run(
+            static to => to.DeclareExchange("foreign", Exchange.Delayed, default, Table(("x-delayed-type", "fanout"))));
+        _queues.Send("work", "dead");
+        _queues.Run(static to => Publish(to, "foreign", "", "delayed", Table(("x-delay", 10))));
+        _users.Grant("ann", Own, Foreign);
+        Do("ann", static to => to.Bind("foreign", "own", ""));
+        _users.Grant("ann", Own);
+        _queues.Pass(40_000);
+        _queues.Reopen();
+        Assert.Equal("", _queues.Ready("own"));
+        _users.Grant("ann", Own, Foreign);
+        _queues.Pass(1000);
+        _queues.Pass(30_000);
+        Assert.Equal("dead delayed", _queues.Ready("own"));
     }
 
     [Fact]

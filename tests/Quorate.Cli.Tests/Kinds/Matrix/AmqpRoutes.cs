@@ -50,9 +50,9 @@ internal sealed class AmqpRoutes : KindRoutes
         {
             await RunAsync(client, Publish("", source, secret));
             try { await RunAsync(client, Publish(source, "", secret)); }
-            catch (AmqpClosedException missing) when (missing.Code == 404)
+            catch (AmqpClosedException refusal) when (refusal.Code is 404 or 406)
             {
-                // The user was not allowed to declare the exchange.
+                // The user was not allowed to declare the exchange, or its only route is paused.
             }
         }
     }

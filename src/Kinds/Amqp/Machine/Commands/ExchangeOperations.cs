@@ -63,14 +63,8 @@ public static class ExchangeOperations
         }
 
         if (state.Topology.Host(name) is not null) { return OpResult.Done(0); }
-        if (state.IsFifthRelease && state.Topology.FindOverlap(name) is { } other)
-        {
-            return new(
-                ReplyCode.PreconditionFailed,
-                $"a grant on VHOST/NAME could not tell vhost '{name}' from vhost '{other}'; choose another name");
-        }
-
-        if (Guards.CheckSpace(state, TopologyBook.HostWeight) is { } refusal) { return refusal; }
+        OpResult? refusal = HostGrants.CheckChange(state, name) ?? Guards.CheckSpace(state, TopologyBook.HostWeight);
+        if (refusal is not null) { return refusal.Value; }
         state.Topology.AddHost(name);
         return OpResult.Done(1);
     }
@@ -81,6 +75,7 @@ public static class ExchangeOperations
         if (!from.AtEnd) { return Refusals.Malformed; }
         if (!state.Rights.IsRoot) { return Refusals.Denied(state, "configure", $"vhost '{name}'"); }
         if (state.Topology.Host(name) is not { } host) { return OpResult.Done(0); }
+        if (HostGrants.CheckChange(state, name) is { } refusal) { return refusal; }
         state.Topology.DeleteHost(host);
         return OpResult.Done(1);
     }

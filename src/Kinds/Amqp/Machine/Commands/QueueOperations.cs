@@ -122,7 +122,7 @@ public static class QueueOperations
 
         long ready = queue.Counts.Ready;
         bool isUsed = ifUnused && queue.Consumers.Count > 0;
-        bool isEmpty = ready == 0 && !(queue.Settings.KeepsDeadLetters && queue.Counts.Dying > 0);
+        bool isEmpty = ready == 0 && !state.DeadLetters.MayWaitLong(queue);
         string? objection = ifEmpty && !isEmpty && (state.IsFifthRelease || !isUsed) ? "not empty"
             : isUsed ? "in use"
             : null;

@@ -29,8 +29,7 @@ internal sealed class DefinitionsImport
         _file.Findings.ThrowIfInvalid();
         foreach (string host in QueueQueries.VirtualHosts(call.View))
         {
-            // An earlier release may have created virtual hosts whose names overlap.
-            _rehearsal.Try(QueueQueries.DefaultHost, to => to.AddVirtualHost(host), FeatureLevel.FifthRelease - 1);
+            _rehearsal.Try(QueueQueries.DefaultHost, to => to.AddVirtualHost(host));
         }
 
         foreach (string name in _file.VirtualHosts.Keys)

@@ -7,7 +7,7 @@ namespace Quorate.Amqp.Machine;
 /// <summary>Decides which grants count in a virtual host, and remembers that. One thread at a time.</summary>
 /// <remarks>
 /// Both parts of <c>VHOST/NAME</c> can have slashes. A grant with a separator therefore belongs to one virtual host,
-/// the longest that it begins with. Only earlier releases have created two that the same grant can begin with.
+/// the longest that it begins with.
 /// </remarks>
 public sealed class HostGrants
 {
@@ -20,9 +20,37 @@ public sealed class HostGrants
     /// <summary>False below feature level 26, where a grant covers every joined name that begins with it.</summary>
     internal bool IsStrict { get; set; } = true;
 
-    /// <summary>True if a grant for one of two virtual hosts could also mean names in the other.</summary>
-    internal static bool Overlap(string one, string other) =>
-        one.StartsWith(other + '/', StringComparison.Ordinal) || other.StartsWith(one + '/', StringComparison.Ordinal);
+    /// <summary>Refuses to add or delete a virtual host if a grant would then leave or reach existing names.</summary>
+    internal static OpResult? CheckChange(QueueState state, string host)
+    {
+        if (!state.IsFifthRelease) { return null; }
+        VirtualHost? outer = null;
+        for (int end = host.LastIndexOf('/'); end > 0 && outer is null; end = host.LastIndexOf('/', end - 1))
+        {
+            outer = state.Topology.Host(host[..end]);
+        }
+
+        if (outer is null) { return null; }
+        string start = host[(outer.Name.Length + 1)..] + '/';
+        byte[] prefix = Encoding.UTF8.GetBytes(host + '/');
+        var users = new KvAccessCache();
+        bool hasNames = outer.Queues.Keys.Concat(outer.Exchanges.Keys)
+            .Any(name => name.StartsWith(start, StringComparison.Ordinal));
+        return !hasNames || UserNames(state.Store).Find(HasGrant) is not { } holder ? null : new OpResult(
+            ReplyCode.PreconditionFailed,
+            $"a grant of user '{ClusterUser.Shown(holder)}' would move between vhost '{host}' and the names "
+            + $"'{start}...' in vhost '{outer.Name}'; first revoke the grants that begin with '{host}/'");
+
+        bool HasGrant(string name) => users.Find(state.Store, state.Users.Revision, name) is { } user
+            && user.Without(key => key.Span.StartsWith(prefix)) != user;
+    }
+
+    /// <summary>Returns the users of the cluster and those of the keyspace.</summary>
+    internal static List<string> UserNames(IStoreReader view) =>
+    [
+        .. ClusterUsers.CopiedNames(view).ToList().Select(name => ClusterUsers.Find(view, name)?.QualifiedName)
+            .OfType<string>().Concat(AuthQueries.Users(view).Select(static user => user.Name)),
+    ];
 
     internal KvUserAccess? Find(IStoreReader view, long revision, string name, bool isCertified = false)
     {

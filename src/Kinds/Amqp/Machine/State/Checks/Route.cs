@@ -20,7 +20,7 @@ public sealed class Route(string author, string host, string? source, string? ta
     internal string? Target => target;
 
     /// <summary>The last verdict, and what identifies the rights that gave it. It only saves work.</summary>
-    internal (object? Judge, bool IsPaused) Verdict { get; set; }
+    internal (object? Judge, bool IsPaused, bool HasReaders) Verdict { get; set; }
 
     /// <summary>Returns the stored form of an author; null for a caller without a user.</summary>
     internal static string? AuthorOf(in QueueRights rights) =>

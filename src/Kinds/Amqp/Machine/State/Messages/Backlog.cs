@@ -5,6 +5,8 @@ namespace Quorate.Amqp.Machine;
 /// <summary>Keeps the messages that no consumer holds: the ready ones and the delayed ones.</summary>
 internal sealed class Backlog(QueueState state)
 {
+    private const int PausedRetryMilliseconds = 30_000;
+
     /// <summary>Gives a queue a new message.</summary>
     /// <param name="queue">The queue.</param>
     /// <param name="entry">Its copy.</param>
@@ -176,7 +178,14 @@ internal sealed class Backlog(QueueState state)
     {
         if (Entry.Find(state.Store, Rows.Key(RowKind.Delayed, holder, position)) is not { } held) { return; }
         if (held.Fate != DeathReason.None && state.Topology.Queue(holder) is null) { return; } // A sweep moves it.
-        if (state.Topology.Find(holder) is Exchange exchange && !TryRelease(exchange, held))
+        Arrival arrival = state.Topology.Find(holder) is Exchange exchange ? Release(exchange, held) : Arrival.Done;
+        if (arrival == Arrival.Paused)
+        {
+            held = held with { Deadline = Math.Max(state.Clock, state.Head.Due) + PausedRetryMilliseconds };
+            state.Put(Rows.Key(RowKind.Delayed, holder, position), held);
+        }
+
+        if (arrival is Arrival.Later or Arrival.Paused)
         {
             state.AddTimer(held.Deadline, TimerKind.Delay, holder, position);
             return;
@@ -233,15 +242,14 @@ internal sealed class Backlog(QueueState state)
         }
     }
 
-    // Returns false while it is not known whether a queue has room.
-    private bool TryRelease(Exchange exchange, in Entry held)
+    private Arrival Release(Exchange exchange, in Entry held)
     {
         // As RabbitMQ's plugin does, negate the header, so that no exchange delays the message again.
         Message message = Bodies.Copy(state, held);
         FieldTable headers =
             message.Properties.Headers.With("x-delay", FieldValue.Of(-Router.DelayOf(message.Properties)));
         message = message with { Properties = message.Properties.With(headers), Visited = null };
-        return state.Publisher.ForwardWithinLimits(exchange, message, held.Time, needsAll: false) != Arrival.Later;
+        return state.Publisher.ForwardWithinLimits(exchange, message, held.Time, needsAll: false);
     }
 
     private void CountDelayed(LiveQueue queue, in Entry entry, int sign)

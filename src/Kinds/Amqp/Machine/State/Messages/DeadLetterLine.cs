@@ -63,7 +63,8 @@ internal static class DeadLetterLine
 
             stuck.Add(letter.Position);
             (skipped, skippedBytes) = (skipped + 1, skippedBytes + letter.Size);
-            if (last != Arrival.Unroutable || skipped == MaxSkipped || skippedBytes >= MaxSkippedBytes) { break; }
+            bool isTargetBusy = last is Arrival.Full or Arrival.Later;
+            if (isTargetBusy || skipped == MaxSkipped || skippedBytes >= MaxSkippedBytes) { break; }
         }
 
         if (queue.Counts.Dying == 0) { return; }

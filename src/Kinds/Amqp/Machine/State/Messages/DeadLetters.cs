@@ -11,6 +11,9 @@ internal enum Arrival
 
     /// <summary>A target has unfinished work, so it is not yet known whether it has room.</summary>
     Later,
+
+    /// <summary>A <see cref="Route"/> on its way is paused, so it has to wait.</summary>
+    Paused,
 }
 
 /// <summary>Moves messages to their queue's dead-letter exchange, and back, each within one log entry.</summary>
@@ -30,6 +33,10 @@ internal sealed class DeadLetters(QueueState state)
         && (queue.Counts.Delayed > 0
             || QueueQueries.Ready(state.Store, queue.Counts).Take(1).Any(entry => state.Backlog.IsExpired(entry)));
 
+    /// <summary>True if the queue has dead letters that may be waiting for a target or for a paused route.</summary>
+    public bool MayWaitLong(LiveQueue queue) =>
+        queue.Counts.Dying > 0 && (queue.Settings.KeepsDeadLetters || state.Users.IsEnabled);
+
     /// <summary>Makes a dead letter of a copy that is in no row.</summary>
     public void Kill(LiveQueue queue, in Entry entry, DeathReason reason)
     {
@@ -44,10 +51,11 @@ internal sealed class DeadLetters(QueueState state)
     {
         bool isKept = IsKept(queue, reason);
         Arrival arrival = ExchangeOf(queue, reason) is not { } exchange ? Arrival.Unroutable
+            : state.IsPaused(queue.Route) ? Arrival.Paused
             : state.Publisher.ForwardWithinLimits(
                 exchange, Describe(Bodies.Copy(state, entry), queue, reason), entry.Time, needsAll: isKept);
         if (arrival == Arrival.Done) { state.Change(queue.Counts).DeadLettered++; }
-        else if (isKept || arrival == Arrival.Later) { return arrival; }
+        else if (isKept || arrival is Arrival.Later or Arrival.Paused) { return arrival; }
         else { state.Change(queue.Counts).Dropped++; }
         if (arrival == Arrival.Done && reason == DeathReason.DeliveryLimit) { LateReceipts.Add(state, queue, entry); }
         state.Backlog.Drop(entry);
@@ -59,9 +67,10 @@ internal sealed class DeadLetters(QueueState state)
     {
         if (state.Topology.Host(deleted.VirtualHost) is not { } host) { return; }
         var queue = new LiveQueue(deleted, new(), host);
-        if (ExchangeOf(queue, entry.Fate) is not { } exchange) { return; }
+        if (ExchangeOf(queue, entry.Fate) is not { } exchange || state.IsPaused(queue.Route)) { return; }
         Message letter = Describe(Bodies.Copy(state, entry), queue, entry.Fate);
-        if (state.Publisher.ForwardWithinLimits(exchange, letter, entry.Time, needsAll: false) == Arrival.Later)
+        Arrival arrival = state.Publisher.ForwardWithinLimits(exchange, letter, entry.Time, needsAll: false);
+        if (arrival is Arrival.Later or Arrival.Paused)
         {
             state.Publisher.Forward(exchange, letter, entry.Time); // It has no place in which to wait.
         }
@@ -127,10 +136,8 @@ internal sealed class DeadLetters(QueueState state)
         _ => "delivery_limit",
     };
 
-    private Exchange? ExchangeOf(LiveQueue queue, DeathReason reason) =>
-        ExchangeNameOf(queue, reason) is { } name && !state.IsPaused(queue.Route)
-            ? queue.Host.Exchanges.GetValueOrDefault(name)
-            : null;
+    private static Exchange? ExchangeOf(LiveQueue queue, DeathReason reason) =>
+        ExchangeNameOf(queue, reason) is { } name ? queue.Host.Exchanges.GetValueOrDefault(name) : null;
 
     private bool IsKept(LiveQueue queue, DeathReason reason) =>
         state.IsFifthRelease && queue.Settings.KeepsDeadLetters && ExchangeNameOf(queue, reason) is not null;

@@ -49,6 +49,13 @@ internal sealed class Publisher(QueueState state)
             : state.IsFifthRelease ? Router.FindSteered(exchange, HideBlindCopies(message), IsDenied)
             : null;
         if (denied is not null) { return Refusals.Denied(state, "write", Refusals.Queue(state, denied)); }
+        if (Router.IsBlocked)
+        {
+            return new(
+                ReplyCode.PreconditionFailed,
+                $"a route from {Refusals.Exchange(state, name)} is paused, because its author has lost a right; "
+                + "declare it again as an entitled user, or delete it");
+        }
 
         return Router.Targets.Count switch
         {
@@ -104,7 +111,9 @@ internal sealed class Publisher(QueueState state)
     /// <summary>Routes a dead letter or a delayed message to the queues with room, or only if all have.</summary>
     public Arrival ForwardWithinLimits(Exchange exchange, scoped in Message letter, long time, bool needsAll)
     {
-        if (!RouteOnward(exchange, letter)) { return Arrival.Unroutable; }
+        bool hasTargets = RouteOnward(exchange, letter);
+        if (Router.IsBlocked) { return Arrival.Paused; }
+        if (!hasTargets) { return Arrival.Unroutable; }
         int size = letter.Body.Length;
         List<LiveQueue>? refusing = null;
         for (int i = Router.Targets.Count - 1; i >= 0; i--)

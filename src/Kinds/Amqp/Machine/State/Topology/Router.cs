@@ -8,6 +8,7 @@ internal sealed class Router(QueueState state)
     private readonly List<string> _keys = [];
     private readonly List<Binding> _matches = [];
     private readonly Stack<Exchange> _pending = new();
+    private readonly List<(Route Route, Destination Target)> _paused = [];
     private long _visit;
     private bool _looksAhead;
 
@@ -16,6 +17,13 @@ internal sealed class Router(QueueState state)
 
     /// <summary>The routing keys of the last routing.</summary>
     public List<string> Keys => _keys;
+
+    /// <summary>
+    /// True if the routed message would be lost at a paused route. If another queue gets the message, only a
+    /// route with readers counts, so that revoking one subscriber does not stop the others.
+    /// </summary>
+    public bool IsBlocked => _paused.Count > 0
+        && _paused.Exists(one => one.Target.Visit != _visit && (Targets.Count == 0 || one.Route.Verdict.HasReaders));
 
     /// <summary>Returns the header <c>x-delay</c> in milliseconds. Some clients send it as a string.</summary>
     public static long DelayOf(scoped in MessageProperties properties) =>
@@ -54,6 +62,7 @@ internal sealed class Router(QueueState state)
     {
         (_visit, _looksAhead) = (_visit + 1, looksAhead);
         Targets.Clear();
+        _paused.Clear();
         _keys.Clear();
         _keys.Add(Encoding.UTF8.GetString(message.RoutingKey));
         if (message.Properties.HasHeader("CC"u8)) { _keys.AddRange(KeysIn(message.Properties.Headers["CC"])); }
@@ -94,16 +103,22 @@ internal sealed class Router(QueueState state)
             foreach (Binding binding in _matches)
             {
                 if (headers is not null && !binding.Pattern.Matches(headers, state.IsFifthRelease)) { continue; }
-                if (state.IsPaused(binding.Route)) { continue; }
-                hasMatch = true;
-                Reach(binding.Destination);
+                hasMatch |= TryReach(binding.Destination, binding.Route);
             }
         }
 
-        if (!hasMatch && exchange.Alternate is { } name && !state.IsPaused(exchange.Route))
+        if (!hasMatch && exchange.Alternate is { } name && exchange.Host.Exchanges.GetValueOrDefault(name) is { } next)
         {
-            Reach(exchange.Host.Exchanges.GetValueOrDefault(name));
+            TryReach(next, exchange.Route);
         }
+    }
+
+    private bool TryReach(Destination destination, Route? route)
+    {
+        bool isPaused = state.IsPaused(route);
+        if (isPaused) { _paused.Add((route!, destination)); }
+        else { Reach(destination); }
+        return !isPaused;
     }
 
     private void Reach(Destination? destination)

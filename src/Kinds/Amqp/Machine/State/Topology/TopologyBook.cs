@@ -43,10 +43,6 @@ internal sealed class TopologyBook
 
     public IEnumerable<LiveQueue> Queues => _byId.Values.OfType<LiveQueue>();
 
-    /// <summary>Returns the first virtual host that grants could confuse with a new one, or null.</summary>
-    public string? FindOverlap(string name) =>
-        _hosts.Keys.Where(other => HostGrants.Overlap(name, other)).Min(StringComparer.Ordinal);
-
     public VirtualHost? Host(string name) => _hosts.GetValueOrDefault(name);
 
     public Destination? Find(long id) => _byId.GetValueOrDefault(id);
@@ -180,7 +176,7 @@ internal sealed class TopologyBook
         if (Queue(id) is not { Settings.Expires: { } expires } queue) { return; }
         StopExpiryTimer(queue);
         if (queue.Consumers.Count > 0) { return; }
-        long pause = queue.Settings.KeepsDeadLetters && queue.Counts.Dying > 0 ? DeadLetterLine.RetryMilliseconds : 1;
+        long pause = _state.DeadLetters.MayWaitLong(queue) ? DeadLetterLine.RetryMilliseconds : 1;
         long end = _state.DeadLetters.ArePending(queue) ? _state.Clock + pause : queue.Counts.LastUsed + expires;
         if (end <= _state.Head.Due) { Delete(queue); }
         else { StartExpiryTimer(queue, end); }
