@@ -212,6 +212,30 @@ public class EtcdAuthTests
         Assert.DoesNotContain("canceled", await lines.ReadLineAsync(), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task A_watch_outlasts_its_token_and_changes_of_other_users()
+    {
+        await Enable();
+        RpcCall alice = Call(await Login("alice"));
+        Assert.True(await WatchOutlasts(alice, async () =>
+        {
+            _node.Pass(3_600_000);
+            string refusal = await Ask(new RangeRequest { Key = Bytes("a") }, alice);
+            Assert.EndsWith("invalid auth token", refusal, StringComparison.Ordinal);
+            Ok(await Ask(new AuthUserDeleteRequest { Name = "powerless" }, Root));
+        }));
+    }
+
+    [Theory]
+    [InlineData("alice", true)]
+    [InlineData("powerless", false)]
+    public async Task A_watch_with_an_entitled_certificate_outlasts_enabling_authentication(string user, bool lasts)
+    {
+        await Enable();
+        await Enabled(false);
+        Assert.Equal(lasts, await WatchOutlasts(new(false, default, CertificateUser: user), () => Enabled(true)));
+    }
+
     // Goal: while the shard is not there nobody knows the users, so no watch begins that nobody has judged.
     [Fact]
     public async Task A_watch_that_cannot_be_judged_does_not_begin()
@@ -478,6 +502,20 @@ public class EtcdAuthTests
         return result.Error is { } error ? $"{error.Status} {error.Message}" : result.Response!.ToString()!;
     }
 
+    // True if a watch gets an event after a change.
+    private async Task<bool> WatchOutlasts(RpcCall call, Func<Task> change)
+    {
+        using var caller = new OneRequest(new WatchRequest { CreateRequest = new() { Key = Bytes("a") } }, async () =>
+        {
+            await change();
+            Ok(await Ask(new PutRequest { Key = Bytes("a") }, Root));
+            ((EtcdService)_service.Keys!).Watches.Advance();
+        });
+        StreamRpc watch = Services.Rpcs.StreamsByPath["/etcdserverpb.Watch/Watch"];
+        await _service.Serve(watch, caller, call with { Stop = caller.Stop });
+        return caller.Answers == 2;
+    }
+
     // A request that is complete enough to be judged.
     private static IMessage Sample(Google.Protobuf.Reflection.MessageDescriptor type) => type.Name switch
     {
@@ -503,13 +541,16 @@ public class EtcdAuthTests
     private static void Ok(string answer) => Assert.StartsWith("{", answer, StringComparison.Ordinal);
 
     /// <summary>A stream whose caller sends one request and leaves when it is answered or has waited.</summary>
-    private sealed class OneRequest(IMessage request) : IRpcStream, IDisposable
+    /// <remarks>With an action, the caller runs that at the first answer, and waits for a second one.</remarks>
+    private sealed class OneRequest(IMessage request, Func<Task>? action = null) : IRpcStream, IDisposable
     {
         private readonly CancellationTokenSource _stop = new(Eventually.Deadline);
         private readonly WakeSignal _woken = new(); // Whoever stops waiting may wake it after its end.
         private bool _wasRead;
 
         public CancellationToken Stop => _stop.Token;
+
+        public int Answers { get; private set; }
 
         public async ValueTask<StreamRead> ReadAsync(CancellationToken stop)
         {
@@ -521,6 +562,7 @@ public class EtcdAuthTests
 
         public ValueTask WriteAsync(IMessage response, CancellationToken stop)
         {
+            if (++Answers == 1 && action is not null) { return new(action()); }
             _stop.Cancel();
             return default;
         }
@@ -531,7 +573,8 @@ public class EtcdAuthTests
 
         public ValueTask WaitAsync()
         {
-            _stop.CancelAfter(TimeSpan.FromSeconds(1)); // Only now: a refusal may take as long as it likes.
+            // Only now: a refusal may take as long as it likes.
+            if (action is null) { _stop.CancelAfter(TimeSpan.FromSeconds(1)); }
             return _woken.WaitAsync();
         }
 

@@ -106,7 +106,7 @@ internal sealed partial class EtcdService
         stream.Leave(carried);
     }
 
-    // Why a watch is refused to its caller, in etcd's form; or why nobody can tell, which ends the stream. Whoever may begin one keeps it, as in etcd.
+    // Why a watch is refused to its caller, in etcd's form; or why nobody can tell, which ends the stream.
     private async ValueTask<(string? Reason, RpcError? Unjudged)> Denied(
         WatchRequest request, RpcCall call, WatchGuard guard)
     {

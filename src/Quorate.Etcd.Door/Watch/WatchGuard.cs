@@ -24,8 +24,9 @@ internal sealed class WatchGuard(AuthGate gate, Func<IReadView?> open)
     {
         KvAuthState state = gate.StateOf(view);
         _checked ??= state;
-        if (!state.IsEnabled) { return; }
-        _caller = gate.Identify(call, view).Caller;
+
+        // A certificate names its user before authentication is enabled. A signed token may have just expired.
+        if (gate.Identify(call, view) is (var caller, KvRefusal.None)) { _caller = caller; }
 
         // A signed token is valid at one revision only, but the watch lasts as long as the password.
         if (_caller.Credential == KvCredential.SignedToken)
