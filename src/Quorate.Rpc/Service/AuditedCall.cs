@@ -10,10 +10,15 @@ namespace Quorate.Rpc;
 /// <param name="path">The RPC.</param>
 /// <param name="sort">Its class.</param>
 /// <param name="call">The call.</param>
-internal readonly struct AuditedCall(ServedKeyspace served, string path, AuditClass sort, RpcCall call)
+/// <param name="isStream">True for a stream, which can be refused after its token or its user is gone.</param>
+internal readonly struct AuditedCall(
+    ServedKeyspace served, string path, AuditClass sort, RpcCall call, bool isStream = false)
 {
     // The call may end the caller's own token, or outlast it.
-    private readonly string _user = served.Member.Audit.Wants(sort, served.Name) ? served.Access.NameOf(call) : "";
+    private readonly string _user =
+        served.Member.Audit.Wants(sort, served.Name, isStream ? AuditOutcome.Denied : AuditOutcome.Ok)
+            ? served.Access.NameOf(call)
+            : "";
 
     /// <summary>Awaits a unary call, and records it.</summary>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]

@@ -27,7 +27,7 @@ internal sealed partial class RpcService
     /// <exception cref="IOException">The connection broke.</exception>
     public async ValueTask<RpcError?> Serve(StreamRpc rpc, IRpcStream stream, RpcCall call)
     {
-        var audited = new AuditedCall(Served, rpc.Path, AuditedRpcs.ClassOf(rpc), call);
+        var audited = new AuditedCall(Served, rpc.Path, AuditedRpcs.ClassOf(rpc), call, isStream: true);
         RpcError? error = RpcErrors.Canceled;
         try { return error = await Dispatch(rpc, stream, call).ConfigureAwait(false); }
         finally { audited.End(request: null, error); }

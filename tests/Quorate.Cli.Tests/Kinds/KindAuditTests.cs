@@ -1,7 +1,9 @@
 using System.Net;
 using System.Text.Json.Nodes;
+using Google.Protobuf;
 using Quorate.Client.Calls;
 using Quorate.Fixtures;
+using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Settings;
 using Xunit;
 
@@ -61,6 +63,26 @@ public sealed class KindAuditTests
             "keyspace-command ok kind=amqp command=vhost-delete vhost=a/b",
             "management ok method=PUT path=/api/vhosts/shop",
             """management ok method=PUT path=/api/policies/shop/p pattern=^a definition={"message-ttl":5}""");
+    }
+
+    [Fact]
+    public async Task The_end_of_a_deleted_users_watch_names_that_user()
+    {
+        KindSample etcd = RightsCluster.Sample("etcd");
+        await using RightsCluster rights = await RightsCluster.StartAsync([etcd], 1, Log);
+        UserLogin user = await rights.AddUserAsync("read default");
+        ByteString key = ByteString.CopyFromUtf8("k");
+        using RpcClient client = rights.Cluster.Admin("a", user: user);
+        using RpcClient root = rights.Cluster.Admin("a", user: RightsCluster.Root);
+        await client.CallAsync(Rpcs.Range, new RangeRequest { Key = key }, Eventually.Deadline);
+        await using RpcStream<WatchRequest, WatchResponse> watch = client.OpenStream(Rpcs.Watch, 0);
+        await watch.WriteAsync(new WatchRequest { CreateRequest = new() { Key = key } });
+        Assert.Equal("", (await watch.ReadAsync())!.CancelReason);
+        await root.CallAsync(Rpcs.UserDelete, new AuthUserDeleteRequest { Name = user.Name }, Eventually.Deadline);
+        await root.CallAsync(Rpcs.Put, new PutRequest { Key = key }, Eventually.Deadline);
+        await Assert.ThrowsAsync<RpcFailure>(watch.ReadAsync);
+        Line[] lines = await StopAsync(rights.Cluster, "a");
+        Assert.Equal(user.Name, Assert.Single(lines, static line => line.Event == "watch").User);
     }
 
     [Fact]
@@ -140,7 +162,7 @@ public sealed class KindAuditTests
             "EVAL redis.call('flush'..'all') 0", "CONFIG SET slowlog-max-len 7");
         await RunAsync(
             tenant, "SET own1 1", $"SET x {Value}", "SET own2 1", "FLUSHALL", "EVAL redis.pcall('get','y') 0",
-            "EVAL_RO redis.pcall('get','z') 0");
+            "EVAL_RO redis.pcall('get','z') 0", "SORT_RO own3 GET x*");
         await root.SendAsync(RedisSample.Command("SWAPDB", "3", "4"));
         root.Close();
         await Eventually.TrueAsync(() => Read(rights.Cluster).Any(static line => line.Event == "swapdb"));
@@ -151,7 +173,8 @@ public sealed class KindAuditTests
             "config-set ok settings=slowlog-max-len=7");
         Expect(
             [.. lines.Where(line => line.User == user.Name)],
-            "set denied database=0 key=x", "flushall denied ", "script-call denied key=y", "script-call denied key=z");
+            "set denied database=0 key=x", "flushall denied ", "script-call denied key=y", "script-call denied key=z",
+            "sort-ro denied database=0 key=own3");
 
         static async Task RunAsync(KindConnection client, params string[] commands)
         {

@@ -33,7 +33,9 @@ internal static class AuditedCommands
 
     /// <summary>True if the first of these replies refuses a command for lack of a login or a right.</summary>
     public static bool IsDenial(ReadOnlySpan<byte> replies) =>
-        replies.StartsWith("-NOPERM"u8) || replies.StartsWith("-NOAUTH"u8);
+        replies.StartsWith("-NOPERM"u8) || replies.StartsWith("-NOAUTH"u8)
+        || replies.StartsWith("-ERR GET option of SORT denied due"u8)
+        || replies.StartsWith("-ERR BY option of SORT denied due"u8);
 
     /// <summary>Describes a command. Without its words, the line names no keys.</summary>
     public static AuditEvent Describe(RedisSession session, CommandSpec spec, Arguments? words, int? database = null)
@@ -112,7 +114,7 @@ internal static class AuditedCommands
         AuditOutcome outcome = error switch
         {
             null => reply.IsEmpty ? AuditOutcome.Unknown : AuditOutcome.Ok,
-            "NOAUTH" or "NOPERM" => AuditOutcome.Denied,
+            _ when IsDenial(reply) => AuditOutcome.Denied,
             _ => AuditOutcome.Failed,
         };
         session.Keyspace.Audit.Write(command with

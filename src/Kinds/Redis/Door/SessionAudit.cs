@@ -97,7 +97,7 @@ internal sealed class SessionAudit(RedisSession session)
     public void End(ReadOnlySpan<byte> replies)
     {
         if (_specs is null) { return; }
-        if (_wanted is not null || replies.IndexOf("-NO"u8) >= 0) { Take(replies); }
+        if (_wanted is not null || replies.IndexOf("-NO"u8) >= 0 || replies.IndexOf("-ERR"u8) >= 0) { Take(replies); }
         if (_specs.Capacity > MaxKeptSpecs) { _specs = null; }
         _specs?.Clear();
         (_batch, _wanted, _hasScripts) = (null, null, false);
