@@ -107,6 +107,12 @@ public sealed class ChartValueTests
         Assert.DoesNotContain(DeployFileTests.Render("replicas=3"), static one => one is V1Secret or V1NetworkPolicy);
     }
 
+    [Fact]
+    public void Secure_refuses_a_port_without_TLS() => Assert.Contains(
+        "needs a TLS scheme",
+        DeployFileTests.Template("secure=true,environment.QUORATE_KEYSPACE_LISTEN=a=redis://0.0.0.0:6380").Error,
+        StringComparison.Ordinal);
+
     [Theory]
     [InlineData("secure=true")]
     [InlineData("networkPolicy.enabled=true")]

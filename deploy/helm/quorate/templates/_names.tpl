@@ -92,6 +92,10 @@ secret:
 {{- $port := regexFind ":[0-9]+$" $address | trimPrefix ":" | default (get $usual $scheme) | toString | atoi }}
 {{- /* An address without a host is a loopback address too. */}}
 {{- $isLocal := regexMatch "^(localhost|127\\.[0-9.]+|\\[::1\\]|[0-9]*)(:[0-9]+)?$" $address }}
+{{- $hasTls := and (gt (len $url) 1) (regexMatch "^(http|redis|kafka|s3|dynamodb|amqp)s" $scheme) }}
+{{- if and $.Values.secure (not $isLocal) (not $hasTls) }}
+{{- fail (printf "With secure=true, %s in QUORATE_KEYSPACE_LISTEN needs a TLS scheme, such as rediss or https." .) }}
+{{- end }}
 {{- if and $port (not $isLocal) }}{{ $_ := set $ports (print "keyspace-" $port) $port }}{{ end }}
 {{- end }}
 {{- toYaml $ports }}
