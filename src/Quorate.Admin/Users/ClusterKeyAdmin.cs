@@ -154,6 +154,7 @@ internal sealed class ClusterKeyAdmin(INodeClient node, UserSpreader spreader)
             : owner.Length == 0 ? Refusal("authentication is disabled, so name the user: quorate user key create USER")
             : !isRoot && owner != order.Sender ? NotOwn
             : !isRoot && old is null && visible.Count >= KeyAdmin.MaxOwnKeys ? Refusal(KeyAdmin.TooManyOwn)
+            : old?.Expires is not null && next.Expires is null ? Refusal(KeyAdmin.HasExpiry)
             : null;
 
         // A repeated creation changes nothing, so that it does not outdate its keyspace's view again.

@@ -36,6 +36,11 @@ internal abstract class KeyAdmin(string kind)
     /// <summary>The refusal of an id that another key has.</summary>
     public const string IdExists = "an access key with this ID already exists";
 
+    /// <summary>The refusal of a repeated import that would remove a key's expiry.</summary>
+    public const string HasExpiry =
+        "this access key already exists and has an expiry; give --expires-in a duration, or first remove the expiry "
+        + "with 'key expire ID --in never'";
+
     /// <summary>The refusal of a key beyond <see cref="MaxOwnKeys"/>.</summary>
     public static string TooManyOwn => $"a user can create at most {MaxOwnKeys} access keys; delete one first";
 
@@ -86,6 +91,7 @@ internal abstract class KeyAdmin(string kind)
         List<AccessKey> stored = All(request.View);
         AccessKey? old = stored.Find(one => one.Id == key.Id);
         if (old is not null && (old.User, old.Secret) != (key.User, secret)) { throw IdInUse(); }
+        if (old?.Expires is not null && key.Expires is null) { throw new KindCommandException(HasExpiry); }
         if (ClusterUser.IsQualified(key.User) && request.OnClusterKeys is { } onCluster
             && await onCluster().ConfigureAwait(false) is { IsEmpty: false } reply)
         {

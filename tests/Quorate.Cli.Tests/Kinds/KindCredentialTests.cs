@@ -153,6 +153,15 @@ public sealed class KindCredentialTests
         string presigned = Presign(brief);
         await browser.SucceedAsync(presigned);
 
+        // A script that imports its keys again must not remove their expiry.
+        foreach (UserLogin key in (UserLogin[])[rotated, local])
+        {
+            (import.Key, import.Payload) = (key.Name, ByteString.CopyFromUtf8(key.Password));
+            RpcFailure refusal = await Assert.ThrowsAsync<RpcFailure>(
+                async () => await inS3.CallAsync(Rpcs.KindCommand, import, Eventually.Deadline));
+            Assert.Contains("has an expiry", refusal.Message);
+        }
+
         date.Advance(minutes: 10);
         foreach (UserLogin key in (UserLogin[])[brief, rotated, local])
         {
