@@ -25,6 +25,17 @@ internal static class MemberSettings
         ServerSettings settings = SettingsBuilder.Build(defaults, atBirth, [.. sources]);
         if (PlacesOf(settings).FirstOrDefault(place => HoldsMember(place, isOwn: place == settings.DataDir)) is not { } directory)
         {
+            // A settings file keeps the way in which its member first entered. A stronger source may name the other
+            // way into a running cluster, but never turns a join into the founding of a second cluster.
+            (int join, int list) = (RankOf(SettingKeys.Join), RankOf(SettingKeys.InitialCluster));
+            if (!settings.Join.IsEmpty && !settings.Standby && list < sources.Length
+                && (join < list || (list < join && settings.InitialClusterState == "existing")))
+            {
+                SettingKey weaker = join < list ? SettingKeys.InitialCluster : SettingKeys.Join;
+                return SettingsBuilder.Build(
+                    defaults, problems, [.. sources.Select(source => source.Where(raw => raw.Key != weaker))]);
+            }
+
             problems.AddRange(atBirth);
             return settings;
         }
@@ -43,6 +54,8 @@ internal static class MemberSettings
         };
         problems.AddRange([.. TlsRules.Problems(settings).Except(problems)]);
         return settings;
+
+        int RankOf(SettingKey key) => sources.TakeWhile(source => source.All(raw => raw.Key != key)).Count();
     }
 
     // If no directory is named, the verb's own is looked at first, and then that of the other verb: what one has made, the other finds.

@@ -127,7 +127,11 @@ internal sealed class SettingsBuilder
                 : members,
             Token = token,
             InitialClusterState = _read.Choice(SettingKeys.InitialClusterState, "new"),
-            Join = _addresses.Urls(SettingKeys.Join, AddressForm.Client),
+
+            // The password in the file must not travel in plaintext only because an address lacks its scheme.
+            Join = _addresses.Urls(
+                SettingKeys.Join,
+                _read.Find(SettingKeys.InitialRootPasswordFile) is null ? AddressForm.Client : client),
             StatefulSetReplicas = _read.Number(SettingKeys.StatefulSetReplicas, plain.StatefulSetReplicas),
             StatefulSetFormerReplicas =
                 _read.Number(SettingKeys.StatefulSetFormerReplicas, plain.StatefulSetFormerReplicas),

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using System.Text;
 using Quorate.Cli;
 
 namespace Quorate.Certs;
@@ -26,13 +27,13 @@ internal static class CertificateRenewal
                 $"The CA in --dir has not issued {file} to a member or client. Nothing was changed.");
     }
 
-    /// <summary>Replaces a file in one step, and keeps its mode.</summary>
+    /// <summary>Overwrites a file in place, so that its owner, links and bind mounts stay.</summary>
     public static void Replace(string file, string text)
     {
-        string draft = $"{file}.{Path.GetRandomFileName()}";
-        CertificateFiles.Write(draft, text, CertificateFiles.KeyMode);
-        if (!Platform.IsWindows) { File.SetUnixFileMode(draft, File.GetUnixFileMode(file)); }
-        File.Move(draft, file, overwrite: true);
+        // One write covers all old bytes, so a server never finds the file truncated.
+        using var stream = new FileStream(file, FileMode.Open, FileAccess.Write, FileShare.ReadWrite);
+        stream.Write(Encoding.UTF8.GetBytes(text.PadRight(checked((int)stream.Length), '\n')));
+        stream.Flush(flushToDisk: true);
     }
 
     // The certificate may have expired, and the authority may be an intermediate one.

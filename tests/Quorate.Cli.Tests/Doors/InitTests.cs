@@ -1,4 +1,5 @@
 using System.Security.Cryptography.X509Certificates;
+using Quorate.Host;
 using Quorate.Settings;
 using Xunit;
 
@@ -57,6 +58,25 @@ public sealed class InitTests : IDisposable
         Assert.Contains("one line", RootPassword.Problem(all[0], out _), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task A_founder_joins_again_with_its_settings_file()
+    {
+        await RunAsync(0, "init a=one b=two");
+        List<string> problems = [];
+        List<RawSetting> file = JsonSettings.FromFile(PathOf("cluster/b/quorate.json"), problems);
+        RawSetting[] flags =
+            [new(SettingKeys.Join, "one:2379", "--join"), new(SettingKeys.DataDir, PathOf("b"), "--data-dir")];
+        Assert.True(MemberSettings.Build(SettingsDefaults.Start, problems, flags, file).Join.Single().IsTls);
+        Assert.Empty(problems);
+
+        // The flags that "member replace" prints override a join in turn, but those of a founder do not.
+        RawSetting exists = new(SettingKeys.InitialClusterState, "existing", "--initial-cluster-state");
+        Assert.Empty(MemberSettings.Build(SettingsDefaults.Start, problems, file.Append(exists), flags).Join);
+        Assert.Empty(problems);
+        MemberSettings.Build(SettingsDefaults.Start, problems, file, flags);
+        Assert.Contains("cannot be combined", Assert.Single(problems), StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("a=one two")]
     [InlineData("../a=one")]
@@ -87,7 +107,8 @@ public sealed class InitTests : IDisposable
         }
 
         Assert.Equal(files, Files());
-        await RunAsync(0, "cert renew --days 800", "cluster", file);
+        string link = OperatingSystem.IsWindows() ? file : File.CreateSymbolicLink(PathOf("link"), file).FullName;
+        await RunAsync(0, "cert renew --days 800", "cluster", link);
         using var renewed = X509Certificate2.CreateFromPemFile(file, PathOf("cluster/a/member.key"));
         Assert.Equal(800, Math.Round((renewed.NotAfter - renewed.NotBefore).TotalDays));
         Assert.True(renewed.MatchesHostname("one") && renewed.MatchesHostname("balancer"));
