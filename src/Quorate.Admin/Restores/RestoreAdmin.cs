@@ -7,6 +7,7 @@ using Quorate.Replication;
 using Quorate.Rpc;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Cluster;
+using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 
 namespace Quorate.Admin;
@@ -50,11 +51,22 @@ internal sealed class RestoreAdmin(
         }
 
         if (error is not null) { return error; }
+        ulong initialRoot = 0;
+        if (request is { Name: Default, CheckOnly: true })
+        {
+            (IReadView? opened, error) = await served.Read(
+                ReadLevel.Linearizable, call, allowedOnLearner: false, KvNeeds.Root).ConfigureAwait(false);
+            using IReadView? view = opened;
+            if (view is null) { return error!; }
+            initialRoot = AccessRows.InitialRoot(view);
+        }
+
         IEnumerable<ShardId> placed = request.Copies > 0 && _node.Keyspaces.FindAny(request.Name) is { } keyspace
             ? keyspace.PlacedShards
             : [];
         return Answer(new()
         {
+            InitialRoot = initialRoot,
             BatchBytes = Math.Min(MaxBatchBytes, served.Member.MaxRequestBytes),
             SurplusReplicas = placed.Sum(shard => Math.Max(0, _node.HoldersOf(shard).Count - request.Copies)),
         });

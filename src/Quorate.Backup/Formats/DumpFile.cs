@@ -16,6 +16,9 @@ internal readonly record struct DumpSummary(DumpHeader Header, ulong Records)
 
     /// <summary>What its records say about access, if they were parsed.</summary>
     public DumpedAccess Access { get; init; }
+
+    /// <summary>The <see cref="AccessRows.RootOf"/> of its user root; 0 if none was found.</summary>
+    public ulong Root { get; init; }
 }
 
 /// <summary>A file with a dump, and behind it the SHA-256 that the server sent last, as <c>etcdctl snapshot save</c> writes it.</summary>
@@ -25,6 +28,7 @@ internal sealed class DumpFile : IDisposable
 
     private readonly Stream _file;
     private readonly string _path;
+    private ulong _root;
 
     private DumpFile(Stream file, Func<Span<byte>, int> read, string path)
     {
@@ -170,12 +174,21 @@ internal sealed class DumpFile : IDisposable
             }
         }
         while (Dump.NextGroup());
-        return new(groups[0], Dump.Records) { Groups = groups.Count > 1 ? [.. groups] : [], Access = access };
+        return new(groups[0], Dump.Records)
+        {
+            Groups = groups.Count > 1 ? [.. groups] : [],
+            Access = access,
+            Root = _root,
+        };
     }
 
     private DumpedAccess Inspect(MachineKind kind)
     {
-        try { return kind.AccessRows.Inspect(Dump.Key, Dump.Value); }
+        try
+        {
+            _root |= AccessRows.RootOf(Dump.Key, Dump.Value);
+            return kind.AccessRows.Inspect(Dump.Key, Dump.Value);
+        }
         catch (Exception defect) when (MalformedRecord.MayCause(defect))
         {
             throw new CorruptFileException(_path, 0, "a record of its users is malformed");

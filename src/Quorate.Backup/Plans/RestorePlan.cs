@@ -56,6 +56,7 @@ internal abstract record RestorePlan(long Revision, long Compacted)
             Kind = KindOf(catalog, name, header),
             Groups = found.Groups,
             Access = found.Access,
+            Root = found.Root,
             Newest = header,
             Replicas = header.Replicas,
             QuotaBytes = header.QuotaBytes,
@@ -80,6 +81,9 @@ internal abstract record RestorePlan(long Revision, long Compacted)
 
     /// <summary>What the source says about access to the keyspace.</summary>
     public DumpedAccess Access { get; init; }
+
+    /// <inheritdoc cref="DumpSummary.Root"/>
+    public ulong Root { get; init; }
 
     /// <summary>As <see cref="DumpHeader.Clock"/>.</summary>
     public long Clock => Newest?.Clock ?? 0;
@@ -193,6 +197,7 @@ internal abstract record RestorePlan(long Revision, long Compacted)
                 Kind = KindOf(catalog, path, entries[last].Header),
                 Groups = groups,
                 Access = found.Access,
+                Root = found.Root,
                 Newest = entries[last].Header,
                 Replicas = entries[last].Header.Replicas,
                 QuotaBytes = entries[last].Header.QuotaBytes,

@@ -97,7 +97,7 @@ internal sealed class LiveRestore
     private long Revision => _plan.Revision + Math.Min(_target.BumpRevision, long.MaxValue - _plan.Revision);
 
     /// <summary>Throws what <see cref="RunAsync"/> would throw at its start, and changes nothing.</summary>
-    public static async Task CheckAsync(
+    public static async Task<RestoreResponse> CheckAsync(
         RpcClient client, RestorePlan plan, RestoreTarget target, TimeSpan timeout, CancellationToken stop)
     {
         var restore = new LiveRestore(client, plan, target, timeout, report: null, stop);
@@ -113,7 +113,7 @@ internal sealed class LiveRestore
                     + $"{FeatureLevel.Labels}. Nothing was changed. Upgrade all members, or add --no-label.");
             }
 
-            await restore.BeginAsync(checkOnly: true);
+            RestoreResponse answer = await restore.BeginAsync(checkOnly: true);
             if (target.Limits != KeyspaceLimits.None)
             {
                 // An older member would ignore the limits. It refuses this call, which changes nothing.
@@ -124,6 +124,8 @@ internal sealed class LiveRestore
             {
                 IdentifierReuse.RefuseRestore(target.Name, await restore.CallAsync(Rpcs.PlacementStatus, new()));
             }
+
+            return answer;
         }
         catch (RpcFailure e)
         {

@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using Quorate.Core;
 using Quorate.StateMachines.Common;
 
@@ -45,6 +46,16 @@ public enum RestoredLogin
 /// </summary>
 public class AccessRows
 {
+    private const long FirstChange = 2; // The revision of users starts at 1.
+
+    /// <summary>Identifies the user root by its salt. Returns 0 for any other well-formed row.</summary>
+    public static ulong RootOf(ReadOnlySpan<byte> row, ReadOnlySpan<byte> value) =>
+        AuthStore.ReadRoot(row, value) is { } root ? IdOf(root) : 0;
+
+    /// <summary>Returns the <see cref="RootOf"/> of a keyspace that has never had another one, or else 0.</summary>
+    public static ulong InitialRoot(IStoreReader view) =>
+        AuthQueries.User(view, KvUser.Root) is { PasswordRevision: FirstChange } root ? IdOf(root) : 0;
+
     /// <summary>The feature level that a well-formed row of the shared users needs.</summary>
     public static int LevelOf(ReadOnlySpan<byte> row, ReadOnlySpan<byte> value) =>
         AuthStore.NeedsFifthRelease(row, value) ? FeatureLevel.FifthRelease : FeatureLevel.First;
@@ -93,6 +104,8 @@ public class AccessRows
 
     /// <summary>Makes the users of the kind's protocol admit no client. False if it has no such users.</summary>
     protected virtual bool CloseProtocol(IStoreWriter store) => false;
+
+    private static ulong IdOf(KvUser user) => BinaryPrimitives.ReadUInt64LittleEndian(user.Binding.Span) | 1;
 }
 
 /// <summary>For a kind whose only credentials of its own are access keys.</summary>

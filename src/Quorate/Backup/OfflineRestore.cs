@@ -21,6 +21,13 @@ internal sealed class OfflineRestore
         SettingKeys.AdvertisePeerUrls,
     ];
 
+    // This command opens no port and takes no certificates, but the checks of an https:// peer URL ask for both.
+    private static readonly RawSetting[] AnyTls =
+    [
+        new(SettingKeys.ListenPeerUrls, "https://localhost:2380", "--listen-peer-urls"),
+        new(SettingKeys.PeerAutoTls, "true", "--peer-auto-tls"),
+    ];
+
     // What a member keeps about itself. The restored member would take such a file for its own.
     private static readonly string[] MemberFiles =
     [
@@ -61,7 +68,9 @@ internal sealed class OfflineRestore
             .. _flags.Where(flag => parsed.GetResult(flag.Option) is { Implicit: false })
                 .Select(flag => new RawSetting(flag.Key, parsed.GetValue(flag.Option) ?? "", "--" + flag.Key.Flag)),
         ];
-        ServerSettings settings = SettingsBuilder.Build(SettingsDefaults.Start, problems, given);
+        bool hasTls = given.Any(static raw =>
+            raw.Key == SettingKeys.AdvertisePeerUrls && raw.Value.StartsWith("https://", StringComparison.Ordinal));
+        ServerSettings settings = SettingsBuilder.Build(SettingsDefaults.Start, problems, given, hasTls ? AnyTls : []);
         ImmutableArray<(string Name, string Source)> named = Named(parsed.GetValue(_others) ?? [], problems);
         if (request.Source is null && named.IsEmpty)
         {

@@ -119,11 +119,11 @@ internal sealed class OnlineRestore(RpcClient client, TextWriter output, TextWri
     // Changes nothing, and returns the target with the decision about its credentials.
     private async Task<RestoreTarget> CheckAsync(RestorePlan plan, RestoreTarget target, CancellationToken stop)
     {
-        await LiveRestore.CheckAsync(client, plan, target, StepTime, stop);
+        RestoreResponse answer = await LiveRestore.CheckAsync(client, plan, target, StepTime, stop);
         if (target.Name == KeyspaceRules.DefaultName)
         {
             KeyspaceInfo? present = (await ListAsync(stop)).GetValueOrDefault(target.Name);
-            _isRebuild = await _access.IsRebuildAsync(plan, present, stop);
+            _isRebuild = await _access.IsRebuildAsync(plan, present, answer.InitialRoot, stop);
         }
 
         return RestoresCredentials || _isRebuild

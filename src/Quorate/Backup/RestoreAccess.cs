@@ -47,14 +47,18 @@ internal sealed class RestoreAccess(RpcClient client, TimeSpan timeout)
     /// <summary>True if the cluster was started to replace the one that a backup of default comes from.</summary>
     /// <param name="plan">That backup.</param>
     /// <param name="present">The cluster's default keyspace.</param>
+    /// <param name="initialRoot">Its <see cref="AccessRows.InitialRoot"/>.</param>
     /// <param name="stop">Gives up.</param>
-    public async Task<bool> IsRebuildAsync(RestorePlan plan, KeyspaceInfo? present, CancellationToken stop)
+    public async Task<bool> IsRebuildAsync(
+        RestorePlan plan, KeyspaceInfo? present, ulong initialRoot, CancellationToken stop)
     {
         if (present is { Restoring: false, RestoredFrom: not 0 }) { return false; }
         AuthUserListResponse list = await CallAsync(Rpcs.UserList, new(), stop);
 
-        // A cluster that is started again with the same settings has the same id, but it has lost its users.
-        return list.Header.ClusterId != plan.Newest?.Cluster
+        // A cluster that is started again with the same settings has the same id, but it has lost its users. If it
+        // has locked itself at its start, its root has the same password with another salt.
+        bool hasNewRoot = initialRoot != 0 && plan.Root != 0 && initialRoot != plan.Root;
+        return hasNewRoot || list.Header.ClusterId != plan.Newest?.Cluster
             ? list.Users.All(static user => user == KvUser.Root)
             : list.Users.Count == 0 && plan.Access.HasFlag(DumpedAccess.OwnLogin);
     }

@@ -65,6 +65,48 @@ public sealed class LockAtStartTests
         }
     }
 
+    // In both cases the cluster has the id of the backup, and no user but root.
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_restore_brings_back_users_only_if_the_cluster_has_started_empty_again(bool isLost)
+    {
+        const string AsRoot = " --user root:initial";
+        await using var servers = new HostedServers();
+        (string file, string backups) = (servers.DirectoryOf("password"), servers.DirectoryOf("backups"));
+        await File.WriteAllTextAsync(file, "initial");
+        (SettingKey, string)[] settings = [(SettingKeys.BcryptCost, "4"), (SettingKeys.InitialRootPasswordFile, file)];
+        HostedServer server = await servers.Start("a", settings).ReadyAsync();
+        await DoAsync(
+            servers, "a", "user add app:secret" + AsRoot, $"backup --all --to {backups}{AsRoot}",
+            "user delete app" + AsRoot);
+        if (isLost)
+        {
+            await server.StopAsync();
+            Directory.Delete(servers.DirectoryOf("a"), recursive: true);
+            await servers.Start("a", settings).ReadyAsync();
+        }
+
+        await DoAsync(servers, "a", $"restore {backups}{AsRoot}");
+        string users = (await RunAsync(servers, "a", "user list" + AsRoot, seconds: 120)).Output;
+        Assert.Equal(isLost ? "app root " : "root ", users.ReplaceLineEndings(" "));
+    }
+
+    [Fact]
+    public async Task A_data_directory_is_restored_for_a_member_whose_peers_use_TLS()
+    {
+        await using var servers = new HostedServers();
+        (string backups, string peer) = (servers.DirectoryOf("backups"), $"https://127.0.0.1:{servers.Port("TLS")}");
+        await servers.Start("a").ReadyAsync();
+        await DoAsync(servers, "a", "kv put greeting hello", $"backup --all --to {backups}");
+        using var output = new StringWriter();
+        string line = $"restore {backups} --data-dir {servers.DirectoryOf("b")} --name b --initial-cluster b={peer} "
+            + $"--initial-advertise-peer-urls {peer}";
+        Assert.True(await CommandLine.RunAsync(line.Split(' '), output, output) == 0, $"{output}");
+        await servers.Start("b", (SettingKeys.ListenPeerUrls, peer), (SettingKeys.PeerAutoTls, "true")).ReadyAsync();
+        Assert.Contains("hello", (await RunAsync(servers, "b", Get, seconds: 120)).Output, StringComparison.Ordinal);
+    }
+
     private static async Task DoAsync(HostedServers servers, string member, params string[] commands)
     {
         foreach (string command in commands)
@@ -78,7 +120,8 @@ public sealed class LockAtStartTests
         HostedServers servers, string member, string command, int seconds)
     {
         using var output = new StringWriter();
-        string[] words = [.. command.Split(' '), "--endpoints", servers.ClientUrl(member), "--timeout", $"{seconds}"];
+        string[] words = [.. command.Split(' '), "--endpoints", servers.ClientUrl(member)];
+        if (words[0] is not ("backup" or "restore")) { words = [.. words, "--timeout", $"{seconds}"]; }
         return (await CommandLine.RunAsync(words, output, output), output.ToString());
     }
 }

@@ -93,6 +93,10 @@ internal static class AuthStore
     public static KvUser? FindUser(IStoreReader store, string name) =>
         name.Length > 0 && store.TryGet(Key(UserKind, name), out ReadOnlySpan<byte> value) ? ReadUser(name, value) : null;
 
+    /// <summary>Returns the user root if this is its record, or else null.</summary>
+    public static KvUser? ReadRoot(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
+        key[0] == UserKind && key.SequenceEqual(Key(UserKind, KvUser.Root)) ? ReadUser(KvUser.Root, value) : null;
+
     public static void WriteUser(IStoreWriter store, KvUser user)
     {
         ByteWriter value = NewValue();
