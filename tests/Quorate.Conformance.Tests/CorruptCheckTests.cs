@@ -91,7 +91,10 @@ public sealed class CorruptCheckTests
         cluster.StartAll();
         ServerProcess damaged = cluster.Servers[2];
         using var client = new KeyValues(cluster.Servers[0]);
-        for (int i = 1; i <= 60; i++) { await client.PutAsync(KeyValues.Key("bulk/", i), i + new string('x', 4000)); }
+        byte[] noise = new byte[3000]; // A value file would compress anything else.
+        new Random(1).NextBytes(noise);
+        string filler = $"xxxx{Convert.ToBase64String(noise)}";
+        for (int i = 1; i <= 60; i++) { await client.PutAsync(KeyValues.Key("bulk/", i), i + filler); }
         await WaitForTableAsync(cluster.DataDirectoryOf(2), "17xxxx");
         damaged.Stop();
         FlipInBlockOf(cluster.DataDirectoryOf(2), "17xxxx");
@@ -107,7 +110,7 @@ public sealed class CorruptCheckTests
         damaged.WaitForLog("replica-damaged");
         damaged.WaitForLog("replica-healed");
         using var third = new KeyValues(damaged);
-        Assert.Equal(17 + new string('x', 4000), await third.GetAsync(KeyValues.Key("bulk/", 17)));
+        Assert.Equal(17 + filler, await third.GetAsync(KeyValues.Key("bulk/", 17)));
         FaultRecord.Book("D9", "service");
     }
 
@@ -149,7 +152,7 @@ public sealed class CorruptCheckTests
     }
 
     private static Task WaitForTableAsync(string directory, string text) => Eventually.TrueAsync(
-        () => Tables(directory).Any(table => PlaceOf(text, table) >= 0), $"'{text}' in a table of {directory}");
+        () => DataFiles(directory).Any(table => PlaceOf(text, table) >= 0), $"'{text}' in a table of {directory}");
 
     // -1: nowhere.
     private static int PlaceOf(string text, string table)
@@ -166,9 +169,12 @@ public sealed class CorruptCheckTests
 
     private static string[] Tables(string directory) => Directory.GetFiles(directory, "*.sst", SearchOption.AllDirectories);
 
+    private static string[] DataFiles(string directory) =>
+        [.. Tables(directory), .. Directory.GetFiles(directory, "*.val", SearchOption.AllDirectories)];
+
     private static void FlipInBlockOf(string directory, string text)
     {
-        foreach (string table in Tables(directory))
+        foreach (string table in DataFiles(directory))
         {
             int at = PlaceOf(text, table);
             if (at < 0) { continue; }

@@ -128,12 +128,13 @@ public sealed class DamageTests(StoppedNode node) : IClassFixture<StoppedNode>
         using (var client = new KeyValues(copy.Server))
         {
             // One table more, and no fourth: a compaction, which reads everything, would stop the node before we read.
-            for (int i = 1; i <= 60; i++) { await client.PutAsync(KeyValues.Key("bulk/", i), i + new string('x', 4000)); }
+            string filler = new('x', 480); // A longer value would go to a value file.
+            for (int i = 1; i <= 60; i++) { await client.PutAsync(KeyValues.Key("bulk/", i), i + filler); }
         }
 
         copy.Server.Stop();
         (string path, long offset) = FindText(Files(copy.Directory, ".sst"), "17xxxx");
-        Flip(path, offset + 1000);
+        Flip(path, offset + 100);
         copy.Server.Start();
         copy.Server.WaitUntilReady();
         int before = copy.Server.Log.Length;

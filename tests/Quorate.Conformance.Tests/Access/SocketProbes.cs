@@ -98,8 +98,9 @@ internal static class SocketProbes
                 // The member has refused the connection.
             }
 
-            // Any certificate of the CA gets the feature level, which a joining member needs.
-            bool isServed = answer.Length > 0 && (certificate is null || question[0] != 'L');
+            // Any certificate of the CA gets what a joining member needs: the level, and whether this one encrypts.
+            bool isForJoining = question[0] == 'L' || (question[0] == 'Y' && answer.Length == 1);
+            bool isServed = answer.Length > 0 && (certificate is null || !isForJoining);
             yield return new("peer", $"{port} {certificate} {Convert.ToHexString(question)}", answer, isServed);
         }
 

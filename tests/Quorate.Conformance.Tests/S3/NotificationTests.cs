@@ -135,6 +135,7 @@ public sealed class NotificationTests : IDisposable
     private Task MetricAsync(string name, int value) => Eventually.HoldsAsync(async () =>
     {
         using var http = new HttpClient();
+        http.DefaultRequestHeaders.Authorization = new("Basic", Convert.ToBase64String("root:r"u8));
         string page = await http.GetStringAsync(new Uri(Server.Endpoint, "/metrics"), Stop);
         Assert.Contains($"{name} {value}\n", page, StringComparison.Ordinal);
     });
