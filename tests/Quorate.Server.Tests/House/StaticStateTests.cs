@@ -35,7 +35,7 @@ public sealed class StaticStateTests
 
         // Each is one word that is computed on first use. Threads that race store equal values.
         "AccessUser._rights", "AttributeValue._elements", "AttributeValue._map", "AttributeValue._size",
-        "Item._attributes", "LuaString._hash",
+        "AccessUser._writes", "Item._attributes", "LuaString._hash",
 
         // It may lose a hit, and only the simulator reads it.
         "CodeProbe.Hits",
