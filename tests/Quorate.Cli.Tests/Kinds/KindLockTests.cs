@@ -80,7 +80,9 @@ public sealed class KindLockTests
         await Eventually.HoldsAsync(() => SetPasswordAsync(admin, "app", "second"));
         await Task.WhenAll(Kinds.Select(async kind =>
         {
-            Assert.Null(await reader[kind].TryAsync(kind.ReadAsync, null));
+            // An access key survives a change of the password, but a login with the old password ends.
+            bool usesKey = kind.Name is "s3" or "dynamodb";
+            Assert.Equal(usesKey, await reader[kind].TryAsync(kind.ReadAsync, null) is not null);
             Assert.Equal((false, false), await TryAsync(cluster, kind, "c", app));
             await EventuallyAsync((true, true), cluster, kind, "c", new("app", "second"));
         }));
