@@ -90,8 +90,9 @@ public sealed class WriteAmplificationTests
         using var client = new RpcClient([cluster.Servers[0].Endpoint]);
         await Eventually.HoldsAsync(async () =>
         {
-            var list = await client.CallAsync(Rpcs.KeyspaceList, new(), Eventually.Deadline);
-            Assert.InRange((double)list.Keyspaces.Sum(static one => one.DbSize) / liveValues / ValueBytes, 0.9, 1.8);
+            var status = await client.CallAsync(Rpcs.Status, new() { WithQuorateVersion = true }, Eventually.Deadline);
+            double stored = status.Replicas.Sum(static replica => replica.DiskBytes);
+            Assert.InRange(stored / liveValues / ValueBytes, 0.9, 1.8);
         });
 
         (string, string) Row(int number)

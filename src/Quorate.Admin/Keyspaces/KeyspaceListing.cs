@@ -92,7 +92,7 @@ internal sealed class KeyspaceListing(ServedKeyspace served, ClusterRecords reco
             info.Leader = status.LeaderNode.Value;
             info.RaftTerm = status.Term.Value;
             info.RaftAppliedIndex = status.Applied.Value;
-            info.DbSize = status.DiskBytes;
+            info.DbSize = status.DiskBytes - status.DeadBytes;
             info.Revision = status.Revision;
             info.Members.AddRange(status.Members.Select(static member => member.Node.Value));
         }
@@ -116,7 +116,7 @@ internal sealed class KeyspaceListing(ServedKeyspace served, ClusterRecords reco
 
             ShardStatus? other = _node.StatusOf(shard);
             info.IsHere &= other is not null;
-            info.DbSize += other?.DiskBytes ?? 0;
+            info.DbSize += other is null ? 0 : other.DiskBytes - other.DeadBytes;
             if (other is null || other.LeaderNode == NodeId.None) { info.Leader = 0; }
         }
 
