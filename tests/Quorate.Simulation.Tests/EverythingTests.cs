@@ -35,7 +35,7 @@ public sealed class EverythingTests
     [Trait("Category", "Long")]
     public void All_workloads_progress_under_faults_while_shards_split_and_move_and_a_run_repeats_exactly()
     {
-        (SimResult Result, Probe Probe)[] runs = [Run(3), Run(4), Run(5), Run(6)];
+        (SimResult Result, Probe Probe)[] runs = [Run(3), Run(4), Run(5), Run(6), Run(7), Run(8)];
         Assert.All(runs, static run => Assert.Null(run.Result.Failure));
         Assert.Contains(runs, static run => !run.Result.IsQuiet && run.Probe.HaveAllProgressed);
         Assert.Contains(runs, static run => run.Probe is { HasSplit: true, HasMoved: true });
