@@ -176,7 +176,13 @@ internal sealed class MemberFeeds(RedisKeyspace keyspace)
     /// <summary>Completes once the messages of the shards that this member does not hold are sent to it.</summary>
     public Task SubscribeAsync()
     {
-        lock (_gate) { return keyspace.Channels.HasAny ? _subscribing ??= RequestMessagesAsync() : Task.CompletedTask; }
+        lock (_gate)
+        {
+            if (!keyspace.Channels.HasAny) { return Task.CompletedTask; }
+
+            // Each caller gets its own task, because a second awaiter of one task would leave the simulator's thread.
+            return Task.WhenAll(_subscribing ??= RequestMessagesAsync(), Task.CompletedTask);
+        }
     }
 
     /// <summary>Repeats this member's requests and expires those of others. To be called once a second.</summary>
