@@ -50,6 +50,9 @@ public sealed class ArrowTests
             Allowed[$"Quorate.{kind}.Machine"] = ["Quorate.Core", "Quorate.StateMachines"];
             Allowed[$"Quorate.{kind}.Door"] = ["Quorate.Doors", $"Quorate.{kind}.Machine"];
         }
+
+        Allowed["Quorate.Kafka.Schemas"] = [];
+        Allowed["Quorate.Kafka.Door"] = [.. Allowed["Quorate.Kafka.Door"], "Quorate.Kafka.Schemas"];
     }
 
     [Fact]

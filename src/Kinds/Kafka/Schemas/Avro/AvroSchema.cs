@@ -1,0 +1,27 @@
+using System.Text;
+
+namespace Quorate.Kafka.Schemas.Avro;
+
+internal sealed class AvroSchema : IParsedSchema
+{
+    private readonly AvroType _root;
+    private readonly List<AvroType> _defined;
+
+    public AvroSchema(string text, IEnumerable<AvroSchema> references)
+    {
+        (_root, _defined) = AvroParser.Parse(
+            JsonText.Parse(Encoding.UTF8.GetBytes(text), "schema", allowsComments: true),
+            references.SelectMany(static one => one._defined));
+        Canonical = JsonText.Write(json => new AvroPrinter(json, [.. _defined], sorts: false).Write(_root, ""));
+        Normalized = JsonText.Write(json => new AvroPrinter(json, [.. _defined], sorts: true).Write(_root, ""));
+    }
+
+    public string Canonical { get; }
+
+    public string Normalized { get; }
+
+    public IReadOnlyList<string> ProblemsReading(IParsedSchema writer) =>
+        new AvroComparison().Problems(_root, ((AvroSchema)writer)._root);
+
+    public string Decode(ReadOnlyMemory<byte> data) => AvroDecoder.Decode(_root, data);
+}

@@ -1,0 +1,43 @@
+using System.Text.Json;
+
+namespace Quorate.Kafka.Schemas.Avro;
+
+internal sealed record AvroField(string Name, AvroType Type, string[] Aliases, JsonElement Source)
+{
+    public JsonElement? Default { get; } = Source.Find("default");
+}
+
+/// <summary>One type of an Avro schema. Only the parser changes it.</summary>
+internal sealed class AvroType(string kind, string place, JsonElement source)
+{
+    /// <summary>The name of a primitive type, or record, enum, fixed, array, map or union.</summary>
+    public string Kind { get; } = kind;
+
+    /// <summary>The field in which the type is written, for messages.</summary>
+    public string Place => place;
+
+    public JsonElement Source => source;
+
+    public bool IsNamed => Kind is "record" or "enum" or "fixed";
+
+    /// <summary>The name with its namespace, or the kind of an unnamed type.</summary>
+    public string FullName { get; init; } = kind;
+
+    public string Name { get; init; } = kind;
+
+    public string[] Aliases { get; init; } = [];
+
+    /// <summary>The branches of a union, or the one element type of an array or a map.</summary>
+    public AvroType[] Parts { get; init; } = [];
+
+    public OrderedDictionary<string, AvroField> Fields { get; } = [];
+
+    public string[] Symbols { get; set; } = [];
+
+    public string? DefaultSymbol { get; set; }
+
+    public int Size { get; set; }
+
+    /// <summary>The scale of a decimal, or null for any other type.</summary>
+    public int? Scale { get; init; }
+}

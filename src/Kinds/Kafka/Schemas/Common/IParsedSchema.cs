@@ -1,0 +1,14 @@
+namespace Quorate.Kafka.Schemas;
+
+/// <summary>What each schema language implements.</summary>
+internal interface IParsedSchema
+{
+    string Canonical { get; }
+
+    string Normalized { get; }
+
+    /// <summary>Compares this schema with a writer of the same language.</summary>
+    IReadOnlyList<string> ProblemsReading(IParsedSchema writer);
+
+    string Decode(ReadOnlyMemory<byte> data);
+}

@@ -1,0 +1,58 @@
+namespace Quorate.Kafka.Schemas.Json;
+
+/// <summary>One condition on a value. A schema with several conditions becomes an allOf of them.</summary>
+internal sealed class JsonRule(string kind, JsonKeywords keywords, params JsonRule[] parts)
+{
+    public static readonly JsonRule True = new("true", new("#"));
+
+    /// <summary>A name from <c>type</c>, true, false, or the keyword that states the condition.</summary>
+    public string Kind => kind;
+
+    public JsonKeywords Keywords => keywords;
+
+    /// <summary>The operands of allOf, anyOf and oneOf.</summary>
+    public JsonRule[] Parts => parts;
+
+    /// <summary>What a <c>$ref</c> leads to. After linking, that is never another <c>$ref</c>.</summary>
+    public JsonRule? Target { get; set; }
+
+    public JsonRule Resolved => Target ?? this;
+
+    public bool IsChoice => kind is "anyOf" or "oneOf";
+
+    public bool IsCombined => IsChoice || kind == "allOf";
+}
+
+/// <summary>The validated keywords of one schema object, under the names that they have in draft 2020-12.</summary>
+internal sealed class JsonKeywords(string place)
+{
+    private readonly Dictionary<string, object> _values = [];
+
+    public string Place => place;
+
+    /// <summary>The steps that one pass over the values costs.</summary>
+    public int Steps { get; set; }
+
+    /// <summary>The rule of the keyword <c>$ref</c>.</summary>
+    public JsonRule? Reference { get; set; }
+
+    public object? this[string keyword]
+    {
+        get => _values.GetValueOrDefault(keyword);
+        set
+        {
+            if (value is null) { _values.Remove(keyword); }
+            else { _values[keyword] = value; }
+        }
+    }
+
+    public bool Has(params string[] keywords) => keywords.Any(_values.ContainsKey);
+
+    public JsonRule? Rule(string keyword) => (this[keyword] as JsonRule)?.Resolved;
+
+    public JsonRule[] List(string keyword) => this[keyword] as JsonRule[] ?? [];
+
+    public Dictionary<string, JsonRule> Map(string keyword) => this[keyword] as Dictionary<string, JsonRule> ?? [];
+
+    public HashSet<string> Set(string keyword) => this[keyword] as HashSet<string> ?? [];
+}

@@ -1,0 +1,3 @@
+global using FieldKind = Google.Protobuf.Reflection.FieldDescriptorProto.Types.Type;
+global using FieldLabel = Google.Protobuf.Reflection.FieldDescriptorProto.Types.Label;
+global using WireType = Google.Protobuf.WireFormat.WireType;

@@ -1,0 +1,101 @@
+using Quorate.Kafka.Schemas.Avro;
+using Quorate.Kafka.Schemas.Json;
+using Quorate.Kafka.Schemas.Protobuf;
+
+namespace Quorate.Kafka.Schemas;
+
+/// <summary>The language of a schema.</summary>
+public enum SchemaType
+{
+    /// <summary>Apache Avro.</summary>
+    Avro,
+
+    /// <summary>Protocol Buffers, with the syntax proto2 or proto3.</summary>
+    Protobuf,
+
+    /// <summary>JSON Schema, from draft 4 to 2020-12.</summary>
+    Json,
+}
+
+/// <summary>A schema that another one uses, with its Avro name, its import path or its <c>$ref</c>.</summary>
+public sealed record SchemaReference(string Name, Schema Schema);
+
+/// <summary>A valid schema with its references. It is immutable, so threads may share it.</summary>
+public sealed class Schema
+{
+    /// <summary>The maximum number of characters in one schema.</summary>
+    public const int MaxLength = Budget.MaxLength;
+
+    /// <summary>The maximum number of direct and indirect references.</summary>
+    public const int MaxReferences = 200;
+
+    private readonly IParsedSchema _parsed;
+    private readonly SchemaReference[] _reached;
+
+    private Schema(SchemaType type, IParsedSchema parsed, SchemaReference[] reached) =>
+        (Type, _parsed, _reached) = (type, parsed, reached);
+
+    /// <summary>The language of this schema.</summary>
+    public SchemaType Type { get; }
+
+    /// <summary>The text to store and to compare, which does not depend on the layout of the source.</summary>
+    public string Canonical => _parsed.Canonical;
+
+    /// <summary>The canonical text, with everything sorted whose order has no meaning.</summary>
+    public string Normalized => _parsed.Normalized;
+
+    /// <summary>A FileDescriptorProto in base64 for Protobuf, and the canonical text otherwise.</summary>
+    public string Serialized => _parsed is ProtoSchema proto ? proto.Serialize() : Canonical;
+
+    /// <summary>Parses and validates a schema. Protobuf may be text or a FileDescriptorProto in base64.</summary>
+    /// <exception cref="SchemaException">The schema is invalid or exceeds a limit.</exception>
+    public static Schema Parse(SchemaType type, string text, IReadOnlyList<SchemaReference> references)
+    {
+        if (string.IsNullOrWhiteSpace(text)) { throw new SchemaException("The schema is empty."); }
+        Budget.CheckLength(text.Length);
+        if (references.FirstOrDefault(one => one.Schema.Type != type) is { } other)
+        {
+            throw new SchemaException($"The reference '{other.Name}' has the type {other.Schema.Type}, not {type}.");
+        }
+
+        // A direct reference hides an indirect one of the same name.
+        SchemaReference[] reached =
+        [
+            .. references.Concat(references.SelectMany(static one => one.Schema._reached))
+                .DistinctBy(static one => one.Name).Take(MaxReferences + 1),
+        ];
+        if (reached.Length > MaxReferences)
+        {
+            throw new SchemaException($"The schema has more than {MaxReferences} direct and indirect references.");
+        }
+
+        IParsedSchema parsed = type switch
+        {
+            SchemaType.Avro => new AvroSchema(text, Reached<AvroSchema>().Values),
+            SchemaType.Protobuf => new ProtoSchema(text, Reached<ProtoSchema>()),
+            SchemaType.Json => new JsonSchema(text, Reached<JsonSchema>()),
+            _ => throw new ArgumentOutOfRangeException(nameof(type)),
+        };
+
+        // The stored text must parse again.
+        Budget.CheckLength(Math.Max(parsed.Canonical.Length, parsed.Normalized.Length));
+        return new(type, parsed, reached);
+
+        OrderedDictionary<string, T> Reached<T>() =>
+            new(reached.Select(static one => KeyValuePair.Create(one.Name, (T)one.Schema._parsed)));
+    }
+
+    /// <summary>Lists why this schema cannot read the writer's data, or why that cannot be decided.</summary>
+    public IReadOnlyList<string> ProblemsReading(Schema writer)
+    {
+        if (writer.Type != Type) { return [$"The reader's schema type is {Type}, but the writer's is {writer.Type}."]; }
+        try { return _parsed.ProblemsReading(writer._parsed); }
+        catch (SchemaException error) { return [$"Compatibility cannot be decided. {error.Message}"]; }
+    }
+
+    /// <summary>Converts the bytes that follow a record's schema id to JSON.</summary>
+    /// <exception cref="SchemaException">The bytes do not match the schema, or exceed a limit.</exception>
+    public string Decode(ReadOnlyMemory<byte> data) => data.Length <= JsonText.MaxBytes
+        ? _parsed.Decode(data)
+        : throw new SchemaException($"The record is larger than {JsonText.MaxBytes} bytes.");
+}
