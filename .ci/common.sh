@@ -31,6 +31,7 @@ declare -A soak=(
   [client-libraries]='ClientLibrarySoakTests'
   [dynamodb-clients]='DynamoDbClientTests'
   [sqs-clients]='SqsClientTests'
+  [sns]='SnsClientTests'
   [queue-backlog]='QueueBacklogTests'
   [queue-clients]='A_messaging_framework'
   [s3-clients]='A_further_S3_client'

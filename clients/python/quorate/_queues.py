@@ -1,3 +1,4 @@
+import base64
 from collections.abc import Mapping
 
 from ._part import Part, Pending
@@ -51,6 +52,33 @@ class QueuePart(Part):
             expiration=None if expiration_ms is None else encode(expiration_ms),
         )
         operation = self._draft.write(["publish", exchange, routing_key, encode(body), options])
+        return Pending(operation, lambda result: int(result["queues"]))
+
+    def publish_to_topic(
+        self,
+        topic: str,
+        message: str,
+        *,
+        subject: str | None = None,
+        attributes: Mapping[str, Value | list[str]] | None = None,
+        group: str | None = None,
+        deduplication_id: str | None = None,
+    ) -> Pending[int]:
+        """Publishes to the SNS topic with this name or ARN, and results in the number of queues that got the message.
+
+        A FIFO topic requires a `group`.
+        """
+        fields = {
+            name: {"base64": base64.b64encode(one).decode()} if isinstance(one, bytes) else one
+            for name, one in (attributes or {}).items()
+        }
+        options = without_none(
+            subject=subject,
+            attributes=fields or None,
+            group=group,
+            deduplicationId=deduplication_id,
+        )
+        operation = self._draft.write(["publishToTopic", topic, encode(message), options])
         return Pending(operation, lambda result: int(result["queues"]))
 
     def acknowledge(self, receipt: str | bytes) -> None:

@@ -60,6 +60,8 @@ def perform(tx: quorate.Transaction, step: Any) -> Any:
         case ["queues.publish", exchange, routing_key, body, *rest]:
             options = {name.replace("Id", "_id"): value for one in rest for name, value in one.items()}
             return tx.queues().publish(exchange, routing_key, body, **options)
+        case ["queues.topic", topic, message, number, item]:
+            return tx.queues().publish_to_topic(topic, message, attributes={"n": number, "to": [item]})
         case ["other", *_]:
             commit(step["do"][1:])
         case ["abort", reason]:

@@ -7,7 +7,7 @@ export type { EtcdCondition, EtcdPart } from "./etcd.js";
 export type { KafkaPart, NewRecord, RecordPosition } from "./kafka.js";
 export type { Message, QueueMessage, TopicRecord } from "./messages.js";
 export type { Pending } from "./part.js";
-export type { PublishOptions, QueuePart } from "./queues.js";
+export type { PublishOptions, QueuePart, TopicMessageOptions } from "./queues.js";
 export type { RedisPart, Reply } from "./redis.js";
 export type { Transaction } from "./transaction.js";
 export type { Integer, Value } from "./values.js";

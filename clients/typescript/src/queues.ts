@@ -20,6 +20,14 @@ export interface PublishOptions {
   expirationMs?: number;
 }
 
+export interface TopicMessageOptions {
+  subject?: string;
+  attributes?: Readonly<Record<string, Value | readonly string[]>>;
+  /** The message group. A FIFO topic requires it. */
+  group?: string;
+  deduplicationId?: string;
+}
+
 /** The part of a queue keyspace, for AMQP and SQS. A transaction can have only one. */
 export class QueuePart extends Part {
   /**
@@ -37,10 +45,21 @@ export class QueuePart extends Part {
     return pending(operation, (result: { queues: number }) => result.queues);
   }
 
+  /** Publishes to the SNS topic with this name or ARN, and results in the number of queues that got the message. */
+  publishToTopic(topic: string, message: string, options: TopicMessageOptions = {}): Pending<number> {
+    const all = { ...options, attributes: options.attributes && mapValues(options.attributes, attributeOf) };
+    const operation = this.draft.write(["publishToTopic", topic, encode(message), all]);
+    return pending(operation, (result: { queues: number }) => result.queues);
+  }
+
   /** Removes a message that an AMQP or SQS client has received. A stale receipt is a false condition. */
   acknowledge(receipt: string | Uint8Array): void {
     this.draft.write(["ack", encode(receipt)]);
   }
+}
+
+function attributeOf(value: Value | readonly string[]): unknown {
+  return value instanceof Uint8Array ? { base64: Buffer.from(value).toString("base64") } : value;
 }
 
 function headerOf(value: Value | boolean): unknown {

@@ -66,6 +66,7 @@ function perform(tx: quorate.Transaction, step: Step): unknown {
     "kafka.commit": () => tx.kafka().commitOffset(a, b, c, { nextOffset: d }),
     "kafka.require": () => tx.kafka().requireOffset(a, b, c, d),
     "queues.publish": () => tx.queues().publish(a, b, c, d),
+    "queues.topic": () => tx.queues().publishToTopic(a, b, { attributes: { n: c, to: [d] } }),
     other: () => commit(step.do.slice(1)),
     abort: () => tx.abort(a),
     throw: () => Promise.reject(new OwnError()),

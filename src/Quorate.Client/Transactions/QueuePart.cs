@@ -57,6 +57,22 @@ public sealed class PublishOptions
     internal bool? ExplicitMandatory { get; private init; }
 }
 
+/// <summary>The optional parts of a message for <see cref="QueuePart.PublishToTopic"/>.</summary>
+public sealed class TopicMessageOptions
+{
+    /// <summary>The subject in the JSON envelope.</summary>
+    public string? Subject { get; init; }
+
+    /// <summary>The message attributes. A value is a string, a number, a byte array or a list of strings.</summary>
+    public IReadOnlyDictionary<string, object>? Attributes { get; init; }
+
+    /// <summary>The message group, which a FIFO topic requires.</summary>
+    public string? Group { get; init; }
+
+    /// <summary>The id by which a FIFO topic recognizes a duplicate.</summary>
+    public string? DeduplicationId { get; init; }
+}
+
 /// <summary>
 /// The part of a queue keyspace in a <see cref="QuorateTransaction"/>. It acknowledges and publishes messages.
 /// </summary>
@@ -91,6 +107,39 @@ public sealed class QueuePart : TransactionPart
             new("publish", exchange, routingKey, ToJson(body), ToJson(options ?? new())),
             static result => result.GetProperty("queues").GetInt32());
     }
+
+    /// <summary>
+    /// Publishes to an SNS topic at the commit. The result is the number of queues that got the message, which is 0
+    /// if no subscription wants it.
+    /// </summary>
+    /// <param name="topic">The topic's name or ARN.</param>
+    /// <param name="message">The message's text.</param>
+    /// <param name="options">Its subject, attributes and FIFO ids.</param>
+    /// <exception cref="ArgumentException">An attribute has a value of an unsupported type.</exception>
+    public PendingResult<int> PublishToTopic(string topic, Blob message, TopicMessageOptions? options = null)
+    {
+        ArgumentNullException.ThrowIfNull(topic);
+        Dictionary<string, JsonNode?> all = new()
+        {
+            ["subject"] = options?.Subject,
+            ["attributes"] = options?.Attributes is { } attributes ? ToJson(attributes, AttributeOf) : null,
+            ["group"] = options?.Group,
+            ["deduplicationId"] = options?.DeduplicationId,
+        };
+        return AddOperation(
+            new("publishToTopic", topic, ToJson(message), new JsonObject(all.Where(static one => one.Value is { }))),
+            static result => result.GetProperty("queues").GetInt32());
+    }
+
+    private static JsonNode AttributeOf(object value) => value switch
+    {
+        string or int or long => HeaderOf(value),
+        double number when double.IsFinite(number) => number,
+        decimal number => number,
+        byte[] bytes => new JsonObject { ["base64"] = Convert.ToBase64String(bytes) },
+        IEnumerable<string> texts => new JsonArray([.. texts.Select(HeaderOf)]),
+        _ => throw new ArgumentException("An attribute must be a string, a number, a byte array or a list of strings."),
+    };
 
     private static JsonObject ToJson(PublishOptions options)
     {

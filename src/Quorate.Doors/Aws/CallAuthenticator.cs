@@ -28,6 +28,9 @@ internal abstract class CallAuthenticator(
             KeyId = keyId,
         };
 
+    /// <summary>Returns the service for which a request must be signed.</summary>
+    protected virtual string ServiceOf(HttpRequest head) => service;
+
     /// <summary>Writes a refusal to the audit log if it is a failed login.</summary>
     protected void Audit(Refusal refusal)
     {
@@ -82,7 +85,7 @@ internal abstract class CallAuthenticator(
     private SignatureV4? SignatureOf(HttpRequest head, string header) =>
         header.StartsWith(SignatureV4.Algorithm + " ", StringComparison.Ordinal)
         && SignatureV4.ParseTime(head.Header("x-amz-date") ?? head.Header("date")) is { } time
-        && SignatureV4.OfHeader(header, time, service) is { } signature && signature.Covers("host")
+        && SignatureV4.OfHeader(header, time, ServiceOf(head)) is { } signature && signature.Covers("host")
         && (signature.Covers("x-amz-target") || head.Header("x-amz-target") is null) ? signature : null;
 
     /// <summary>Why a sender is not accepted.</summary>

@@ -44,8 +44,8 @@ internal abstract class DoorKind
     /// <summary>Serves consumers over HTTP, once its door is open. Default: null, it has no messages.</summary>
     public IMessageSource? Messages { get; protected set; }
 
-    /// <summary>How its queues or topics receive the events of other kinds. Default: null, it has none.</summary>
-    public virtual EventSink? Sink => null;
+    /// <summary>How its queues or topics receive the events of other kinds. Default: it has none.</summary>
+    public virtual ImmutableArray<EventSink> Sinks => [];
 
     /// <summary>Its server settings besides <c>--NAME-listen</c>.</summary>
     public virtual ImmutableArray<KindSetting> Settings => [];

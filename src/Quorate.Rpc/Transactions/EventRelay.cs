@@ -26,11 +26,12 @@ internal sealed class EventRelay(INodeClient node, DoorKinds kinds, TransactionD
     public async Task<RelayResult> SendAsync(
         RelayTarget target, IReadOnlyList<RelayedEvent> events, RelayCursor? cursor, CancellationToken stop)
     {
-        if (KindOf(target.Service) is not { Sink: { } sink } kind)
+        if (KindOf(target.Service) is not { } kind)
         {
             return new(0, $"This server has no service {PartRequest.Quote(target.Service)}.");
         }
 
+        EventSink sink = kind.Sinks.First(one => one.Service == target.Service);
         var part = new RequestedPart(
             target.Keyspace, Conditions: [],
             [.. events.Select(one => JsonElement.Parse(sink.Append(target.Name, one).ToJsonString()))],
@@ -83,7 +84,8 @@ internal sealed class EventRelay(INodeClient node, DoorKinds kinds, TransactionD
     private static string ReasonOf(TransactionOutcome outcome) =>
         outcome.Results.IsEmpty ? "" : Encoding.UTF8.GetString(outcome.Results[0].Bytes.Span);
 
-    private DoorKind? KindOf(string service) => kinds.All.FirstOrDefault(kind => kind.Sink?.Service == service);
+    private DoorKind? KindOf(string service) =>
+        kinds.All.FirstOrDefault(kind => kind.Sinks.Any(sink => sink.Service == service));
 
     // A locked cluster does not reveal which keyspaces exist.
     private RelayResult Failure(TransactionError error, RelayTarget target)

@@ -19,6 +19,13 @@ internal sealed record HttpCall(PipeReader Input, PipeWriter Output) : IDuplexPi
     /// <summary>Sends a method and a path. The body has ' for ".</summary>
     public static (int Status, JsonNode? Body) Send(TestDoor door, string line, string body, string headers = "")
     {
+        (int status, string text) = SendText(door, line, body, headers);
+        return (status, text.Length == 0 ? null : JsonNode.Parse(text));
+    }
+
+    /// <summary>The same, for a response that is not JSON.</summary>
+    public static (int Status, string Body) SendText(TestDoor door, string line, string body, string headers = "")
+    {
         (Pipe request, Pipe response) = (new(Inline), new(Inline));
         request.Writer.Write(Encoding.ASCII.GetBytes(
             $"{line} HTTP/1.1\r\nHost: localhost\r\n{headers}Content-Length: {body.Length}\r\n\r\n"
@@ -33,6 +40,6 @@ internal sealed record HttpCall(PipeReader Input, PipeWriter Output) : IDuplexPi
         Assert.True(response.Reader.TryRead(out ReadResult read));
         string[] parts = Encoding.UTF8.GetString(read.Buffer).Split("\r\n\r\n", 2);
         int status = int.Parse(parts[0].Split(' ')[1], CultureInfo.InvariantCulture);
-        return (status, parts[1].Length == 0 ? null : JsonNode.Parse(parts[1]));
+        return (status, parts[1]);
     }
 }

@@ -98,7 +98,7 @@ public sealed partial class QueuePartTests
         List<Entry> received = Receive("fifo");
         var shown = SqsMessage.Of(received[^1], _queues.MessageOf(received[^1]));
         Assert.Equal(
-            ("a c", "g", "d", SqsCall.TextOf(duplicate.Id), duplicate.Number),
+            ("a c", "g", "d", SqsIds.TextOf(duplicate.Id), duplicate.Number),
             (_queues.Bodies(received), shown.Group, shown.Deduplication, shown.Id, received[^1].Message));
         _queues.Pass(300_000);
         Assert.Equal("Done {'queues':1}", Decide($"['publish','','fifo','f',{Once}]"));

@@ -163,6 +163,7 @@ internal static class DataRoutes
         ["queues/show"] = Need.Rights,
         ["queues/peek"] = Need.Rights,
         ["queues/peek-held"] = Need.Rights,
+        ["queues/topics"] = Need.Rights,
         ["queues/exchanges"] = Need.Rights,
         ["queues/purge"] = Need.Rights,
         ["queues/redrive"] = Need.Rights,

@@ -29,7 +29,7 @@ public sealed class AmqpClientTests
     public Task A_messaging_framework_loses_no_message_when_the_leader_is_killed(string client, bool isOnLeader) =>
         RunAsync([(client, isOnLeader)]);
 
-    private static async Task RunAsync((string Client, bool IsOnLeader)[] clients)
+    internal static async Task RunAsync((string Client, bool IsOnLeader)[] clients)
     {
         int[] ports = ServerProcess.FreePorts(3);
         string directory = Directory.CreateTempSubdirectory("quorate-amqp-").FullName;

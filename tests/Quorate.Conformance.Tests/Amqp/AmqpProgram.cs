@@ -71,7 +71,7 @@ internal abstract class AmqpProgram(AmqpProgram.Settings settings) : IDisposable
             [
                 "-u", "NO_COLOR", "-C", Scripts, $"NODE_PATH={NodeModules}", "PYTHONDONTWRITEBYTECODE=1",
                 $"NAME={given.Name}", $"URL={given.Url}", $"CONFIRM={given.Confirm}", $"RESUME={given.Resume}",
-                $"STOP={given.Stop}", .. command,
+                $"STOP={given.Stop}", "AWS_EC2_METADATA_DISABLED=true", .. command,
             ]);
 
         public override string Output => _tool.Output;

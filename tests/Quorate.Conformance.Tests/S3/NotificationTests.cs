@@ -34,10 +34,7 @@ public sealed class NotificationTests : IDisposable
     public async Task Events_arrive_once_and_wait_while_their_destination_is_denied_or_missing()
     {
         await SetUpAsync();
-        Environment.SetEnvironmentVariable("AWS_EC2_METADATA_DISABLED", "true");
-        using var s3 = new AmazonS3Client(
-            new BasicAWSCredentials(SignedCluster.KeyId, SignedCluster.Secret),
-            new AmazonS3Config { ServiceURL = $"http://127.0.0.1:{_ports[0]}", ForcePathStyle = true });
+        using AmazonS3Client s3 = Connect();
         await s3.PutBucketAsync("box", Stop);
         await OnQueueAsync(DeclareAsync);
         await RefusedAsync(s3, Queue + "2", "images2");
@@ -84,6 +81,22 @@ public sealed class NotificationTests : IDisposable
         }
     }
 
+    [Fact]
+    public async Task Events_reach_the_queues_of_an_SNS_topic()
+    {
+        await Task.WhenAll(_cluster.LeaderOfAsync("s3"), _cluster.LeaderOfAsync("amqp"));
+        using AmazonS3Client s3 = Connect();
+        await s3.PutBucketAsync("box", Stop);
+        await OnQueueAsync(DeclareAsync);
+        await RefusedAsync(s3, SnsForms.Arn("uploads"), "does not exist");
+        await SnsForms.SendAsync(_ports[2], SnsForms.FanOut("uploads", "images"));
+        var rule = new TopicConfiguration { Topic = SnsForms.Arn("uploads"), Events = [EventType.ObjectCreatedAll] };
+        await s3.PutBucketNotificationAsync(new() { BucketName = "box", TopicConfigurations = [rule] }, Stop);
+        await s3.PutObjectAsync(new() { BucketName = "box", Key = "a", ContentBody = "x" }, Stop);
+        await MetricAsync(Sent, 1);
+        Assert.Equal(["s3:TestEvent", "a"], await ReceiveAsync());
+    }
+
     private static Task DeclareAsync(IChannel queues) =>
         queues.QueueDeclareAsync("images", durable: true, exclusive: false, autoDelete: false, cancellationToken: Stop);
 
@@ -111,6 +124,14 @@ public sealed class NotificationTests : IDisposable
             await Assert.ThrowsAsync<AmazonS3Exception>(() => s3.PutBucketNotificationAsync(rules, Stop));
         Assert.Equal("InvalidArgument", refusal.ErrorCode);
         Assert.Contains(reason, refusal.Message.Split($"{arn}. ")[1], StringComparison.Ordinal);
+    }
+
+    private AmazonS3Client Connect()
+    {
+        Environment.SetEnvironmentVariable("AWS_EC2_METADATA_DISABLED", "true");
+        return new(
+            new BasicAWSCredentials(SignedCluster.KeyId, SignedCluster.Secret),
+            new AmazonS3Config { ServiceURL = $"http://127.0.0.1:{_ports[0]}", ForcePathStyle = true });
     }
 
     private async Task SetUpAsync()

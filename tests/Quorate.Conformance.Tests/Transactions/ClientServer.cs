@@ -46,6 +46,7 @@ public sealed class ClientServer : IAsyncLifetime
         });
         await CreateQueueAsync("jobs");
         await CreateQueueAsync("jobs.fifo", "{'FifoQueue':'true'}");
+        await SnsForms.SendAsync(_ports[3], SnsForms.FanOut("news", "jobs", """{"n":[1],"to":["b"]}"""));
         foreach ((string table, string type) in new[] { ("items", "S"), ("numbers", "N") })
         {
             await CallAsync(

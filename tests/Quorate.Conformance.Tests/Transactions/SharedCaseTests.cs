@@ -102,6 +102,11 @@ public sealed class SharedCaseTests(ClientServer server)
             case "kafka.offset":
                 long? offset = await kafka.GetOffsetAsync(Text(1), Text(2), (int)call[3]!);
                 return () => offset;
+            case "queues.topic":
+                Dictionary<string, object> attributes = new() { ["n"] = (int)call[3]!, ["to"] = new[] { Text(4) } };
+                PendingResult<int> copies =
+                    transaction.Queues("amqp").PublishToTopic(Text(1), Text(2), new() { Attributes = attributes });
+                return () => copies.Value;
             case "queues.publish":
                 JsonNode? with = call.ElementAtOrDefault(4);
                 (string? group, string? id) = ((string?)with?["group"], (string?)with?["deduplicationId"]);

@@ -64,7 +64,7 @@ public sealed class NotificationTests : IAsyncDisposable
             ("InvalidArgument", Rule("q", "*")),
             ("InvalidArgument", Rule("q", Created, new('a', 1025))),
             ("InvalidArgument", Rule("No Keyspace:q", Created)),
-            ("InvalidArgument", Rule("q", Created).Replace(":sqs:", ":sns:", StringComparison.Ordinal)),
+            ("InvalidArgument", Rule("q", Created).Replace(":sqs:", ":lambda:", StringComparison.Ordinal)),
             ("InvalidArgument", Rule("q", Created, "a").Replace(">suffix<", ">prefix<", StringComparison.Ordinal)),
             ("InvalidArgument", Rule("q", Created, "a", ".jpg") + Rule("r", "ObjectCreated:Put", "ab", "g")),
             ("InvalidArgument", Rule("q", Created, "a", id: "same") + Rule("q", Created, "b", id: "same")),

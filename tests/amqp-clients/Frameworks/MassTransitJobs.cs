@@ -1,10 +1,12 @@
 using System.Diagnostics;
+using Amazon.SimpleNotificationService;
+using Amazon.SQS;
 using MassTransit;
 
 namespace Frameworks;
 
 /// <summary>Publish and subscribe, request and response, retries, delayed redelivery, and faults.</summary>
-public sealed class MassTransitJobs : IFramework
+public sealed class MassTransitJobs(bool usesSqs) : IFramework
 {
     private static readonly TimeSpan Delay = TimeSpan.FromSeconds(1);
 
@@ -15,13 +17,13 @@ public sealed class MassTransitJobs : IFramework
         {
             bus.AddConsumer<JobConsumer>();
             bus.AddConsumer<CheckConsumer>();
-            bus.UsingRabbitMq((context, rabbit) =>
+            bus.AddConfigureEndpointsCallback((_, endpoint) =>
             {
-                rabbit.Host(url);
-                rabbit.UseDelayedRedelivery(redelivery => redelivery.Intervals(Delay));
-                rabbit.UseMessageRetry(retry => retry.Immediate(1));
-                rabbit.ConfigureEndpoints(context);
+                endpoint.UseDelayedRedelivery(redelivery => redelivery.Intervals(Delay));
+                endpoint.UseMessageRetry(retry => retry.Immediate(1));
             });
+            if (usesSqs) { UseSqs(bus, $"http://{url.Authority}"); }
+            else { UseRabbitMq(bus, url); }
         });
     }
 
@@ -38,6 +40,24 @@ public sealed class MassTransitJobs : IFramework
         await Jobs.ExpectAsync("attempt 0.0", "attempt 0.1", "attempt 1.0", "attempt 1.1", "fault");
         Jobs.Demand(true, Stopwatch.GetElapsedTime(began) >= Delay);
     }
+
+    private static void UseRabbitMq(IBusRegistrationConfigurator bus, Uri url) => bus.UsingRabbitMq((context, rabbit) =>
+    {
+        rabbit.Host(url);
+        rabbit.ConfigureEndpoints(context);
+    });
+
+    private static void UseSqs(IBusRegistrationConfigurator bus, string url) => bus.UsingAmazonSqs((context, sqs) =>
+    {
+        sqs.Host("us-east-1", host =>
+        {
+            host.AccessKey("test");
+            host.SecretKey("test");
+            host.Config(new AmazonSQSConfig { ServiceURL = url });
+            host.Config(new AmazonSimpleNotificationServiceConfig { ServiceURL = url });
+        });
+        sqs.ConfigureEndpoints(context);
+    });
 
     public sealed class JobConsumer : IConsumer<Job>
     {

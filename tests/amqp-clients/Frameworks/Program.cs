@@ -1,7 +1,9 @@
 // A publisher and a consumer on MassTransit or Wolverine. AmqpProgram.cs describes the variables and the output.
 using Frameworks;
 
-IFramework framework = args[0] == "MassTransit" ? new MassTransitJobs() : new WolverineJobs();
+IFramework framework = args[0] == "Wolverine"
+    ? new WolverineJobs()
+    : new MassTransitJobs(usesSqs: args[0] == "MassTransit.AmazonSQS");
 HostApplicationBuilder builder = Host.CreateApplicationBuilder();
 builder.Logging.SetMinimumLevel(LogLevel.Warning).AddConsole(log => log.LogToStandardErrorThreshold = LogLevel.Trace);
 framework.Configure(builder, new Uri(Jobs.Variable("URL")));

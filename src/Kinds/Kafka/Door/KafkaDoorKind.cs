@@ -38,8 +38,8 @@ internal sealed class KafkaDoorKind : DoorKind
 
     public override ImmutableArray<KindRoute> Routes => StreamRoutes.All;
 
-    public override EventSink Sink { get; } =
-        new("kafka", static (topic, sent) => new("produce", topic, sent.Key, sent.Json));
+    public override ImmutableArray<EventSink> Sinks { get; } =
+        [new("kafka", static (topic, sent) => new("produce", topic, sent.Key, sent.Json))];
 
     public override IFrontDoor Open(DoorContext context)
     {

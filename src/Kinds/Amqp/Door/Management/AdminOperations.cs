@@ -33,6 +33,8 @@ internal static class AdminOperations
 
     public static AdminOperation Exchanges { get; } = new("exchanges", ExchangeReports.List);
 
+    public static AdminOperation Topics { get; } = new("topics", TopicReports.List);
+
     public static AdminOperation Create { get; } = new("create", TopologyCalls.DeclareQueueAsync, Changes: true);
 
     public static AdminOperation Purge { get; } = new("purge", QueueMessages.PurgeAsync, Changes: true);
@@ -56,7 +58,7 @@ internal static class AdminOperations
 
     /// <summary>Those that the Queues page calls.</summary>
     public static ImmutableArray<AdminOperation> OfConsole { get; } =
-        [List, Show, Exchanges, Peek, PeekHeld, Purge, Redrive];
+        [List, Show, Exchanges, Topics, Peek, PeekHeld, Purge, Redrive];
 
     /// <summary>All of them, as <c>quorate queue</c> sends them to the client port.</summary>
     public static IEnumerable<KindCommand> Commands =>

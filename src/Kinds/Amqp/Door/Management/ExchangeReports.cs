@@ -12,13 +12,19 @@ internal static class ExchangeReports
     public static ValueTask List(AdminCall call)
     {
         string find = call.Text("find") ?? "";
-        BindingDefinition[] all = [.. call.VirtualHosts().SelectMany(call.BindingsOf)];
+        HashSet<(string, string)> topics =
+            [.. SnsTopic.All(call.View).Select(static one => (QueueQueries.DefaultHost, one.Name))];
+        BindingDefinition[] all =
+        [
+            .. call.VirtualHosts().SelectMany(call.BindingsOf)
+                .Where(one => !topics.Contains((one.VirtualHost, one.Source))),
+        ];
         var counts = all.CountBy(static one => (one.VirtualHost, one.Source)).ToDictionary();
         BindingDefinition[] bindings =
             [.. all.Where(one => Matches(one.Source) || Matches(one.Destination) || Matches(one.RoutingKey))];
         ExchangeDefinition[] exchanges =
         [
-            .. call.VirtualHosts().SelectMany(call.ExchangesOf)
+            .. call.VirtualHosts().SelectMany(call.ExchangesOf).Where(static one => !one.IsSns)
                 .Where(one => Matches(one.Name) && (one.Id != 0 || counts.ContainsKey((one.VirtualHost, one.Name)))),
         ];
         return call.Reply(new JsonObject

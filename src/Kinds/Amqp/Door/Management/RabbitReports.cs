@@ -140,6 +140,12 @@ internal static class RabbitReports
     {
         JsonObject json = Binding(binding);
         json["properties_key"] = KeyOf(binding);
+        if (binding.Arguments[SnsSubscription.Endpoint] is not null
+            && QueueQueries.Exchange(call.View, binding.VirtualHost, binding.Source) is { IsSns: true })
+        {
+            json["subscription"] = true;
+        }
+
         if (call.Routes.IsPaused(call.View, binding.Route())) { json[Paused] = true; }
         return json;
     }

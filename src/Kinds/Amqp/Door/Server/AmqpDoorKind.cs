@@ -34,9 +34,14 @@ internal sealed class AmqpDoorKind : DoorKind
     public override ImmutableArray<KindCommand> Commands =>
         [.. AdminOperations.Commands, .. new SqsKeyAdmin().Commands];
 
-    public override EventSink Sink { get; } = new("sqs", static (queue, sent) => new(
-        "publish", "", queue, sent.Json,
-        new JsonObject { ["mandatory"] = true, ["contentType"] = "application/json" }));
+    public override ImmutableArray<EventSink> Sinks { get; } =
+    [
+        new("sqs", static (queue, sent) => new(
+            "publish", "", queue, sent.Json,
+            new JsonObject { ["mandatory"] = true, ["contentType"] = "application/json" })),
+        new("sns", static (topic, sent) => new(
+            TopicJson.Operation, topic, sent.Json, new JsonObject { ["subject"] = "Amazon S3 Notification" })),
+    ];
 
     public override IFrontDoor Open(DoorContext context)
     {

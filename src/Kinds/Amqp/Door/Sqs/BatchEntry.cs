@@ -33,21 +33,28 @@ internal sealed class BatchEntry(string id, Parameters input)
     public static async ValueTask ServeAllAsync(SqsCall call, Func<SqsCall, List<BatchEntry>, ValueTask> serve)
     {
         string action = call.Action!.Name;
-        List<BatchEntry> entries = Read(call.Input, $"{action}RequestEntry");
+        List<BatchEntry> entries = Read(call, $"{action}RequestEntry");
         await serve(call, entries).ConfigureAwait(false);
         SqsOutput output = call.Output;
-        output.List("Successful", $"{action}ResultEntry", entries.Where(static one => one.Error is null), entry =>
+        List("Successful", $"{action}ResultEntry", entries.Where(static one => one.Error is null), entry =>
         {
             output.Text("Id", entry.Id);
             entry.Result?.Invoke(output);
         });
-        output.List("Failed", "BatchResultErrorEntry", entries.Where(static one => one.Error is not null), entry =>
+        List("Failed", "BatchResultErrorEntry", entries.Where(static one => one.Error is not null), entry =>
         {
             output.Text("Id", entry.Id);
-            output.Flag("SenderFault", entry.Error!.Status == 400);
-            output.Text("Code", SqsErrors.FormCode(entry.Error.Code));
-            output.Text("Message", entry.Error.Message);
+            AwsException error = call.Named(entry.Error!);
+            output.Flag("SenderFault", error.Status == 400);
+            output.Text("Code", SqsErrors.FormCode(error.Code));
+            output.Text("Message", error.Message);
         });
+
+        void List(string name, string xmlName, IEnumerable<BatchEntry> items, Action<BatchEntry> write)
+        {
+            if (output.IsSns) { output.Wrapped(name, "member", items, write); }
+            else { output.List(name, xmlName, items, write); }
+        }
     }
 
     /// <summary>Parses the entries, and returns the valid ones. The others get their errors.</summary>
@@ -63,10 +70,11 @@ internal sealed class BatchEntry(string id, Parameters input)
         return valid;
     }
 
-    private static List<BatchEntry> Read(Parameters input, string type)
+    private static List<BatchEntry> Read(SqsCall call, string type)
     {
-        List<BatchEntry> entries =
-            input.Items("Entries", type).ConvertAll(static entry => new BatchEntry(entry.Text("Id") ?? "", entry));
+        List<Parameters> items =
+            call.Output.IsSns ? call.Input.Members("PublishBatchRequestEntries") : call.Input.Items("Entries", type);
+        List<BatchEntry> entries = items.ConvertAll(static entry => new BatchEntry(entry.Text("Id") ?? "", entry));
         var ids = new HashSet<string>(StringComparer.Ordinal);
         AwsException? error = entries.Count switch
         {

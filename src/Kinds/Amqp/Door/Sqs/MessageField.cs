@@ -36,27 +36,25 @@ internal sealed record MessageField(string Name, string Type, byte[] Value)
                 $"Number of message attributes [{pairs.Count}] exceeds the allowed maximum [{MaxCount}].");
         }
 
-        List<MessageField> fields = pairs.ConvertAll(static pair => NameProblem(pair.Name) is { } problem
-            ? throw SqsErrors.Invalid(
-                $"The message attribute name '{SqsErrors.Quote(pair.Name)}' is invalid. {problem}")
-            : Read(pair.Name, pair.Value));
+        List<MessageField> fields = pairs.ConvertAll(static pair => Read(pair.Name, pair.Value));
         return fields.DistinctBy(static field => field.Name).Count() == fields.Count
             ? fields
             : throw SqsErrors.Invalid("The names of message attributes must be distinct.");
     }
 
-    /// <summary>Reads and validates the value of an attribute.</summary>
-    public static MessageField Read(string name, Parameters value)
+    /// <summary>Reads and validates an attribute.</summary>
+    public static MessageField Read(string name, Parameters value) =>
+        Parse(name, value) is var field && field.Problem() is { } problem ? throw SqsErrors.Invalid(problem) : field;
+
+    /// <summary>Reads an attribute, which may be invalid.</summary>
+    public static MessageField Parse(string name, Parameters value)
     {
         string type = value.Text("DataType") ?? "";
         bool isBinary = IsOf(type, "Binary");
         string text = value.Text(isBinary ? "BinaryValue" : "StringValue") ?? "";
         byte[] bytes = !isBinary ? Encoding.UTF8.GetBytes(text)
             : Base64.IsValid(text) ? Convert.FromBase64String(text) : [];
-        var field = new MessageField(name, type, bytes);
-        return field.ValueProblem() is { } problem
-            ? throw SqsErrors.Invalid($"The message attribute '{name}' {problem}")
-            : field;
+        return new(name, type, bytes);
     }
 
     /// <summary>Returns why an attribute cannot have this name, or null.</summary>
@@ -97,6 +95,12 @@ internal sealed record MessageField(string Name, string Type, byte[] Value)
             hash.AppendData(bytes);
         }
     }
+
+    /// <summary>Returns why its name, type or value is invalid, or null.</summary>
+    public string? Problem() =>
+        NameProblem(Name) is { } name ? $"The message attribute name '{SqsErrors.Quote(Name)}' is invalid. {name}"
+        : ValueProblem() is { } value ? $"The message attribute '{Name}' {value}"
+        : null;
 
     /// <summary>Returns why SQS cannot carry this type and value, or null.</summary>
     public string? ValueProblem() =>

@@ -87,6 +87,11 @@ internal static class QueueActions
         call.Output.Map("Tags", new SqsAttributes(call.Queue(view, call.QueueName())).Tags());
     }
 
+    /// <summary>Validates a tag. A value of null removes it.</summary>
+    public static (string, string?) Tag(string key, string? value) => value?.Length > 256
+        ? throw SqsErrors.Invalid("Tag values must be between 0 and 256 characters in length.")
+        : (TagKey(key), value);
+
     private static async ValueTask ChangeTagsAsync(
         SqsCall call, List<(string, string?)> tags, Func<AwsException> ifNone)
     {
@@ -95,9 +100,7 @@ internal static class QueueActions
     }
 
     private static IEnumerable<(string, string?)> TagsOf(Parameters input, string name) =>
-        input.Pairs(name).Select(static tag => tag.Value.Value is { Length: <= 256 } value
-            ? (TagKey(tag.Name), (string?)value)
-            : throw SqsErrors.Invalid("Tag values must be between 0 and 256 characters in length."));
+        input.Pairs(name).Select(static tag => Tag(tag.Name, tag.Value.Value));
 
     private static string TagKey(string key) => key.Length is > 0 and <= 128 ? key : throw InvalidTagKey();
 

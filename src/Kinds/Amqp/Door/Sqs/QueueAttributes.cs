@@ -124,26 +124,29 @@ internal static class QueueAttributes
         "SqsManagedSseEnabled" => OneOf(name, value, "true", "false") is var flag && (isEncrypted || flag == "false")
             ? flag
             : throw Invalid(name, "It needs a cluster in which all members encrypt at rest."),
-        "Policy" => FromJson(name, value, policy => Denies(policy)
-            ? throw Invalid(name, "The server does not enforce policies, so they cannot deny. Use roles instead.")
-            : value),
+        "Policy" => Policy(value),
         SqsAttributes.RedrivePolicy => FromJson(name, value, static policy => Redrive(new JsonParameters(policy))),
         SqsAttributes.RedriveAllowPolicy => FromJson(name, value, static policy => Allow(new JsonParameters(policy))),
         _ => throw SqsErrors.UnknownAttribute(name),
     };
 
-    private static string Number(string name, string value, int min, int max) =>
+    /// <summary>Validates an access policy, which is stored and grants nothing.</summary>
+    public static string Policy(string value) => FromJson("Policy", value, policy => Denies(policy)
+        ? throw Invalid("Policy", "The server does not enforce policies, so they cannot deny. Use roles instead.")
+        : value);
+
+    public static string Number(string name, string value, int min, int max) =>
         int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out int number)
         && number >= min && number <= max
             ? $"{number}"
             : throw Invalid(name, $"It must be an integer from {min} to {max}.");
 
-    private static string OneOf(string name, string value, params string[] choices) =>
+    public static string OneOf(string name, string value, params string[] choices) =>
         choices.FirstOrDefault(choice => choice.Equals(value, StringComparison.OrdinalIgnoreCase))
         ?? throw Invalid(name, $"It must be one of: {string.Join(", ", choices)}.");
 
     // An empty text and an empty object remove the attribute.
-    private static string FromJson(string name, string value, Func<JsonElement, string> read)
+    public static string FromJson(string name, string value, Func<JsonElement, string> read)
     {
         if (value.Length > MaxLength) { throw Invalid(name, $"It can have at most {MaxLength} characters."); }
         try

@@ -99,7 +99,7 @@ internal static class ReceiveAction
     private static void Write(SqsCall call, Request request, IReadView view, Entry entry)
     {
         QueueQueries.TryReadMessage(view, entry.Message, out Message stored);
-        var message = SqsMessage.Of(entry, stored);
+        var message = SqsMessage.Of(entry, stored, request.Queue);
         bool isText = SqsText.IsText(stored.Body);
         ReadOnlySpan<byte> body = isText ? stored.Body : SqsMessage.Wrap(stored.Body);
         List<MessageField> fields = message.Fields.FindAll(field => request.Fields.Exists(one => Selects(one, field)));
@@ -112,7 +112,7 @@ internal static class ReceiveAction
             new("SentTimestamp", $"{entry.Time}"),
             new("ApproximateReceiveCount", $"{entry.Deliveries}"),
             new("ApproximateFirstReceiveTimestamp", $"{entry.FirstReceived}"),
-            new("SequenceNumber", isFifo ? SendActions.SequenceNumber(entry.Message) : ""),
+            new("SequenceNumber", isFifo ? SqsIds.SequenceNumber(entry.Message) : ""),
             new("MessageGroupId", message.Group ?? (isFifo ? "amqp" : "")),
             new("MessageDeduplicationId", isFifo ? message.Deduplication : ""),
             new("AWSTraceHeader", message.Trace),

@@ -12,9 +12,6 @@ internal static class SendActions
 
     public static ValueTask SendBatchAsync(SqsCall call) => BatchEntry.ServeAllAsync(call, SendAsync);
 
-    /// <summary>Returns the sequence number of a message. All have one length, so they also sort as text.</summary>
-    public static string SequenceNumber(long message) => $"1{message:D19}";
-
     /// <summary>Returns the id of a group, of a deduplication or of an attempt, or null.</summary>
     public static string? Token(Parameters input, string name) =>
         input.Text(name) is not { } text ? null
@@ -45,8 +42,8 @@ internal static class SendActions
             };
             entry.Result += output =>
             {
-                output.Text("MessageId", SqsCall.TextOf(sent.Id));
-                output.Text("SequenceNumber", sent.Number == 0 ? null : SequenceNumber(sent.Number));
+                output.Text("MessageId", SqsIds.TextOf(sent.Id));
+                output.Text("SequenceNumber", sent.Number == 0 ? null : SqsIds.SequenceNumber(sent.Number));
             };
         }
     }
@@ -68,7 +65,7 @@ internal static class SendActions
         bool isHash = given is null && queue.EndsWith(QueueActions.FifoSuffix, StringComparison.Ordinal);
         string deduplication = isHash ? Convert.ToHexStringLower(SHA256.HashData(body)) : given ?? "";
         UInt128 id = SqsCall.NewId(call.Session.Keyspace.Scheduler);
-        var message = new SqsMessage(SqsCall.TextOf(id), fields)
+        var message = new SqsMessage(SqsIds.TextOf(id), fields)
         {
             Group = Token(input, "MessageGroupId"),
             Deduplication = deduplication,

@@ -1,6 +1,7 @@
 using Quorate.Amqp.Machine;
 using Quorate.Core;
 using Quorate.Doors.Aws;
+using Quorate.Doors.Http1;
 using Quorate.Replication;
 using Quorate.StateMachines.Common;
 
@@ -14,6 +15,10 @@ internal sealed class SqsAuthenticator(QueueHttpSession session) : CallAuthentic
     AmqpKind.Machine.Name, "sqs", QueueQueries.AccessKeys, session.Keyspace, session.RemoteAddress)
 {
     private static readonly ReadLevel Recent = ReadLevel.Bounded(TimeSpan.FromSeconds(1));
+
+    /// <summary>True if the scope of a request's signature names SNS, which has the same access keys.</summary>
+    public static bool IsSignedForSns(HttpRequest head) =>
+        head.Header("authorization")?.Contains("/sns/aws4_request", StringComparison.Ordinal) == true;
 
     /// <summary>Sets the caller. Without the body, it checks everything but the value of the signature.</summary>
     /// <exception cref="AwsException">The credentials are missing, malformed, expired or wrong.</exception>
@@ -33,6 +38,9 @@ internal sealed class SqsAuthenticator(QueueHttpSession session) : CallAuthentic
         Audit(refusal);
         throw new AwsException(refusal.Code, refusal.Message) { Status = 403 };
     }
+
+    /// <inheritdoc/>
+    protected override string ServiceOf(HttpRequest head) => IsSignedForSns(head) ? "sns" : base.ServiceOf(head);
 
     private async ValueTask<Refusal?> CheckAsync(SqsCall call, ReadLevel level, bool hasBody)
     {

@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using System.Collections.Immutable;
 using System.Text;
 using Quorate.Amqp.Machine;
@@ -48,15 +47,6 @@ internal sealed class SqsCall(QueueHttpSession session, string id, SqsOutput out
     /// <summary>Returns the bits of a new id.</summary>
     public static UInt128 NewId(DoorScheduler scheduler) => new(scheduler.NextRandom(), scheduler.NextRandom());
 
-    /// <summary>Returns an id as a UUID of version 4, which replaces six of its bits.</summary>
-    public static string TextOf(UInt128 id)
-    {
-        Span<byte> bytes = stackalloc byte[16];
-        BinaryPrimitives.WriteUInt128BigEndian(bytes, id);
-        (bytes[6], bytes[8]) = ((byte)(0x40 | (bytes[6] & 0x0F)), (byte)(0x80 | (bytes[8] & 0x3F)));
-        return new Guid(bytes, bigEndian: true).ToString();
-    }
-
     /// <summary>Returns the name in the ARN of a queue.</summary>
     public static string NameInArn(string parameter, string arn) =>
         arn.Split(':', 6) is ["arn", _, "sqs", _, _, var name] && IsName(name)
@@ -84,6 +74,12 @@ internal sealed class SqsCall(QueueHttpSession session, string id, SqsOutput out
 
     /// <summary>Notes the queue that the request is about, and returns its name.</summary>
     public string About(string name) => Subject = IsName(name) ? name : throw SqsErrors.NoQueue();
+
+    /// <summary>Notes the topic that the request is about, and returns its name.</summary>
+    public string AboutTopic(string name) => Subject = name;
+
+    /// <summary>Returns an error as the request's service names it.</summary>
+    public AwsException Named(AwsException error) => output.IsSns ? SnsErrors.Translate(error, Action) : error;
 
     /// <summary>Returns the URL of a queue.</summary>
     public string UrlOf(string name) => $"{origin}/{Account}/{PercentEncoding.Encode(name)}";
@@ -158,12 +154,13 @@ internal sealed class SqsCall(QueueHttpSession session, string id, SqsOutput out
     /// <inheritdoc/>
     protected override ImmutableArray<LogField> AuditDetails(bool hasChanged) => Subject.Length == 0 ? [] :
     [
-        new("queue", Subject),
+        new(output.IsSns ? "topic" : "queue", Subject),
         .. (hasChanged ? Action!.Name : null) switch
         {
             "CreateQueue" or "SetQueueAttributes" => Input.Pairs("Attributes")
                 .Select(static pair => new LogField("settings", $"{pair.Name}={pair.Value.Value}")),
             "StartMessageMoveTask" when Input.Text("DestinationArn") is { } to => [new("destination", to)],
+            not null when output.IsSns => SnsCalls.Changes(this),
             _ => [],
         },
     ];

@@ -8,7 +8,7 @@ using Quorate.Replication;
 
 namespace Quorate.Amqp.Door.Sqs;
 
-/// <summary>Serves the SQS requests of one HTTP connection.</summary>
+/// <summary>Serves the SQS and SNS requests of one HTTP connection.</summary>
 /// <param name="session">The connection.</param>
 /// <param name="scheme">Either <c>http</c> or <c>https</c>, for the URLs of queues.</param>
 internal sealed class SqsConnection(QueueHttpSession session, string scheme) : IDisposable
@@ -22,8 +22,11 @@ internal sealed class SqsConnection(QueueHttpSession session, string scheme) : I
     /// <summary>Reads the body of a request, and sends the whole response.</summary>
     public async ValueTask ServeAsync(HttpRequest head, HttpBody body)
     {
-        string id = SqsCall.TextOf(SqsCall.NewId(session.Keyspace.Scheduler));
-        var output = new SqsOutput(_response, isXml: head.Header("x-amz-target") is null, id);
+        string id = SqsIds.TextOf(SqsCall.NewId(session.Keyspace.Scheduler));
+        var output = new SqsOutput(_response, isXml: head.Header("x-amz-target") is null, id)
+        {
+            IsSns = SqsAuthenticator.IsSignedForSns(head),
+        };
         var call = new SqsCall(session, id, output, $"{scheme}://{head.Header("host")}")
         {
             Authenticator = _authenticator,
@@ -45,7 +48,7 @@ internal sealed class SqsConnection(QueueHttpSession session, string scheme) : I
             {
                 if (e is CorruptFileException damage) { session.Keyspace.ReportDamage(damage); }
                 session.Response.Closes |= e is HttpException { Fault: not HttpFault.BadUrl };
-                output.Fail(error);
+                output.Fail(call.Named(error));
             }
             finally
             {
@@ -133,8 +136,7 @@ internal sealed class SqsConnection(QueueHttpSession session, string scheme) : I
         call.Input = call.Action is null
             ? FormParameters.Parse(call.Head, call.Body.Span)
             : new JsonParameters(await _request.ParseAsync(call.Body).ConfigureAwait(false));
-        SqsAction action = call.Action ??= SqsActions.Find(
-            call.Input.Text("Action") ?? throw new AwsException("MissingAction", "The request has no Action."));
+        SqsAction action = call.Action ??= ActionOfForm(call);
         try
         {
             await AnswerAsync().ConfigureAwait(false);
@@ -154,6 +156,14 @@ internal sealed class SqsConnection(QueueHttpSession session, string scheme) : I
         }
     }
 
+    private SqsAction ActionOfForm(SqsCall call)
+    {
+        string name = call.Input.Text("Action")
+            ?? throw new AwsException("MissingAction", "The request has no Action.");
+        call.Output.IsSns |= SnsActions.Claims(call.Input);
+        return call.Output.IsSns ? SnsActions.Find(name, session.Keyspace.Node.Level) : SqsActions.Find(name);
+    }
+
     private ValueTask SendAsync(SqsCall call, AwsException? error)
     {
         // A client that does not read must not hold the memory of its request.
@@ -161,11 +171,11 @@ internal sealed class SqsConnection(QueueHttpSession session, string scheme) : I
         _request.Release();
         session.Response.Header("Date", call.Now);
         session.Response.Header("x-amzn-RequestId", call.Id);
-        if (error is not null)
+        if (error is not null && !call.Output.IsSns)
         {
             session.Response.Header("x-amzn-query-error", $"{SqsErrors.FormCode(error.Code)};{SqsErrors.Fault(error)}");
         }
 
-        return _response.SendAsync(session.Response, error?.Status ?? 200);
+        return _response.SendAsync(session.Response, error is null ? 200 : call.Named(error).Status);
     }
 }

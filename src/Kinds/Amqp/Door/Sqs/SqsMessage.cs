@@ -38,8 +38,8 @@ internal sealed record SqsMessage(string Id, List<MessageField> Fields)
 
     private static ReadOnlySpan<byte> DataUrl => "data:application/octet-stream;base64,"u8;
 
-    /// <summary>Reads a stored message.</summary>
-    public static SqsMessage Of(in Entry entry, Message message)
+    /// <summary>Reads a stored message. The id of one from an SNS topic depends on its first queue.</summary>
+    public static SqsMessage Of(in Entry entry, Message message, string queue = "")
     {
         FieldTable headers = message.Properties.Headers;
         var notes = new ByteReader(message.Notes);
@@ -51,6 +51,12 @@ internal sealed record SqsMessage(string Id, List<MessageField> Fields)
         };
         while (notes.Remaining > 0) { read.Fields.Add(new(notes.Text(), notes.Text(), notes.Bytes().ToArray())); }
         if (!notes.AtEnd) { read = read with { Id = IdOf(entry, message.Properties), Fields = FieldsOf(headers) }; }
+        if (read.Id is [TopicMessage.SharedId, .. var shared])
+        {
+            string first = (message.HasDied ? headers["x-first-death-queue"]?.Text : null) ?? queue;
+            read = read with { Id = SqsIds.TextOf(TopicMessage.IdIn(first, shared)) };
+        }
+
         string? source = message.HasDied ? headers["x-last-death-queue"]?.Text : null;
         return read with { Group = message.Group, Source = source };
     }
@@ -94,31 +100,42 @@ internal sealed record SqsMessage(string Id, List<MessageField> Fields)
     {
         var notes = new ByteWriter();
         foreach (string text in (string[])[Id, Deduplication, Sender, Trace]) { notes.Text(text); }
-        var headers = new List<(string, FieldValue)>();
-        int headerBytes = 0;
+        FieldTable headers = HeadersOf(Fields);
         foreach (MessageField field in Fields)
         {
             notes.Text(field.Name);
             notes.Text(field.Type);
             notes.Bytes(field.Value);
-            if (IsOfBroker(field.Name) || field.Name.Length > QueueLimits.NameBytes) { continue; }
-            if (headerBytes + field.Size > MaxHeaderBytes) { continue; }
-            headerBytes += field.Size;
-            headers.Add((field.Name, HeaderOf(field)));
         }
 
         MessageProperties properties = default(MessageProperties).With(MessageProperty.DeliveryMode, [2])
             .With(MessageProperty.MessageId, Encoding.UTF8.GetBytes(Id));
-        var encoded = new ByteWriter(body.Length + notes.Length + headerBytes + 512);
+        var encoded = new ByteWriter(body.Length + notes.Length + headers.Bytes.Length + 512);
         new Message
         {
             RoutingKey = Encoding.UTF8.GetBytes(queue),
-            Properties = headers.Count == 0 ? properties : properties.With(FieldTable.Of(headers)),
+            Properties = headers.IsEmpty ? properties : properties.With(headers),
             Notes = notes.Written,
             Group = Group,
             Body = body,
         }.Write(encoded);
         return encoded.WrittenMemory;
+    }
+
+    /// <summary>Returns the attributes that AMQP consumers see.</summary>
+    public static FieldTable HeadersOf(IEnumerable<MessageField> fields)
+    {
+        var headers = new List<(string, FieldValue)>();
+        int bytes = 0;
+        foreach (MessageField field in fields)
+        {
+            if (IsOfBroker(field.Name) || field.Name.Length > QueueLimits.NameBytes) { continue; }
+            if (bytes + field.Size > MaxHeaderBytes) { continue; }
+            bytes += field.Size;
+            headers.Add((field.Name, HeaderOf(field)));
+        }
+
+        return headers.Count == 0 ? default : FieldTable.Of(headers);
     }
 
     // These headers route a message, or the server writes them.
@@ -159,6 +176,6 @@ internal sealed record SqsMessage(string Id, List<MessageField> Fields)
         string given = Encoding.UTF8.GetString(properties[MessageProperty.MessageId]);
         return Guid.TryParse(given, out _) && SqsText.IsWord(given)
             ? given
-            : SqsCall.TextOf(SqsMessageOperations.DefaultId(entry.Time, entry.Message));
+            : SqsIds.TextOf(SqsMessageOperations.DefaultId(entry.Time, entry.Message));
     }
 }

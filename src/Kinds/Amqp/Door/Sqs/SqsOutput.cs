@@ -11,8 +11,14 @@ namespace Quorate.Amqp.Door.Sqs;
 /// <param name="id">The id of the request.</param>
 internal sealed class SqsOutput(ResponseDocument document, bool isXml, string id)
 {
-    private const string Namespace = " xmlns=\"http://queue.amazonaws.com/doc/2012-11-05/\"";
     private const int PieceLength = 8192;
+
+    /// <summary>True if the request is one of SNS.</summary>
+    public bool IsSns { get => field && isXml; set; }
+
+    private string Namespace => IsSns
+        ? " xmlns=\"http://sns.amazonaws.com/doc/2010-03-31/\""
+        : " xmlns=\"http://queue.amazonaws.com/doc/2012-11-05/\"";
 
     /// <summary>Discards what was written, and begins the result of an action.</summary>
     public void Begin(string action)
@@ -43,7 +49,7 @@ internal sealed class SqsOutput(ResponseDocument document, bool isXml, string id
 
         document.SetText($"<?xml version=\"1.0\"?><ErrorResponse{Namespace}><Error>", "text/xml");
         Text("Type", SqsErrors.Fault(error));
-        Text("Code", SqsErrors.FormCode(error.Code));
+        Text("Code", IsSns ? error.Code : SqsErrors.FormCode(error.Code));
         Text("Message", error.Message);
         Raw($"<Detail/></Error><RequestId>{id}</RequestId></ErrorResponse>");
     }
@@ -116,6 +122,14 @@ internal sealed class SqsOutput(ResponseDocument document, bool isXml, string id
         }
 
         if (!isXml) { document.Json.WriteEndArray(); }
+    }
+
+    /// <summary>Writes a list or a map of SNS, which has an element around its items.</summary>
+    public void Wrapped<T>(string name, string itemName, IEnumerable<T> items, Action<T> write)
+    {
+        Raw($"<{name}>");
+        List(name, itemName, items, write);
+        Raw($"</{name}>");
     }
 
     /// <summary>Writes a map of texts, unless it is empty.</summary>

@@ -128,13 +128,15 @@ internal static class PublishJson
             ? number
             : throw new PartRefusedException($"The option {option.Name} must be an integer from 0 to {max}.");
 
-    private static string Token(JsonProperty option) =>
+    /// <summary>Reads a message group or a deduplication id.</summary>
+    public static string Token(JsonProperty option) =>
         Encoding.UTF8.GetString(JsonBytes.ReadName(option.Value)) is var text && SqsText.IsToken(text)
             ? text
             : throw new PartRefusedException(
                 $"The option {option.Name} must have 1 to 128 ASCII letters, digits or punctuation marks.");
 
-    private static JsonProperty[] FieldsOf(JsonElement value, string what) => value.ValueKind == JsonValueKind.Object
+    /// <summary>Reads an object.</summary>
+    public static JsonProperty[] FieldsOf(JsonElement value, string what) => value.ValueKind == JsonValueKind.Object
         ? [.. value.EnumerateObject()]
         : throw new PartRefusedException($"The {what} of a message must be an object.");
 

@@ -36,7 +36,9 @@ internal sealed class QueuePartPlanner : IPartPlanner
 
     /// <inheritdoc/>
     public IEnumerable<JsonElement> NamesIn(JsonElement operation) =>
-        operation[0].ValueEquals("publish") && operation.GetArrayLength() > 3 ? [operation[1], operation[2]] : [];
+        operation[0].ValueEquals("publish") && operation.GetArrayLength() > 3 ? [operation[1], operation[2]]
+        : operation[0].ValueEquals(TopicJson.Operation) && operation.GetArrayLength() > 2 ? [operation[1]]
+        : [];
 
     /// <inheritdoc/>
     public IEnumerable<JsonNode?> ResultsOf(ReadOnlyMemory<byte> results) => QueuePart.ReadResults(results.Span)
@@ -51,7 +53,9 @@ internal sealed class QueuePartPlanner : IPartPlanner
                     $"The receipt is malformed. Send the header {Receipt.Header} of a delivery, or an SQS receipt "
                     + "handle."),
             ("publish", 4 or 5) => PublishJson.Read(operation, request),
+            (TopicJson.Operation, 3 or 4) => TopicJson.Read(operation, request),
             _ => throw new PartRefusedException(
-                """An operation is ["ack", RECEIPT] or ["publish", EXCHANGE, ROUTING_KEY, BODY, OPTIONS]."""),
+                """An operation is ["ack", RECEIPT] or ["publish", EXCHANGE, ROUTING_KEY, BODY, OPTIONS]. """
+                + """For SNS, it is ["publishToTopic", TOPIC, MESSAGE, OPTIONS]."""),
         };
 }

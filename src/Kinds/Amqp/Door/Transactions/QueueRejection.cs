@@ -87,7 +87,9 @@ internal static class QueueRejection
             Exchange = Encoding.UTF8.GetBytes(target.Exchange),
             RoutingKey = target.Key is null ? message.RoutingKey : Encoding.UTF8.GetBytes(target.Key),
             Properties = letter.Properties.With(headers),
-            Notes = message.Notes.IsEmpty ? default : NotesOf(SqsMessage.Of(entry, message), source.Name, reason),
+            Notes = message.Notes.IsEmpty
+                ? default
+                : NotesOf(SqsMessage.Of(entry, message, source.Name), source.Name, reason),
         }).Write(encoded);
         return encoded.WrittenMemory;
     }

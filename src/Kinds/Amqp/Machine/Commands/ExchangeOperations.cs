@@ -175,6 +175,11 @@ public static class ExchangeOperations
         }
 
         if (refusal is { } failure) { return !adds && failure.Code == ReplyCode.NotFound ? default : failure; }
+        if (source!.IsSns || (isToExchange && state.Host.Exchanges[name].IsSns))
+        {
+            return new(ReplyCode.AccessRefused, "an SNS topic has no bindings; use Subscribe and Unsubscribe of SNS");
+        }
+
         if (!adds && current is not null) { state.Topology.RemoveBindings([current]); }
         if (!adds || repeats) { return default; }
         if (current is not null)
@@ -189,7 +194,7 @@ public static class ExchangeOperations
             return denial;
         }
 
-        if (source!.Type == "headers" && !HeaderPattern.IsValid(wanted.Arguments))
+        if (source.Type == "headers" && !HeaderPattern.IsValid(wanted.Arguments))
         {
             return new(
                 ReplyCode.PreconditionFailed,

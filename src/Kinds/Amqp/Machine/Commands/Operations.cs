@@ -41,6 +41,13 @@ internal enum Op : byte
     StartMove = 64,
     CancelMove = 65,
     ChangeAccessKey = 66,
+    CreateTopic = 70,
+    ChangeTopic = 71,
+    DeleteTopic = 72,
+    Subscribe = 73,
+    ChangeSubscription = 74,
+    Unsubscribe = 75,
+    PublishToTopic = 76,
     EvictConnection = 80,
     RejectReceived = 81,
     SetPolicy = 82,
@@ -53,7 +60,8 @@ internal static class Operations
 {
     public static bool MayGrow(Op operation) => operation is Op.Publish or Op.CheckPublish or Op.AddVirtualHost
         or Op.DeclareExchange or Op.DeclareQueue or Op.Bind or Op.Redrive
-        or Op.CreateQueue or Op.ChangeQueue or Op.Send or Op.StartMove;
+        or Op.CreateQueue or Op.ChangeQueue or Op.Send or Op.StartMove
+        or Op.CreateTopic or Op.ChangeTopic or Op.Subscribe or Op.ChangeSubscription or Op.PublishToTopic;
 
     public static bool MovesDeadline(Op operation) =>
         operation is Op.OpenConnection or Op.RenewLease or Op.SuspendLeases or Op.ChangeDeadline;
@@ -83,6 +91,8 @@ internal static class Operations
         Op.ChangeAccessKey => SqsQueueOperations.ChangeAccessKey(state, ref from),
         Op.Send => SqsMessageOperations.Send(state, ref from),
         Op.ReceiveMessages => SqsMessageOperations.Receive(state, ref from),
+        >= Op.CreateTopic and <= Op.PublishToTopic when state.IsFifthRelease =>
+            TopicOperations.Run(state, operation, ref from),
         Op.EvictConnection => OperatorOperations.EvictConnection(state, ref from),
         Op.RejectReceived => OperatorOperations.RejectReceived(state, ref from),
         Op.SetPolicy or Op.DeletePolicy => PolicyOperations.Change(state, ref from, sets: operation == Op.SetPolicy),

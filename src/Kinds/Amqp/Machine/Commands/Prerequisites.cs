@@ -18,6 +18,8 @@ internal static class Prerequisites
             case Op.Send:
                 return Queue(state, ref from) is not { Settings.PublishDependsOnBacklog: true } target
                     || TryFinish(state, target);
+            case Op.PublishToTopic:
+                return FanOut.TryCatchUp(state, from.Text());
             case Op.Consume:
                 _ = (from.VarInt(), from.VarInt(), from.Name());
                 return TryFinish(state, Queue(state, ref from));

@@ -45,7 +45,7 @@ internal static class DumpedRows
             Rows.Decode(value, Entry.Read).NeedsFifthRelease,
         RowKind.Connection => Rows.Decode(value, Connection.Read).Opened != 0,
         RowKind.Channel => Rows.Decode(value, ChannelState.Read).TakesBursts,
-        RowKind.Exchange => Rows.Decode(value, ExchangeDefinition.Read).Author is not null,
+        RowKind.Exchange => Rows.Decode(value, ExchangeDefinition.Read) is { Author: not null } or { IsSns: true },
         RowKind.Queue => Rows.Decode(value, QueueDefinition.Read) is var queue
             && (queue.Traits.HasFlag(Traits.Typed) || queue.NeedsFifthRelease),
         RowKind.Binding => Rows.Decode(value, BindingDefinition.Read) is { Source: ExchangeDefinition.TraceName }

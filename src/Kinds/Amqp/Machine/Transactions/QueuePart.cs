@@ -22,6 +22,11 @@ public sealed record PublishStep(string VirtualHost, bool IsMandatory, ReadOnlyM
     public SendTerms? Terms { get; init; }
 }
 
+/// <summary>Publishes to an SNS topic. It needs <see cref="FeatureLevel.FifthRelease"/>.</summary>
+/// <param name="Topic">The topic's name.</param>
+/// <param name="Message">The message.</param>
+public sealed record TopicStep(string Topic, TopicMessage Message) : PartStep;
+
 /// <summary>What the rules of SQS queues need to know about a published message.</summary>
 /// <param name="Size">Its size as SQS counts it.</param>
 /// <param name="Objection">Why SQS cannot carry its body or its headers. It is empty if SQS can.</param>
@@ -48,15 +53,16 @@ public sealed record SendTerms(int Size, string Objection, int? Delay, string De
 /// The format is <c>1 | caller | count varuint</c>, and then for each step <c>0 | receipt</c> or
 /// <c>1 | virtual host | mandatory u8 | message bytes</c>. A publish with terms begins with 2 and ends with them. The
 /// results have a varuint for each step: 0 for an acknowledgement, and for a publish one more than its copies.
+/// A publish to a topic is <c>3 | topic | message</c>.
 /// </remarks>
 /// <param name="Caller">The sender.</param>
 /// <param name="Steps">The operations, in order.</param>
 public sealed record QueuePart(KvCaller Caller, ImmutableArray<PartStep> Steps)
 {
     private const byte Format = 1;
-    private const byte Ack = 0, Publish = 1, PublishWithTerms = 2;
+    private const byte Ack = 0, Publish = 1, PublishWithTerms = 2, ToTopic = 3;
 
-    internal bool Publishes => Steps.Any(static step => step is PublishStep);
+    internal bool Publishes => Steps.Any(static step => step is not AckStep);
 
     /// <summary>Returns each step's number of copies; null for an acknowledgement.</summary>
     public static List<int?> ReadResults(ReadOnlySpan<byte> results)
@@ -79,6 +85,14 @@ public sealed record QueuePart(KvCaller Caller, ImmutableArray<PartStep> Steps)
         to.VarUInt((ulong)Steps.Length);
         foreach (PartStep step in Steps)
         {
+            if (step is TopicStep topic)
+            {
+                to.U8(ToTopic);
+                to.Text(topic.Topic);
+                topic.Message.Write(to);
+                continue;
+            }
+
             if (step is not PublishStep publish)
             {
                 to.U8(Ack);
@@ -106,9 +120,11 @@ public sealed record QueuePart(KvCaller Caller, ImmutableArray<PartStep> Steps)
         for (int i = 0; i < steps.Length; i++)
         {
             byte kind = from.U8();
-            if (kind == Ack)
+            if (kind is Ack or ToTopic)
             {
-                steps[i] = new AckStep(Receipt.Read(ref from));
+                steps[i] = kind == Ack
+                    ? new AckStep(Receipt.Read(ref from))
+                    : new TopicStep(from.Text(), TopicMessage.Read(ref from));
                 continue;
             }
 

@@ -50,8 +50,13 @@ internal sealed class QueuePartRunner(QueuePartRunner.Beginning begin) : ITransa
         }
 
         if (results.Length > 0) { return TransactionStatus.ConditionFailed; }
-        if ((CheckReceipts(own) ?? CheckMessages(own)) is { } refusal) { return refusal.Write(results); }
-        foreach (PartStep step in own.Steps) { results.VarUInt(Execute(step)); }
+        var fanOuts = new Queue<FanOut>();
+        if ((CheckReceipts(own) ?? CheckMessages(own, fanOuts)) is { } refusal) { return refusal.Write(results); }
+        foreach (PartStep step in own.Steps)
+        {
+            results.VarUInt(step is TopicStep ? Execute(fanOuts.Dequeue()) : Execute(step));
+        }
+
         return TransactionStatus.Done;
     }
 
@@ -59,8 +64,15 @@ internal sealed class QueuePartRunner(QueuePartRunner.Beginning begin) : ITransa
 
     private static string Text(ReadOnlySpan<byte> name) => Encoding.UTF8.GetString(name);
 
+    private static ulong Execute(FanOut planned)
+    {
+        planned.Deliver();
+        return 1 + (ulong)planned.Copies;
+    }
+
     private bool TryCatchUp(PartStep step)
     {
+        if (step is TopicStep topic) { return FanOut.TryCatchUp(_state, topic.Topic); }
         if (step is not PublishStep publish)
         {
             return _state.Topology.Queue(((AckStep)step).Receipt.Owner) is not { } queue
@@ -85,6 +97,13 @@ internal sealed class QueuePartRunner(QueuePartRunner.Beginning begin) : ITransa
 
     private string? DenialOf(PartStep step)
     {
+        if (step is TopicStep { Topic: var topic })
+        {
+            return _state.Rights.MayWrite(QueueQueries.DefaultHost, topic)
+                ? null
+                : $"The user may not publish to the topic '{topic}'.";
+        }
+
         if (step is PublishStep publish)
         {
             var message = Message.Read(publish.Encoded.Span);
@@ -117,21 +136,19 @@ internal sealed class QueuePartRunner(QueuePartRunner.Beginning begin) : ITransa
             : null;
     }
 
-    private Refusal? CheckMessages(QueuePart part)
+    private Refusal? CheckMessages(QueuePart part, Queue<FanOut> fanOuts)
     {
         var added = new Dictionary<long, (long Bytes, long Messages)>();
         var memos = new HashSet<string>(StringComparer.Ordinal);
         int copies = 0;
-        foreach (PublishStep publish in part.Steps.OfType<PublishStep>())
+        var budget = new FilterBudget();
+        foreach (PartStep step in part.Steps)
         {
+            if (step is TopicStep topic && Plan(topic) is { } failure) { return failure; }
+            if (step is not PublishStep publish) { continue; }
             var message = Message.Read(publish.Encoded.Span);
             if (Route(publish, message) is { } refusal) { return refusal; }
-            copies += _state.Publisher.Router.Targets.Count;
-            if (copies > QueueLimits.CopiesPerCommand)
-            {
-                return Invalid($"Its messages would have more than {QueueLimits.CopiesPerCommand} copies in queues.");
-            }
-
+            if (Count(_state.Publisher.Router.Targets.Count) is { } excess) { return excess; }
             if (publish.Terms is { } terms) { SendRules.SkipDuplicates(_state, message.Group, terms, memos); }
             if (_state.Publisher.FindFull(added, message.Body.Length) is { } queue)
             {
@@ -140,6 +157,27 @@ internal sealed class QueuePartRunner(QueuePartRunner.Beginning begin) : ITransa
         }
 
         return null;
+
+        Refusal? Count(int more) => (copies += more) > QueueLimits.CopiesPerCommand
+            ? Invalid($"Its messages would have more than {QueueLimits.CopiesPerCommand} copies in queues.")
+            : null;
+
+        Refusal? Plan(TopicStep step)
+        {
+            if (TopicOperations.Find(_state, step.Topic) is not { } topic)
+            {
+                return Invalid($"The topic '{step.Topic}' does not exist.");
+            }
+
+            var fanOut = new FanOut(_state, topic, step.Message) { Added = added, Unwritten = memos };
+            fanOuts.Enqueue(fanOut);
+            return (FanOut.Check(new(topic.Definition), isBatch: false, step.Message) ?? fanOut.Plan(budget)) switch
+            {
+                { Numbers: [(long)SqsFault.OverLimit] } full => new(TransactionStatus.NoSpace, full.Text),
+                { } failure => Invalid(failure.Text),
+                null => Count(topic.Bindings.Count),
+            };
+        }
     }
 
     // Leaves the message's queues in the router.

@@ -26,7 +26,7 @@ internal static class SendRules
         foreach (LiveQueue queue in queues)
         {
             var attributes = new SqsAttributes(queue.Definition);
-            string? problem = ContentProblem(queue, attributes, terms)
+            string? problem = queue.ContentProblem(terms.Size, terms.Objection)
                 ?? (queue.Settings.IsFifo ? FifoProblem(attributes, message.Group, isHeld, terms) : null);
             if (problem is not null) { return $"The queue '{queue.Definition.Name}' refuses a message. {problem}"; }
         }
@@ -77,16 +77,6 @@ internal static class SendRules
         target is LiveQueue { Settings.IsFifo: true } queue
             ? Memos.OfSend(queue.Id, new SqsAttributes(queue.Definition).ScopeOf(group), terms.Deduplication)
             : null;
-
-    // A queue that AMQP has declared takes whatever AMQP can publish, until an SQS client gives it a limit.
-    private static string? ContentProblem(LiveQueue queue, SqsAttributes attributes, SendTerms terms)
-    {
-        const string Limit = "MaximumMessageSize";
-        if (queue.Settings.IsSqs && terms.Objection.Length > 0) { return terms.Objection; }
-        return (queue.Settings.IsSqs || attributes.IsSet(Limit)) && terms.Size > attributes.Number(Limit)
-            ? $"Its body and headers have {terms.Size} bytes, and the queue's {Limit} is {attributes[Limit]}."
-            : null;
-    }
 
     private static string? FifoProblem(SqsAttributes queue, string? group, bool isHeld, SendTerms terms) =>
         group is null ? "A FIFO queue requires the option \"group\", because it keeps order only within a group."

@@ -43,11 +43,14 @@ internal sealed record ReceiptWorkload(string Queues, string Effects) : AmqpWork
         if (!_hasSteps) { return; }
         cluster.RunUntil(static all => all.ReplicasAgree(), SettleTime);
         CheckSteps(cluster, cluster, "in the end");
-        Door.Await("the deletion of the FIFO queue", static (link, done) => link.Delete(Steps, _ =>
+        foreach (string queue in SimTopic.Queues.Append(Steps))
         {
-            done();
-            link.Close();
-        }));
+            Door.Await($"the deletion of {queue}", (link, done) => link.Delete(queue, _ =>
+            {
+                done();
+                link.Close();
+            }));
+        }
 
         // Deduplication ids also expire during an outage, which is cheap to simulate.
         foreach (SimNode node in cluster.Nodes) { node.Crash(SimCrash.LoseUnsynced); }
@@ -113,7 +116,7 @@ internal sealed record ReceiptWorkload(string Queues, string Effects) : AmqpWork
 
     private static string StepOf(string body) => $"step of {body}";
 
-    private static string BodyOf(IReadView view, Entry entry) =>
+    public static string BodyOf(IReadView view, Entry entry) =>
         QueueQueries.TryReadMessage(view, entry.Message, out Message message)
             ? Encoding.ASCII.GetString(message.Body)
             : "";
@@ -123,6 +126,7 @@ internal sealed record ReceiptWorkload(string Queues, string Effects) : AmqpWork
     {
         ILookup<string, Entry> steps = state.Read(Queues, slot: 0, static view =>
             QueueQueries.AllEntries(view).ToLookup(one => BodyOf(view, one.Entry), static one => one.Entry));
+        ILookup<string, string> news = state.Read(Queues, slot: 0, SimTopic.Copies);
         foreach ((string body, Job job) in _jobs)
         {
             string effect = state.Read(Effects, slot: 0, view =>
@@ -132,6 +136,12 @@ internal sealed record ReceiptWorkload(string Queues, string Effects) : AmqpWork
             string groups = string.Join(',', steps[StepOf(body)].Select(static step => step.Group ?? "none"));
             cluster.Demand(
                 groups == effect, SimCheck.Histories, $"{body}has the effect '{effect}' and steps '{groups}' {where}");
+            (string[] told, string[] hinted) = ([.. news[$"news of {body}"]], [.. news[$"hint of {body}"]]);
+            cluster.Demand(
+                told.SequenceEqual(SimTopic.QueuesOf(effect))
+                && (hinted.Length == 0 || hinted.SequenceEqual(SimTopic.QueuesOf("batch"))),
+                SimCheck.Histories,
+                $"{body}has the effect '{effect}', {told.Length} news and {hinted.Length} hints {where}");
             bool overtakes = steps[StepOf(body)].Any(step => _jobs.Any(other => other.Value.CommittedAt < job.BegunAt
                 && steps[StepOf(other.Key)].Any(earlier => earlier.Group == step.Group && earlier.Order > step.Order)));
             cluster.Demand(!overtakes, SimCheck.Histories, $"the step of {body}overtakes one of its group {where}");
@@ -144,6 +154,7 @@ internal sealed record ReceiptWorkload(string Queues, string Effects) : AmqpWork
             static view => QueueQueries.Queue(view, QueueQueries.DefaultHost, Steps) is not null, otherwise: false);
         if (_hasSteps || Cluster.Now >= end) { return; }
         var batch = new BatchWriter(QueueQueries.DefaultHost, default);
+        SimTopic.Create(batch);
         batch.CreateQueue(Steps, SqsAttributes.Table((SqsAttributes.FifoQueue, "true")));
         Cluster.ProposeAtLeader(Shard, batch.Finish());
         Cluster.After(300_000, () => CreateSteps(end));
@@ -157,6 +168,7 @@ internal sealed record ReceiptWorkload(string Queues, string Effects) : AmqpWork
         request.Add(Queues, new("publish", "", Steps, StepOf(body), options.DeepClone()));
         request.Add(Queues, new("publish", "", Steps, StepOf(body), options));
         request.Add(Queues, new("publish", "", "missing", body, new JsonObject { ["mandatory"] = false }));
+        SimTopic.Add(request, Queues, $"news of {body}", group);
         if (!random.Chance(1, 6)) { return group; }
         (string queue, request.Refusal) = random.Chance(1, 2) ? ("missing", "is mandatory") : (Steps, "keeps order");
         request.Add(Queues, new("publish", "", queue, "forbidden"));
@@ -174,6 +186,7 @@ internal sealed record ReceiptWorkload(string Queues, string Effects) : AmqpWork
             if (!link.IsOpen) { return; }
             var message = new SimMessage($"job-{_jobs.Count}", paddingBytes: 0) { Key = Jobs };
             Job job = _jobs[message.Body] = new();
+            if (_hasSteps) { Cluster.ProposeAtLeader(Shard, SimTopic.Batch($"hint of {message.Body}")); }
             Publish(link, "", message, isAck =>
             {
                 job.ConfirmedAt = isAck ? Cluster.Now : null;

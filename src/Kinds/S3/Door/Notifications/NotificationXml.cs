@@ -142,7 +142,8 @@ internal sealed class NotificationXml(Func<string, string?> defaultKeyspaceOf, s
         }
 
         throw ApiErrors.InvalidArgument(
-            "The ARN names no destination of this server. Use arn:aws:sqs:REGION:KEYSPACE:QUEUE or "
+            "The ARN names no destination of this server. Use arn:aws:sqs:REGION:KEYSPACE:QUEUE, "
+            + "arn:aws:sns:REGION:KEYSPACE:TOPIC or "
             + "arn:aws:kafka:REGION:KEYSPACE:TOPIC. An account id in place of KEYSPACE selects the default keyspace.")
             .With("ArgumentName", "Destination").With("ArgumentValue", arn);
     }

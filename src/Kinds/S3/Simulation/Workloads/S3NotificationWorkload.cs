@@ -44,7 +44,7 @@ internal sealed record S3NotificationWorkload : SimWorkload
         SimS3Door door = cluster.S3Of(cluster.Created.Find(Source)!.Shard);
         door.HasRelay = true;
         ISimEvents events = EventsOf(cluster);
-        string arn = $"arn:aws:{events.Door.Sink!.Service}:us-east-1:{Target}:";
+        string arn = $"arn:aws:{events.Door.Sinks[0].Service}:us-east-1:{Target}:";
         SimRequest rules = new SimRequest("PUT", $"/{Bucket}?notification", "x-amz-skip-destination-validation: true")
             .WithXml("<NotificationConfiguration>" + Rule("sent/", events.Name)
                 + (HasMissingTarget ? Rule("kept/", "missing") : "") + "</NotificationConfiguration>");

@@ -4,14 +4,14 @@ using Quorate.Amqp.Machine;
 
 namespace Quorate.Amqp.Door.Management.Definitions;
 
-/// <summary>Writes RabbitMQ's definitions. It leaves out exclusive, server-named and SQS queues.</summary>
+/// <summary>Writes RabbitMQ's definitions, without exclusive, server-named and SQS queues, and SNS topics.</summary>
 internal static class DefinitionsExport
 {
     /// <summary>Writes the definitions of the target's virtual host, or of all.</summary>
     public static ValueTask Write(AdminCall call)
     {
         string[] hosts = [.. call.VirtualHosts()];
-        ExchangeDefinition[] exchanges = [.. hosts.SelectMany(call.ExchangesOf)];
+        ExchangeDefinition[] exchanges = [.. hosts.SelectMany(call.ExchangesOf).Where(static one => !one.IsSns)];
         QueueDefinition[] queues = [.. Queues(call)];
         HashSet<(string Host, string Name, bool IsExchange)> shown =
         [

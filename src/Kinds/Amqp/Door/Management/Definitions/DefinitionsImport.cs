@@ -105,7 +105,11 @@ internal sealed class DefinitionsImport
         foreach (ExchangeDefinition old in QueueQueries.Exchanges(_call.View, host).Where(static one => one.Id != 0))
         {
             existing.Add(old.Name);
-            _rehearsal.Try(host, batch => batch.DeclareExchange(old.Name, old.Type, old.Traits, old.Arguments));
+            _rehearsal.Try(host, batch =>
+            {
+                if (old.IsSns) { batch.CreateTopic(old.Name, default); }
+                else { batch.DeclareExchange(old.Name, old.Type, old.Traits, old.Arguments); }
+            });
         }
 
         foreach (Resource one in exchanges)

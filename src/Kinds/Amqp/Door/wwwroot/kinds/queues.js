@@ -7,7 +7,7 @@ import { count, size } from "../parts/format.js";
 import { askAs } from "../parts/keys/ask.js";
 import { Login } from "../parts/keys/login.js";
 import { age, Queue } from "../parts/kinds/queue-details.js";
-import { DelayedExchanges, Exchanges } from "../parts/kinds/queue-exchanges.js";
+import { DelayedExchanges, Exchanges, Topics } from "../parts/kinds/queue-exchanges.js";
 import { Choice, Search } from "../parts/narrow.js";
 import { usePolled } from "../parts/polling.js";
 import { Table } from "../parts/table.js";
@@ -36,9 +36,11 @@ function Queues({ state, route }) {
     ask: (call, body) => askAs(`queues/${call}`, { keyspace, vhost, queue, ...body }),
     link: (of) => link("queues", [keyspace], { vhost: of.vhost, queue: of.name }),
     exchanges: (name) => link("queues", [keyspace], { show: "exchanges", find: name }),
+    topics: (name) => link("queues", [keyspace], { show: "topics", find: name }),
     reload: () => setReloads((before) => before + 1),
   };
-  const load = () => (queue ? place.ask("show") : show ? place.ask("exchanges", { find })
+  const load = () => (queue ? place.ask("show") 
+    : show ? place.ask(show === "topics" ? show : "exchanges", { find })
     : place.ask("list", { find, sort: sort || "messages", count: MaxRows }));
   const { value, error } = usePolled(
     async () => ({ ...await load(), reloads }), [keyspace, vhost, queue, find, sort, show], reloads);
@@ -51,10 +53,12 @@ function Queues({ state, route }) {
       ${!queue && html`<${Search} value=${find} />`}
       ${queue || show ? html`<a href=${link("queues", [keyspace])}>All queues</a>` : html`
         <${Choice} name="sort" value=${sort} label="Order" options=${sorts} />
-        <a href=${place.exchanges()}>Exchanges and bindings</a>`}</div>
+        <a href=${place.exchanges()}>Exchanges and bindings</a>
+        <a href=${place.topics()}>SNS topics</a>`}</div>
     ${error && html`<p class="bad" role="alert">${visible(error.message)}</p>`}
     ${error?.login && html`<section class="card"><${Login} keyspace=${keyspace} done=${place.reload} /></section>`}
     ${value && (queue ? html`<${Queue} key=${place.link(value)} of=${value} place=${place} />`
+      : value.topics ? html`<${Topics} of=${value} place=${place} />`
       : show ? html`<${Exchanges} of=${value} place=${place} />`
       : html`<${List} list=${value} find=${find} place=${place} />
         <${DelayedExchanges} rows=${value.delayedExchanges} place=${place} />`)}`;

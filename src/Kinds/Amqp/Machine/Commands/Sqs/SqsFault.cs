@@ -1,6 +1,6 @@
 namespace Quorate.Amqp.Machine;
 
-/// <summary>The errors that only SQS has, by their names there. It is the only number of a failed operation.</summary>
+/// <summary>The errors that only SQS and SNS have, by their names there. It is the only number of a failure.</summary>
 public enum SqsFault
 {
     /// <summary>A parameter does not fit the queue.</summary>
@@ -23,6 +23,30 @@ public enum SqsFault
 
     /// <summary>The queue already has a running task.</summary>
     UnsupportedOperation = 7,
+
+    /// <summary>A parameter does not fit the topic or one of its queues.</summary>
+    InvalidParameter = 20,
+
+    /// <summary>The topic or the subscription does not exist.</summary>
+    NotFound = 21,
+
+    /// <summary>A subscription is paused.</summary>
+    InvalidState = 22,
+
+    /// <summary>A subscribed queue is full.</summary>
+    OverLimit = 23,
+
+    /// <summary>A batch exceeds the topic's size limit.</summary>
+    BatchRequestTooLong = 24,
+
+    /// <summary>The topic has too many tags.</summary>
+    TagLimitExceeded = 25,
+
+    /// <summary>The topic has too many subscriptions.</summary>
+    SubscriptionLimitExceeded = 26,
+
+    /// <summary>The topic has too many filter policies.</summary>
+    FilterPolicyLimitExceeded = 27,
 }
 
 /// <summary>Builds failures.</summary>

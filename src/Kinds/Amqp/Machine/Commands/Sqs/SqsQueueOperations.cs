@@ -73,7 +73,7 @@ public static class SqsQueueOperations
                 ?? QueueOperations.Declare(state, name, old.Traits, old.Arguments, next.Policy);
     }
 
-    private static void Write(ByteWriter to, string name, FieldTable attributes, IEnumerable<(string, string?)> tags)
+    internal static void Write(ByteWriter to, string name, FieldTable attributes, IEnumerable<(string, string?)> tags)
     {
         to.Text(name);
         to.Table(attributes);

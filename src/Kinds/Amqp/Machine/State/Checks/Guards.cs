@@ -30,6 +30,9 @@ internal static class Guards
     public static OpResult? CheckExchange(QueueState state, string name, Need need) =>
         Check(state, name, need, Refusals.Exchange);
 
+    public static OpResult? CheckTopic(QueueState state, string name, Need need) =>
+        Check(state, name, need, static (_, topic) => $"topic '{topic}'");
+
     /// <summary>Finds a queue that the sender may use.</summary>
     public static OpResult? FindQueue(QueueState state, string name, Need need, out LiveQueue queue)
     {

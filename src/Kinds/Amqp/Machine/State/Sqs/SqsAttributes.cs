@@ -52,10 +52,13 @@ public sealed class SqsAttributes(QueueDefinition queue)
     public int Number(string name) => Parse(this[name]);
 
     /// <summary>Returns the tags.</summary>
-    public SortedDictionary<string, string> Tags()
+    public SortedDictionary<string, string> Tags() => TagsIn(queue.Policy);
+
+    /// <summary>Returns the tags that <see cref="WithTags"/> has put into a table.</summary>
+    internal static SortedDictionary<string, string> TagsIn(FieldTable table)
     {
         var tags = new SortedDictionary<string, string>(StringComparer.Ordinal);
-        foreach (FieldValue[] pair in (queue.Policy[TagsField]?.Items() ?? []).Chunk(2))
+        foreach (FieldValue[] pair in (table[TagsField]?.Items() ?? []).Chunk(2))
         {
             tags[pair[0].ToString()] = pair[^1].ToString();
         }

@@ -42,6 +42,9 @@ public sealed record ExchangeDefinition(
 {
     internal const string TraceName = "amq.rabbitmq.trace";
 
+    /// <summary>True if it is an <see cref="SnsTopic"/>.</summary>
+    public bool IsSns => Type == SnsTopic.ExchangeType;
+
     /// <summary>The user that has set up its <see cref="Route"/>; null without a login.</summary>
     internal string? Author { get; init; }
 

@@ -41,6 +41,8 @@ internal sealed class Binding(BindingDefinition definition, Exchange source, Des
 
     public Destination Destination { get; } = destination;
 
+    public SnsSubscription Subscription => field ??= new(Definition);
+
     public HeaderPattern Pattern => field ??= new(Definition.Arguments);
 
     public void Redefine(BindingDefinition changed) => (Definition, Route) = (changed, changed.Route());
@@ -57,7 +59,7 @@ internal sealed class Exchange : Destination
         : base(definition.Id, host)
     {
         (Definition, Route) = (definition, definition.Route());
-        IsDelayed = definition.Type == Delayed;
+        (IsDelayed, IsSns) = (definition.Type == Delayed, definition.IsSns);
         Type = IsDelayed ? definition.Arguments["x-delayed-type"]?.Text ?? "" : definition.Type;
         Index = Type is "direct" or "topic" ? new(isTopic: Type == "topic") : null;
     }
@@ -68,10 +70,12 @@ internal sealed class Exchange : Destination
 
     public bool IsDelayed { get; }
 
+    public bool IsSns { get; }
+
     /// <summary>The type by which it routes.</summary>
     public string Type { get; }
 
-    /// <summary>Its bindings, by their identity.</summary>
+    /// <summary>Its bindings, by <see cref="KeyOf"/>.</summary>
     public Dictionary<string, Binding> Bindings { get; } = new(StringComparer.Ordinal);
 
     /// <summary>Finds its bindings by routing key; null if its type ignores the key.</summary>
@@ -92,6 +96,8 @@ internal sealed class Exchange : Destination
     }
 
     public static bool IsPlainType(string? type) => type is "direct" or "fanout" or "topic" or "headers";
+
+    public string KeyOf(BindingDefinition binding) => IsSns ? binding.Destination : binding.Identity();
 
     public void Redefine(ExchangeDefinition changed) => (Definition, Route) = (changed, changed.Route());
 }
@@ -140,6 +146,18 @@ internal sealed class LiveQueue(QueueDefinition definition, QueueCounts counts, 
 
         return Settings.RejectsPublish
             && (Counts.Ready + messages > Settings.MaxLength || Counts.ReadyBytes + size > Settings.MaxBytes);
+    }
+
+    /// <summary>Returns why it refuses a message of a size, to whose content SQS may object; otherwise null.</summary>
+    /// <remarks>A queue that AMQP has declared takes whatever AMQP can publish, until SQS gives it a limit.</remarks>
+    public string? ContentProblem(int size, string objection)
+    {
+        const string Limit = "MaximumMessageSize";
+        if (Settings.IsSqs && objection.Length > 0) { return objection; }
+        var attributes = new SqsAttributes(Definition);
+        return (Settings.IsSqs || attributes.IsSet(Limit)) && size > attributes.Number(Limit)
+            ? $"Its body and headers have {size} bytes, and the queue's {Limit} is {attributes[Limit]}."
+            : null;
     }
 
     public void Redefine(QueueDefinition changed) =>

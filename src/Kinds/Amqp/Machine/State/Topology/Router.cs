@@ -71,6 +71,7 @@ internal sealed class Router(QueueState state)
         Reach(first);
         while (_pending.TryPop(out Exchange? exchange))
         {
+            if (exchange.IsSns) { continue; }
             if (exchange.IsDelayed && !isDue && DelayOf(message.Properties) > 0) { Targets.Add(exchange); }
             else if (exchange.Definition.Name.Length == 0) { ReachByName(exchange.Host); }
             else { Follow(exchange, exchange.Type == "headers" ? headers ??= HeadersOf(message.Properties) : null); }

@@ -201,7 +201,7 @@ internal sealed class TopologyBook
         while (pending.TryDequeue(out Binding? binding))
         {
             Exchange source = binding.Source;
-            if (!source.Bindings.Remove(binding.Definition.Identity())) { continue; }
+            if (!source.Bindings.Remove(source.KeyOf(binding.Definition))) { continue; }
             source.Index?.Remove(binding);
             binding.Destination.Incoming.Remove(binding);
             Weight -= binding.Definition.Weight;
@@ -284,10 +284,14 @@ internal sealed class TopologyBook
     private void Link(BindingDefinition definition)
     {
         VirtualHost host = _hosts[definition.VirtualHost];
-        var binding = new Binding(
-            definition, host.Exchanges[definition.Source],
-            definition.IsToExchange ? host.Exchanges[definition.Destination] : host.Queues[definition.Destination]);
-        binding.Source.Bindings.Add(definition.Identity(), binding);
+        Exchange source = host.Exchanges[definition.Source];
+
+        // A subscription outlasts its queue, so it finds the queue by name, and belongs only to its topic.
+        Destination destination = source.IsSns ? source
+            : definition.IsToExchange ? host.Exchanges[definition.Destination]
+            : (Destination)host.Queues[definition.Destination];
+        var binding = new Binding(definition, source, destination);
+        binding.Source.Bindings.Add(source.KeyOf(definition), binding);
         binding.Source.Index?.Add(binding);
         binding.Destination.Incoming.Add(binding);
         Weight += definition.Weight;

@@ -1,4 +1,4 @@
-// Exchanges, and the bindings through which they reach queues.
+// Exchanges and SNS topics, and the bindings and subscriptions through which they reach queues.
 import { html } from "../../view.js";
 import { visible } from "../bytes.js";
 import { count } from "../format.js";
@@ -29,7 +29,11 @@ export const Exchanges = ({ of, place }) => html`
 export const Bindings = ({ of, place }) => of.bindings && html`
   <${Section} title="Bindings" rows=${of.bindings} total=${of.bindingCount}
     empty="There are no bindings to show. The default exchange reaches each queue by its name." columns=${[
-      { title: "From exchange", cell: (row) => exchange(place, row.source) },
+      {
+        title: "From exchange",
+        cell: (row) => (row.subscription ? html`SNS topic <a href=${place.topics(row.source)}>${row.source}</a>`
+          : exchange(place, row.source)),
+      },
       { title: "Virtual host", cell: (row) => visible(row.vhost) },
       {
         title: "Routing key",
@@ -49,3 +53,24 @@ export const DelayedExchanges = ({ rows = [], place }) => rows.length > 0 && htm
     { title: "Virtual host", cell: (row) => visible(row.vhost) },
     { title: "Delayed", cell: (row) => count(row.delayed), isNumber: true },
   ]} />`;
+
+export const Topics = ({ of, place }) => html`
+  <${Section} title="SNS topics" rows=${of.topics} total=${of.topicCount}
+    empty="No topic matches. Create one with any SNS client." columns=${[
+      { title: "Topic", cell: (row) => html`<a href=${place.topics(row.name)}>${visible(row.name)}</a>` },
+      { title: "Subscriptions", cell: (row) => count(row.subscriptions), isNumber: true },
+    ]} />
+  <${Section} title="Subscriptions" rows=${of.subscriptions} total=${of.subscriptionCount}
+    empty="There are no subscriptions to show." columns=${[
+      { title: "Topic", cell: (row) => visible(row.topic) },
+      {
+        title: "Queue",
+        cell: (row) => (row.missing ? `${visible(row.queue)} (does not exist)`
+          : html`<a href=${place.link({ vhost: "/", name: row.queue })}>${visible(row.queue)}</a>`),
+      },
+      {
+        title: "Delivery",
+        cell: (row) => (row.paused ? "Paused: its author has lost a right" : row.raw ? "Raw" : "JSON envelope"),
+      },
+      { title: "Filter", cell: (row) => row.filter && `${row.scope}: ${visible(row.filter.replace(/\n\s*/g, " "))}` },
+    ]} />`;

@@ -1,0 +1,86 @@
+using Quorate.Amqp.Machine;
+using Quorate.Core;
+using Quorate.Doors.Aws;
+using Quorate.Node.Logging;
+
+namespace Quorate.Amqp.Door.Sqs;
+
+/// <summary>What the handlers of SNS share: names, and the lists and maps of its forms.</summary>
+internal static class SnsCalls
+{
+    private const int PageSize = 100;
+    private const int MaxArnLength = 512;
+
+    /// <summary>Returns the items of a list.</summary>
+    public static List<Parameters> Members(this Parameters input, string name) =>
+        input.Field(name)?.Items(name, "member") ?? [];
+
+    /// <summary>Returns the entries of a map.</summary>
+    public static List<Parameters> MapEntries(this Parameters input, string name) =>
+        input.Field(name)?.Items(name, "entry") ?? [];
+
+    /// <summary>Returns the attributes that a request sets.</summary>
+    public static List<(string Name, string Value)> GivenAttributes(this SqsCall call) =>
+        call.Action!.Name is "SetTopicAttributes" or "SetSubscriptionAttributes"
+            ? [(call.Input.Required("AttributeName"), call.Input.Text("AttributeValue") ?? "")]
+        : call.Action.Name is "CreateTopic" or "Subscribe"
+            ? call.Input.MapEntries("Attributes")
+                .ConvertAll(static one => (one.Required("key"), one.Text("value") ?? ""))
+        : [];
+
+    /// <summary>True if a topic can have this name.</summary>
+    public static bool IsTopicName(string name) => name.Length <= SnsTopic.MaxNameLength
+        && SqsText.HasNameCharacters(name) && name.Split('.') is [not ""] or [not "", "fifo"];
+
+    /// <summary>Returns the name in a topic's ARN, or null. Any region and account name the same topic.</summary>
+    public static string? TopicIn(string arn) =>
+        arn.Length <= MaxArnLength && arn.Split(':') is ["arn", _, "sns", _, _, var name] && IsTopicName(name)
+            ? name
+            : null;
+
+    /// <summary>Notes the topic that a parameter names, and returns its name.</summary>
+    public static string TopicName(this SqsCall call, string parameter = "TopicArn") => call.AboutTopic(
+        TopicIn(call.Input.Required(parameter)) ?? throw SnsErrors.Invalid(parameter, "It is not the ARN of a topic."));
+
+    /// <summary>Returns the ARN of a topic.</summary>
+    public static string TopicArn(this SqsCall call, string name) =>
+        $"arn:aws:sns:{call.Region}:{SqsCall.Account}:{name}";
+
+    /// <summary>Returns a topic that the caller may see.</summary>
+    public static SnsTopic VisibleTopic(this SqsCall call, IReadView view, string name) =>
+        call.Rights(view).MaySee(SqsCall.Host, name)
+            ? SnsTopic.Find(view, name) ?? throw SnsErrors.Missing("Topic")
+            : throw new AwsException(
+                AwsException.AccessDenied, $"User: {call.Caller.Name} is not authorized to read the topic {name}");
+
+    /// <summary>Writes the attributes of a topic or a subscription. The first of two with one name counts.</summary>
+    public static void WriteAttributes(this SqsOutput output, IEnumerable<(string Name, string Value)> attributes) =>
+        output.Wrapped("Attributes", "entry", attributes.DistinctBy(static one => one.Name), one =>
+        {
+            output.Text("key", one.Name);
+            output.Text("value", one.Value);
+        });
+
+    /// <summary>Writes a page of a list, and the token of the first item that is left.</summary>
+    public static void WritePage<T>(
+        this SqsOutput output, string name, IEnumerable<T> items, Func<T, string> tokenOf, Action<T> write)
+    {
+        List<T> page = [.. items.Take(PageSize + 1)];
+        output.Wrapped(name, "member", page.Take(PageSize), write);
+        if (page.Count > PageSize) { output.Text("NextToken", tokenOf(page[^1])); }
+    }
+
+    /// <summary>Describes a change of a topic or a subscription for the audit log.</summary>
+    public static IEnumerable<LogField> Changes(SqsCall call) =>
+    [
+        .. call.Action!.Name switch
+        {
+            "Subscribe" => [new("destination", SqsErrors.Quote(call.Input.Required("Endpoint")))],
+            "Unsubscribe" or "SetSubscriptionAttributes" =>
+                [new("subscription", call.Input.Required("SubscriptionArn"))],
+            _ => Array.Empty<LogField>(),
+        },
+        .. call.GivenAttributes()
+            .Select(static one => new LogField("settings", SqsErrors.Quote($"{one.Name}={one.Value}"))),
+    ];
+}
