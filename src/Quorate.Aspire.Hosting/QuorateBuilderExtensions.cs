@@ -9,7 +9,7 @@ public static class QuorateBuilderExtensions
     private const int MaxMembers = 7;
 
     private static readonly string[] Endpoints =
-        ["etcd", "redis", "kafka", "s3", "dynamodb", "amqp", "console", "peer"];
+        ["etcd", "redis", "kafka", "s3", "dynamodb", "amqp", "aws", "console", "peer"];
 
     /// <summary>
     /// Adds a cluster of one member, which runs the <c>quorate</c> tool from the PATH on loopback addresses. Its data
@@ -140,6 +140,14 @@ public static class QuorateBuilderExtensions
     public static IResourceBuilder<QuorateProtocolResource> AddSqs(
         this IResourceBuilder<QuorateResource> builder, [ResourceName] string name) =>
         AddProtocol(builder, name, "amqp");
+
+    /// <summary>
+    /// Adds a connection string for S3, SQS, SNS and DynamoDB together, in the form <c>http://HOST:PORT</c>. It names
+    /// the first member, so that it fits <c>AWS_ENDPOINT_URL</c>. The connection property <c>Hosts</c> lists all.
+    /// </summary>
+    public static IResourceBuilder<QuorateProtocolResource> AddAws(
+        this IResourceBuilder<QuorateResource> builder, [ResourceName] string name) =>
+        AddProtocol(builder, name, "aws", uriScheme: "http");
 
     private static IResourceBuilder<QuorateProtocolResource> AddProtocol(
         IResourceBuilder<QuorateResource> builder, string name, string protocol, string? uriScheme = null)

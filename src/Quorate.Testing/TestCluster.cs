@@ -3,7 +3,9 @@ using System.Diagnostics;
 using Quorate.Client;
 using Quorate.Core;
 using Quorate.Doors;
+using Quorate.Doors.Aws;
 using Quorate.Doors.Host;
+using Quorate.Doors.Kinds;
 using Quorate.Raft;
 using Quorate.Settings;
 
@@ -35,7 +37,7 @@ public sealed class TestCluster : IAsyncDisposable
         _places = NodePlace.Find(options.Nodes);
         _links = new NodeLinks(_places);
         Endpoints = [.. _places.Select(static place => new Uri($"http://{place.Etcd.Clients}"))];
-        _nodes = [.. _places.Select((place, node) => new TestNode(Settings(node), [place.Etcd, .. OthersOf(place).Select(static other => other.Place)], _log.Of(NameOf(node)), links => _links.Control(node, links))
+        _nodes = [.. _places.Select((place, node) => new TestNode(Settings(node), [place.Etcd, .. OthersOf(place).Select(static other => other.Place).Distinct()], _log.Of(NameOf(node)), links => _links.Control(node, links))
         {
             SkipsSync = options.InMemory && Platform.MemoryDirectory is null,
         })];
@@ -87,6 +89,12 @@ public sealed class TestCluster : IAsyncDisposable
     /// <exception cref="InvalidOperationException"><see cref="TestClusterOptions.Amqp"/> is not set.</exception>
     public IReadOnlyList<Uri> SqsEndpoints =>
         [.. AmqpEndpoints.Select(static one => new Uri($"http://{one.Authority}"))];
+
+    /// <summary>The endpoints for all AWS services, in node order. Use any region and any credentials.</summary>
+    /// <exception cref="InvalidOperationException"><see cref="TestClusterOptions.Aws"/> is not set.</exception>
+    public IReadOnlyList<Uri> AwsEndpoints => _options.Aws
+        ? [.. _places.Select(static place => new Uri($"http://{place.Aws.Clients}"))]
+        : throw NotServed(nameof(TestClusterOptions.Aws));
 
     /// <summary>The combined log of all nodes, for diagnosing a failed test.</summary>
     public string Log => _log.ToString();
@@ -282,6 +290,10 @@ public sealed class TestCluster : IAsyncDisposable
         if (_options.S3) { yield return Served("s3", place.S3); }
         if (_options.DynamoDb) { yield return Served("dynamodb", place.DynamoDb); }
         if (_options.Amqp) { yield return Served("amqp", place.Amqp); }
+        foreach (DoorKind kind in _options.Aws ? AwsPorts.Kinds : [])
+        {
+            yield return (kind.Name, AwsDoor.Scheme, place.Aws);
+        }
 
         static (string, UrlScheme, DoorPlace) Served(string name, DoorPlace door) =>
             (name, DoorTable.Kinds.All.Single(kind => kind.Name == name).Schemes[0], door);

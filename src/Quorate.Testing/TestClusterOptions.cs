@@ -45,6 +45,12 @@ public sealed class TestClusterOptions
     public bool Amqp { get; set; }
 
     /// <summary>
+    /// Serves S3, SQS, SNS and DynamoDB on one port of each node, at <see cref="TestCluster.AwsEndpoints"/>. It is off
+    /// by default, because it creates three additional keyspaces.
+    /// </summary>
+    public bool Aws { get; set; }
+
+    /// <summary>
     /// Receives each line of the nodes' logs. With xUnit, set <c>Output = output.WriteLine</c> to see them when a test
     /// fails. Default: null; see also <see cref="TestCluster.Log"/>.
     /// </summary>

@@ -4,7 +4,7 @@ using System.Text.Json.Nodes;
 namespace Aspire.Hosting.ApplicationModel;
 
 /// <summary>
-/// One server process. Its endpoints are named etcd, redis, kafka, s3, dynamodb, amqp, console and peer.
+/// One server process. Its endpoints are named etcd, redis, kafka, s3, dynamodb, amqp, aws, console and peer.
 /// </summary>
 public sealed class QuorateMemberResource : ExecutableResource
 {
@@ -37,6 +37,7 @@ public sealed class QuorateMemberResource : ExecutableResource
         "--s3-listen", Address("s3"),
         "--dynamodb-listen", Address("dynamodb"),
         "--amqp-listen", Address("amqp"),
+        "--aws-listen", Address("aws"),
         "--listen-admin-urls", Url("console"), "--admin-actions",
         "--listen-peer-urls", Url("peer"),
         "--initial-cluster",

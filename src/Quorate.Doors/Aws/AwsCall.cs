@@ -21,7 +21,7 @@ internal abstract class AwsCall(DoorScheduler scheduler, string id, MemoryClient
     private const int MaxRegionLength = 64;
 
     /// <summary>The request line and the headers.</summary>
-    public HttpRequest Head { get; init; } = new();
+    public HttpRequest Head { get => field ??= new(); init; }
 
     /// <summary>The bytes of the request. They are valid until the handler returns.</summary>
     public ReadOnlyMemory<byte> Body { get; set; }

@@ -1,6 +1,5 @@
 using Quorate.Node;
 using Quorate.Node.Files;
-using Quorate.StateMachines.Cluster;
 
 namespace Quorate.Doors.Host;
 
@@ -35,9 +34,8 @@ internal sealed class ConnectionBudget
             long reserve = Math.Max(1, total / (alike.Key.IsPages ? 8 : 32) / alike.Count());
             foreach (DoorPort port in alike)
             {
-                string keyspace = port.Keyspace ?? KeyspaceRules.DefaultName;
-                pooled.TryAdd(keyspace, new());
-                _ports[port] = (new() { Limit = reserve }, pooled[keyspace]);
+                pooled.TryAdd(port.Account, new());
+                _ports[port] = (new() { Limit = reserve }, pooled[port.Account]);
                 if (!alike.Key.IsPages) { _free -= reserve; }
             }
         }

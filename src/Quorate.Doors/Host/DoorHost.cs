@@ -136,13 +136,18 @@ public sealed class DoorHost : IAsyncDisposable
     internal ConnectionDelegate? ServeMember { get; set; }
 
     /// <summary>Serves the connections of an <see cref="IMovingDoor"/>, here or elsewhere; null: the door does.</summary>
-    internal Func<ConnectionContext, IMovingDoor, DoorPort, Task>? Elsewhere { get; set; }
+    internal ConnectionRoute? Elsewhere { get; set; }
 
     /// <summary>Gives a connection to its door, on this member or on one that holds the keyspace.</summary>
     internal Task RouteAsync(ConnectionContext connection, IFrontDoor door, DoorPort port) =>
-        Elsewhere is { } elsewhere && door is IMovingDoor moving
-            ? elsewhere(connection, moving, port)
+        door is IMovingDoor moving
+            ? LendAsync(connection, moving, port, moving.Introduce(port))
             : door.ServeAsync(connection, port);
+
+    /// <inheritdoc cref="ConnectionRoute"/>
+    internal Task<ReadOnlyMemory<byte>?> LendAsync(
+        ConnectionContext connection, IMovingDoor door, DoorPort port, ReadOnlyMemory<byte> known) =>
+        Elsewhere?.Invoke(connection, door, port, known) ?? door.ServeAsync(connection, port, known);
 
     /// <summary>Serves a connection of a door, and makes a shutdown wait for it if the door has transfers.</summary>
     internal async Task CountAsync(IFrontDoor door, Func<Task> serve)
@@ -212,7 +217,7 @@ public sealed class DoorHost : IAsyncDisposable
         _http1.TakeAsync(connection, serve, Options.Time.Connections);
 
     private static string KeyspaceOf(DoorPort? port) =>
-        port is { Role: PortRole.Pages } ? "" : port?.Keyspace ?? KeyspaceRules.DefaultName;
+        port is { Role: PortRole.Pages } ? "" : port?.Account ?? KeyspaceRules.DefaultName;
 
     private async Task StartAsync(CancellationToken cancellationToken)
     {
@@ -335,8 +340,8 @@ public sealed class DoorHost : IAsyncDisposable
             connection.Features.Set(keyspaces);
 
             // Connections to the default keyspace count from their first data request, so the operator can connect.
-            bool hasRoom = port.Keyspace is null or KeyspaceRules.DefaultName
-                || (hasMemory && keyspaces?.TryJoin(Options.Throttles!.Keep(port.Keyspace)) != false);
+            bool hasRoom = port.Account == KeyspaceRules.DefaultName || (hasMemory
+                && (port.Keyspace is null || keyspaces?.TryJoin(Options.Throttles!.Keep(port.Keyspace)) != false));
             if (hasRoom) { await next(connection).ConfigureAwait(false); }
             else { await ServeAsync(() => SendRefusalAsync(connection, door, port)).ConfigureAwait(false); }
         }
@@ -375,6 +380,7 @@ public sealed class DoorHost : IAsyncDisposable
     private Task ServeAsync(ConnectionContext connection, IFrontDoor door, DoorPort port)
     {
         connection.Features.Set(port);
+        connection.Features.Set(Options.AwsServices);
         return ServeAsync(() => CountAsync(door, () => RouteAsync(connection, door, port)));
     }
 

@@ -53,6 +53,9 @@ public sealed record DoorHostOptions
     /// <summary>Counts and limits the connections of keyspaces. Default: null, they are not counted.</summary>
     internal KeyspaceThrottles? Throttles { get; init; }
 
+    /// <summary>The AWS services of all doors. They are a feature of each client's connection.</summary>
+    internal AwsService[] AwsServices { get; init; } = [];
+
     /// <summary>The budget against which connections count. Default: null, they do not count.</summary>
     internal RequestMemory? Memory { get; init; }
 

@@ -23,6 +23,8 @@ public enum PortRole
 /// <param name="address">Where to listen; port 0 takes a free one.</param>
 public sealed class DoorPort(string scheme, IPEndPoint address)
 {
+    private const string SharedSuffix = "/shared";
+
     private int _connections;
     private long _refusals;
 
@@ -51,7 +53,16 @@ public sealed class DoorPort(string scheme, IPEndPoint address)
     internal string? NameElsewhere { get; init; }
 
     /// <summary>True if clients reach the keyspace <c>default</c> and the administration calls here.</summary>
-    internal bool IsDefault => Role != PortRole.Pages && Keyspace is null or KeyspaceRules.DefaultName;
+    internal bool IsDefault => Role != PortRole.Pages && Account == KeyspaceRules.DefaultName;
+
+    /// <summary>The keyspaces of a port that the doors of several kinds share.</summary>
+    internal ImmutableArray<string> SharedBy { get; init; } = [];
+
+    /// <summary>True for a result of <see cref="ShareWith"/>, here or on another member.</summary>
+    internal bool IsShared => NameElsewhere?.EndsWith(SharedSuffix, StringComparison.Ordinal) == true;
+
+    /// <summary>The name under which its connections share the member's capacity with those of other ports.</summary>
+    internal string Account => Keyspace ?? (SharedBy.IsEmpty ? KeyspaceRules.DefaultName : Url);
 
     /// <summary>Connections that are open.</summary>
     public int Connections => Volatile.Read(ref _connections);
@@ -65,6 +76,13 @@ public sealed class DoorPort(string scheme, IPEndPoint address)
         if (NameElsewhere is { } name) { return name; }
         int place = all.Where(other => other.Keyspace == Keyspace && other.Scheme == Scheme && other.IsTls == IsTls).ToList().IndexOf(this) + 1;
         return place == 1 ? Scheme : $"{Scheme}/{place}";
+    }
+
+    /// <summary>Returns this port as the door of one of its keyspaces sees it.</summary>
+    internal DoorPort ShareWith(UrlScheme kind, string keyspace)
+    {
+        string name = IsTls ? kind.Tls : kind.Clear;
+        return new(name, Address) { IsTls = IsTls, Keyspace = keyspace, NameElsewhere = name + SharedSuffix };
     }
 
     /// <summary>Counts connections that have begun or, if the number is negative, ended.</summary>

@@ -10,11 +10,13 @@ internal static class HttpRefusal
     private const int MaxWaiting = 8; // They are outside the limits on connections.
 
     private static readonly TimeSpan MaxTime = TimeSpan.FromSeconds(1);
-    private static readonly byte[] Unavailable =
-        "HTTP/1.1 503 Service Unavailable\r\nRetry-After: 1\r\nConnection: close\r\nContent-Length: 0\r\n\r\n"u8
-            .ToArray();
 
     private static int _waiting;
+
+    /// <summary>The whole response.</summary>
+    public static ReadOnlyMemory<byte> Unavailable { get; } =
+        "HTTP/1.1 503 Service Unavailable\r\nRetry-After: 1\r\nConnection: close\r\nContent-Length: 0\r\n\r\n"u8
+            .ToArray();
 
     /// <summary>Waits briefly for the client's first bytes, and sends the error if they start a request.</summary>
     public static async Task SendAsync(ConnectionContext connection, TimeProvider clock)

@@ -18,3 +18,8 @@ internal interface IMovingDoor : IFrontDoor
     /// <returns>What the next door must know; null: the connection has ended.</returns>
     Task<ReadOnlyMemory<byte>?> ServeAsync(ConnectionContext connection, DoorPort port, ReadOnlyMemory<byte> known);
 }
+
+/// <summary>Has a door serve a connection, on this member or on one that holds the keyspace.</summary>
+/// <returns>What the door of a shared port has handed over, or null if the connection has ended.</returns>
+internal delegate Task<ReadOnlyMemory<byte>?> ConnectionRoute(
+    ConnectionContext connection, IMovingDoor door, DoorPort port, ReadOnlyMemory<byte> known);

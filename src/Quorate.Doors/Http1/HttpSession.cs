@@ -11,7 +11,8 @@ namespace Quorate.Doors.Http1;
 /// <summary>One connection to a keyspace. Between two requests it can move to another member.</summary>
 internal class HttpSession : IDisposable
 {
-    private const byte Format = 1; // Of what members tell each other. The unserved bytes follow it.
+    /// <summary>The first byte of what one door hands over to the next. The unserved bytes follow it.</summary>
+    public const byte Format = 1;
 
     private readonly KeyspaceHandle _keyspace;
     private readonly bool _hasUnknownFormat;
@@ -89,14 +90,17 @@ internal class HttpSession : IDisposable
                 ValueTask<bool> waiting = Transport.WaitForRequestAsync(isFirst);
                 bool isPipelined = waiting.IsCompleted;
                 if (!await waiting.ConfigureAwait(false)) { return null; }
-                if (_keyspace.IsElsewhere) { return (byte[])[Format, .. Transport.HandOver()]; }
+                if (_keyspace.IsElsewhere) { break; }
 
                 // A client that never pauses must not keep the thread that has answered it.
                 if (isPipelined) { await pool; }
-                ByteSource? unread = await serve().ConfigureAwait(false);
+                if (await ChooseAsync(serve).ConfigureAwait(false) is not { } chosen) { break; }
+                ByteSource? unread = await chosen().ConfigureAwait(false);
                 if (unread is not null) { await Transport.DiscardAsync(unread).ConfigureAwait(false); }
                 if (Response.Closes) { return null; }
             }
+
+            return (byte[])[Format, .. Transport.HandOver()];
         }
         catch (Exception e) when (e is HttpException || IsDisconnect(e))
         {
@@ -118,6 +122,10 @@ internal class HttpSession : IDisposable
         Memory.Dispose();
         Transport.Dispose();
     }
+
+    /// <summary>Returns what serves the request that has begun to arrive, or null to hand it over.</summary>
+    protected virtual ValueTask<Func<ValueTask<ByteSource?>>?> ChooseAsync(Func<ValueTask<ByteSource?>> serve) =>
+        new(serve);
 
     /// <summary>Called before the first byte of each response is sent.</summary>
     protected virtual void BeforeSending()

@@ -25,6 +25,7 @@ internal sealed class HttpTransport : ByteSource, IDisposable
     public static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(60);
 
     private const long Never = long.MaxValue;
+    private const int UsualHeadBytes = 1024;
     private const int HeadCopies = 4; // A head is held as UTF-16, and its path twice.
     private const int MaxUnsentBytes = 512 * 1024; // By default, the kernel would hold 4 MiB for each slow download.
 
@@ -40,6 +41,7 @@ internal sealed class HttpTransport : ByteSource, IDisposable
     private readonly CancellationTokenRegistration _closing;
     private readonly ITimer _timer;
     private ReadOnlySequence<byte> _unread;
+    private ArrayBufferWriter<byte>? _keptHead;
     private bool _holdsRead;
     private int _headBytes = -1; // Negative outside a head.
     private long _phaseEnd = Never; // While this is set, progress does not extend the deadline.
@@ -123,7 +125,7 @@ internal sealed class HttpTransport : ByteSource, IDisposable
     public async ValueTask<bool> WaitForRequestAsync(bool isFirst)
     {
         Count(sent: 0);
-        _throttle = null;
+        (_throttle, _keptHead) = (null, null);
         _headShare.Shrink(0);
         _socket?.ReceivesBulk = false;
         _socket?.ReadsInline = true;
@@ -136,9 +138,11 @@ internal sealed class HttpTransport : ByteSource, IDisposable
     }
 
     /// <summary>Reads the head of the request that has begun to arrive.</summary>
-    public async ValueTask ReadHeadAsync(HttpRequest request)
+    /// <param name="request">Receives the head.</param>
+    /// <param name="keepsBytes">True if <see cref="HandOver"/> may follow, which then includes the head.</param>
+    public async ValueTask ReadHeadAsync(HttpRequest request, bool keepsBytes)
     {
-        (_phaseEnd, _headBytes) = (After(HeadTimeout), 0);
+        (_phaseEnd, _headBytes, _keptHead) = (After(HeadTimeout), 0, keepsBytes ? new(UsualHeadBytes) : null);
         try { await HttpParser.ReadAsync(this, request).ConfigureAwait(false); }
         finally { (_phaseEnd, _headBytes) = (Never, -1); }
 
@@ -157,6 +161,12 @@ internal sealed class HttpTransport : ByteSource, IDisposable
     /// <inheritdoc/>
     public override void Consume(int count)
     {
+        if (_headBytes >= 0 && _keptHead is not null)
+        {
+            _unread.Slice(0, count).CopyTo(_keptHead.GetSpan(count));
+            _keptHead.Advance(count);
+        }
+
         _unread = _unread.Slice(count);
         _uncounted += count;
         if (_headBytes >= 0 && (_headBytes += count) > _memory.SmallBytes
@@ -206,12 +216,12 @@ internal sealed class HttpTransport : ByteSource, IDisposable
         return sent;
     }
 
-    /// <summary>Returns the received bytes that the member which continues the connection must serve.</summary>
+    /// <summary>Returns the received bytes that the door which continues the connection must serve.</summary>
     public byte[] HandOver()
     {
         byte[] unread = _unread.ToArray();
         Release();
-        return unread;
+        return _keptHead is null ? unread : [.. _keptHead.WrittenSpan, .. unread];
     }
 
     /// <summary>Cancels <see cref="Gone"/>. Its source is not disposed of, since a timer may still use it.</summary>

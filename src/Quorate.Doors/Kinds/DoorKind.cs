@@ -32,6 +32,9 @@ internal abstract class DoorKind
     /// <summary>The URL schemes of its ports. <c>--NAME-listen</c> and <c>dev</c> use the first.</summary>
     public abstract ImmutableArray<UrlScheme> Schemes { get; }
 
+    /// <summary>The services for which it gets the requests of <c>--aws-listen</c>.</summary>
+    public virtual ImmutableArray<AwsService> AwsServices => [];
+
     /// <summary>What its keyspaces store of a password.</summary>
     public virtual PasswordForm PasswordForm => PasswordForm.Hash;
 

@@ -30,12 +30,13 @@ internal sealed class ConnectionRouting(CallRouter router, INodeClient node, Doo
     /// <summary>True of a request that brings another member's client.</summary>
     public static bool Brings(HttpContext context) => context.Request.Path.Value!.StartsWith(Paths, StringComparison.Ordinal);
 
-    /// <summary>Serves a connection to its end, wherever its keyspace is.</summary>
-    public async Task ServeAsync(ConnectionContext connection, IMovingDoor door, DoorPort port)
+    /// <inheritdoc cref="ConnectionRoute"/>
+    public async Task<ReadOnlyMemory<byte>?> ServeAsync(
+        ConnectionContext connection, IMovingDoor door, DoorPort port, ReadOnlyMemory<byte> known)
     {
         var client = new RoutedClient(
             port.Keyspace!, port.NameAmong(door.Ports), Text(connection.RemoteEndPoint), Text(connection.LocalEndPoint),
-            connection.Features.Get<CertificateUser>()?.Name ?? "", door.Introduce(port))
+            connection.Features.Get<CertificateUser>()?.Name ?? "", known)
         {
             Tls = node.Level < FeatureLevel.BucketSettings ? null : connection.Features.Get<TlsVersion>()?.Number,
         };
@@ -48,9 +49,18 @@ internal sealed class ConnectionRouting(CallRouter router, INodeClient node, Doo
         {
             if (!KeyspaceHandle.IsHeldByOthers(node, client.Keyspace))
             {
-                if (await door.ServeAsync(connection, port, client.Known).ConfigureAwait(false) is not { } known) { return; }
-                client = client with { Known = known };
+                ReadOnlyMemory<byte>? next =
+                    await door.ServeAsync(connection, port, client.Known).ConfigureAwait(false);
+                if (next is null || port.IsShared) { return next; }
+                client = client with { Known = next.Value };
                 continue;
+            }
+
+            if (port.IsShared)
+            {
+                // A member of an earlier release would keep the connection, and answer for all services.
+                if (node.Level < FeatureLevel.FifthRelease) { return client.Known; }
+                transfer?.ClientSends();
             }
 
             var sent = new RoutedConnection(router.Callers, connection, Paths + door.Name, client, stop.Token)
@@ -59,11 +69,12 @@ internal sealed class ConnectionRouting(CallRouter router, INodeClient node, Doo
                 Input = node.Level < FeatureLevel.FifthRelease ? null : connection.Features.Get<InputWindow.Turn>(),
             };
             SentCallEnd end = await router.RouteAsync(sent, isConnection: true).ConfigureAwait(false);
+            if (sent.GivenBack is not null && port.IsShared) { return sent.GivenBack; }
             if (sent.GivenBack is { } back) { client = client with { Known = back }; }
             else if (end != SentCallEnd.None)
             {
                 if (end is SentCallEnd.Declined or SentCallEnd.Crowded) { await connection.Transport.Output.WriteAsync(door.AwayAnswer).ConfigureAwait(false); }
-                return;
+                return null;
             }
         }
     }
@@ -97,6 +108,7 @@ internal sealed class ConnectionRouting(CallRouter router, INodeClient node, Doo
         var connection = new TakenConnection(context, client) { ConnectionClosed = closed.Token };
         connection.Features.Set(port);
         connection.Features.Set(allowance);
+        connection.Features.Set(host.Options.AwsServices);
         connection.Features.Set(context.Features.Get<CallingMember>());
         if (client.User.Length > 0) { connection.Features.Set(new CertificateUser(client.User)); }
         if (client.Tls is { } version) { connection.Features.Set(new TlsVersion(version)); }

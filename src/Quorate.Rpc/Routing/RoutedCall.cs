@@ -22,6 +22,7 @@ internal abstract class RoutedCall(MemberCallers callers, string keyspace, bool 
     private readonly long? _until =
         timeLeft is { } left ? callers.Time.Milliseconds + (long)Math.Ceiling(left.TotalMilliseconds) : null;
     private volatile bool _isEnding;
+    private bool _hasSentAll;
 
     /// <inheritdoc/>
     public string Keyspace { get; } = keyspace;
@@ -73,6 +74,12 @@ internal abstract class RoutedCall(MemberCallers callers, string keyspace, bool 
             call.GiveUp();
             StopReading(requests);
             await sending.ConfigureAwait(false);
+
+            // Input that ended before the answer began is still in the pipe, and must not be served a second time.
+            if (_isEnding && _hasSentAll && requests.TryRead(out ReadResult kept))
+            {
+                requests.AdvanceTo(kept.Buffer.End);
+            }
         }
     }
 
@@ -124,7 +131,7 @@ internal abstract class RoutedCall(MemberCallers callers, string keyspace, bool 
     /// <summary>Sends the request as it comes. What was sent stays in the pipe until the answer has begun: another member may need it.</summary>
     protected virtual async Task SendRestAsync(PipeReader requests, SentCall call)
     {
-        long sent = 0;
+        (long sent, _hasSentAll) = (0, false);
         bool isCaughtUp = false; // The pipe has no bytes that an earlier read has looked at.
         try
         {
@@ -173,7 +180,8 @@ internal abstract class RoutedCall(MemberCallers callers, string keyspace, bool 
                     requests.AdvanceTo(read.Buffer.Start, read.Buffer.End);
                 }
 
-                if (read.IsCompleted) { return; }
+                _hasSentAll = read.IsCompleted;
+                if (_hasSentAll) { return; }
             }
         }
         catch (Exception e) when (Http2Connection.IsBroken(e))

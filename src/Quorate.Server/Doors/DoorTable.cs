@@ -3,6 +3,7 @@ using Quorate.Admin.Dashboard.Reports;
 using Quorate.Amqp.Door.Server;
 using Quorate.Backup;
 using Quorate.Doors.Audit;
+using Quorate.Doors.Aws;
 using Quorate.Doors.Common;
 using Quorate.Doors.Host;
 using Quorate.Doors.Kinds;
@@ -50,7 +51,7 @@ internal static class DoorTable
 
     /// <summary>Of all URLs that open a port for a keyspace.</summary>
     public static ImmutableArray<UrlScheme> Schemes { get; } =
-        [UrlScheme.Http, .. Kinds.All.SelectMany(static kind => kind.Schemes)];
+        [UrlScheme.Http, .. Kinds.All.SelectMany(static kind => kind.Schemes), AwsDoor.Scheme];
 
     /// <summary>Makes the kinds of one server.</summary>
     public static DoorKinds NewKinds() =>
@@ -78,6 +79,7 @@ internal static class DoorTable
                 Audit = audit,
                 Memory = memory,
                 Throttles = KeyspaceThrottles.Of(node),
+                AwsServices = AwsPorts.Services(settings),
             },
             host => Doors(new DoorStart(settings, cluster, node, kinds, dashboard, memory, host, log, backups)
             {
@@ -123,6 +125,11 @@ internal static class DoorTable
             yield return kind.Open(ContextOf(kind, start) with { Relay = relay });
         }
 
+        if (AwsPorts.Of(start.Settings) is { IsEmpty: false } shared)
+        {
+            yield return new AwsDoor(start.Node, start.Kinds, start.Host, start.Memory, shared);
+        }
+
         yield return transactions;
         if (DashboardSettings.Make(start) is { } dashboard) { yield return dashboard; }
     }
@@ -131,8 +138,8 @@ internal static class DoorTable
     {
         string[] promised =
         [
-            .. start.Settings.KeyspaceListens.Where(listen => listen.IsMade && listen.Url.Scheme == kind.Schemes[0])
-                .Select(static listen => listen.Keyspace),
+            .. start.Settings.KeyspaceListens.Where(listen => listen.MadeKind?.Name == kind.Name)
+                .Select(static listen => listen.Keyspace).Distinct(),
         ];
         return new(
             start.Node, start.Kinds.Catalog, start.Host, Ports(start.Settings, kind.Schemes), start.Memory, start.Log,

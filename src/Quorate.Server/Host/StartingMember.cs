@@ -18,7 +18,7 @@ internal sealed class StartingMember(
     public ImmutableArray<ConfiguredKeyspace> Keyspaces =>
     [
         .. settings.KeyspaceListens.Select(static listen => new ConfiguredKeyspace(
-            listen.Keyspace, listen.IsMade ? DoorTable.Kinds.Find(listen.Url.Scheme)!.Machine.Level : null)),
+            listen.Keyspace, listen.MadeKind?.Machine.Level)),
     ];
 
     public bool IsDiskNearlyFull => node.Counters().DiskNearlyFull;

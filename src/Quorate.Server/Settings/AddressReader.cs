@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Quorate.Doors;
+using Quorate.Doors.Aws;
 using Quorate.Doors.Host;
 using Quorate.Doors.Kinds;
 using Quorate.Replication;
@@ -64,6 +65,7 @@ internal sealed class AddressReader(SettingReader values, List<string> problems)
     public ImmutableArray<KeyspaceListen> KeyspaceListens() =>
     [
         .. DoorTable.Kinds.All.Select(KindListen).OfType<KeyspaceListen>(),
+        .. Listener(SettingKeys.AwsListen, AwsDoor.Scheme) is { } shared ? AwsPorts.ListensAt(shared) : [],
         .. Entries(SettingKeys.KeyspaceListen, (raw, text) => OfKeyspace(raw, text, name =>
             DoorTable.Kinds.All.FirstOrDefault(kind => kind.Name == name) is { } kind ? new(kind.Schemes[0]) : null)),
     ];
@@ -99,12 +101,16 @@ internal sealed class AddressReader(SettingReader values, List<string> problems)
             : null;
     }
 
-    private KeyspaceListen? KindListen(DoorKind kind)
+    private KeyspaceListen? KindListen(DoorKind kind) =>
+        Listener(SettingKeys.KindListens[kind.Name], kind.Schemes[0]) is { } url
+            ? new(kind.Name, url) { IsMade = true }
+            : null;
+
+    private ServerUrl? Listener(SettingKey key, UrlScheme scheme)
     {
-        SettingKey key = SettingKeys.KindListens[kind.Name];
-        ServerUrl? url = values.Find(key) is { } raw ? Url(raw, raw.Value, new(kind.Schemes[0])) : null;
+        ServerUrl? url = values.Find(key) is { } raw ? Url(raw, raw.Value, new(scheme)) : null;
         values.Values[key.Flag] = url?.Text ?? "";
-        return url is null ? null : new(kind.Name, url) { IsMade = true };
+        return url;
     }
 
     // formOf returns the form of an address without a scheme, or null if the keyspace's protocol is not known.

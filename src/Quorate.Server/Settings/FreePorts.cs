@@ -24,6 +24,8 @@ internal static class FreePorts
             int[] peerPorts = Chosen(settings.ListenPeerUrls, peers);
             ImmutableArray<ServerUrl> advertised = Tell(settings.AdvertisePeerUrls, peerPorts);
             var told = settings.AdvertisePeerUrls.Zip(advertised).DistinctBy(pair => pair.First.Text).ToDictionary(pair => pair.First.Text, pair => pair.Second);
+            var shared = settings.KeyspacePorts.Where(k => k.IsShared)
+                .ToDictionary(k => (k.Key, k.Url), k => Listen([k.Url])[0]);
             return settings with
             {
                 ListenClientUrls = clients,
@@ -32,7 +34,11 @@ internal static class FreePorts
                 AdvertisePeerUrls = advertised,
                 InitialCluster = [.. settings.InitialCluster.Select(m => m with { PeerUrl = told.GetValueOrDefault(m.PeerUrl.Text, m.PeerUrl) })],
                 ReadListens = [.. settings.ReadListens.Select(r => r with { Url = Listen([r.Url])[0] })],
-                KeyspaceListens = [.. settings.KeyspaceListens.Select(k => k with { Url = Listen([k.Url])[0] })],
+                KeyspaceListens =
+                [
+                    .. settings.KeyspaceListens.Select(
+                        k => k with { Url = k.IsShared ? shared[(k.Key, k.Url)] : Listen([k.Url])[0] }),
+                ],
                 Door = settings.Door with
                 {
                     ListenMetricsUrls = Listen(settings.Door.ListenMetricsUrls),

@@ -1,3 +1,7 @@
+using Quorate.Doors;
+using Quorate.Doors.Aws;
+using Quorate.Doors.Kinds;
+
 namespace Quorate.Settings;
 
 /// <summary>A port for one keyspace: <c>NAME=URL</c>.</summary>
@@ -8,12 +12,19 @@ internal sealed record KeyspaceListen(string Keyspace, ServerUrl Url)
     /// <summary>True if the keyspace is to be made when there is none of that name. Default: false, an operator makes it.</summary>
     public bool IsMade { get; init; }
 
+    /// <summary>The kind of the keyspace if <see cref="IsMade"/> is set, and otherwise null.</summary>
+    public DoorKind? MadeKind =>
+        IsMade ? DoorTable.Kinds.Find(Url.Scheme) ?? DoorTable.Kinds.All.First(kind => kind.Name == Keyspace) : null;
+
+    /// <summary>True if it shares its port with the other listeners that have the same URL.</summary>
+    public bool IsShared => Url.Scheme == AwsDoor.Scheme;
+
     /// <summary>True if the other one is for the same keyspace, and speaks the same.</summary>
     public bool IsLike(KeyspaceListen other) => other.Keyspace == Keyspace && other.Url.SchemeName == Url.SchemeName;
 
     /// <summary>The setting that a listener came from.</summary>
-    public SettingKey Key => IsMade && SettingKeys.KindListens.TryGetValue(Keyspace, out SettingKey? key)
-        ? key
+    public SettingKey Key => IsMade && IsShared ? SettingKeys.AwsListen
+        : IsMade && SettingKeys.KindListens.TryGetValue(Keyspace, out SettingKey? key) ? key
         : SettingKeys.KeyspaceListen;
 
     /// <inheritdoc/>

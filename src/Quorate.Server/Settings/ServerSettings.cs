@@ -37,12 +37,16 @@ internal sealed record ServerSettings
     /// <summary>What clients of such ports are told, where it is something else.</summary>
     public ImmutableArray<KeyspaceListen> KeyspaceAdvertises { get; init; } = [];
 
+    /// <summary>The first of <see cref="KeyspaceListens"/> for each port.</summary>
+    public IEnumerable<KeyspaceListen> KeyspacePorts => KeyspaceListens.Where((listen, position) =>
+        !listen.IsShared || !KeyspaceListens.Take(position).Any(one => (one.Key, one.Url) == (listen.Key, listen.Url)));
+
     /// <summary>What is listened on besides client and peer URLs.</summary>
     public IEnumerable<(SettingKey Key, ImmutableArray<ServerUrl> Urls)> OtherUrls =>
     [
         .. Door.OtherUrls,
         (SettingKeys.ReadListen, [.. ReadListens.Select(r => r.Url)]),
-        .. KeyspaceListens.GroupBy(k => k.Key, k => k.Url).Select(urls => (urls.Key, urls.ToImmutableArray())),
+        .. KeyspacePorts.GroupBy(k => k.Key, k => k.Url).Select(urls => (urls.Key, urls.ToImmutableArray())),
     ];
 
     /// <summary>Every address that the server listens on, with the setting that it came from.</summary>

@@ -58,6 +58,11 @@ internal static class SettingKeys
                 $"The address that serves {kind.Title} clients, for example `127.0.0.1:{kind.Schemes[0].UsualPort}`. "
                 + $"It serves the keyspace `{kind.Name}`, which the server creates if it does not exist."));
 
+    public static readonly SettingKey AwsListen = new(
+        "aws-listen", "address", "none",
+        "The address that serves S3, SQS, SNS and DynamoDB clients together, for example `127.0.0.1:4566`. It serves "
+        + "the keyspaces `s3`, `amqp` and `dynamodb`, which the server creates if they do not exist.");
+
     /// <summary>The other flags of the kinds.</summary>
     public static readonly ImmutableArray<(KindSetting Setting, SettingKey Key)> OfKinds =
     [
@@ -610,7 +615,8 @@ internal static class SettingKeys
             "Client listeners",
             [
                 ListenClientUrls, AdvertiseClientUrls,
-                .. DoorTable.Kinds.All.Select(static kind => KindListens[kind.Name]), KeyspaceListen, KeyspaceAdvertise,
+                .. DoorTable.Kinds.All.Select(static kind => KindListens[kind.Name]), AwsListen,
+                KeyspaceListen, KeyspaceAdvertise,
                 .. OfKinds.Select(static one => one.Key), ReadListen, ListenClientHttpUrls, AllowPlaintext,
             ]),
         new(

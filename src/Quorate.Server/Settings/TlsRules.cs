@@ -41,7 +41,7 @@ internal static class TlsRules
         (SettingKey Key, ServerUrl Url)[] own =
         [
             .. settings.ReadListens.Select(static r => (SettingKeys.ReadListen, r.Url)),
-            .. settings.KeyspaceListens.Select(static k => (k.Key, k.Url)),
+            .. settings.KeyspacePorts.Select(static k => (k.Key, k.Url)),
         ];
         foreach ((SettingKey key, ServerUrl open) in own.Where(port => protectsClients && !port.Url.IsTls))
         {

@@ -64,6 +64,7 @@ internal sealed class DevScreen
                 Row("etcd", node => addresses.Advertised(node.ClientPort)),
                 .. DoorTable.Kinds.All.Select(
                     (kind, i) => Row(kind.Protocols, node => addresses.Advertised(node.KindPorts[i].Port))),
+                Row("AWS (all)", node => addresses.Advertised(node.AwsPort)),
                 Row("process", static node => node.Pid.ToString(CultureInfo.InvariantCulture)),
             ]);
         Line("");

@@ -222,14 +222,15 @@ public sealed class TestClusterTests(ITestOutputHelper output)
     [Fact]
     public async Task Every_node_serves_AMQP_and_SQS_if_the_options_say_so()
     {
-        await using TestCluster cluster = await StartAsync(new() { Amqp = true });
+        await using TestCluster cluster = await StartAsync(new() { Amqp = true, Aws = true });
         using var http = new HttpClient();
         http.DefaultRequestHeaders.Add("X-Amz-Target", "AmazonSQS.CreateQueue");
-        await Assert.AllAsync(cluster.SqsEndpoints, endpoint => Eventually.HoldsAsync(async () =>
+        Uri[] endpoints = [.. cluster.SqsEndpoints, .. cluster.AwsEndpoints];
+        await Assert.AllAsync(endpoints, endpoint => Eventually.HoldsAsync(async () =>
         {
             using var request = new StringContent("""{"QueueName":"jobs"}""");
             using HttpResponseMessage response = await http.PostAsync(endpoint, request, Stop);
-            Assert.Contains("/jobs", await response.Content.ReadAsStringAsync(Stop), StringComparison.Ordinal);
+            Assert.Matches($"{endpoint}0+/jobs", await response.Content.ReadAsStringAsync(Stop));
         }));
 
         using var client = new System.Net.Sockets.TcpClient();

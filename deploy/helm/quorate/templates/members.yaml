@@ -25,6 +25,7 @@
 {{- $_ := set $variables "QUORATE_DYNAMODB_LISTEN" (print "dynamodb" $s "://0.0.0.0:" .) }}
 {{- end }}
 {{- with $ports.amqp }}{{ $_ := set $variables "QUORATE_AMQP_LISTEN" (print "amqp" $s "://0.0.0.0:" .) }}{{ end }}
+{{- with $ports.aws }}{{ $_ := set $variables "QUORATE_AWS_LISTEN" (print "aws" $s "://0.0.0.0:" .) }}{{ end }}
 {{- with $ports.dashboard }}
 {{- $_ := set $variables "QUORATE_LISTEN_ADMIN_URLS" (print $scheme "://0.0.0.0:" .) }}
 {{- end }}

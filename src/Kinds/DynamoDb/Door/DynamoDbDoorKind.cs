@@ -25,6 +25,8 @@ internal sealed class DynamoDbDoorKind : DoorKind
 
     public override ImmutableArray<UrlScheme> Schemes => [Scheme];
 
+    public override ImmutableArray<AwsService> AwsServices => [new(Name, Title) { Target = "DynamoDB" }];
+
     public override ImmutableArray<KindRoute> Routes => TableRoutes.All;
 
     public override ImmutableArray<KindSetting> Settings => [PortDefault.Setting];

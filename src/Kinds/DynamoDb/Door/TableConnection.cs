@@ -16,7 +16,7 @@ using Quorate.Replication;
 namespace Quorate.DynamoDb.Door;
 
 /// <summary>Serves the requests of a connection, one after another.</summary>
-internal sealed class TableConnection : HttpSession, IInlineCaller
+internal sealed class TableConnection : AwsSession, IInlineCaller
 {
     /// <summary>The scheme of the port through which a member's console sends requests.</summary>
     public const string DashboardScheme = HttpDoorClient.Scheme;
@@ -31,7 +31,7 @@ internal sealed class TableConnection : HttpSession, IInlineCaller
 
     private TableConnection(
         ConnectionContext connection, TableKeyspace keyspace, ReadOnlyMemory<byte> known, CancellationToken stops)
-        : base(connection, keyspace, known, stops)
+        : base(DynamoDbKind.Machine.Name, connection, keyspace, known, stops)
     {
         (_keyspace, _authenticator) = (keyspace, new(keyspace, RemoteAddress));
         (_request, _response) = (new(Memory, Transport.Gone), new(Memory));
@@ -57,6 +57,9 @@ internal sealed class TableConnection : HttpSession, IInlineCaller
         base.Dispose();
     }
 
+    /// <inheritdoc/>
+    protected override bool Claims(HttpRequest head) => head.Path == "/";
+
     // Returns null for a bug, and for a connection that has ended.
     private static AwsException? Translate(Exception failure, bool writes) => failure switch
     {
@@ -72,8 +75,13 @@ internal sealed class TableConnection : HttpSession, IInlineCaller
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private async ValueTask<ByteSource?> ServeRequestAsync()
     {
-        var call = new TableCall(_keyspace, _response.Json, Memory) { Port = Port, Gone = Transport.Gone };
-        (OperationMeter meter, long begun) = (_keyspace.Meters.Other, Transport.BeginTiming());
+        var call = new TableCall(_keyspace, _response.Json, Memory)
+        {
+            Head = TakeHead(),
+            Port = Port,
+            Gone = Transport.Gone,
+        };
+        OperationMeter meter = _keyspace.Meters.Other;
         var outcome = CallOutcome.Failed;
         AwsException? error = null;
         HttpBody? body = null;
@@ -82,7 +90,7 @@ internal sealed class TableConnection : HttpSession, IInlineCaller
         {
             try
             {
-                await Transport.ReadHeadAsync(call.Head).ConfigureAwait(false);
+                CheckHead();
                 (body, meter) = (new(Transport, call.Head), _keyspace.Meters.Find(call.Head));
                 Admit(call.Head);
                 if (meter.Operation is { } operation) { await RunAsync(call, operation, body).ConfigureAwait(false); }
@@ -123,7 +131,7 @@ internal sealed class TableConnection : HttpSession, IInlineCaller
         {
             _request.Release();
             _response.Release();
-            meter.Note(call, this, outcome, error?.Code, begun);
+            meter.Note(call, this, outcome, error?.Code, Begun);
         }
     }
 

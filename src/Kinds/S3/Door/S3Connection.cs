@@ -28,13 +28,12 @@ internal static class S3Connection
     {
         using var exchange = new S3Exchange(session);
         HttpResponse response = session.Response;
-        long begun = session.Transport.BeginTiming();
         var outcome = CallOutcome.Failed;
         S3Exception? refusal = null;
         HttpBody? body = null;
         try
         {
-            await session.Transport.ReadHeadAsync(exchange.Request).ConfigureAwait(false);
+            session.CheckHead();
             exchange.Source = body = new HttpBody(session.Transport, exchange.Request);
             BeginResponse(exchange, body);
             Addressing.Resolve(exchange);
@@ -72,7 +71,7 @@ internal static class S3Connection
         }
         finally
         {
-            session.Keyspace.Meters.Note(exchange, outcome, refusal?.Error, begun);
+            session.Keyspace.Meters.Note(exchange, outcome, refusal?.Error, session.Begun);
             AuditedRequests.Record(exchange, refusal?.Error, isServed: outcome == CallOutcome.Ok);
         }
 

@@ -37,6 +37,8 @@ internal sealed class S3DoorKind : DoorKind
 
     public override ImmutableArray<UrlScheme> Schemes => [Scheme];
 
+    public override ImmutableArray<AwsService> AwsServices => [new(Name, Title) { IsDefault = true }];
+
     public override ImmutableArray<KindRoute> Routes => ObjectRoutes.All;
 
     public override ImmutableArray<KindSetting> Settings => [Domain];

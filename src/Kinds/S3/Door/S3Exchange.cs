@@ -27,7 +27,7 @@ internal sealed class S3Exchange(S3Session session) : IDisposable
     public S3Keyspace Keyspace => session.Keyspace;
 
     /// <summary>The head. Authentication removes the parameters of a signature from it.</summary>
-    public HttpRequest Request { get; } = new();
+    public HttpRequest Request { get; } = session.TakeHead();
 
     /// <summary>The response.</summary>
     public HttpResponse Response => session.Response;

@@ -1,19 +1,20 @@
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
+using Quorate.Doors.Aws;
 using Quorate.Doors.Host;
-using Quorate.Doors.Http1;
 using Quorate.Node;
 using Quorate.S3.Door.Keys;
+using Quorate.S3.Machine;
 
 namespace Quorate.S3.Door;
 
 /// <summary>What the requests of one connection share.</summary>
-internal sealed class S3Session : HttpSession, IInlineCaller
+internal sealed class S3Session : AwsSession, IInlineCaller
 {
     /// <inheritdoc/>
     public S3Session(
         ConnectionContext connection, S3Keyspace keyspace, ReadOnlyMemory<byte> known, CancellationToken stops)
-        : base(connection, keyspace, known, stops)
+        : base(S3Kind.Machine.Name, connection, keyspace, known, stops)
     {
         (Keyspace, Authenticator) = (keyspace, new(keyspace, RemoteAddress));
         TlsVersion = connection.Features.Get<TlsVersion>()?.Number;

@@ -93,6 +93,12 @@ internal sealed class DevAddresses
             ]);
         }
 
+        arguments.AddRange(["--aws-listen", $"{HostOf(Bound[0])}:{ports.Aws}"]);
+        foreach (DoorKind kind in Bound.Length == 1 ? [] : AwsPorts.Kinds)
+        {
+            arguments.AddRange(["--keyspace-listen", $"{kind.Name}=aws://{HostOf(_listen)}:{ports.Aws}"]);
+        }
+
         return arguments;
     }
 

@@ -5,6 +5,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Quorate.Cli;
 using Quorate.Doors;
+using Quorate.Doors.Aws;
 using Quorate.Doors.Kinds;
 using Quorate.Settings;
 
@@ -14,7 +15,8 @@ namespace Quorate.Lab.Processes;
 /// <param name="Client">For clients.</param>
 /// <param name="Peer">For the other nodes.</param>
 /// <param name="Kinds">For the clients of each kind, in the order of <see cref="DoorTable.Kinds"/>; 0 if it has none yet.</param>
-internal readonly record struct NodePorts(int Client, int Peer, ImmutableArray<int> Kinds);
+/// <param name="Aws">For the clients of all AWS services; 0 if it has none yet.</param>
+internal readonly record struct NodePorts(int Client, int Peer, ImmutableArray<int> Kinds, int Aws = 0);
 
 /// <summary>Chooses ports: the usual ones of etcd's examples, or free ones where those are taken.</summary>
 internal static class DevPorts
@@ -70,7 +72,11 @@ internal static class DevPorts
             // The ids of the members do not come from this one, and the first release wrote none.
             kept =
             [
-                .. kept.Select((p, i) => p with { Kinds = KindPorts(portOffset + Offset(i), p.Kinds, used, remarks) }),
+                .. kept.Select((p, i) => p with
+                {
+                    Kinds = KindPorts(portOffset + Offset(i), p.Kinds, used, remarks),
+                    Aws = FreeOr(p.Aws > 0 ? p.Aws : AwsDoor.Scheme.UsualPort + portOffset + Offset(i), used, remarks),
+                }),
             ];
             int[] taken = [.. kept.SelectMany(p => new[] { p.Client, p.Peer }).Where(p => !IsFree(p))];
             return taken.Length == 0 ? kept : throw new CliException(
@@ -84,7 +90,7 @@ internal static class DevPorts
             int offset = portOffset + Offset(i);
             return new NodePorts(
                 FreeOr(2379 + offset, used, remarks), FreeOr(2380 + offset, used, remarks),
-                KindPorts(offset, kept: [], used, remarks));
+                KindPorts(offset, kept: [], used, remarks), FreeOr(AwsDoor.Scheme.UsualPort + offset, used, remarks));
         })];
         if (directory is not null) { Keep(directory, ports); }
         return ports;
@@ -127,7 +133,8 @@ internal static class DevPorts
             return [.. JsonNode.Parse(File.ReadAllText(path))!.AsArray()
                 .Select(p => new NodePorts(
                     p!["client"]!.GetValue<int>(), p["peer"]!.GetValue<int>(),
-                    [.. DoorTable.Kinds.All.Select(kind => p[kind.Name]?.GetValue<int>() ?? 0)]))];
+                    [.. DoorTable.Kinds.All.Select(kind => p[kind.Name]?.GetValue<int>() ?? 0)],
+                    p["aws"]?.GetValue<int>() ?? 0))];
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException or NullReferenceException or FormatException)
         {
@@ -141,7 +148,7 @@ internal static class DevPorts
 
     private static JsonObject ToJson(NodePorts ports)
     {
-        var json = new JsonObject { ["client"] = ports.Client, ["peer"] = ports.Peer };
+        var json = new JsonObject { ["client"] = ports.Client, ["peer"] = ports.Peer, ["aws"] = ports.Aws };
         foreach ((DoorKind kind, int port) in DoorTable.Kinds.All.Zip(ports.Kinds)) { json[kind.Name] = port; }
         return json;
     }

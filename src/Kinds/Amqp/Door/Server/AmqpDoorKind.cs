@@ -29,6 +29,9 @@ internal sealed class AmqpDoorKind : DoorKind
 
     public override ImmutableArray<UrlScheme> Schemes => [Scheme];
 
+    public override ImmutableArray<AwsService> AwsServices =>
+        [new("sqs", "SQS") { Target = "AmazonSQS.", TakesForms = true }, new("sns", "SNS"), new("sts", "STS")];
+
     public override ImmutableArray<KindRoute> Routes => QueueRoutes.Of<QueueServer>();
 
     public override ImmutableArray<KindCommand> Commands =>

@@ -11,17 +11,15 @@ namespace Quorate.Amqp.Door.Server;
 /// </summary>
 internal sealed class HttpRouter(QueueHttpSession session) : IDisposable
 {
-    private const string ManagementPrefix = "/api/";
-
     private SqsConnection? _sqs;
 
     /// <summary>Serves one request, and returns the input that must be discarded.</summary>
     public async ValueTask<ByteSource?> ServeRequestAsync()
     {
-        var head = new HttpRequest();
+        HttpRequest head = session.TakeHead();
         try
         {
-            await session.Transport.ReadHeadAsync(head).ConfigureAwait(false);
+            session.CheckHead();
         }
         catch (HttpException e)
         {
@@ -50,7 +48,7 @@ internal sealed class HttpRouter(QueueHttpSession session) : IDisposable
         // A web page can post a form to any address without a CORS preflight request. Browsers then add this header.
         if (head.Header("origin") is not null) { return RefuseAsync(403, "This port does not serve web pages."); }
 
-        if (head.Path.StartsWith(ManagementPrefix, StringComparison.Ordinal))
+        if (session.IsManagement(head))
         {
             return ManagementApi.ServeAsync(session, head, body);
         }

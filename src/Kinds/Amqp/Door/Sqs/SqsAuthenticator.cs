@@ -40,7 +40,8 @@ internal sealed class SqsAuthenticator(QueueHttpSession session) : CallAuthentic
     }
 
     /// <inheritdoc/>
-    protected override string ServiceOf(HttpRequest head) => IsSignedForSns(head) ? "sns" : base.ServiceOf(head);
+    protected override string ServiceOf(HttpRequest head) =>
+        IsSignedForSns(head) ? "sns" : StsActions.IsSigned(head) ? "sts" : base.ServiceOf(head);
 
     private async ValueTask<Refusal?> CheckAsync(SqsCall call, ReadLevel level, bool hasBody)
     {

@@ -109,7 +109,7 @@ internal sealed class SqsConnection(QueueHttpSession session, string scheme) : I
         // A web page can send a GET request without an Origin header, but not with a signature.
         if (call.Head.Method != "POST" && (call.Head.Method != "GET" || call.Header("authorization") is null))
         {
-            throw new AwsException("UnknownOperationException", "Send the actions of SQS with POST.") { Status = 404 };
+            throw new AwsException("UnknownOperationException", "Send the actions of SQS with POST.");
         }
 
         if (call.Header("x-amz-target") is { } target)
@@ -160,6 +160,8 @@ internal sealed class SqsConnection(QueueHttpSession session, string scheme) : I
     {
         string name = call.Input.Text("Action")
             ?? throw new AwsException("MissingAction", "The request has no Action.");
+        call.Output.IsSts = StsActions.IsSigned(call.Head) || call.Input.Text("Version") == StsActions.Version;
+        if (call.Output.IsSts) { return StsActions.Find(name); }
         call.Output.IsSns |= SnsActions.Claims(call.Input);
         return call.Output.IsSns ? SnsActions.Find(name, session.Keyspace.Node.Level) : SqsActions.Find(name);
     }

@@ -16,8 +16,11 @@ internal sealed class SqsOutput(ResponseDocument document, bool isXml, string id
     /// <summary>True if the request is one of SNS.</summary>
     public bool IsSns { get => field && isXml; set; }
 
-    private string Namespace => IsSns
-        ? " xmlns=\"http://sns.amazonaws.com/doc/2010-03-31/\""
+    /// <summary>True if the request is one of STS.</summary>
+    public bool IsSts { get; set; }
+
+    private string Namespace => IsSts ? $" xmlns=\"https://sts.amazonaws.com/doc/{StsActions.Version}/\""
+        : IsSns ? " xmlns=\"http://sns.amazonaws.com/doc/2010-03-31/\""
         : " xmlns=\"http://queue.amazonaws.com/doc/2012-11-05/\"";
 
     /// <summary>Discards what was written, and begins the result of an action.</summary>
